@@ -25,17 +25,21 @@ internal static class RemovalRules
         SortedSet<NodeId> heard = [.. members.Where(static member => member.IsHeard).Select(static member => member.Node)];
         return table.All.Any(IsNeededBy);
 
-        // Who is still to get its first copy has nothing to stay for, and who gives up its own does not stay. Of a new group nobody has told yet.
+        // The group is somewhere between what it has told and what is wanted: who is to get a copy may be its only voter by now, also if that was called off since. Of a new group nobody has
+        // told yet.
         bool IsNeededBy(ShardPlacements shard)
         {
-            ImmutableArray<Placement> holders = shard.Members.IsEmpty ? shard.Wanted : shard.Members;
-            bool isHolder = holders.Any(holder => holder.Node == node && (holder.Part == ReplicaPart.Voter || shard.PartOf(holder.Replica) == ReplicaPart.Voter));
-            NodeId[] staying = [.. holders.Where(holder => holder.Node != node && all.Contains(holder.Node) && shard.PartOf(holder.Replica) == ReplicaPart.Voter).Select(static holder => holder.Node)];
-
-            // Who is to give up its copy votes until the next one can: if it is silent, the others are needed.
-            NodeId[] voting = [.. holders.Where(holder => holder.Node != node && all.Contains(holder.Node) && holder.Part == ReplicaPart.Voter).Select(static holder => holder.Node)];
-            if (2 * voting.Count(heard.Contains) <= voting.Length) { staying = []; }
-            return isHolder && 2 * staying.Count(heard.Contains) <= staying.Length;
+            ImmutableArray<Placement> told = shard.Members.IsEmpty ? shard.Wanted : shard.Members;
+            bool mayVote = told.Any(holder => holder.Node == node && holder.Part == ReplicaPart.Voter) || shard.Wanted.Any(wanted => wanted.Node == node && wanted.Part != ReplicaPart.Learner);
+            return mayVote && !(AreEnough(told.Where(IsVoter)) && AreEnough(shard.Wanted.Where(IsVoter)) && AreEnough(told.Where(holder => shard.PartOf(holder.Replica) == ReplicaPart.Voter)));
         }
+
+        bool AreEnough(IEnumerable<Placement> voters)
+        {
+            NodeId[] others = [.. voters.Select(static voter => voter.Node).Where(other => other != node && all.Contains(other))];
+            return 2 * others.Count(heard.Contains) > others.Length;
+        }
+
+        static bool IsVoter(Placement placement) => placement.Part == ReplicaPart.Voter;
     }
 }

@@ -24,7 +24,7 @@ internal static partial class PlantedBugs
         new("a-copy-goes-before-the-next-one-votes", 0, GroupChange,
             "int spare = now.Voters.Length + promoted.Length - Math.Min(now.Voters.Length, voters.Length);", "int spare = now.Voters.Length - 1;") { Scenario = "planner" },
         new("a-member-is-removed-that-a-shard-needs", 0, "src/Quorate.StateMachines/Cluster/RemovalRules.cs",
-            "return isHolder && 2 * staying.Count(heard.Contains) <= staying.Length;", "return isHolder && staying.Length > 99;") { Scenario = "planner", From = 2, Seeds = 200 },
+            "return 2 * others.Count(heard.Contains) > others.Length;", "return others.Length >= 0;") { Scenario = "planner", From = 2, Seeds = 200 },
         new("dead-members-do-not-count-in-their-zone", 0, "src/Quorate.Replication/Placement/ZoneRules.cs",
             "node is { IsVoter: true, IsLost: false } && node.Mode", "node is { IsVoter: true, IsHeard: true } && node.Mode")
         {

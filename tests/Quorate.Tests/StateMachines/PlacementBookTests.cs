@@ -10,6 +10,8 @@ namespace Quorate.Tests.StateMachines;
 /// <summary>Where replicas are to be, as the cluster's own machine keeps it.</summary>
 public sealed class PlacementBookTests
 {
+    private static readonly ulong[] Five = [1, 2, 3, 4, 5];
+
     private readonly ClusterMachine _machine = new();
     private readonly CheckedStore _store;
     private ulong _index;
@@ -242,11 +244,13 @@ public sealed class PlacementBookTests
         Assert.Equal(KvRefusal.None, Removal(2, 1, 2, 3));
     }
 
-    private KvRefusal Removal(ulong id, params ulong[] heard)
+    private KvRefusal Removal(ulong id, params ulong[] heard) => Removal(id, [1, 2, 3], heard);
+
+    private KvRefusal Removal(ulong id, ulong[] all, ulong[] heard)
     {
         var bytes = new ByteWriter();
         new KvCommand.MemberRemove(id).Encode(bytes);
-        ImmutableArray<MemberFact> members = [.. new ulong[] { 1, 2, 3 }.Select(node => new MemberFact(new(node), IsLearner: false, heard.Contains(node), IsInSync: true, IsLeader: node == 1))];
+        ImmutableArray<MemberFact> members = [.. all.Select(node => new MemberFact(new(node), IsLearner: false, heard.Contains(node), IsInSync: true, IsLeader: node == 1))];
         Assert.True(KvCommand.TryDecode(_machine.JudgeMembers(bytes.Written, members, new(9), _store)!.Command, out KvCommand? judged));
         return ((KvCommand.MemberRemove)judged).Refusal;
     }
@@ -300,23 +304,42 @@ public sealed class PlacementBookTests
     [Fact]
     public void A_member_is_needed_until_the_copy_of_a_dead_one_is_made_anew()
     {
-        ulong[] all = [1, 2, 3, 4, 5];
-        Change(new PlacementChange.Cluster(Cluster(all), Begins: true));
-        Apply(new KvCommand.MemberSeed([.. all.Select(static id => new MemberRecord(id, "n", [$"http://n{id}:1"], []))]), Cluster(all));
-        foreach (ulong id in all) { Apply(new KvCommand.MemberPublish(id, $"n{id}", []), Cluster(all)); }
-        Apply(new KvCommand.KeyspaceCreate("a", 0) { Copies = 3, Places = [new(1), new(2), new(3)] }, Cluster(all));
-        Change(new PlacementChange.Report(new(2), Shard(2).WantedAt, Shard(2).Wanted, new(9)));
-        Change(new PlacementChange.Move(new(2), Shard(2).WantedAt, To: new(4), From: new(3)));
-        Assert.Equal(KvRefusal.Unhealthy, Judge(2));
-        Assert.Equal(KvRefusal.None, Judge(3));
-
-        KvRefusal Judge(ulong id)
-        {
-            var bytes = new ByteWriter();
-            new KvCommand.MemberRemove(id).Encode(bytes);
-            ImmutableArray<MemberFact> members = [.. all.Select(static node => new MemberFact(new(node), IsLearner: false, node != 3, IsInSync: true, IsLeader: node == 1))];
-            Assert.True(KvCommand.TryDecode(_machine.JudgeMembers(bytes.Written, members, new(9), _store)!.Command, out KvCommand? judged));
-            return ((KvCommand.MemberRemove)judged).Refusal;
-        }
+        BeginMove(holders: [1, 2, 3], to: 4, from: 3);
+        Assert.Equal(KvRefusal.Unhealthy, RemovalOfFive(2, dead: 3));
+        Assert.Equal(KvRefusal.None, RemovalOfFive(3, dead: 3));
     }
+
+    // Goal: the group tells of a move when it is over, so until then who gets the only copy may be the only one that has all writes; also if the move is called off.
+    [Fact]
+    public void A_member_that_gets_the_only_copy_is_needed_until_its_group_has_let_it_go()
+    {
+        BeginMove(holders: [1], to: 4, from: 1);
+        Assert.Equal(KvRefusal.Unhealthy, RemovalOfFive(4, dead: 0));
+        Change(new PlacementChange.Move(new(2), Shard(2).WantedAt, To: new(5), From: new(4)));
+        Assert.Equal(KvRefusal.Unhealthy, RemovalOfFive(4, dead: 4));
+        Change(new PlacementChange.Report(new(2), Shard(2).WantedAt, Shard(2).Members, new(10)));
+        Assert.Equal(KvRefusal.None, RemovalOfFive(4, dead: 4));
+    }
+
+    // Goal: who was getting a copy when it died may vote already: so the others stay, and it may go.
+    [Fact]
+    public void A_member_is_needed_while_a_dead_one_may_have_got_a_vote()
+    {
+        BeginMove(holders: [1, 2, 3], to: 4, from: 3);
+        Assert.Equal(KvRefusal.Unhealthy, RemovalOfFive(2, dead: 4));
+        Assert.Equal(KvRefusal.None, RemovalOfFive(4, dead: 4));
+    }
+
+    // In a cluster of five.
+    private void BeginMove(ulong[] holders, ulong to, ulong from)
+    {
+        Change(new PlacementChange.Cluster(Cluster(Five), Begins: true));
+        Apply(new KvCommand.MemberSeed([.. Five.Select(static id => new MemberRecord(id, "n", [$"http://n{id}:1"], []))]), Cluster(Five));
+        foreach (ulong id in Five) { Apply(new KvCommand.MemberPublish(id, $"n{id}", []), Cluster(Five)); }
+        Apply(new KvCommand.KeyspaceCreate("a", 0) { Copies = holders.Length, Places = [.. holders.Select(static id => new NodeId(id))] }, Cluster(Five));
+        Change(new PlacementChange.Report(new(2), Shard(2).WantedAt, Shard(2).Wanted, new(9)));
+        Change(new PlacementChange.Move(new(2), Shard(2).WantedAt, new(to), new(from)));
+    }
+
+    private KvRefusal RemovalOfFive(ulong id, ulong dead) => Removal(id, Five, [.. Five.Where(node => node != dead)]);
 }
