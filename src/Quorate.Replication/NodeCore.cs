@@ -554,11 +554,17 @@ public sealed partial class NodeCore : IDisposable
         if (!Keyspaces.IsDeleted(shard)) { Published(shard); } // Whoever waits for news finds that there will be none.
     }
 
+    /// <summary>
+    /// True if other members go on with commands for a replica that has left. Not with those for the cluster's own group: doors complete their answers from this node's map, which a
+    /// removed member does not hear of any more.
+    /// </summary>
+    internal bool GoesOnElsewhere(ShardId shard) => shard != ShardId.Cluster && !Keyspaces.IsDeleted(shard);
+
     // Who asks may not know yet that the shard has left this node a moment ago.
     private bool TryGoOn(ProposeRequest request)
     {
         UsedNumbers used = FindAny(request.Shard)?.Used ?? _keeper.UsedOf(request.Shard);
-        return used.Requests is { } numbers && !Keyspaces.IsDeleted(request.Shard) && request.TryGoOn(new(Session, numbers.Skip(), used.Applied), wasSent: false);
+        return used.Requests is { } numbers && GoesOnElsewhere(request.Shard) && request.TryGoOn(new(Session, numbers.Skip(), used.Applied), wasSent: false);
     }
 
     private Replica? FindReplica(ShardId shard) =>

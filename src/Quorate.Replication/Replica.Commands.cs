@@ -585,7 +585,7 @@ internal sealed partial class Replica
     {
         CompleteUnpublished();
         AnswerAllAtClose();
-        bool goesOn = IsTombstoned && !_node.IsStopping && !_node.Keyspaces.IsDeleted(Shard);
+        bool goesOn = IsTombstoned && !_node.IsStopping && _node.GoesOnElsewhere(Shard);
         while (_pending.Oldest is { } request)
         {
             QueuedCommand command = NamedCommand(request);
