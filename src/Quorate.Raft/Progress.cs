@@ -209,12 +209,12 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
         }
     }
 
-    /// <summary>The replica answered a heartbeat: an unanswered probe was lost.</summary>
+    /// <summary>The replica answered a heartbeat: an unanswered probe was lost, or an answer, or the one by which it counts again after a start.</summary>
     public void HeardHeartbeat(LogIndex last)
     {
         IsActive = true;
         _probeSent = false;
-        if (State == ProgressState.Replicate && Match < last) { IsNudged = true; }
+        if (State == ProgressState.Replicate && Counted < last) { IsNudged = true; }
     }
 
     /// <summary>Looks for the last shared entry, one message at a time.</summary>

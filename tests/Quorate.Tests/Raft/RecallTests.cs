@@ -94,6 +94,27 @@ public sealed class RecallTests
         Assert.Equal(new RecallOutcome(new(5), At(3, 5), At(3, 5), 0), replica.Core.Recalled);
     }
 
+    // Goal: what a replica took in while it asked is committed without a further write, though its word for it is lost and the third member is gone.
+    [Fact]
+    public void A_confirmation_that_is_lost_after_the_questions_is_asked_for_again()
+    {
+        var cluster = new TestCluster(3);
+        cluster.Elect(1);
+        cluster.Passes = static message => IsOfTwo(message) && message is not AppendEntriesReply { Accepted: true };
+        cluster[2].Image()();
+        LogPosition written = cluster.Propose(1, "written");
+        for (int tick = 0; tick < 1_000 && cluster[2].Core.IsRecalling; tick++) { cluster.Tick(1); }
+        cluster.Settle();
+        Assert.False(cluster[2].Core.IsRecalling);
+        Assert.True(cluster[1].Core.Commit < written.Index);
+
+        cluster.Passes = IsOfTwo;
+        cluster.Tick(30);
+        Assert.Equal(written.Index, cluster[1].Core.Commit);
+
+        static bool IsOfTwo(RaftMessage message) => message.From != new ReplicaId(3) && message.To != new ReplicaId(3);
+    }
+
     // Goal: a member that is gone for good does not keep a group from being started: after five election timeouts it goes on without.
     [Fact]
     public void A_voter_that_is_gone_is_waited_for_only_so_long()
