@@ -120,10 +120,15 @@ internal sealed class PlacementFollower(NodeCore node)
     // The map knows the members, and lists nobody who has left.
     private bool IsTold(Replica replica) => node.Map.Placements?.Find(replica.Shard) is not { } known || (replica.Placements.SequenceEqual(known.Members) && !ListsGone(known, replica));
 
-    // Who has left is told at once: its node may wait for that to make room for another one. All else once the group is as wanted.
+    // Who has left is told at once: its node may wait for that to make room for another one. All else once the group is as wanted, or has come a part of the way.
     private bool MayTell(Replica replica) =>
         !_reporting.Contains(replica.Shard) && replica.CanChangeMembers && !IsTold(replica) && node.Map.Placements?.Find(replica.Shard) is { } known
-        && (ListsGone(known, replica) || GroupChange.IsDone(replica.Placements, known.Wanted));
+        && (ListsGone(known, replica) || GroupChange.IsDone(replica.Placements, known.Wanted) || HasNewVotersAndWaits(known, replica));
+
+    // It may wait for ever, for a newcomer that is lost: that one is replaced only if the map knows that the others have arrived.
+    private static bool HasNewVotersAndWaits(ShardPlacements known, Replica replica) =>
+        replica.Placements.Any(member => member.Part == ReplicaPart.Voter && !known.Members.Contains(member))
+        && known.Wanted.Any(wanted => wanted.Part == ReplicaPart.Voter && !replica.Placements.Contains(wanted));
 
     private static bool ListsGone(ShardPlacements known, Replica replica) =>
         known.Wanted.Any(placement => placement.Part == ReplicaPart.None && !replica.Membership.Contains(placement.Replica));

@@ -28,8 +28,12 @@ public sealed record ShardMap(ShardId Keeper, KeyspaceList Keyspaces, PlacementT
     /// <summary>The replica that a node is to create by itself; none if it has nothing to do with the shard.</summary>
     public ReplicaId ReplicaOn(NodeId node, ShardId shard)
     {
-        if (Placements is not null) { return Placements.Find(shard)?.On(node)?.Replica ?? ReplicaId.None; }
-        return Keyspaces.Find(shard)?.Voters.FirstOrDefault(voter => voter.Node == node).Replica ?? ReplicaId.None;
+        ReplicaId first = Keyspaces.Find(shard)?.VotersOf(shard).FirstOrDefault(voter => voter.Node == node).Replica ?? ReplicaId.None;
+        if (Placements is null) { return first; }
+        ShardPlacements? placed = Placements.Find(shard);
+
+        // One of the first voters counts from the start, also if it is to leave before its node has heard of it: the group may need its vote to let it go.
+        return placed?.On(node)?.Replica ?? (placed?.PartOf(first) is not null && IsMember(node) ? first : ReplicaId.None);
     }
 
     /// <summary>The nodes that hold the shard, as far as the map has been told: first those that are to keep it.</summary>
@@ -53,10 +57,12 @@ public sealed record ShardMap(ShardId Keeper, KeyspaceList Keyspaces, PlacementT
     {
         if (Keyspaces.IsDeleted(shard)) { return true; }
         if (!Places(shard)) { return false; }
-        if (Placements!.Find(shard)?.PartOf(replica) is { } part) { return part == ReplicaPart.None && hasLeft; }
+
+        // A member would create it anew as long as it is listed. Who has left the cluster creates nothing, and hears no more of the map.
+        if (Placements!.Find(shard)?.PartOf(replica) is { } part) { return part == ReplicaPart.None && hasLeft && !IsMember(node); }
 
         // Who left the cluster right before the map began was never listed: its groups may need its vote to let it go.
-        if (!hasLeft && Members.All(member => member.Node != node)) { return false; }
+        if (!hasLeft && !IsMember(node)) { return false; }
         return replica < Placements.Next || replica.Value == node.Value; // Older builds numbered replicas as their nodes; a later id may be listed by a newer map.
     }
 
@@ -68,4 +74,6 @@ public sealed record ShardMap(ShardId Keeper, KeyspaceList Keyspaces, PlacementT
         if (Placements is null || earlier.Placements is null) { return Placements == earlier.Placements && Members == earlier.Members ? keyspaces : null; }
         return Placements.ChangedSince(earlier.Placements)?.Union(keyspaces);
     }
+
+    private bool IsMember(NodeId node) => Members.Any(member => member.Node == node);
 }

@@ -31,7 +31,8 @@ internal static class RemovalRules
         {
             ImmutableArray<Placement> told = shard.Members.IsEmpty ? shard.Wanted : shard.Members;
             bool mayVote = told.Any(holder => holder.Node == node && holder.Part == ReplicaPart.Voter) || shard.Wanted.Any(wanted => wanted.Node == node && wanted.Part != ReplicaPart.Learner);
-            return mayVote && !(AreEnough(told.Where(IsVoter)) && AreEnough(shard.Wanted.Where(IsVoter)) && AreEnough(told.Where(holder => shard.PartOf(holder.Replica) == ReplicaPart.Voter)));
+            bool canLetGo = 2 * told.Count(holder => IsVoter(holder) && heard.Contains(holder.Node)) > told.Count(IsVoter); // That takes a majority of those that vote now.
+            return mayVote && !(canLetGo && AreEnough(told.Where(IsVoter)) && AreEnough(shard.Wanted.Where(IsVoter)) && AreEnough(told.Where(holder => shard.PartOf(holder.Replica) == ReplicaPart.Voter)));
         }
 
         bool AreEnough(IEnumerable<Placement> voters)

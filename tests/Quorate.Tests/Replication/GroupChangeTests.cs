@@ -87,6 +87,24 @@ public sealed class GroupChangeTests
         Assert.True(map.IsDoneWith(new(3), ShardId.First, new(3), hasLeft: true));
     }
 
+    // Goal: a first voter that is to leave before its node has heard of it is created all the same, and not forgotten while it could be created again.
+    [Fact]
+    public void A_first_voter_is_there_until_the_map_drops_it()
+    {
+        var shard = new ShardId(2);
+        ImmutableArray<Placement> members = [At(1, ReplicaPart.Voter), At(2, ReplicaPart.Voter), At(3, ReplicaPart.Voter)];
+        KeyspaceList keyspaces = KeyspaceList.Empty.With(new Keyspace("a", shard, Machine: 1, [new(new(1), new(1)), new(new(2), new(2))], QuotaBytes: 0));
+        ShardPlacements placed = new(shard, [At(1, ReplicaPart.Voter), At(2, ReplicaPart.None), At(3, ReplicaPart.None)], new(1), [], LogIndex.Zero);
+        var map = new ShardMap(ShardId.Cluster, keyspaces, PlacementTable.Empty.With(placed).WithNext(new(1UL << 32)), members, new(1));
+        Assert.Equal(new ReplicaId(2), map.ReplicaOn(new(2), shard));
+        Assert.False(map.IsDoneWith(new(2), shard, new(2), hasLeft: true));
+        Assert.Equal(ReplicaId.None, map.ReplicaOn(new(3), shard)); // Who comes later has no vote before it is there.
+
+        ShardMap removed = map with { Members = [members[0]] };
+        ShardMap dropped = map with { Placements = map.Placements!.With(placed with { Wanted = [members[0]] }) };
+        Assert.All([removed, dropped], later => Assert.Equal((ReplicaId.None, true), (later.ReplicaOn(new(2), shard), later.IsDoneWith(new(2), shard, new(2), hasLeft: true))));
+    }
+
     private static Placement At(ulong id, ReplicaPart part) => new(new(id), new(id), part);
 
     private static ReplicaPart PartOf(Prng random) => random.Chance(4, 5) ? ReplicaPart.Voter : ReplicaPart.Learner;

@@ -330,6 +330,16 @@ public sealed class PlacementBookTests
         Assert.Equal(KvRefusal.None, RemovalOfFive(4, dead: 4));
     }
 
+    // Goal: a group of two voters stands still without one of them, so that one must stay able to come back.
+    [Fact]
+    public void A_dead_member_is_needed_by_a_group_that_cannot_let_it_go()
+    {
+        BeginMove(holders: [1, 2, 3], to: 0, from: 3);
+        Change(new PlacementChange.Report(new(2), Shard(2).WantedAt, Shard(2).Wanted[..2], new(10)));
+        Assert.Equal(KvRefusal.Unhealthy, RemovalOfFive(2, dead: 2));
+        Assert.Equal(KvRefusal.None, RemovalOfFive(2, dead: 0));
+    }
+
     // In a cluster of five.
     private void BeginMove(ulong[] holders, ulong to, ulong from)
     {
