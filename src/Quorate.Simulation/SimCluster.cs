@@ -270,10 +270,15 @@ public sealed partial class SimCluster : IDisposable
         if (LeaderOf(ShardId.Cluster)?.Core?.Map is { Placements: { } table } map)
         {
             text.Append(CultureInfo.InvariantCulture, $"; cluster on {string.Join(' ', map.Members.Select(static member => member.Node.Value))}");
+            foreach (GroupSplit split in map.Keyspaces.All.Select(static keyspace => keyspace.Splitting).OfType<GroupSplit>())
+            {
+                text.Append(CultureInfo.InvariantCulture, $"; split of {split.Parent} into {split.Child.Shard} {split.Stage}");
+            }
+
             foreach (ShardPlacements shard in table.All)
             {
                 text.Append(CultureInfo.InvariantCulture, $"; {shard.Shard} wanted {string.Join(' ', shard.Wanted.Select(static place => $"{place.Replica.Value}@{place.Node.Value}:{place.Part}"))}, ");
-                text.Append(CultureInfo.InvariantCulture, $"has {string.Join(' ', shard.Members.Select(static place => place.Replica.Value))}");
+                text.Append(CultureInfo.InvariantCulture, $"copies {shard.Copies}, has {string.Join(' ', shard.Members.Select(static place => place.Replica.Value))}");
             }
         }
 

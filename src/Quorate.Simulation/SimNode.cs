@@ -67,7 +67,7 @@ public sealed partial class SimNode : INodeHost
     /// <summary>True once its log is damaged, or gone: nothing mends that.</summary>
     public bool HasDamagedLog { get; private set; }
 
-    /// <summary>True if it has found damage that nothing mends, or was taken out of service for it.</summary>
+    /// <summary>True if it has found damage that nothing mends, or was taken out of service for good.</summary>
     public bool IsLost { get; private set; }
 
     /// <summary>True after <see cref="Stop"/>, until it is down.</summary>
@@ -173,7 +173,7 @@ public sealed partial class SimNode : INodeHost
     /// <summary>Its disk was replaced by an old image of it.</summary>
     internal void MarkForgetful() => IsForgetful = true;
 
-    /// <summary>Takes a damaged node out of service, as long as nothing can mend it.</summary>
+    /// <summary>Takes it out of service for good: nothing starts it again.</summary>
     internal void Retire()
     {
         IsLost = true;

@@ -165,6 +165,54 @@ public sealed record CrashInElections : CrashFault
     };
 }
 
+/// <summary>Crashes just after a step of a move or a split: of the node that has taken it, or of another one that has a part in the next.</summary>
+public sealed record CrashInSteps : CrashFault
+{
+    /// <summary>Out of 100 steps, how many are met.</summary>
+    public int Percent { get; init; } = 5;
+
+    internal override void Start(SimCluster cluster, Prng random, long end)
+    {
+        long calmUntil = 0; // A start replays steps, and each crash makes for more of them.
+        cluster.Changed += (node, change) =>
+        {
+            bool isStep = change.Name is "copy-moves" or "replica-created" or "snapshot-installed" or "membership-changed" or "replica-removed" or "replica-left" or "shard-split";
+            if (!isStep || cluster.Now < calmUntil || cluster.Now >= end || !random.Chance(Percent, 100)) { return; }
+            calmUntil = cluster.Now + ((long)Down.TotalMicroseconds / 2);
+            cluster.After(AnySpan(random, 10, TimeSpan.FromMilliseconds(100)), () =>
+            {
+                SimNode? victim = random.Below(4) switch { 0 => cluster.LeaderOf(change.Shard), 1 => cluster.LeaderOf(ShardId.Cluster), _ => cluster.Nodes[node] };
+                if (victim is not null && cluster.Now < end && Fell(cluster, random, victim)) { cluster.Strike("P1", "crash-after-step", victim.Index); }
+            });
+        };
+    }
+}
+
+/// <summary>Most voters of the cluster's own group are down for long. Groups that have a majority on the other nodes go on, by a map that grows old.</summary>
+public sealed record ClusterGroupOutage : SimFault
+{
+    /// <summary>When it begins.</summary>
+    public TimeSpan At { get; init; } = TimeSpan.FromSeconds(5);
+
+    /// <summary>How long it lasts, unless other faults start the nodes.</summary>
+    public TimeSpan For { get; init; } = TimeSpan.FromMinutes(2);
+
+    /// <inheritdoc/>
+    public override ImmutableArray<string> Rows => ["P2"];
+
+    internal override void Start(SimCluster cluster, Prng random, long end) => cluster.After((long)At.TotalMicroseconds, () =>
+    {
+        if (cluster.Now >= end || cluster.LeaderOf(ShardId.Cluster)?.Core?.Placements() is not { Voters: var voters }) { return; }
+        foreach (SimNode node in cluster.Nodes.Where(node => voters.Contains(node.Id)).OrderBy(_ => random.Next()).Take((voters.Length + 1) / 2))
+        {
+            node.Crash(SimCrash.LoseUnsynced, isSilent: true);
+            cluster.After((long)For.TotalMicroseconds, node.Start);
+        }
+
+        cluster.Strike("P2", "cluster-group-loses-majority", forMicros: (long)For.TotalMicroseconds);
+    });
+}
+
 /// <summary>Nodes that are stopped as an operator does: one, or all in turn.</summary>
 public sealed record GracefulStops : SimFault
 {

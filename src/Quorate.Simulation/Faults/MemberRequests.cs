@@ -20,6 +20,7 @@ public sealed record MemberRequests : SimFault
 {
     private const long CheckMicros = 100_000;
     private const long PatienceMicros = 3_000_000;
+    private const int FewestToLoseOne = 4; // Members that may hold copies.
 
     private readonly SortedSet<ulong> _given = [];
     private readonly SortedSet<ulong> _voters = [];
@@ -32,6 +33,12 @@ public sealed record MemberRequests : SimFault
     /// <summary>Mean time between two requests.</summary>
     public TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(4);
 
+    /// <summary>
+    /// Machines are gone for good, with their disks: one at a time breaks, and those of removed members are switched off as soon as that is answered. So the operator removes only who is
+    /// broken or empty. Keyspaces must have three copies or more. Default: false.
+    /// </summary>
+    public bool LosesMachines { get; init; }
+
     /// <inheritdoc/>
     public override ImmutableArray<string> Rows => ["O1", "O2"];
 
@@ -42,6 +49,7 @@ public sealed record MemberRequests : SimFault
         var client = new SimEtcdClient(cluster.EtcdOf(ShardId.First), random.Split(1));
         Every(cluster, random, Interval, end, () => Ask(cluster, client, random));
         Every(cluster, random, Interval, end, () => Tell(cluster, random));
+        if (LosesMachines) { Every(cluster, random, 5 * Interval, end, () => LoseMachine(cluster, random)); }
         CheckAgain();
 
         void CheckAgain() => cluster.After(CheckMicros, () =>
@@ -50,6 +58,24 @@ public sealed record MemberRequests : SimFault
             CheckAgreement(cluster);
             CheckAgain();
         });
+    }
+
+    // The cluster replaces what it can of a broken machine by itself. Only then it is removed, which frees the groups that all members hold.
+    internal override void Mend(SimCluster cluster, TimeSpan within)
+    {
+        if (!LosesMachines) { return; }
+        var client = new SimEtcdClient(cluster.EtcdOf(ShardId.First), cluster.StreamFor($"{Name} mends"));
+        cluster.RunUntil(
+            c =>
+            {
+                if (_isBusy || c.LeaderOf(ShardId.Cluster)?.Core?.Placements() is not { } report) { return false; }
+                if (report.Nodes.FirstOrDefault(member => NodeOf(c, member.Node).IsLost) is not { Node: var lost }) { return true; }
+                NodeId[] able = [.. report.Nodes.Where(static member => member is { IsVoter: true, Mode: not MemberMode.Leaving }).Select(static member => member.Node)];
+                bool waits = report.Table.All.Any(shard => shard.Copies > 0 && shard.On(lost) is not null && able.Any(node => shard.Wanted.All(wanted => wanted.Node != node)));
+                if (!waits) { Remove(c, client, lost.Value); }
+                return false;
+            },
+            within);
     }
 
     internal override void Finish(SimCluster cluster)
@@ -88,6 +114,9 @@ public sealed record MemberRequests : SimFault
                 break;
             case 3 or 4 when !status.Learners.IsEmpty:
                 Promote(cluster, client, cluster.Nodes.First(node => node.Id == status.Learners[0]), isDead: random.Chance(1, 2));
+                break;
+            case 5 or 6 when LosesMachines:
+                if (leader.Placements() is { } report && report.Nodes.FirstOrDefault(member => MayGo(cluster, report, member)) is { } going) { Remove(cluster, client, going.Node.Value); }
                 break;
             case 5 or 6 when status.Members.Length > 2:
                 Remove(cluster, client, random.Chance(1, 3) ? status.LeaderNode.Value : some);
@@ -157,8 +186,27 @@ public sealed record MemberRequests : SimFault
         {
             cluster.Strike(isLeader ? "O2" : "O1", "member-is-removed");
             _removed.Add(id);
+            if (LosesMachines) { NodeOf(cluster, new(id)).Retire(); }
         }, static () => { });
     }
+
+    private static bool MayGo(SimCluster cluster, PlacementReport report, NodeFacts member) =>
+        NodeOf(cluster, member.Node).IsLost || (member.Mode == MemberMode.Leaving && report.CopiesOn(member.Node) == 0);
+
+    // Not before all groups have got over the last one: two at once are more than three copies survive.
+    private static void LoseMachine(SimCluster cluster, Prng random)
+    {
+        if (cluster.LeaderOf(ShardId.Cluster)?.Core?.Placements() is not { } report) { return; }
+        bool isWhole = report.Nodes.All(member => !NodeOf(cluster, member.Node).IsLost) && report.Table.All.All(shard => AreThree(shard.Wanted) && AreThree(shard.Members));
+        if (!isWhole || report.Nodes.Count(static member => member is { IsVoter: true, Mode: not MemberMode.Leaving }) < FewestToLoseOne) { return; }
+        SimNode victim = NodeOf(cluster, report.Nodes[random.Below(report.Nodes.Length)].Node);
+        cluster.Strike("P1", "machine-is-lost", victim.Index);
+        victim.Retire();
+
+        bool AreThree(ImmutableArray<Placement> holders) => holders.Count(static holder => holder.Part == ReplicaPart.Voter) >= 3 && holders.All(holder => !NodeOf(cluster, holder.Node).IsLost);
+    }
+
+    private static SimNode NodeOf(SimCluster cluster, NodeId id) => cluster.Nodes[(int)id.Value - 1];
 
     private void Call<TRequest, TResponse>(
         SimCluster cluster, SimEtcdClient client, Rpc<TRequest, TResponse> method, TRequest request, Action<TResponse> done, Action refused, Action? ended = null)

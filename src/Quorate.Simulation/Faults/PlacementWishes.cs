@@ -19,12 +19,15 @@ public sealed record PlacementWishes : SimFault
     /// <summary>Now and then all members are to hold a keyspace. Default: true.</summary>
     public bool WantsAll { get; init; } = true;
 
+    /// <summary>Some keyspaces are to have a single copy. Default: true.</summary>
+    public bool WantsOne { get; init; } = true;
+
     /// <inheritdoc/>
     public override ImmutableArray<string> Rows => [];
 
     internal override void Start(SimCluster cluster, Prng random, long end)
     {
-        for (int i = 1; i <= cluster.Options.Keyspaces; i++) { Ask(cluster, random, new KvCommand.KeyspaceCopies($"served-{i}", i % 3 == 0 ? 1 : 3)); }
+        for (int i = 1; i <= cluster.Options.Keyspaces; i++) { Ask(cluster, random, new KvCommand.KeyspaceCopies($"served-{i}", i % 3 == 0 && WantsOne ? 1 : 3)); }
         Every(cluster, random, Interval, end, () =>
         {
             if (cluster.LeaderOf(ShardId.Cluster)?.Core is not { Map.Placements: { } table } leader) { return; }
@@ -33,7 +36,7 @@ public sealed record PlacementWishes : SimFault
             int keyspace = random.Below(cluster.Options.Keyspaces + 1);
             KvCommand? wish = random.Below(6) switch
             {
-                0 or 1 => new KvCommand.KeyspaceCopies(keyspace == 0 ? KeyspaceRules.DefaultName : $"served-{keyspace}", random.Below(5) switch { 0 when WantsAll => 0, 1 => 1, 2 => 5, _ => 3 }),
+                0 or 1 => new KvCommand.KeyspaceCopies(keyspace == 0 ? KeyspaceRules.DefaultName : $"served-{keyspace}", random.Below(5) switch { 0 when WantsAll => 0, 1 when WantsOne => 1, 2 => 5, _ => 3 }),
                 2 or 3 when left > FewestLeft => new KvCommand.MemberSetMode(some, MemberMode.Leaving, 0),
                 4 => new KvCommand.MemberSetMode(some, MemberMode.Maintenance, random.Between(500, 5_000)),
                 _ => new KvCommand.MemberSetMode(some, MemberMode.Full, 0),

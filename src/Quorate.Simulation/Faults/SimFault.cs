@@ -12,8 +12,8 @@ public abstract record SimFault
     /// <summary>The names of all that a plan may have.</summary>
     public static ImmutableSortedSet<string> Names { get; } =
     [
-        nameof(BitRot), nameof(BitRotEverywhere), nameof(BrokenConnections), nameof(ClockDrift), nameof(ClockJumps),
-        nameof(CrashCandidates), nameof(CrashInElections), nameof(CrashInIo), nameof(CrashLeader), nameof(CrashLoops), nameof(CrashNodes),
+        nameof(BitRot), nameof(BitRotEverywhere), nameof(BrokenConnections), nameof(ClockDrift), nameof(ClockJumps), nameof(ClusterGroupOutage),
+        nameof(CrashCandidates), nameof(CrashInElections), nameof(CrashInIo), nameof(CrashInSteps), nameof(CrashLeader), nameof(CrashLoops), nameof(CrashNodes),
         nameof(DirectoryErrors), nameof(DiskErrors), nameof(Flapping), nameof(FullDisks), nameof(GracefulStops), nameof(GroupSplits),
         nameof(InterruptedSnapshots), nameof(KeyspaceChanges), nameof(LateRequests), nameof(LeaderIsolation), nameof(LeaderWithClients), nameof(LossyNetwork),
         nameof(LostDisks), nameof(LostFiles), nameof(MemberRequests), nameof(MembershipChanges), nameof(Partitions), nameof(PlacementChanges), nameof(PlacementWishes),
@@ -29,6 +29,11 @@ public abstract record SimFault
 
     /// <summary>True if nothing that it has asked for may happen any more. Default: true.</summary>
     internal virtual bool IsIdle => true;
+
+    /// <summary>Does what is left to an operator once all is healed, within a span of simulated time. Default: nothing.</summary>
+    internal virtual void Mend(SimCluster cluster, TimeSpan within)
+    {
+    }
 
     /// <summary>Checks what it did, on the healed cluster whose replicas agree. Default: nothing.</summary>
     internal virtual void Finish(SimCluster cluster)

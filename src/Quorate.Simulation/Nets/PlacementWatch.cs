@@ -11,6 +11,7 @@ internal sealed class PlacementWatch
 {
     private readonly SimCluster _cluster;
     private readonly Dictionary<(ShardId, string Replica), int> _created = [];
+    private readonly Dictionary<(ShardId, string Replica), NodeId> _placed = []; // A first voter votes though its node may never get to create it.
     private readonly Dictionary<(int Node, ShardId), (int Life, string[] Voters)> _groups = [];
     private readonly Dictionary<ShardId, int> _fewest = []; // Voters that were ever wanted.
     private readonly HashSet<NodeId> _left = [];
@@ -35,6 +36,7 @@ internal sealed class PlacementWatch
         foreach (ShardPlacements shard in table.All)
         {
             _fewest[shard.Shard] = Math.Min(shard.Wanted.Count(static placement => placement.Part == ReplicaPart.Voter), _fewest.GetValueOrDefault(shard.Shard, int.MaxValue));
+            foreach (Placement wanted in shard.Wanted) { _placed[(shard.Shard, wanted.Replica.ToString())] = wanted.Node; }
             foreach (Placement leaving in shard.Wanted.Where(placement => placement.Part == ReplicaPart.None && shard.On(placement.Node) is not null)) { _inTheWay.Add((shard.Shard, leaving.Replica.ToString())); }
         }
 
@@ -81,7 +83,7 @@ internal sealed class PlacementWatch
         _groups[(node, change.Shard)] = (life, voters);
     }
 
-    private NodeId PlaceOf(ShardId shard, string replica) => _created.TryGetValue((shard, replica), out int node) ? SimNode.IdOf(node) : NodeId.None;
+    private NodeId PlaceOf(ShardId shard, string replica) => _created.TryGetValue((shard, replica), out int node) ? SimNode.IdOf(node) : _placed.GetValueOrDefault((shard, replica));
 
     private static string Field(NodeEvent change, string name) =>
         change.Detail.Split(' ').First(part => part.StartsWith(name + "=", StringComparison.Ordinal))[(name.Length + 1)..];

@@ -46,6 +46,9 @@ internal static class RedisScenario
         };
     }
 
+    /// <summary>Clients of any kind, for a keyspace with several groups.</summary>
+    public static RedisWorkload AnyClients(Prng random) => InOneSlot(Create(random.Below(Kinds), random));
+
     private static RedisWorkload InOneSlot(RedisWorkload workload) => workload is RedisTransactionWorkload lists ? lists with { Prefix = "{t}" } : workload;
 
     private static SimPlan SpreadEverywhere(ulong seed)

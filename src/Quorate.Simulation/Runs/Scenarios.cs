@@ -59,6 +59,7 @@ public static class Scenarios
         new("operators", "Members are added, promoted and removed over the etcd API.", NarrowScenarios.Operators),
         new("placements", "Keyspaces leave nodes and come back, while members come and go and nodes die.", NarrowScenarios.Placements),
         new("planner", "A cluster with fewer copies than nodes places them itself, while members come, leave, are emptied, get lost and return.", NarrowScenarios.Planner),
+        new("scale", "All of scale-out at once: groups on 5 to 9 nodes move and are split, members join, leave and are lost for good, nodes die between any two steps.", ScaleScenario.Plan),
         new("hundred", "A cluster grows to a hundred nodes; copies spread over them, and a zone is lost, while members are emptied and nodes die.", HundredScenario.Plan),
         new("users", "Permissions are given and taken away while their users write and read.", NarrowScenarios.Users),
         new("candidates", "Power cuts of nodes that campaign, on slow disks.", NarrowScenarios.Candidates),

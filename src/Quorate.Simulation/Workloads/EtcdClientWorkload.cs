@@ -73,7 +73,7 @@ public abstract record EtcdClientWorkload : SimWorkload
         {
             NodeId place = node.Id;
             bool isMember = cluster.LeaderOf(Shard)?.Core?.StatusOf(Shard)?.Members.Any(member => member.Node == place) ?? false;
-            if (!isMember) { continue; }
+            if (!isMember || node.IsLost) { continue; }
             RangeResponse? response = null;
             node.Do(_ => door.Servers[node.Index].Serve(Rpcs.Range.Path, request.ToByteArray(), 1_000_000, (error, bytes) =>
             {
