@@ -10,9 +10,6 @@ seconds=${1:-10} numbers=${2:-1 10 100 1000}
 url="http://127.0.0.1:$port" admin="http://127.0.0.1:$((port + 20))"
 BENCH_QUORATE_FLAGS="--listen-admin-urls $admin ${BENCH_QUORATE_FLAGS:-}"
 
-# ticks PID: hundredths of a second of CPU that it has used. The name of the process, in brackets, may have spaces.
-ticks() { sed 's/.*) //' "/proc/$1/stat" | awk '{print $12 + $13}'; }
-
 # files PID: how many it has open.
 files() { ls "/proc/$1/fd" | wc -l; }
 

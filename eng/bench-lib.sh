@@ -98,3 +98,46 @@ peak() { awk '/^VmHWM/ {printf "%d", $2 / 1024}' "/proc/$1/status"; }
 
 # memory PID: resident MiB, and of it MiB that are no mapped files.
 memory() { awk '/^VmRSS/ {rss = $2} /^RssAnon/ {anon = $2} END {printf "%d %d\n", rss / 1024, anon / 1024}' "/proc/$1/status"; }
+
+# ticks PID: hundredths of a second of CPU that it has used. The name of the process, in brackets, may have spaces.
+ticks() { sed 's/.*) //' "/proc/$1/stat" | awk '{print $12 + $13}'; }
+
+# create_placed FIRST LAST: keyspaces bench-FIRST to bench-LAST, with three copies each, in the cluster of $urls.
+create_placed() {
+  local i attempt one
+  for one in ${urls//,/ }; do wait_ready "$one" 60 >/dev/null; done
+  for ((i = $1; i <= $2; i++)); do
+    # Refused until all members have told what they can do.
+    for ((attempt = 0; ; attempt++)); do
+      quorate keyspace create "bench-$i" --copies 3 --endpoints "$urls" >/dev/null 2>"$work/refusal" && break
+      if ((attempt == 300)); then cat "$work/refusal" >&2; return 1; fi
+      sleep 0.2
+    done
+  done
+}
+
+# status: where copies are, as JSON, in the cluster that begins at $port.
+status() { quorate cluster status --format json --endpoints "http://127.0.0.1:$port" || true; }
+
+# is_settled MEMBERS: every copy is where it should be, and so many members hold their part.
+is_settled() {
+  status | python3 -c '
+import json, sys
+s = json.load(sys.stdin)
+lacking = [k for k in ("moving", "under_replicated", "without_majority") if int(s.get(k, 0))]
+holding = [m for m in s.get("members", []) if int(m.get("bytes", 0)) and not m.get("is_learner")]
+sys.exit(bool(lacking or s.get("next")) or len(holding) < int(sys.argv[1]))' "$1"
+}
+
+# wait_settled MEMBERS: until that is so for as long as members need to tell each other what they hold ($SETTLE seconds, 7). Prints the milliseconds to the beginning of that time.
+wait_settled() {
+  local begin since now
+  begin=$(date +%s%N) since=0
+  while :; do
+    now=$(date +%s%N)
+    if is_settled "$1"; then ((since > 0)) || since=$now; else since=0; fi
+    if ((since > 0 && now - since > ${SETTLE:-7} * 1000000000)); then echo $(((since - begin) / 1000000)); return 0; fi
+    if ((now - begin > 600000000000)); then echo "copies do not come to rest" >&2; return 1; fi
+    sleep 0.2
+  done
+}

@@ -9,31 +9,6 @@ puts=${1:-2000} keyspaces=${2:-56} rate=${3:-300}
 . eng/bench-lib.sh
 url="http://127.0.0.1:$port"
 
-status() { quorate cluster status --format json --endpoints "$url" || true; }
-
-# is_settled MEMBERS: every copy is where it should be, and so many members hold their part.
-is_settled() {
-  status | python3 -c '
-import json, sys
-s = json.load(sys.stdin)
-lacking = [k for k in ("moving", "under_replicated", "without_majority") if int(s.get(k, 0))]
-holding = [m for m in s.get("members", []) if int(m.get("bytes", 0)) and not m.get("is_learner")]
-sys.exit(bool(lacking or s.get("next")) or len(holding) < int(sys.argv[1]))' "$1"
-}
-
-# wait_settled MEMBERS: until that is so for as long as members need to tell each other what they hold. Prints the milliseconds to the beginning of that time.
-wait_settled() {
-  local begin since now
-  begin=$(date +%s%N) since=0
-  while :; do
-    now=$(date +%s%N)
-    if is_settled "$1"; then ((since > 0)) || since=$now; else since=0; fi
-    if ((since > 0 && now - since > 7000000000)); then echo $(((since - begin) / 1000000)); return 0; fi
-    if ((now - begin > 600000000000)); then echo "copies do not come to rest" >&2; return 1; fi
-    sleep 0.2
-  done
-}
-
 # load FILE: rounds until there is a file $work/stop; a line of results each.
 load() {
   until [ -e "$work/stop" ]; do
@@ -42,10 +17,7 @@ load() {
 }
 
 start_cluster quorate "$port" $((port + 10)) 7
-for ((i = 0; i < 7; i++)); do wait_ready "http://127.0.0.1:$((port + i))" 60 >/dev/null; done
-# Refused until all members have told what they can do.
-until quorate keyspace create bench-1 --copies 3 --endpoints "$url" >/dev/null 2>&1; do sleep 0.2; done
-for ((i = 2; i <= keyspaces; i++)); do quorate keyspace create "bench-$i" --copies 3 --endpoints "$url" >/dev/null; done
+create_placed 1 "$keyspaces"
 quorate bench put --keyspaces "$keyspaces" --clients 32 --value-size 4096 --distribution sequential --total $((puts * keyspaces)) --warm-up 0 --endpoints "$url" >/dev/null
 wait_settled 7 >/dev/null
 quorate keyspace list --format json --endpoints "$url" >"$work/before.json"

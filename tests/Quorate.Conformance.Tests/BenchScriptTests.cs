@@ -12,6 +12,7 @@ public sealed class BenchScriptTests
     [InlineData("bench-etcd.sh", "0.3 1", "| 1 | events to 10 watches of a key | 8 |", "| etcd | 3,000 |")]
     [InlineData("bench-size.sh", "3000 512 0.3 1 quorate", "## quorate: 3000 of 3000 keys", "Restart after kill -9")]
     [InlineData("bench-groups.sh", "2", "| 1 |", "| 3 |")] // Its second load begins cold: on a busy machine 0.3 s were over before it was connected.
+    [InlineData("bench-nodes.sh", "2 1 4 2", "| members |", "| 4 | 2 |")]
     public void A_script_prints_its_table(string script, string arguments, string first, string last)
     {
         Tool.Find("curl");
