@@ -5,10 +5,14 @@ using Quorate.StateMachines.Structures;
 
 namespace Quorate.Simulation;
 
-/// <summary>Holds groups of Redis keyspaces to having one owner for each slot: whoever has given it away changes no key there, by no later entry of its log, on no node.</summary>
+/// <summary>
+/// Holds groups of Redis keyspaces to having one owner for each slot: whoever has given it away changes no key there, by no later entry of its log, on no node. Nor does it forget those keys
+/// while one of the new group's first voters, which still has its vote, has had no replica.
+/// </summary>
 internal sealed class SlotWatch(SimCluster cluster)
 {
     private readonly Dictionary<ShardId, List<(int Slot, ulong Entry)>> _given = [];
+    private readonly Dictionary<ShardId, List<ReplicaPlace>> _lacking = []; // Of groups that splits have made: first voters of which nothing was heard yet.
     private LogIndex _applying;
 
     /// <summary>A machine, of whichever node, does what an entry says.</summary>
@@ -20,11 +24,39 @@ internal sealed class SlotWatch(SimCluster cluster)
     /// <summary>A node tells of a change of its state.</summary>
     public void Heard(int node, NodeEvent change)
     {
-        if (change.Name != "shard-split" || !change.Detail.EndsWith("state=done", StringComparison.Ordinal)) { return; }
-        Dictionary<string, string> fields = change.Detail.Split(' ').Select(static part => part.Split('=')).ToDictionary(static part => part[0], static part => part[1]);
-        if (!_given.TryGetValue(change.Shard, out List<(int Slot, ulong Entry)>? given)) { _given[change.Shard] = given = []; }
-        given.Add((int.Parse(fields["slot"], CultureInfo.InvariantCulture), ulong.Parse(fields["index"], CultureInfo.InvariantCulture)));
+        if (node < 0) { return; }
+        if (change.Name == "replica-created" && !_lacking.ContainsKey(change.Shard) && cluster.Nodes[node].Core?.Keyspaces.Find(change.Shard)?.SplitInto(change.Shard) is { } split)
+        {
+            _lacking[change.Shard] = [.. split.Voters];
+        }
+
+        // Whatever it tells of the shard shows that it has it: one that died when its replica was just whole never tells that it was created.
+        List<ReplicaPlace>? lacking = _lacking.GetValueOrDefault(change.Shard);
+        lacking?.RemoveAll(voter => voter.Node == SimNode.IdOf(node));
+        switch (change.Name)
+        {
+            case "membership-changed": lacking?.RemoveAll(voter => !Field(change, "voters").Split(',').Contains(voter.Replica.ToString())); break;
+            case "shard-split" when Field(change, "state") == "done": Gave(change); break;
+            case "shard-split" when Field(change, "state") == "trimmed": Trimmed(change); break;
+            default: break;
+        }
     }
+
+    private void Gave(NodeEvent change)
+    {
+        if (!_given.TryGetValue(change.Shard, out List<(int Slot, ulong Entry)>? given)) { _given[change.Shard] = given = []; }
+        given.Add((int.Parse(Field(change, "slot"), CultureInfo.InvariantCulture), ulong.Parse(Field(change, "index"), CultureInfo.InvariantCulture)));
+    }
+
+    private void Trimmed(NodeEvent change)
+    {
+        var child = new ShardId(ulong.Parse(Field(change, "child"), CultureInfo.InvariantCulture));
+        List<ReplicaPlace> lacking = _lacking.GetValueOrDefault(child, []);
+        cluster.Demand(lacking.Count == 0, SimNet.Protocol, $"{change.Shard} forgets what it gave to {child}, whose voters on {string.Join(", ", lacking.Select(static voter => voter.Node))} do not have it");
+    }
+
+    private static string Field(NodeEvent change, string name) =>
+        change.Detail.Split(' ').First(part => part.StartsWith(name + "=", StringComparison.Ordinal))[(name.Length + 1)..];
 
     private void Changed(ShardId shard, ReadOnlySpan<byte> key, ReadOnlySpan<byte> name)
     {

@@ -25,5 +25,11 @@ internal static partial class PlantedBugs
             "MemberStore.Find(store, founder.Id) is not null;") { Scenario = "operators" },
         new("removed-id-is-forgotten", 0, MemberStore,
             "store.Put(Key(RemovedKind, id, key), [Format]);", "") { Scenario = "operators" },
+        new("a-second-adoption-overwrites-the-records", 0, "src/Quorate.Replication/HostCommand.cs",
+            "if (command is not [0, AdoptKind, ..] || before.State != ClusterRecordsState.Awaited) { return before; }", "if (command is not [0, AdoptKind, ..]) { return before; }")
+        {
+            Test = new(UnitTests, "Quorate.Tests.Replication.HostCommandTests.A_second_adoption_changes_nothing",
+                "the leader must change in the one moment of the adoption, and a record between the two that are asked for"),
+        },
     ];
 }

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.Replication;
+using Quorate.StateMachines;
+using Quorate.Tests.StateMachines;
 using Xunit;
 
 namespace Quorate.Tests.Replication;
@@ -49,6 +51,24 @@ public sealed class HostCommandTests
         }
 
         Assert.Same(check, Apply([0, 99, 1], check));
+    }
+
+    // Goal: the records of members and keyspaces are taken over once. A second leader may have asked for it too, and what has changed in between stays.
+    [Fact]
+    public void A_second_adoption_changes_nothing()
+    {
+        var frozen = new CheckedStore(Catalog.Cluster.Create());
+        frozen.Put([0x10, 1], "frozen"u8);
+        ReadOnlyMemory<byte> adopt = HostCommand.Adopt(frozen, [0x10], [0x11]);
+        var store = new CheckedStore(Catalog.Cluster.Create());
+        ClusterRecordsPlace kept = HostCommand.Apply(adopt.Span, Voters, ClusterRecordsPlace.InitiallyOf(ShardId.Cluster), store);
+        Assert.Equal(ClusterRecordsState.Kept, kept.State);
+        Assert.True(store.TryGet([0x10, 1], out ReadOnlySpan<byte> value) && value.SequenceEqual("frozen"u8));
+
+        store.Put([0x10, 1], "changed"u8);
+        ClusterRecordsPlace after = HostCommand.Apply(adopt.Span, Voters, kept, store);
+        Assert.True(store.TryGet([0x10, 1], out value) && value.SequenceEqual("changed"u8));
+        Assert.Same(kept, after);
     }
 
     // Goal: steps of splits are read as they were written, and nothing else is taken for one.
