@@ -43,11 +43,11 @@ internal static class KeyspaceCommand
             Description = "Which keys: allkeys-lru, allkeys-lfu, allkeys-random, volatile-lru, volatile-lfu, volatile-random, volatile-ttl.",
             HelpName = "policy",
         };
-        var groups = new Option<int>("--groups")
+        var groups = new Option<string>("--groups")
         {
-            Description = "Spread its keys over so many Raft groups, so that all members share its writes. Only of the kind redis. Default: 1.",
+            Description = "Spread its keys over so many Raft groups, so that all members share its writes; auto: four or more for each member. Only of the kind redis. Default: 1.",
             HelpName = "number",
-            DefaultValueFactory = static _ => 1,
+            DefaultValueFactory = static _ => "1",
         };
         Option<string> copies = Copies();
         var (endpoints, timeout, format) = (Common.ClusterEndpoints(), Common.Timeout(), Common.Format());
@@ -63,10 +63,11 @@ internal static class KeyspaceCommand
             string created = parsed.GetValue(name)!;
             TimeSpan wait = Common.TimeoutOf(parsed, timeout);
             using RpcClient client = Common.Client(parsed, endpoints);
-            if (parsed.GetValue(groups) < 1) { throw new CliException(ExitCode.Usage, $"--groups is {parsed.GetValue(groups)}; a keyspace has 1 or more. Nothing was done."); }
-            if (parsed.GetValue(kind) != Catalog.KeyValue.Name || parsed.GetValue(groups) > 1) { await DemandKindsAsync(client, wait, cancellationToken); }
+            int? given = GroupCount.Parse(parsed.GetValue(groups)!);
+            if (parsed.GetValue(kind) != Catalog.KeyValue.Name || given != 1) { await DemandKindsAsync(client, wait, cancellationToken); }
             int wanted = CopiesOf(parsed.GetValue(copies));
             if (wanted > 0) { await DemandPlacesAsync(client, wait, cancellationToken); }
+            int count = given ?? await GroupCount.ChooseAsync(client, wait, cancellationToken);
             KeyspaceResponse response = await VerbCalls.CallAsync(
                 client, Rpcs.KeyspaceCreate, new KeyspaceCreateRequest
                 {
@@ -75,7 +76,7 @@ internal static class KeyspaceCommand
                     Kind = parsed.GetValue(kind),
                     MaxMemory = BytesOf(parsed.GetValue(limit)),
                     MaxMemoryPolicy = parsed.GetValue(policy) ?? "",
-                    Groups = parsed.GetValue(groups),
+                    Groups = count,
                     Copies = wanted,
                 },
                 wait, isWrite: true, cancellationToken);
@@ -85,7 +86,7 @@ internal static class KeyspaceCommand
             await VerbCalls.CallAsync(inside, Rpcs.AuthStatus, new AuthStatusRequest(), wait, isWrite: false, cancellationToken);
             EndpointAccess access = endpoints.Access(parsed);
             await Task.WhenAll(Common.EndpointUris(parsed, endpoints).Select(endpoint => WaitFor(created, access, endpoint, wait, cancellationToken)));
-            Tell(parsed, format, response, $"keyspace {created} created, shard {response.Shard}");
+            Tell(parsed, format, response, $"keyspace {created} created, shard {response.Shard}{(given is null ? $", {count} groups" : "")}");
             return (int)ExitCode.Ok;
         });
         return verb;
