@@ -57,3 +57,28 @@ tests:
           - exp_labels: {severity: warning, job: quorate, instance: a, door: etcd}
             exp_annotations:
               summary: more than 1 % of the etcd requests to a fail
+  - interval: 1m
+    input_series:
+      - {series: 'quorate_shards_without_majority{job="quorate", instance="a"}', values: '0x19 2x10'}
+      - {series: 'quorate_shards_without_majority{job="quorate", instance="b"}', values: '0x19 2x10'}
+      - {series: 'quorate_shards_without_majority{job="quorate", instance="cut-off"}', values: '9x30'}
+      - {series: 'quorate_shards_under_replicated{job="quorate", instance="a"}', values: '0x4 5x25'}
+      - {series: 'quorate_shards_under_replicated{job="quorate", instance="b"}', values: '0x4 5x25'}
+      - {series: 'quorate_shards_under_replicated{job="quorate", instance="cut-off"}', values: '9x30'}
+    alert_rule_test:
+      - {eval_time: 19m, alertname: QuorateShardsWithoutMajority}
+      - eval_time: 22m
+        alertname: QuorateShardsWithoutMajority
+        exp_alerts:
+          - exp_labels: {severity: critical, job: quorate}
+            exp_annotations:
+              summary: 2 groups of quorate have no majority, and stand still
+              description: quorate cluster status shows which, and who holds them. Start those members with their data directories.
+      - {eval_time: 18m, alertname: QuorateShardsUnderReplicated}
+      - eval_time: 21m
+        alertname: QuorateShardsUnderReplicated
+        exp_alerts:
+          - exp_labels: {severity: warning, job: quorate}
+            exp_annotations:
+              summary: 5 groups of quorate lack copies
+              description: quorate cluster status shows what is on its way, and quorate cluster plan what is next. Bring silent members back, or replace them.

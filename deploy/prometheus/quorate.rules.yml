@@ -23,6 +23,21 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer"
           description: The others go on. Until it is back, fewer failures can be survived.
+      # Each member tells of the whole cluster, and one that is cut off misses everybody: so the median counts.
+      - alert: QuorateShardsWithoutMajority
+        expr: ceil(quantile by (job) (0.5, quorate_shards_without_majority)) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} groups of {{ $labels.job }} have no majority, and stand still"
+          description: quorate cluster status shows which, and who holds them. Start those members with their data directories.
+      - alert: QuorateShardsUnderReplicated
+        expr: ceil(quantile by (job) (0.5, quorate_shards_under_replicated)) > 0
+        for: 15m # Longer than --replace-after, 10 minutes by default: only then are copies made anew.
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} groups of {{ $labels.job }} lack copies"
+          description: quorate cluster status shows what is on its way, and quorate cluster plan what is next. Bring silent members back, or replace them.
       - alert: QuorateDiskNearlyFull
         expr: quorate_disk_nearly_full == 1
         for: 1m
