@@ -458,6 +458,15 @@ public sealed partial class NodeCore : IDisposable
     public void Place(PlacementChange.Place change) =>
         FindReplica(Map.Keeper)?.Propose(new HostRequest(static _ => { }) { Shard = Map.Keeper, Command = HostCommand.Place(change) });
 
+    /// <summary>Asks that a copy moves, as the planner does. Once that is done, <see cref="Map"/> shows whether it has begun.</summary>
+    public void Move(PlacementChange.Move move, Action<RequestOutcome> completed)
+    {
+        ArgumentNullException.ThrowIfNull(completed);
+        if (_isStopping) { completed(RequestOutcome.Stopping); }
+        else if (FindReplica(Map.Keeper) is { } keeper) { keeper.Propose(new HostRequest(completed) { Shard = keeper.Shard, Command = HostCommand.Move(move) }); }
+        else { completed(RequestOutcome.NoShard); }
+    }
+
     /// <summary>Where copies are, and what is done about it; null before the cluster's map has begun, and if this node takes no part in it.</summary>
     public PlacementReport? Placements()
     {

@@ -107,6 +107,47 @@ public sealed class PlacementTests
         Do(cluster, Shard, new KvCommand.Put("k"u8.ToArray(), "w"u8.ToArray()), stays);
     }
 
+    // Goal: a node sends no more of copies than it may in a second, and a copy waits for that. Method: who takes all that is allowed gets the limit; then every node is made to have sent
+    // three seconds' worth too much, and a copy is moved.
+    [Fact]
+    public void Copies_are_sent_no_faster_than_allowed()
+    {
+        const int Piece = 64 * 1024;
+        long limit = new PlacementConfig().MoveBytesPerSecond;
+        using var cluster = SimCluster.Start(7, Options with { Nodes = 4, PlacesCopies = true, LogRetainBytes = 1_000, FlushEntries = 20 });
+        Fill(cluster);
+        Do(cluster, ShardId.Cluster, new KvCommand.KeyspaceCopies("a", 3));
+        for (byte key = 0; key < 100; key++) { Do(cluster, Shard, new KvCommand.Put(new byte[] { key }, new byte[100])); } // The log is too short for a new member.
+        cluster.RunUntil(c => Placed() is { Members.Length: 3 } placed && placed.Wanted.SequenceEqual(placed.Members) && c.ReplicasAgree(), TimeSpan.FromSeconds(30));
+
+        NodeCore leader = cluster.LeaderOf(Shard)!.Core!;
+        TakeAll(leader); // What it has saved up.
+        long taken = 0;
+        long until = cluster.Now + 2_000_000;
+        cluster.RunUntil(c => (taken += TakeAll(leader)) >= 0 && c.Now >= until, TimeSpan.FromSeconds(3));
+        Assert.InRange(taken, 1.9 * limit, 2.1 * limit);
+        Assert.True(leader.MaySend(ShardId.First, Piece), "what all members hold is held up");
+
+        SimNode receiver = cluster.Nodes.Single(node => Placed().On(node.Id) is null);
+        NodeId giver = Placed().Wanted.First(placement => placement.Node != leader.Config.Node).Node;
+        until = cluster.Now + 1_500_000;
+        cluster.RunUntil(c => c.Now >= until, TimeSpan.FromSeconds(2));
+        foreach (SimNode node in cluster.Nodes) { Assert.True(node.Core!.MaySend(Shard, (int)(4 * limit))); }
+        long asked = cluster.Now;
+        receiver.Do(core => core.Move(new(Shard, Placed().WantedAt, receiver.Id, giver), static outcome => Assert.Equal(RequestOutcome.Done, outcome)));
+        cluster.RunUntil(_ => ValueOf(receiver) == "v", TimeSpan.FromSeconds(30));
+        Assert.InRange(cluster.Now - asked, 2_900_000, 4_000_000);
+
+        ShardPlacements Placed() => cluster.LeaderOf(ShardId.Cluster)!.Core!.Map.Placements!.Find(Shard)!;
+
+        long TakeAll(NodeCore core)
+        {
+            long bytes = 0;
+            while (bytes < 2 * limit && core.MaySend(Shard, Piece)) { bytes += Piece; }
+            return bytes;
+        }
+    }
+
     // A keyspace with a value, on all nodes. Gives one that leads neither it nor the cluster, if there is any.
     private static SimNode Fill(SimCluster cluster)
     {
