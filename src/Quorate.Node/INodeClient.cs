@@ -120,6 +120,9 @@ public interface INodeClient
     /// <summary>Where copies are, and what is done about it; null as long as the cluster has no map of it, or this node knows none.</summary>
     ValueTask<PlacementReport?> PlacementsAsync() => default;
 
+    /// <summary>Asks that a copy moves. If that is done, <see cref="PlacementsAsync"/> shows whether it has begun.</summary>
+    ValueTask<RequestOutcome> MoveAsync(PlacementChange.Move move) => new(RequestOutcome.NoShard);
+
     /// <summary>How other members are asked for what this one does not show. Null: they cannot be.</summary>
     ICallConnections? Calls => null;
 

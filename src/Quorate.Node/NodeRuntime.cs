@@ -222,6 +222,26 @@ public sealed class NodeRuntime : INodeClient, IReaderThread, IAsyncDisposable
     }
 
     /// <inheritdoc/>
+    public async ValueTask<RequestOutcome> MoveAsync(PlacementChange.Move move)
+    {
+        var done = new TaskCompletionSource<RequestOutcome>(TaskCreationOptions.RunContinuationsAsynchronously);
+        try
+        {
+            await CallAsync(core =>
+            {
+                core.Move(move, outcome => done.TrySetResult(outcome));
+                return true;
+            }).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException)
+        {
+            return RequestOutcome.Stopping;
+        }
+
+        return await done.Task.ConfigureAwait(false); // NodeCore completes it, at its end at the latest.
+    }
+
+    /// <inheritdoc/>
     public ICallConnections? Calls => _network;
 
     /// <inheritdoc/>

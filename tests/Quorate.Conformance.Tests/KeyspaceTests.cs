@@ -35,6 +35,28 @@ public sealed class KeyspaceTests
         Check(etcdctl, ports, lease.Split(' ')[1]);
     }
 
+    // Goal: a copy goes where an operator wants it, with its keys, and its files leave the member that had it; what cannot be done is refused with the reason.
+    [Fact]
+    public void An_operator_moves_a_copy()
+    {
+        using var ports = new KeyspacePorts(3);
+        ports.Cluster.StartAll();
+        string main = ports.Cluster.Endpoints;
+        WaitUntil(() => Tool.Quorate("keyspace", "create", "a", "--copies", "1", "--endpoints", main).ExitCode == 0, "the cluster chooses places");
+        Tool.Quorate("kv", "put", "k", "v", "--keyspace", "a", "--endpoints", main).Succeeded();
+        string[] directories = [.. ports.Directories(2)];
+        int from = Array.FindIndex(directories, Directory.Exists);
+        int to = (from + 1) % 3;
+        WaitUntil(() => Move(2).ExitCode == 0, "the move begins"); // Not before the new group has told its members.
+        WaitUntil(() => Directory.Exists(directories[to]) && !Directory.Exists(directories[from]), "the copy has moved");
+        Assert.EndsWith("v", Tool.Quorate("kv", "get", "k", "--keyspace", "a", "--endpoints", main).Succeeded().TrimEnd(), StringComparison.Ordinal);
+        Tool.Result refused = Move(1);
+        Assert.Equal(3, refused.ExitCode);
+        Assert.Contains("is on all members", refused.Error, StringComparison.Ordinal);
+
+        Tool.Result Move(int shard) => Tool.Quorate("shard", "move", $"{shard}", "--from", $"n{from}", "--to", $"n{to}", "--endpoints", main, "--timeout", "60");
+    }
+
     // Goal: what is deleted while a node is down is gone there too once it is back, files and all; a keyspace of the same name is new.
     [Fact]
     public void A_deleted_keyspace_is_gone_everywhere()

@@ -98,6 +98,10 @@ internal static class Rpcs
     public static Rpc<MemberModeRequest, MemberModeResponse> MemberMode { get; } =
         new("placementpb.Placements", "SetMode", MemberModeResponse.Parser);
 
+    /// <summary>Begins to move a copy of a group from one member to another.</summary>
+    public static Rpc<ShardMoveRequest, ShardMoveResponse> ShardMove { get; } =
+        new("placementpb.Placements", "Move", ShardMoveResponse.Parser);
+
     /// <summary>Deletes a keyspace and all it holds.</summary>
     public static Rpc<KeyspaceDeleteRequest, KeyspaceResponse> KeyspaceDelete { get; } =
         new("keyspacepb.Keyspaces", "Delete", KeyspaceResponse.Parser);

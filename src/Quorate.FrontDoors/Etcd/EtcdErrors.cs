@@ -185,6 +185,9 @@ internal static class EtcdErrors
     /// <summary>A member cannot be emptied.</summary>
     public static EtcdError CannotLeave(string reason) => Of(GrpcStatus.FailedPrecondition, reason);
 
+    /// <summary>A copy is not moved; see <see cref="MoveRules"/>.</summary>
+    public static EtcdError CannotMove(string reason) => Of(GrpcStatus.FailedPrecondition, reason);
+
     /// <summary>Keys, watches and leases were asked of a keyspace of another kind.</summary>
     public static EtcdError OtherKind(string keyspace, string kind) => Of(
         GrpcStatus.FailedPrecondition,

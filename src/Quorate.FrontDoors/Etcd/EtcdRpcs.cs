@@ -110,6 +110,8 @@ internal static class EtcdRpcs
             static (s, r, c) => s.PlacementStatus(r, c)),
         Unary("/placementpb.Placements/SetMode", "/v3/placement/mode", EtcdAccess.Root, MemberModeRequest.Parser,
             static (s, r, c) => s.SetMemberMode(r, c)),
+        Unary("/placementpb.Placements/Move", "/v3/placement/move", EtcdAccess.Root, ShardMoveRequest.Parser,
+            static (s, r, c) => s.ShardMove(r, c)),
         Unary("/keyspacepb.Keyspaces/Delete", "/v3/keyspace/delete", EtcdAccess.Root, KeyspaceDeleteRequest.Parser,
             static (s, r, c) => s.KeyspaceDelete(r, c)),
         Unary("/keyspacepb.Keyspaces/List", "/v3/keyspace/list", EtcdAccess.ByRequest, KeyspaceListRequest.Parser, static (s, r, c) => s.KeyspaceList(r, c)),

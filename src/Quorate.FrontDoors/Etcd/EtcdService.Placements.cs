@@ -29,13 +29,7 @@ internal sealed partial class EtcdService
         var response = new PlacementStatusResponse { Header = ClusterHeader(), FeatureLevel = _node.Level };
         response.Lacking.AddRange(_node.MemberLevels.Where(static member => !(member.Level >= FeatureLevel.Newest)).Select(static member => member.Name.Length > 0 ? member.Name : member.Node.Value.ToString("x", null)));
         if (await _node.PlacementsAsync().ConfigureAwait(false) is not { } report) { return EtcdResult.Of(response); }
-        ReadResult read = await _node.ReadAsync(_node.ClusterShard, ReadLevel.Local, call.Stop).ConfigureAwait(false);
-        Dictionary<NodeId, string> names = [];
-        if (read.View is { } view)
-        {
-            using (view) { names = MemberQueries.All(view).ToDictionary(static member => new NodeId(member.Id), static member => member.Name); }
-        }
-
+        Dictionary<NodeId, string> names = NamesIn(await _node.ReadAsync(_node.ClusterShard, ReadLevel.Local, call.Stop).ConfigureAwait(false));
         PlacementAnswer.Fill(response, report, node => names.GetValueOrDefault(node, ""), NameOf, MostNotable);
         return EtcdResult.Of(response);
     }
@@ -54,6 +48,37 @@ internal sealed partial class EtcdService
 
         EtcdResult result = await ProposeToCluster(new KvCommand.MemberSetMode(request.Id, mode, request.Milliseconds), call).ConfigureAwait(false);
         return result.Error is not null ? result : EtcdResult.Of(new MemberModeResponse { Header = ClusterHeader() });
+    }
+
+    // The step is one like the planner's: it does nothing if the shard's places have changed since they were judged, and the map tells whether it did.
+    public async ValueTask<EtcdResult> ShardMove(ShardMoveRequest request, EtcdCall call)
+    {
+        if (!IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
+        if (_node.Level < FeatureLevel.Copies) { return EtcdErrors.NotEverywhere("moves of copies", FeatureLevel.Copies, _node.MemberLevels); }
+        (IReadView? view, EtcdError? denied) = await Read(ReadLevel.Linearizable, call, allowedOnLearner: false, KvNeeds.Root).ConfigureAwait(false);
+        if (view is null) { return denied!; }
+        view.Dispose();
+        ReadResult read = await _node.ReadAsync(_node.ClusterShard, ReadLevel.Linearizable, call.Stop).ConfigureAwait(false);
+        if (read.View is null) { return EtcdErrors.Of(read.Outcome); }
+        Dictionary<NodeId, string> names = NamesIn(read);
+        if (await _node.PlacementsAsync().ConfigureAwait(false) is not { } report) { return EtcdErrors.ClusterRecordsMove; }
+        (ShardId shard, NodeId from, NodeId to) = (new(request.Shard), new(request.From), new(request.To));
+        if (MoveRules.Objection(report, _node.Keyspaces.Find(shard), shard, from, to, node => names.GetValueOrDefault(node, "")) is { } objection) { return EtcdErrors.CannotMove(objection); }
+
+        Term term = BeginProposal();
+        RequestOutcome outcome = await _node.MoveAsync(new(shard, report.Table.Find(shard)!.WantedAt, to, from)).ConfigureAwait(false);
+        if (FailureOf(outcome, term) is { } error) { return error; }
+        if (await _node.PlacementsAsync().ConfigureAwait(false) is not { } after) { return EtcdErrors.Of(RequestOutcome.Unknown); }
+        return after.Table.Find(shard) is { } placed && placed.On(to) is not null && placed.On(from) is null
+            ? EtcdResult.Of(new ShardMoveResponse { Header = ClusterHeader() })
+            : EtcdErrors.CannotMove("the group's places or the members have changed meanwhile, and nothing was done; look at quorate cluster status, and try again");
+    }
+
+    // Ends the read.
+    private static Dictionary<NodeId, string> NamesIn(ReadResult read)
+    {
+        using IReadView? view = read.View;
+        return view is null ? [] : MemberQueries.All(view).ToDictionary(static member => new NodeId(member.Id), static member => member.Name);
     }
 
     // Where a new keyspace begins; none if all members hold it. Nothing is begun that could not be whole.

@@ -7,6 +7,8 @@ namespace Quorate.FrontDoors.Etcd;
 /// <summary>What a node knows of copies, as a message.</summary>
 internal static class PlacementAnswer
 {
+    private const int MostCopies = 7; // That a keyspace can be given. Each write goes to all, and more of them add little safety.
+
     /// <summary>The words for <see cref="PlacementReason"/>.</summary>
     public static string WordOf(PlacementReason reason) => reason == PlacementReason.FullDisk ? "full-disk" : reason.ToString().ToLowerInvariant();
 
@@ -32,6 +34,11 @@ internal static class PlacementAnswer
             .Take(mostNotable).Select(group => About(group, report, keyspaceName)));
         response.Next.AddRange(report.Plan.Steps.Select(step => new PlannedStep { Keyspace = keyspaceName(step.Shard), Reason = WordOf(step.Reason), To = step.To.Value, From = step.From.Value, Bytes = step.Bytes }));
         response.Next.AddRange(report.Plan.Leaders.Select(step => new PlannedStep { Keyspace = keyspaceName(step.Shard), Reason = "leader", To = step.To.Value, From = step.From.Value }));
+        if (report.Nodes.Count(static member => member is { IsVoter: true, Mode: not MemberMode.Leaving }) <= MostCopies) { return; }
+
+        // The first of several groups is on all members, whatever is wanted of the others.
+        response.OnTooMany.AddRange(groups.GroupBy(group => keyspaceName(group.Shard.Shard), StringComparer.Ordinal)
+            .Where(static keyspace => keyspace.All(static group => group.Shard.Copies == 0)).Take(mostNotable).Select(static keyspace => keyspace.Key));
     }
 
     private static MemberPlacement About(NodeFacts member, PlacementReport report, Func<NodeId, string> memberName) => new()

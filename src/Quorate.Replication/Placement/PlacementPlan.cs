@@ -175,7 +175,7 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
 
     private static bool IsOff((long Above, long Share) node, PlacementLimits limits) => Int128.Abs(node.Above) * 100 > (Int128)node.Share * limits.GapPercent;
 
-    private static bool IsAsSpread(PlanDraft draft, ShardPlacements shard, NodeId from, NodeId to)
+    internal static bool IsAsSpread(PlanDraft draft, ShardPlacements shard, NodeId from, NodeId to)
     {
         NodeId[] holders = PlanDraft.HoldersOf(shard);
         return draft.Zones.Excess([.. holders.Where(holder => holder != from), to], shard.Copies) <= draft.Zones.Excess(holders, shard.Copies);

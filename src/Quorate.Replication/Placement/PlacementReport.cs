@@ -84,6 +84,9 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
     /// <summary>How far a shard's copies are that are on their way, as their senders have told last. Not there: it has not begun, or lacks only the end of the log.</summary>
     public IEnumerable<SentCopy> SentOf(ShardId shard) => Nodes.SelectMany(static member => member.Load?.Sent ?? []).Where(copy => copy.Shard == shard);
 
+    /// <summary>True if a shard's copies are spread over zones no worse once one of them has moved.</summary>
+    public bool IsAsSpread(ShardPlacements shard, NodeId from, NodeId to) => PlacementPlan.IsAsSpread(new(Table, Nodes, Limits), shard, from, to);
+
     /// <summary>Where a new shard is to begin: the members that can get a copy, by the same rules as all others; fewer if there are not so many.</summary>
     public ImmutableArray<NodeId> PlacesFor(ShardId shard, int copies)
     {

@@ -5,19 +5,21 @@ using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Kv;
+using Quorate.Members;
 
 namespace Quorate.Keyspaces;
 
-/// <summary><c>quorate shard list|show|split</c>.</summary>
+/// <summary><c>quorate shard list|show|move|split</c>.</summary>
 internal static class ShardCommand
 {
     private static readonly TimeSpan BetweenLooks = TimeSpan.FromMilliseconds(50);
 
     /// <summary>Creates the verb.</summary>
     public static Command Create() => new Verb(
-        "shard", "Show the Raft groups of keyspaces, and split one of a keyspace that has several.", "quorate shard list", "quorate shard show 4", "quorate shard split 4")
+        "shard", "Show the Raft groups of keyspaces, move a copy of one, and split one of a keyspace that has several.",
+        "quorate shard list", "quorate shard show 4", "quorate shard move 4 --from a --to d", "quorate shard split 4")
     {
-        List(), Show(), Split(),
+        List(), Show(), Move(), Split(),
     };
 
     private static Verb List()
@@ -50,6 +52,35 @@ internal static class ShardCommand
             TextWriter output = parsed.InvocationConfiguration.Output;
             if (Common.IsJson(parsed, format)) { KvOutput.Json(output, found[0].Shard); }
             else { Write(output, found); }
+            return (int)ExitCode.Ok;
+        });
+        return verb;
+    }
+
+    private static Verb Move()
+    {
+        Argument<ulong> number = Number();
+        var from = new Option<string>("--from") { Description = "The member that gives up its copy: its name, or its id as member list shows it.", HelpName = "member", Required = true };
+        var to = new Option<string>("--to") { Description = "The member that gets one first.", HelpName = "member", Required = true };
+        var (endpoints, timeout, format) = (Common.ClusterEndpoints(), Common.Timeout(), Common.Format());
+        var verb = new Verb(
+            "move",
+            "Begin to move a copy of a shard that has a number of copies. It is not pinned there: balance may move it later. Exit code 3, with the reason, if it cannot be moved, 5 if the outcome is unknown.",
+            "quorate shard move 4 --from a --to d")
+        {
+            number, from, to, endpoints, timeout, format,
+        };
+        verb.SetAction(async (parsed, cancellationToken) =>
+        {
+            (ulong moved, TimeSpan wait) = (parsed.GetValue(number), Common.TimeoutOf(parsed, timeout));
+            using RpcClient client = Common.Client(parsed, endpoints);
+            Member giver = await MemberCalls.FindAsync(client, parsed.GetValue(from)!, wait, cancellationToken);
+            Member taker = await MemberCalls.FindAsync(client, parsed.GetValue(to)!, wait, cancellationToken);
+            ShardMoveResponse response = await VerbCalls.CallAsync(
+                client, Rpcs.ShardMove, new ShardMoveRequest { Shard = moved, From = giver.ID, To = taker.ID }, wait, isWrite: true, cancellationToken);
+            TextWriter output = parsed.InvocationConfiguration.Output;
+            if (Common.IsJson(parsed, format)) { KvOutput.Json(output, response); }
+            else { output.WriteLine($"shard {moved} moves from {giver.Name} to {taker.Name}; how far it is: quorate cluster status"); }
             return (int)ExitCode.Ok;
         });
         return verb;

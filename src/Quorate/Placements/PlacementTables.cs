@@ -7,6 +7,8 @@ namespace Quorate.Placements;
 /// <summary>Where copies are, in words.</summary>
 internal static class PlacementTables
 {
+    private const int MostNamed = 3; // Keyspaces in one line.
+
     /// <summary>What people look at first: who is there, what is missing, what moves.</summary>
     public static void WriteStatus(TextWriter output, PlacementStatusResponse status)
     {
@@ -32,6 +34,13 @@ internal static class PlacementTables
         if (status.Voters.Count > 0 && status.Voters.Count < status.Members.Count(static member => !member.IsLearner))
         {
             output.WriteLine($"members and keyspaces change by a majority of {Names(status, status.Voters)}; who of them is lost or leaves passes its vote on");
+        }
+
+        if (status.OnTooMany.Count > 0)
+        {
+            string names = string.Join(", ", status.OnTooMany.Take(MostNamed)) + (status.OnTooMany.Count > MostNamed ? " and others" : "");
+            output.WriteLine(
+                $"warning: {names} {(status.OnTooMany.Count == 1 ? "is" : "are")} on all members, and each write goes to more than seven; fewer do: quorate keyspace update {status.OnTooMany[0]} --copies 5");
         }
 
         if (status.Notable.Count == 0) { return; }

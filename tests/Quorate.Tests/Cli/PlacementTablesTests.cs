@@ -1,5 +1,8 @@
+using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Placements;
+using Quorate.Replication;
+using Quorate.Tests.Replication;
 using Xunit;
 
 namespace Quorate.Tests.Cli;
@@ -38,6 +41,23 @@ public sealed class PlacementTablesTests
         PlacementStatusResponse status = StatusOf(members: 3, voters: 3);
         status.Next.AddRange(reasons.Select(static reason => new PlannedStep { Keyspace = "big", Reason = reason, To = 2, From = 1 }));
         Assert.Contains(told, TextOf(status), StringComparison.Ordinal);
+    }
+
+    // Goal: beyond seven members a keyspace that is on all of them is warned of; not one whose first group alone is. Method: a letter is the keyspace of a shard; only the last shard may have a number of copies.
+    [Theory]
+    [InlineData(7, "ab", 0, null)]
+    [InlineData(8, "a", 3, null)]
+    [InlineData(8, "aa", 3, null)]
+    [InlineData(8, "aa", 0, "warning: a is on all members")]
+    [InlineData(8, "abb", 3, "warning: a is on all members")]
+    [InlineData(8, "abcd", 0, "warning: a, b, c and others are on all members")]
+    public void What_is_on_more_than_seven_members_is_warned_of(int members, string keyspaces, int copiesOfLast, string? warning)
+    {
+        PlacementReport report = new PlannedCluster(members, keyspaces.Length, copies: 0).Report();
+        report = report with { Table = report.Table.With(report.Table.Find(new((ulong)keyspaces.Length))! with { Copies = copiesOfLast }) };
+        var status = new PlacementStatusResponse();
+        PlacementAnswer.Fill(status, report, static _ => "", shard => $"{keyspaces[(int)shard.Value - 1]}", mostNotable: 100);
+        Assert.Equal(warning, TextOf(status).Split('\n').SingleOrDefault(static line => line.StartsWith("warning", StringComparison.Ordinal))?.Split(", and each")[0]);
     }
 
     private static PlacementStatusResponse StatusOf(int members, int voters)

@@ -53,6 +53,7 @@ public class EtcdAuthTests
         ["Keyspaces/List"] = "denied",
         ["Placements/Status"] = "denied",
         ["Placements/SetMode"] = "denied",
+        ["Placements/Move"] = "denied",
         ["Maintenance/Status"] = "user",
         ["Maintenance/Alarm"] = "user",
         ["Maintenance/Defragment"] = "denied",
