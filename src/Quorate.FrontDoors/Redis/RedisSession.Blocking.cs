@@ -43,7 +43,7 @@ internal sealed partial class RedisSession
         {
             if (TryLeave())
             {
-                Keep(words); // He waits anew there.
+                Keep(time > 0 ? WaitTime.With(spec, words, Left()) : words); // He waits there for the rest of his time.
                 return;
             }
 

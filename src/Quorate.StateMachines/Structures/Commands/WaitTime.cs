@@ -1,3 +1,6 @@
+using System.Globalization;
+using System.Text;
+
 namespace Quorate.StateMachines.Structures;
 
 /// <summary>How long a command waits for something to come. The machine only checks it: it never waits, and answers null where there is nothing.</summary>
@@ -13,9 +16,22 @@ public static class WaitTime
     public static long? Of(CommandSpec spec, Arguments words)
     {
         if ((spec.Flags & CommandFlags.Blocking) == 0) { return null; }
-        bool isOfStream = spec.Name is "xread" or "xreadgroup";
-        int at = isOfStream ? IndexOfBlock(words) : spec.Name is "blmpop" or "bzmpop" ? 1 : words.Count - 1;
-        return at > 0 && Read(words[at], inSeconds: !isOfStream, out long milliseconds) is null ? milliseconds : null;
+        int at = IndexOf(spec, words);
+        return at > 0 && Read(words[at], inSeconds: !IsOfStream(spec), out long milliseconds) is null ? milliseconds : null;
+    }
+
+    /// <summary>The same command with another time, of a millisecond at least: 0 would be for ever.</summary>
+    /// <param name="spec">Its line in the table.</param>
+    /// <param name="words">Its words, which have a time: see <see cref="Of"/>.</param>
+    /// <param name="milliseconds">How long it is to wait.</param>
+    public static Arguments With(CommandSpec spec, Arguments words, long milliseconds)
+    {
+        byte[][] all = [.. Enumerable.Range(0, words.Count).Select(i => words[i].ToArray())];
+        decimal time = Math.Max(1, milliseconds) / (IsOfStream(spec) ? 1m : 1000m);
+        all[IndexOf(spec, words)] = Encoding.ASCII.GetBytes(time.ToString(CultureInfo.InvariantCulture));
+        var changed = new Arguments();
+        changed.Set(all);
+        return changed;
     }
 
     /// <summary>Checks a time of seconds, or of milliseconds. What is wrong with it is the reply.</summary>
@@ -37,12 +53,16 @@ public static class WaitTime
         return milliseconds < 0 ? Errors.TimeoutNegative : null;
     }
 
+    private static bool IsOfStream(CommandSpec spec) => spec.Name is "xread" or "xreadgroup";
+
+    private static int IndexOf(CommandSpec spec, Arguments words) => IsOfStream(spec) ? IndexOfBlock(words) : spec.Name is "blmpop" or "bzmpop" ? 1 : words.Count - 1;
+
     private static int IndexOfBlock(Arguments words)
     {
         for (int i = 1; i + 1 < words.Count; i++)
         {
-            if (System.Text.Ascii.EqualsIgnoreCase(words[i], "STREAMS"u8)) { break; }
-            if (System.Text.Ascii.EqualsIgnoreCase(words[i], "BLOCK"u8)) { return i + 1; }
+            if (Ascii.EqualsIgnoreCase(words[i], "STREAMS"u8)) { break; }
+            if (Ascii.EqualsIgnoreCase(words[i], "BLOCK"u8)) { return i + 1; }
         }
 
         return 0;

@@ -1,3 +1,4 @@
+using System.Text;
 using Quorate.Core;
 using Quorate.FrontDoors.Redis;
 using Quorate.Node;
@@ -151,7 +152,26 @@ public sealed class AwayGroupTests
         Assert.Equal("*2 $1 d $1 x", await popped);
     }
 
-    // Goal: the same where he waits at another member: that sends him on, and does not let him wait where nobody hears of the key any more.
+    // Goal: whose connection goes on at another member waits there for what is left of his time, however often that happens.
+    [Theory]
+    [InlineData("BLPOP d 1000", "^\\*3 \\$5 BLPOP \\$1 d \\$\\d \\d{1,3}(\\.\\d+)? $")]
+    [InlineData("XREAD BLOCK 1000000 STREAMS d 0", "^\\*6 \\$5 XREAD \\$5 BLOCK \\$\\d \\d{1,6} \\$7 STREAMS \\$1 d \\$1 0 $")]
+    [InlineData("BLPOP d 0", "^\\*3 \\$5 BLPOP \\$1 d \\$1 0 $")]
+    public async Task Who_waits_takes_the_rest_of_his_time_along(string command, string sentOn)
+    {
+        var client = new DoorClient(_keyspace);
+        Task waiting = client.Session.TakeAsync(DoorClient.Words(command)).AsTask();
+        while (!_keyspace.Blocked.HasAny) { await Task.Delay(1, TestContext.Current.CancellationToken); }
+        await Task.Delay(20, TestContext.Current.CancellationToken);
+        _node.SendsClientsOn = true;
+        _node.Away.Add(new(2));
+        _keyspace.LookForLeft();
+        await waiting.WaitAsync(TimeSpan.FromMinutes(1), TestContext.Current.CancellationToken);
+        string told = Encoding.Latin1.GetString(client.Session.TellNext([])!.Value.Span);
+        Assert.Matches(sentOn, told[told.IndexOf('*', StringComparison.Ordinal)..].Replace("\r\n", " ", StringComparison.Ordinal));
+    }
+
+    // Goal: where he waits at another member, that one sends him on, and does not let him wait where nobody hears of the key any more.
     [Fact]
     public async Task A_group_leaves_the_member_where_others_let_their_clients_wait()
     {

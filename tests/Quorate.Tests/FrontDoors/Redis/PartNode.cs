@@ -1,6 +1,8 @@
+using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.FrontDoors.Redis;
 using Quorate.Node;
+using Quorate.Node.Peers;
 using Quorate.Replication;
 
 namespace Quorate.Tests.FrontDoors.Redis;
@@ -24,6 +26,11 @@ internal sealed class PartNode(SpreadNode all, RedisKeyspace other) : INodeClien
         get => this;
         set { }
     }
+
+    /// <summary>Its clients go on at another member once it lacks the first group.</summary>
+    public bool SendsClientsOn { get; set; }
+
+    public ICallConnections? Calls => SendsClientsOn ? new NoConnections() : null;
 
     public ClusterId Cluster => all.Cluster;
 
@@ -54,4 +61,16 @@ internal sealed class PartNode(SpreadNode all, RedisKeyspace other) : INodeClien
     public ShardStatus? StatusOf(ShardId shard) => Shows(shard) ? all.StatusOf(shard) : null;
 
     public ValueTask<bool> HandOverAsync(ShardId shard, NodeId to) => all.HandOverAsync(shard, to);
+
+    private sealed class NoConnections : ICallConnections
+    {
+        public ImmutableArray<NodeId> Peers => [];
+
+        public Action<CallConnection>? Taker
+        {
+            set { }
+        }
+
+        public CallConnection? Connect(NodeId peer) => null;
+    }
 }
