@@ -13,15 +13,11 @@ namespace Quorate.Replication;
 /// </summary>
 public sealed partial class NodeCore : IDisposable
 {
-    private const int FullFrameBytes = 4 * 1024 * 1024;
     internal const string WalDirectory = "wal";
 
     private readonly INodeHost _host;
-    private readonly SortedList<NodeId, ByteWriter> _frames = [];
     private readonly Queue<(WalBatch Batch, AfterPersist After)> _inFlight = [];
     private readonly Stack<(WalBatch Batch, AfterPersist After)> _idle = [];
-    private readonly List<QueuedCommand> _received = [];
-    private readonly List<ulong> _receivedSequences = [];
     private readonly List<Replica> _noted = []; // See TakeStatuses.
     private readonly Prng _random;
     private List<Replica> _dirty = [];
@@ -39,9 +35,6 @@ public sealed partial class NodeCore : IDisposable
     private readonly SplitFollower _splits;
     private readonly ClusterMove _move;
     private readonly PlacementRunner? _runner;
-    private long _toldTick;
-    private bool _mayHaveStrangers;
-    private long _movedBytes;
 
     private NodeCore(IFileSystem files, ulong directory, NodeConfig config, INodeHost host, ulong session, Prng random)
     {
@@ -197,61 +190,6 @@ public sealed partial class NodeCore : IDisposable
         foreach (Replica replica in _replicas.Values) { replica.TransferToBest(); }
     }
 
-    // Followers do not talk to each other until there is an election, and then it would be too late to tell who has lost its disk.
-    private void GreetStrangers()
-    {
-        if (!_mayHaveStrangers) { return; } // Nearly always, and there may be thousands of replicas.
-        var strangers = new SortedSet<NodeId>();
-        foreach (Replica replica in _replicas.Values)
-        {
-            if (replica.IsVoter) { strangers.UnionWith(replica.NodesOfVoters.Where(node => !_peers.Knows(node))); } // Who has no vote is not asked for one.
-        }
-
-        strangers.Remove(Config.Node);
-        _mayHaveStrangers = strangers.Count > 0;
-        foreach (NodeId stranger in strangers) { PeerFrame.AddGreeting(FrameTo(stranger), wantsAnswer: true); }
-    }
-
-    /// <summary>Takes a frame from a peer whose identity the host has checked. The buffer may be reused when this returns.</summary>
-    /// <returns>False if the frame is malformed: the host closes the connection. Nothing was done with the malformed part.</returns>
-    /// <exception cref="DiskException">The peer is new, and the disk failed to note it. Final.</exception>
-    public bool Receive(NodeId from, ReadOnlyMemory<byte> frame)
-    {
-        if (frame.Length < PeerFrame.HeaderBytes) { return false; }
-        ulong directory = PeerFrame.DirectoryOf(frame.Span);
-        frame = frame[PeerFrame.HeaderBytes..];
-        try
-        {
-            if (!_peers.IsSame(from, directory))
-            {
-                Disown(from, directory);
-                return true;
-            }
-        }
-        catch (DiskException e) when (e.Fault == DiskFault.Full)
-        {
-            return true; // Who cannot be noted is not heard until there is room again.
-        }
-
-        NoteHeard(from);
-        while (!frame.IsEmpty)
-        {
-            if (!PeerFrame.TryNext(ref frame, out PeerItem item, out ReadOnlyMemory<byte> body) || !ReceiveItem(from, item, body))
-            {
-                return false;
-            }
-        }
-
-        return true;
-    }
-
-    /// <summary>The connection to a peer broke: what was sent last may be lost.</summary>
-    public void Disconnected(NodeId peer)
-    {
-        _heard.Remove(peer);
-        foreach (Replica replica in _awake) { replica.Disconnected(peer); } // The others are looked at in turn.
-    }
-
     /// <summary>Takes a command. Followers forward it; retries after a change of leader take effect at most once.</summary>
     public void Propose(ProposeRequest request)
     {
@@ -352,12 +290,6 @@ public sealed partial class NodeCore : IDisposable
         else { request.Complete(false); }
     }
 
-    /// <summary>True while files of replicas that have left this node are yet to be deleted. Any thread.</summary>
-    public bool GivesBack => _keeper.IsBusy;
-
-    /// <summary>True if this node's replica of the shard was removed from its group. Any thread.</summary>
-    public bool IsRemovedFrom(ShardId shard) => _replicas.TryGetValue(shard, out Replica? replica) && replica.IsTombstoned;
-
     /// <summary>First step of a graceful stop: refuses new requests and hands every leadership over to the most advanced follower.</summary>
     public void BeginStop()
     {
@@ -409,27 +341,6 @@ public sealed partial class NodeCore : IDisposable
         _replicas = _replicas.Clear();
     }
 
-    internal ByteWriter FrameTo(NodeId node)
-    {
-        if (!_frames.TryGetValue(node, out ByteWriter? frame))
-        {
-            frame = new(1024);
-            _frames.Add(node, frame);
-        }
-
-        if (frame.Length == 0) { frame.U64(_directory); }
-
-        // A frame must fit the peer's limit: this much, and the largest item on top of it, is far below that.
-        if (frame.Length >= FullFrameBytes)
-        {
-            _host.Send(node, frame.WrittenMemory);
-            frame.Clear();
-            frame.U64(_directory);
-        }
-
-        return frame;
-    }
-
     internal void Run(NodeJob job) => _host.Run(job);
 
     internal void Published(ShardId shard) => _host.Published(shard);
@@ -447,56 +358,6 @@ public sealed partial class NodeCore : IDisposable
 
     /// <summary>Runs the action once all that is in the batch now is durable.</summary>
     internal void AfterBatch(Action action) => _after.Actions.Add(action);
-
-    /// <summary>The replica was removed from its group, and knows it.</summary>
-    internal void HasLeft(Replica replica) => _keeper.Left(replica.Shard);
-
-    /// <summary>The files of a replica here have what one of a new group begins with.</summary>
-    internal void HasHalf(ShardId child) => _keeper.Note(child);
-
-    /// <summary>Asks that a node has a replica of the shard, or gives it up. Whether it comes to that shows in <see cref="Map"/>.</summary>
-    public void Place(PlacementChange.Place change) =>
-        FindReplica(Map.Keeper)?.Propose(new HostRequest(static _ => { }) { Shard = Map.Keeper, Command = HostCommand.Place(change) });
-
-    /// <summary>Asks that a copy moves, as the planner does. Once that is done, <see cref="Map"/> shows whether it has begun.</summary>
-    public void Move(PlacementChange.Move move, Action<RequestOutcome> completed)
-    {
-        ArgumentNullException.ThrowIfNull(completed);
-        if (_isStopping) { completed(RequestOutcome.Stopping); }
-        else if (FindReplica(Map.Keeper) is { } keeper) { keeper.Propose(new HostRequest(completed) { Shard = keeper.Shard, Command = HostCommand.Move(move) }); }
-        else { completed(RequestOutcome.NoShard); }
-    }
-
-    /// <summary>Where copies are, and what is done about it; null before the cluster's map has begun, and if this node takes no part in it.</summary>
-    public PlacementReport? Placements()
-    {
-        if (_runner is null || Level < FeatureLevel.Copies || Map.Placements is not { } table) { return null; }
-        ImmutableArray<NodeFacts> facts = _runner.Facts(table);
-        return new(table, facts, _runner.Plan(table, facts))
-        {
-            Leader = FindReplica(Map.Keeper) is { } keeper ? keeper.PlaceOf(keeper.Leader) : NodeId.None,
-            Voters = [.. FindAny(Map.Keeper)?.NodesOfVoters ?? []],
-            Clock = FindAny(Map.Keeper)?.ClockNow ?? 0,
-            Version = new(table.All.Select(static shard => shard.WantedAt.Value).DefaultIfEmpty().Max()),
-            MovedBytes = _movedBytes,
-            Limits = Config.Placement!.Limits,
-            Asleep = Sleepers,
-        };
-    }
-
-    /// <summary>Votes in the cluster's own group, which this node leads, go to others if they are to: see <see cref="ClusterVotes"/>.</summary>
-    /// <param name="keeper">This node's replica of it.</param>
-    /// <param name="with">Who is to have one, since it is to lead.</param>
-    /// <param name="without">Who is to be removed.</param>
-    /// <returns>True if they go now.</returns>
-    internal bool ShareVotes(Replica keeper, NodeId with = default, NodeId without = default) =>
-        _runner is not null && Map.Placements is { } table && _runner.ShareVotes(keeper, table, with, without);
-
-    /// <summary>Bytes of copies went to a member that has none.</summary>
-    internal void CountMoved(int bytes) => _movedBytes += bytes;
-
-    /// <summary>True if a piece of a copy that goes where it was placed may be sent now. What all members hold is not held up.</summary>
-    internal bool MaySend(ShardId shard, int bytes) => _runner is null || Map.Placements?.Find(shard) is not { Copies: > 0 } || _runner.TryTake(bytes);
 
     internal bool Has(ShardId shard) => _replicas.ContainsKey(shard);
 
@@ -563,128 +424,8 @@ public sealed partial class NodeCore : IDisposable
         if (!Keyspaces.IsDeleted(shard)) { Published(shard); } // Whoever waits for news finds that there will be none.
     }
 
-    /// <summary>
-    /// True if other members go on with commands for a replica that has left. Not with those for the cluster's own group: doors complete their answers from this node's map, which a
-    /// removed member does not hear of any more.
-    /// </summary>
-    internal bool GoesOnElsewhere(ShardId shard) => shard != ShardId.Cluster && !Keyspaces.IsDeleted(shard);
-
-    // Who asks may not know yet that the shard has left this node a moment ago.
-    private bool TryGoOn(ProposeRequest request)
-    {
-        UsedNumbers used = FindAny(request.Shard)?.Used ?? _keeper.UsedOf(request.Shard);
-        return used.Requests is { } numbers && GoesOnElsewhere(request.Shard) && request.TryGoOn(new(Session, numbers.Skip(), used.Applied), wasSent: false);
-    }
-
     private Replica? FindReplica(ShardId shard) =>
         _replicas.TryGetValue(shard, out Replica? replica) && !replica.IsTombstoned ? replica : null;
-
-    // A leader speaks to a replica that does not exist here yet: it was added to the group. It starts empty and learns. Or a
-    // candidate asks for its vote: the leader that added it may never have reached us, and without our vote there is no other.
-    private Replica? Join(ShardId shard, ReplicaId self, int machine)
-    {
-        if (shard != ShardId.First && Config.Bootstrap.All(known => known.Shard != shard))
-        {
-            _keeper.Asked(shard, self);
-            return null;
-        }
-
-        // A map that is filled anew does not say yet what has left.
-        if (Map.Places(shard) || _replicas.GetValueOrDefault(ShardId.Cluster) is { IsMended: false }) { return null; }
-        if (_replicas.ContainsKey(shard) || _isStopping || Config.Machines(shard, machine) is null) { return null; }
-        var descriptor = new ShardDescriptor(shard, machine, []);
-        ReplicaStore.Create(Files, descriptor, self);
-        var replica = new Replica(this, descriptor, self, null, life: 0, _random.Split(shard.Value));
-        AddReplica(replica);
-        Report(shard, "replica-created", $"replica={self}");
-        return replica;
-    }
-
-    private bool ReceiveItem(NodeId from, PeerItem item, ReadOnlyMemory<byte> body)
-    {
-        switch (item)
-        {
-            case PeerItem.Raft:
-                var reader = new ByteReader(body.Span);
-                if (!RaftMessageCodec.TryDecode(ref reader, out RaftMessage? message) || !reader.AtEnd) { return false; }
-                if (message is RequestVote && !_replicas.ContainsKey(message.Shard)) { Probes.JoinedByVote.Hit(); }
-                int machine = Config.Bootstrap.FirstOrDefault(known => known.Shard == message.Shard)?.Machine ?? 0;
-                (_replicas.GetValueOrDefault(message.Shard) ??
-                    (message.IsFromLeader || message is RequestVote ? Join(message.Shard, message.To, machine) : null))?.Step(message, from);
-                return true;
-
-            case PeerItem.Forward:
-                _received.Clear();
-                if (!PeerFrame.TryReadForward(body, out ShardId shard, _received)) { return false; }
-                FindReplica(shard)?.Forwarded(from, _received);
-                return true;
-
-            case PeerItem.ForwardRefused:
-                _receivedSequences.Clear();
-                if (!PeerFrame.TryReadForwardRefused(body.Span, out ShardId refusing, _receivedSequences)) { return false; }
-                FindReplica(refusing)?.ForwardRefused(_receivedSequences);
-                return true;
-
-            case PeerItem.SnapshotOffer:
-                if (!PeerFrame.TryReadOffer(body.Span, out SnapshotOffer? offer) || offer is null) { return false; }
-                (FindReplica(offer.Shard) ?? Join(offer.Shard, offer.To, offer.Machine))?.SnapshotOffered(from, offer);
-                return true;
-
-            case PeerItem.SnapshotChunk:
-                if (!PeerFrame.TryReadChunk(body, out SnapshotChunk chunk)) { return false; }
-                FindReplica(chunk.Shard)?.SnapshotChunkReceived(chunk);
-                return true;
-
-            case PeerItem.SnapshotProgress:
-                if (!PeerFrame.TryReadProgress(body.Span, out SnapshotProgress progress)) { return false; }
-                FindReplica(progress.Shard)?.SnapshotProgressed(progress);
-                return true;
-
-            case PeerItem.Greeting:
-                if (body.Length != 1 || body.Span[0] > 1) { return false; }
-                if (body.Span[0] == 1) { PeerFrame.AddGreeting(FrameTo(from), wantsAnswer: false); }
-                return true;
-
-            case PeerItem.Load:
-                if (NodeLoad.Read(body.Span) is not { } load) { return false; }
-                _runner?.Heard(from, load);
-                return true;
-
-            case PeerItem.LeadElsewhere:
-                if (!PeerFrame.TryReadLeadElsewhere(body.Span, out ShardId led, out NodeId leader)) { return false; }
-                _runner?.LeadElsewhere(led, leader);
-                return true;
-
-            case PeerItem.Disowned:
-                if (!PeerFrame.TryReadDisowned(body.Span, out ulong disowned)) { return false; }
-                if (disowned == _directory && IsTimeToTell())
-                {
-                    Report(default, "disowned", $"by={from} directory={_directory:x16} reason=\"it knows this node by another data " +
-                        "directory: what this node had promised is lost; remove this member and add a new one, at another peer URL\"");
-                }
-
-                return true;
-
-            default:
-                return false;
-        }
-    }
-
-    // It may not vote or acknowledge anything: it no longer knows what it had promised. It is told, so that its operator learns of it.
-    private void Disown(NodeId from, ulong directory)
-    {
-        Probes.Disowned.Hit();
-        if (!IsTimeToTell()) { return; }
-        PeerFrame.AddDisowned(FrameTo(from), directory);
-        Report(default, "peer-disowned", $"node={from} directory={directory:x16} reason=\"it came back without its data directory\"");
-    }
-
-    private bool IsTimeToTell()
-    {
-        if (_toldTick != 0 && Now - _toldTick < 10L * Config.Raft.ElectionTicks) { return false; }
-        _toldTick = Now;
-        return true;
-    }
 
     private List<Replica> TakeDirty()
     {
@@ -727,17 +468,6 @@ public sealed partial class NodeCore : IDisposable
         after.Items.Clear();
         foreach (Action action in after.Actions) { action(); }
         after.Actions.Clear();
-    }
-
-    private void SendFrames()
-    {
-        for (int i = 0; i < _frames.Count; i++)
-        {
-            ByteWriter frame = _frames.GetValueAtIndex(i);
-            if (frame.Length == 0 || (Config.Buggify?.Fires("hold-frame") ?? false)) { continue; }
-            _host.Send(_frames.GetKeyAtIndex(i), frame.WrittenMemory);
-            frame.Clear();
-        }
     }
 
     /// <summary>What may be said once a batch is durable.</summary>

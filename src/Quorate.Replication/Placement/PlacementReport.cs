@@ -19,9 +19,17 @@ public sealed record PlacedGroup(ShardPlacements Shard, ImmutableArray<NodeId> V
 /// <summary>Where copies are and where they are to be, as one node knows it: for people who want to know.</summary>
 /// <param name="Table">The map.</param>
 /// <param name="Nodes">All members.</param>
-/// <param name="Plan">What is to be done next. Who leads the cluster's group does it; the others know the loads of all, too, and come to the same.</param>
-public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFacts> Nodes, PlacementPlan Plan)
+public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFacts> Nodes)
 {
+    /// <summary>
+    /// What is to be done next. Who leads the cluster's group does it; the others know the loads of all, too, and come to the same. Made by whoever asks for it, not by the node's loop: it
+    /// is dear with thousands of groups.
+    /// </summary>
+    public PlacementPlan Plan => field ??= PlacementPlan.Make(Table, Nodes, Limits, Resting);
+
+    /// <summary>Shards whose leader has changed a moment ago.</summary>
+    public IReadOnlySet<ShardId> Resting { get; init; } = ImmutableSortedSet<ShardId>.Empty;
+
     /// <summary>Who leads the cluster's group, or none.</summary>
     public NodeId Leader { get; init; }
 

@@ -23,6 +23,9 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     private bool _isOutage;
     private bool _isLeading;
 
+    /// <summary>Shards that keep their leader for now; a copy.</summary>
+    public IReadOnlySet<ShardId> Resting => _resting.Keys.ToHashSet();
+
     private int SecondTicks => Math.Max(1, 1000 / node.Config.TickMilliseconds);
 
     /// <summary>A tick has passed.</summary>
@@ -126,9 +129,6 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         ];
     }
 
-    /// <summary>What would be done next, as far as this node knows.</summary>
-    public PlacementPlan Plan(PlacementTable table, ImmutableArray<NodeFacts> facts) => PlacementPlan.Make(table, facts, config.Limits, _resting.Keys.ToHashSet());
-
     private void NoteHeard()
     {
         foreach (Placement member in node.Map.Members)
@@ -192,7 +192,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         ulong state = StateOf(facts);
         if (_underWay > 0 || _quiet == (table, state) || facts.Any(static member => member is { IsHeard: true, Load: null })) { return; }
         foreach (ShardId rested in _resting.Where(shard => shard.Value <= node.Now).Select(static shard => shard.Key).ToArray()) { _resting.Remove(rested); }
-        PlacementPlan plan = Plan(table, facts);
+        PlacementPlan plan = PlacementPlan.Make(table, facts, config.Limits, Resting);
         if (plan.IsOutage && !_isOutage) { node.ReportAlarming(default, "outage", "reason=\"so many members are gone at once that nothing they hold is made anew elsewhere\""); }
         _isOutage = plan.IsOutage;
         foreach (PlacementStep step in plan.Steps) { Ask(keeper, step); }

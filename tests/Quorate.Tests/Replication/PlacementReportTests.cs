@@ -84,7 +84,7 @@ public sealed class PlacementReportTests
             new(new MemberTraits(new(2), "", 1)) { Load = new(0, 0, 0, [new(new(7), 4, true)]) },
             new(new MemberTraits(new(3), "", 1)),
         ];
-        Dictionary<ShardId, (NodeId Leader, long Bytes)> held = new PlacementReport(PlacementTable.Empty, nodes, new([], [], IsOutage: false)).Held();
+        Dictionary<ShardId, (NodeId Leader, long Bytes)> held = new PlacementReport(PlacementTable.Empty, nodes).Held();
         Assert.Equal(2, held.Count);
         Assert.Equal((new NodeId(2), 5L), held[new(7)]);
         Assert.Equal((new NodeId(1), 3L), held[new(8)]);
@@ -97,6 +97,6 @@ public sealed class PlacementReportTests
         ImmutableArray<Placement> on = [.. Enumerable.Range(1, 3).Select(static node => new Placement(new((ulong)node), new((ulong)node), ReplicaPart.Voter))];
         PlacementTable table = PlacementTable.Empty.With(new(new(1), on, new(1), [.. on.Take(2)], new(1)) { Copies = 3 });
         ImmutableArray<NodeFacts> nodes = [.. on.Select(static one => new NodeFacts(new MemberTraits(one.Node, "", 1)) { IsVoter = true, Load = new(0, 0, 0, [new(new(1), 1L << 30, false)]) })];
-        Assert.Equal(3, new PlacementReport(table, nodes, new([], [], IsOutage: false)).PlacesFor(new(2), 3).Length);
+        Assert.Equal(3, new PlacementReport(table, nodes).PlacesFor(new(2), 3).Length);
     }
 }

@@ -78,7 +78,7 @@ internal sealed class PlannedCluster
 
     public PlacementPlan Plan() => PlacementPlan.Make(Table, Facts, new(), ImmutableHashSet<ShardId>.Empty);
 
-    public PlacementReport Report() => new(Table, Facts, Plan());
+    public PlacementReport Report() => new(Table, Facts);
 
     private ImmutableArray<NodeFacts> Facts =>
         [
