@@ -35,7 +35,9 @@ internal sealed record GroupChange(ImmutableArray<(MembershipStep Step, ReplicaI
         // Those that are to stay must be able to vote first; the nodes of some may have to give up another replica before that.
         if (promoted.Length > 0 || now.Voters.Any(voters.Contains))
         {
-            int spare = now.Voters.Length + promoted.Length - Math.Min(now.Voters.Length, voters.Length);
+            // A newcomer that is called off may have been the reason why another one was to go: the group does not shrink until the map has heard of that, and may call that one back.
+            bool isHeld = wanted.Any(placement => placement.Part == ReplicaPart.None && !now.IsVoter(placement.Replica));
+            int spare = now.Voters.Length + promoted.Length - (isHeld ? now.Voters.Length : Math.Min(now.Voters.Length, voters.Length));
             ReplicaId[] leaving = [.. now.Voters.Where(id => !voters.Contains(id)).OrderByDescending(isLost)];
             ReplicaId[] demoted = leaving[..Math.Min(leaving.Length, Math.Max(spare, leaving.Count(isLost)))];
             if (promoted.Length + demoted.Length > 0)

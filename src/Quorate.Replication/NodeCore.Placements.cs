@@ -14,7 +14,11 @@ public sealed partial class NodeCore
     public bool IsRemovedFrom(ShardId shard) => _replicas.TryGetValue(shard, out Replica? replica) && replica.IsTombstoned;
 
     /// <summary>The replica was removed from its group, and knows it.</summary>
-    internal void HasLeft(Replica replica) => _keeper.Left(replica.Shard);
+    internal void HasLeft(Replica replica)
+    {
+        _keeper.Left(replica.Shard);
+        Published(replica.Shard); // Whoever waits for news finds that there will be none.
+    }
 
     /// <summary>The files of a replica here have what one of a new group begins with.</summary>
     internal void HasHalf(ShardId child) => _keeper.Note(child);

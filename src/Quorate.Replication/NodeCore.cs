@@ -208,10 +208,10 @@ public sealed partial class NodeCore : IDisposable
         else { request.Complete(RequestOutcome.NoShard, null); }
     }
 
-    /// <summary>What this node has applied of a shard, or null if it has no such shard. Any thread.</summary>
+    /// <summary>What this node has applied of a shard, or null if it has no such shard, or its replica has left and waits for the map. Any thread.</summary>
     /// <exception cref="ObjectDisposedException">The state was just replaced by a snapshot: call again.</exception>
     public IReadView? OpenLocalView(ShardId shard) =>
-        _replicas.TryGetValue(shard, out Replica? replica) && !replica.IsBlank && !replica.IsHalted ? replica.Engine.OpenReadView() : null;
+        _replicas.TryGetValue(shard, out Replica? replica) && !replica.IsBlank && !replica.IsHalted && !(replica.IsTombstoned && Map.Places(shard)) ? replica.Engine.OpenReadView() : null;
 
     /// <summary>Whether this node has a state of the shard to show: not while its replica waits for its first snapshot, or for one in place of damaged files. Any thread.</summary>
     public bool Shows(ShardId shard) =>

@@ -70,7 +70,7 @@ public sealed record ShardMap(ShardId Keeper, KeyspaceList Keyspaces, PlacementT
     public IEnumerable<ShardId>? ChangedSince(ShardMap earlier)
     {
         ArgumentNullException.ThrowIfNull(earlier);
-        if (Keeper != earlier.Keeper || Keyspaces.ChangedSince(earlier.Keyspaces) is not { } keyspaces) { return null; }
+        if (Keeper != earlier.Keeper || earlier.Members.Any(member => !IsMember(member.Node)) || Keyspaces.ChangedSince(earlier.Keyspaces) is not { } keyspaces) { return null; }
         if (Placements is null || earlier.Placements is null) { return Placements == earlier.Placements && Members == earlier.Members ? keyspaces : null; }
         return Placements.ChangedSince(earlier.Placements)?.Union(keyspaces);
     }

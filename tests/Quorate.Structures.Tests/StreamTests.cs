@@ -79,6 +79,8 @@ public sealed class StreamTests
     [InlineData("BLMPOP 0.0001 1 a LEFT", 1L)]
     [InlineData("XREAD BLOCK 20 STREAMS s $", 20L)]
     [InlineData("XREADGROUP GROUP g BLOCK STREAMS s >", null)]
+    [InlineData("XREADGROUP GROUP streams c BLOCK 7 STREAMS s >", 7L)]
+    [InlineData("XREADGROUP GROUP block 5000 BLOCK 7 STREAMS s >", 7L)]
     [InlineData("XREAD STREAMS block 5", null)]
     [InlineData("BLPOP a x", null)]
     [InlineData("LPOP a", null)]

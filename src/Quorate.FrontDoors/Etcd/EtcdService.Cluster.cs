@@ -11,6 +11,8 @@ namespace Quorate.FrontDoors.Etcd;
 // etcdserverpb.Cluster: the members; and Maintenance's MoveLeader, which is about them too.
 internal sealed partial class EtcdService
 {
+    private const int MostRemovalAttempts = 40; // Two seconds: well within the five that etcdctl waits.
+
     public async ValueTask<EtcdResult> MemberList(MemberListRequest request, EtcdCall call)
     {
         ReadLevel level = request.Linearizable ? ReadLevel.Linearizable : ReadLevel.Local;
@@ -57,8 +59,7 @@ internal sealed partial class EtcdService
 
     public async ValueTask<EtcdResult> MemberRemove(MemberRemoveRequest request, EtcdCall call)
     {
-        (_, EtcdError? error) = await ProposeMember(new KvCommand.MemberRemove(request.ID), call).ConfigureAwait(false);
-        if (error is not null) { return error; }
+        if (await ProposeRemoval(request.ID, call).ConfigureAwait(false) is { } error) { return error; }
         var response = new MemberRemoveResponse { Header = ClusterHeader() };
         await AddMembersNow(response.Members, call).ConfigureAwait(false);
         return EtcdResult.Of(response);
@@ -73,6 +74,19 @@ internal sealed partial class EtcdService
         return to == _node.Node || await _node.HandOverAsync(_shard, to).ConfigureAwait(false)
             ? EtcdResult.Of(new MoveLeaderResponse())
             : EtcdErrors.LeaderTransferTimedOut;
+    }
+
+    // Groups follow a change of the members, and tell the map a moment later. Who promotes one member and removes the other at once is not refused for that moment.
+    private async ValueTask<EtcdError?> ProposeRemoval(ulong id, EtcdCall call)
+    {
+        bool isLast = false;
+        for (int attempt = 1; ; attempt++)
+        {
+            (_, EtcdError? error) = await ProposeMember(new KvCommand.MemberRemove(id), call).ConfigureAwait(false);
+            if (error != EtcdErrors.Unhealthy || isLast || await _node.PlacementsAsync().ConfigureAwait(false) is not { } report) { return error; }
+            isLast = attempt == MostRemovalAttempts || report.Table.All.All(static shard => shard.Wanted.SequenceEqual(shard.Members));
+            await Task.Delay(BetweenAttempts, CancellationToken.None).ConfigureAwait(false);
+        }
     }
 
     private async ValueTask<(ulong Id, EtcdError? Error)> ProposeMember(KvCommand command, EtcdCall call)

@@ -165,7 +165,8 @@ public sealed record MemberRequests : SimFault
             Call(cluster, client, Rpcs.MemberPromote, new MemberPromoteRequest { ID = id }, _ =>
             {
                 bool isStillDead = wasDead && learner.Core is null && learner.Lives == life;
-                cluster.Demand(!isStillDead, SimNet.Answers, $"member {id} was promoted, and has been dead for {pause} us");
+                bool mayBeLate = cluster.Struck.ContainsKey("P4"); // A leader that stood still hears afterwards what was said before.
+                cluster.Demand(!isStillDead || mayBeLate, SimNet.Answers, $"member {id} was promoted, and has been dead for {pause} us");
                 cluster.Strike("O1", "member-is-promoted");
                 _voters.Add(id);
             }, () =>

@@ -78,15 +78,26 @@ internal sealed class PlacementBook
                 break;
             case PlacementChange.Report report when Table?.Find(report.Shard) is { } shard && report.WantedAt == shard.WantedAt && report.At >= shard.MembersAt:
                 // Whoever leads the group later knows what is wanted, too: it does not take back who is dropped here. Placements.md.
-                Write(shard with
-                {
-                    Wanted = [.. shard.Wanted.Where(placement => placement.Part != ReplicaPart.None || report.Members.Any(member => member.Replica == placement.Replica))],
-                    Members = report.Members,
-                    MembersAt = report.At,
-                }, store);
+                ImmutableArray<Placement> listed = [.. shard.Wanted.Where(placement => placement.Part != ReplicaPart.None || report.Members.Any(member => member.Replica == placement.Replica))];
+                ImmutableArray<Placement> kept = listed.Length < shard.Wanted.Length ? WithCalledBack(listed, report.Members, shard.Copies) : listed;
+                Write(shard with { Wanted = kept, WantedAt = kept == listed ? shard.WantedAt : at, Members = report.Members, MembersAt = report.At }, store);
                 break;
             default: break;
         }
+    }
+
+    // Who was to get a copy has gone instead: whoever was to give up its own for that, and still votes, keeps it. No leader takes that vote while the one that has gone is listed and
+    // nobody else is to get one (GroupChange), so what the group has told still holds.
+    private ImmutableArray<Placement> WithCalledBack(ImmutableArray<Placement> wanted, ImmutableArray<Placement> members, int copies)
+    {
+        Placement[] voters = [.. wanted.Where(static placement => placement.Part == ReplicaPart.Voter)];
+        if (!voters.All(members.Contains)) { return wanted; }
+        Placement[] back =
+        [
+            .. wanted.Where(placement => placement.Part == ReplicaPart.None && members.Contains(placement with { Part = ReplicaPart.Voter }) && Has(placement.Node) && wanted.Count(other => other.Node == placement.Node) == 1)
+                .Take(copies - voters.Length),
+        ];
+        return back.Aggregate(wanted, static (all, placement) => all.Replace(placement, placement with { Part = ReplicaPart.Voter }));
     }
 
     // A node that is to give up a replica does so first: the group would have to do without it until the next one is filled.
@@ -216,7 +227,7 @@ internal sealed class PlacementBook
         Table = Table!.WithTraits(Table.Traits.SetItem(traits.Node, traits));
     }
 
-    // A replica that is to leave is not called back, since its node may have forgotten it: another one comes in its place.
+    // A replica that is to leave is not called back here, since its group may have let it go: another one comes in its place.
     private ImmutableArray<Placement> With(ImmutableArray<Placement> wanted, NodeId node, ReplicaPart part, IStoreReader store)
     {
         foreach (Placement known in wanted)

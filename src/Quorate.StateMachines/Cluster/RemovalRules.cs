@@ -31,13 +31,14 @@ internal static class RemovalRules
         {
             ImmutableArray<Placement> told = shard.Members.IsEmpty ? shard.Wanted : shard.Members;
             bool mayVote = told.Any(holder => holder.Node == node && holder.Part == ReplicaPart.Voter) || shard.Wanted.Any(wanted => wanted.Node == node && wanted.Part != ReplicaPart.Learner);
-            bool canLetGo = 2 * told.Count(holder => IsVoter(holder) && heard.Contains(holder.Node)) > told.Count(IsVoter); // That takes a majority of those that vote now.
-            return mayVote && !(canLetGo && AreEnough(told.Where(IsVoter)) && AreEnough(shard.Wanted.Where(IsVoter)) && AreEnough(told.Where(holder => shard.PartOf(holder.Replica) == ReplicaPart.Voter)));
+            bool canLetGo = AreEnough(told.Where(IsVoter), without: NodeId.None); // Its own vote may be needed for that.
+            IEnumerable<Placement> staying = told.Where(holder => shard.PartOf(holder.Replica) == ReplicaPart.Voter);
+            return mayVote && !(canLetGo && AreEnough(told.Where(IsVoter), node) && AreEnough(shard.Wanted.Where(IsVoter), node) && AreEnough(staying, node));
         }
 
-        bool AreEnough(IEnumerable<Placement> voters)
+        bool AreEnough(IEnumerable<Placement> voters, NodeId without)
         {
-            NodeId[] others = [.. voters.Select(static voter => voter.Node).Where(other => other != node && all.Contains(other))];
+            NodeId[] others = [.. voters.Select(static voter => voter.Node).Where(other => other != without && all.Contains(other))];
             return 2 * others.Count(heard.Contains) > others.Length;
         }
 

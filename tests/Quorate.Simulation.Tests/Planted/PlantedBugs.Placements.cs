@@ -22,7 +22,7 @@ internal static partial class PlantedBugs
         new("files-go-before-the-map-is-flushed", 0, ReplicaKeeper,
             "entry.At <= (node.FindAny(entry.Keeper)?.Engine.Flushed.Index ?? LogIndex.Zero);", "entry.At >= LogIndex.Zero;") { Scenario = "placements" },
         new("a-copy-goes-before-the-next-one-votes", 0, GroupChange,
-            "int spare = now.Voters.Length + promoted.Length - Math.Min(now.Voters.Length, voters.Length);", "int spare = now.Voters.Length - 1;") { Scenario = "planner" },
+            "int spare = now.Voters.Length + promoted.Length - (isHeld ? now.Voters.Length : Math.Min(now.Voters.Length, voters.Length));", "int spare = isHeld ? promoted.Length : now.Voters.Length - 1;") { Scenario = "planner" },
         new("a-member-is-removed-that-a-shard-needs", 0, "src/Quorate.StateMachines/Cluster/RemovalRules.cs",
             "return 2 * others.Count(heard.Contains) > others.Length;", "return others.Length >= 0;") { Scenario = "planner", From = 2, Seeds = 200 },
         new("dead-members-do-not-count-in-their-zone", 0, "src/Quorate.Replication/Placement/ZoneRules.cs",

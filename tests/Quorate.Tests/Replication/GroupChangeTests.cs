@@ -31,6 +31,7 @@ public sealed class GroupChangeTests
             while (!IsDone(now, wanted))
             {
                 Assert.True(++steps < 50, $"seed {seed}: {string.Join(' ', now.Voters)} does not become {string.Join(' ', wanted)}");
+                wanted = wanted.RemoveAll(placement => placement.Part == ReplicaPart.None && !now.Contains(placement.Replica)); // The map is told.
                 GroupChange? change = GroupChange.Next(now, wanted, _ => random.Chance(1, 2), static _ => false, isSettled: true);
                 if (change is null) { continue; }
                 Assert.DoesNotContain(change.Steps, step => step.Step == MembershipStep.Remove && now.IsVoter(step.Replica));
@@ -54,6 +55,17 @@ public sealed class GroupChangeTests
         Assert.Equal(
             [(MembershipStep.AddVoter, new(4)), (MembershipStep.AddLearner, new(3))],
             GroupChange.Next(now, wanted, static _ => true, static _ => false, isSettled: true)!.Steps);
+    }
+
+    // Goal: a newcomer that is called off does not cost the vote of the one in whose place it was to come, before the map has heard of it.
+    [Fact]
+    public void A_group_does_not_shrink_while_a_newcomer_is_called_off()
+    {
+        var now = Membership.Of(new ReplicaId(1), new ReplicaId(2), new ReplicaId(3));
+        ImmutableArray<Placement> wanted = [At(1, ReplicaPart.Voter), At(2, ReplicaPart.Voter), At(3, ReplicaPart.None), At(4, ReplicaPart.None)];
+        Assert.Equal([(MembershipStep.Remove, new(4))], GroupChange.Next(now with { Learners = [new(4)] }, wanted, static _ => true, static id => id.Value == 4, isSettled: true)!.Steps);
+        Assert.Null(GroupChange.Next(now, wanted, static _ => true, static id => id.Value == 4, isSettled: true));
+        Assert.Equal([(MembershipStep.AddLearner, new(3))], GroupChange.Next(now, wanted[..3], static _ => true, static _ => false, isSettled: true)!.Steps);
     }
 
     // Goal: nobody waits for the successor of a replica whose node has left the cluster; but one that can vote must be left.

@@ -340,6 +340,32 @@ public sealed class PlacementBookTests
         Assert.Equal(KvRefusal.None, RemovalOfFive(2, dead: 0));
     }
 
+    // Goal: a new machine that breaks while it gets a copy, and is removed, costs no good one.
+    [Fact]
+    public void Who_was_to_give_up_its_copy_keeps_it_if_the_receiver_is_removed()
+    {
+        BeginMove(holders: [1, 2, 3], to: 4, from: 3);
+        ImmutableArray<Placement> before = Shard(2).Members;
+        Change(new PlacementChange.Cluster(Cluster(1, 2, 3, 5), Begins: false));
+        LogIndex removedAt = Shard(2).WantedAt;
+        Change(new PlacementChange.Report(new(2), removedAt, before, new(10)));
+        Assert.Equal<Placement>(before, Shard(2).Wanted);
+        Assert.True(Shard(2).WantedAt > removedAt);
+        ExpectSameAfterOpening();
+    }
+
+    // Goal: members of a healthy cluster are removed one after the other, faster than groups tell that they have followed.
+    [Fact]
+    public void Who_was_removed_a_moment_ago_does_not_count_as_silent()
+    {
+        Change(new PlacementChange.Cluster(Cluster(Five), Begins: true));
+        Apply(new KvCommand.MemberSeed([.. Five.Select(static id => new MemberRecord(id, "n", [$"http://n{id}:1"], []))]), Cluster(Five));
+        foreach (ulong id in Five) { Apply(new KvCommand.MemberPublish(id, $"n{id}", []), Cluster(Five)); }
+        Change(new PlacementChange.Report(ShardId.First, Shard(1).WantedAt, Shard(1).Wanted, new(9)));
+        Change(new PlacementChange.Cluster(Cluster(1, 2), Begins: false));
+        Assert.Equal(KvRefusal.None, Removal(2, all: [1, 2], heard: [1, 2]));
+    }
+
     // In a cluster of five.
     private void BeginMove(ulong[] holders, ulong to, ulong from)
     {

@@ -63,6 +63,7 @@ public static class WaitTime
         {
             if (Ascii.EqualsIgnoreCase(words[i], "STREAMS"u8)) { break; }
             if (Ascii.EqualsIgnoreCase(words[i], "BLOCK"u8)) { return i + 1; }
+            if (Ascii.EqualsIgnoreCase(words[i], "GROUP"u8)) { i += 2; } // Its name and the consumer's may be any words.
         }
 
         return 0;
