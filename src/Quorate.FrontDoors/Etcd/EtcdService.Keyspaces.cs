@@ -1,5 +1,6 @@
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.FrontDoors.Routing;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines;
@@ -33,12 +34,13 @@ internal sealed partial class EtcdService
 
         // The node has applied what the read has seen. There may be thousands of keyspaces, most of them asleep: none of them is read for this.
         KeyspaceList list = _node.Keyspaces;
-        PlacementReport? report = list.All.Any(static keyspace => keyspace.IsSpread) ? await _node.PlacementsAsync().ConfigureAwait(false) : null;
+        Keyspace[] asked =
+            [.. list.All.Prepend(new(KeyspaceRules.DefaultName, _shard, Catalog.KeyValue.Id, [], QuotaBytes: 0)).Where(keyspace => request.Name.Length == 0 || request.Name == keyspace.Name)];
+        PlacementReport? report = asked.Any(keyspace => keyspace.IsSpread || IsWithOthers(keyspace.Shard)) ? await CurrentPlacements.ReadAsync(_node).ConfigureAwait(false) : null;
         Dictionary<ShardId, (NodeId Leader, long Bytes)> held = report?.Held() ?? [];
-        foreach (Keyspace keyspace in list.All.Prepend(new(KeyspaceRules.DefaultName, _shard, Catalog.KeyValue.Id, [], QuotaBytes: 0)))
+        foreach (Keyspace keyspace in asked)
         {
-            if (request.Name.Length > 0 && request.Name != keyspace.Name) { continue; }
-            KeyspaceInfo info = Describe(keyspace);
+            KeyspaceInfo info = Describe(keyspace, held);
             info.Changes = list.Told.Contains(keyspace.Name);
             info.Copies = _node.CopiesOf(keyspace.PlacedShards.First());
             info.Parts.AddRange(PartsOf(keyspace, held));
@@ -56,7 +58,10 @@ internal sealed partial class EtcdService
         return await ProposeToCluster(command, call).ConfigureAwait(false);
     }
 
-    private KeyspaceInfo Describe(Keyspace keyspace)
+    // Others hold it, and serve what this member is asked for.
+    private bool IsWithOthers(ShardId shard) => _node.StatusOf(shard) is null && _node.HoldersOf(shard) is { Count: > 0 } holders && !holders.Contains(_node.Node);
+
+    private KeyspaceInfo Describe(Keyspace keyspace, Dictionary<ShardId, (NodeId Leader, long Bytes)> held)
     {
         var info = new KeyspaceInfo { Name = keyspace.Name, Shard = keyspace.Shard.Value, QuotaBytes = keyspace.QuotaBytes, Kind = NameOf(keyspace.Machine) };
         if (_node.StatusOf(keyspace.Shard) is { } status)
@@ -71,12 +76,18 @@ internal sealed partial class EtcdService
         }
         else { info.Members.AddRange(_node.HoldersOf(keyspace.Shard).Select(static member => member.Value)); }
 
+        if (IsWithOthers(keyspace.Shard) && held.TryGetValue(keyspace.Shard, out (NodeId Leader, long Bytes) told)) { (info.Leader, info.DbSize) = (told.Leader.Value, told.Bytes); }
         if (!keyspace.IsSpread) { return info; }
         info.Groups = keyspace.Groups.Length;
         foreach (ShardId shard in keyspace.Shards.Skip(1))
         {
+            if (IsWithOthers(shard))
+            {
+                info.DbSize += held.GetValueOrDefault(shard).Bytes;
+                continue;
+            }
+
             ShardStatus? other = _node.StatusOf(shard);
-            if (other is null && _node.HoldersOf(shard) is { Count: > 0 } holders && !holders.Contains(_node.Node)) { continue; } // Others hold it, and serve what this member is asked for.
             info.IsHere &= other is not null;
             info.DbSize += other?.DiskBytes ?? 0;
             if (other is null || other.LeaderNode == NodeId.None) { info.Leader = 0; }

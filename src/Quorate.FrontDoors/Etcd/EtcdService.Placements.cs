@@ -2,6 +2,7 @@ using System.Collections.Frozen;
 using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.FrontDoors.Routing;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines.KeyValue;
@@ -36,7 +37,7 @@ internal sealed partial class EtcdService
             using (view) { names = MemberQueries.All(view).ToDictionary(static member => new NodeId(member.Id), static member => member.Name); }
         }
 
-        PlacementAnswer.Fill(response, report, node => names.GetValueOrDefault(node, ""), NameOf, MostNotable);
+        PlacementAnswer.Fill(response, CurrentPlacements.Of(report), node => names.GetValueOrDefault(node, ""), NameOf, MostNotable);
         return EtcdResult.Of(response);
     }
 

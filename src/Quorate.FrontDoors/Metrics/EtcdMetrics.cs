@@ -1,6 +1,7 @@
 using System.Globalization;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd;
+using Quorate.FrontDoors.Routing;
 using Quorate.Node;
 using Quorate.Node.Loop;
 using Quorate.Raft;
@@ -72,7 +73,7 @@ internal sealed class EtcdMetrics
     // A loop that is busy is not waited for: then the page comes without them.
     private void WritePlacements(MetricsText page)
     {
-        Task<PlacementReport?> asking = _options.Node.PlacementsAsync().AsTask();
+        Task<PlacementReport?> asking = CurrentPlacements.ReadAsync(_options.Node).AsTask();
         if (!asking.Wait(Patience) || asking.Result is not { } report) { return; }
         PlacedGroup[] groups = [.. report.Groups()];
         PlacedGroup[] here = [.. groups.Where(group => group.Shard.On(_options.Node.Node) is not null)];

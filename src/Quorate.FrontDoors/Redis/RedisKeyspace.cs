@@ -142,7 +142,7 @@ internal sealed class RedisKeyspace : IChangeListener
     public Task<PlacementReport?> PlacementsAsync()
     {
         long asked = Volatile.Read(ref _placementsAsked);
-        if (Environment.TickCount64 - asked >= 1000 && Interlocked.CompareExchange(ref _placementsAsked, Environment.TickCount64, asked) == asked) { _placements = _node.PlacementsAsync().AsTask(); }
+        if (Environment.TickCount64 - asked >= 1000 && Interlocked.CompareExchange(ref _placementsAsked, Environment.TickCount64, asked) == asked) { _placements = CurrentPlacements.ReadAsync(_node).AsTask(); }
         return _placements;
     }
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd;
+using Quorate.FrontDoors.Routing;
 using Quorate.Replication;
 using Xunit;
 
@@ -88,6 +89,25 @@ public sealed class PlacementReportTests
         Assert.Equal(2, held.Count);
         Assert.Equal((new NodeId(2), 5L), held[new(7)]);
         Assert.Equal((new NodeId(1), 3L), held[new(8)]);
+    }
+
+    // Goal: nobody is sent to a leader that has died or has given its copy away, though that is the last that it has told; the dead one's copy still counts.
+    [Fact]
+    public void Who_is_silent_or_has_no_copy_any_more_leads_nothing()
+    {
+        ImmutableArray<Placement> on = [.. Enumerable.Range(2, 3).Select(static node => new Placement(new((ulong)node), new((ulong)node), ReplicaPart.Voter))];
+        var load = new NodeLoad(0, 0, 0, [new(new(7), 5, true)]) { Sent = [new(new(7), new(4), 1, 5, 1000)] };
+        ImmutableArray<NodeFacts> nodes =
+        [
+            new(new MemberTraits(new(1), "", 1)) { Load = load with { Sent = [] } },
+            new(new MemberTraits(new(2), "", 1)) { Load = load, Silence = 2000 },
+            new(new MemberTraits(new(3), "", 1)) { Load = load with { Sent = [] } },
+            new(new MemberTraits(new(4), "", 1)),
+        ];
+        PlacementReport report = CurrentPlacements.Of(new(PlacementTable.Empty.With(new(new(7), on, new(1), on, new(1))), nodes, new([], [], IsOutage: false)));
+        Assert.Equal((new NodeId(3), 5L), report.Held()[new(7)]);
+        Assert.Equal([0, 1, 1, 0], report.Nodes.Select(static member => member.Load?.Shards.Length ?? 0));
+        Assert.Empty(report.SentOf(new(7)));
     }
 
     // Goal: a new keyspace, which is empty, does not wait for large copies of others.
