@@ -2,6 +2,7 @@ using System.CommandLine;
 using Google.Protobuf;
 using Quorate.Cli;
 using Quorate.Client.Calls;
+using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Kv;
 
@@ -73,7 +74,7 @@ internal static class MemberCommand
         Rpcs.MemberPromote, static id => new MemberPromoteRequest { ID = id });
 
     private static Verb Remove() => Change(
-        "remove", "Remove a member for ever: its id never comes back. Exit code 5 if the outcome is unknown.", "removed",
+        "remove", "Remove a member for ever: its id never comes back. Exit code 3 if the others need it, 5 if the outcome is unknown.", "removed",
         Rpcs.MemberRemove, static id => new MemberRemoveRequest { ID = id });
 
     private static Verb MoveLeader()
@@ -169,9 +170,20 @@ internal static class MemberCommand
             TimeSpan wait = Common.TimeoutOf(parsed, timeout);
             using RpcClient client = Common.Client(parsed, endpoints);
             FrontDoors.Etcd.Protos.Member found = await MemberCalls.FindAsync(client, parsed.GetValue(member)!, wait, cancellationToken);
-            TResponse response = await VerbCalls.CallAsync(client, method, request(found.ID), wait, isWrite: true, cancellationToken);
-            Tell(parsed, format, response, $"member {Table.Hex(found.ID)} {done}");
-            return (int)ExitCode.Ok;
+            try
+            {
+                Tell(parsed, format, await VerbCalls.CallAsync(client, method, request(found.ID), wait, isWrite: true, cancellationToken), $"member {Table.Hex(found.ID)} {done}");
+                return (int)ExitCode.Ok;
+            }
+            catch (CliException e) when (e.InnerException?.Message == EtcdErrors.Unhealthy.Message)
+            {
+                // Its status is that of an unknown outcome, as in etcd; but the leader says it in place of proposing.
+                throw new CliException(
+                    ExitCode.Precondition,
+                    $"{EtcdErrors.Unhealthy.Message}: the cluster or a keyspace needs this member. Nothing was done. "
+                    + $"Start the members that are down, or empty it first: quorate member drain {parsed.GetValue(member)}",
+                    e);
+            }
         });
         return verb;
     }

@@ -37,6 +37,17 @@ public class CommandLineTests
         Assert.Equal(ExitCode.CannotConnect, CommandLine.CodeOf(new(StatusCode.DeadlineExceeded, "", wasSent: false), isWrite: true));
     }
 
+    // Goal: who asks a member that is not upgraded yet for something new hears what to do.
+    [Fact]
+    public void A_request_that_the_server_does_not_know_is_explained()
+    {
+        Assert.Contains("older version", Explained("unknown service placementpb.Placements"), StringComparison.Ordinal);
+        Assert.Contains("older version", Explained("unknown method Copies for service keyspacepb.Keyspaces"), StringComparison.Ordinal);
+        Assert.DoesNotContain("older version", Explained("RangeStream does not support revision filters"), StringComparison.Ordinal);
+
+        static string Explained(string words) => VerbCalls.Explain(new(StatusCode.Unimplemented, words, wasSent: true), isWrite: false).Message;
+    }
+
     [Fact]
     public void Exit_codes_are_the_numbers_that_scripts_know() =>
         Assert.Equal([0, 1, 2, 3, 4, 5, 10, 12], Enum.GetValues<ExitCode>().Select(c => (int)c));
