@@ -1,5 +1,7 @@
 using System.Text.Json.Nodes;
 using Quorate.Client.Calls;
+using Quorate.Conformance.Tests.Faults;
+using Quorate.FrontDoors.Etcd.Protos;
 using Xunit;
 
 namespace Quorate.Conformance.Tests;
@@ -9,6 +11,9 @@ namespace Quorate.Conformance.Tests;
 public sealed class StoredDataTests
 {
     private const string Store = "store.jsonl";
+
+    // What members log as the records of members and keyspaces move to the cluster's own group.
+    private static readonly string[] StepsOfMove = ["event=feature-level", "state=frozen", "state=kept", "state=given"];
 
     public static TheoryData<string> Releases => [.. StoredData.Releases];
 
@@ -21,8 +26,7 @@ public sealed class StoredDataTests
         using var stored = new StoredData(release);
         foreach (string directory in new[] { "one", "one-killed", "three" })
         {
-            string[] names = [.. Directory.EnumerateDirectories(stored[directory]).Select(static path => Path.GetFileName(path)).Order(StringComparer.Ordinal)];
-            ServerProcess[] servers = [.. stored.Members(directory, names)];
+            ServerProcess[] servers = MembersOf(stored, directory);
             foreach (ServerProcess server in servers) { server.Start(); }
             foreach (ServerProcess server in servers)
             {
@@ -39,6 +43,16 @@ public sealed class StoredDataTests
             Assert.Equal("value", await client.GetAsync("new"));
             foreach (ServerProcess server in servers) { server.Stop(); }
         }
+    }
+
+    // Goal: whichever step of the move to the cluster's own group a kill follows, the next start brings it to its end, and the answers are the same.
+    // Method: all members are killed as soon as one tells of the step. Each step has a copy of the directories, and they run side by side, since they mostly wait for elections.
+    [Fact]
+    public async Task A_kill_at_each_step_of_the_move_to_the_clusters_own_group_loses_nothing()
+    {
+        string[] directories = ["one-killed", "three"];
+        await Task.WhenAll(directories.SelectMany(static directory => StepsOfMove.Select(step => Task.Factory.StartNew(
+            () => KillAtAsync(directory, step), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default).Unwrap())));
     }
 
     // Goal: a snapshot and a backup are restored with keys, history and leases. Other keyspaces have files of their own.
@@ -104,5 +118,43 @@ public sealed class StoredDataTests
         (int code, string log) = removed.StartAndFail();
         Assert.Contains("the member has been permanently removed from the cluster", log, StringComparison.Ordinal);
         Assert.Equal(0, code);
+    }
+
+    private static ServerProcess[] MembersOf(StoredData stored, string directory) =>
+        [.. stored.Members(directory, [.. Directory.EnumerateDirectories(stored[directory]).Select(static path => Path.GetFileName(path)).Order(StringComparer.Ordinal)])];
+
+    // Members ask each other what they can do at the addresses that the cluster has on record, and those are of the day on which the data was stored.
+    private static async Task TellAddressesAsync(RpcClient client, ServerProcess[] servers)
+    {
+        foreach (Member member in (await client.CallAsync(Rpcs.MemberList, new MemberListRequest { Linearizable = true }, Liveness.Bound)).Members)
+        {
+            string url = $"http://127.0.0.1:{servers.Single(server => server.Name == member.Name).PeerPort}";
+            if (!member.PeerURLs.Contains(url)) { await client.CallAsync(Rpcs.MemberUpdate, new MemberUpdateRequest { ID = member.ID, PeerURLs = { url } }, Liveness.Bound); }
+        }
+    }
+
+    private static async Task KillAtAsync(string directory, string step)
+    {
+        using var stored = new StoredData(Release.First[..7]);
+        ServerProcess[] servers = MembersOf(stored, directory);
+        var first = new TaskCompletionSource<ServerProcess>(TaskCreationOptions.RunContinuationsAsynchronously);
+        foreach (ServerProcess server in servers)
+        {
+            server.Hears = line => _ = line.Contains(step, StringComparison.Ordinal) && first.TrySetResult(server);
+            server.Start();
+        }
+
+        using var client = new RpcClient(servers.Select(static server => server.Endpoint));
+        Task telling = Eventually.HoldsAsync(() => TellAddressesAsync(client, servers));
+        Assert.True(first.Task.Wait(Liveness.Bound), $"{directory}: nobody said '{step}':\n{servers[0].Log}");
+        ServerProcess ahead = await first.Task;
+        foreach (ServerProcess server in servers.OrderBy(server => server != ahead)) { server.Kill(); }
+        ServerProcess.StartAll(servers);
+        await telling;
+
+        // The map of copies begins when the move has ended.
+        await Eventually.HoldsAsync(async () =>
+            Assert.Equal(servers.Length, (await client.CallAsync(Rpcs.PlacementStatus, new PlacementStatusRequest(), Liveness.Bound)).Members.Count));
+        foreach (ServerProcess server in servers) { await stored.DemandAnswersAsync(Store, server); }
     }
 }

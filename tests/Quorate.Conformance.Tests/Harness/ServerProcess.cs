@@ -51,6 +51,9 @@ internal sealed class ServerProcess : IDisposable
     /// <summary>Where clients reach it.</summary>
     public string Host { get; init; } = "127.0.0.1";
 
+    /// <summary>Hears each line as it is printed: for who must act sooner than <see cref="WaitForLog"/> looks.</summary>
+    public Action<string>? Hears { get; set; }
+
     /// <summary>Starts its process; a test may do so elsewhere than in its own network, or with another environment.</summary>
     public Func<ProcessStartInfo, Process> Launch { get; set; } = start => Process.Start(start)!;
 
@@ -228,5 +231,6 @@ internal sealed class ServerProcess : IDisposable
         if (line.Data is null) { return; }
         lock (_log) { _log.AppendLine(line.Data); }
         if (line.Data.Contains("ready to serve client requests", StringComparison.Ordinal)) { _isReady = true; }
+        Hears?.Invoke(line.Data);
     }
 }
