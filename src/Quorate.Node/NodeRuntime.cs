@@ -213,7 +213,7 @@ public sealed class NodeRuntime : INodeClient, IReaderThread, IAsyncDisposable
     {
         try
         {
-            return await CallAsync(static core => core.Placements()).ConfigureAwait(false);
+            return (await CallAsync(static core => core.Placements()).ConfigureAwait(false))?.Current();
         }
         catch (OperationCanceledException)
         {

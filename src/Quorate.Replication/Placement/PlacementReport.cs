@@ -51,6 +51,12 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
     /// <summary>What plans keep to.</summary>
     public PlacementLimits Limits { get; init; } = new();
 
+    /// <summary>
+    /// The report without what is known to be over: who is silent leads and sends nothing, and nobody holds a copy that the map has taken from it. The last word of a member that has died
+    /// stays for ever, and clients would be sent there.
+    /// </summary>
+    public PlacementReport Current() => this with { Nodes = [.. Nodes.Select(member => member with { Load = CurrentLoadOf(member) })] };
+
     /// <summary>Every group, in order of its shard.</summary>
     public IEnumerable<PlacedGroup> Groups()
     {
@@ -107,4 +113,14 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
 
         return [.. planned.Wanted.Select(static placement => placement.Node).Order()];
     }
+
+    private NodeLoad? CurrentLoadOf(NodeFacts member) => member.Load is not { } load ? null : load with
+    {
+        Shards = [.. load.Shards.Where(held => MayHold(member.Node, Table.Find(held.Shard))).Select(held => held with { IsLeader = held.IsLeader && member.IsHeard })],
+        Sent = member.IsHeard ? load.Sent : [],
+    };
+
+    // This node's map may not have a new shard yet.
+    private static bool MayHold(NodeId node, ShardPlacements? shard) =>
+        shard is null || shard.Wanted.Any(placement => placement.Node == node) || shard.Members.Any(placement => placement.Node == node);
 }
