@@ -45,7 +45,8 @@ public sealed class FirstSeedsTests
     [InlineData("scale", 135)] // What a restarted follower held never came to count, and the third member was gone.
     [InlineData("scale", 267)] // A first voter was to leave before it existed, and another one was gone.
     [InlineData("scale", 613)] // Of two newcomers one was lost, and the map never heard that the other had arrived.
-    public void Those_of_placements_that_failed_hold(string scenario, ulong seed) => Assert.Null(SimRun.Execute(Scenarios.All.Single(known => known.Name == scenario).Plan(seed)).Failure);
+    [InlineData("scale", 1140)] // A lock of Redis ended a part of a tick early.
+    public void Those_of_scale_out_that_failed_hold(string scenario, ulong seed) => Assert.Null(SimRun.Execute(Scenarios.All.Single(known => known.Name == scenario).Plan(seed)).Failure);
 
     [Fact]
     public void Those_of_event_streams_that_failed_hold() =>

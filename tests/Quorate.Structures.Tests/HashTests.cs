@@ -1,5 +1,6 @@
 using System.Globalization;
 using Quorate.Core;
+using Quorate.StateMachines.Structures;
 using Xunit;
 
 namespace Quorate.Structures.Tests;
@@ -32,7 +33,7 @@ public sealed class HashTests
         _redis.Do("HSET h a 1 b 2");
         _redis.Do("HPEXPIRE h 100 FIELDS 1 a");
         _redis.Do("HPEXPIRE h 200 FIELDS 1 b");
-        _redis.Clock += 100;
+        _redis.Clock += 100 + Expiry.Slack;
         _redis.Read(out bool hasMetExpired, "HLEN", "h");
         Assert.True(hasMetExpired);
         Assert.Equal(":1", _redis.Do("HLEN h"));
@@ -63,7 +64,7 @@ public sealed class HashTests
         for (int i = 0; i < 2500; i++) { _redis.Do($"HSET h f{i} {i}"); }
         for (int i = 0; i < 2500; i += 100) { _redis.Do(["HPEXPIRE", "h", "50", "FIELDS", "100", .. Enumerable.Range(i, 100).Select(static j => $"f{j}")]); }
         _redis.Do("HSET h stays 1");
-        _redis.Clock += 50;
+        _redis.Clock += 50 + Expiry.Slack;
         int before = _redis.Store.Count;
         _redis.Machine.ApplyTimer(new LogIndex(1_000_000), _redis.Clock, _redis.Store);
         Assert.InRange(_redis.Store.Count, before - 2100, before - 1900); // A field, and when it ends.
@@ -100,7 +101,7 @@ public sealed class HashTests
                 case 4:
                     int left = random.Below(300);
                     Assert.Equal(!isThere ? "*1 :-2" : left == 0 ? "*1 :2" : "*1 :1", _redis.Do($"HPEXPIRE h {left} FIELDS 1 {field}"));
-                    if (isThere) { map[field] = (old.Value, _redis.Clock + left); }
+                    if (isThere) { map[field] = (old.Value, _redis.Clock + left + (left > 0 ? Expiry.Slack : 0)); }
                     break;
                 case 5:
                     Assert.Equal(!isThere ? "*1 :-2" : old.End == long.MaxValue ? "*1 :-1" : "*1 :1", _redis.Do($"HPERSIST h FIELDS 1 {field}"));

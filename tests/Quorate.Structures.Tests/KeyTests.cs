@@ -81,10 +81,11 @@ public sealed class KeyTests
         const int Count = 300;
         for (int i = 0; i < 2000; i++) { _redis.Do($"HSET h field{i} value"); }
         for (int i = 0; i < Count; i++) { _redis.Do($"HPEXPIRE h {10 * (i + 1)} FIELDS 1 field{i}"); }
+        _redis.Clock += Expiry.Slack;
         _redis.Store.Deleted = new(CheckedStore.ByBytes);
         for (int i = 0; i < Count; i++)
         {
-            _redis.Do($"SET k{i} v PX 25");
+            _redis.Do($"SET k{i} v PX {25 - Expiry.Slack}");
             _redis.Clock += 10;
             _redis.Tick();
         }

@@ -1,3 +1,4 @@
+using Quorate.StateMachines.Structures;
 using Xunit;
 
 namespace Quorate.Structures.Tests;
@@ -39,7 +40,7 @@ public sealed class StringTests
     public void A_key_past_its_deadline_is_gone_in_the_log_and_a_view_leaves_the_verdict_to_it()
     {
         _redis.Do("SET a 1 PX 500");
-        _redis.Clock += 499;
+        _redis.Clock += 499 + Expiry.Slack;
         Assert.Equal("$1 1", _redis.Read(out bool hasMetExpired, "GET", "a"));
         Assert.False(hasMetExpired);
         _redis.Clock++;

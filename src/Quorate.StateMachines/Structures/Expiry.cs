@@ -6,6 +6,12 @@ namespace Quorate.StateMachines.Structures;
 /// <param name="IsPast">True if that is over already.</param>
 internal readonly record struct Expiry(long Deadline, long ExpiresAt, bool IsPast)
 {
+    /// <summary>Milliseconds that a deadline is later than asked for: the shard's clock moves in ticks of at most so many, one may be nearly over, and a lock must not end before its time.</summary>
+    public const int Slack = 10;
+
+    /// <summary>Milliseconds that are left of what was asked for.</summary>
+    public static long Left(Dataset data, long deadline) => Math.Max(0, deadline - Slack - data.Clock);
+
     /// <summary>Computes it from what a command says.</summary>
     /// <param name="data">For the clocks.</param>
     /// <param name="value">A time or a duration.</param>
@@ -18,7 +24,7 @@ internal readonly record struct Expiry(long Deadline, long ExpiresAt, bool IsPas
         Int128 end = isAbsolute ? asked : asked + data.UnixTime;
         if (Int128.Abs(asked) > long.MaxValue || Int128.Abs(end) > long.MaxValue) { return null; }
         Int128 left = end - data.UnixTime;
-        return new Expiry((long)Int128.Clamp(left + data.Clock, 1, long.MaxValue), (long)end, left <= 0);
+        return new Expiry((long)Int128.Clamp(left + data.Clock + (left > 0 ? Slack : 0), 1, long.MaxValue), (long)end, left <= 0);
     }
 
     /// <summary>Reads the value of an option such as EX or PXAT, which must be more than 0.</summary>

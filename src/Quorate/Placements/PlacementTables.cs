@@ -29,7 +29,7 @@ internal static class PlacementTables
             .. Count(status.WithoutMajority, "has no majority and stands still", "have no majority and stand still"), .. Count(status.UnderReplicated, "lacks copies", "lack copies"),
             .. Count(status.Moving, "has a copy on its way", "have a copy on its way"),
         ];
-        output.WriteLine($"{status.Groups} groups: {(news.Length == 0 ? WhatIsNext(status) : string.Join(", ", news))}");
+        output.WriteLine($"{status.Groups} {(status.Groups == 1 ? "group" : "groups")}: {(news.Length == 0 ? WhatIsNext(status) : string.Join(", ", news))}");
         if (status.IsOutage) { output.WriteLine("so many members are gone at once that nothing they hold is made anew elsewhere: bring them back, or remove those that will not come"); }
         if (status.Voters.Count > 0 && status.Voters.Count < status.Members.Count(static member => !member.IsLearner))
         {
@@ -65,6 +65,8 @@ internal static class PlacementTables
         {
             output.WriteLine(
                 status.Moving > 0 ? $"nothing more until {(status.Moving == 1 ? "the copy that is on the way has" : "the copies that are on the way have")} arrived: quorate cluster status"
+                : status.UnderReplicated > 0 && !status.IsOutage && status.Members.Any(static member => member is { SilenceMilliseconds: > 0, IsLost: false, Copies: > 0, Mode: "full" })
+                    ? "nothing yet: copies of silent members are made anew after --replace-after, if their keyspace has a number of copies; not to wait: quorate member drain NAME"
                 : status.UnderReplicated + status.WithoutMajority > 0 ? "nothing can be done now, though copies are missing: bring back members that are silent, or add some; look: quorate cluster status"
                 : "nothing to do: every copy is where it should be");
             return;
@@ -73,8 +75,8 @@ internal static class PlacementTables
         Table.Write(
             output,
             [
-                ["KEYSPACE", "STEP", "SIZE", "WHY"],
-                .. status.Next.Select(step => (string[])[step.Keyspace, StepOf(status, step), step.Reason == "leader" ? "-" : Table.Size(step.Bytes), WhyOf(status, step)]),
+                ["KEYSPACE", "SHARD", "STEP", "SIZE", "WHY"],
+                .. status.Next.Select(step => (string[])[step.Keyspace, Number((long)step.Shard), StepOf(status, step), step.Reason == "leader" ? "-" : Table.Size(step.Bytes), WhyOf(status, step)]),
             ]);
     }
 

@@ -32,15 +32,29 @@ public sealed class PlacementTablesTests
 
     // Goal: nobody reads that all is where it should be while the plan has copies to move; who leads them says nothing about that.
     [Theory]
-    [InlineData("1 groups: all have their copies, where they should be\n")]
-    [InlineData("1 groups: all have their copies, where they should be; 1 group is to have another leader: quorate cluster plan\n", "leader")]
-    [InlineData("1 groups: all have their copies; 1 copy is to move or go: quorate cluster plan\n", "balance")]
-    [InlineData("1 groups: all have their copies; 2 copies are to move or go, 1 group is to have another leader: quorate cluster plan\n", "balance", "surplus", "leader")]
+    [InlineData("1 group: all have their copies, where they should be\n")]
+    [InlineData("1 group: all have their copies, where they should be; 1 group is to have another leader: quorate cluster plan\n", "leader")]
+    [InlineData("1 group: all have their copies; 1 copy is to move or go: quorate cluster plan\n", "balance")]
+    [InlineData("1 group: all have their copies; 2 copies are to move or go, 1 group is to have another leader: quorate cluster plan\n", "balance", "surplus", "leader")]
     public void What_is_planned_is_not_where_it_should_be(string told, params string[] reasons)
     {
         PlacementStatusResponse status = StatusOf(members: 3, voters: 3);
         status.Next.AddRange(reasons.Select(static reason => new PlannedStep { Keyspace = "big", Reason = reason, To = 2, From = 1 }));
         Assert.Contains(told, TextOf(status), StringComparison.Ordinal);
+    }
+
+    // Goal: who waits for --replace-after is not told to add members.
+    [Theory]
+    [InlineData(false, "nothing yet:")]
+    [InlineData(true, "nothing can be done now")]
+    public void An_empty_plan_says_why_copies_are_missing(bool isLost, string told)
+    {
+        PlacementStatusResponse status = StatusOf(members: 4, voters: 4);
+        status.UnderReplicated = 1;
+        (status.Members[0].SilenceMilliseconds, status.Members[0].Copies, status.Members[0].IsLost) = (5_000, 1, isLost);
+        using var text = new StringWriter();
+        PlacementTables.WritePlan(text, status);
+        Assert.StartsWith(told, text.ToString(), StringComparison.Ordinal);
     }
 
     // Goal: beyond seven members a keyspace that is on all of them is warned of; not one whose first group alone is. Method: a letter is the keyspace of a shard; only the last shard may have a number of copies.

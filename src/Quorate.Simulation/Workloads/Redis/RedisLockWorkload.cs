@@ -35,9 +35,7 @@ public sealed record RedisLockWorkload() : RedisWorkload("lock")
         string name = $"L{session.Random.Below(Keys)}";
         string word = Text(++_holds);
         long millis = session.Random.Between(100, 3_000);
-
-        // The clock counts whole milliseconds, and one may be nearly over when the key is written.
-        HistoryOperation acquire = session.Begin("acquire", name, more: ("ttl", (millis - 1) * 1000 * 100 / FastestPercent));
+        HistoryOperation acquire = session.Begin("acquire", name, more: ("ttl", millis * 1000 * 100 / FastestPercent));
         session.Send(
             answers =>
             {

@@ -14,8 +14,8 @@ internal static class HashExpiryCommands
         new("hpexpire", -6, "Fmw", "1,1,1", "@1:0/1 RW", "7.4", "write hash fast", static call => Expire(call, 1, isAbsolute: false)),
         new("hpexpireat", -6, "Fmw", "1,1,1", "@1:0/1 RW", "7.4", "write hash fast", static call => Expire(call, 1, isAbsolute: true)),
         new("hpexpiretime", -5, "Fr", "1,1,1", "@1:0/1 RO", "7.4", "read hash fast", static call => Tell(call, static (_, end) => end.ExpiresAt)),
-        new("hpttl", -5, "Fr", "1,1,1", "@1:0/1 RO", "7.4", "read hash fast", static call => Tell(call, static (data, end) => end.Deadline - data.Clock)),
-        new("httl", -5, "Fr", "1,1,1", "@1:0/1 RO", "7.4", "read hash fast", static call => Tell(call, static (data, end) => (end.Deadline - data.Clock + 999) / 1000)),
+        new("hpttl", -5, "Fr", "1,1,1", "@1:0/1 RO", "7.4", "read hash fast", static call => Tell(call, static (data, end) => Expiry.Left(data, end.Deadline))),
+        new("httl", -5, "Fr", "1,1,1", "@1:0/1 RO", "7.4", "read hash fast", static call => Tell(call, static (data, end) => (Expiry.Left(data, end.Deadline) + 999) / 1000)),
     ];
 
     private const long LatestTime = (1L << 46) - 1; // Milliseconds of Unix time, as in Redis.

@@ -81,7 +81,7 @@ internal static class KeyCommands
     public static long Left(Dataset data, in KeyHead head)
     {
         if (head.Deadline == 0) { return -1; }
-        long left = Math.Max(0, head.Deadline - data.Clock);
+        long left = Expiry.Left(data, head.Deadline);
         long byWall = head.ExpiresAt - data.UnixTime;
         if (data.Clock == 0) { return Math.Max(0, byWall); } // Of a view that is not asked to be the newest, nobody knows the clock.
         return byWall >= 0 && Math.Abs(left - byWall) <= MostClockDifference ? byWall : left;
