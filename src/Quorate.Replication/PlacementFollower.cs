@@ -109,10 +109,11 @@ internal sealed class PlacementFollower(NodeCore node)
         meta.Read(new Question(isDone => (_isAsking, _mayAct) = (false, _mayAct || isDone)) { Shard = meta.Shard });
     }
 
+    // Who was there when the plan was made may have died since.
     private GroupChange? NextOf(Replica replica) =>
         node.Map.WantedOf(replica.Shard) is { IsDefault: false } wanted && !replica.IsGivingAway
-            ? GroupChange.Next(replica.Membership, wanted, replica.IsCaughtUp, id => IsLost(id, replica.PlaceOf(id), wanted), replica.IsMembershipSettled)
-            : null;
+        && GroupChange.Next(replica.Membership, wanted, replica.IsCaughtUp, id => IsLost(id, replica.PlaceOf(id), wanted), replica.IsMembershipSettled) is { } change
+        && replica.HearsMajorityAfter(change.Steps) ? change : null;
 
     private bool IsLost(ReplicaId replica, NodeId place, ImmutableArray<Placement> wanted) =>
         node.Map.Members.All(member => member.Node != place) || wanted.Any(other => other.Node == place && other.Replica != replica && other.Part != ReplicaPart.None);

@@ -51,6 +51,17 @@ internal sealed partial class Replica
     /// <summary>True if it leads, or has heard its leader within an election timeout. (Who may not campaign never forgets a leader.)</summary>
     public bool HearsLeader => _raft.Role == Role.Leader || IsHeard(_raft.Leader);
 
+    /// <summary>True if it hears a majority of those that would vote after these steps: else the group would stand still.</summary>
+    public bool HearsMajorityAfter(ImmutableArray<(MembershipStep Step, ReplicaId Replica)> steps)
+    {
+        ReplicaId[] voters =
+        [
+            .. _raft.Membership.Voters.Except(steps.Select(static step => step.Replica)),
+            .. steps.Where(static step => step.Step == MembershipStep.AddVoter).Select(static step => step.Replica),
+        ];
+        return 2 * voters.Count(voter => voter == Id || IsHeard(voter)) > voters.Length;
+    }
+
     // One change at a time, each judged in the state that all before it have made.
     private void ProposeMembers()
     {

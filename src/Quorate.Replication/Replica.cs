@@ -320,7 +320,7 @@ internal sealed partial class Replica
         var context = new ByteWriter();
         HostRecords.WritePlaces(context, places);
         ProposeOutcome outcome = ProposeChange(change with { Context = context.Detach() }, places);
-        MarkDirty();
+        if (outcome == ProposeOutcome.Appended) { MarkDirty(); } // A flush may ask for it, and would do so for ever while it is refused.
         return outcome;
     }
 

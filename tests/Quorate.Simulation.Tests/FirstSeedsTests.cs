@@ -46,6 +46,7 @@ public sealed class FirstSeedsTests
     [InlineData("scale", 267)] // A first voter was to leave before it existed, and another one was gone.
     [InlineData("scale", 613)] // Of two newcomers one was lost, and the map never heard that the other had arrived.
     [InlineData("scale", 1140)] // A lock of Redis ended a part of a tick early.
+    [InlineData("scale", 1208)] // A change of votes was asked for again and again within one flush.
     public void Those_of_scale_out_that_failed_hold(string scenario, ulong seed) => Assert.Null(SimRun.Execute(Scenarios.All.Single(known => known.Name == scenario).Plan(seed)).Failure);
 
     [Fact]

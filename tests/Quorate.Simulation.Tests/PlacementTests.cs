@@ -82,6 +82,24 @@ public sealed class PlacementTests
         cluster.RunUntil(static c => c.ReplicasAgree(), TimeSpan.FromSeconds(30));
     }
 
+    // Goal: a group keeps a voter that is to go as long as the others would be no majority without it.
+    [Fact]
+    public void A_group_does_not_shrink_to_voters_that_are_no_majority()
+    {
+        using var cluster = SimCluster.Start(13, Options);
+        SimNode dead = Fill(cluster);
+        dead.Crash(SimCrash.LoseUnsynced);
+        long until = cluster.Now + 3_000_000;
+        cluster.RunUntil(c => c.Now >= until, TimeSpan.FromSeconds(4));
+        SimNode going = cluster.Nodes.First(node => node != dead && node != cluster.LeaderOf(Shard));
+        Place(cluster, going, ReplicaPart.None);
+        until = cluster.Now + 3_000_000;
+        cluster.RunUntil(c => c.Now >= until, TimeSpan.FromSeconds(4));
+        Do(cluster, Shard, new KvCommand.Put("k"u8.ToArray(), "w"u8.ToArray()));
+        dead.Start();
+        cluster.RunUntil(_ => IsGone(going), TimeSpan.FromSeconds(30));
+    }
+
     // Goal: a cluster that shrinks to one member keeps every shard, though that one was just giving it up: the other is not removed before it has come back.
     [Fact]
     public void The_last_member_keeps_what_it_was_about_to_give_up()

@@ -74,16 +74,17 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
         }
     }
 
-    // What all members hold has no other place to go: there are enough without the one that leaves, or it stays.
+    // What all members hold has no other place to go: there are enough without the one that leaves, or it stays. What they are to hold, and few do yet, keeps three copies.
     private static void Empty(PlanDraft draft)
     {
+        int fewest = Math.Min(3, draft.Nodes.Count(static node => node is { IsVoter: true, IsLost: false, Mode: not MemberMode.Leaving }));
         foreach (NodeFacts leaving in draft.Nodes.Where(static node => node.Mode == MemberMode.Leaving).ToArray())
         {
             foreach (ShardPlacements shard in draft.Shards.Where(shard => shard.On(leaving.Node) is not null && draft.IsSettled(shard)))
             {
                 if (draft.IsFull) { return; }
                 NodeId[] others = [.. PlanDraft.HoldersOf(shard).Where(holder => holder != leaving.Node)];
-                bool areEnough = others.Length >= shard.Copies;
+                bool areEnough = others.Length >= (shard.Copies > 0 ? shard.Copies : fewest);
                 bool areMajority = 2 * others.Count(holder => draft.Find(holder) is { IsHeard: true }) > others.Length;
                 NodeId receiver = areEnough ? NodeId.None : draft.Receiver(shard, leaving.Node);
                 if (areEnough ? areMajority : receiver != NodeId.None) { draft.TryAdd(PlacementReason.Leave, shard, receiver, leaving.Node); }

@@ -41,6 +41,19 @@ public sealed class PlacementPlanTests
         }
     }
 
+    // Goal: what is to be on all members, and is on three so far, is not left with two by one that leaves.
+    [Fact]
+    public void Who_leaves_waits_for_a_third_copy_of_what_all_are_to_hold()
+    {
+        var cluster = new PlannedCluster(members: 5, shards: 1, copies: 3);
+        cluster.Settle();
+        ShardPlacements shard = cluster.Table.All.Single();
+        NodeId[] holders = PlanDraft.HoldersOf(shard);
+        cluster.Leave(holders[0]);
+        foreach (NodeFacts other in cluster.Report().Nodes.Where(member => !holders.Contains(member.Node))) { cluster.Silence(other.Node); }
+        Assert.Empty((cluster.Report() with { Table = cluster.Table.With(shard with { Copies = 0 }) }).Plan.Steps);
+    }
+
     // Goal: who comes to a balanced cluster gets its share, about 1/N of all, and nothing else moves.
     [Theory]
     [InlineData(4, 3)]
