@@ -9,6 +9,7 @@ namespace Quorate.Raft;
 public sealed partial class RaftCore
 {
     private long _busyTick; // When this leader last appended or began a round of reads.
+    private (Term Term, ReplicaId Leader) _unreachable; // The last one that was forgotten for it.
 
     /// <summary>
     /// Lets a leader sleep that has had nothing to do for an election timeout and whose followers, as far as they are heard, hold and know
@@ -60,6 +61,13 @@ public sealed partial class RaftCore
         }
         else if (!hearsLeader) { LeaderUnreachable(); }
         else if (tellsLeader && !_leader.IsNone) { Send(new HeartbeatReply(HeaderTo(_leader), 0)); }
+    }
+
+    // A leader that has stood still has missed nobody, and sleeps on. A voter that has given it up wakes it by campaigning; a learner must say so.
+    private void TickLearner()
+    {
+        bool hasLostLeader = _leader.IsNone && _unreachable.Term == _term && !_unreachable.Leader.IsNone && _membership.IsLearner(_id);
+        if (hasLostLeader && _ticks % _options.ElectionTicks == 0) { Send(new HeartbeatReply(HeaderTo(_unreachable.Leader), 0)); }
     }
 
     // All that there is, is committed, applied and on this disk.

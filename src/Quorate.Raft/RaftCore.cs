@@ -188,6 +188,10 @@ public sealed partial class RaftCore
         {
             Campaign();
         }
+        else
+        {
+            TickLearner();
+        }
     }
 
     /// <summary>
@@ -217,6 +221,7 @@ public sealed partial class RaftCore
     public void LeaderUnreachable()
     {
         if (_role != Role.Follower || _leader.IsNone || !_options.PreVote) { return; }
+        _unreachable = (_term, _leader);
         ForgetLeader();
         _electionTimeout = (int)Math.Min(_electionTimeout, _electionElapsed + 1 + _random.Below(3 * _options.HeartbeatTicks));
     }

@@ -12,9 +12,23 @@ internal static class Seeds
     /// <summary>Of event streams: a snapshot was offered again while the files of its first time were being deleted.</summary>
     public static readonly ulong[] Kafka = [718];
 
+    /// <summary>Of clusters that place copies.</summary>
+    public static readonly (string Scenario, ulong Seed)[] ScaleOut =
+    [
+        ("planner", 88), // A member that led a group was removed, and knew of nobody who was to have its shard.
+        ("planner", 389), // A removed member told who was added by its own old list.
+        ("planner", 593), // The member was removed that had just got the only copy.
+        ("scale", 135), // What a restarted follower held never came to count, and the third member was gone.
+        ("scale", 267), // A first voter was to leave before it existed, and another one was gone.
+        ("scale", 613), // Of two newcomers one was lost, and the map never heard that the other had arrived.
+        ("scale", 1140), // A lock of Redis ended a part of a tick early.
+        ("scale", 1208), // A change of votes was asked for again and again within one flush.
+        ("scale", 1988), // A learner never found its leader again, which had stood still in its sleep.
+    ];
+
     /// <summary>All of these, with their scenarios.</summary>
     public static IEnumerable<(string Scenario, ulong Seed)> Failed =>
-        Regression.Select(seed => (Scenarios.Swarm.Name, seed)).Concat(Keyspaces.Select(seed => ("keyspaces", seed))).Concat(Kafka.Select(seed => ("kafka", seed)));
+        Regression.Select(seed => (Scenarios.Swarm.Name, seed)).Concat(Keyspaces.Select(seed => ("keyspaces", seed))).Concat(Kafka.Select(seed => ("kafka", seed))).Concat(ScaleOut);
 
     /// <summary>The sweep, and unless the environment names one, all seeds that ever failed.</summary>
     public static IEnumerable<ulong> All =>

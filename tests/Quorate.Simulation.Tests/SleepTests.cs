@@ -95,6 +95,21 @@ public sealed class SleepTests
         }
     }
 
+    // Goal: a learner finds its leader again that has stood still in its sleep, and so has missed nobody.
+    [Fact]
+    public void A_learner_wakes_a_leader_that_has_stood_still()
+    {
+        using var cluster = SimCluster.Start(1, new SimOptions { Nodes = 1, Spares = 1 });
+        (SimNode leader, SimNode learner) = (cluster.Nodes[0], cluster.Nodes[1]);
+        cluster.RunUntil(static c => c.ReplicasAgree(), within: TimeSpan.FromSeconds(20));
+        leader.Do(core => core.ChangeMembership(ShardId.First, new([(MembershipStep.AddLearner, new(2))], JointTransition.Auto, default), [new(new(2), learner.Id)]));
+        cluster.RunUntil(c => learner.Core!.IsAsleep(ShardId.First) && c.ReplicasAgree(), within: TimeSpan.FromSeconds(20));
+        leader.Pause();
+        cluster.RunUntil(_ => learner.Core!.StatusOf(ShardId.First)!.Leader.IsNone, within: TimeSpan.FromSeconds(5));
+        leader.Resume();
+        cluster.RunUntil(static c => c.ReplicasAgree(), within: TimeSpan.FromSeconds(5));
+    }
+
     // Goal: groups that nobody asks hold neither a file open nor a log in memory; a request finds all of it within milliseconds, and a power cut of all nodes takes nothing.
     [Fact]
     public void Sleepers_take_nothing_and_lose_nothing()
