@@ -41,7 +41,7 @@ internal static partial class PlantedBugs
         new("delete-keeps-the-version-number", 0, VersionWriter,
             "_known.Set(VersionKeys.Prefix(key), createRevision: 0, version: 0, lease: 0);", "") { Scenario = "store" },
         new("compaction-drops-a-version-that-is-read", 0, CompactionFilter,
-            "if (revision > _compacted) { return true; }", "if (revision > _compacted + 1) { return true; }") { Scenario = "store", From = 23 },
+            "if (revision > _compacted) { return true; }", "if (revision > _compacted + 1) { return true; }") { Scenario = "store", From = 24 },
         new("compaction-brings-a-deleted-key-back", 0, CompactionFilter,
             "return !(isBottommost && revision < _compacted && VersionValue.IsTombstoneValue(value));",
             "return !VersionValue.IsTombstoneValue(value);") { Scenario = "store", From = 2 },

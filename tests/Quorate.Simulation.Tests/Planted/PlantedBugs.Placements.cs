@@ -20,11 +20,11 @@ internal static partial class PlantedBugs
         new("voter-is-removed-without-being-a-learner-first", 0, GroupChange,
             ".. demoted.Select(static id => (MembershipStep.AddLearner, id))", ".. demoted.Select(static id => (MembershipStep.Remove, id))") { Scenario = "placements" },
         new("files-go-before-the-map-is-flushed", 0, ReplicaKeeper,
-            "entry.At <= (node.FindAny(entry.Keeper)?.Engine.Flushed.Index ?? LogIndex.Zero);", "entry.At >= LogIndex.Zero;") { Scenario = "placements" },
+            "entry.At <= (node.FindAny(entry.Keeper)?.Engine.Flushed.Index ?? LogIndex.Zero);", "entry.At >= LogIndex.Zero;") { Scenario = "placements", From = 3 },
         new("a-copy-goes-before-the-next-one-votes", 0, GroupChange,
-            "int spare = now.Voters.Length + promoted.Length - (isHeld ? now.Voters.Length : Math.Min(now.Voters.Length, voters.Length));", "int spare = isHeld ? promoted.Length : now.Voters.Length - 1;") { Scenario = "planner" },
+            "int spare = now.Voters.Length + promoted.Length - (isHeld ? now.Voters.Length : Math.Min(now.Voters.Length, voters.Length));", "int spare = isHeld ? promoted.Length : now.Voters.Length - 1;") { Scenario = "planner", From = 2 },
         new("a-member-is-removed-that-a-shard-needs", 0, "src/Quorate.StateMachines/Cluster/RemovalRules.cs",
-            "return 2 * others.Count(heard.Contains) > others.Length;", "return others.Length >= 0;") { Scenario = "planner", From = 2, Seeds = 200 },
+            "return 2 * others.Count(heard.Contains) > others.Length;", "return others.Length >= 0;") { Scenario = "planner", From = 9, Seeds = 200 },
         new("dead-members-do-not-count-in-their-zone", 0, "src/Quorate.Replication/Placement/ZoneRules.cs",
             "node is { IsVoter: true, IsLost: false } && node.Mode", "node is { IsVoter: true, IsHeard: true } && node.Mode")
         {

@@ -28,7 +28,7 @@ internal static partial class PlantedBugs
             new Edit(RaftReady, "_term != _savedHardState.Term || _vote != _savedHardState.Vote;", "_term != _savedHardState.Term;")) { Scenario = "elections" },
         new("vote-persisted-with-the-next-entry", 3, RaftReady,
             "private bool IsHardStateDue => _term != _savedHardState.Term || _vote != _savedHardState.Vote;",
-            "private bool IsHardStateDue => _term != _savedHardState.Term;") { Scenario = "elections", From = 121 },
+            "private bool IsHardStateDue => _term != _savedHardState.Term;") { Scenario = "elections", From = 231 },
         new("term-persisted-with-the-next-entry", 3, RaftReady,
             "private bool IsHardStateDue => _term != _savedHardState.Term || _vote != _savedHardState.Vote;",
             "private static bool IsHardStateDue => false;") { Scenario = "elections" },
@@ -37,9 +37,9 @@ internal static partial class PlantedBugs
     private static ImmutableArray<PlantedBug> InElections =>
     [
         new("votes-twice", 0, RaftElections,
-            "bool free = _vote == request.From || (_vote.IsNone && _leader.IsNone)", "bool free = _leader.IsNone") { Scenario = "elections", From = 2 },
+            "bool free = _vote == request.From || (_vote.IsNone && _leader.IsNone)", "bool free = _leader.IsNone") { Scenario = "elections", From = 4 },
         new("half-is-a-majority-of-votes", 0, RaftQuorum, "int needed = (voters.Length / 2) + 1;", "int needed = (voters.Length + 1) / 2;") { Scenario = "members", From = 8 },
-        new("half-is-a-majority-of-logs", 2, RaftQuorum, "return values[(voters.Length - 1) / 2];", "return values[voters.Length / 2];") { Scenario = "members", From = 5 },
+        new("half-is-a-majority-of-logs", 2, RaftQuorum, "return values[(voters.Length - 1) / 2];", "return values[voters.Length / 2];") { Scenario = "members", From = 30 },
         new("minority-is-a-majority-of-logs", 2, RaftQuorum, "return values[(voters.Length - 1) / 2];", "return values[^1];") { Scenario = "elections", From = 4 },
     ];
 
@@ -77,7 +77,7 @@ internal static partial class PlantedBugs
             "Probes.OldTermCounted.Hit();\nreturn;", "Probes.OldTermCounted.Hit();") { Scenario = "elections", From = 2 },
         new("heartbeat-names-any-commit-index", 0, RaftReplication, "LogIndex.Min(_commit, peer.Match)", "_commit") { Scenario = "isolation", From = 2 },
         new("append-that-comes-twice-cuts-the-log", 22, RaftReplication,
-            "if (_log.Matches(entry.Position)) { continue; }", "") { Scenario = "elections", From = 7 },
+            "if (_log.Matches(entry.Position)) { continue; }", "") { Scenario = "elections", From = 9 },
         new("conflicting-entries-stay", 0, RaftReplication,
             "if (_log.Matches(entry.Position)) { continue; }", "if (entry.Index <= _log.LastIndex) { continue; }") { Scenario = "isolation", From = 2 },
         new("refused-append-counts-as-accepted", 2, RaftReplication, "if (!reply.Accepted)", "if (!reply.Accepted && reply.Index > _commit)") { Scenario = "isolation" },

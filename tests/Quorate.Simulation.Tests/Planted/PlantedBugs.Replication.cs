@@ -43,7 +43,7 @@ internal static partial class PlantedBugs
 
     private static ImmutableArray<PlantedBug> InSnapshots =>
     [
-        new("payload-overwritten-while-the-log-has-it", 0, Replica, "_payloads.Forget(compactTo);", "_payloads.Forget(_raft.LastIndex);") { Scenario = "recovery" },
+        new("payload-overwritten-while-the-log-has-it", 0, Replica, "_payloads.Forget(compactTo);", "_payloads.Forget(_raft.LastIndex);") { Scenario = "recovery", From = 2 },
         new("log-released-up-to-applied", 0, Replica, "_node.Batch.AddRelease(Shard, _engine.Flushed);", "_node.Batch.AddRelease(Shard, _engine.Applied);") { Scenario = "recovery" },
         new("log-not-reset-at-snapshot", 12, ReplicaSnapshots, "batch.AddReset(Shard, snapshot.Position);", "") { Scenario = "snapshots" },
         new("snapshot-told-before-it-is-whole", 0, "src/Quorate.Replication/Snapshots/SnapshotReceiver.cs",

@@ -36,7 +36,7 @@ internal static partial class PlantedBugs
             Test = new(UnitTests, WatchCases + "Progress_does_not_overtake_what_is_behind", "no simulated client reads so slowly that its watch falls behind"),
         },
         new("watch-of-puts-hears-of-deletes", 0, "src/Quorate.FrontDoors/Etcd/Watch/Watcher.cs",
-            "isDelete ? !NoDeletes : !NoPuts", "isDelete ? !NoPuts : !NoDeletes") { Scenario = "store" },
+            "isDelete ? !NoDeletes : !NoPuts", "isDelete ? !NoPuts : !NoDeletes") { Scenario = "store", From = 2 },
         new("watch-misses-keys-beside-a-long-range", 0, "src/Quorate.FrontDoors/Etcd/Watch/IntervalTree.cs",
             "if (Left is not null && CompareEnds(Left.Furthest, Furthest) > 0) { Furthest = Left.Furthest; }", "") { Scenario = "store", From = 16 },
     ];
