@@ -126,7 +126,8 @@ import json, sys
 s = json.load(sys.stdin)
 lacking = [k for k in ("moving", "under_replicated", "without_majority") if int(s.get(k, 0))]
 holding = [m for m in s.get("members", []) if int(m.get("bytes", 0)) and not m.get("is_learner")]
-sys.exit(bool(lacking or s.get("next")) or len(holding) < int(sys.argv[1]))' "$1"
+steps = [step for step in s.get("next", []) if step["reason"] != "leader"]  # A group that has just got a leader keeps it for a minute.
+sys.exit(bool(lacking or steps) or len(holding) < int(sys.argv[1]))' "$1"
 }
 
 # wait_settled MEMBERS: until that is so for as long as members need to tell each other what they hold ($SETTLE seconds, 7). Prints the milliseconds to the beginning of that time.
