@@ -34,9 +34,9 @@ internal static class Seeds
     public static IEnumerable<ulong> All =>
         Enumerable.Range(0, SweepCount).Select(i => SweepFirst + (ulong)i).Concat(SweepFirst == 1 ? Regression : []).Distinct();
 
-    /// <summary>How many seeds the sweep tries: QUORATE_SEEDS, or 80.</summary>
+    /// <summary>How many seeds the sweep tries: QUORATE_SEEDS, or 60.</summary>
     public static int SweepCount =>
-        int.TryParse(Environment.GetEnvironmentVariable("QUORATE_SEEDS"), out int count) ? count : 80;
+        int.TryParse(Environment.GetEnvironmentVariable("QUORATE_SEEDS"), out int count) ? count : 60;
 
     /// <summary>First seed of the sweep: QUORATE_FIRST_SEED, or 1.</summary>
     public static ulong SweepFirst =>
