@@ -64,7 +64,7 @@ public sealed class RoutingTests : IDisposable
             await client.CallAsync(Rpcs.KeyspaceCreate, new KeyspaceCreateRequest { Name = "other" }, Patience);
         }
 
-        Etcdctl(_servers[0], "member", "add", "d", $"--peer-urls={Known(ports, 3)}");
+        ChangingCluster.Change(() => Tool.Run(_etcdctl, ["--endpoints", $"127.0.0.1:{_servers[0].ClientPort}", "member", "add", "d", $"--peer-urls={Known(ports, 3)}"]));
         _newcomer = ulong.Parse(Etcdctl(_servers[0], "member", "list").Split('\n').First(line => line.Contains(Known(ports, 3), StringComparison.Ordinal)).Split(',')[0], NumberStyles.HexNumber, CultureInfo.InvariantCulture);
         ServerProcess d = Add("d", ports, 3, $"{known},d={Known(ports, 3)}", "existing");
         d.Start();

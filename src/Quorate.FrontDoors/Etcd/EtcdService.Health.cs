@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.FrontDoors.Host;
+using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines.KeyValue;
 
@@ -105,7 +106,9 @@ internal sealed partial class EtcdService
     /// <param name="stop">Gives up.</param>
     public async ValueTask<string?> Unhealthy(ReadLevel level, Func<KvAlarmType, bool> isAlarming, CancellationToken stop)
     {
-        if (IsElsewhere) { return (await _node.ReadAsync(_node.ClusterShard, level, stop).ConfigureAwait(false)) is { View: { } kept } ? Closed(kept) : "RAFT NO LEADER"; }
+        // Other members may hold the keyspace, and serve it for this one. How those are is theirs to say.
+        bool? isElsewhere = _node.StatusOf(_shard) is null ? await _node.IsElsewhereAsync(_shard, level, stop).ConfigureAwait(false) : false;
+        if (isElsewhere is not false) { return isElsewhere is true ? null : "RAFT NO LEADER"; }
         if (level == ReadLevel.Linearizable && _node.StatusOf(_shard) is { Leader.IsNone: true }) { return "RAFT NO LEADER"; }
         (IReadView? view, EtcdError? error) = await Read(
             level, new EtcdCall(RequireLeader: false, stop), allowedOnLearner: level == ReadLevel.Local,
@@ -119,15 +122,6 @@ internal sealed partial class EtcdService
             }
         }
 
-        return null;
-    }
-
-    // Other members hold the keyspace by the cluster's map, and serve it for this one. How those are is theirs to say.
-    private bool IsElsewhere => _node.StatusOf(_shard) is null && _node.HoldersOf(_shard) is { Count: > 0 } holders && !holders.Contains(_node.Node);
-
-    private static string? Closed(IReadView view)
-    {
-        view.Dispose();
         return null;
     }
 

@@ -58,7 +58,7 @@ internal sealed partial class EtcdService
     }
 
     // Others hold it, and serve what this member is asked for.
-    private bool IsWithOthers(ShardId shard) => _node.StatusOf(shard) is null && _node.HoldersOf(shard) is { Count: > 0 } holders && !holders.Contains(_node.Node);
+    private bool IsWithOthers(ShardId shard) => _node.StatusOf(shard) is null && _node.SeemsElsewhere(shard);
 
     private KeyspaceInfo Describe(Keyspace keyspace, Dictionary<ShardId, (NodeId Leader, long Bytes)> held)
     {

@@ -42,7 +42,7 @@ internal sealed partial class EtcdService
             response.IsLearner = IsLearner;
         }
 
-        else if (IsElsewhere && _node.StatusOf(_node.ClusterShard) is { } cluster)
+        else if (IsWithOthers(_shard) && _node.StatusOf(_node.ClusterShard) is { } cluster)
         {
             // Tools take the leader of the cluster for that of the keyspace: so they see that this member is well.
             (response.Leader, response.RaftTerm, response.IsLearner) = (cluster.LeaderNode.Value, cluster.Term.Value, cluster.IsLearner);

@@ -248,7 +248,7 @@ internal static class ServerHost
             while (!stop.IsCancellationRequested)
             {
                 // The keyspace default may have its copies elsewhere: then others serve it for this member, and know its users.
-                bool isElsewhere = node.HoldersOf(ShardId.First) is { Count: > 0 } holders && !holders.Contains(node.Node);
+                bool isElsewhere = await node.IsElsewhereAsync(ShardId.First, ReadLevel.Linearizable, stop) is true;
                 ReadResult read = isElsewhere ? default : await node.ReadAsync(ShardId.First, ReadLevel.Linearizable, stop);
                 (bool isPublished, bool hasUsers) = (false, isElsewhere);
                 if (isElsewhere || read.View is not null)

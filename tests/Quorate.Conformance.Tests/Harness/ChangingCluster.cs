@@ -82,18 +82,20 @@ internal sealed class ChangingCluster : IDisposable
         Directory.Delete(_directory, recursive: true);
     }
 
-    // A leader that has not heard enough others yet, or not how far a learner is, refuses, as etcd's does: then again, as an operator would.
-    private string Change(ServerProcess by, string[] arguments)
+    /// <summary>Changes the members. A leader that has not heard enough others yet, or not how far a learner is, refuses, as etcd's does: then again, as an operator would.</summary>
+    public static string Change(Func<Tool.Result> ask)
     {
-        Tool.Result result = Etcdctl(by, arguments);
+        Tool.Result result = ask();
         for (int i = 0; i < 120 && NotNow.Any(words => result.Error.Contains(words, StringComparison.Ordinal)); i++)
         {
             Thread.Sleep(500);
-            result = Etcdctl(by, arguments);
+            result = ask();
         }
 
         return result.Succeeded();
     }
+
+    private string Change(ServerProcess by, string[] arguments) => Change(() => Etcdctl(by, arguments));
 
     private Tool.Result Etcdctl(ServerProcess server, string[] arguments) =>
         Tool.Run(_etcdctl, ["--endpoints", $"127.0.0.1:{server.ClientPort}", .. User.Length == 0 ? Array.Empty<string>() : ["--user", User], .. arguments]);

@@ -100,6 +100,11 @@ internal sealed class FakeNode : INodeClient
     /// <summary>What doors have told of damage.</summary>
     public ConcurrentQueue<CorruptFileException> Damages { get; } = [];
 
+    /// <summary>Who holds any shard, by this node's map.</summary>
+    public IReadOnlyList<NodeId> Holders { get; set; } = [];
+
+    public IReadOnlyList<NodeId> HoldersOf(ShardId shard) => Holders;
+
     public void Damaged(ShardId shard, CorruptFileException damage) => Damages.Enqueue(damage);
 
     public async ValueTask<ProposeResult> ProposeAsync(

@@ -1,0 +1,24 @@
+using Quorate.Core;
+using Quorate.Replication;
+
+namespace Quorate.Node;
+
+/// <summary>Tells a member that need not have a shard from one that has yet to get it.</summary>
+public static class Whereabouts
+{
+    /// <summary>True if other members hold the shard and this one does not, as far as it knows.</summary>
+    public static bool SeemsElsewhere(this INodeClient node, ShardId shard)
+    {
+        ArgumentNullException.ThrowIfNull(node);
+        return node.HoldersOf(shard) is { Count: > 0 } holders && !holders.Contains(node.Node);
+    }
+
+    /// <summary>The same by a map that is as fresh as the level demands: a member that catches up sees old ones first, a new member those in which it does not occur.</summary>
+    /// <returns>Null if there is no such map to be had.</returns>
+    public static async ValueTask<bool?> IsElsewhereAsync(this INodeClient node, ShardId shard, ReadLevel level, CancellationToken stop)
+    {
+        if (!node.SeemsElsewhere(shard)) { return false; }
+        using IReadView? view = (await node.ReadAsync(node.ClusterShard, level, stop).ConfigureAwait(false)).View;
+        return view is null ? null : node.SeemsElsewhere(shard);
+    }
+}
