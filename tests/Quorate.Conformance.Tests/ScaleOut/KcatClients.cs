@@ -28,6 +28,8 @@ internal sealed class KcatClients : IClients
         _working = Task.Run(WriteAsync);
     }
 
+    public int? Answers => _recorder.Count(HistoryEventType.Ok);
+
     public async Task FinishAsync()
     {
         await _stop.CancelAsync();

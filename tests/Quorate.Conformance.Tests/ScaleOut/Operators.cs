@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Quorate.Conformance.Tests.Faults;
 using Quorate.FrontDoors.Etcd.Protos;
 
@@ -18,14 +17,14 @@ internal sealed class Operators(SevenNodes cluster, Journal journal, int seed)
     /// <summary>When members were killed, by the journal's clock.</summary>
     public IReadOnlyList<long> Kills => _kills;
 
-    /// <summary>Goes on for so long, and at least until one member was added, one emptied and removed, and one killed.</summary>
-    public async Task RunAsync(TimeSpan length)
+    /// <summary>Goes on until it is enough, and at least until one member was added, one emptied and removed, and one killed.</summary>
+    public async Task RunAsync(Func<bool> isEnough)
     {
         using var end = new CancellationTokenSource();
         Task pulling = Task.Run(() => PullPlugs(end.Token), CancellationToken.None);
         try
         {
-            await Task.Run(() => Change(length, pulling), CancellationToken.None);
+            await Task.Run(() => Change(isEnough, pulling), CancellationToken.None);
         }
         finally
         {
@@ -34,17 +33,16 @@ internal sealed class Operators(SevenNodes cluster, Journal journal, int seed)
         }
     }
 
-    private void Change(TimeSpan length, Task pulling)
+    private void Change(Func<bool> isEnough, Task pulling)
     {
         var random = new Random(seed);
-        var watch = Stopwatch.StartNew();
         do
         {
             Action<Random>[] steps = [_ => Grow(), Shrink];
             random.Shuffle(steps);
             foreach (Action<Random> step in steps) { step(random); }
         }
-        while (watch.Elapsed < length && !pulling.IsCompleted);
+        while (!isEnough() && !pulling.IsCompleted);
     }
 
     private void Grow()

@@ -20,6 +20,8 @@ internal sealed class PatroniClients : IClients
             ports[0].ToString(CultureInfo.InvariantCulture), ports[1].ToString(CultureInfo.InvariantCulture));
     }
 
+    public int? Answers => null;
+
     public Task FinishAsync()
     {
         SpinWait.SpinUntil(() => _script.Output.Length > 0, TimeSpan.FromMinutes(2)); // Rows are written, or it cannot be tried here.

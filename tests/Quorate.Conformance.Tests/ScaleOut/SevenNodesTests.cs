@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Quorate.Conformance.Tests.Faults;
@@ -15,6 +16,8 @@ namespace Quorate.Conformance.Tests.ScaleOut;
 public sealed class SevenNodesTests(ITestOutputHelper output)
 {
     private const int LeastAnswers = 50; // Of each kind of clients: below that they saw too little.
+
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2); // For those answers: one election may take a third of a short run.
 
     // Goal: clients of members that hold nothing hear of nothing while those that do are added, killed, emptied and removed: no error that a single node would not give (killed, it leaves
     // a write open), nothing lost that was acknowledged, every answer linearizable.
@@ -56,7 +59,8 @@ public sealed class SevenNodesTests(ITestOutputHelper output)
             clients.Add(new KcatClients(journal, directory, cluster.Doors));
             if (length > TimeSpan.Zero) { clients.Add(new PatroniClients(directory, cluster.Doors)); } // It takes ten seconds to begin, and PatroniTests has it in every run.
             var operators = new Operators(cluster, journal, seed);
-            await operators.RunAsync(length);
+            var watch = Stopwatch.StartNew();
+            await operators.RunAsync(() => watch.Elapsed >= length && (!clients.Exists(static one => one.Answers < LeastAnswers) || watch.Elapsed > length + Patience));
             foreach (IClients one in clients) { await one.FinishAsync(); }
             output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"seed {seed}: {journal.Clock.Micros / 1_000_000} s, {operators.Kills.Count} killed"));
             return operators.Kills;

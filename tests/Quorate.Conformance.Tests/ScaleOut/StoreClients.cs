@@ -1,4 +1,5 @@
 using Quorate.Conformance.Tests.Faults;
+using Quorate.Simulation.Checkers;
 using Xunit;
 
 namespace Quorate.Conformance.Tests.ScaleOut;
@@ -38,6 +39,8 @@ internal sealed class StoreClients : IClients
             clients.Add(Task.Run(() => RecordedClient.RunAsync(journal, connect, step, own, pause, _stop.Token), CancellationToken.None));
         }
     }
+
+    public int? Answers => Math.Min(_journal.Acknowledged, _journal.Registers.Count(HistoryEventType.Ok));
 
     public async Task FinishAsync()
     {

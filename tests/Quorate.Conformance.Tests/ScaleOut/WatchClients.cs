@@ -32,6 +32,8 @@ internal sealed class WatchClients : IClients
         _writing = Task.Run(() => WriteAsync(written.Other));
     }
 
+    public int? Answers => _recorder.Count(HistoryEventType.Ok);
+
     public async Task FinishAsync()
     {
         await _stop.CancelAsync();

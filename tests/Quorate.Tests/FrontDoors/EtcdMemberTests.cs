@@ -2,7 +2,9 @@
 using Quorate.Client.Calls;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Replication;
 using Quorate.StateMachines.KeyValue;
+using Quorate.Tests.Replication;
 using Xunit;
 
 namespace Quorate.Tests.FrontDoors;
@@ -53,6 +55,34 @@ public class EtcdMemberTests
         }
     }
 
+    // Goal: a refused removal is asked again while groups follow a change, but not for ever, and once more when they have: they may have since the refusal.
+    [Theory]
+    [InlineData(0, false, 2)]
+    [InlineData(3, false, 5)]
+    [InlineData(3, true, 4)]
+    [InlineData(int.MaxValue, false, 41)]
+    public async Task A_removal_waits_for_groups_that_follow_a_change(int looksUntilSettled, bool isFreeThen, int proposals)
+    {
+        await using EtcdDoor door = await OpenStarted(2, 3);
+        door.Node.Facts = [Fact(Self), Fact(2), Fact(3) with { IsHeard = false }];
+        var cluster = new PlannedCluster(3, shards: 1, copies: 3);
+        cluster.Settle();
+        PlacementReport settled = cluster.Report();
+        ShardPlacements placed = settled.Table.All.Single();
+        int looks = 0;
+        door.Node.Placements = () =>
+        {
+            if (++looks == looksUntilSettled && isFreeThen) { door.Node.Facts = [Fact(Self), Fact(2), Fact(3)]; }
+            return looks > looksUntilSettled ? settled : settled with { Table = settled.Table.With(placed with { Members = placed.Members.RemoveAt(2) }) };
+        };
+
+        int before = door.Node.Proposals;
+        var request = new MemberRemoveRequest { ID = 2 };
+        if (isFreeThen) { Assert.DoesNotContain((await door.Call(Rpcs.MemberRemove, request)).Members, static m => m.ID == 2); }
+        else { Assert.Equal("Unavailable: etcdserver: unhealthy cluster", await door.ErrorOf(Rpcs.MemberRemove, request)); }
+        Assert.Equal(proposals, door.Node.Proposals - before);
+    }
+
     [Fact]
     public async Task Leadership_moves_to_a_voter_only_and_from_the_leader_only()
     {
@@ -77,11 +107,11 @@ public class EtcdMemberTests
     }
 
     // A door on a node that has told its name, as a server does when it starts.
-    private static async Task<EtcdDoor> OpenStarted()
+    private static async Task<EtcdDoor> OpenStarted(params ulong[] others)
     {
         EtcdDoor door = await EtcdDoor.Open();
         var command = new ByteWriter();
-        new KvCommand.MemberSeed([new MemberRecord(Self, "self", ["http://127.0.0.1:1"], [])]).Encode(command);
+        new KvCommand.MemberSeed([new MemberRecord(Self, "self", ["http://127.0.0.1:1"], []), .. others.Select(static id => new MemberRecord(id, $"m{id}", [$"http://127.0.0.1:{id}"], []))]).Encode(command);
         await door.Node.ProposeAsync(FakeNode.Shard, command.WrittenMemory);
         return door;
     }

@@ -105,6 +105,11 @@ internal sealed class FakeNode : INodeClient
 
     public IReadOnlyList<NodeId> HoldersOf(ShardId shard) => Holders;
 
+    /// <summary>Tells where copies are, each time that is asked. Default: nothing is placed.</summary>
+    public Func<PlacementReport>? Placements { get; set; }
+
+    public ValueTask<PlacementReport?> PlacementsAsync() => new(Placements?.Invoke());
+
     public void Damaged(ShardId shard, CorruptFileException damage) => Damages.Enqueue(damage);
 
     public async ValueTask<ProposeResult> ProposeAsync(
