@@ -114,6 +114,9 @@ public interface INodeClient
     /// <summary>The members that hold the shard, those first that are to keep it, as far as this node knows; it may be among them.</summary>
     IReadOnlyList<NodeId> HoldersOf(ShardId shard) => [];
 
+    /// <summary>Whether this node is to hold the shard, as far as it knows; it may not be among the holders yet.</summary>
+    bool IsToHold(ShardId shard) => false;
+
     /// <summary>How many members are to hold the shard, as far as this node knows; 0: all.</summary>
     int CopiesOf(ShardId shard) => 0;
 

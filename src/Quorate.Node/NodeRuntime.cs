@@ -206,6 +206,9 @@ public sealed class NodeRuntime : INodeClient, IReaderThread, IAsyncDisposable
     public IReadOnlyList<NodeId> HoldersOf(ShardId shard) => _core.Map.HoldersOf(shard);
 
     /// <inheritdoc/>
+    public bool IsToHold(ShardId shard) => _core.Map.Wants(Node, shard);
+
+    /// <inheritdoc/>
     public int CopiesOf(ShardId shard) => _core.Map.Placements?.Find(shard)?.Copies ?? 0;
 
     /// <inheritdoc/>

@@ -13,12 +13,16 @@ public static class Whereabouts
         return node.HoldersOf(shard) is { Count: > 0 } holders && !holders.Contains(node.Node);
     }
 
-    /// <summary>The same by a map that is as fresh as the level demands: a member that catches up sees old ones first, a new member those in which it does not occur.</summary>
+    /// <summary>
+    /// True if this member is not to get it either, by a map that is as fresh as the level demands: one that catches up sees old maps first, a new member those in which it does not occur.
+    /// </summary>
     /// <returns>Null if there is no such map to be had.</returns>
     public static async ValueTask<bool?> IsElsewhereAsync(this INodeClient node, ShardId shard, ReadLevel level, CancellationToken stop)
     {
-        if (!node.SeemsElsewhere(shard)) { return false; }
+        if (!IsNotItsOwn()) { return false; }
         using IReadView? view = (await node.ReadAsync(node.ClusterShard, level, stop).ConfigureAwait(false)).View;
-        return view is null ? null : node.SeemsElsewhere(shard);
+        return view is null ? null : IsNotItsOwn();
+
+        bool IsNotItsOwn() => node.SeemsElsewhere(shard) && !node.IsToHold(shard);
     }
 }

@@ -48,6 +48,9 @@ public sealed record ShardMap(ShardId Keeper, KeyspaceList Keyspaces, PlacementT
         ];
     }
 
+    /// <summary>True if the node is to have a replica of the shard. Among the holders it is only once its group has told of that: when the replica is filled.</summary>
+    public bool Wants(NodeId node, ShardId shard) => WantedOf(shard) is { IsDefault: false } wanted && wanted.Any(placement => placement.Node == node && placement.Part != ReplicaPart.None);
+
     /// <summary>True if a node may forget a replica and give back its files.</summary>
     /// <param name="node">The node.</param>
     /// <param name="shard">The shard.</param>

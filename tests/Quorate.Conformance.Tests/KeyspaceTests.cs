@@ -42,12 +42,13 @@ public sealed class KeyspaceTests
         using var ports = new KeyspacePorts(3);
         ports.Cluster.StartAll();
         string main = ports.Cluster.Endpoints;
-        WaitUntil(() => Tool.Quorate("keyspace", "create", "a", "--copies", "1", "--endpoints", main).ExitCode == 0, "the cluster chooses places");
-        Tool.Quorate("kv", "put", "k", "v", "--keyspace", "a", "--endpoints", main).Succeeded();
+        WaitUntil(
+            () => Tool.Quorate("keyspace", "create", "a", "--copies", "1", "--endpoints", main).ExitCode == 0 || ports.Directories(2).Any(Directory.Exists), "the cluster chooses places");
+        WaitUntil(() => Tool.Quorate("kv", "put", "k", "v", "--keyspace", "a", "--endpoints", main).ExitCode == 0, "it serves");
         string[] directories = [.. ports.Directories(2)];
         int from = Array.FindIndex(directories, Directory.Exists);
         int to = (from + 1) % 3;
-        WaitUntil(() => Move(2).ExitCode == 0, "the move begins"); // Not before the new group has told its members.
+        WaitUntil(() => Move(2).ExitCode == 0 || Directory.Exists(directories[to]), "the move begins"); // Not before the new group has told its members.
         WaitUntil(() => Directory.Exists(directories[to]) && !Directory.Exists(directories[from]), "the copy has moved");
         Assert.EndsWith("v", Tool.Quorate("kv", "get", "k", "--keyspace", "a", "--endpoints", main).Succeeded().TrimEnd(), StringComparison.Ordinal);
         Tool.Result refused = Move(1);

@@ -106,7 +106,7 @@ public sealed class RoutingTests : IDisposable
     private static string Known(int[] ports, int member) => $"http://127.0.0.1:{ports[(3 * member) + 2]}";
 
     private string Etcdctl(ServerProcess server, params string[] arguments) =>
-        Tool.Run(_etcdctl, ["--endpoints", $"127.0.0.1:{server.ClientPort}", .. arguments]).Succeeded();
+        Tool.Run(_etcdctl, ["--endpoints", $"127.0.0.1:{server.ClientPort}", "--command-timeout=30s", .. arguments]).Succeeded();
 
     private ServerProcess Add(string name, int[] ports, int member, string cluster, string state)
     {

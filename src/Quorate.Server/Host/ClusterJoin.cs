@@ -69,19 +69,22 @@ internal static class ClusterJoin
         {
             try
             {
-                MemberPromoteResponse promoted = await client.CallAsync(Rpcs.MemberPromote, new MemberPromoteRequest { ID = node.Node.Value }, CallTimeout, stop);
-                log.Write(LogSeverity.Info, "promoted", new LogField("member", node.Node.Value.ToString("x", null)));
-                if (promoted.Members.Count == 2)
-                {
-                    log.Write(LogSeverity.Warning, "two-members", new LogField("message", "the cluster has two members now, and writes stop if either fails: let a third join"));
-                }
+                await client.CallAsync(Rpcs.MemberPromote, new MemberPromoteRequest { ID = node.Node.Value }, CallTimeout, stop);
+                break;
             }
             catch (RpcFailure e)
             {
-                Say(log, e, ref said); // Not in sync yet, or no leader for a moment.
+                Say(log, e, ref said); // Not in sync yet, or no leader for a moment. Or it is done, and the answer was lost.
             }
 
             await Task.Delay(Pause, stop);
+        }
+
+        if (node.StatusOf(node.ClusterShard) is not { } cluster || cluster.Members.All(member => member.Node != node.Node)) { return; } // It was removed instead.
+        log.Write(LogSeverity.Info, "promoted", new LogField("member", node.Node.Value.ToString("x", null)));
+        if (cluster.Members.Length == 2)
+        {
+            log.Write(LogSeverity.Warning, "two-members", new LogField("message", "the cluster has two members now, and writes stop if either fails: let a third join"));
         }
     }
 

@@ -98,7 +98,8 @@ internal static class MemberModes
         return found;
     }
 
-    private static async Task<ExitCode> WaitAsync(RpcClient client, FrontDoors.Etcd.Protos.Member member, TimeSpan wait, TextWriter output, CancellationToken stop)
+    /// <summary>Tells how many copies a member has that is leaving, until it has none.</summary>
+    internal static async Task<ExitCode> WaitAsync(RpcClient client, FrontDoors.Etcd.Protos.Member member, TimeSpan wait, TextWriter output, CancellationToken stop)
     {
         long start = Stopwatch.GetTimestamp();
         long told = -1;
@@ -106,16 +107,12 @@ internal static class MemberModes
         {
             try
             {
-                PlacementStatusResponse status = await client.CallAsync(Rpcs.PlacementStatus, new PlacementStatusRequest(), TimeSpan.FromSeconds(10), CancellationToken.None);
-                if (status.Members.FirstOrDefault(known => known.Id == member.ID) is not { } now)
+                if (await CopiesOfAsync(client, member) is { } copies && copies != told)
                 {
-                    throw new CliException(ExitCode.Precondition, $"member {member.Name} was removed meanwhile");
+                    output.WriteLine(copies == 0 ? $"it is empty; remove it: quorate member remove {member.Name}" : $"{copies} {(copies == 1 ? "copy" : "copies")} left");
+                    if (copies == 0) { return ExitCode.Ok; }
+                    told = copies;
                 }
-
-                if (now.Mode != "leaving") { throw new CliException(ExitCode.Precondition, $"member {member.Name} was told to stay meanwhile; it holds {now.Copies} copies"); }
-                if (now.Copies != told) { output.WriteLine(now.Copies == 0 ? $"it is empty; remove it: quorate member remove {member.Name}" : $"{now.Copies} {(now.Copies == 1 ? "copy" : "copies")} left"); }
-                if (now.Copies == 0) { return ExitCode.Ok; }
-                told = now.Copies;
             }
             catch (RpcFailure) when (Stopwatch.GetElapsedTime(start) < wait)
             {
@@ -126,6 +123,22 @@ internal static class MemberModes
             if (!stop.IsCancellationRequested && Stopwatch.GetElapsedTime(start) < wait) { continue; }
             output.WriteLine($"it goes on leaving; look: quorate cluster status; let it stay: quorate member undrain {member.Name}");
             return stop.IsCancellationRequested ? ExitCode.Ok : ExitCode.Unhealthy;
+        }
+    }
+
+    // Each member tells its own map, which may be from before the order. That the member does not leave is believed only of one that has just served a linearizable read; null: of another.
+    private static async Task<long?> CopiesOfAsync(RpcClient client, FrontDoors.Etcd.Protos.Member member)
+    {
+        var patience = TimeSpan.FromSeconds(10);
+        for (MemberListResponse? fresh = null; ; fresh = await client.CallAsync(Rpcs.MemberList, new MemberListRequest { Linearizable = true }, patience, CancellationToken.None))
+        {
+            PlacementStatusResponse status = await client.CallAsync(Rpcs.PlacementStatus, new PlacementStatusRequest(), patience, CancellationToken.None);
+            var now = status.Members.FirstOrDefault(known => known.Id == member.ID);
+            if (now is { Mode: "leaving" }) { return now.Copies; }
+            if (fresh is null) { continue; }
+            if (fresh.Header.MemberId != status.Header.MemberId) { return null; }
+            throw new CliException(
+                ExitCode.Precondition, now is null ? $"member {member.Name} was removed meanwhile" : $"member {member.Name} was told to stay meanwhile; it holds {now.Copies} copies");
         }
     }
 

@@ -100,14 +100,16 @@ public sealed class ManualTests(ITestOutputHelper output) : IDisposable
 
         // Refused while its members change. It cannot be split twice at one slot, so an answer that is lost does no harm.
         ulong child = 0;
+        string? told = null;
         await _racks.UntilAsync(async () =>
         {
             Tool.Result result = _racks.Run($"shard split {parent} --at 14000");
+            if (result.ExitCode == 0) { told = result.Output; }
             GroupInfo last = (await _racks.KeyspaceAsync(Racks.Keyspace)).Parts[^1];
             Assert.True(last is { FirstSlot: 14_000, IsBegun: false }, result.Error);
             child = last.Shard;
-            if (result.ExitCode == 0) { Assert.Equal($"shard {parent} split: shard {child} has slots 14000 to 16383\n", result.Output); }
         });
+        if (told is not null) { Assert.Equal($"shard {parent} split: shard {child} has slots 14000 to 16383\n", told); }
         Assert.Matches($@"\n{parent} +big +12288-13999 ", await _racks.DoAsync("shard list"));
         Assert.Matches($@"\n{child} +big +14000-16383 ", await _racks.DoAsync($"shard show {child}"));
         return child;

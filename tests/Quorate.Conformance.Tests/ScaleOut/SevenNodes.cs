@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Globalization;
 using Quorate.Client.Calls;
+using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
 using Xunit;
 
@@ -74,6 +75,10 @@ internal sealed class SevenNodes : IDisposable
                     await ask();
                     return;
                 }
+                catch (RpcFailure e) when (e.Message == EtcdErrors.KeyspaceExists.Message)
+                {
+                    return; // The answer to an earlier attempt was lost.
+                }
                 catch (RpcFailure) when (watch.Elapsed < Patience)
                 {
                     await Task.Delay(100);
@@ -116,9 +121,15 @@ internal sealed class SevenNodes : IDisposable
         return server;
     }
 
-    /// <summary>Empties a member, as an operator does.</summary>
-    public void Drain(ServerProcess server) =>
-        Assert.Contains("it is empty", Tool.Run(ServerProcess.Binary, ["member", "drain", server.Name, "--endpoints", Endpoints, "--timeout", "120"], seconds: 150).Succeeded(), StringComparison.Ordinal);
+    /// <summary>Empties a member, as an operator does: again, if a kill has taken the answer along.</summary>
+    public void Drain(ServerProcess server)
+    {
+        Tool.Result result = Try();
+        for (var watch = Stopwatch.StartNew(); result.ExitCode == (int)ExitCode.OutcomeUnknown && watch.Elapsed < Patience;) { result = Try(); }
+        Assert.Contains("it is empty", result.Succeeded(), StringComparison.Ordinal);
+
+        Tool.Result Try() => Tool.Run(ServerProcess.Binary, ["member", "drain", server.Name, "--endpoints", Endpoints, "--timeout", "120"], seconds: 150);
+    }
 
     /// <summary>Removes it, and waits for its end. A leader that has not heard enough others yet refuses, as etcd's does: then again, as an operator would.</summary>
     public void Remove(ServerProcess server)

@@ -100,10 +100,12 @@ internal sealed class FakeNode : INodeClient
     /// <summary>What doors have told of damage.</summary>
     public ConcurrentQueue<CorruptFileException> Damages { get; } = [];
 
-    /// <summary>Who holds any shard, by this node's map.</summary>
-    public IReadOnlyList<NodeId> Holders { get; set; } = [];
+    /// <summary>Who holds shards, and who is to.</summary>
+    public ShardMap Map { get; set; } = ShardMap.Empty;
 
-    public IReadOnlyList<NodeId> HoldersOf(ShardId shard) => Holders;
+    public IReadOnlyList<NodeId> HoldersOf(ShardId shard) => Map.HoldersOf(shard);
+
+    public bool IsToHold(ShardId shard) => Map.Wants(Node, shard);
 
     /// <summary>Tells where copies are, each time that is asked. Default: nothing is placed.</summary>
     public Func<PlacementReport>? Placements { get; set; }

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.Node;
 using Quorate.Replication;
@@ -9,32 +10,39 @@ namespace Quorate.Tests.Node;
 /// <summary>A member that need not have the keyspace default is ready without it; one that has yet to get it is not.</summary>
 public class WhereaboutsTests
 {
-    private static readonly ShardId Asked = new(7);
-    private static readonly NodeId[] Others = [new(1), new(2), new(3)];
+    private const ulong Self = 0xA1;
 
-    // Goal: the map decides that the read has brought, not the one that the member had before it.
+    // Goal: the map decides that the read has brought, not the one that the member had before it; and a copy that is still being filled, of which the group has not told, counts.
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task An_old_map_is_not_believed(bool isToHold)
+    [InlineData(false, false, true)]
+    [InlineData(true, false, false)]
+    [InlineData(true, true, false)]
+    public async Task A_member_that_is_to_get_a_copy_knows_it(bool isWanted, bool isTold, bool isElsewhere)
     {
-        var node = new FakeNode { Holders = Others };
-        node.BeforeRead = () => node.Holders = isToHold ? [.. Others, node.Node] : Others;
-        Assert.Equal(!isToHold, await node.IsElsewhereAsync(Asked, ReadLevel.Linearizable, default));
+        var node = new FakeNode { Map = MapOf(isWanted: false, isTold: false) };
+        node.BeforeRead = () => node.Map = MapOf(isWanted, isTold);
+        Assert.Equal(isElsewhere, await node.IsElsewhereAsync(ShardId.First, ReadLevel.Linearizable, default));
         Assert.Equal(ReadLevel.Linearizable, node.LastLevel);
         Assert.Equal(0, node.OpenViews);
     }
 
-    // Goal: without a leader the member does not know; one that knows of no holders, or is among them, asks nobody.
+    // Goal: without a leader the member does not know; one that knows of no holders, or is to be among them, asks nobody.
     [Fact]
     public async Task Without_a_fresh_map_nothing_is_elsewhere()
     {
-        var node = new FakeNode { Holders = Others, LinearizableOutcome = RequestOutcome.NoLeader };
-        Assert.Null(await node.IsElsewhereAsync(Asked, ReadLevel.Linearizable, default));
-        foreach (NodeId[] holders in (NodeId[][])[[], [.. Others, node.Node]])
+        var node = new FakeNode { Map = MapOf(isWanted: false, isTold: false), LinearizableOutcome = RequestOutcome.NoLeader };
+        Assert.Null(await node.IsElsewhereAsync(ShardId.First, ReadLevel.Linearizable, default));
+        foreach (ShardMap map in (ShardMap[])[ShardMap.Empty, MapOf(isWanted: true, isTold: false)])
         {
-            node.Holders = holders;
-            Assert.False(await node.IsElsewhereAsync(Asked, ReadLevel.Linearizable, default));
+            node.Map = map;
+            Assert.False(await node.IsElsewhereAsync(ShardId.First, ReadLevel.Linearizable, default));
         }
+    }
+
+    private static ShardMap MapOf(bool isWanted, bool isTold)
+    {
+        ImmutableArray<Placement> all = [.. ((ulong[])[1, 2, 3, Self]).Select(static id => new Placement(new(id), new(id), ReplicaPart.Voter))];
+        var placed = new ShardPlacements(ShardId.First, isWanted ? all : all[..3], new(1), isTold ? all : all[..3], new(1));
+        return new(ShardId.Cluster, KeyspaceList.Empty, PlacementTable.Empty.With(placed), all, new(1));
     }
 }

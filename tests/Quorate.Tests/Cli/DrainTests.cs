@@ -1,0 +1,39 @@
+using Quorate.Cli;
+using Quorate.Client.Calls;
+using Quorate.Core;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Members;
+using Quorate.Replication;
+using Quorate.Tests.FrontDoors;
+using Quorate.Tests.Replication;
+using Xunit;
+
+namespace Quorate.Tests.Cli;
+
+/// <summary><c>member drain</c> waits at whichever member answers.</summary>
+public class DrainTests
+{
+    // Goal: a member that has not applied the order yet does not end the waiting; one that has caught up, and knows of no such order, does.
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task An_old_map_does_not_end_the_waiting(bool isLeaving)
+    {
+        await using EtcdDoor door = await EtcdDoor.Open();
+        var cluster = new PlannedCluster(4, shards: 1, copies: 3);
+        cluster.Settle();
+        PlacementReport report = cluster.Report();
+        NodeFacts empty = report.Nodes.Single(member => !PlanDraft.HoldersOf(report.Table.All.Single()).Contains(member.Node));
+        door.Node.Placements = () => report;
+        door.Node.BeforeRead = () =>
+        {
+            if (isLeaving && door.Node.LastLevel == ReadLevel.Linearizable) { report = report with { Nodes = report.Nodes.Replace(empty, empty with { Mode = MemberMode.Leaving }) }; }
+        };
+
+        using var client = new RpcClient([new Uri($"http://{door.Address}")]);
+        using var output = new StringWriter();
+        Task<ExitCode> waiting = MemberModes.WaitAsync(client, new Member { ID = empty.Node.Value, Name = "d" }, TimeSpan.FromMinutes(1), output, default);
+        if (isLeaving) { Assert.Equal((ExitCode.Ok, "it is empty; remove it: quorate member remove d"), (await waiting, output.ToString().TrimEnd())); }
+        else { Assert.StartsWith("member d was told to stay meanwhile", (await Assert.ThrowsAsync<CliException>(() => waiting)).Message, StringComparison.Ordinal); }
+    }
+}
