@@ -94,6 +94,9 @@ public interface INodeClient
     /// <summary>The shard that keeps the records of members and keyspaces, as far as this node knows.</summary>
     ShardId ClusterShard => ShardId.First;
 
+    /// <summary>True from a server's start until it has served a linearizable read of that shard: there may be keyspaces of which it has yet to hear.</summary>
+    bool IsCatchingUp => false;
+
     /// <summary>What all members can do, as far as this node knows; see <see cref="FeatureLevel"/>.</summary>
     int Level => FeatureLevel.Newest;
 

@@ -256,6 +256,13 @@ public sealed class NodeRuntime : INodeClient, IReaderThread, IAsyncDisposable
     /// <inheritdoc/>
     public ShardId ClusterShard => _core.Map.Keeper;
 
+    /// <inheritdoc/>
+    public bool IsCatchingUp
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
     /// <summary>State of all shards, at most one tick old.</summary>
     public IReadOnlyCollection<ShardStatus> Statuses => [.. _loop.Statuses];
 

@@ -6,6 +6,13 @@ namespace Quorate.Node;
 /// <summary>Tells a member that need not have a shard from one that has yet to get it.</summary>
 public static class Whereabouts
 {
+    /// <summary>The shard that a member must show to say that a keyspace of which it knows nothing does not exist. While it catches up, one that nobody has.</summary>
+    public static ShardId ShardOfUnknown(this INodeClient node)
+    {
+        ArgumentNullException.ThrowIfNull(node);
+        return node.IsCatchingUp ? default : node.ClusterShard;
+    }
+
     /// <summary>True if other members hold the shard and this one does not, as far as it knows.</summary>
     public static bool SeemsElsewhere(this INodeClient node, ShardId shard)
     {

@@ -102,7 +102,7 @@ internal sealed class CallRouter : IAsyncDisposable
     public async ValueTask<bool> TryServeAsync(HttpContext context, EtcdService service, string rpc)
     {
         string? sought = context.Features.Get<SoughtKeyspace>()?.Name;
-        if (context.Features.Get<CallingMember>() is not null || !SendsOn(sought is null ? service.Shard : _node.ClusterShard, rpc)) { return false; }
+        if (context.Features.Get<CallingMember>() is not null || !SendsOn(sought is null ? service.Shard : _node.ShardOfUnknown(), rpc)) { return false; }
         bool lasts = Lasts(rpc);
         if (lasts && context.Features.Get<IHttpMinRequestBodyDataRateFeature>() is { } requests) { requests.MinDataRate = null; }
         using CancellationTokenSource? ending = lasts ? CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, Ending) : null;

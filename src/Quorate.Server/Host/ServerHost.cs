@@ -158,6 +158,7 @@ internal static class ServerHost
         ServerSurroundings surroundings, CancellationToken stop)
     {
         ServiceManager manager = surroundings.IsGuest ? ServiceManager.None : ServiceManager.OfThisProcess;
+        node.IsCatchingUp = true;
         DoorHost doors;
         try
         {
@@ -256,6 +257,7 @@ internal static class ServerHost
                     using (read.View) { hasUsers |= read.View is { } view && AuthQueries.State(view).IsEnabled; }
                     read = await node.ReadAsync(node.ClusterShard, ReadLevel.Linearizable, stop);
                     using IReadView? members = read.View;
+                    if (members is not null) { node.IsCatchingUp = false; }
                     isPublished = members is not null && await MemberPublisher.PublishAsync(settings, start.Founders, node, members, stop);
                 }
 

@@ -57,6 +57,8 @@ internal sealed class FakeNode : INodeClient
     /// <inheritdoc/>
     public IShardCalls? ShardCalls { get; set; }
 
+    public bool IsCatchingUp { get; set; }
+
     public bool HasLeader { get; set; } = true;
 
     /// <summary>Another node that leads.</summary>

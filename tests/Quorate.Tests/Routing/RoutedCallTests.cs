@@ -115,6 +115,23 @@ public sealed class RoutedCallTests
         Assert.Equal(Quorate.Replication.ReadLevel.BoundedEntries(7), members[1].Node.LastLevel);
     }
 
+    // Goal: a member that catches up does not say that there is no such keyspace: it asks the others, over gRPC and for the gateway.
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Only_a_member_that_has_caught_up_denies_a_keyspace(bool isGateway)
+    {
+        await using MemberDoors members = await MemberDoors.Open(
+            2, static options => options with { Ports = [new DoorPort("http", new IPEndPoint(IPAddress.Loopback, 0)) { Keyspace = "new" }, .. options.Ports] });
+        Assert.Contains("keyspace not found", await Ask(), StringComparison.Ordinal);
+        Assert.Equal(0, members.ConnectionsTo(1));
+        members[0].Node.IsCatchingUp = true;
+        Assert.Contains("ask again, or another member", await Ask(), StringComparison.Ordinal);
+        Assert.NotEqual(0, members.ConnectionsTo(1));
+
+        Task<string> Ask() => isGateway ? members[0].Post("/v3/kv/put", """{"key":"YQ=="}""") : members[0].ErrorOf(Rpcs.Put, EtcdDoor.NewPut("a", "1"));
+    }
+
     // Goal: when the keyspace has come, this member serves it; what was begun elsewhere goes on there.
     [Fact]
     public async Task A_watch_goes_on_when_the_keyspace_has_come()

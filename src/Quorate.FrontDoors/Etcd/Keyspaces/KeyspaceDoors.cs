@@ -5,6 +5,7 @@ using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Http2;
 using Quorate.FrontDoors.Metrics;
 using Quorate.FrontDoors.Routing;
+using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.StateMachines.KeyValue;
 
@@ -143,9 +144,9 @@ internal sealed class KeyspaceDoors : IHttp2Server, IAsyncDisposable
     private KeyspaceDoor? FindShown(string? name) =>
         Find(name, out _) is { } door && _options.Node.Shows(door.Service.Shard) && !door.Service.IsLearner ? door : null;
 
-    // Of a name that is not known: the shard that would know it. Before this node has that, others are asked.
+    // Of a name that is not known: the shard that would know it. Before this node has caught up with that, others are asked.
     private ShardId ShardOf(string? name) =>
-        name is null or KeyspaceRules.DefaultName ? _options.Shard : _options.Node.Keyspaces.Find(name)?.Shard ?? _options.Node.ClusterShard;
+        name is null or KeyspaceRules.DefaultName ? _options.Shard : _options.Node.Keyspaces.Find(name)?.Shard ?? _options.Node.ShardOfUnknown();
 
     private KeyspaceDoor? Find(string? name, out EtcdError? error)
     {
@@ -153,7 +154,7 @@ internal sealed class KeyspaceDoors : IHttp2Server, IAsyncDisposable
         if (name is null or KeyspaceRules.DefaultName) { return _default; }
         if (_options.Node.Keyspaces.Find(name) is not { } keyspace)
         {
-            error = _options.Node.Shows(_options.Node.ClusterShard) ? EtcdErrors.KeyspaceNotFound : EtcdErrors.KeyspaceNotHere;
+            error = _options.Node.Shows(_options.Node.ShardOfUnknown()) ? EtcdErrors.KeyspaceNotFound : EtcdErrors.KeyspaceNotHere;
             return null;
         }
 
