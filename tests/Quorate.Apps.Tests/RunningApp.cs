@@ -1,8 +1,6 @@
-using System.Globalization;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using Quorate.Client;
-using Quorate.Conformance.Tests;
 using StackExchange.Redis;
 using Xunit;
 
@@ -11,8 +9,6 @@ namespace Quorate.Apps.Tests;
 /// <summary>An application and its cluster, all of them processes of their own, and what a test needs to load, to break and to judge them.</summary>
 internal sealed class RunningApp : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2); // Other tests keep the machine busy.
-
     private readonly ClusterProcesses _cluster;
     private readonly RunningTool _app;
     private readonly Lazy<Task<ConnectionMultiplexer>> _redis;
@@ -95,26 +91,24 @@ internal sealed class RunningApp : IDisposable
         }
 
         Volatile.Write(ref isOver, true);
-        await Task.WhenAll(sides).WaitAsync(Patience);
+        await Task.WhenAll(sides).WaitAsync(Eventually.Deadline);
         return begun;
     }
 
-    public async Task EventuallyAsync(Func<Task<bool>> condition)
-    {
-        for (DateTime end = DateTime.UtcNow + Patience; ; await Task.Delay(50))
+    public Task EventuallyAsync(Func<Task<bool>> condition) => Eventually.TrueAsync(
+        async () =>
         {
             try
             {
-                if (await condition()) { return; }
+                return await condition();
             }
             catch (Exception e) when (e is HttpRequestException or RedisException or TimeoutException or QuorateException or TaskCanceledException)
             {
-                // Not there yet, or between two leaders.
+                return false; // Not there yet, or between two leaders.
             }
-
-            Assert.True(DateTime.UtcNow < end, string.Create(CultureInfo.InvariantCulture, $"it did not come to it: {_app.Output}{_app.Error}"));
-        }
-    }
+        },
+        "the application to reach the expected state",
+        () => _app.Output + _app.Error);
 
     public void Dispose()
     {

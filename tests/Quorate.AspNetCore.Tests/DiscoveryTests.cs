@@ -20,10 +20,10 @@ public sealed class DiscoveryTests(Members members)
             builder.Services.AddHttpClient("").AddServiceDiscovery();
         });
         await using Instance a = await OfferAsync("a");
-        await Wait.UntilAsync(async () => await AnswerAsync() == "a");
+        await Eventually.TrueAsync(async () => await AnswerAsync() == "a");
         Instance b = await OfferAsync("b");
-        await Wait.UntilAsync(async () => await AnswerAsync() == "b");
-        await Wait.UntilAsync(async () => await AnswerAsync() == "a");
+        await Eventually.TrueAsync(async () => await AnswerAsync() == "b");
+        await Eventually.TrueAsync(async () => await AnswerAsync() == "a");
         await b.DisposeAsync();
         Assert.Single((await members.Client.Kv.RangeAsync(KeyRange.Prefix("services/shop/"))).Items);
         for (int i = 0; i < 5;) { i = await AnswerAsync() == "a" ? i + 1 : 0; }
@@ -58,7 +58,7 @@ public sealed class DiscoveryTests(Members members)
             quorate.Register("shop-told", "http://10.0.0.7:8080");
         });
         var registry = new ServiceRegistry(members.Client);
-        await Wait.UntilAsync(async () => (await registry.GetAsync("shop-told")).Instances is [{ Address: "http://10.0.0.7:8080" }]);
+        await Eventually.TrueAsync(async () => (await registry.GetAsync("shop-told")).Instances is [{ Address: "http://10.0.0.7:8080" }]);
     }
 
     private Task<Instance> OfferAsync(string name) => Instance.StartAsync(

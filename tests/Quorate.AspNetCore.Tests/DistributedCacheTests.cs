@@ -5,7 +5,6 @@ using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Quorate.Client;
-using Quorate.Conformance.Tests;
 using Xunit;
 
 namespace Quorate.AspNetCore.Tests;
@@ -101,8 +100,8 @@ public sealed class DistributedCacheTests(Members members)
         Assert.Equal(TimeSpan.FromSeconds(90), (await members.Client.Leases.FindAsync(lease))!.Granted);
 
         // It has been renewed less than an eighth of the window ago: reading does not do it again.
-        await Wait.UntilAsync(async () => await cache.GetAsync("k") is not null && await LeftAsync() <= TimeSpan.FromSeconds(87));
-        await Wait.UntilAsync(async () =>
+        await Eventually.TrueAsync(async () => await cache.GetAsync("k") is not null && await LeftAsync() <= TimeSpan.FromSeconds(87));
+        await Eventually.TrueAsync(async () =>
         {
             time.Ahead += TimeSpan.FromSeconds(11);
             await cache.RefreshAsync("k");
@@ -118,7 +117,7 @@ public sealed class DistributedCacheTests(Members members)
         // Shorter than any lease, and longer.
         foreach (TimeSpan window in (TimeSpan[])[TimeSpan.FromMilliseconds(1), TimeSpan.MaxValue])
         {
-            await Wait.UntilAsync(async () => // A busy machine may take longer than the shortest lease lives.
+            await Eventually.TrueAsync(async () => // A busy machine may take longer than the shortest lease lives.
             {
                 await cache.SetAsync("extreme", [4], new() { SlidingExpiration = window });
                 return await cache.GetAsync("extreme") is [4];
@@ -164,13 +163,13 @@ public sealed class DistributedCacheTests(Members members)
                 });
             });
         IDistributedCache cache = Of(app);
-        await Wait.UntilAsync(async () =>
+        await Eventually.TrueAsync(async () =>
         {
             await cache.SetAsync("k", [1], ForEver);
             return await cache.GetAsync("k") is not null;
         });
         string before = "";
-        await Wait.UntilAsync(async () => await app.Http.GetStringAsync("/add/a") is not "" && (before = await app.Http.GetStringAsync("/basket")) is not "");
+        await Eventually.TrueAsync(async () => await app.Http.GetStringAsync("/add/a") is not "" && (before = await app.Http.GetStringAsync("/basket")) is not "");
 
         proxy.Refuse();
         Assert.Null(await cache.GetAsync("k"));
@@ -181,8 +180,8 @@ public sealed class DistributedCacheTests(Members members)
         await app.Http.GetStringAsync("/add/b");
 
         proxy.Accept();
-        await Wait.UntilAsync(async () => await app.Http.GetStringAsync("/basket") == before);
-        await Wait.UntilAsync(async () => await cache.GetAsync("k") is [1]);
+        await Eventually.TrueAsync(async () => await app.Http.GetStringAsync("/basket") == before);
+        await Eventually.TrueAsync(async () => await cache.GetAsync("k") is [1]);
 
         static string Basket(HttpContext http) => http.Session.GetString("basket") ?? "";
     }
@@ -212,6 +211,6 @@ public sealed class DistributedCacheTests(Members members)
         Instance.StartAsync(members.ConnectionString, application, (builder, quorate) =>
         {
             builder.Services.AddSingleton<TimeProvider>(time);
-            quorate.AddDistributedCache(static options => options.Patience = Wait.Patience);
+            quorate.AddDistributedCache(static options => options.Patience = Eventually.Deadline);
         });
 }

@@ -7,7 +7,6 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using Microsoft.Extensions.Primitives;
 using Quorate.Client;
-using Quorate.Conformance.Tests;
 using Xunit;
 
 namespace Quorate.AspNetCore.Tests;
@@ -72,18 +71,18 @@ public sealed class HostTests(Members members)
                 app.MapHealthChecks("/health/ready", new HealthCheckOptions { Predicate = static check => check.Tags.Contains("ready") });
                 app.MapHealthChecks("/health/live", new HealthCheckOptions { Predicate = static check => check.Tags.Contains("live") });
             });
-        await Wait.UntilAsync(() => IsAsync("Healthy"));
+        await Eventually.TrueAsync(() => IsAsync("Healthy"));
         using (members.KillMajority())
         {
-            await Wait.UntilAsync(() => IsAsync("Degraded"));
+            await Eventually.TrueAsync(() => IsAsync("Degraded"));
             proxy.Refuse();
-            await Wait.UntilAsync(() => IsAsync("Unhealthy"));
+            await Eventually.TrueAsync(() => IsAsync("Unhealthy"));
             Assert.Equal(HttpStatusCode.ServiceUnavailable, (await app.Http.GetAsync("/health/ready")).StatusCode);
             Assert.Equal("Healthy", await app.Http.GetStringAsync("/health/live"));
         }
 
         proxy.Accept();
-        await Wait.UntilAsync(() => IsAsync("Healthy"));
+        await Eventually.TrueAsync(() => IsAsync("Healthy"));
 
         async Task<bool> IsAsync(string status) => await (await app.Http.GetAsync("/health/ready")).Content.ReadAsStringAsync() == status;
     }
@@ -103,9 +102,9 @@ public sealed class HostTests(Members members)
         using IDisposable? registration = limits.OnChange(changed => { if (changed.Orders == 20) { told.TrySetResult(); } });
         Assert.Equal(10, limits.CurrentValue.Orders);
         await members.Client.Kv.PutAsync("config/settings/Limits/Orders", "20");
-        await told.Task.WaitAsync(Wait.Patience);
+        await told.Task.WaitAsync(Eventually.Deadline);
         await members.Client.Kv.DeleteAsync("config/settings/Limits/Orders");
-        await Wait.UntilAsync(() => limits.CurrentValue.Orders == 10);
+        await Eventually.TrueAsync(() => limits.CurrentValue.Orders == 10);
     }
 
     // Goal: an application starts with the settings it had last while the cluster is away, and has the cluster's when it is back.
@@ -115,7 +114,7 @@ public sealed class HostTests(Members members)
         using var proxy = new CuttingProxy(members.Port);
         string directory = Directory.CreateTempSubdirectory("quorate-settings-").FullName;
         string file = Path.Combine(directory, "settings.json");
-        TimeSpan patience = Wait.Patience;
+        TimeSpan patience = Eventually.Deadline;
         await members.Client.Kv.PutAsync("config/file/Greeting", "hello");
         await using (Instance first = await StartAsync(file)) { Assert.Equal("hello", Greeting(first)); }
         if (!OperatingSystem.IsWindows()) { Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(file)); }
@@ -128,7 +127,7 @@ public sealed class HostTests(Members members)
         Assert.Equal("hello", Greeting(second));
         await members.Client.Kv.PutAsync("config/file/Greeting", "good morning");
         proxy.Accept();
-        await Wait.UntilAsync(() => Greeting(second) == "good morning" && File.ReadAllText(file).Contains("good morning", StringComparison.Ordinal));
+        await Eventually.TrueAsync(() => Greeting(second) == "good morning" && File.ReadAllText(file).Contains("good morning", StringComparison.Ordinal));
         Directory.Delete(directory, recursive: true);
 
         Task<Instance> StartAsync(string cache) => Instance.StartAsync(
@@ -160,7 +159,7 @@ public sealed class HostTests(Members members)
         int told = 0;
         using IDisposable following = ChangeToken.OnChange(settings.GetReloadToken, () => Interlocked.Increment(ref told));
         proxy.Accept();
-        await Wait.UntilAsync(() => told > 0);
+        await Eventually.TrueAsync(() => told > 0);
         Assert.Equal("hello", settings["Greeting"]);
     }
 
@@ -173,7 +172,7 @@ public sealed class HostTests(Members members)
         {
             source.Client.Endpoints.Add(new Uri(members.ConnectionString.Split(',')[0]));
             source.Prefix = "config/wrong/";
-            source.LoadTimeout = Wait.Patience;
+            source.LoadTimeout = Eventually.Deadline;
         }).Build();
         using var owner = (IDisposable)settings;
         int told = 0;
@@ -182,9 +181,9 @@ public sealed class HostTests(Members members)
             if (Interlocked.Increment(ref told) == 1) { throw new FormatException("'many' is no number"); }
         });
         await members.Client.Kv.PutAsync("config/wrong/Orders", "many");
-        await Wait.UntilAsync(() => told > 0);
+        await Eventually.TrueAsync(() => told > 0);
         await members.Client.Kv.PutAsync("config/wrong/Orders", "20");
-        await Wait.UntilAsync(() => told > 1 && settings["Orders"] == "20");
+        await Eventually.TrueAsync(() => told > 1 && settings["Orders"] == "20");
     }
 
     private static IHost Build(Dictionary<string, string?> settings, params string?[] names)

@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Caching.Hybrid;
 using Microsoft.Extensions.DependencyInjection;
 using Quorate.Client;
-using Quorate.Conformance.Tests;
 using Xunit;
 
 namespace Quorate.AspNetCore.Tests;
@@ -33,12 +32,12 @@ public sealed class HybridCacheTests(Members members)
             await remove(Of(a));
             string made = await source.GetAsync(a);
             Assert.NotEqual(old, made); // Here at once.
-            await Wait.UntilAsync(async () => await source.GetAsync(b) == made);
+            await Eventually.TrueAsync(async () => await source.GetAsync(b) == made);
         }
 
         await Of(b).SetAsync("k", "set", tags: Products);
         Assert.Equal("set", await source.GetAsync(b));
-        await Wait.UntilAsync(async () => await source.GetAsync(a) == "set");
+        await Eventually.TrueAsync(async () => await source.GetAsync(a) == "set");
         string last = await source.GetAsync(b);
         await Of(a).RemoveByTagAsync("others");
         Assert.Equal(last, await source.GetAsync(b));
@@ -63,7 +62,7 @@ public sealed class HybridCacheTests(Members members)
                 return "old";
             },
             tags: Products).AsTask();
-        await begun.Task.WaitAsync(Wait.Patience);
+        await begun.Task.WaitAsync(Eventually.Deadline);
         await (byTag ? Of(a).RemoveByTagAsync("products") : Of(a).RemoveAsync("k"));
         end.SetResult();
         Assert.Equal("old", await slow);
@@ -71,7 +70,7 @@ public sealed class HybridCacheTests(Members members)
         var source = new Source();
         Assert.Equal("1", await source.GetAsync(fresh));
         Assert.Equal("1", await source.GetAsync(a));
-        await Wait.UntilAsync(async () => await source.GetAsync(b) == "1");
+        await Eventually.TrueAsync(async () => await source.GetAsync(b) == "1");
     }
 
     // Goal: whoever asks after a removal gets a new value, and does not wait for a factory that has read the old data.
@@ -91,9 +90,9 @@ public sealed class HybridCacheTests(Members members)
                 return "old";
             },
             tags: Products).AsTask();
-        await begun.Task.WaitAsync(Wait.Patience);
+        await begun.Task.WaitAsync(Eventually.Deadline);
         await (byTag ? Of(app).RemoveByTagAsync("products") : Of(app).RemoveAsync("k"));
-        Assert.Equal("new", await Of(app).GetOrCreateAsync("k", static _ => new ValueTask<string>("new"), tags: Products).AsTask().WaitAsync(Wait.Patience));
+        Assert.Equal("new", await Of(app).GetOrCreateAsync("k", static _ => new ValueTask<string>("new"), tags: Products).AsTask().WaitAsync(Eventually.Deadline));
         end.SetResult();
         Assert.Equal("old", await slow);
     }
@@ -108,7 +107,7 @@ public sealed class HybridCacheTests(Members members)
         await using Instance stale = await StartBehindAsync(servesStale: true);
         var source = new Source();
         string old = "";
-        await Wait.UntilAsync(async () =>
+        await Eventually.TrueAsync(async () =>
         {
             old = await source.GetAsync(connected);
             if (await source.GetAsync(cutOff) == old && await source.GetAsync(stale) == old) { return true; }
@@ -117,7 +116,7 @@ public sealed class HybridCacheTests(Members members)
         });
         proxy.Refuse();
         await Of(connected).RemoveByTagAsync("products");
-        await Wait.UntilAsync(async () => await source.GetAsync(cutOff) != old);
+        await Eventually.TrueAsync(async () => await source.GetAsync(cutOff) != old);
         Assert.Equal(old, await source.GetAsync(stale));
         await Assert.ThrowsAnyAsync<QuorateException>(() => Of(cutOff).RemoveByTagAsync("products").AsTask());
 
@@ -166,7 +165,7 @@ public sealed class HybridCacheTests(Members members)
     private static HybridCache Of(Instance instance) => instance.Services.GetRequiredService<HybridCache>();
 
     private Task<Instance> StartAsync(string application) => Instance.StartAsync(
-        members.ConnectionString, application, static (_, quorate) => quorate.AddHybridCache(static options => options.Patience = Wait.Patience));
+        members.ConnectionString, application, static (_, quorate) => quorate.AddHybridCache(static options => options.Patience = Eventually.Deadline));
 
     /// <summary>Gives another value each time it is asked.</summary>
     private sealed class Source

@@ -3,7 +3,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Quorate.Client;
-using Quorate.Conformance.Tests;
 using Xunit;
 
 namespace Quorate.AspNetCore.Tests;
@@ -57,7 +56,7 @@ public sealed class LeaderTests(Members members)
             wasTold = first.Stop.IsCancellationRequested;
             Assert.Equal(1, second.Instance);
             Assert.True(second.Leader.FencingToken > first.Leader.FencingToken);
-            await Wait.UntilAsync(() => cutOff.Log.Of(LogLevel.Error, "goes on although").Length == 1);
+            await Eventually.TrueAsync(() => cutOff.Log.Of(LogLevel.Error, "goes on although").Length == 1);
             first.Ends.SetResult();
         }
 
@@ -106,7 +105,7 @@ public sealed class LeaderTests(Members members)
         public async Task<Run> NextAsync()
         {
             Run? run = null;
-            await Wait.UntilAsync(() => _begun.TryDequeue(out run));
+            await Eventually.TrueAsync(() => _begun.TryDequeue(out run));
             return run!;
         }
     }
@@ -117,7 +116,7 @@ public sealed class LeaderTests(Members members)
         {
             var run = new Run(number.Value, leader, stop);
             runs.Add(run);
-            await Task.WhenAny(run.Ends.Task, Task.Delay(Timeout.Infinite, stop));
+            await Task.WhenAny(run.Ends.Task, RealTime.ForeverAsync(stop));
             if (run.Instance == runs.Stubborn || run.Ends.Task.IsCompleted) { await run.Ends.Task; }
         }
     }

@@ -26,7 +26,7 @@ public sealed class OutputCacheTests(Members members)
         await store.EvictByTagAsync("products", default);
         (begun, end) = (new(), new());
         Task<string> slow = b.Http.GetStringAsync("/page");
-        await begun.Task.WaitAsync(Wait.Patience);
+        await begun.Task.WaitAsync(Eventually.Deadline);
         await store.EvictByTagAsync("products", default);
         end.SetResult();
         string old = await slow;
@@ -39,7 +39,7 @@ public sealed class OutputCacheTests(Members members)
             members.ConnectionString, $"pages-{platformFirst}", (builder, quorate) =>
             {
                 if (platformFirst) { builder.Services.AddOutputCache(); }
-                quorate.AddOutputCache(static options => options.Patience = Wait.Patience);
+                quorate.AddOutputCache(static options => options.Patience = Eventually.Deadline);
                 if (!platformFirst) { builder.Services.AddOutputCache(); }
             },
             app =>
@@ -60,7 +60,7 @@ public sealed class OutputCacheTests(Members members)
     public async Task The_store_keeps_what_it_is_given()
     {
         await using Instance app = await Instance.StartAsync(
-            members.ConnectionString, "output", static (_, quorate) => quorate.AddOutputCache(static options => options.Patience = Wait.Patience));
+            members.ConnectionString, "output", static (_, quorate) => quorate.AddOutputCache(static options => options.Patience = Eventually.Deadline));
         IOutputCacheStore store = app.Services.GetRequiredService<IOutputCacheStore>();
         Assert.Null(await store.GetAsync("k", default));
         await store.SetAsync("k", [1, 2], ["a", "b"], TimeSpan.FromDays(30), default);

@@ -3,7 +3,6 @@ using System.Net;
 using System.Threading.RateLimiting;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
-using Quorate.Conformance.Tests;
 using Xunit;
 
 namespace Quorate.AspNetCore.Tests;
@@ -27,9 +26,9 @@ public sealed class RateLimitTests(Members members)
     {
         await using Instance app = await StartAsync(members.ConnectionString, "windows", 1, TimeSpan.FromSeconds(5));
         HttpResponseMessage refused = null!;
-        await Wait.UntilAsync(async () => (refused = await app.Http.GetAsync("/")).StatusCode == HttpStatusCode.TooManyRequests);
+        await Eventually.TrueAsync(async () => (refused = await app.Http.GetAsync("/")).StatusCode == HttpStatusCode.TooManyRequests);
         Assert.InRange(refused.Headers.RetryAfter!.Delta!.Value, TimeSpan.FromSeconds(0), TimeSpan.FromSeconds(5));
-        await Wait.UntilAsync(async () => (await app.Http.GetAsync("/")).StatusCode == HttpStatusCode.OK);
+        await Eventually.TrueAsync(async () => (await app.Http.GetAsync("/")).StatusCode == HttpStatusCode.OK);
     }
 
     // Goal: without the cluster an instance goes on with its share, or lets nothing pass, as it was told.
@@ -56,7 +55,7 @@ public sealed class RateLimitTests(Members members)
         long start = Stopwatch.GetTimestamp();
         using RateLimitLease first = await limiter.AcquireAsync();
         Assert.True(first.IsAcquired);
-        await Task.Delay(TimeSpan.FromSeconds(4.2));
+        await RealTime.PassAsync(TimeSpan.FromSeconds(4.2));
         for (int i = 0; i < 100; i++)
         {
             using RateLimitLease next = await limiter.AcquireAsync();
@@ -88,7 +87,7 @@ public sealed class RateLimitTests(Members members)
             });
         if (choice == LimitWithoutCluster.LocalShare && application != "share-LocalShare")
         {
-            app.Services.GetRequiredService<SharedLimits>().Options.Patience = Wait.Patience;
+            app.Services.GetRequiredService<SharedLimits>().Options.Patience = Eventually.Deadline;
         }
 
         return app;

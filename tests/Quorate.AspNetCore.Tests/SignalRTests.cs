@@ -4,7 +4,6 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.AspNetCore.SignalR.Client;
 using Microsoft.Extensions.DependencyInjection;
-using Quorate.Conformance.Tests;
 using Xunit;
 
 namespace Quorate.AspNetCore.Tests;
@@ -32,10 +31,10 @@ public sealed class SignalRTests(Members members)
                 }
             }),
         ];
-        await Wait.UntilAsync(() => guests[0].Heard.Count > Count / 10);
+        await Eventually.TrueAsync(() => guests[0].Heard.Count > Count / 10);
         await members.KillLeaderAsync();
         await Task.WhenAll(senders);
-        await Wait.UntilAsync(() => guests.All(static guest => guest.Heard.Count >= Count));
+        await Eventually.TrueAsync(() => guests.All(static guest => guest.Heard.Count >= Count));
         Assert.Equal(guests[0].Heard, guests[1].Heard);
         Assert.Equal(Enumerable.Range(1, Count), guests[0].Heard.Select(static text => int.Parse(text, CultureInfo.InvariantCulture)).Order());
     }
@@ -65,7 +64,7 @@ public sealed class SignalRTests(Members members)
         await groups.RemoveFromGroupAsync(other, "g");
         await clients.Groups("g", "empty").SendAsync("say", "fewer");
         await clients.All.SendAsync("say", "end");
-        await Wait.UntilAsync(() => guests.All(static guest => guest.Heard.Contains("end")));
+        await Eventually.TrueAsync(() => guests.All(static guest => guest.Heard.Contains("end")));
         Assert.Equal(["all", "all but one", "ann", "both", "two", "group", "fewer", "end"], guests[0].Heard.Where(static text => text != "here"));
         Assert.Contains("here", guests[0].Heard);
         Assert.Equal(["all", "ann", "both", "end"], guests[1].Heard);
@@ -73,7 +72,7 @@ public sealed class SignalRTests(Members members)
 
         await guests[2].DisposeAsync();
         await clients.All.SendAsync("say", "after");
-        await Wait.UntilAsync(() => guests[1].Heard.Contains("after"));
+        await Eventually.TrueAsync(() => guests[1].Heard.Contains("after"));
     }
 
     // Goal: what a client returns comes back to whichever instance has asked.
@@ -91,9 +90,9 @@ public sealed class SignalRTests(Members members)
         }
 
         Task<int> unanswered = room.Hubs[0].Clients.Client(guest.Id).InvokeAsync<int>("never", default);
-        await Wait.UntilAsync(() => guest.Heard.Contains("asked"));
+        await Eventually.TrueAsync(() => guest.Heard.Contains("asked"));
         await guest.DisposeAsync();
-        await Assert.ThrowsAsync<IOException>(() => unanswered.WaitAsync(Wait.Patience));
+        await Assert.ThrowsAsync<IOException>(() => unanswered.WaitAsync(Eventually.Deadline));
         Assert.Contains(
             "does not exist", (await Assert.ThrowsAsync<IOException>(() => room.Hubs[0].Clients.Client("nobody").InvokeAsync<int>("double", 1, default))).Message,
             StringComparison.Ordinal);
@@ -107,13 +106,13 @@ public sealed class SignalRTests(Members members)
         await using var room = await Room.OpenAsync(members, "quiet", proxy.Endpoint);
         Guest guest = await room.EnterAsync(1, "ann");
         await room.Hubs[0].Clients.All.SendAsync("say", "before");
-        await Wait.UntilAsync(() => guest.Heard.Contains("before"));
+        await Eventually.TrueAsync(() => guest.Heard.Contains("before"));
         proxy.Refuse();
         await members.Client.Kv.PutAsync("elsewhere", "1");
         await members.Client.Kv.CompactAsync((await members.Client.Kv.PutAsync("elsewhere", "2")).Revision);
         await room.Hubs[0].Clients.All.SendAsync("say", "meanwhile");
         proxy.Accept();
-        await Wait.UntilAsync(() => guest.Heard.Contains("meanwhile"));
+        await Eventually.TrueAsync(() => guest.Heard.Contains("meanwhile"));
     }
 
     [Fact]
@@ -180,7 +179,7 @@ public sealed class SignalRTests(Members members)
             connection.On("never", async () =>
             {
                 guest.Heard.Enqueue("asked");
-                await Task.Delay(Timeout.Infinite);
+                await RealTime.ForeverAsync();
                 return 0;
             });
             await connection.StartAsync();

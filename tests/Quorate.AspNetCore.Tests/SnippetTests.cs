@@ -1,4 +1,3 @@
-using Quorate.Client.Tests;
 using Xunit;
 
 namespace Quorate.AspNetCore.Tests;

@@ -53,11 +53,11 @@ public sealed class LeaseTests
         using QuorateClient client = Client(servers);
         await using Lease lease = await client.Leases.GrantAsync(TimeSpan.FromSeconds(10));
         await AdvanceToRenewal();
-        await Eventually(() => Renewals(servers) == 1);
+        await Eventually.TrueAsync(() => Renewals(servers) == 1);
         _time.Advance(TimeSpan.FromSeconds(1.5));
         _renewal = static _ => Silence;
         answer.SetResult(new Proto.LeaseKeepAliveResponse { TTL = 10 });
-        await Eventually(() => lease.Remaining > TimeSpan.FromSeconds(7));
+        await Eventually.TrueAsync(() => lease.Remaining > TimeSpan.FromSeconds(7));
         Assert.InRange(_time.Now + lease.Remaining, sent + TimeSpan.FromSeconds(8.5), sent + TimeSpan.FromSeconds(9));
         _time.Advance(lease.Remaining + TimeSpan.FromMilliseconds(2));
         Assert.True(lease.Lost.IsCancellationRequested);
@@ -83,7 +83,7 @@ public sealed class LeaseTests
         using QuorateClient client = Client(servers);
         await using Lease lease = await client.Leases.GrantAsync(TimeSpan.FromSeconds(10));
         await AdvanceToRenewal();
-        await Eventually(() => lease.Lost.IsCancellationRequested);
+        await Eventually.TrueAsync(() => lease.Lost.IsCancellationRequested);
     }
 
     // Goal: a renewal that fails is tried again in good time, elsewhere.
@@ -100,8 +100,8 @@ public sealed class LeaseTests
         {
             // In small steps, so that the renewing task has its turn in between; where it has not had one for long, time waits for it.
             _time.Advance(TimeSpan.FromMilliseconds(100));
-            await Task.Delay(3);
-            for (int i = 0; i < 100 && lease.IsAlive && lease.Remaining < TimeSpan.FromSeconds(3); i++) { await Task.Delay(10); }
+            await RealTime.PassAsync(3);
+            for (int i = 0; i < 100 && lease.IsAlive && lease.Remaining < TimeSpan.FromSeconds(3); i++) { await RealTime.PassAsync(10); }
         }
 
         Assert.True(lease.IsAlive);
@@ -170,15 +170,6 @@ public sealed class LeaseTests
 
     private static int Renewals(ScriptedTransport servers) => servers.All.Count(static asked => asked.Request is Proto.LeaseKeepAliveRequest);
 
-    private static async Task Eventually(Func<bool> condition)
-    {
-        for (int i = 0; !condition(); i++)
-        {
-            Assert.True(i < 3000, "it did not come to it");
-            await Task.Delay(10);
-        }
-    }
-
     private ScriptedTransport Servers() => new()
     {
         OnCall = (asked, _) => asked.Request switch
@@ -194,7 +185,7 @@ public sealed class LeaseTests
     // Of a lease of ten seconds. Two timers: one for its end, and one by which the renewing task waits.
     private async Task AdvanceToRenewal()
     {
-        await Eventually(() => _time.Timers == 2);
+        await Eventually.TrueAsync(() => _time.Timers == 2);
         _time.Advance(new LeaseJudge(TimeSpan.FromSeconds(10), default).Pause);
     }
 }

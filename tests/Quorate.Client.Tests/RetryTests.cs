@@ -114,7 +114,11 @@ public sealed class RetryTests
         using ScriptedTransport gone = new ScriptedTransport().Answers(new RpcFailure(StatusCode.Unavailable, "cannot be reached", wasSent: false));
         using QuorateClient never = gone.Client(options => (options.CallTimeout, options.Time) = (TimeSpan.FromMilliseconds(50), time));
         put = never.Kv.PutAsync("k", "v");
-        for (; !put.IsCompleted; await Task.Delay(1)) { time.Advance(TimeSpan.FromMilliseconds(10)); }
+        await Eventually.TrueAsync(() =>
+        {
+            time.Advance(TimeSpan.FromMilliseconds(10));
+            return put.IsCompleted;
+        });
         UnavailableException e = await Assert.ThrowsAsync<UnavailableException>(() => put);
         Assert.Contains("cannot be reached", e.Message, StringComparison.Ordinal);
         Assert.Contains(gone.All, static asked => asked.Endpoint.Host == "a");

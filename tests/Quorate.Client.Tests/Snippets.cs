@@ -88,7 +88,7 @@ internal static class Snippets
         await foreach (ServiceSnapshot shops in registry.DiscoverAsync("shop", stop)) { Console.WriteLine(string.Join(' ', shops.Instances)); }
     }
 
-    private static Task WriteReportAsync(long fencingToken, CancellationToken stop) => Task.Delay((int)fencingToken, stop);
+    private static Task WriteReportAsync(long fencingToken, CancellationToken stop) => RealTime.PassAsync((int)fencingToken, stop);
 
-    private static Task RunSchedulerAsync(CancellationToken stop) => Task.Delay(Timeout.InfiniteTimeSpan, stop);
+    private static Task RunSchedulerAsync(CancellationToken stop) => RealTime.ForeverAsync(stop);
 }

@@ -27,7 +27,7 @@ public sealed class WatchTests
                 }
 
                 await stream.WriteAsync(Events(14, (12, "b"), (13, "c"), (14, "d"), (14, "e")));
-                await Task.Delay(Timeout.Infinite);
+                await RealTime.ForeverAsync();
             },
         };
         using QuorateClient client = servers.Client();
@@ -50,7 +50,7 @@ public sealed class WatchTests
                 await stream.WriteAsync(Created(number == 1 ? 10 : 99));
                 if (number == 1) { throw Broken; }
                 await stream.WriteAsync(Events(99, (11, "a")));
-                await Task.Delay(Timeout.Infinite);
+                await RealTime.ForeverAsync();
             },
         };
         using QuorateClient client = servers.Client();
@@ -72,7 +72,7 @@ public sealed class WatchTests
                 await stream.WriteAsync(part);
                 if (number == 0) { throw Broken; }
                 await stream.WriteAsync(Events(11, (11, "b")));
-                await Task.Delay(Timeout.Infinite);
+                await RealTime.ForeverAsync();
             },
         };
         using QuorateClient client = servers.Client();
@@ -94,7 +94,7 @@ public sealed class WatchTests
                 await stream.WriteAsync(number == 0 ? Events(20) : whole);
                 if (number < 2) { throw Broken; }
                 await stream.WriteAsync(Events(31, (31, "z")));
-                await Task.Delay(Timeout.Infinite);
+                await RealTime.ForeverAsync();
             },
         };
         using QuorateClient client = servers.Client();
@@ -179,7 +179,7 @@ public sealed class WatchTests
                 }
 
                 await stream.WriteAsync(Events(61, (61, "d")));
-                await Task.Delay(Timeout.Infinite);
+                await RealTime.ForeverAsync();
             },
         };
         using QuorateClient client = servers.Client();
@@ -211,7 +211,7 @@ public sealed class WatchTests
             OnOpen = async (_, _, _) =>
             {
                 opened.TrySetResult();
-                await Task.Delay(Timeout.Infinite);
+                await RealTime.ForeverAsync();
             },
         };
         using QuorateClient client = servers.Client();

@@ -25,18 +25,18 @@ public sealed class BackupTests : IDisposable
         {
             using var stop = new CancellationTokenSource();
             Task writer = Task.Run(() => Write(cluster, changes, stop.Token));
-            await Until(() => changes.Count > 300);
+            await Eventually.TrueAsync(() => changes.Count > 300);
             Tool.Quorate("backup", "--to", _path, "--endpoints", cluster.Endpoints).Succeeded();
             for (int milliseconds = 50; milliseconds <= 650; milliseconds += 150)
             {
                 using RunningTool cut = RunningTool.Quorate("backup", "--to", _path, "--endpoints", cluster.Endpoints);
-                await Task.Delay(milliseconds);
+                await RealTime.PassAsync(milliseconds);
                 cut.Kill();
                 cut.WaitForExit();
             }
 
             int before = changes.Count;
-            await Until(() => changes.Count > before + 300);
+            await Eventually.TrueAsync(() => changes.Count > before + 300);
             Tool.Quorate("backup", "--to", _path, "--endpoints", cluster.Endpoints).Succeeded();
             await stop.CancelAsync();
             await writer;
@@ -208,11 +208,5 @@ public sealed class BackupTests : IDisposable
         using var client = new RpcClient([server.Endpoint]);
         var zero = ByteString.CopyFrom(0);
         return await client.CallAsync(Rpcs.Range, new RangeRequest { Key = zero, RangeEnd = zero }, TimeSpan.FromMinutes(1));
-    }
-
-    private static async Task Until(Func<bool> condition)
-    {
-        for (int i = 0; i < 1200 && !condition(); i++) { await Task.Delay(50); }
-        Assert.True(condition(), "it did not come");
     }
 }

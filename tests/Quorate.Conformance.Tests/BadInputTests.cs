@@ -3,7 +3,6 @@ using System.Text;
 using Google.Protobuf;
 using Quorate.Client.Calls;
 using Quorate.Conformance.Tests.Faults;
-using Quorate.Tests.FrontDoors;
 using Xunit;
 
 namespace Quorate.Conformance.Tests;

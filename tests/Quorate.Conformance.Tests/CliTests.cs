@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text.Json.Nodes;
 using Xunit;
 
@@ -32,12 +31,13 @@ public sealed class CliTests
         // Until it tells that: a member may not have heard yet who leads.
         static string Look(int code, string words, params string[] arguments)
         {
-            for (var watch = Stopwatch.StartNew(); ; Thread.Sleep(50))
-            {
-                Tool.Result told = Tool.Quorate(["health", .. arguments]);
-                if (told.ExitCode == code && told.Output.Contains(words, StringComparison.Ordinal)) { return told.Output; }
-                Assert.True(watch.Elapsed.TotalSeconds < 60, $"not {code}, '{words}', but {told.ExitCode}: {told.Output}{told.Error}");
-            }
+            Tool.Result told = null!;
+            Eventually.True(
+                () => (told = Tool.Quorate(["health", .. arguments])).ExitCode == code
+                    && told.Output.Contains(words, StringComparison.Ordinal),
+                $"exit code {code} and '{words}'",
+                () => $"{told}");
+            return told.Output;
         }
     }
 

@@ -52,8 +52,10 @@ public sealed partial class ContainerTests
         // The keyspaces are made when all members have found each other. Of Kafka a client is told each member's name, and goes there.
         void Look(NetworkLab network)
         {
-            Assert.True(SpinWait.SpinUntil(() => Tool.Run(Tool.Find("redis-cli"), ["-h", $"{network.AddressOf(0)}", "set", "greeting", "hello"]).Output == "OK\n", TimeSpan.FromMinutes(1)));
-            Assert.True(SpinWait.SpinUntil(() => Tool.Run(ServerProcess.Binary, ["stream", "produce", "greetings", "--endpoints", $"{network.AddressOf(1)}:9092"], "hello\n").ExitCode == 0, TimeSpan.FromMinutes(1)));
+            Eventually.True(
+                () => Tool.Run(Tool.Find("redis-cli"), ["-h", $"{network.AddressOf(0)}", "set", "greeting", "hello"]).Output == "OK\n");
+            Eventually.True(
+                () => Tool.Run(ServerProcess.Binary, ["stream", "produce", "greetings", "--endpoints", $"{network.AddressOf(1)}:9092"], "hello\n").ExitCode == 0);
         }
 
         List<object> Render(string set) =>
@@ -118,15 +120,11 @@ public sealed partial class ContainerTests
     }
 
     // Again and again, as an orchestrator does: one answer may come in the middle of an election.
-    private static async Task AskAsync(Func<Task<(bool IsWell, string Said)>> ask)
+    private static Task AskAsync(Func<Task<(bool IsWell, string Said)>> ask) => Eventually.HoldsAsync(async () =>
     {
-        for (var watch = Stopwatch.StartNew(); ; await Task.Delay(200))
-        {
-            (bool isWell, string said) = await ask();
-            if (isWell) { return; }
-            Assert.True(watch.Elapsed.TotalSeconds < 60, said);
-        }
-    }
+        (bool isWell, string said) = await ask();
+        Assert.True(isWell, said);
+    });
 
     private static async Task StopLeaderUnderWritesAsync(ServerProcess[] servers)
     {
@@ -142,7 +140,7 @@ public sealed partial class ContainerTests
         ServerProcess leader = await ClusterProcesses.FindLeaderAsync(servers);
         leader.Stop();
         int then = Volatile.Read(ref written);
-        Assert.True(SpinWait.SpinUntil(() => Volatile.Read(ref written) > then + 10 || writer.IsCompleted, TimeSpan.FromSeconds(60)));
+        Eventually.True(() => Volatile.Read(ref written) > then + 10 || writer.IsCompleted);
         await enough.CancelAsync();
         await writer; // Throws what a write threw.
         Assert.Equal($"{written}", (await client.Kv.GetAsync("count", cancellationToken: TestContext.Current.CancellationToken))!.Value.ToString());

@@ -57,20 +57,28 @@ public sealed class CorruptCheckTests
         FaultRecord.Book("D18", "service");
     }
 
-    // Method: without comparisons by time, those that are logged come from the start, and from a compaction.
+    // Periodic checks are off, so the logged check can only come from the start.
     [Fact]
-    public async Task Members_are_compared_at_the_start_and_after_a_compaction()
+    public void Members_are_compared_at_the_start()
     {
-        using ClusterProcesses cluster = NewCluster(
-            "--corrupt-check-time", "0", "--initial-corrupt-check", "--compact-hash-check", "--compact-hash-check-time", "1s");
+        using ClusterProcesses cluster = NewCluster("--corrupt-check-time", "0", "--initial-corrupt-check");
         cluster.StartAll();
         foreach (ServerProcess server in cluster.Servers) { server.WaitForLog("state-agreed"); }
+        Assert.DoesNotContain(cluster.Servers, server => server.Log.Contains("state-differs", StringComparison.Ordinal));
+    }
+
+    // All other checks are off, so the logged check can only come from the compaction.
+    [Fact]
+    public async Task Members_are_compared_after_a_compaction()
+    {
+        using ClusterProcesses cluster = NewCluster(
+            "--corrupt-check-time", "0", "--compact-hash-check", "--compact-hash-check-time", "1s");
+        cluster.StartAll();
         using (var client = new KeyValues(cluster.Servers[0])) { await client.PutManyAsync(Prefix, 1, 20); }
-        await Task.Delay(2_000); // What was begun by the starts has ended.
-        int[] before = [.. cluster.Servers.Select(server => server.Log.Length)];
+        Assert.DoesNotContain(cluster.Servers, server => server.Log.Contains("state-agreed", StringComparison.Ordinal));
         using var compactor = new RpcClient([cluster.Servers[0].Endpoint]);
-        await compactor.CallAsync(Rpcs.Compact, new CompactionRequest { Revision = 10 }, TimeSpan.FromMinutes(1));
-        for (int i = 0; i < before.Length; i++) { cluster.Servers[i].WaitForLog("state-agreed", before[i]); }
+        await compactor.CallAsync(Rpcs.Compact, new CompactionRequest { Revision = 10 }, Eventually.Deadline);
+        foreach (ServerProcess server in cluster.Servers) { server.WaitForLog("state-agreed"); }
         Assert.DoesNotContain(cluster.Servers, server => server.Log.Contains("state-differs", StringComparison.Ordinal));
     }
 
@@ -138,14 +146,8 @@ public sealed class CorruptCheckTests
         return found.Count;
     }
 
-    private static async Task WaitForTableAsync(string directory, string text)
-    {
-        for (int i = 0; !Tables(directory).Any(table => PlaceOf(text, table) >= 0); i++)
-        {
-            Assert.True(i < 1200, $"'{text}' is in no table of {directory}");
-            await Task.Delay(50);
-        }
-    }
+    private static Task WaitForTableAsync(string directory, string text) => Eventually.TrueAsync(
+        () => Tables(directory).Any(table => PlaceOf(text, table) >= 0), $"'{text}' in a table of {directory}");
 
     // -1: nowhere.
     private static int PlaceOf(string text, string table)

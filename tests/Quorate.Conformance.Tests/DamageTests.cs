@@ -182,7 +182,7 @@ public sealed class DamageTests(StoppedNode node) : IClassFixture<StoppedNode>
             foreach ((string prefix, int count) in new[] { (StoppedNode.Prefix, 40), ("behind/", 1) })
             {
                 await client.PutManyAsync(prefix, 1, count);
-                for (int i = 0; i < 600 && !Has(KeyValues.Key(prefix, count)); i++) { await Task.Delay(100); }
+                await Eventually.TrueAsync(() => Has(KeyValues.Key(prefix, count)));
             }
         }
 
@@ -220,7 +220,7 @@ public sealed class DamageTests(StoppedNode node) : IClassFixture<StoppedNode>
         using var client = new KeyValues(cluster.Servers[0]);
         await client.PutManyAsync(StoppedNode.Prefix, 1, StoppedNode.Keys);
         for (int i = 1; i <= 60; i++) { await client.PutAsync(KeyValues.Key("bulk/", i), i + new string('x', 4000)); }
-        for (int i = 0; i < 600 && Files(cluster.DataDirectoryOf(2), ".sst").Length == 0; i++) { await Task.Delay(100); }
+        await Eventually.TrueAsync(() => Files(cluster.DataDirectoryOf(2), ".sst").Length > 0);
         damaged.Stop();
         foreach (string table in Files(cluster.DataDirectoryOf(2), ".sst"))
         {

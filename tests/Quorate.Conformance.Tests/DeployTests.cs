@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Xunit;
@@ -45,8 +44,9 @@ public sealed partial class DeployTests
         void Kcat(string? input, params string[] arguments)
         {
             Tool.Result told = new(1, "", "");
-            for (var watch = Stopwatch.StartNew(); told.ExitCode != 0 && watch.Elapsed.TotalSeconds < 60; Thread.Sleep(100)) { told = Tool.Run(Tool.Find("kcat"), ["-b", broker, .. arguments], input); }
-            told.Succeeded();
+            Eventually.True(
+                () => (told = Tool.Run(Tool.Find("kcat"), ["-b", broker, .. arguments], input)).ExitCode == 0,
+                detail: () => $"{told}");
         }
     }
 

@@ -10,7 +10,7 @@ namespace Quorate.Conformance.Tests;
 [Collection("dev")] // Two that start at once would choose the same ports.
 public sealed partial class DevTests
 {
-    private static readonly TimeSpan Longest = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan Longest = Eventually.Deadline;
 
     // Goal: all URLs that dev prints answer, and it ends by itself and cleanly, leaving no process and no file behind.
     [Fact]
@@ -28,11 +28,11 @@ public sealed partial class DevTests
         int well = 0;
         using (var http = new HttpClient())
         {
-            while (well < urls.Length && !dev.HasExited)
+            await Eventually.TrueAsync(async () =>
             {
-                if (await IsWellAsync(http, urls[well])) { well++; }
-                else { await Task.Delay(50, TestContext.Current.CancellationToken); }
-            }
+                while (well < urls.Length && await IsWellAsync(http, urls[well])) { well++; }
+                return well == urls.Length || dev.HasExited;
+            });
         }
 
         string rest = await dev.StandardOutput.ReadToEndAsync(TestContext.Current.CancellationToken).WaitAsync(Longest, TestContext.Current.CancellationToken);
@@ -64,11 +64,7 @@ public sealed partial class DevTests
         (_, int[] children, string directory) = await ReadyAsync(dev);
         dev.Kill();
         await dev.WaitForExitAsync(TestContext.Current.CancellationToken).WaitAsync(Longest, TestContext.Current.CancellationToken);
-        for (var watch = Stopwatch.StartNew(); children.Any(IsOurs); await Task.Delay(50, TestContext.Current.CancellationToken))
-        {
-            Assert.True(watch.Elapsed < Longest, "a node has outlived dev");
-        }
-
+        await Eventually.TrueAsync(() => !children.Any(IsOurs), "the nodes to end with dev");
         Directory.Delete(directory, recursive: true); // Nobody else is left to do it.
     }
 

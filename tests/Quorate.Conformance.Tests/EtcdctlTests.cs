@@ -31,7 +31,7 @@ public sealed class EtcdctlTests
             return statuses.Length == 3 && statuses.Count(line => line.Split(", ")[4] == "true") == 1;
         }
 
-        Assert.True(SpinWait.SpinUntil(IsSingleLed, TimeSpan.FromMinutes(1)), string.Join('\n', statuses)); // Asked one after the other: an election may come between.
+        Eventually.True(IsSingleLed, detail: () => string.Join('\n', statuses)); // Asked one after the other: an election may come between.
         Tool.Result health = Tool.Run(etcdctl, ["--endpoints", cluster.Endpoints, "endpoint", "health"]);
         Assert.Equal(3, Lines(health.Succeeded() + health.Error).Count(line => line.Contains("is healthy", StringComparison.Ordinal)));
 

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Google.Protobuf;
 using Quorate.Client.Calls;
 using Quorate.Conformance.Tests.Faults;
@@ -138,11 +137,8 @@ public sealed class FullDiskTests : IDisposable
     private static async Task ExpectNoWritesOnFullDiskAsync(ServerProcess server, int logBefore)
     {
         server.Start();
-        for (int i = 0; i < 3000 && server.IsRunning && !server.Log[logBefore..].Contains("ready to serve", StringComparison.Ordinal); i++)
-        {
-            await Task.Delay(10);
-        }
-
+        await Eventually.TrueAsync(
+            () => !server.IsRunning || server.Log[logBefore..].Contains("ready to serve", StringComparison.Ordinal));
         if (!server.IsRunning)
         {
             Assert.Equal(1, server.WaitForExit());
@@ -159,18 +155,7 @@ public sealed class FullDiskTests : IDisposable
     // A put may fail while leadership moves away from the full disk, or while the member that has it still leads.
     private static async Task PutAgainAsync(KeyValues client, string key, ByteString value)
     {
-        for (var watch = Stopwatch.StartNew(); ;)
-        {
-            try
-            {
-                await client.PutAsync(key, value);
-                return;
-            }
-            catch (RpcFailure) when (watch.Elapsed < TimeSpan.FromMinutes(1))
-            {
-                await Task.Delay(200);
-            }
-        }
+        await Eventually.HoldsAsync(() => client.PutAsync(key, value));
     }
 
     // False if the server broke off: its outcome is unknown then, so nothing is promised of these keys.

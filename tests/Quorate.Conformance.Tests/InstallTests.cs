@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.IO.Compression;
 using System.Net;
@@ -12,8 +11,6 @@ namespace Quorate.Conformance.Tests;
 [Trait("Category", "Long")]
 public sealed class InstallTests(NewMachine machine) : IClassFixture<NewMachine>
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
-
     // Goal: one line, nothing installed, runs three nodes; the installed command writes, reads and locks there.
     [Fact]
     public void The_command_runs_with_and_without_an_installation()
@@ -62,9 +59,9 @@ public sealed class InstallTests(NewMachine machine) : IClassFixture<NewMachine>
         RunningTool[] apps = [.. urls.Select(url => machine.Run(Source.Packages, "AspNetCore", "--ConnectionStrings:quorate", machine.Cluster, "--Quorate:Prefix", "app/two", "--urls", url))];
         try
         {
-            bool areStarted = SpinWait.SpinUntil(
-                () => apps.Any(Ticks) && apps.All(static app => app.Output.Contains("Application started", StringComparison.Ordinal)), Patience);
-            Assert.True(areStarted, apps[0].Output + apps[1].Output);
+            Eventually.True(
+                () => apps.Any(Ticks) && apps.All(static app => app.Output.Contains("Application started", StringComparison.Ordinal)),
+                detail: () => apps[0].Output + apps[1].Output);
             int first = Array.FindIndex(apps, Ticks);
             Assert.False(Ticks(apps[1 - first]));
             using var visitor = new HttpClient(); // Keeps its cookie.
@@ -72,7 +69,7 @@ public sealed class InstallTests(NewMachine machine) : IClassFixture<NewMachine>
             Assert.Equal("Healthy", await GetAsync(apps[first], urls[first] + "/health"));
             apps[first].Kill();
             Assert.Equal("visit 2, whichever instance answers", await visitor.GetStringAsync(urls[1 - first]));
-            Assert.True(SpinWait.SpinUntil(() => Ticks(apps[1 - first]), Patience), apps[1 - first].Output);
+            Eventually.True(() => Ticks(apps[1 - first]), detail: () => apps[1 - first].Output);
             Assert.True(Token(apps[1 - first]) > Token(apps[first]));
         }
         finally
@@ -98,8 +95,11 @@ public sealed class InstallTests(NewMachine machine) : IClassFixture<NewMachine>
         Assert.Equal("Healthy", await GetAsync(shop, url + "/health/ready"));
         Assert.Equal("Healthy", await GetAsync(shop, url + "/health/live"));
         Tool.Quorate("kv", "put", "config/Shop/Greeting", "Servus", "--endpoints", machine.Cluster).Succeeded();
-        Assert.True(SpinWait.SpinUntil(() => GetAsync(shop, url).GetAwaiter().GetResult().StartsWith("Servus", StringComparison.Ordinal), Patience));
-        Assert.True(SpinWait.SpinUntil(() => worker.Output.Contains("This instance leads, with token ", StringComparison.Ordinal), Patience), worker.Output);
+        Eventually.True(
+            () => GetAsync(shop, url).GetAwaiter().GetResult().StartsWith("Servus", StringComparison.Ordinal));
+        Eventually.True(
+            () => worker.Output.Contains("This instance leads, with token ", StringComparison.Ordinal),
+            detail: () => worker.Output);
         Assert.True(tests.WaitForExit() == 0, tests.Output);
         Assert.Contains("Total: 1, Errors: 0, Failed: 0", tests.Output, StringComparison.Ordinal);
     }
@@ -170,14 +170,18 @@ public sealed class InstallTests(NewMachine machine) : IClassFixture<NewMachine>
     // Once it listens, and until it is well: an election may be under way.
     private static async Task<string> GetAsync(RunningTool app, string url)
     {
-        Assert.True(SpinWait.SpinUntil(() => app.Output.Contains("Application started", StringComparison.Ordinal), Patience), app.Output + app.Error);
+        Eventually.True(
+            () => app.Output.Contains("Application started", StringComparison.Ordinal),
+            detail: () => app.Output + app.Error);
         using var http = new HttpClient();
-        for (var watch = Stopwatch.StartNew(); ; await Task.Delay(200))
+        string body = "";
+        await Eventually.TrueAsync(async () =>
         {
             using HttpResponseMessage answer = await http.GetAsync(url);
-            if (answer.StatusCode == HttpStatusCode.ServiceUnavailable && watch.Elapsed < Patience) { continue; }
-            answer.EnsureSuccessStatusCode();
-            return await answer.Content.ReadAsStringAsync();
-        }
+            if (answer.StatusCode == HttpStatusCode.ServiceUnavailable) { return false; }
+            body = await answer.EnsureSuccessStatusCode().Content.ReadAsStringAsync();
+            return true;
+        });
+        return body;
     }
 }

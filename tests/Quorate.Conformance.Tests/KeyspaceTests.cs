@@ -42,14 +42,14 @@ public sealed class KeyspaceTests
         using var ports = new KeyspacePorts(3);
         ports.Cluster.StartAll();
         string main = ports.Cluster.Endpoints;
-        WaitUntil(
+        Eventually.True(
             () => Tool.Quorate("keyspace", "create", "a", "--copies", "1", "--endpoints", main).ExitCode == 0 || ports.Directories(2).Any(Directory.Exists), "the cluster chooses places");
-        WaitUntil(() => Tool.Quorate("kv", "put", "k", "v", "--keyspace", "a", "--endpoints", main).ExitCode == 0, "it serves");
+        Eventually.True(() => Tool.Quorate("kv", "put", "k", "v", "--keyspace", "a", "--endpoints", main).ExitCode == 0, "it serves");
         string[] directories = [.. ports.Directories(2)];
         int from = Array.FindIndex(directories, Directory.Exists);
         int to = (from + 1) % 3;
-        WaitUntil(() => Move(2).ExitCode == 0 || Directory.Exists(directories[to]), "the move begins"); // Not before the new group has told its members.
-        WaitUntil(() => Directory.Exists(directories[to]) && !Directory.Exists(directories[from]), "the copy has moved");
+        Eventually.True(() => Move(2).ExitCode == 0 || Directory.Exists(directories[to]), "the move begins"); // Not before the new group has told its members.
+        Eventually.True(() => Directory.Exists(directories[to]) && !Directory.Exists(directories[from]), "the copy has moved");
         Assert.EndsWith("v", Tool.Quorate("kv", "get", "k", "--keyspace", "a", "--endpoints", main).Succeeded().TrimEnd(), StringComparison.Ordinal);
         Tool.Result refused = Move(1);
         Assert.Equal(3, refused.ExitCode);
@@ -69,7 +69,7 @@ public sealed class KeyspaceTests
         Tool.Quorate("keyspace", "create", "a", "--endpoints", main, "--timeout", "30").Succeeded();
         Run(etcdctl, ports["a"], "put", "k", "old");
         Assert.Equal(2, Tool.Quorate("keyspace", "delete", "a", "--endpoints", main).ExitCode);
-        WaitUntil(() => ports.Directories(2).All(Directory.Exists), "the first shards are everywhere");
+        Eventually.True(() => ports.Directories(2).All(Directory.Exists), "the first shards are everywhere");
         ports.Cluster.Servers[2].Kill();
 
         // A member that is up, with a leader again: etcdctl gives a watch up that is refused for want of one.
@@ -84,7 +84,7 @@ public sealed class KeyspaceTests
         Tool.Quorate("keyspace", "create", "a", "--endpoints", main, "--timeout", "30").Succeeded();
         ports.Cluster.Servers[2].Start();
         ports.Cluster.Servers[2].WaitUntilReady();
-        WaitUntil(() => ports.Directories(3).All(Directory.Exists) && !ports.Directories(2).Any(Directory.Exists), "one is made, the other gone");
+        Eventually.True(() => ports.Directories(3).All(Directory.Exists) && !ports.Directories(2).Any(Directory.Exists), "one is made, the other gone");
         foreach (string endpoint in ports["a"].Split(','))
         {
             Assert.Equal("", Tool.Quorate("kv", "get", "k", "--endpoints", endpoint, "--timeout", "30").Output);
@@ -107,7 +107,7 @@ public sealed class KeyspaceTests
         slow.Signal("STOP");
         using RunningTool create = RunningTool.Quorate("keyspace", "create", "a", "--endpoints", ports.Cluster.Endpoints, "--timeout", "60");
         string fast = ports.Cluster.Servers[0].Endpoint.OriginalString;
-        WaitUntil(() => Tool.Quorate("kv", "put", "k", "v", "--keyspace", "a", "--endpoints", fast).ExitCode == 0, "a is served");
+        Eventually.True(() => Tool.Quorate("kv", "put", "k", "v", "--keyspace", "a", "--endpoints", fast).ExitCode == 0, "a is served");
         Assert.Equal("", create.Output);
         slow.Signal("CONT");
         Assert.Equal(0, create.WaitForExit());
@@ -165,11 +165,11 @@ public sealed class KeyspaceTests
         ServerProcess b = cluster.Add(a, "b");
         b.Start();
         b.WaitUntilReady();
-        WaitUntil(() => MembersOf("k", b) == 2, "the keyspace is on both");
+        Eventually.True(() => MembersOf("k", b) == 2, "the keyspace is on both");
         Assert.Equal("key\nvalue\n", Ours(b, "kv", "get", "--keyspace", "k", "key"));
         cluster.Remove(b, cluster.IdOf(b, a));
         Assert.Equal(0, a.WaitForExit());
-        WaitUntil(() => MembersOf("k", b) == 1, "the keyspace is where the cluster is");
+        Eventually.True(() => MembersOf("k", b) == 1, "the keyspace is where the cluster is");
         Ours(b, "kv", "put", "--keyspace", "k", "key", "other");
         b.Kill();
         b.Start();
@@ -199,11 +199,11 @@ public sealed class KeyspaceTests
         using (var client = new KeyValues(a)) { await client.PutManyAsync("r/", 1, 50); }
         ServerProcess b = Join(cluster, a, "b");
         ServerProcess c = Join(cluster, a, "c");
-        foreach (string keyspace in new[] { "k", "l" }) { WaitUntil(() => MembersOf(keyspace, c) == 3, $"{keyspace} is on all"); }
+        foreach (string keyspace in new[] { "k", "l" }) { Eventually.True(() => MembersOf(keyspace, c) == 3, $"{keyspace} is on all"); }
         foreach ((ServerProcess leaves, ServerProcess stays) in new[] { (a, c), (b, c) })
         {
             string shards = Path.Combine(cluster.DataDirectoryOf(leaves.Name), "shards");
-            WaitUntil(() => Directory.GetDirectories(shards).Length == 4, "the cluster's own, and three keyspaces");
+            Eventually.True(() => Directory.GetDirectories(shards).Length == 4, "the cluster's own, and three keyspaces");
             string id = cluster.IdOf(stays, leaves);
             cluster.Remove(stays, id);
             Assert.Equal(0, leaves.WaitForExit());
@@ -212,7 +212,7 @@ public sealed class KeyspaceTests
             ServerProcess back = Join(cluster, stays, leaves.Name);
             foreach (string keyspace in new[] { "k", "l" })
             {
-                WaitUntil(() => MembersOf(keyspace, back) == 3, $"{keyspace} is back");
+                Eventually.True(() => MembersOf(keyspace, back) == 3, $"{keyspace} is back");
                 Assert.Equal($"key\n{keyspace}\n", Ours(back, "kv", "get", "--keyspace", keyspace, "key"));
             }
 
@@ -226,7 +226,7 @@ public sealed class KeyspaceTests
         ServerProcess server = cluster.Add(by, name, learner: true);
         server.Start();
         server.WaitUntilReady();
-        WaitUntil(Promote, $"{name} has a vote");
+        Eventually.True(Promote, $"{name} has a vote");
         return server;
 
         // Once it is in sync. An answer that was lost may have said that it is done.
@@ -267,9 +267,6 @@ public sealed class KeyspaceTests
 
         Assert.Equal("k\nmain\n", Run(etcdctl, ports.Cluster.Endpoints, "get", "k"));
     }
-
-    private static void WaitUntil(Func<bool> condition, string what) =>
-        Assert.True(SpinWait.SpinUntil(condition, TimeSpan.FromMinutes(2)), what);
 
     private static string Run(string etcdctl, string endpoints, params string[] arguments) =>
         Tool.Run(etcdctl, ["--endpoints", endpoints, "--command-timeout=30s", .. arguments]).Succeeded();

@@ -84,7 +84,7 @@ public sealed class KillTests(ITestOutputHelper output)
     private static async Task WaitForWritesAsync(ConcurrentDictionary<string, string> acknowledged, int more)
     {
         int enough = acknowledged.Count + more;
-        for (var watch = Stopwatch.StartNew(); acknowledged.Count < enough && watch.Elapsed < TimeSpan.FromMinutes(2);) { await Task.Delay(10); }
+        await Eventually.TrueAsync(() => acknowledged.Count >= enough);
     }
 
     private static async Task WriteAsync(
@@ -102,7 +102,7 @@ public sealed class KillTests(ITestOutputHelper output)
             }
             catch (RpcFailure)
             {
-                await Task.Delay(20, CancellationToken.None); // Not acknowledged: it may be there or not, so it proves nothing.
+                await RealTime.PassAsync(20, CancellationToken.None); // Not acknowledged: it may be there or not, so it proves nothing.
             }
         }
     }
@@ -115,18 +115,9 @@ public sealed class KillTests(ITestOutputHelper output)
     private static async Task<TimeSpan> TimeToNextWriteAsync(ServerProcess server)
     {
         using var client = new RpcClient([server.Endpoint]);
-        for (var watch = Stopwatch.StartNew(); ;)
-        {
-            try
-            {
-                await PutAsync(client, "take-over", "x", TimeSpan.FromSeconds(10));
-                return watch.Elapsed;
-            }
-            catch (RpcFailure) when (watch.Elapsed < TimeSpan.FromMinutes(1))
-            {
-                await Task.Delay(5);
-            }
-        }
+        var watch = Stopwatch.StartNew();
+        await Eventually.HoldsAsync(() => PutAsync(client, "take-over", "x", TimeSpan.FromSeconds(10)));
+        return watch.Elapsed;
     }
 
     private static async Task<Dictionary<string, string>> ReadAllAsync(ServerProcess server)

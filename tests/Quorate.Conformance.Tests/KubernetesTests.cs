@@ -28,7 +28,7 @@ public sealed class KubernetesTests
     [Fact]
     public async Task What_newer_versions_ask_for_is_there()
     {
-        using ClusterProcesses cluster = ClusterProcesses.StartReady(3, "--watch-progress-notify-interval=200ms");
+        using ClusterProcesses cluster = ClusterProcesses.StartReady(1, "--watch-progress-notify-interval=200ms");
         using var api = new ApiServer(cluster.Servers[0].Endpoint);
         foreach (ServerProcess server in cluster.Servers)
         {

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
@@ -11,8 +10,6 @@ namespace Quorate.Conformance.Tests;
 [Collection("dev")]
 public sealed partial class LabTests : IAsyncLifetime
 {
-    private static readonly TimeSpan Longest = TimeSpan.FromSeconds(90);
-
     private readonly DevPage _dev = new();
 
     public ValueTask InitializeAsync() => _dev.InitializeAsync();
@@ -68,7 +65,7 @@ public sealed partial class LabTests : IAsyncLifetime
     {
         Assert.Equal(HttpStatusCode.OK, await DoAsync("""{"do":"pause","node":"n1"}"""));
         _dev.Kill();
-        for (var watch = Stopwatch.StartNew(); _dev.Nodes.Any(DevTests.IsOurs); await Task.Delay(50)) { Assert.True(watch.Elapsed < Longest, "a node has outlived dev"); }
+        await Eventually.TrueAsync(() => !_dev.Nodes.Any(DevTests.IsOurs), "the nodes to end with dev");
     }
 
     // Goal: a page of another site, or one that gave this machine its own name, writes no key into a cluster of dev.
@@ -108,11 +105,7 @@ public sealed partial class LabTests : IAsyncLifetime
 
     private async Task UntilAsync(string what, Func<JsonNode, bool> condition)
     {
-        JsonNode state = await StateAsync();
-        for (var watch = Stopwatch.StartNew(); !condition(state); state = await StateAsync())
-        {
-            Assert.True(watch.Elapsed < Longest, $"waited for: {what}; it is {state}");
-            await Task.Delay(50);
-        }
+        JsonNode? state = null;
+        await Eventually.TrueAsync(async () => condition(state = await StateAsync()), what, () => $"{state}");
     }
 }

@@ -110,11 +110,7 @@ public sealed partial class LeaseTests(ITestOutputHelper output)
         for (int round = 0; round < 3; round++)
         {
             long target = left - 4;
-            while (left > target)
-            {
-                await Task.Delay(200);
-                left = await Left();
-            }
+            await Eventually.TrueAsync(async () => (left = await Left()) <= target);
 
             ServerProcess leader = await cluster.FindLeaderAsync();
             bool all = round == 2;
@@ -146,8 +142,8 @@ public sealed partial class LeaseTests(ITestOutputHelper output)
             string answer;
             if (words[0] == "until-gone")
             {
-                using var stop = new CancellationTokenSource(TimeSpan.FromSeconds(60));
-                while (Tool.Run(etcdctl, ["--endpoints", endpoint, "get", words[1]]).Succeeded().Length > 0) { await Task.Delay(100, stop.Token); }
+                await Eventually.TrueAsync(
+                    () => Tool.Run(etcdctl, ["--endpoints", endpoint, "get", words[1]]).Succeeded().Length == 0);
                 answer = "gone";
             }
             else if (words[0].StartsWith('/'))

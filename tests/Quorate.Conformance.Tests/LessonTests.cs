@@ -45,7 +45,7 @@ public sealed class LessonTests(DevPage page) : IClassFixture<DevPage>
             JsonObject answer = await page.DoAsync("lessons/step", new JsonObject { ["lesson"] = number, ["step"] = i });
             foreach ((string name, JsonNode? value) in answer["facts"]!.AsObject()) { facts[name] = value!.DeepClone(); }
             JsonObject step = lesson.Steps[i].Json;
-            await Task.Delay(TimeSpan.FromSeconds(step["wait"]?.GetValue<double>() ?? 0));
+            await RealTime.PassAsync(TimeSpan.FromSeconds(step["wait"]?.GetValue<double>() ?? 0));
             if (step["judge"] is not null) { facts["judged"] = (string)(await page.DoAsync("lab/judge", []))["kind"]!; }
         }
 

@@ -12,7 +12,7 @@ namespace Quorate.Conformance.Tests;
 [Trait("Category", "Long")]
 public sealed class LockTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Patience = Eventually.Deadline;
 
     // A path of the gateway and a request; in it, <x> is x in base64, and $1 the create revision of the key that leads.
     private static readonly string[] Script =
@@ -157,8 +157,13 @@ public sealed class LockTests
         Assert.Equal(keys[1], $"{held[0]} {held[1]["token ".Length..]}");
         asked.Signal("CONT");
 
-        // What it still does for clients of before is done within the time of a request.
-        await Task.Delay(TimeSpan.FromSeconds(8));
+        // The member has ended the abandoned call, and has applied all that it proposed for it.
+        using var http = new HttpClient { BaseAddress = asked.Endpoint };
+        await Eventually.TrueAsync(async () => (await http.GetStringAsync("/metrics")).Split('\n').Any(static line =>
+            line.StartsWith("grpc_server_handled_total{", StringComparison.Ordinal)
+            && line.Contains("grpc_method=\"Lock\"", StringComparison.Ordinal)
+            && !line.EndsWith(" 0", StringComparison.Ordinal)));
+        using (var woken = new KeyValues(asked)) { await woken.PutAsync("barrier", "1"); }
         Assert.Equal([keys[1]], await Queue(client, 1));
     }
 
@@ -185,7 +190,7 @@ public sealed class LockTests
             catch (OperationCanceledException) when (givesUp)
             {
                 // Its key goes when the server notices.
-                await Eventually(async () => !(await Post(http, endpoint, "kv/range", """{"key":"<jobs/>","range_end":"<jobs0>"}""")).Contains("<jobs/a>", StringComparison.Ordinal));
+                await Eventually.TrueAsync(async () => !(await Post(http, endpoint, "kv/range", """{"key":"<jobs/>","range_end":"<jobs0>"}""")).Contains("<jobs/a>", StringComparison.Ordinal));
                 answer = "gave up";
             }
 
@@ -244,7 +249,7 @@ public sealed class LockTests
     private static async Task<string[]> Queue(RpcClient client, int length)
     {
         string[] keys = [];
-        await Eventually(async () =>
+        await Eventually.TrueAsync(async () =>
         {
             RangeResponse read = await client.CallAsync(
                 Rpcs.Range,
@@ -260,11 +265,5 @@ public sealed class LockTests
             return keys.Length == length;
         });
         return keys;
-    }
-
-    private static async Task Eventually(Func<Task<bool>> condition)
-    {
-        using var patience = new CancellationTokenSource(Patience);
-        while (!await condition()) { await Task.Delay(50, patience.Token); }
     }
 }

@@ -58,14 +58,7 @@ public sealed class MaintenanceTests : IDisposable
         Etcdctl(etcdctl, cluster.Endpoints, "compaction", $"{revision}");
         foreach (ServerProcess server in cluster.Servers)
         {
-            long size = long.MaxValue;
-            for (int i = 0; i < 1200 && size > Quota / 4; i++)
-            {
-                size = (await StatusOf(server)).DbSize;
-                await Task.Delay(50);
-            }
-
-            Assert.True(size <= Quota / 4, $"{server.Name} has {size} bytes");
+            await Eventually.HoldsAsync(async () => Assert.InRange((await StatusOf(server)).DbSize, 0, Quota / 4));
         }
 
         Etcdctl(etcdctl, cluster.Endpoints, "alarm", "disarm");

@@ -54,7 +54,9 @@ public sealed class MembershipTests
             "start", "--data-dir", data, "--join", $"http://127.0.0.1:{ports[0]}", "--listen-client-urls", $"http://127.0.0.1:{ports[1]}",
             "--listen-peer-urls", $"http://127.0.0.1:{ports[2]}"))
         {
-            Assert.True(SpinWait.SpinUntil(() => joining.Error.Contains("waiting-to-join", StringComparison.Ordinal), TimeSpan.FromSeconds(60)), joining.Error);
+            Eventually.True(
+                () => joining.Error.Contains("waiting-to-join", StringComparison.Ordinal),
+                detail: () => joining.Error);
             joining.Terminate();
             Assert.Equal(0, joining.WaitForExit());
         }
@@ -244,14 +246,15 @@ public sealed class MembershipTests
         string[] arguments = [.. lost.Arguments];
         arguments[Array.IndexOf(arguments, "--initial-cluster-state") + 1] = "existing";
         using var successor = new ServerProcess(lost.Name, lost.ClientPort, lost.PeerPort, arguments);
-        for (int i = 0; i < 300 && !Quorate("member", "list", "--timeout", "60", "--endpoints", endpoints).Contains("unstarted", StringComparison.Ordinal); i++) { await Task.Delay(100); }
+        await Eventually.TrueAsync(
+            () => Quorate("member", "list", "--endpoints", endpoints).Contains("unstarted", StringComparison.Ordinal));
         successor.Start();
         successor.WaitUntilReady();
         Assert.EndsWith("promoted\n", await replacing, StringComparison.Ordinal);
 
         cluster.Servers[1].Kill();
         int before = Volatile.Read(ref _written);
-        for (int i = 0; i < 1200 && Volatile.Read(ref _written) < before + 20; i++) { await Task.Delay(100); }
+        await Eventually.TrueAsync(() => Volatile.Read(ref _written) >= before + 20);
         await stop.CancelAsync();
         int acknowledged = await load;
         Assert.True(acknowledged >= before + 20, $"{acknowledged} writes, {before} before another one was taken away");
@@ -284,7 +287,7 @@ public sealed class MembershipTests
             }
 
             Volatile.Write(ref _written, i);
-            await Task.Delay(5, CancellationToken.None);
+            await RealTime.PassAsync(5, CancellationToken.None);
         }
 
         return Volatile.Read(ref _written);

@@ -76,7 +76,7 @@ public sealed class MemoryLimitTests(LimitedServer limited) : IClassFixture<Limi
     private static readonly ByteString Wide = ByteString.CopyFromUtf8("wide/");
     private static readonly ByteString WideEnd = ByteString.CopyFromUtf8("wide0");
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Patience = Eventually.Deadline;
     private static readonly TimeSpan Soon = TimeSpan.FromSeconds(5); // Of what is little; it takes milliseconds.
 
     [Fact]

@@ -10,7 +10,7 @@ namespace Quorate.Conformance.Tests;
 [Trait("Category", "Long")]
 public sealed class MigrateTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan Patience = Eventually.Deadline;
 
     // Goal: keys, values and leases arrive while etcd is written to and the destination's leader is killed; what ends at the source ends there; both hashes agree.
     [Fact]
@@ -32,7 +32,9 @@ public sealed class MigrateTests
 
         using RunningTool migration = RunningTool.Quorate(
             "migrate", "from-etcd", "--from", $"http://{etcd.Endpoint}", "--to", ours.Endpoints, "--format", "json");
-        Assert.True(SpinWait.SpinUntil(() => migration.Error.Contains("following", StringComparison.Ordinal), Patience), migration.Error);
+        Eventually.True(
+            () => migration.Error.Contains("following", StringComparison.Ordinal),
+            detail: () => migration.Error);
         for (int i = 0; i < 300; i++)
         {
             await Put(source, $"k{i % 50:D3}", $"again {i}");
@@ -46,13 +48,12 @@ public sealed class MigrateTests
         RangeResponse everything = await source.CallAsync(Rpcs.Range, All(), Patience);
         string[] alive = [.. ours.Servers.Where(server => server.IsRunning).Select(server => $"http://127.0.0.1:{server.ClientPort}")];
         using var destination = new RpcClient(alive.Select(url => new Uri(url)), Patience);
-        for (int i = 0; i < 600; i++)
+        await Eventually.TrueAsync(async () =>
         {
             everything = await source.CallAsync(Rpcs.Range, All(), Patience);
             RangeResponse copied = await destination.CallAsync(Rpcs.Range, All(), Patience);
-            if (everything.Kvs.All(kv => kv.Lease != 5) && Contents(everything).SequenceEqual(Contents(copied))) { break; }
-            await Task.Delay(100);
-        }
+            return everything.Kvs.All(kv => kv.Lease != 5) && Contents(everything).SequenceEqual(Contents(copied));
+        });
 
         migration.Terminate();
         Assert.Equal(0, migration.WaitForExit());
@@ -119,7 +120,8 @@ public sealed class MigrateTests
         revision = (await source.CallAsync(Rpcs.Range, All(), Patience)).Header.Revision;
         string[] alive = [.. ours.Servers.Where(server => server.IsRunning).Select(server => $"http://127.0.0.1:{server.ClientPort}")];
         using var left = new RpcClient(alive.Select(url => new Uri(url)), Patience);
-        for (int i = 0; i < 600 && (await left.CallAsync(Rpcs.Range, All(), Patience)).Header.Revision < revision; i++) { await Task.Delay(100); }
+        await Eventually.TrueAsync(
+            async () => (await left.CallAsync(Rpcs.Range, All(), Patience)).Header.Revision >= revision);
         Assert.Equal(await Changes(source, 121, revision), await Changes(left, 121, revision));
 
         await Put(left, "foreign", "write");
@@ -143,7 +145,9 @@ public sealed class MigrateTests
 
         using (RunningTool following = RunningTool.Quorate("migrate", "from-etcd", "--from", $"http://{etcd.Endpoint}", "--to", ours.Endpoints))
         {
-            Assert.True(SpinWait.SpinUntil(() => following.Error.Contains("following", StringComparison.Ordinal), Patience), following.Error);
+            Eventually.True(
+                () => following.Error.Contains("following", StringComparison.Ordinal),
+                detail: () => following.Error);
             await Put(destination, "k3", "somebody's");
             following.Terminate();
             Assert.Equal(12, following.WaitForExit());

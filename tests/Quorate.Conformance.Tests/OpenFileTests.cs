@@ -64,12 +64,13 @@ public sealed class OpenFileTests
     // Again as long as the server is not ready for it: a keyspace is there a moment after it was made.
     private static async Task<string> AskAsync(HttpClient http, string path, string body)
     {
-        for (var watch = Stopwatch.StartNew(); ; await Task.Delay(10))
+        string text = "";
+        await Eventually.HoldsAsync(async () =>
         {
             using HttpResponseMessage answer = await http.PostAsync(new Uri(path, UriKind.Relative), new StringContent(body));
-            string text = await answer.Content.ReadAsStringAsync();
-            if (answer.StatusCode == HttpStatusCode.OK) { return text; }
-            Assert.True(watch.Elapsed < TimeSpan.FromMinutes(1), $"{path}: {text}");
-        }
+            text = await answer.Content.ReadAsStringAsync();
+            Assert.True(answer.StatusCode == HttpStatusCode.OK, $"{path}: {text}");
+        });
+        return text;
     }
 }

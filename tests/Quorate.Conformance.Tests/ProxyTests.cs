@@ -41,7 +41,8 @@ public sealed class ProxyTests
 
             Assert.Contains("etcdserver", Curl("/version"), StringComparison.Ordinal);
             using var watch = new RunningTool(etcdctl, "--endpoints", $"127.0.0.1:{port}", "watch", "a");
-            Assert.True(SpinWait.SpinUntil(() => Curl("/metrics").Contains("\netcd_debugging_mvcc_watcher_total 1\n", StringComparison.Ordinal), TimeSpan.FromMinutes(1)));
+            Eventually.True(
+                () => Curl("/metrics").Contains("\netcd_debugging_mvcc_watcher_total 1\n", StringComparison.Ordinal));
             Assert.Equal("OK\n", Etcdctl("put", "a", "1"));
             Assert.Contains("\"value\":\"MQ==\"", Curl("/v3/kv/range", "-d", "{\"key\":\"YQ==\"}"), StringComparison.Ordinal);
             Assert.Equal("a\n1\n", Etcdctl("get", "a"));

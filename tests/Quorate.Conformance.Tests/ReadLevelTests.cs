@@ -52,7 +52,7 @@ public sealed class ReadLevelTests
 
         async Task ReadForAsync(TimeSpan time)
         {
-            for (var watch = Stopwatch.StartNew(); watch.Elapsed < time; await Task.Delay(10)) { reads.Add(ReadAsync(member, acknowledged)); }
+            for (var watch = Stopwatch.StartNew(); watch.Elapsed < time; await RealTime.PassAsync(10)) { reads.Add(ReadAsync(member, acknowledged)); }
         }
     }
 
@@ -88,7 +88,9 @@ public sealed class ReadLevelTests
 
         // The first one may have to ask.
         string answer = "";
-        Assert.True(SpinWait.SpinUntil(() => (answer = Curl("bounded=500ms")).Contains("quorate-served: level=bounded; age-ms=", StringComparison.Ordinal), TimeSpan.FromSeconds(60)), answer);
+        Eventually.True(
+            () => (answer = Curl("bounded=500ms")).Contains("quorate-served: level=bounded; age-ms=", StringComparison.Ordinal),
+            detail: () => answer);
         Assert.Contains("\"value\":\"aGVsbG8=\"", answer, StringComparison.Ordinal);
         Assert.Contains("; token=1:2", answer, StringComparison.Ordinal);
         Assert.Contains("quorate-served: level=session; ", Curl("session=2"), StringComparison.Ordinal);
@@ -110,7 +112,7 @@ public sealed class ReadLevelTests
             }
             catch (QuorateException)
             {
-                await Task.Delay(10, CancellationToken.None); // The leader was the one.
+                await RealTime.PassAsync(10, CancellationToken.None); // The leader was the one.
             }
         }
     }

@@ -29,7 +29,7 @@ public sealed class RoutingTests : IDisposable
         print('python ok')
         """;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Patience = Eventually.Deadline;
 
     // Ten minutes for the data: the test ends that when it has seen enough.
     private readonly Way _thin = new() { Fault = new WayFault { BytesPerSecond = 100_000 } };
@@ -90,17 +90,20 @@ public sealed class RoutingTests : IDisposable
         using var asked = new RpcClient([d.Endpoint]);
         Assert.NotEqual(_newcomer, (await asked.CallAsync(Rpcs.Range, KeyValues.One("k"), Patience)).Header.MemberId);
         Assert.False(d.IsReady, "all has come already: the test proves too little");
-        for (int i = 0; watch.Output.Length == 0 && i < 100; i++)
+        await Eventually.TrueAsync(() =>
         {
+            if (watch.Output.Length > 0) { return true; }
             Etcdctl(_servers[1], "put", "w", "before");
-            await Task.Delay(50);
-        }
+            return false;
+        });
 
         _thin.Fault = null;
         d.WaitUntilReady();
         Assert.Equal(_newcomer, (await asked.CallAsync(Rpcs.Range, KeyValues.One("k"), Patience)).Header.MemberId);
         Etcdctl(_servers[2], "put", "w", "after");
-        Assert.True(SpinWait.SpinUntil(() => watch.Output.EndsWith("PUT\nw\nafter\n", StringComparison.Ordinal), Patience), watch.Output);
+        Eventually.True(
+            () => watch.Output.EndsWith("PUT\nw\nafter\n", StringComparison.Ordinal),
+            detail: () => watch.Output);
     }
 
     private static string Known(int[] ports, int member) => $"http://127.0.0.1:{ports[(3 * member) + 2]}";

@@ -101,18 +101,9 @@ public sealed class StoredDataTests
         await stored.DemandAnswersAsync("members.jsonl", servers[0]);
         JsonNode list = await StoredData.AskAsync(servers[0], "/v3/cluster/member/list", "{}");
         string learner = list["members"]!.AsArray().Single(static member => member!["isLearner"] is not null)!["ID"]!.GetValue<string>();
-        for (int i = 0; ; i++)
-        {
-            try
-            {
-                await StoredData.AskAsync(servers[0], "/v3/cluster/member/promote", $$"""{"ID":"{{learner}}"}""");
-                break;
-            }
-            catch (Xunit.Sdk.XunitException e) when (i < 300 && (e.Message.Contains("in sync with leader", StringComparison.Ordinal) || e.Message.Contains("unhealthy cluster", StringComparison.Ordinal)))
-            {
-                await Task.Delay(200); // The leader has not heard of the others yet.
-            }
-        }
+        // The leader refuses until it has heard from the others.
+        await Eventually.HoldsAsync(
+            () => StoredData.AskAsync(servers[0], "/v3/cluster/member/promote", $$"""{"ID":"{{learner}}"}"""));
 
         ServerProcess removed = stored.Members("members", "m0", "m1", "m2", "m3")[^1];
         (int code, string log) = removed.StartAndFail();

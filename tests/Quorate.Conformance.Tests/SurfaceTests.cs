@@ -6,8 +6,6 @@ namespace Quorate.Conformance.Tests;
 /// <summary>A program written against a release keeps working: verbs, options, settings, routes, RPCs and metrics stay. Members of Quorate.Client are held by PublicAPI.Shipped.txt.</summary>
 public sealed class SurfaceTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
-
     // Goal: nothing that Surface.txt lists is gone, and whatever is new is in it, so that it cannot go unnoticed later.
     [Fact]
     public async Task All_that_was_offered_once_is_offered_still()
@@ -21,7 +19,7 @@ public sealed class SurfaceTests
 
         string[] listed = [.. (await File.ReadAllLinesAsync(Path.Combine(Sources.Directory, "tests", "Quorate.Conformance.Tests", "Surface.txt"))).Where(static line => line is not ("" or ['#', ..]))];
         (string[] gone, string[] added) = await CompareAsync();
-        for (var watch = Stopwatch.StartNew(); gone.Length + added.Length > 0 && watch.Elapsed < Patience; await Task.Delay(500))
+        for (var watch = Stopwatch.StartNew(); gone.Length + added.Length > 0 && watch.Elapsed < Eventually.Deadline; await RealTime.PassAsync(500))
         {
             (gone, added) = await CompareAsync(); // Some metrics begin when there is something to tell, and others are there only as long as there is.
         }

@@ -134,21 +134,17 @@ public sealed class TlsTests(TlsCluster cluster) : IClassFixture<TlsCluster>
         string before = await ShownAsync(server);
         cluster.Issue("server", ["localhost", "127.0.0.1"], TimeSpan.FromDays(2));
         string after = before;
-        for (int i = 0; i < 1200 && after == before; i++)
-        {
-            await Task.Delay(50);
-            after = await ShownAsync(server);
-        }
+        await Eventually.TrueAsync(async () => (after = await ShownAsync(server)) != before);
 
         Assert.NotEqual(before, after);
         server.WaitForLog("event=certificate-reloaded side=client");
         string good = await File.ReadAllTextAsync(cluster.Key("server"));
         await File.WriteAllTextAsync(cluster.Key("server"), "broken");
-        for (int i = 0; i < 200 && !server.Log.Contains("certificate-not-reloaded", StringComparison.Ordinal); i++)
+        await Eventually.TrueAsync(async () =>
         {
-            await Task.Delay(50);
             Assert.Equal(after, await ShownAsync(server));
-        }
+            return server.Log.Contains("certificate-not-reloaded", StringComparison.Ordinal);
+        });
 
         server.WaitForLog("certificate-not-reloaded");
         await File.WriteAllTextAsync(cluster.Key("server"), good);

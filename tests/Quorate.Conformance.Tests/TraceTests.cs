@@ -1,6 +1,4 @@
-using System.Diagnostics;
 using System.Net.Http.Json;
-using Quorate.Tests.Traces;
 using Xunit;
 
 namespace Quorate.Conformance.Tests;
@@ -11,8 +9,6 @@ public sealed class TraceTests
 {
     private const string Trace = "4bf92f3577b34da6a3ce929d0e0e473"; // Without its last digit.
     private const string Caller = "00f067aa0ba902b7";
-
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
 
     // Goal: with etcd's flags, the put of a client that traces is one trace, from its call through the server's door, queue, log, disk and state, on the leader and on its followers.
     // Method: members are asked for their parts a moment after the answer, and a follower whose disk is later than that is left out: puts follow until none was.
@@ -35,7 +31,7 @@ public sealed class TraceTests
             put.Headers.Add("traceparent", $"00-{trace}-{Caller}-01");
             using HttpResponseMessage answer = await http.SendAsync(put);
             answer.EnsureSuccessStatusCode();
-            for (var watch = Stopwatch.StartNew(); sink.Spans.All(span => span.Trace != trace) && watch.Elapsed < Patience;) { await Task.Delay(20); }
+            await Eventually.TrueAsync(() => sink.Spans.Any(span => span.Trace == trace));
             spans = [.. sink.Spans.Where(span => span.Trace == trace)];
             Assert.True(spans.Length > 0, $"no trace came\n{asked.Log}");
         }

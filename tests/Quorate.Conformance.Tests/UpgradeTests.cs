@@ -85,9 +85,9 @@ public sealed class UpgradeTests
             server.Stop();
             int life = server.Log.Length;
             int enough = journal.Acknowledged + FewAnswers;
-            Assert.True(
-                SpinWait.SpinUntil(() => journal.Acknowledged >= enough, Liveness.Bound),
-                $"{journal.Acknowledged} answers, {enough} wanted while {server.Name} was away");
+            Eventually.True(
+                () => journal.Acknowledged >= enough,
+                detail: () => $"{journal.Acknowledged} answers, {enough} wanted while {server.Name} was away");
             if (isFilledAnew)
             {
                 foreach (string table in Directory.GetFiles(Path.Combine(cluster.DataDirectory, server.Name), "*.sst", SearchOption.AllDirectories)) { File.Delete(table); }

@@ -21,6 +21,9 @@ public sealed record DoorHostOptions
     /// <summary>Time that <see cref="DoorHost.StopAsync"/> gives requests in flight. Default: 8 s, one more than the node gives a request.</summary>
     public TimeSpan DrainTimeout { get; init; } = TimeSpan.FromSeconds(8);
 
+    /// <summary>Measures how long a connection to another member has been silent or idle.</summary>
+    internal TimeProvider CallClock { get; init; } = TimeProvider.System;
+
     /// <summary>Says what is wrong with these options, in the operator's words. Empty if nothing is.</summary>
     public IEnumerable<string> Problems()
     {

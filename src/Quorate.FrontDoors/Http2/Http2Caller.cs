@@ -30,10 +30,11 @@ internal sealed class Http2Caller : IAsyncDisposable
     private readonly Dictionary<int, SentCall> _calls = [];
     private readonly ByteWriter _frames = new(4096); // To be sent.
     private readonly List<SentCall> _touched = []; // The reading loop's: calls of which something has come.
-    private readonly Timer _looks;
+    private readonly TimeProvider _clock;
+    private readonly ITimer _looks;
     private Task _reading = Task.CompletedTask;
-    private long _lastHeard = Environment.TickCount64;
-    private long _lastUsed = Environment.TickCount64;
+    private long _lastHeard;
+    private long _lastUsed;
     private long _sendWindow = Http2.DefaultWindow;
     private int _initialSendWindow = Http2.DefaultWindow;
     private int _uncredited;
@@ -43,13 +44,15 @@ internal sealed class Http2Caller : IAsyncDisposable
     private volatile bool _isClosing; // Takes no more calls.
     private volatile bool _isDead;
 
-    private Http2Caller(ConnectionContext context, BytesUnderWay underWay)
+    private Http2Caller(ConnectionContext context, BytesUnderWay underWay, TimeProvider clock)
     {
         _context = context;
         _inline = context.Features.Get<IInlineSocket>();
         _output = context.Transport.Output;
         _underWay = underWay;
-        _looks = new Timer(static self => ((Http2Caller)self!).Look(), this, LookEvery, LookEvery);
+        _clock = clock;
+        _lastHeard = _lastUsed = Now;
+        _looks = clock.CreateTimer(static self => ((Http2Caller)self!).Look(), this, LookEvery, LookEvery);
     }
 
     /// <summary>Whether calls can be begun.</summary>
@@ -60,12 +63,17 @@ internal sealed class Http2Caller : IAsyncDisposable
 
     internal Lock Gate { get; } = new();
 
+    // In milliseconds.
+    private long Now => (long)_clock.GetElapsedTime(0).TotalMilliseconds;
+
     /// <summary>Begins on a connection whose other side is to speak first: before that, it might take what comes for a part of the handshake.</summary>
     /// <param name="context">The connection; this object's to end from now on.</param>
     /// <param name="underWay">Counts what is held for the calls.</param>
     /// <param name="patience">Time for the other side's first bytes.</param>
+    /// <param name="clock">Measures silence and idleness.</param>
     /// <exception cref="IOException">It says nothing.</exception>
-    public static async Task<Http2Caller> OpenAsync(ConnectionContext context, BytesUnderWay underWay, TimeSpan patience)
+    public static async Task<Http2Caller> OpenAsync(
+        ConnectionContext context, BytesUnderWay underWay, TimeSpan patience, TimeProvider clock)
     {
         try
         {
@@ -81,7 +89,7 @@ internal sealed class Http2Caller : IAsyncDisposable
             throw new IOException("the member does not serve calls", e);
         }
 
-        var caller = new Http2Caller(context, underWay);
+        var caller = new Http2Caller(context, underWay, clock);
         caller.Greet();
         if (caller._inline is not null) { caller._inline.ReadsInline = true; }
         caller._reading = caller.ReadAsync();
@@ -98,7 +106,7 @@ internal sealed class Http2Caller : IAsyncDisposable
         lock (Gate)
         {
             if (_isClosing || _isDead) { return null; }
-            if (_calls.Count == 0) { Volatile.Write(ref _lastHeard, Environment.TickCount64); } // Until now nothing was asked, and silence said nothing.
+            if (_calls.Count == 0) { Volatile.Write(ref _lastHeard, Now); } // Until now nothing was asked, and silence said nothing.
             _lastId += 2;
             _isClosing = _lastId >= LastId;
             var call = new SentCall(this, _lastId, _initialSendWindow) { Unsent = body, MustEnd = isWhole, Held = body.Length };
@@ -177,7 +185,7 @@ internal sealed class Http2Caller : IAsyncDisposable
             {
                 ReadResult read = await input.ReadAsync().ConfigureAwait(false);
                 ReadOnlySequence<byte> buffer = read.Buffer;
-                Volatile.Write(ref _lastHeard, Environment.TickCount64);
+                Volatile.Write(ref _lastHeard, Now);
                 lock (Gate)
                 {
                     _turn++;
@@ -352,7 +360,7 @@ internal sealed class Http2Caller : IAsyncDisposable
     private void End(SentCall call, SentCallEnd how)
     {
         _calls.Remove(call.Id);
-        _lastUsed = Environment.TickCount64;
+        _lastUsed = Now;
         call.EndWith(how);
         _touched.Add(call);
     }
@@ -362,7 +370,7 @@ internal sealed class Http2Caller : IAsyncDisposable
     {
         if (call.End != SentCallEnd.None) { return; }
         _calls.Remove(call.Id);
-        _lastUsed = Environment.TickCount64;
+        _lastUsed = Now;
         call.EndWith(how);
         WriteNumber(FrameKind.RstStream, call.Id, (int)Http2Error.Cancel);
         Flush();
@@ -470,7 +478,7 @@ internal sealed class Http2Caller : IAsyncDisposable
         bool isOver;
         lock (Gate)
         {
-            long now = Environment.TickCount64;
+            long now = Now;
             long silent = now - Volatile.Read(ref _lastHeard);
             bool isIdle = _calls.Count == 0;
             isOver = isIdle ? _isClosing || now - _lastUsed > MostIdle.TotalMilliseconds : silent > MostSilence.TotalMilliseconds;

@@ -54,7 +54,8 @@ internal sealed class MemberCallers(ICallConnections connections, DoorHost host)
         {
             if (connections.Connect(member) is { } connection)
             {
-                return place.Caller = await Http2Caller.OpenAsync(host.Open(connection), place.UnderWay, Patience).ConfigureAwait(false);
+                return place.Caller = await Http2Caller.OpenAsync(
+                    host.Open(connection), place.UnderWay, Patience, host.Options.CallClock).ConfigureAwait(false);
             }
         }
         catch (IOException)

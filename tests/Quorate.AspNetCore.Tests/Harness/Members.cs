@@ -1,5 +1,4 @@
 using Quorate.Client;
-using Quorate.Conformance.Tests;
 using Xunit;
 
 // Each test is an application with several instances; two cores are shared by all of them.

@@ -1,10 +1,8 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Net.Http.Json;
 using System.Text;
 using System.Text.RegularExpressions;
 using Microsoft.Playwright;
-using Quorate.Conformance.Tests;
 using Xunit;
 
 namespace Quorate.Browser.Tests;
@@ -96,13 +94,11 @@ public sealed partial class Site : IAsyncDisposable
     public async Task PutAsync(string key, byte[] value)
     {
         using var http = new HttpClient();
-        for (var watch = Stopwatch.StartNew(); ; await Task.Delay(100))
+        await Eventually.TrueAsync(async () =>
         {
             using HttpResponseMessage answer = await http.PostAsJsonAsync($"{ClientUrl}/v3/kv/put", new { key = Encoding.UTF8.GetBytes(key), value });
-            if ((int)answer.StatusCode >= 500 && watch.ElapsedMilliseconds < Patience) { continue; }
-            answer.EnsureSuccessStatusCode();
-            return;
-        }
+            return (int)answer.StatusCode < 500 && answer.EnsureSuccessStatusCode().IsSuccessStatusCode;
+        });
     }
 
     /// <summary>The link in what <c>dev</c> has printed.</summary>
@@ -117,7 +113,7 @@ public sealed partial class Site : IAsyncDisposable
             ServerProcess.ChooseDevPorts(directory, nodes);
             var dev = new ServerProcess("dev", 0, 0, "dev", "--no-keys", "--trace", "--nodes", nodes.ToString(CultureInfo.InvariantCulture), "--data-dir", directory);
             dev.Start();
-            while (dev.IsRunning && !dev.Log.Contains("Ctrl-C", StringComparison.Ordinal)) { Thread.Sleep(20); }
+            Eventually.True(() => !dev.IsRunning || dev.Log.Contains("Ctrl-C", StringComparison.Ordinal));
             if (dev.IsRunning) { return dev; }
             Assert.True(attempt < 3, dev.Log); // Those that it chooses itself may be taken before it has them.
             dev.Dispose();

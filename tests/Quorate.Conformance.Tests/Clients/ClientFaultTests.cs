@@ -9,7 +9,7 @@ namespace Quorate.Conformance.Tests;
 [Trait("Category", "Long")]
 public sealed class ClientFaultTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan Patience = Eventually.Deadline;
 
     // Goal: a plain write whose answer is lost is told as unknown and sent once; a session's is sent again, happens once, and tells its first result.
     // Method: a proxy passes the request and holds back the answer; once the write is seen by another way, the connection is cut.
@@ -163,19 +163,16 @@ public sealed class ClientFaultTests
 
     private static async Task<KeyValue> SeenAsync(QuorateClient client, string key)
     {
-        for (int i = 0; ; i++)
-        {
-            if (await client.Kv.GetAsync(key) is { } found) { return found; }
-            Assert.True(i < 3000, $"{key} was never put");
-            await Task.Delay(10);
-        }
+        KeyValue? found = null;
+        await Eventually.TrueAsync(async () => (found = await client.Kv.GetAsync(key)) is not null, $"the key {key}");
+        return found!;
     }
 
     // A number of writes and not a time, or a busy machine would leave nothing to be proved.
     private static async Task MoreAsync(ConcurrentDictionary<string, long> acknowledged, CancellationToken stop)
     {
         int enough = acknowledged.Count + 50;
-        while (acknowledged.Count < enough) { await Task.Delay(10, stop); }
+        await Eventually.TrueAsync(() => acknowledged.Count >= enough).WaitAsync(stop);
     }
 
     // Each put has a key of its own, so a change that comes twice would be the same line twice.
@@ -193,7 +190,7 @@ public sealed class ClientFaultTests
                 // Nothing happened, or nobody knows: the watch will tell.
             }
 
-            await Task.Delay(2, CancellationToken.None);
+            await RealTime.PassAsync(2, CancellationToken.None);
         }
     }
 

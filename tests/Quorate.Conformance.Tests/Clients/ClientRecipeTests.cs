@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Microsoft.Extensions.Configuration;
 using Quorate.Client;
 using Xunit;
@@ -9,7 +8,7 @@ namespace Quorate.Conformance.Tests;
 [Trait("Category", "Long")]
 public sealed class ClientRecipeTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan Patience = Eventually.Deadline;
 
     // Goal: granted in the order of coming, with rising tokens; etcdctl waits in the same queue.
     [Theory]
@@ -213,11 +212,9 @@ public sealed class ClientRecipeTests
 
     private static async Task QueueOf(QuorateClient client, int length, string name = "L")
     {
-        var watch = Stopwatch.StartNew();
-        while ((await client.Kv.RangeAsync(KeyRange.Prefix(name + "/"), new RangeOptions { CountOnly = true })).Count != length)
-        {
-            Assert.True(watch.Elapsed < Patience, $"the queue never had {length}");
-            await Task.Delay(10);
-        }
+        var counted = new RangeOptions { CountOnly = true };
+        await Eventually.TrueAsync(
+            async () => (await client.Kv.RangeAsync(KeyRange.Prefix(name + "/"), counted)).Count == length,
+            $"a queue of {length}");
     }
 }

@@ -8,12 +8,10 @@ namespace Quorate.Conformance.Tests;
 [Trait("Category", "Long")]
 public sealed class SampleTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
-
     [Fact]
     public async Task Lock()
     {
-        using ClusterProcesses cluster = Members.Start(Members.Ours, 3);
+        using ClusterProcesses cluster = Members.Start(Members.Ours, 1);
         using RunningTool first = Sample("Lock", Urls(cluster));
         using RunningTool second = Sample("Lock", Urls(cluster));
         Assert.Equal((0, 0), (first.WaitForExit(), second.WaitForExit()));
@@ -37,7 +35,7 @@ public sealed class SampleTests
     [Fact]
     public void LeaderElection()
     {
-        using ClusterProcesses cluster = Members.Start(Members.Ours, 3);
+        using ClusterProcesses cluster = Members.Start(Members.Ours, 1);
         using RunningTool alice = Sample("LeaderElection", Urls(cluster), "alice");
         WaitFor(alice, "alice: I lead");
         using RunningTool bob = Sample("LeaderElection", Urls(cluster), "bob");
@@ -51,7 +49,7 @@ public sealed class SampleTests
     [Fact]
     public async Task Configuration()
     {
-        using ClusterProcesses cluster = Members.Start(Members.Ours, 3);
+        using ClusterProcesses cluster = Members.Start(Members.Ours, 1);
         using QuorateClient client = cluster.Client();
         string url = $"http://127.0.0.1:{ServerProcess.FreePorts(1)[0]}";
         using RunningTool shop = Sample("Configuration", Urls(cluster), "--urls", url);
@@ -59,17 +57,13 @@ public sealed class SampleTests
         using var http = new HttpClient();
         Assert.Equal("no greeting is set", await http.GetStringAsync(url));
         await client.Kv.PutAsync("config/shop/Greeting", "hello");
-        for (int i = 0; await http.GetStringAsync(url) != "hello"; i++)
-        {
-            Assert.True(i < 1000, "the setting never came");
-            await Task.Delay(20);
-        }
+        await Eventually.TrueAsync(async () => await http.GetStringAsync(url) == "hello");
     }
 
     [Fact]
     public void Discovery()
     {
-        using ClusterProcesses cluster = Members.Start(Members.Ours, 3);
+        using ClusterProcesses cluster = Members.Start(Members.Ours, 1);
         using RunningTool list = Sample("Discovery", Urls(cluster), "list");
         WaitFor(list, "0: \n");
         using RunningTool a = Sample("Discovery", Urls(cluster), "offer", "a", "http://10.0.0.1:8080");
@@ -84,15 +78,12 @@ public sealed class SampleTests
     [Fact]
     public async Task Workflow()
     {
-        using ClusterProcesses cluster = Members.Start(Members.Ours, 3);
+        using ClusterProcesses cluster = Members.Start(Members.Ours, 1);
         using QuorateClient client = cluster.Client();
         using RunningTool killed = Sample("Workflow", Urls(cluster), "trip-1", "Lisbon");
-        for (int i = 0; await client.Kv.GetAsync("workflows/runs/booking/trip-1") is null; i++)
-        {
-            Assert.True(i < 3000, $"it never began: {killed.Output}{killed.Error}");
-            await Task.Delay(20);
-        }
-
+        await Eventually.TrueAsync(
+            async () => await client.Kv.GetAsync("workflows/runs/booking/trip-1") is not null,
+            detail: () => killed.Output + killed.Error);
         killed.Kill();
         using RunningTool next = Sample("Workflow", Urls(cluster), "trip-1", "Lisbon");
         Assert.Equal(0, next.WaitForExit());
@@ -112,6 +103,6 @@ public sealed class SampleTests
         return new("dotnet", [Path.Combine(root, "samples", name, "bin", ours.Parent.Name, ours.Name, $"{name}.dll"), .. arguments]);
     }
 
-    private static void WaitFor(RunningTool sample, string text) => Assert.True(
-        SpinWait.SpinUntil(() => sample.Output.Contains(text, StringComparison.Ordinal), Patience), $"'{text}' is not in '{sample.Output}{sample.Error}'");
+    private static void WaitFor(RunningTool sample, string text) => Eventually.True(
+        () => sample.Output.Contains(text, StringComparison.Ordinal), text, () => sample.Output + sample.Error);
 }

@@ -79,7 +79,7 @@ internal static class DifferentialRun
         var answers = ImmutableArray.CreateBuilder<Answer>();
         foreach (Step step in steps)
         {
-            if (step.Kind == StepKind.Wait) { await Task.Delay(TimeSpan.FromSeconds(int.Parse(step.Body, CultureInfo.InvariantCulture))); }
+            if (step.Kind == StepKind.Wait) { await RealTime.PassAsync(TimeSpan.FromSeconds(int.Parse(step.Body, CultureInfo.InvariantCulture))); }
             answers.Add(step.Kind == StepKind.Wait ? new Answer(step.Name, revision) : await target.RunAsync(step, text, revision));
         }
 
@@ -147,7 +147,7 @@ internal static class DifferentialRun
 
         private static async Task SettleAsync(string endpoint, Func<bool> isRunning)
         {
-            for (int i = 0; i < 100 && isRunning() && !await AnswersAsync(endpoint); i++) { await Task.Delay(100); }
+            await Eventually.TrueAsync(async () => !isRunning() || await AnswersAsync(endpoint));
         }
 
         private static async Task<bool> AnswersAsync(string endpoint)

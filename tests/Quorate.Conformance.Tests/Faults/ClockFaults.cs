@@ -46,7 +46,7 @@ internal static class ClockFaults
         for (var watch = Stopwatch.StartNew(); watch.Elapsed.TotalSeconds < 4 && !scene.Stop.IsCancellationRequested;)
         {
             shim.SetClock(watch.Elapsed * gain);
-            await Task.Delay(10, CancellationToken.None);
+            await RealTime.PassAsync(10, CancellationToken.None);
         }
 
         Right(scene, node, since, before);

@@ -96,7 +96,7 @@ internal sealed class ControlGroup : IDisposable
             }
             catch (IOException)
             {
-                Thread.Sleep(20);
+                RealTime.Pass(20);
             }
         }
     }

@@ -92,7 +92,7 @@ internal static class DiskFaults
         scene.Note("no-new-file", node);
         for (int i = 0; i < 250 && !scene.Cluster.HasSaid(node, said, NoRoom) && !scene.Stop.IsCancellationRequested; i++)
         {
-            await Task.Delay(20, CancellationToken.None);
+            await RealTime.PassAsync(20, CancellationToken.None);
         }
 
         await scene.HoldAsync(0, 2000);
@@ -113,12 +113,12 @@ internal static class DiskFaults
         scene.Note(name, node);
         for (int i = 0; i < 100 && failed(shim) == before && !scene.Stop.IsCancellationRequested; i++)
         {
-            await Task.Delay(20, CancellationToken.None);
+            await RealTime.PassAsync(20, CancellationToken.None);
         }
 
         fail(shim, 0);
         if (failed(shim) == before) { return; } // It had nothing to sync.
-        for (var watch = Stopwatch.StartNew(); scene.Cluster.LifeOf(node) == life; await Task.Delay(20, CancellationToken.None))
+        for (var watch = Stopwatch.StartNew(); scene.Cluster.LifeOf(node) == life; await RealTime.PassAsync(20, CancellationToken.None))
         {
             if (watch.Elapsed.TotalSeconds < 25) { continue; } // It may be paused meanwhile.
             scene.Cluster.Complain($"n{node} goes on {watch.Elapsed.TotalSeconds:F0} s after {name}");

@@ -165,7 +165,7 @@ internal sealed class FaultCluster : IDisposable
     /// <summary>Waits until a server serves; false if it does not in time, or the wait is stopped.</summary>
     public async Task<bool> WaitUntilServingAsync(int node, TimeSpan most, CancellationToken stop)
     {
-        for (var watch = Stopwatch.StartNew(); watch.Elapsed < most && !stop.IsCancellationRequested; await Task.Delay(20, CancellationToken.None))
+        for (var watch = Stopwatch.StartNew(); watch.Elapsed < most && !stop.IsCancellationRequested; await RealTime.PassAsync(20, CancellationToken.None))
         {
             if (IsServing(node)) { return true; }
         }
@@ -260,7 +260,7 @@ internal sealed class FaultCluster : IDisposable
                 }
             }
 
-            await Task.Delay(50, CancellationToken.None);
+            await RealTime.PassAsync(50, CancellationToken.None);
         }
     }
 

@@ -157,7 +157,7 @@ internal sealed class FaultRound : IDisposable
         {
             int before = _journal.Acknowledged;
             long since = _journal.Clock.Micros;
-            await Task.WhenAny(Task.Delay(_options.Traffic ?? Timeout.InfiniteTimeSpan, stopFaults.Token), faults, clients);
+            await Task.WhenAny(RealTime.PassAsync(_options.Traffic ?? Timeout.InfiniteTimeSpan, stopFaults.Token), faults, clients);
             await stopFaults.CancelAsync();
             await faults;
             _idle ??= Idle(_journal.Acknowledged - before, TimeSpan.FromMicroseconds(_journal.Clock.Micros - since));
@@ -232,7 +232,7 @@ internal sealed class FaultRound : IDisposable
                 await fault.RunAsync(scene with { Pace = PaceInSequence });
             }
 
-            for (var watch = Stopwatch.StartNew(); _journal.Acknowledged < before + LeastAnswersPerFault; await Task.Delay(20))
+            for (var watch = Stopwatch.StartNew(); _journal.Acknowledged < before + LeastAnswersPerFault; await RealTime.PassAsync(20))
             {
                 if (watch.Elapsed < Liveness.Bound) { continue; }
                 throw new LivenessException($"{fault}: {_journal.Acknowledged - before} answers in {watch.Elapsed.TotalSeconds:F0} s after it");

@@ -9,10 +9,8 @@ namespace Quorate.Conformance.Tests.Faults;
 /// <summary>Once all is mended: progress, and equal members.</summary>
 internal static class Liveness
 {
-    /// <summary>
-    /// Time that each member has to serve. Most of it is for TCP: what was cut for ten seconds may try again only after ten more.
-    /// </summary>
-    public static readonly TimeSpan Bound = TimeSpan.FromMinutes(2);
+    /// <summary>Time that each member has to serve.</summary>
+    public static readonly TimeSpan Bound = Eventually.Deadline;
 
     /// <summary>Demands that every member takes a write and a linearizable read.</summary>
     /// <exception cref="LivenessException">One does not, within <see cref="Bound"/>.</exception>
@@ -68,7 +66,7 @@ internal static class Liveness
             using var client = new RecordedClient(new GrpcStoreClient([server.Endpoint], TimeSpan.FromSeconds(5)), journal);
             (_, PutResponse? put) = await client.CallAsync<PutResponse>(new PutRequest { Key = key, Value = key });
             if (put is not null && (await client.CallAsync<RangeResponse>(new RangeRequest { Key = key })).Answer is not null) { return; }
-            await Task.Delay(50);
+            await RealTime.PassAsync(50);
         }
 
         throw new LivenessException($"{server.Name} does not serve {Bound.TotalSeconds} s after all was mended:\n{server.Log}");

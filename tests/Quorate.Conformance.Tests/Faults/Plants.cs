@@ -28,7 +28,7 @@ internal sealed record Plant(string Name, Func<IStoreClient, IStoreClient>? Wrap
         long since = scene.Now;
         scene.Note("copy-disks", Enumerable.Range(0, scene.Nodes));
         await WhileDownAsync(scene, (directory, old) => DirectoryImage.Copy(directory, old));
-        await Task.Delay(2000, CancellationToken.None);
+        await RealTime.PassAsync(2000, CancellationToken.None);
         scene.Note("old-disks", Enumerable.Range(0, scene.Nodes));
         await WhileDownAsync(scene, (directory, old) =>
         {

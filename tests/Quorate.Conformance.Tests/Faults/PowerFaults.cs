@@ -16,7 +16,7 @@ internal static class PowerFaults
         int[] nodes = scene.Random.Next(2) == 0 ? scene.Shuffled() : [await scene.LeaderOftenAsync()];
         long since = scene.Now;
         foreach (int node in nodes) { scene.Cluster.ShimOf(node).DelaySyncs(TimeSpan.FromMilliseconds(60)); }
-        await Task.Delay(scene.Random.Next(200, 800), CancellationToken.None);
+        await RealTime.PassAsync(scene.Random.Next(200, 800), CancellationToken.None);
 
         IDisposable[] down = [.. nodes.Select(scene.Cluster.KeepDown)];
         IDisposable[] pauses = [.. nodes.Select(scene.Cluster.Pause)];

@@ -96,7 +96,7 @@ internal static class ProcessFaults
         scene.Note("out-of-memory", node);
         for (int i = 0; i < 400 && scene.Cluster.LifeOf(node) == life && !scene.Stop.IsCancellationRequested; i++)
         {
-            await Task.Delay(20, CancellationToken.None);
+            await RealTime.PassAsync(20, CancellationToken.None);
         }
 
         scene.Strike(since, group.OutOfMemoryKills > 0);

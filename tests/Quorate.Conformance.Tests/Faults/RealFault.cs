@@ -50,7 +50,7 @@ internal sealed record FaultScene(string Row, FaultCluster Cluster, Journal Jour
     {
         try
         {
-            await Task.Delay((int)(Pace * Random.Next(leastMilliseconds, mostMilliseconds + 1)), Stop);
+            await RealTime.PassAsync((int)(Pace * Random.Next(leastMilliseconds, mostMilliseconds + 1)), Stop);
         }
         catch (OperationCanceledException)
         {

@@ -23,7 +23,7 @@ internal sealed class RecordedClient(IStoreClient client, Journal journal) : IDi
             while (!client.IsUsedUp && !stop.IsCancellationRequested)
             {
                 await step(client, random);
-                await Task.Delay(meanPause * 2 * random.NextDouble(), CancellationToken.None);
+                await RealTime.PassAsync(meanPause * 2 * random.NextDouble(), CancellationToken.None);
             }
         }
     }

@@ -83,13 +83,8 @@ internal sealed class SmallDisk : IDisposable
     /// <summary>Unmounts a file system. It may be in use for a moment yet: a process that is being started has all files of whoever starts it.</summary>
     public static void Unmount(string path)
     {
-        for (int attempt = 0; ; attempt++)
-        {
-            Tool.Result result = Tool.Run("umount", [path]);
-            if (result.ExitCode == 0) { return; }
-            if (attempt == 100) { result.Succeeded(); }
-            Thread.Sleep(100);
-        }
+        Tool.Result result = null!;
+        Eventually.True(() => (result = Tool.Run("umount", [path])).ExitCode == 0, detail: () => result.Error);
     }
 
     public void Dispose() => Unmount(_path);

@@ -14,7 +14,7 @@ internal sealed class ApiServer(Uri endpoint) : IDisposable
     /// <summary>The key by which several of them agree who compacts.</summary>
     public const string CompactionKey = "compact_rev_key";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan Patience = Eventually.Deadline;
 
     private readonly RpcClient _client = new([endpoint], connectTimeout: Patience);
 

@@ -85,13 +85,11 @@ internal sealed class ChangingCluster : IDisposable
     /// <summary>Changes the members. A leader that has not heard enough others yet, or not how far a learner is, refuses, as etcd's does: then again, as an operator would.</summary>
     public static string Change(Func<Tool.Result> ask)
     {
-        Tool.Result result = ask();
-        for (int i = 0; i < 120 && NotNow.Any(words => result.Error.Contains(words, StringComparison.Ordinal)); i++)
-        {
-            Thread.Sleep(500);
-            result = ask();
-        }
-
+        Tool.Result result = null!;
+        Eventually.True(
+            () => (result = ask()).ExitCode == 0
+                || !NotNow.Any(words => result.Error.Contains(words, StringComparison.Ordinal)),
+            detail: () => result.Error);
         return result.Succeeded();
     }
 

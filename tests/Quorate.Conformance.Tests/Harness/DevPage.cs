@@ -10,7 +10,7 @@ namespace Quorate.Conformance.Tests;
 /// <summary>A running <c>dev</c>, and the calls of its page.</summary>
 public sealed partial class DevPage : IAsyncLifetime
 {
-    private static readonly TimeSpan Longest = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan Longest = Eventually.Deadline;
 
     private readonly HttpClient _page = new() { Timeout = TimeSpan.FromMinutes(2) };
     private readonly List<string> _clientUrls = [];

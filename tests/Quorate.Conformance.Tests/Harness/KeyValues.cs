@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using Google.Protobuf;
 using Quorate.Client.Calls;
@@ -10,28 +9,27 @@ namespace Quorate.Conformance.Tests;
 /// <summary>Puts and gets through one server, in text.</summary>
 internal sealed class KeyValues(ServerProcess server) : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan Patience = Eventually.Deadline;
 
     private readonly RpcClient _client = new([server.Endpoint], connectTimeout: Patience);
 
     public Task PutAsync(string key, string value) => PutAsync(key, ByteString.CopyFromUtf8(value));
 
     /// <summary>Puts, and again while nobody knows whether it was done, as when the leader changes: twice the same value is as good.</summary>
-    public async Task PutAsync(string key, ByteString value)
-    {
-        for (var watch = Stopwatch.StartNew(); ; await Task.Delay(50))
+    public Task PutAsync(string key, ByteString value) => Eventually.TrueAsync(
+        async () =>
         {
             try
             {
                 await PutOnceAsync(key, value);
-                return;
+                return true;
             }
-            catch (RpcFailure e) when (e.Kind == FailureKind.Unknown && watch.Elapsed < Patience)
+            catch (RpcFailure e) when (e.Kind == FailureKind.Unknown)
             {
-                // Once more.
+                return false;
             }
-        }
-    }
+        },
+        $"an answer to the put of {key}");
 
     /// <summary>One attempt.</summary>
     public Task PutOnceAsync(string key, ByteString value) =>

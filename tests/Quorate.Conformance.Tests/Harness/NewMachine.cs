@@ -42,11 +42,16 @@ public sealed class NewMachine : IDisposable
         ServerProcess.ChooseDevPorts(dev);
         _dev = new RunningTool("/usr/bin/env", Command(New, $"dotnet tool exec quorate@{Version} --yes -- dev --no-keys --data-dir {dev}"));
         string[] nodes = [];
-        bool isUp = SpinWait.SpinUntil(() => (nodes = [.. _dev.Output.Split('\n').Where(static line => line.Contains("  clients http://", StringComparison.Ordinal))]).Length == 3, TimeSpan.FromMinutes(2));
-        if (!isUp)
+        try
+        {
+            Eventually.True(
+                () => (nodes = [.. _dev.Output.Split('\n').Where(static line => line.Contains("  clients http://", StringComparison.Ordinal))]).Length == 3,
+                detail: () => _dev.Output + _dev.Error);
+        }
+        catch (TimeoutException)
         {
             _dev.Dispose(); // Nobody disposes of what has no constructor that ended. The folder stays for whoever looks for the reason.
-            throw new InvalidOperationException(_dev.Output + _dev.Error);
+            throw;
         }
 
         Cluster = string.Join(',', nodes.Select(static line => line.Split("  clients ")[1].Split(' ')[0]));

@@ -39,10 +39,9 @@ internal sealed class RealEtcd : IDisposable
     /// <summary>Waits until it answers. If it has ended, nobody waits for it.</summary>
     public void WaitUntilReady(string etcdctl)
     {
-        for (var watch = Stopwatch.StartNew(); Tool.Run(etcdctl, ["--endpoints", Endpoint, "--command-timeout=5s", "get", "x"]).ExitCode != 0; Thread.Sleep(100))
-        {
-            Assert.True(IsRunning && watch.Elapsed < TimeSpan.FromMinutes(2), $"etcd does not serve: {_lastWords}");
-        }
+        string[] get = ["--endpoints", Endpoint, "--command-timeout=5s", "get", "x"];
+        Eventually.True(() => !IsRunning || Tool.Run(etcdctl, get).ExitCode == 0, detail: () => $"{_lastWords}");
+        Assert.True(IsRunning, $"etcd does not serve: {_lastWords}");
     }
 
     public void Dispose()

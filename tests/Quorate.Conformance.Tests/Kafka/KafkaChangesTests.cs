@@ -43,7 +43,9 @@ public sealed class KafkaChangesTests
         }
 
         string last = $"numbers={acknowledged[^1]}\n";
-        Assert.True(SpinWait.SpinUntil(() => consumer.Output.EndsWith(last, StringComparison.Ordinal), TimeSpan.FromSeconds(60)), $"the last change does not come: {consumer.Output[^Math.Min(500, consumer.Output.Length)..]} {consumer.Error}");
+        Eventually.True(
+            () => consumer.Output.EndsWith(last, StringComparison.Ordinal),
+            detail: () => $"the last change does not come: {consumer.Output[^Math.Min(500, consumer.Output.Length)..]} {consumer.Error}");
         string[] lines = [.. consumer.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries)];
         long[] revisions = [.. lines.Select(static line => long.Parse(line["revision=".Length..line.IndexOf(',', StringComparison.Ordinal)], CultureInfo.InvariantCulture))];
         Assert.Equal(Enumerable.Range(2, lines.Length).Select(static revision => (long)revision), revisions);
@@ -57,7 +59,7 @@ public sealed class KafkaChangesTests
         int port = ServerProcess.FreePorts(1)[0];
         using var kafka = new KafkaCluster(1, "--redis-listen", string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{port}"));
         using var redis = new RedisClient(port);
-        Assert.True(SpinWait.SpinUntil(() => redis.Do("SET before 1") == "OK", TimeSpan.FromMinutes(1)), "the keyspace redis is not there");
+        Eventually.True(() => redis.Do("SET before 1") == "OK", "the keyspace redis is not there");
         Tool.Quorate("keyspace", "update", "redis", "--changes", "on", "--endpoints", kafka.Cluster.Endpoints).Succeeded();
         foreach (string command in (string[])["SET greeting hello", "RPUSH list a b", "APPEND greeting !", "DEL greeting list"]) { redis.Do(command); }
         string read = kafka.Kcat(null, "-C", "-t", "changes.redis", "-o", "beginning", "-e", "-q", "-Z", "-f", "%k=%s %h\n");

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using Xunit;
 
@@ -46,17 +45,7 @@ internal sealed class KafkaCluster : IDisposable
     }
 
     /// <summary>The server that leads the keyspace; that of the first keyspace may be another.</summary>
-    public ServerProcess FindLeader()
-    {
-        string kcat = Tool.Find("kcat");
-        for (var watch = Stopwatch.StartNew(); ; Thread.Sleep(100))
-        {
-            string nodes = Tool.Run(kcat, ["-L", "-b", Brokers]).Output; // Names none while there is none.
-            int leader = Array.FindIndex(_ports, port => nodes.Contains($":{port} (controller)", StringComparison.Ordinal));
-            if (leader >= 0) { return Cluster.Servers[leader]; }
-            Assert.True(watch.Elapsed.TotalSeconds < 60, $"nobody leads the keyspace kafka:\n{nodes}");
-        }
-    }
+    public Task<ServerProcess> FindLeaderAsync() => Cluster.LeaderOfAsync("kafka");
 
     /// <summary>The Python that has Debian's python3-kafka and python3-confluent-kafka, or a skip with the reason.</summary>
     public static string FindPython()
@@ -80,12 +69,6 @@ internal sealed class KafkaCluster : IDisposable
     public void Dispose() => Cluster.Dispose();
 
     // Every node has told where it listens, and this one has heard it: clients find all of them, whichever they ask.
-    private void WaitUntilAllAreTold(string kcat, string broker)
-    {
-        for (var watch = Stopwatch.StartNew(); ; Thread.Sleep(100))
-        {
-            if (Tool.Run(kcat, ["-L", "-b", broker]).Output.Contains($" {_ports.Length} brokers:", StringComparison.Ordinal)) { return; }
-            if (watch.Elapsed.TotalSeconds > 120) { throw new TimeoutException($"{broker} does not tell of all after 120 s:\n{Cluster.Servers[0].Log}"); }
-        }
-    }
+    private void WaitUntilAllAreTold(string kcat, string broker) => Eventually.True(
+        () => Tool.Run(kcat, ["-L", "-b", broker]).Output.Contains($" {_ports.Length} brokers:", StringComparison.Ordinal));
 }

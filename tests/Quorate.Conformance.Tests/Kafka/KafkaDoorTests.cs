@@ -3,13 +3,13 @@ using Xunit;
 
 namespace Quorate.Conformance.Tests.Kafka;
 
-/// <summary>Producers and consumers that people have, against real nodes.</summary>
+/// <summary>Producers and consumers that people have, against a real node.</summary>
 [Trait("Category", "Long")]
 public sealed class KafkaDoorTests(KafkaDoorTests.Nodes nodes) : IClassFixture<KafkaDoorTests.Nodes>
 {
     private readonly KafkaCluster _kafka = nodes.Kafka;
 
-    // Goal: what librdkafka writes comes back as it was, in every compression that it knows, in order, from each node. Method: its own codecs are chosen by what it concludes from
+    // Goal: what librdkafka writes comes back as it was, in every compression that it knows, in order. Method: its own codecs are chosen by what it concludes from
     // the versions that we tell.
     [Theory]
     [InlineData("none")]
@@ -22,11 +22,8 @@ public sealed class KafkaDoorTests(KafkaDoorTests.Nodes nodes) : IClassFixture<K
         string topic = "codec-" + codec;
         string[] lines = [.. Enumerable.Range(0, 2000).Select(static i => string.Create(CultureInfo.InvariantCulture, $"key{i % 7}:value {i} {new string('x', i % 100)}"))];
         _kafka.Kcat(string.Join('\n', lines), "-P", "-t", topic, "-K:", "-z", codec);
-        for (int server = 0; server < 3; server++)
-        {
-            string read = Tool.Run(Tool.Find("kcat"), ["-b", $"127.0.0.1:{_kafka.PortOf(server)}", "-C", "-t", topic, "-o", "beginning", "-e", "-q", "-f", "%k:%s\n"]).Succeeded();
-            Assert.Equal(lines, read.Split('\n', StringSplitOptions.RemoveEmptyEntries));
-        }
+        string read = _kafka.Kcat(null, "-C", "-t", topic, "-o", "beginning", "-e", "-q", "-f", "%k:%s\n");
+        Assert.Equal(lines, read.Split('\n', StringSplitOptions.RemoveEmptyEntries));
     }
 
     [Fact]
@@ -59,7 +56,7 @@ public sealed class KafkaDoorTests(KafkaDoorTests.Nodes nodes) : IClassFixture<K
 
     public sealed class Nodes : IDisposable
     {
-        internal KafkaCluster Kafka { get; } = new(3);
+        internal KafkaCluster Kafka { get; } = new(1);
 
         public void Dispose() => Kafka.Dispose();
     }

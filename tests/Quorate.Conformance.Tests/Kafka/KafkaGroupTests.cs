@@ -35,7 +35,7 @@ public sealed class KafkaGroupTests(ITestOutputHelper output)
         do
         {
             shared = groups.TimesGiven;
-            LoseLeader();
+            await LoseLeaderAsync();
             await SettleAsync(1);
         }
         while (groups.TimesGiven != shared && ++attempts < 3);
@@ -46,7 +46,7 @@ public sealed class KafkaGroupTests(ITestOutputHelper output)
         await SettleAsync(2);
 
         groups.EndMembers("INT");
-        LoseLeader();
+        await LoseLeaderAsync();
         groups.StartMembers(1);
         await SettleAsync(3);
 
@@ -54,9 +54,9 @@ public sealed class KafkaGroupTests(ITestOutputHelper output)
         kafka.Cluster.StartAll();
         await SettleAsync(4);
 
-        void LoseLeader()
+        async Task LoseLeaderAsync()
         {
-            kafka.FindLeader().Kill();
+            (await kafka.FindLeaderAsync()).Kill();
             kafka.Cluster.StartAll();
         }
 
@@ -65,16 +65,20 @@ public sealed class KafkaGroupTests(ITestOutputHelper output)
             if (round > 0) { kafka.Kcat(string.Join('\n', Enumerable.Range(round * Each, Each)), "-P", "-t", Topic, "-X", "enable.idempotence=true"); }
             string seen = "";
             var watch = Stopwatch.StartNew();
-            for (; !groups.Names.All(name => seen.Contains($"{name} Stable 2 0\n", StringComparison.Ordinal)); await Task.Delay(200))
-            {
-                Assert.True(watch.Elapsed.TotalSeconds < 180, $"round {round} does not settle:\n{seen}{groups.Errors}\n{kafka.Cluster.Servers[0].Log}");
-                seen = Tool.Run(python, [KafkaCluster.Script("groups.py"), "show", kafka.Brokers, Topic, .. groups.Names]).Output;
-            }
+            string[] show = [KafkaCluster.Script("groups.py"), "show", kafka.Brokers, Topic, .. groups.Names];
+            await Eventually.TrueAsync(
+                () =>
+                {
+                    seen = Tool.Run(python, show).Output;
+                    return groups.Names.All(name => seen.Contains($"{name} Stable 2 0\n", StringComparison.Ordinal));
+                },
+                $"round {round} to settle",
+                () => seen + groups.Errors);
 
             output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"round {round}: settled after {watch.Elapsed.TotalSeconds:f1} s, read so far {string.Join(", ", groups.Names.Select(name => groups.Read(name).Length))}"));
             foreach (string name in groups.Names)
             {
-                SpinWait.SpinUntil(() => groups.Read(name).Distinct().Count() >= round * Each, TimeSpan.FromSeconds(60)); // What was printed is on its way to us.
+                Eventually.True(() => groups.Read(name).Distinct().Count() >= round * Each); // What was printed is on its way to us.
                 Assert.Equal(Enumerable.Range(Each, round * Each), groups.Read(name).Distinct().Order());
             }
         }
@@ -90,16 +94,17 @@ public sealed class KafkaGroupTests(ITestOutputHelper output)
         using RunningTool stays = Start("a");
         using (RunningTool goes = Start("b"))
         {
-            Assert.True(SpinWait.SpinUntil(() => stays.Error.EndsWith("given 3\n", StringComparison.Ordinal) && goes.Error.EndsWith("given 3\n", StringComparison.Ordinal), TimeSpan.FromSeconds(60)));
+            Eventually.True(
+                () => stays.Error.EndsWith("given 3\n", StringComparison.Ordinal) && goes.Error.EndsWith("given 3\n", StringComparison.Ordinal));
             goes.Signal("INT");
             goes.WaitForExit();
         }
 
         string before = stays.Error;
         using RunningTool back = Start("b");
-        Assert.True(SpinWait.SpinUntil(() => back.Error == "given 3\n", TimeSpan.FromSeconds(60)), back.Error);
+        Eventually.True(() => back.Error == "given 3\n", detail: () => back.Error);
         kafka.Kcat(string.Join('\n', Enumerable.Range(0, Each)), "-P", "-t", Topic);
-        Assert.True(SpinWait.SpinUntil(() => (stays.Output + back.Output).Split('\n').Length > Each, TimeSpan.FromSeconds(60)), "not all is read");
+        Eventually.True(() => (stays.Output + back.Output).Split('\n').Length > Each, "not all is read");
         Assert.Equal(before, stays.Error);
 
         RunningTool Start(string instance) => new(python, KafkaCluster.Script("member.py"), "librdkafka", kafka.Brokers, Topic, "kept", instance);

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using Xunit;
 
@@ -20,12 +19,10 @@ public sealed class KafkaKillTests(ITestOutputHelper output)
         for (int round = 1; round <= Kills; round++)
         {
             int target = round * 2000;
-            for (var watch = Stopwatch.StartNew(); Acknowledged(producer).Length < target; await Task.Delay(50))
-            {
-                Assert.True(watch.Elapsed.TotalSeconds < 180, $"stuck at {Acknowledged(producer).Length} of {target}: {producer.Error}\n{kafka.Cluster.Servers[0].Log}");
-            }
-
-            kafka.FindLeader().Kill();
+            await Eventually.TrueAsync(
+                () => Acknowledged(producer).Length >= target,
+                detail: () => $"stuck at {Acknowledged(producer).Length} of {target}: {producer.Error}");
+            (await kafka.FindLeaderAsync()).Kill();
             if (round == Kills) { foreach (ServerProcess server in kafka.Cluster.Servers) { server.Kill(); } }
             kafka.Cluster.StartAll();
         }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Xunit;
 
 namespace Quorate.Conformance.Tests.Kafka;
@@ -33,17 +32,20 @@ public sealed class KafkaTopicTests(KafkaTopicTests.Nodes nodes) : IClassFixture
         string expected = string.Concat(Enumerable.Range(90, 10).Select(static i => $"k{i - 90}=3.{i}\n")) + "last=v\n";
         string left = "";
         string compacted = "";
-        for (var watch = Stopwatch.StartNew(); left != "3" || compacted != expected; Thread.Sleep(200))
-        {
-            Assert.True(watch.Elapsed.TotalSeconds < 180, $"the first offset that is left is {left}, and what is left of the compacted topic:\n{compacted}");
-            left = _kafka.Kcat(null, "-Q", "-t", "short-lived:0:-2").Trim().Split(' ')[^1];
-            compacted = _kafka.Kcat(null, "-C", "-t", "tables", "-o", "beginning", "-e", "-q", "-f", "%k=%s\n");
-        }
+        Eventually.True(
+            () =>
+            {
+                left = _kafka.Kcat(null, "-Q", "-t", "short-lived:0:-2").Trim().Split(' ')[^1];
+                compacted = _kafka.Kcat(null, "-C", "-t", "tables", "-o", "beginning", "-e", "-q", "-f", "%k=%s\n");
+                return left == "3" && compacted == expected;
+            },
+            "retention and compaction",
+            () => $"The start offset is {left}, and the compacted topic holds:\n{compacted}");
     }
 
     public sealed class Nodes : IDisposable
     {
-        internal KafkaCluster Kafka { get; } = new(3);
+        internal KafkaCluster Kafka { get; } = new(1);
 
         public void Dispose() => Kafka.Dispose();
     }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Xunit;
@@ -27,12 +26,11 @@ public sealed class KafkaTransactionTests(ITestOutputHelper output)
         for (int round = 1; round <= Kills; round++)
         {
             int[] goals = [.. counters.Select(static counter => Committed(counter).Length + Each)];
-            for (var watch = Stopwatch.StartNew(); counters.Zip(goals).Any(static one => Committed(one.First).Length < one.Second); await Task.Delay(50))
-            {
-                Assert.True(watch.Elapsed.TotalSeconds < 120, $"stuck in round {round}: {string.Join('\n', counters.Select(static counter => $"{Committed(counter).Length} committed\n{counter.Error}"))}\n{kafka.Cluster.Servers[0].Log}");
-            }
-
-            kafka.FindLeader().Kill();
+            await Eventually.TrueAsync(
+                () => counters.Zip(goals).All(static one => Committed(one.First).Length >= one.Second),
+                $"the commits of round {round}",
+                () => string.Join('\n', counters.Select(static one => $"{Committed(one).Length} done\n{one.Error}")));
+            (await kafka.FindLeaderAsync()).Kill();
             if (round == Kills) { foreach (ServerProcess server in kafka.Cluster.Servers) { server.Kill(); } }
             kafka.Cluster.StartAll();
         }

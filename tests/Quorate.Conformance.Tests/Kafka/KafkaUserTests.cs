@@ -79,7 +79,7 @@ public sealed class KafkaUserTests(KafkaUserTests.Nodes nodes) : IClassFixture<K
                 "user add bob:bob", "auth enable");
         }
 
-        internal KafkaCluster Kafka { get; } = new(3);
+        internal KafkaCluster Kafka { get; } = new(1);
 
         public void Dispose() => Kafka.Dispose();
     }

@@ -34,7 +34,9 @@ public sealed class StreamVerbTests(KafkaDoorTests.Nodes nodes) : IClassFixture<
         using var one = RunningTool.Quorate(consume);
         using var two = RunningTool.Quorate(consume);
         Run(string.Join('\n', lines), "produce", "shared");
-        Assert.True(SpinWait.SpinUntil(() => Lines(one).Length + Lines(two).Length >= lines.Length, TimeSpan.FromSeconds(60)), $"{one.Output}{one.Error}{two.Output}{two.Error}");
+        Eventually.True(
+            () => Lines(one).Length + Lines(two).Length >= lines.Length,
+            detail: () => $"{one.Output}{one.Error}{two.Output}{two.Error}");
         one.Terminate();
         two.Terminate();
         Assert.Equal((0, 0), (one.WaitForExit(), two.WaitForExit()));
@@ -53,7 +55,7 @@ public sealed class StreamVerbTests(KafkaDoorTests.Nodes nodes) : IClassFixture<
         string[] consume = ["stream", "consume", "quiet", "--endpoints", _kafka.Brokers, "--group", "quiet"];
         using (var first = RunningTool.Quorate(consume))
         {
-            Assert.True(SpinWait.SpinUntil(() => Committed() == "0", TimeSpan.FromSeconds(60)), $"{first.Output}{first.Error}");
+            Eventually.True(() => Committed() == "0", detail: () => $"{first.Output}{first.Error}");
             first.Terminate();
             Assert.Equal(0, first.WaitForExit());
         }

@@ -8,8 +8,6 @@ namespace Quorate.Conformance.Tests.Redis;
 /// <summary>Out of a real Redis into Quorate.</summary>
 public sealed class MigrateFromRedisTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
-
     // Goal: what is written while the tool follows happens once and in order, though the member it talks to and the leader are killed and its link to Redis is cut. Counters and
     // lists show each command that is lost or done twice.
     [Fact]
@@ -22,7 +20,9 @@ public sealed class MigrateFromRedisTests
         Fill(source);
         source.Do("SET", "renewed", "stays", "PX", "4000");
         using RunningTool migration = RunningTool.Quorate("migrate", "from-redis", "--from", Url(redis.Port), "--to", string.Join(',', Enumerable.Range(0, 3).Select(i => Url(quorate.PortOf(i)))), "--format", "json");
-        Assert.True(SpinWait.SpinUntil(() => migration.Error.Contains("following", StringComparison.Ordinal), Patience), migration.Error);
+        Eventually.True(
+            () => migration.Error.Contains("following", StringComparison.Ordinal),
+            detail: () => migration.Error);
         const int Writes = 6000;
         for (int i = 0; i < Writes; i++)
         {

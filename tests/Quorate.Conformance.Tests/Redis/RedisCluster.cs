@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 
 namespace Quorate.Conformance.Tests.Redis;
@@ -47,16 +46,14 @@ internal sealed class RedisCluster : IDisposable
 
     public void Dispose() => _cluster.Dispose();
 
-    private void WaitUntilServed(string keyspace, int groups)
-    {
-        for (var watch = Stopwatch.StartNew(); ; Thread.Sleep(50))
+    private void WaitUntilServed(string keyspace, int groups) => Eventually.True(
+        () =>
         {
             // Refused until each has told what it can do.
             if (groups > 1) { Tool.Quorate("keyspace", "create", keyspace, "--kind", "redis", "--groups", groups.ToString(CultureInfo.InvariantCulture), "--endpoints", _cluster.Endpoints); }
-            if (Enumerable.Range(0, _ports.Length).All(IsServed)) { return; }
-            if (watch.Elapsed.TotalSeconds > 120) { throw new TimeoutException($"the keyspace {keyspace} is not there after 120 s:\n{_cluster.Servers[0].Log}"); }
-        }
-    }
+            return Enumerable.Range(0, _ports.Length).All(IsServed);
+        },
+        $"the keyspace {keyspace}");
 
     private bool IsServed(int server)
     {

@@ -24,7 +24,11 @@ public sealed class RedisDoorTests
 
         // A client waits at one node for what comes by another.
         third.Send("BLPOP", "queue", "60");
-        Thread.Sleep(200);
+        using (RedisClient beside = redis.Connect(2))
+        {
+            Eventually.True(() => beside.Do("INFO clients").Contains("blocked_clients:1\r", StringComparison.Ordinal));
+        }
+
         Assert.Equal("1", first.Do("RPUSH queue job"));
         Assert.Equal("[queue job]", third.Read());
         Assert.Equal("0", second.Do("LLEN queue"));
@@ -78,12 +82,7 @@ public sealed class RedisDoorTests
         for (int i = 0; i < 3; i++)
         {
             using var client = new RedisClient(redis.ClusterPortOf(i));
-            for (int attempt = 0; !ports.All(client.Do("CLUSTER SLOTS").Contains); attempt++)
-            {
-                Assert.True(attempt < 300, $"not all nodes are told: {client.Do("CLUSTER SLOTS")}");
-                Thread.Sleep(50);
-            }
-
+            Eventually.True(() => ports.All(client.Do("CLUSTER SLOTS").Contains));
             Assert.Equal("OK", client.Do($"MSET {{a}}{i} 1 {{b}}{i} 2"));
             Assert.Equal("12182", client.Do("CLUSTER KEYSLOT foo"));
             Assert.Equal("-ERR SELECT is not allowed in cluster mode", client.Do("SELECT 1"));
@@ -118,11 +117,7 @@ public sealed class RedisDoorTests
         Assert.Equal("[1 nil]", client.Do("MGET used none"));
         Assert.Matches("keyspace_hits:[1-9][0-9]*\r\nkeyspace_misses:[1-9]", client.Do("INFO stats"));
         client.Do("SET ends 1 PX 1");
-        for (int attempt = 0; client.Do("INFO stats").Contains("expired_keys:0\r", StringComparison.Ordinal); attempt++)
-        {
-            Assert.True(attempt < 500, client.Do("INFO stats"));
-            Thread.Sleep(20);
-        }
+        Eventually.True(() => !client.Do("INFO stats").Contains("expired_keys:0\r", StringComparison.Ordinal));
     }
 
     // Goal: replies come in the order of the commands, and each command sees those before it, however many are sent at once.

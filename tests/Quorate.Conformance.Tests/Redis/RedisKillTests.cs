@@ -22,7 +22,7 @@ public sealed class RedisKillTests(ITestOutputHelper output)
         for (int round = 0; round < Kills; round++)
         {
             int target = (round + 1) * Writes / Kills;
-            while (acknowledged.Count < target) { await Task.Delay(20); }
+            await Eventually.TrueAsync(() => acknowledged.Count >= target);
             ServerProcess leader = await redis.Cluster.FindLeaderAsync();
             leader.Kill();
             leader.Start();
@@ -68,7 +68,7 @@ public sealed class RedisKillTests(ITestOutputHelper output)
             }
             catch (Exception e) when (e is IOException or System.Net.Sockets.SocketException)
             {
-                Thread.Sleep(20); // The node is down.
+                RealTime.Pass(20); // The node is down.
             }
         }
     }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using Xunit;
 
@@ -40,24 +39,16 @@ public sealed class SpreadKeyspaceTests
     {
         using var client = new RedisClient(redis.ClusterPortOf(0));
         string map = "";
-        for (var watch = Stopwatch.StartNew(); watch.Elapsed.TotalSeconds < 120; Thread.Sleep(50))
-        {
-            map = client.Do("CLUSTER NODES");
-            if (map.Split("master -").Length == 4) { return; }
-        }
-
-        Assert.Fail($"the groups are not led by three nodes: {map}");
+        Eventually.True(() => (map = client.Do("CLUSTER NODES")).Split("master -").Length == 4, detail: () => map);
     }
 
     private static void Proceed(RunningTool writers, string[] clients)
     {
         Dictionary<string, int> targets = clients.ToDictionary(static name => name, name => Count(writers, name) + Step);
-        for (var watch = Stopwatch.StartNew(); watch.Elapsed.TotalSeconds < 120; Thread.Sleep(50))
-        {
-            if (clients.All(name => Count(writers, name) >= targets[name])) { return; }
-        }
-
-        Assert.Fail($"{string.Join(", ", clients.Select(name => $"{name} {Count(writers, name)} of {targets[name]}"))}: {writers.Error}");
+        Eventually.True(
+            () => clients.All(name => Count(writers, name) >= targets[name]),
+            detail: () => string.Concat(clients.Select(name => $"{name}: {Count(writers, name)} of {targets[name]}\n"))
+                + writers.Error);
     }
 
     private static int Count(RunningTool writers, string name) => writers.Output.Split('\n').Count(line => line.StartsWith(name, StringComparison.Ordinal));

@@ -63,7 +63,7 @@ internal sealed class KcatClients : IClients
                 else { _recorder.Write(process, HistoryEventType.Info, "add", Topic, value, more: [("error", sent.Error)]); }
             }
 
-            await Task.Delay(Pause, CancellationToken.None);
+            await RealTime.PassAsync(Pause, CancellationToken.None);
         }
     }
 }

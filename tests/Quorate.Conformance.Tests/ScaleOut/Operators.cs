@@ -84,7 +84,7 @@ internal sealed class Operators(SevenNodes cluster, Journal journal, int seed)
                 _kills.Add(journal.Clock.Micros);
                 journal.Fault("kill", killed.Name);
                 killed.Kill();
-                Thread.Sleep(random.Next(MostDown));
+                RealTime.Pass(random.Next(MostDown));
                 killed.Start();
                 killed.WaitUntilReady();
                 journal.Fault("restarted", killed.Name);

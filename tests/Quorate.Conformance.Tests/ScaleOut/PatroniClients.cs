@@ -24,7 +24,7 @@ internal sealed class PatroniClients : IClients
 
     public Task FinishAsync()
     {
-        SpinWait.SpinUntil(() => _script.Output.Length > 0, TimeSpan.FromMinutes(2)); // Rows are written, or it cannot be tried here.
+        Eventually.True(() => _script.Output.Length > 0); // Rows are written, or it cannot be tried here.
         File.WriteAllText(Path.Combine(_directory, "stop"), "");
         int code = _script.WaitForExit();
         Assert.True(code is 0 or CannotBeTried, _script.Output + _script.Error);

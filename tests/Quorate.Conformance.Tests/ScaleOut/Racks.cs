@@ -66,7 +66,7 @@ internal sealed class Racks : IDisposable
                 ]);
             _servers.Add(server);
             server.Start();
-            server.WaitForLog("event=promoted", seconds: 180);
+            server.WaitForLog("event=promoted");
         }
     }
 

@@ -81,7 +81,7 @@ internal sealed class SevenNodes : IDisposable
                 }
                 catch (RpcFailure) when (watch.Elapsed < Patience)
                 {
-                    await Task.Delay(100);
+                    await RealTime.PassAsync(100);
                 }
             }
         }
@@ -90,17 +90,12 @@ internal sealed class SevenNodes : IDisposable
     /// <summary>Waits until every keyspace has all its copies, so that it can do without one, and tells where they are. The doors must have none.</summary>
     public PlacementStatusResponse WaitUntilSound()
     {
-        for (var watch = Stopwatch.StartNew(); ; Thread.Sleep(100))
-        {
-            PlacementStatusResponse status = Status();
-            if (status is { Members.Count: > 0, UnderReplicated: 0, WithoutMajority: 0 })
-            {
-                Assert.DoesNotContain(status.Members, member => member.Copies > 0 && _first.Servers.Take(DoorCount).Any(door => door.Name == member.Name));
-                return status;
-            }
-
-            Assert.True(watch.Elapsed < Patience, $"copies are missing: {status}");
-        }
+        PlacementStatusResponse status = null!;
+        Eventually.True(
+            () => (status = Status()) is { Members.Count: > 0, UnderReplicated: 0, WithoutMajority: 0 },
+            detail: () => $"{status}");
+        Assert.DoesNotContain(status.Members, member => member.Copies > 0 && _first.Servers.Take(DoorCount).Any(door => door.Name == member.Name));
+        return status;
     }
 
     /// <summary>Starts one more member, and waits until it has a vote.</summary>
@@ -117,7 +112,7 @@ internal sealed class SevenNodes : IDisposable
         _joined.Add(server);
         server.Start();
         server.WaitUntilReady();
-        server.WaitForLog("event=promoted", seconds: 180);
+        server.WaitForLog("event=promoted");
         return server;
     }
 
@@ -136,9 +131,17 @@ internal sealed class SevenNodes : IDisposable
     {
         Tool.Result result = Try();
         bool isUnknown = false; // An answer was lost, which may have said that it is done.
-        for (var watch = Stopwatch.StartNew(); IsToBeRepeated() && watch.Elapsed < Patience; result = Try()) { Thread.Sleep(500); }
+        Eventually.True(
+            () =>
+            {
+                if (!IsToBeRepeated()) { return true; }
+                result = Try();
+                return false;
+            },
+            "the removal",
+            () => result.Error);
         if (!isUnknown || !result.Error.Contains("there is no member", StringComparison.Ordinal)) { result.Succeeded(); }
-        Assert.Equal(0, server.WaitForExit(180));
+        Assert.Equal(0, server.WaitForExit());
 
         bool IsToBeRepeated()
         {

@@ -17,8 +17,6 @@ public sealed class SevenNodesTests(ITestOutputHelper output)
 {
     private const int LeastAnswers = 50; // Of each kind of clients: below that they saw too little.
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2); // For those answers: one election may take a third of a short run.
-
     // Goal: clients of members that hold nothing hear of nothing while those that do are added, killed, emptied and removed: no error that a single node would not give (killed, it leaves
     // a write open), nothing lost that was acknowledged, every answer linearizable.
     [Fact]
@@ -60,7 +58,7 @@ public sealed class SevenNodesTests(ITestOutputHelper output)
             if (length > TimeSpan.Zero) { clients.Add(new PatroniClients(directory, cluster.Doors)); } // It takes ten seconds to begin, and PatroniTests has it in every run.
             var operators = new Operators(cluster, journal, seed);
             var watch = Stopwatch.StartNew();
-            await operators.RunAsync(() => watch.Elapsed >= length && (!clients.Exists(static one => one.Answers < LeastAnswers) || watch.Elapsed > length + Patience));
+            await operators.RunAsync(() => watch.Elapsed >= length && (!clients.Exists(static one => one.Answers < LeastAnswers) || watch.Elapsed > length + Eventually.Deadline));
             foreach (IClients one in clients) { await one.FinishAsync(); }
             output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"seed {seed}: {journal.Clock.Micros / 1_000_000} s, {operators.Kills.Count} killed"));
             return operators.Kills;

@@ -14,7 +14,6 @@ internal sealed class WatchClients : IClients
 {
     private const string Key = "numbers";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
     private readonly Journal _journal;
@@ -39,7 +38,7 @@ internal sealed class WatchClients : IClients
         await _stop.CancelAsync();
         await _writing;
         (long Revision, string Value)[] seen = [];
-        SpinWait.SpinUntil(() => (seen = Seen()).Length > 0 && seen[^1].Revision >= _lastRevision, Patience); // If it never comes, the model says what is missing.
+        Eventually.True(() => (seen = Seen()).Length > 0 && seen[^1].Revision >= _lastRevision);
         int process = _journal.NewProcess();
         _recorder.Write(process, HistoryEventType.Invoke, "drain", Key);
         _recorder.Write(process, HistoryEventType.Ok, "drain", Key, more: [("records", new JsonArray([.. seen.Select(static one => (JsonNode)new JsonArray(one.Revision, one.Value))]))]);
@@ -65,7 +64,7 @@ internal sealed class WatchClients : IClients
             _recorder.Write(process, HistoryEventType.Invoke, "send", Key, value);
             try
             {
-                PutResponse put = await client.CallAsync(Rpcs.Put, new PutRequest { Key = ByteString.CopyFromUtf8(Key), Value = ByteString.CopyFromUtf8(value) }, Patience);
+                PutResponse put = await client.CallAsync(Rpcs.Put, new PutRequest { Key = ByteString.CopyFromUtf8(Key), Value = ByteString.CopyFromUtf8(value) }, Eventually.Deadline);
                 _lastRevision = put.Header.Revision;
                 _recorder.Write(process, HistoryEventType.Ok, "send", Key, more: [("offset", _lastRevision)]);
             }
@@ -74,7 +73,7 @@ internal sealed class WatchClients : IClients
                 _recorder.Write(process, Refusals.MayHaveHappened(e) ? HistoryEventType.Info : HistoryEventType.Fail, "send", Key, more: [("error", e.Message)]);
             }
 
-            await Task.Delay(Pause, CancellationToken.None);
+            await RealTime.PassAsync(Pause, CancellationToken.None);
         }
     }
 

@@ -33,7 +33,7 @@ internal sealed class Lifeline(int end = int.MaxValue)
     }
 
     public Task HoldIfDeadAsync(CancellationToken cancellationToken) =>
-        Death.IsCompleted ? Task.Delay(Timeout.InfiniteTimeSpan, cancellationToken) : Task.CompletedTask;
+        Death.IsCompleted ? RealTime.ForeverAsync(cancellationToken) : Task.CompletedTask;
 
     /// <summary>A client of that instance.</summary>
     public QuorateClient Client(Uri endpoint)

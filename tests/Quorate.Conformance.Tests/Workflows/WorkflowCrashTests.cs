@@ -10,7 +10,7 @@ namespace Quorate.Conformance.Tests;
 [Trait("Category", "Long")]
 public sealed class WorkflowCrashTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan Patience = Eventually.Deadline;
 
     // Instances that have died try for some seconds to write down what they did, which does not get out. Nobody waits for each of them.
     private readonly ConcurrentBag<Task> _dead = [];

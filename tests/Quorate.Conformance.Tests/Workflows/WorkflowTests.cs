@@ -9,7 +9,7 @@ namespace Quorate.Conformance.Tests;
 [Trait("Category", "Long")]
 public sealed class WorkflowTests : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan Patience = Eventually.Deadline;
 
     private readonly ClusterProcesses _cluster = Members.Start(Members.Ours, 1);
     private readonly QuorateClient _client;
@@ -61,12 +61,12 @@ public sealed class WorkflowTests : IAsyncDisposable
         await slowIsInside.Task.WaitAsync(Patience);
         foreach (KeyValue instance in (await _client.Kv.RangeAsync(KeyRange.Prefix("workflows/instances/"))).Items) { await _client.Leases.RevokeAsync(instance.LeaseId); }
         Run(quick);
-        await Eventually(async () => (await engine.FindAsync(slow, "1"))!.Step == "last");
+        await Eventually.TrueAsync(async () => (await engine.FindAsync(slow, "1"))!.Step == "last");
 
         // The run is still under way when the slow one tries to record.
         int before = life.Passed;
         slowGoesOn.SetResult();
-        await Eventually(() => Task.FromResult(life.Passed >= before + 2));
+        await Eventually.TrueAsync(() => Task.FromResult(life.Passed >= before + 2));
         end.SetResult();
         await stopSlow.CancelAsync();
         await slowRuns.WaitAsync(Patience);
@@ -106,7 +106,7 @@ public sealed class WorkflowTests : IAsyncDisposable
         await engine.StartAsync(old, "1", new("old"));
 
         Run(new Workflow<Text>("w").Step("a", Word("a")).Step("c", Word("c")));
-        await Eventually(async () => (await engine.FindAsync(old, "1"))!.Error?.StartsWith("no instance can go on", StringComparison.Ordinal) == true);
+        await Eventually.TrueAsync(async () => (await engine.FindAsync(old, "1"))!.Error?.StartsWith("no instance can go on", StringComparison.Ordinal) == true);
 
         Workflow<Text> today = new Workflow<Text>("w").Step("a", Word("a")).Step("c", Word("c")).FormerStep("b", Word("b"));
         Run(today);
@@ -123,7 +123,7 @@ public sealed class WorkflowTests : IAsyncDisposable
         Run(patient);
         var engine = new WorkflowEngine(_client);
         await engine.StartAsync(patient, "1", new("begun"));
-        await Eventually(async () => (await engine.FindAsync(patient, "1"))!.Step == "an hour");
+        await Eventually.TrueAsync(async () => (await engine.FindAsync(patient, "1"))!.Step == "an hour");
         Assert.True((await engine.FindAsync(patient, "1"))!.Due > DateTimeOffset.UtcNow.AddMinutes(50));
         Assert.True(await engine.CancelAsync(patient, "1", "changed my mind"));
         WorkflowRun<Text> run = await engine.WaitAsync(patient, "1").WaitAsync(Patience);
@@ -144,7 +144,7 @@ public sealed class WorkflowTests : IAsyncDisposable
         Assert.Equal("first", (await engine.StartAsync(quick, "1", new("second"))).State.Value.Split(' ')[0]);
         await engine.WaitAsync(quick, "1").WaitAsync(Patience);
         Assert.Equal("first a", (await engine.StartAsync(quick, "1", new("third"))).State.Value);
-        await Eventually(async () => await engine.FindAsync(quick, "1") is null);
+        await Eventually.TrueAsync(async () => await engine.FindAsync(quick, "1") is null);
         Assert.Empty((await _client.Kv.RangeAsync(KeyRange.Prefix("workflows/runs/"))).Items);
         Assert.Empty((await _client.Kv.RangeAsync(KeyRange.Prefix("workflows/ended/"))).Items);
     }
@@ -195,15 +195,6 @@ public sealed class WorkflowTests : IAsyncDisposable
     }
 
     private static StepAction<Text> Word(string word) => (text, _) => Task.FromResult(text.And(word));
-
-    private static async Task Eventually(Func<Task<bool>> condition)
-    {
-        for (int i = 0; !await condition(); i++)
-        {
-            Assert.True(i < 3000, "it did not come to it");
-            await Task.Delay(20);
-        }
-    }
 
     private void Run(params ReadOnlySpan<Workflow> workflows) => _running.Add(new WorkflowEngine(_client, workflows).RunAsync(_stop.Token));
 }

@@ -21,8 +21,6 @@ namespace Quorate.Embedding.Tests.Embedding;
 /// <summary>Applications with a server in their process: how they are deployed, grow and fail.</summary>
 public sealed class EmbeddedServerTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1); // An election, on a machine that is busy with other tests.
-
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("quorate-embedded-");
     private readonly NodePlace[] _places = NodePlace.Find(3);
 
@@ -54,7 +52,7 @@ public sealed class EmbeddedServerTests : IDisposable
                 hosts[node] = NewHost(node, server => AddMembers(server, 3));
                 await hosts[node].StartAsync(Stop);
                 await UntilHealthyAsync(hosts[node]);
-                await UntilAsync(() => Volatile.Read(ref written) > before || writer.IsCompleted);
+                await Eventually.TrueAsync(() => Volatile.Read(ref written) > before || writer.IsCompleted);
             }
 
             await enough.CancelAsync();
@@ -89,7 +87,7 @@ public sealed class EmbeddedServerTests : IDisposable
                 await host.StartAsync(Stop);
             }
 
-            await UntilAsync(() => hosts.All(static host => host.Services.GetRequiredService<EmbeddedServer>().Node is { } server
+            await Eventually.TrueAsync(() => hosts.All(static host => host.Services.GetRequiredService<EmbeddedServer>().Node is { } server
                 && server.StatusOf(server.ClusterShard) is { IsLearner: false, Members.Length: 3 }));
             await hosts[0].StopAsync(Stop); // Two of three votes are enough, and have the data.
             using QuorateClient other = ClientOf(_places[2]);
@@ -123,7 +121,7 @@ public sealed class EmbeddedServerTests : IDisposable
 
             Assert.False(NodeCore.OwnerOf(new RealFileSystem(settings.DataDir))!.HasData);
             await second.StartAsync(Stop);
-            await UntilAsync(() => second.Services.GetRequiredService<EmbeddedServer>().Node is { } server && server.StatusOf(server.ClusterShard) is { IsLearner: false, Members.Length: 2 });
+            await Eventually.TrueAsync(() => second.Services.GetRequiredService<EmbeddedServer>().Node is { } server && server.StatusOf(server.ClusterShard) is { IsLearner: false, Members.Length: 2 });
         }
         finally
         {
@@ -201,13 +199,13 @@ public sealed class EmbeddedServerTests : IDisposable
     {
         var builder = new HostApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
         builder.AddQuorateServer(server => Configure(server, node, configure));
-        builder.Services.AddQuorateClient(static client => client.CallTimeout = Patience);
+        builder.Services.AddQuorateClient(static client => client.CallTimeout = Eventually.Deadline);
         return builder.Build();
     }
 
     private static QuorateClient ClientOf(params IEnumerable<NodePlace> places)
     {
-        var options = new QuorateClientOptions { CallTimeout = Patience };
+        var options = new QuorateClientOptions { CallTimeout = Eventually.Deadline };
         foreach (NodePlace place in places) { options.Endpoints.Add(new Uri($"http://{place.Etcd.Clients}")); }
         return new QuorateClient(options);
     }
@@ -238,15 +236,8 @@ public sealed class EmbeddedServerTests : IDisposable
         return report.Status == HealthStatus.Healthy ? null : report.Entries["quorate-server"].Description;
     }
 
-    private static async Task UntilHealthyAsync(IHost host)
-    {
-        while (await ObjectionAsync(host) is not null) { await Task.Delay(20, Stop); }
-    }
-
-    private static async Task UntilAsync(Func<bool> condition)
-    {
-        while (!condition()) { await Task.Delay(20, Stop); }
-    }
+    private static Task UntilHealthyAsync(IHost host) =>
+        Eventually.TrueAsync(async () => await ObjectionAsync(host) is null);
 
     private static async Task EndAsync(IEnumerable<IHost> hosts)
     {

@@ -122,7 +122,7 @@ public sealed class TestClusterTests(ITestOutputHelper output)
         using (IAdminClient admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = cluster.KafkaServers }).Build())
         {
             string[] Told() => [.. admin.GetMetadata(TimeSpan.FromMinutes(1)).Brokers.Select(static broker => $"{broker.Host}:{broker.Port}").Order(StringComparer.Ordinal)];
-            for (int i = 0; i < 600 && Told().Length < 3; i++) { await Task.Delay(100, Stop); } // Each tells the others where it is.
+            await Eventually.TrueAsync(() => Told().Length >= 3); // Each tells the others where it is.
             Assert.Equal(cluster.KafkaServers.Split(','), Told());
         }
 

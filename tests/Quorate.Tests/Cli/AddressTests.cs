@@ -4,7 +4,6 @@ using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Health;
 using Quorate.Replication;
 using Quorate.Settings;
-using Quorate.Tests.Node;
 using Xunit;
 
 namespace Quorate.Tests.Cli;
@@ -18,7 +17,7 @@ public sealed class AddressTests
         (string, string)[] flags =
             [("listen-client-urls", "http://127.0.0.1:0,http://localhost:0"), ("listen-peer-urls", "http://127.0.0.1:0"), ("listen-metrics-urls", "http://127.0.0.1:0")];
         ServerSettings settings = Build(flags);
-        Waiting.Until(
+        Eventually.True(
             () => !MachineProbe.Problems(settings = Build(flags)).Any(static p => p.Contains("urls", StringComparison.Ordinal)),
             "ports that nobody else has taken since");
         ServerUrl[] listens = [.. settings.ListenClientUrls, .. settings.ListenPeerUrls, .. settings.Door.ListenMetricsUrls];

@@ -12,8 +12,6 @@ namespace Quorate.Tests.Cli;
 
 public sealed class LeaseRenewalsTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
-
     // Goal: a refusal that may pass does not end the renewals: the lease has time left.
     [Theory]
     [InlineData(RequestOutcome.TooBusy)]
@@ -25,8 +23,8 @@ public sealed class LeaseRenewalsTests
         await door.Call(Rpcs.LeaseGrant, new LeaseGrantRequest { ID = 7, TTL = 60 });
         door.Node.Outcome = refusal;
         using RpcClient client = Client(door);
-        Task<LeaseKeepAliveResponse> renewal = new LeaseRenewals(client, 7, Patience).RenewAsync(TestContext.Current.CancellationToken);
-        await Task.WhenAny(renewal, Task.Delay(300, TestContext.Current.CancellationToken));
+        Task<LeaseKeepAliveResponse> renewal = new LeaseRenewals(client, 7, Eventually.Deadline).RenewAsync(TestContext.Current.CancellationToken);
+        await Task.WhenAny(renewal, RealTime.PassAsync(300, TestContext.Current.CancellationToken));
         Assert.False(renewal.IsCompleted);
         door.Node.Outcome = RequestOutcome.Done;
         Assert.Equal(60, (await renewal).TTL);
@@ -62,5 +60,5 @@ public sealed class LeaseRenewalsTests
     }
 
     private static RpcClient Client(EtcdDoor door, params Uri[] before) =>
-        new([.. before, new Uri($"http://{door.Address}")], Patience, RetryRules.Never);
+        new([.. before, new Uri($"http://{door.Address}")], Eventually.Deadline, RetryRules.Never);
 }

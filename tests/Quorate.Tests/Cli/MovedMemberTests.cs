@@ -2,8 +2,6 @@
 // Method: whole servers in this process, by the settings that an operator gives. Of two members the one with the smaller id calls, so the one that
 // moves alone is the one that nobody would find.
 using System.Globalization;
-using System.Net;
-using System.Net.Sockets;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Host;
@@ -15,11 +13,9 @@ namespace Quorate.Tests.Cli;
 
 public sealed class MovedMemberTests : IAsyncLifetime
 {
-    private static readonly HashSet<int> Given = []; // Ports that a server may not have taken yet.
-
     private readonly string _path = Directory.CreateTempSubdirectory("quorate-moved-").FullName;
     private readonly Server?[] _servers = new Server?[3];
-    private readonly int[] _peerPorts = FreePorts(3);
+    private readonly int[] _peerPorts = ServerProcess.FreePorts(3);
     private readonly LineLog _log = new(Stream.Null, LogFormat.Logfmt);
 
     [Fact]
@@ -30,12 +26,12 @@ public sealed class MovedMemberTests : IAsyncLifetime
         Member[] members = await MembersAsync();
         int last = Array.IndexOf(_peerPorts, new Uri(members.MaxBy(static m => m.ID)!.PeerURLs[0]).Port);
         await _servers[last]!.StopAsync();
-        _peerPorts[last] = FreePorts(1)[0];
+        _peerPorts[last] = ServerProcess.FreePorts(1)[0];
         _servers[last] = Start(last);
         await MembersAsync();
 
         foreach (Server? server in _servers) { await server!.StopAsync(); }
-        FreePorts(3).CopyTo(_peerPorts, 0);
+        ServerProcess.FreePorts(3).CopyTo(_peerPorts, 0);
         for (int i = 0; i < 3; i++) { _servers[i] = Start(i); }
         Assert.Equal(members.Select(static m => m.ID), (await MembersAsync()).Select(static m => m.ID));
     }
@@ -57,20 +53,11 @@ public sealed class MovedMemberTests : IAsyncLifetime
         foreach (Server? server in _servers)
         {
             using var client = new RpcClient([new Uri(Url(server!.ClientPort))]);
-            for (long end = Environment.TickCount64 + 120_000; ; await Task.Delay(50))
+            await Eventually.HoldsAsync(async () =>
             {
-                try
-                {
-                    members = [.. (await client.CallAsync(Rpcs.MemberList, new MemberListRequest { Linearizable = true }, TimeSpan.FromSeconds(2))).Members];
-                }
-                catch (RpcFailure)
-                {
-                    // No leader yet.
-                }
-
-                if (members.SelectMany(static m => m.PeerURLs).Order(StringComparer.Ordinal).SequenceEqual(expected)) { break; }
-                Assert.True(Environment.TickCount64 < end, $"{string.Join(' ', members.Select(static m => $"{m.Name}={m.PeerURLs}"))}, not {string.Join(' ', expected)}");
-            }
+                members = [.. (await client.CallAsync(Rpcs.MemberList, new MemberListRequest { Linearizable = true }, TimeSpan.FromSeconds(2))).Members];
+                Assert.Equal(expected, members.SelectMany(static m => m.PeerURLs).Order(StringComparer.Ordinal));
+            });
         }
 
         return members;
@@ -78,7 +65,7 @@ public sealed class MovedMemberTests : IAsyncLifetime
 
     private Server Start(int i)
     {
-        int port = FreePorts(1)[0];
+        int port = ServerProcess.FreePorts(1)[0];
         (SettingKey Key, string Value)[] flags =
         [
             (SettingKeys.Name, $"n{i}"), (SettingKeys.DataDir, Path.Combine(_path, $"n{i}")), (SettingKeys.ListenClientUrls, Url(port)),
@@ -93,29 +80,6 @@ public sealed class MovedMemberTests : IAsyncLifetime
     }
 
     private static string Url(int port) => string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{port}");
-
-    // Below those that the kernel gives to whoever asks: somebody could have one of them while its server is down.
-    private static int[] FreePorts(int count)
-    {
-        var ports = new HashSet<int>();
-        while (ports.Count < count)
-        {
-            int port = Random.Shared.Next(10_000, 18_000);
-            if (!Given.Add(port)) { continue; }
-            try
-            {
-                using var listener = new TcpListener(IPAddress.Loopback, port);
-                listener.Start();
-                ports.Add(port);
-            }
-            catch (SocketException)
-            {
-                // Somebody's.
-            }
-        }
-
-        return [.. ports];
-    }
 
     private sealed record Server(int ClientPort, CancellationTokenSource Stop, Task<ExitCode> Running)
     {

@@ -50,7 +50,7 @@ public sealed class ServiceManagerTests
         turns.Take(TestContext.Current.CancellationToken).SetResult();
         Assert.Equal("WATCHDOG=1", Encoding.ASCII.GetString(buffer, 0, await socket.ReceiveAsync(buffer, TestContext.Current.CancellationToken)));
         turns.Take(TestContext.Current.CancellationToken); // It hangs.
-        await Task.Delay(50, TestContext.Current.CancellationToken);
+        await RealTime.PassAsync(50, TestContext.Current.CancellationToken);
         Assert.Equal(0, socket.Available);
         await stop.CancelAsync();
         await keeping;

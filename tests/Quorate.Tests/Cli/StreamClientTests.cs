@@ -15,8 +15,6 @@ public sealed class StreamClientTests : IDisposable
 {
     private const short Question = 3; // Any: these servers answer with a number.
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
-
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
 
     public StreamClientTests() => _listener.Start();
@@ -27,7 +25,7 @@ public sealed class StreamClientTests : IDisposable
     [Fact]
     public async Task Who_was_connected_asks_again_until_there_is_an_answer()
     {
-        using StreamClient client = Client(Patience);
+        using StreamClient client = Client(Eventually.Deadline);
         Task serving = ServeAsync(
             async connection =>
             {
@@ -51,7 +49,7 @@ public sealed class StreamClientTests : IDisposable
     [InlineData("HTTP/1.1 400 Bad Request\r\n\r\n", "does not answer in Kafka's protocol")]
     public async Task A_port_of_another_protocol_is_named(string answer, string expected)
     {
-        using StreamClient client = Client(Patience);
+        using StreamClient client = Client(Eventually.Deadline);
         Task serving = ServeAsync(async connection =>
         {
             if (answer.Length == 0) { return; } // Without having read anything, which resets the connection.

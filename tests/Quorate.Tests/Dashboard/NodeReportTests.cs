@@ -28,12 +28,12 @@ public sealed class NodeReportTests
         nodes.Set(2, "a", "1");
         PeerAddress?[] addresses = [.. Enumerable.Range(1, 3).Select(i => new PeerAddress(new Core.NodeId((ulong)i), "127.0.0.1", nodes[i].PeerEndPoint.Port))];
         await using var collector = new ReportCollector(
-            () => [.. addresses.Select(static address => new ReportedNode(address!.Node.Value.ToString(null, null), address))], ReportCollector.OverPeerPort(Waiting.Longest), TimeSpan.FromSeconds(1));
+            () => [.. addresses.Select(static address => new ReportedNode(address!.Node.Value.ToString(null, null), address))], ReportCollector.OverPeerPort(Eventually.Deadline), TimeSpan.FromSeconds(1));
         JsonObject? scene = null;
-        Waiting.Until(
+        Eventually.True(
             () =>
             {
-                collector.AskAsync().Wait(Waiting.Longest);
+                collector.AskAsync().Wait(Eventually.Deadline);
                 scene = collector.Scene("above");
 
                 // A node that stood still for a moment told the rest without what only its loop knows.

@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Quorate.FrontDoors.Dashboard.Reports;
-using Quorate.Tests.Node;
 using Xunit;
 
 namespace Quorate.Tests.Dashboard;
@@ -76,12 +75,12 @@ public sealed class ReportCollectorTests
         await using ReportCollector collector = Collector(
             (node, question) =>
             {
-                if (node.Name == "n1") { hanging.Wait(Waiting.Longest); }
+                if (node.Name == "n1") { hanging.Wait(Eventually.Deadline); }
                 else { Interlocked.Increment(ref asked); }
                 return Answer(node.Name, question);
             },
             Often, "n1", "n2");
-        using (collector.Watch()) { Waiting.Until(() => Volatile.Read(ref asked) > 5, "the other one to be asked again and again"); }
+        using (collector.Watch()) { Eventually.True(() => Volatile.Read(ref asked) > 5, "the other one to be asked again and again"); }
         JsonNode nodes = collector.Scene("above")["nodes"]!;
         Assert.Equal((null, true), ((bool?)nodes["n1"]!["up"], (bool?)nodes["n2"]!["up"]));
         hanging.Set();
@@ -96,15 +95,15 @@ public sealed class ReportCollectorTests
         {
             Assert.Equal(0, asked);
             IDisposable watch = collector.Watch();
-            Waiting.Until(() => Volatile.Read(ref asked) > 1, "questions");
+            Eventually.True(() => Volatile.Read(ref asked) > 1, "questions");
             watch.Dispose();
             watch.Dispose(); // Twice is once.
             using (collector.Watch()) { }
-            Waiting.Until(
+            Eventually.True(
                 () =>
                 {
                     int before = Volatile.Read(ref asked);
-                    Thread.Sleep(20 * Often);
+                    RealTime.Pass(20 * Often);
                     return Volatile.Read(ref asked) == before;
                 },
                 "the questions to end");
@@ -116,10 +115,10 @@ public sealed class ReportCollectorTests
     {
         bool fails = false;
         await using ReportCollector collector = Collector((node, question) => fails ? throw new IOException("gone") : Answer(node.Name, question), "n1");
-        Waiting.Until(
+        Eventually.True(
             () =>
             {
-                collector.AskAsync().Wait(Waiting.Longest); // Again if the answer took long: then it says little about the clock.
+                collector.AskAsync().Wait(Eventually.Deadline); // Again if the answer took long: then it says little about the clock.
                 return (double?)collector.Scene("above")["nodes"]!["n1"]!["clock"] is > 4000 and < 6000;
             },
             "a clock that is five seconds ahead");

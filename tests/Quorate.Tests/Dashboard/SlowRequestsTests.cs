@@ -9,7 +9,6 @@ using Quorate.Node.Logging;
 using Quorate.Replication;
 using Quorate.StateMachines;
 using Quorate.Tests.FrontDoors;
-using Quorate.Tests.Node;
 using Xunit;
 
 namespace Quorate.Tests.Dashboard;
@@ -26,7 +25,7 @@ public sealed class SlowRequestsTests
         await door.ErrorOf(Rpcs.Put, EtcdDoor.NewPut("hot", "1"));
         await door.ErrorOf(Rpcs.Put, EtcdDoor.NewPut(new string('k', 100), new string('v', 5000))); // Too long for the hot path.
         SlowRequest[] slow = [];
-        await door.Until(() => (slow = [.. door.Slow.Recent.After(0).Select(static one => one.Item).Where(static one => one.Status != "ok")]).Length == 2); // Noted behind the answer.
+        await Eventually.TrueAsync(() => (slow = [.. door.Slow.Recent.After(0).Select(static one => one.Item).Where(static one => one.Status != "ok")]).Length == 2); // Noted behind the answer.
         Assert.Equal(["hot", new string('k', 64)], slow.Select(static one => Encoding.ASCII.GetString(one.Key)));
         Assert.All(slow, static one => Assert.Equal(("etcd", "KV/Put", "etcdserver: no leader", ""), (one.Door, one.Call, one.Status, one.User)));
         Assert.All(slow, static one => Assert.StartsWith("127.0.0.1:", one.Client, StringComparison.Ordinal));
@@ -44,7 +43,7 @@ public sealed class SlowRequestsTests
         await client.ConnectAsync(host.Addresses[0], TestContext.Current.CancellationToken);
         await client.GetStream().WriteAsync("SET some:key 1\r\n"u8.ToArray(), TestContext.Current.CancellationToken);
         string? answer = await new StreamReader(client.GetStream()).ReadLineAsync(TestContext.Current.CancellationToken);
-        Waiting.Until(() => host.Slow.Recent.After(0).Count > 0, "the request to be noted");
+        Eventually.True(() => host.Slow.Recent.After(0).Count > 0, "the request to be noted");
         SlowRequest slow = Assert.Single(host.Slow.Recent.After(0)).Item;
         Assert.Equal(("redis", "set", "some:key", answer), (slow.Door, slow.Call, Encoding.ASCII.GetString(slow.Key), "-" + slow.Status));
     }

@@ -17,8 +17,6 @@ namespace Quorate.Tests.FrontDoors;
 /// <summary>What every door gets from its host, with a protocol of lines: whoever says his name is told where he came in.</summary>
 public sealed class DoorHostTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
-
     private readonly TestAuthority _authority = new();
     private readonly EtcdDoor.Lines _log = new();
 
@@ -72,7 +70,7 @@ public sealed class DoorHostTests : IDisposable
             Assert.StartsWith("a, redis", await Ask(first.GetStream(), "a\n"), StringComparison.Ordinal);
         }
 
-        while (door.Ports[0].Connections > 0) { await Task.Delay(5, TestContext.Current.CancellationToken); }
+        await Eventually.TrueAsync(() => door.Ports[0].Connections == 0);
         using TcpClient next = await Connect(host.Addresses[0]);
         Assert.StartsWith("c, redis", await Ask(next.GetStream(), "c\n"), StringComparison.Ordinal);
         Assert.Single(_log.All, static line => line.StartsWith("Warning connections-full port=redis://", StringComparison.Ordinal));
@@ -88,7 +86,7 @@ public sealed class DoorHostTests : IDisposable
         {
             using TcpClient client = await Connect(host.Addresses[0]);
             await Ask(client.GetStream(), "a\n");
-            await host.StopAsync().WaitAsync(Patience);
+            await host.StopAsync().WaitAsync(Eventually.Deadline);
             Assert.Equal((true, 0, false), (hasEnded, door.Ports[0].Connections, door.IsDisposed));
         }
 
@@ -157,7 +155,7 @@ public sealed class DoorHostTests : IDisposable
     // One line, or what there is until the server closes.
     private static async Task<string> Ask(Stream stream, string line)
     {
-        using var patience = new CancellationTokenSource(Patience);
+        using var patience = new CancellationTokenSource(Eventually.Deadline);
         await stream.WriteAsync(Encoding.ASCII.GetBytes(line), patience.Token);
         var answer = new StringBuilder();
         byte[] one = new byte[1];

@@ -10,8 +10,6 @@ namespace Quorate.Tests.FrontDoors;
 // Goal: the door finds out who asks, by token or certificate, and lets through what etcd 3.7 lets through, RPC by RPC.
 public class EtcdAuthTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
-
     private readonly FakeNode _node = new();
     private readonly EtcdService _service;
 
@@ -427,7 +425,7 @@ public class EtcdAuthTests
             return failure is null ? "{}" : $"{failure.Status} {failure.Message}";
         }
 
-        using var patience = new CancellationTokenSource(Patience);
+        using var patience = new CancellationTokenSource(Eventually.Deadline);
         EtcdRpc rpc = EtcdRpcs.ByPath[path];
         EtcdResult result = await service.Serve(rpc, request ?? Sample(rpc.RequestType), call with { Stop = patience.Token });
         return result.Error is { } error ? $"{error.Status} {error.Message}" : result.Response!.ToString()!;
@@ -460,7 +458,7 @@ public class EtcdAuthTests
     /// <summary>A stream whose caller sends one request and leaves when it is answered or has waited.</summary>
     private sealed class OneRequest(IMessage request) : IEtcdStream, IDisposable
     {
-        private readonly CancellationTokenSource _stop = new(Patience);
+        private readonly CancellationTokenSource _stop = new(Eventually.Deadline);
         private readonly WakeSignal _woken = new(); // Whoever stops waiting may wake it after its end.
         private bool _wasRead;
 

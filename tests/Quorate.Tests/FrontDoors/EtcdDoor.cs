@@ -16,7 +16,7 @@ namespace Quorate.Tests.FrontDoors;
 /// <summary>The door on a free port over a <see cref="FakeNode"/>, with a client, plain HTTP, and raw sockets.</summary>
 internal sealed class EtcdDoor : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Patience = Eventually.Deadline;
 
     private readonly DoorHost _host;
     private readonly RpcClient _client;
@@ -89,13 +89,6 @@ internal sealed class EtcdDoor : IAsyncDisposable
         where TRequest : IMessage<TRequest>
         where TResponse : class, IMessage<TResponse> => _client.OpenStream(method, endpoint: 0, requireLeader);
 
-    /// <summary>Waits for what must come, and fails the test if it does not.</summary>
-    public async Task Until(Func<bool> condition)
-    {
-        using var patience = new CancellationTokenSource(Patience);
-        while (!condition()) { await Task.Delay(5, patience.Token); }
-    }
-
     public Task<PutResponse> Put(string key, string value) => Call(Rpcs.Put, NewPut(key, value));
 
     public static PutRequest NewPut(string key, string value) =>
@@ -137,16 +130,16 @@ internal sealed class EtcdDoor : IAsyncDisposable
         return $"{(int)response.StatusCode} {await response.Content.ReadAsStringAsync()}";
     }
 
-    /// <summary>A page, once it has these lines: a call may be counted after its client has the answer. If they do not come, the page as it is then.</summary>
+    /// <summary>A page, once it has these lines: a call may be counted after its client has the answer.</summary>
     public async Task<string> GetWith(string path, params string[] lines)
     {
-        long until = Environment.TickCount64 + (long)Patience.TotalMilliseconds;
-        while (true)
+        string page = "";
+        await Eventually.HoldsAsync(async () =>
         {
-            string page = await Get(path);
-            if (lines.All(line => page.Contains($"\n{line}\n", StringComparison.Ordinal)) || Environment.TickCount64 > until) { return page; }
-            await Task.Delay(20);
-        }
+            page = await Get(path);
+            Assert.All(lines, line => Assert.Contains($"\n{line}\n", page, StringComparison.Ordinal));
+        });
+        return page;
     }
 
     public async Task<string> Post(string path, string json)

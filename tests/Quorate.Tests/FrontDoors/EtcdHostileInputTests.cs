@@ -104,7 +104,7 @@ public class EtcdHostileInputTests
         byte[] bytes = [.. OnePut(authority), .. Http2Bytes.Headers(3, Put, authority), .. Http2Bytes.Data(3, PutMessage())];
         using EtcdDoor.RawConnection raw = await door.Connect();
         for (int i = 0; i < bytes.Length; i++) { await raw.Send(bytes.AsMemory(i, 1)); }
-        await door.Until(() => door.Node.Proposals == 2);
+        await Eventually.TrueAsync(() => door.Node.Proposals == 2);
 
         RangeResponse read = await door.Call(Rpcs.Range, EtcdDoor.NewRange("raw"));
         Assert.Equal(2, read.Kvs.Single().Version);
@@ -276,7 +276,7 @@ public class EtcdHostileInputTests
         await door.Put("a", "0");
         door.Node.Gate = gate.Task;
         Task<PutResponse> put = door.Put("a", "1");
-        while (door.Node.Waiting == 0) { await Task.Delay(5, TestContext.Current.CancellationToken); }
+        await Eventually.TrueAsync(() => door.Node.Waiting != 0);
         Task stop = door.Stop();
         gate.SetResult();
         Assert.Equal(3, (await put).Header.Revision);

@@ -53,7 +53,7 @@ public sealed class EtcdLargeRangeTests
             root.GetProperty("kvs").EnumerateArray().Select(kv =>
                 kv.GetProperty("key").GetString() + (kv.TryGetProperty("value", out JsonElement value) ? value.GetString() : "")
                 + kv.GetProperty("mod_revision").GetString()));
-        await door.Until(() => door.Node.OpenViews == 0);
+        await Eventually.TrueAsync(() => door.Node.OpenViews == 0);
     }
 
     // Goal: writes while a large answer is on its way are not in it; a compaction of its revision breaks it off, and the client never takes a part for the whole.

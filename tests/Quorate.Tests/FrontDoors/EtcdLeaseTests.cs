@@ -82,7 +82,7 @@ public class EtcdLeaseTests
 
         await stream.CompleteAsync();
         Assert.Null(await stream.ReadAsync());
-        await door.Until(() => door.OpenStreams == 0);
+        await Eventually.TrueAsync(() => door.OpenStreams == 0);
     }
 
     [Fact]

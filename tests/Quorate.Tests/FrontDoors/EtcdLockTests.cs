@@ -26,7 +26,7 @@ public class EtcdLockTests
         Assert.Equal(5, unlocked.Header.Revision);
         LockResponse then = await second;
         Assert.Equal(("L/1f", 5), (then.Key.ToStringUtf8(), then.Header.Revision));
-        await door.Until(() => door.OpenStreams == 0);
+        await Eventually.TrueAsync(() => door.OpenStreams == 0);
     }
 
     [Fact]
@@ -122,7 +122,7 @@ public class EtcdLockTests
         // The lease that was made for the second is gone too.
         LeaseLeasesResponse leases = await door.Call(Rpcs.LeaseLeases, new LeaseLeasesRequest());
         Assert.Equal([7, 8, 9, 0x1f], leases.Leases.Select(static lease => lease.ID).Order());
-        await door.Until(() => door.OpenStreams == 0);
+        await Eventually.TrueAsync(() => door.OpenStreams == 0);
     }
 
     [Fact]
@@ -208,7 +208,7 @@ public class EtcdLockTests
         await using RpcStream<LeaderRequest, LeaderResponse> stream = door.OpenStream(Rpcs.Observe);
         await stream.WriteAsync(new LeaderRequest { Name = ByteString.CopyFromUtf8("L") });
         await stream.CompleteAsync();
-        await door.Until(() => door.OpenStreams == 1);
+        await Eventually.TrueAsync(() => door.OpenStreams == 1);
         CampaignResponse one = await Campaign(door, 7, "one");
         Assert.Equal("L/7=one m2 @2", Text(await stream.ReadAsync()));
         await door.Call(Rpcs.Proclaim, new ProclaimRequest { Leader = one.Leader, Value = ByteString.CopyFromUtf8("uno") });
@@ -219,7 +219,7 @@ public class EtcdLockTests
         await door.Call(Rpcs.LeaseRevoke, new LeaseRevokeRequest { ID = 7 });
         Assert.Equal("L/8=two m4 @5", Text(await stream.ReadAsync()));
         await door.Call(Rpcs.Resign, new ResignRequest { Leader = (await two).Leader });
-        await door.Until(() => door.OpenStreams == 1);
+        await Eventually.TrueAsync(() => door.OpenStreams == 1);
         await Campaign(door, 9, "three");
         Assert.Equal("L/9=three m7 @7", Text(await stream.ReadAsync()));
 
@@ -267,18 +267,14 @@ public class EtcdLockTests
         await using RpcStream<LockRequest, LockResponse> call = door.OpenStream(Rpcs.Lock);
         await call.WriteAsync(NewLock(lease));
         await call.CompleteAsync();
-        for (int i = 0; i < 1000 && (await Queue(door)).Length < 2; i++) { await Task.Delay(10); }
-        Assert.Equal(2, (await Queue(door)).Length);
+        await Eventually.TrueAsync(async () => (await Queue(door)).Length == 2);
     }
 
     private static Task Delete(EtcdDoor door, string key) =>
         door.Call(Rpcs.DeleteRange, new DeleteRangeRequest { Key = ByteString.CopyFromUtf8(key) });
 
-    private static async Task Keys(EtcdDoor door, string expected)
-    {
-        for (int i = 0; i < 1000 && string.Join(' ', await Queue(door)) != expected; i++) { await Task.Delay(10); }
-        Assert.Equal(expected, string.Join(' ', await Queue(door)));
-    }
+    private static Task Keys(EtcdDoor door, string expected) =>
+        Eventually.HoldsAsync(async () => Assert.Equal(expected, string.Join(' ', await Queue(door))));
 
     // In order of entry.
     private static async Task<string[]> Queue(EtcdDoor door)

@@ -9,7 +9,7 @@ namespace Quorate.Tests.FrontDoors;
 // Goal: a client with a user logs in by itself, once as long as its token is good, and never does a write twice or leaves it in doubt.
 public class EtcdLoginTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Patience = Eventually.Deadline;
 
     [Fact]
     public async Task A_token_that_is_good_no_more_is_renewed_and_the_write_happens_once()
@@ -59,7 +59,7 @@ public class EtcdLoginTests
         for (int i = 0; i < 20; i++)
         {
             await using RpcStream<SnapshotRequest, SnapshotResponse> stream = nobody.OpenStream(Rpcs.Snapshot, 0);
-            await Task.Delay(i);
+            await RealTime.PassAsync(i);
             await stream.WriteAsync(new SnapshotRequest());
             await stream.CompleteAsync();
             Assert.Equal("etcdserver: user name is empty", (await Assert.ThrowsAsync<RpcFailure>(stream.ReadAsync)).Message);

@@ -102,7 +102,7 @@ public class EtcdStreamTests
         await using RpcStream<RangeRequest, RangeStreamResponse> wants = door.OpenStream(Rpcs.RangeStream, requireLeader: true);
         await using RpcStream<RangeRequest, RangeStreamResponse> other = door.OpenStream(Rpcs.RangeStream);
         Task<RangeStreamResponse?> waiting = wants.ReadAsync();
-        await door.Until(() => door.OpenStreams == 2);
+        await Eventually.TrueAsync(() => door.OpenStreams == 2);
         door.Node.HasLeader = false;
         RpcFailure error = await Assert.ThrowsAsync<RpcFailure>(() => waiting);
         Assert.Equal("Unavailable: etcdserver: no leader", $"{error.Status}: {error.Message}");
@@ -119,7 +119,7 @@ public class EtcdStreamTests
         await using EtcdDoor door = await EtcdDoor.Open(host: new DoorHostOptions { DrainTimeout = TimeSpan.FromMinutes(10) });
         await using RpcStream<RangeRequest, RangeStreamResponse> stream = door.OpenStream(Rpcs.RangeStream);
         Task<RangeStreamResponse?> waiting = stream.ReadAsync();
-        await door.Until(() => door.OpenStreams == 1);
+        await Eventually.TrueAsync(() => door.OpenStreams == 1);
         await door.Stop();
         Assert.Equal(StatusCode.Unavailable, (await Assert.ThrowsAsync<RpcFailure>(() => waiting)).Status);
     }

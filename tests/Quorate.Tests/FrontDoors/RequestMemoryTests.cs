@@ -68,7 +68,7 @@ public sealed class RequestMemoryTests
         Assert.Equal("k39", (await door.Call(Rpcs.Range, new RangeRequest(newest) { Limit = 1 })).Kvs.Single().Key.ToStringUtf8());
         Assert.Equal(40, (await door.Call(Rpcs.Range, Everything)).Kvs.Count);
         await door.AssertServes();
-        await door.Until(() => memory.Taken == 0);
+        await Eventually.TrueAsync(() => memory.Taken == 0);
     }
 
     // Goal: should memory be short in spite of the budget, that is said, and neither a bug nor nothing.
@@ -103,13 +103,13 @@ public sealed class RequestMemoryTests
             }
 
             Assert.All(answers, static answer => Assert.Equal(HttpStatusCode.OK, answer.StatusCode));
-            await door.Until(() => memory.Taken >= 10 * EtcdService.PageBytes); // Whose first page is on its way may not have taken the second yet.
+            await Eventually.TrueAsync(() => memory.Taken >= 10 * EtcdService.PageBytes); // Whose first page is on its way may not have taken the second yet.
             Assert.InRange(memory.Taken, 10 * EtcdService.PageBytes, 10 * 256 * 1024);
             await door.AssertServes();
             answers.ForEach(static answer => answer.Dispose());
         }
 
-        await door.Until(() => memory.Taken == 0);
+        await Eventually.TrueAsync(() => memory.Taken == 0);
     }
 
     // Goal: however many long walks there are, half of the processors are left to others; and a walk of two steps does not wait for the end of long ones.

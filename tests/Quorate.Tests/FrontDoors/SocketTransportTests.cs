@@ -13,7 +13,7 @@ namespace Quorate.Tests.FrontDoors;
 
 public sealed class SocketTransportTests : IAsyncDisposable
 {
-    private static readonly TimeSpan Longest = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Longest = Eventually.Deadline;
 
     private readonly SocketThreads _threads = new();
     private IConnectionListener? _listener;
@@ -53,7 +53,7 @@ public sealed class SocketTransportTests : IAsyncDisposable
         byte[] received = new byte[sent.Length];
         for (int at = 0; at < received.Length;)
         {
-            if (at < 1_000_000) { await Task.Delay(5); } // Until the server cannot send, and then not read.
+            if (at < 1_000_000) { await RealTime.PassAsync(5); } // Until the server cannot send, and then not read.
             int count = await client.ReceiveAsync(received.AsMemory(at)).AsTask().WaitAsync(Longest);
             Assert.NotEqual(0, count);
             at += count;
@@ -95,13 +95,8 @@ public sealed class SocketTransportTests : IAsyncDisposable
         client.Close(timeout: 0);
         await Assert.ThrowsAsync<ConnectionResetException>(() => reading.WaitAsync(Longest));
         await closed.Task.WaitAsync(Longest);
-        for (int i = 0; i < 1000; i++)
-        {
-            if ((await server.Transport.Output.WriteAsync(new byte[1000]).AsTask().WaitAsync(Longest)).IsCompleted) { break; }
-            Assert.NotEqual(999, i);
-            await Task.Delay(10);
-        }
-
+        await Eventually.TrueAsync(
+            async () => (await server.Transport.Output.WriteAsync(new byte[1000]).AsTask().WaitAsync(Longest)).IsCompleted);
         await server.DisposeAsync().AsTask().WaitAsync(Longest);
     }
 
@@ -111,7 +106,7 @@ public sealed class SocketTransportTests : IAsyncDisposable
         (Socket client, ConnectionContext server) = await Connect();
         Task<ReadResult> reading = server.Transport.Input.ReadAsync().AsTask();
         Task<FlushResult> writing = server.Transport.Output.WriteAsync(new byte[50_000_000]).AsTask();
-        await Task.Delay(50);
+        await RealTime.PassAsync(50);
         Assert.False(writing.IsCompleted);
         server.Abort(new ConnectionAbortedException("enough"));
         server.Abort(new ConnectionAbortedException("once more"));
@@ -155,7 +150,7 @@ public sealed class SocketTransportTests : IAsyncDisposable
             for (int i = 0; i < 10; i++) { await client.SendAsync(much); }
             client.Shutdown(SocketShutdown.Send);
         });
-        await Task.Delay(200); // All buffers are full.
+        await RealTime.PassAsync(200); // All buffers are full.
         int deepest = await DeepestRead(server.Transport.Input).WaitAsync(Longest);
         await sending.WaitAsync(Longest);
         Assert.InRange(deepest, 1, 100);
@@ -188,12 +183,7 @@ public sealed class SocketTransportTests : IAsyncDisposable
             await client.SendAsync(new byte[1]);
         }
 
-        for (int i = 0; Volatile.Read(ref waiting) < most; i++)
-        {
-            Assert.True(i < 3000, $"{waiting} of {most} are served");
-            await Task.Delay(10);
-        }
-
+        await Eventually.TrueAsync(() => Volatile.Read(ref waiting) >= most, detail: () => $"{waiting} of {most}");
         Assert.InRange(_threads.Count, most, ServerThreads.PerCore * ServerThreads.Cores);
         disk.Set();
         clients.ForEach(static client => client.Dispose());

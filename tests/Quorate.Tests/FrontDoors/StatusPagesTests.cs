@@ -79,7 +79,7 @@ public sealed partial class StatusPagesTests
                 samples["etcd_debugging_mvcc_watch_stream_total"]));
         }
 
-        await door.Until(() => door.OpenStreams == 0);
+        await Eventually.TrueAsync(() => door.OpenStreams == 0);
         Assert.Equal(0, Samples(await door.Get("/metrics"))["etcd_debugging_mvcc_watcher_total"]);
     }
 

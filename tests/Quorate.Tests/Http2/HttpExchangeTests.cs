@@ -65,7 +65,7 @@ public sealed class HttpExchangeTests : IDisposable
         await door.Put("a", "1");
         Assert.Contains("\"value\":\"MQ==\"", await lines.ReadLineAsync(), StringComparison.Ordinal);
         response.Dispose();
-        await door.Until(() => door.OpenStreams == 0);
+        await Eventually.TrueAsync(() => door.OpenStreams == 0);
     }
 
     // Goal: a page that cannot be made says so, and the node learns of the damage, over either version.

@@ -41,7 +41,7 @@ public sealed class RelayTests
         {
             there.Fault = random.Next(2) == 0 ? null : new WayFault { IsCut = random.Next(2) == 0, Delay = TimeSpan.FromMilliseconds(random.Next(10)) };
             back.Fault = random.Next(2) == 0 ? null : new WayFault { BytesPerSecond = 50_000_000 };
-            await Task.Delay(random.Next(10));
+            await RealTime.PassAsync(random.Next(10));
         }
 
         back.Fault = null;
@@ -57,14 +57,14 @@ public sealed class RelayTests
         using var pair = new Pair();
         pair.Connect();
         pair.One.Send(2, "before");
-        Waiting.Until(() => pair.Two.Frames.Count == 1, "a frame");
+        Eventually.True(() => pair.Two.Frames.Count == 1, "a frame");
         pair.Links[0, 1].Fault = new WayFault { IsCut = true };
         for (int i = 0; i < 100; i++) { pair.One.Send(2, $"{i}"); }
         pair.Two.Send(1, "the other way");
-        Waiting.Until(() => !pair.One.Frames.IsEmpty, "a frame the other way");
+        Eventually.True(() => !pair.One.Frames.IsEmpty, "a frame the other way");
         Assert.Single(pair.Two.Frames);
         pair.Links[0, 1].Fault = null;
-        Waiting.Until(() => pair.Two.Frames.Count == 101, "what was held");
+        Eventually.True(() => pair.Two.Frames.Count == 101, "what was held");
         Assert.Equal(Enumerable.Range(0, 100).Select(static i => $"{i}").Prepend("before"), pair.Two.Frames);
     }
 
@@ -76,11 +76,11 @@ public sealed class RelayTests
         pair.Links[1, 0].Fault = new WayFault { IsCut = true };
         pair.Know();
         var address = new PeerAddress(NodeId.None, "127.0.0.1", pair.PortOfTwo);
-        ReadOnlyMemory<byte> answer = PeerInquiry.Ask(static (socket, _) => new NetworkStream(socket, ownsSocket: true), address, "?"u8.ToArray(), Waiting.Longest);
+        ReadOnlyMemory<byte> answer = PeerInquiry.Ask(static (socket, _) => new NetworkStream(socket, ownsSocket: true), address, "?"u8.ToArray(), Eventually.Deadline);
         Assert.Equal("?!", Encoding.UTF8.GetString(answer.Span));
         Assert.False(pair.One.IsConnectedTo(2));
         pair.Links.Mend();
-        Waiting.Until(() => pair.One.IsConnectedTo(2) && pair.Two.IsConnectedTo(1), "the link");
+        Eventually.True(() => pair.One.IsConnectedTo(2) && pair.Two.IsConnectedTo(1), "the link");
     }
 
     // Goal: a reset is seen at both ends, which then make a new connection.
@@ -90,10 +90,10 @@ public sealed class RelayTests
         using var pair = new Pair();
         pair.Connect();
         pair.Links.Reset(1, 0);
-        Waiting.Until(() => !pair.One.Losses.IsEmpty && !pair.Two.Losses.IsEmpty, "both to notice");
-        Waiting.Until(() => pair.One.IsConnectedTo(2) && pair.Two.IsConnectedTo(1), "a new connection");
+        Eventually.True(() => !pair.One.Losses.IsEmpty && !pair.Two.Losses.IsEmpty, "both to notice");
+        Eventually.True(() => pair.One.IsConnectedTo(2) && pair.Two.IsConnectedTo(1), "a new connection");
         pair.Two.Send(1, "again");
-        Waiting.Until(() => pair.One.Frames.Contains("again"), "a frame");
+        Eventually.True(() => pair.One.Frames.Contains("again"), "a frame");
     }
 
     // Goal: what is sent over a slow or thin link takes at least as long as it says.
@@ -124,7 +124,7 @@ public sealed class RelayTests
         CallConnection? taken = null;
         pair.Two.Network.Taker = connection => Volatile.Write(ref taken, connection);
         using Stream made = pair.One.Network.Connect(new NodeId(2))!.Stream;
-        Waiting.Until(() => Volatile.Read(ref taken) is not null, "the connection at the other end");
+        Eventually.True(() => Volatile.Read(ref taken) is not null, "the connection at the other end");
         using Stream far = taken!.Stream;
         far.Write("a"u8);
         Assert.Equal('a', made.ReadByte());
@@ -150,7 +150,7 @@ public sealed class RelayTests
     private static async Task<byte[]> ReadAsync(TcpClient from)
     {
         var all = new MemoryStream();
-        await from.GetStream().CopyToAsync(all).WaitAsync(Waiting.Longest);
+        await from.GetStream().CopyToAsync(all).WaitAsync(Eventually.Deadline);
         return all.ToArray();
     }
 
@@ -181,7 +181,7 @@ public sealed class RelayTests
         public void Connect()
         {
             Know();
-            Waiting.Until(() => One.IsConnectedTo(2) && Two.IsConnectedTo(1), "the link");
+            Eventually.True(() => One.IsConnectedTo(2) && Two.IsConnectedTo(1), "the link");
         }
 
         public void Dispose()

@@ -33,7 +33,7 @@ public sealed class DoorThreadTests
                 if (DoorThread.IsOwing) { Interlocked.Increment(ref owing); }
                 DoorThread.DoOwed();
                 Assert.Equal(RequestOutcome.Done, Nodes.Result(writing).Outcome);
-                if (i % 50 == 0) { Thread.Sleep(30); } // The log's thread falls asleep, and prepares the next segment.
+                if (i % 50 == 0) { RealTime.Pass(30); } // The log's thread falls asleep, and prepares the next segment.
             }
         }
 
@@ -54,7 +54,7 @@ public sealed class DoorThreadTests
         FailingFiles? files = null;
         NodeRuntime node = nodes.Start(1, surroundings: new NodeSurroundings { Files = root => files = new FailingFiles(new RealFileSystem(root)) });
         nodes.Set(1, "a", "1");
-        Thread.Sleep(100); // All threads sleep, so the next write is the lent thread's.
+        RealTime.Pass(100); // All threads sleep, so the next write is the lent thread's.
         OnThreads(1, _ =>
         {
             DoorThread.Lend(static () => { });
@@ -99,7 +99,7 @@ public sealed class DoorThreadTests
                     Interlocked.Increment(ref Thread.CurrentThread.IsThreadPoolThread ? ref pool : ref others);
                     done.Set();
                 });
-                Assert.True(done.Wait(Waiting.Longest), "no answer");
+                Assert.True(done.Wait(Eventually.Deadline), "no answer");
                 Assert.Equal(RequestOutcome.Done, writing.GetResult().Outcome);
             }
         });
@@ -135,7 +135,7 @@ public sealed class DoorThreadTests
 
         foreach (PendingRead read in pending) { read.Complete(RequestOutcome.Done, new View { ReadsDisk = readsDisk }); }
         groups.ForEach(static group => group.Execute());
-        Assert.True(done.Wait(Waiting.Longest), "no answer");
+        Assert.True(done.Wait(Eventually.Deadline), "no answer");
         string[] reads = [.. Enumerable.Repeat("reads", Reads)];
         Assert.Equal(readsDisk ? [.. Enumerable.Repeat("foresees", Reads), .. reads] : reads, events);
     }

@@ -51,7 +51,7 @@ public sealed class HostilePeerTests
             Assert.True(raw.IsClosedByOther());
         }
 
-        Waiting.Until(() => node.Log.Count("peer-refused") == 1, "the line");
+        Eventually.True(() => node.Log.Count("peer-refused") == 1, "the line");
         Assert.Contains(expected, node.Log.Lines.Single(static l => l.StartsWith("peer-refused", StringComparison.Ordinal)), StringComparison.Ordinal);
         ServesItsRealPeer(node);
     }
@@ -68,7 +68,7 @@ public sealed class HostilePeerTests
             session = good.Stream.Sent.ToArray();
         }
 
-        Waiting.Until(
+        Eventually.True(
             () => node.Network.Links[new NodeId(1)].Counts is { Connects: 1, IsConnected: false }, "the good connection and its end");
         for (int length = 0; length < session.Length; length++)
         {
@@ -79,7 +79,7 @@ public sealed class HostilePeerTests
         }
 
         Assert.Equal(1, node.Network.Links[new NodeId(1)].Counts.Connects);
-        Waiting.Until(() => node.Log.Count("peer-refused") == 1, "the one line");
+        Eventually.True(() => node.Log.Count("peer-refused") == 1, "the one line");
         ServesItsRealPeer(node);
     }
 
@@ -94,7 +94,7 @@ public sealed class HostilePeerTests
             good.Shake(PeerIdentity.New(PeerEnd.Cluster, new NodeId(1)), 2);
             good.SendFrame(LinkFrameKind.Node, "once"u8);
             session = good.Stream.Sent.ToArray();
-            Waiting.Until(() => node.Frames.Count == 1, "the frame");
+            Eventually.True(() => node.Frames.Count == 1, "the frame");
         }
 
         using var replay = new RawPeer(node.Port);
@@ -123,7 +123,7 @@ public sealed class HostilePeerTests
             Assert.Equal((PeerRefusal)reason, refused.Reason);
         }
 
-        Waiting.Until(() => node.Log.Count("peer-refused") == 1, "one line for three attempts");
+        Eventually.True(() => node.Log.Count("peer-refused") == 1, "one line for three attempts");
         Assert.All(node.Network.Links.Values, static link => Assert.Equal(0, link.Counts.Connects));
     }
 
@@ -136,7 +136,7 @@ public sealed class HostilePeerTests
         PeerIdentity first = PeerIdentity.New(PeerEnd.Cluster, new NodeId(1));
         using var old = new RawPeer(node.Port);
         old.Shake(first, 2);
-        Waiting.Until(() => node.IsConnectedTo(1), "the first connection");
+        Eventually.True(() => node.IsConnectedTo(1), "the first connection");
 
         old.SendFrame(LinkFrameKind.Ping, default);
         using var impostor = new RawPeer(node.Port);
@@ -149,7 +149,7 @@ public sealed class HostilePeerTests
         again.Shake(first, 2);
         Assert.True(old.IsClosedByOther());
         again.SendFrame(LinkFrameKind.Node, "from the second connection"u8);
-        Waiting.Until(() => !node.Frames.IsEmpty, "the frame");
+        Eventually.True(() => !node.Frames.IsEmpty, "the frame");
         Assert.Equal([new NodeId(1)], node.Losses);
     }
 
@@ -194,8 +194,8 @@ public sealed class HostilePeerTests
             Assert.True(raw.IsClosedByOther());
         }
 
-        Waiting.Until(() => !node.Losses.IsEmpty, "the loss to be told");
-        Waiting.Until(() => node.Log.Count("peer-disconnected") > 0, "the line, which comes after it");
+        Eventually.True(() => !node.Losses.IsEmpty, "the loss to be told");
+        Eventually.True(() => node.Log.Count("peer-disconnected") > 0, "the line, which comes after it");
         Assert.Equal(["good"], node.Frames);
         Assert.Equal(1, node.Log.Count("peer-disconnected"));
         ServesItsRealPeer(node);
@@ -214,7 +214,7 @@ public sealed class HostilePeerTests
         byte[] damaged = RawPeer.Frame(LinkFrameKind.Node, "an append"u8);
         damaged[3] ^= 1; // 16 MiB more.
         raw.TrySend(damaged);
-        Waiting.Until(
+        Eventually.True(
             () =>
             {
                 raw.TrySend(RawPeer.Frame(LinkFrameKind.Ping, default)); // So that silence does not end it.
@@ -247,7 +247,7 @@ public sealed class HostilePeerTests
         {
             for (int i = 0; i < 4; i++) { silent.Add(new RawPeer(node.Port)); }
             using (var fifth = new RawPeer(node.Port)) { Assert.True(fifth.IsClosedByOther()); }
-            Waiting.Until(() => node.Log.Count("peer-connection-shed") == 1, "the line");
+            Eventually.True(() => node.Log.Count("peer-connection-shed") == 1, "the line");
         }
         finally
         {
@@ -264,7 +264,7 @@ public sealed class HostilePeerTests
         stranger.Knows(1);
         using var one = new PeerEnd(1);
         one.Network.SetPeer(new PeerAddress(new NodeId(2), "localhost", stranger.Port));
-        Waiting.Until(() => one.Log.Count("peer-unreachable") == 1, "the line");
+        Eventually.True(() => one.Log.Count("peer-unreachable") == 1, "the line");
         Assert.Contains("wrong-node", one.Log.Lines.First(static l => l.StartsWith("peer-unreachable", StringComparison.Ordinal)), StringComparison.Ordinal);
         Assert.Equal(0, one.Network.Links[new NodeId(2)].Counts.Connects);
     }
@@ -273,8 +273,8 @@ public sealed class HostilePeerTests
     {
         using var one = new PeerEnd(1);
         one.Knows(node);
-        Waiting.Until(() => one.IsConnectedTo(node.Node.Value), "the real peer's connection");
-        Waiting.Until(
+        Eventually.True(() => one.IsConnectedTo(node.Node.Value), "the real peer's connection");
+        Eventually.True(
             () =>
             {
                 one.Send(node.Node.Value, "real"); // Again if this connection was refused, which the caller learns after it believed in it.

@@ -166,7 +166,7 @@ public sealed class InboxTests
     {
         var loop = new Thread(() => took(inbox.Take(60_000).Length));
         loop.Start();
-        Waiting.Until(() => loop.ThreadState.HasFlag(ThreadState.WaitSleepJoin), "the loop to sleep");
+        Eventually.True(() => loop.ThreadState.HasFlag(ThreadState.WaitSleepJoin), "the loop to sleep");
         return loop;
     }
 }

@@ -22,7 +22,7 @@ public sealed class LeaseShortageTests
         Done(nodes[1], new KvCommand.LeaseGrant(7, 60));
         Done(nodes[1], new KvCommand.Put("a"u8.ToArray(), "1"u8.ToArray()) { Lease = 7 });
         Array.Fill(_free, 1000);
-        Waiting.Until(() => nodes.Running.All(static n => n.Counters().DiskNearlyFull), "all disks to be nearly full");
+        Eventually.True(() => nodes.Running.All(static n => n.Counters().DiskNearlyFull), "all disks to be nearly full");
         foreach (NodeRuntime node in nodes.Running)
         {
             Assert.Equal(RequestOutcome.NoSpace, Propose(node, new KvCommand.Put("b"u8.ToArray(), default)).Outcome);
@@ -42,8 +42,8 @@ public sealed class LeaseShortageTests
         using var nodes = Start(1);
         Done(nodes[1], new KvCommand.LeaseGrant(7, 1));
         Array.Fill(_free, 1000);
-        Waiting.Until(() => nodes[1].Counters().DiskNearlyFull, "the disk to be nearly full");
-        Waiting.Until(() => !IsThere(nodes[1], 7), "the lease to end");
+        Eventually.True(() => nodes[1].Counters().DiskNearlyFull, "the disk to be nearly full");
+        Eventually.True(() => !IsThere(nodes[1], 7), "the lease to end");
     }
 
     private Nodes Start(int count)
@@ -75,7 +75,7 @@ public sealed class LeaseShortageTests
     private static KvReply Done(NodeRuntime node, KvCommand command)
     {
         ProposeResult result = default;
-        Waiting.Until(() => (result = Propose(node, command)).Outcome == RequestOutcome.Done, $"{command} to be done");
+        Eventually.True(() => (result = Propose(node, command)).Outcome == RequestOutcome.Done, $"{command} to be done");
         Assert.True(KvReply.TryDecode(result.Reply, out KvReply? reply));
         return reply;
     }

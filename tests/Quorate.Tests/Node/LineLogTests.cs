@@ -53,7 +53,7 @@ public sealed class LineLogTests
         {
             log.Write(LogSeverity.Info, "quiet");
             log.Write(LogSeverity.Warning, "loud");
-            log.Flush(Waiting.Longest);
+            log.Flush(Eventually.Deadline);
         }
 
         Assert.DoesNotContain("quiet", Encoding.UTF8.GetString(one.ToArray()), StringComparison.Ordinal);
@@ -69,7 +69,7 @@ public sealed class LineLogTests
         {
             for (int i = 0; i < LineLog.MostWaiting + 100; i++) { log.Write(LogSeverity.Info, "line"); }
             stream.Open();
-            log.Flush(Waiting.Longest);
+            log.Flush(Eventually.Deadline);
         }
 
         string text = stream.Text;
@@ -97,7 +97,7 @@ public sealed class LineLogTests
         using (var log = new LineLog(stream, format))
         {
             write(log);
-            log.Flush(Waiting.Longest);
+            log.Flush(Eventually.Deadline);
         }
 
         return Encoding.UTF8.GetString(stream.ToArray());

@@ -37,7 +37,7 @@ public sealed class NodeRuntimeTests
         using var nodes = new Nodes(1);
         NodeRuntime node = nodes.Start(1);
         nodes.Set(1, "a", new string('x', 3000));
-        Waiting.Until(() => node.StatusOf(Nodes.Shard) is { DiskBytes: > 3000 }, "the size to be told");
+        Eventually.True(() => node.StatusOf(Nodes.Shard) is { DiskBytes: > 3000 }, "the size to be told");
     }
 
     [Fact]
@@ -63,14 +63,14 @@ public sealed class NodeRuntimeTests
             Assert.Equal($"{i}", nodes.Get(((i + 1) % 3) + 1, $"key{i % 7}"));
         }
 
-        Waiting.Until(
+        Eventually.True(
             () =>
             {
                 int leader = nodes.Leader(); // Another one by then, perhaps.
                 return nodes.Running.All(n => n.StatusOf(Nodes.Shard) is { } s && s.LeaderNode.Value == (ulong)leader);
             },
             "all to know the leader");
-        Waiting.Until(
+        Eventually.True(
             () => nodes.Running.Select(static n => Nodes.Result(n.HashAsync(Nodes.Shard))).Distinct().Count() == 1, "equal states");
     }
 
@@ -117,7 +117,7 @@ public sealed class NodeRuntimeTests
             answers.Add(node.ProposeAsync(Nodes.Shard, Encoding.UTF8.GetBytes($"key{i} {i}"), TestContext.Current.CancellationToken).AsTask());
         }
 
-        ProposeResult[] results = await Task.WhenAll(answers).WaitAsync(Waiting.Longest, TestContext.Current.CancellationToken);
+        ProposeResult[] results = await Task.WhenAll(answers).WaitAsync(Eventually.Deadline, TestContext.Current.CancellationToken);
         nodes.Stop(1);
         Assert.Equal(RequestOutcome.Stopping, Nodes.Propose(node, "too late").Outcome);
         Assert.Equal(RequestOutcome.Stopping, Nodes.Read(node, ReadLevel.Local).Outcome);
@@ -251,7 +251,7 @@ public sealed class NodeRuntimeTests
         long free = 1000;
         var surroundings = new NodeSurroundings { Space = () => new DiskSpace(1_000_000, Volatile.Read(ref free)) };
         NodeRuntime node = nodes.Start(1, static o => o with { ReserveBytes = 10_000 }, surroundings);
-        Waiting.Until(() => Nodes.Read(node, ReadLevel.Linearizable).Outcome == RequestOutcome.Done, "a read");
+        Eventually.True(() => Nodes.Read(node, ReadLevel.Linearizable).Outcome == RequestOutcome.Done, "a read");
         Assert.Equal(RequestOutcome.NoSpace, Nodes.Propose(node, "a 1").Outcome);
         Assert.True(node.Counters().DiskNearlyFull);
 
@@ -278,7 +278,7 @@ public sealed class NodeRuntimeTests
         nodes.Set(1, "a", "1");
         int full = nodes.Leader();
         Volatile.Write(ref free[full - 1], 1000);
-        Waiting.Until(
+        Eventually.True(
             () => nodes[full].Counters().DiskNearlyFull && nodes[full].StatusOf(Nodes.Shard) is { } status && status.Role != Role.Leader,
             "another leader");
         int other = (full % 3) + 1;
@@ -299,7 +299,7 @@ public sealed class NodeRuntimeTests
             Assert.True(raw.IsClosedByOther());
         }
 
-        Waiting.Until(() => nodes.Log.Lines.Any(static l => l.Contains("malformed", StringComparison.Ordinal)), "the line");
+        Eventually.True(() => nodes.Log.Lines.Any(static l => l.Contains("malformed", StringComparison.Ordinal)), "the line");
         nodes.Start(1);
         nodes.Set(1, "a", "1");
         Assert.Equal("1", nodes.Get(2, "a"));
@@ -313,7 +313,7 @@ public sealed class NodeRuntimeTests
         for (int i = 0; i < 10; i++) { nodes.Set(1, "a", $"{i}"); }
         NodeCounters counters = nodes[1].Counters();
         LatencySummary syncs = counters.Syncs;
-        Waiting.Until(
+        Eventually.True(
             () =>
             {
                 syncs = nodes[1].Counters().Syncs; // Its numbers may be of two moments while the node writes.

@@ -24,8 +24,8 @@ internal sealed class PeerEnd : IPeerReceiver, IDisposable
         var options = new PeerOptions
         {
             Listen = new IPEndPoint(IPAddress.Parse(address), port),
-            HandshakeTimeout = Waiting.Longest,
-            IdleTimeout = Waiting.Longest,
+            HandshakeTimeout = Eventually.Deadline,
+            IdleTimeout = Eventually.Deadline,
             ReconnectLeast = TimeSpan.FromMilliseconds(5),
             ReconnectMost = TimeSpan.FromMilliseconds(20),
             LogInterval = TimeSpan.FromHours(1), // Tests count lines: a second one of a key never comes, however long a test takes.
@@ -107,8 +107,8 @@ internal sealed class RawPeer : IDisposable
     {
         _client = new TcpClient();
         _client.Connect(IPAddress.Loopback, port);
-        _client.ReceiveTimeout = (int)Waiting.Longest.TotalMilliseconds;
-        _client.SendTimeout = (int)Waiting.Longest.TotalMilliseconds;
+        _client.ReceiveTimeout = (int)Eventually.Deadline.TotalMilliseconds;
+        _client.SendTimeout = (int)Eventually.Deadline.TotalMilliseconds;
         Stream = new RecordingStream(_client.GetStream());
         Reader = new LinkFrameReader(Stream);
     }

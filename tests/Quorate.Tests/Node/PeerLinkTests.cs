@@ -15,9 +15,9 @@ public sealed class PeerLinkTests
         using var one = new PeerEnd(1, static o => o with { Answer = static question => [.. question.Span, .. " answered"u8] });
         using var two = new PeerEnd(2);
         PeerOptions plain = new() { Listen = new IPEndPoint(IPAddress.Loopback, 0) };
-        byte[] answer = PeerInquiry.Ask(plain.Streams, Address(one), "who"u8.ToArray(), Waiting.Longest).ToArray();
+        byte[] answer = PeerInquiry.Ask(plain.Streams, Address(one), "who"u8.ToArray(), Eventually.Deadline).ToArray();
         Assert.Equal("who answered"u8.ToArray(), answer);
-        Assert.Throws<PeerProtocolException>(() => PeerInquiry.Ask(plain.Streams, Address(two), "who"u8.ToArray(), Waiting.Longest));
+        Assert.Throws<PeerProtocolException>(() => PeerInquiry.Ask(plain.Streams, Address(two), "who"u8.ToArray(), Eventually.Deadline));
 
         static PeerAddress Address(PeerEnd end) => new(NodeId.None, "127.0.0.1", end.Network.Local.Port);
     }
@@ -33,7 +33,7 @@ public sealed class PeerLinkTests
         foreach (IPEndPoint local in one.Network.Locals)
         {
             var address = new PeerAddress(NodeId.None, local.Address.ToString(), local.Port);
-            Assert.Equal("who"u8.ToArray(), PeerInquiry.Ask(plain.Streams, address, "who"u8.ToArray(), Waiting.Longest).ToArray());
+            Assert.Equal("who"u8.ToArray(), PeerInquiry.Ask(plain.Streams, address, "who"u8.ToArray(), Eventually.Deadline).ToArray());
         }
 
         IPEndPoint free;
@@ -57,7 +57,7 @@ public sealed class PeerLinkTests
             CallConnection? taken = null;
             to.Network.Taker = connection => Volatile.Write(ref taken, connection);
             CallConnection made = Assert.IsType<CallConnection>(from.Network.Connect(to.Node));
-            Waiting.Until(() => Volatile.Read(ref taken) is not null, "the connection at the other end");
+            Eventually.True(() => Volatile.Read(ref taken) is not null, "the connection at the other end");
             Assert.Equal((to.Node, from.Node, true), (made.Peer, taken!.Peer, made.IsPlain));
             taken.Stream.Write("first"u8);
             byte[] read = new byte[5];
@@ -69,7 +69,7 @@ public sealed class PeerLinkTests
 
         Assert.Null(stranger.Network.Connect(one.Node));
         Assert.Null(one.Network.Connect(stranger.Node));
-        Waiting.Until(() => one.IsConnectedTo(2) && two.IsConnectedTo(1), "the link, which goes on");
+        Eventually.True(() => one.IsConnectedTo(2) && two.IsConnectedTo(1), "the link, which goes on");
     }
 
     // Goal: who is removed is believed nothing any more, on connections neither that he has already.
@@ -82,7 +82,7 @@ public sealed class PeerLinkTests
         CallConnection? taken = null;
         two.Network.Taker = connection => Volatile.Write(ref taken, connection);
         CallConnection made = Assert.IsType<CallConnection>(one.Network.Connect(two.Node));
-        Waiting.Until(() => Volatile.Read(ref taken) is not null, "the connection at the other end");
+        Eventually.True(() => Volatile.Read(ref taken) is not null, "the connection at the other end");
         two.Network.RemovePeer(one.Node);
         Assert.Equal(0, taken!.Stream.Read(new byte[1]));
         Assert.Equal(0, made.Stream.Read(new byte[1]));
@@ -103,7 +103,7 @@ public sealed class PeerLinkTests
             two.Send(1, $"from two {i}");
         }
 
-        Waiting.Until(() => one.Frames.Count == 2000 && two.Frames.Count == 2000, "all frames");
+        Eventually.True(() => one.Frames.Count == 2000 && two.Frames.Count == 2000, "all frames");
         Assert.Equal(Enumerable.Range(0, 2000).Select(static i => $"from one {i}"), two.Frames);
         Assert.Equal(Enumerable.Range(0, 2000).Select(static i => $"from two {i}"), one.Frames);
         PeerLinkCounts counts = one.Network.Links[two.Node].Counts;
@@ -130,7 +130,7 @@ public sealed class PeerLinkTests
         one.Send(2, text);
         one.Send(2, "after");
 
-        Waiting.Until(() => two.Frames.Count == 2, "both frames");
+        Eventually.True(() => two.Frames.Count == 2, "both frames");
         Assert.Equal([text, "after"], two.Frames);
     }
 
@@ -145,24 +145,24 @@ public sealed class PeerLinkTests
             port = two.Port;
         }
 
-        Waiting.Until(() => !one.Losses.IsEmpty, "the loss to be told");
+        Eventually.True(() => !one.Losses.IsEmpty, "the loss to be told");
         using var again = new PeerEnd(2, port: port, address: "127.0.0.4");
         again.Knows(1);
-        Waiting.Until(() => one.IsConnectedTo(2) && again.IsConnectedTo(1), "the second connection");
+        Eventually.True(() => one.IsConnectedTo(2) && again.IsConnectedTo(1), "the second connection");
         one.Send(2, "hello again");
-        Waiting.Until(() => !again.Frames.IsEmpty, "the frame");
+        Eventually.True(() => !again.Frames.IsEmpty, "the frame");
         Assert.Equal(["hello again"], again.Frames);
     }
 
     [Fact]
     public void A_caller_that_restarted_is_let_in_again()
     {
-        using var two = new PeerEnd(2, static o => o with { PingInterval = TimeSpan.FromMilliseconds(20), IdleTimeout = Waiting.Longest });
+        using var two = new PeerEnd(2, static o => o with { PingInterval = TimeSpan.FromMilliseconds(20), IdleTimeout = Eventually.Deadline });
         using (var one = new PeerEnd(1)) { Connect(one, two); }
 
         using var again = new PeerEnd(1);
         Connect(again, two);
-        Waiting.Until(
+        Eventually.True(
             () =>
             {
                 again.Send(2, "new life"); // Again if it went into a connection that was refused for the sake of the old one.
@@ -180,7 +180,7 @@ public sealed class PeerLinkTests
         two.Knows(1);
         PeerAddress At(int port, PeerAddress? next = null) => new(two.Node, "localhost", port) { Next = next };
         one.Network.SetPeer(At(1, At(2, At(two.Port))));
-        Waiting.Until(() => one.IsConnectedTo(2), "the connection");
+        Eventually.True(() => one.IsConnectedTo(2), "the connection");
         Assert.Equal(At(1, At(2)), At(1, At(2)));
         Assert.NotEqual(At(1, At(2)), At(1, At(3)));
     }
@@ -192,9 +192,9 @@ public sealed class PeerLinkTests
         using var two = new PeerEnd(2);
         one.Knows(2);
         two.Knows(1);
-        Waiting.Until(() => one.Log.Count("peer-unreachable") > 0, "a failed call");
+        Eventually.True(() => one.Log.Count("peer-unreachable") > 0, "a failed call");
         one.Knows(two);
-        Waiting.Until(() => one.IsConnectedTo(2), "the connection");
+        Eventually.True(() => one.IsConnectedTo(2), "the connection");
     }
 
     [Fact]
@@ -206,7 +206,7 @@ public sealed class PeerLinkTests
         using var one = new PeerEnd(1, Brisk);
         using var two = new PeerEnd(2, Brisk);
         Connect(one, two);
-        Waiting.Until(() => one.Network.Links[two.Node].Counts.ReceivedBytes > 30 * LinkFrame.HeaderBytes, "thirty pings");
+        Eventually.True(() => one.Network.Links[two.Node].Counts.ReceivedBytes > 30 * LinkFrame.HeaderBytes, "thirty pings");
 
         // This one shakes hands and then says nothing any more.
         using var three = new PeerEnd(3, Brisk);
@@ -214,7 +214,7 @@ public sealed class PeerLinkTests
         using var mute = new RawPeer(three.Port);
         mute.Shake(PeerIdentity.New(PeerEnd.Cluster, new NodeId(1)), 3);
         Assert.True(mute.IsClosedByOther());
-        Waiting.Until(() => three.Losses.Contains(new NodeId(1)), "the loss to be told");
+        Eventually.True(() => three.Losses.Contains(new NodeId(1)), "the loss to be told");
     }
 
     [Fact]
@@ -226,7 +226,7 @@ public sealed class PeerLinkTests
         string frame = new('x', 30_000);
 
         // The receiver stops reading, so sooner or later the socket and then the queue are full. The sender is never held up.
-        Waiting.Until(
+        Eventually.True(
             () =>
             {
                 one.Send(2, frame);
@@ -244,7 +244,7 @@ public sealed class PeerLinkTests
 
         // Nothing that was accepted is lost: once the receiver takes frames again, all of them come.
         long sent = one.Network.Links[two.Node].Counts.SentFrames;
-        Waiting.Until(
+        Eventually.True(
             () =>
             {
                 two.ReleaseAll();
@@ -268,7 +268,7 @@ public sealed class PeerLinkTests
 
         for (int round = 0; round < 3; round++)
         {
-            Waiting.Until(
+            Eventually.True(
                 () =>
                 {
                     Send(100);
@@ -276,7 +276,7 @@ public sealed class PeerLinkTests
                 },
                 "the socket to be full");
             Send(100);
-            Waiting.Until(
+            Eventually.True(
                 () =>
                 {
                     two.ReleaseAll();
@@ -308,8 +308,8 @@ public sealed class PeerLinkTests
         using var two = new PeerEnd(2);
         Connect(one, two);
         for (int i = 0; i < 500; i++) { one.Send(2, $"{i}"); }
-        one.Network.Close(Waiting.Longest);
-        Waiting.Until(() => two.Frames.Count == 500, "the last frames");
+        one.Network.Close(Eventually.Deadline);
+        Eventually.True(() => two.Frames.Count == 500, "the last frames");
     }
 
     [Fact]
@@ -319,7 +319,7 @@ public sealed class PeerLinkTests
         using var two = new PeerEnd(2);
         Connect(one, two);
         two.Network.RemovePeer(one.Node);
-        Waiting.Until(() => two.Log.Lines.Any(static l => l.Contains("kind=unknown-node", StringComparison.Ordinal)), "the refusal");
+        Eventually.True(() => two.Log.Lines.Any(static l => l.Contains("kind=unknown-node", StringComparison.Ordinal)), "the refusal");
         Assert.False(one.IsConnectedTo(2) && two.Network.Links.ContainsKey(one.Node));
     }
 
@@ -333,7 +333,7 @@ public sealed class PeerLinkTests
         int port = ((IPEndPoint)deaf.LocalEndPoint!).Port;
         using var one = new PeerEnd(1, static o => o with { HandshakeTimeout = TimeSpan.FromMilliseconds(50), LogInterval = TimeSpan.Zero });
         one.Network.SetPeer(new PeerAddress(new NodeId(2), "127.0.0.1", port));
-        Waiting.Until(() => one.Log.Count("peer-unreachable") >= 6, "six failed calls");
+        Eventually.True(() => one.Log.Count("peer-unreachable") >= 6, "six failed calls");
         Assert.All(
             one.Log.Lines.Where(static l => l.StartsWith("peer-unreachable", StringComparison.Ordinal)),
             static line => Assert.Contains("no answer in time", line, StringComparison.Ordinal));
@@ -351,6 +351,6 @@ public sealed class PeerLinkTests
     {
         two.Knows(one);
         one.Knows(two);
-        Waiting.Until(() => one.IsConnectedTo(two.Node.Value) && two.IsConnectedTo(one.Node.Value), "the connection");
+        Eventually.True(() => one.IsConnectedTo(two.Node.Value) && two.IsConnectedTo(one.Node.Value), "the connection");
     }
 }

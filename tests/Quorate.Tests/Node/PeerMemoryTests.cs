@@ -26,8 +26,8 @@ public sealed class PeerMemoryTests
         long before = GC.GetTotalAllocatedBytes(precise: true);
         raw.TrySend(header);
         raw.TrySend(new byte[1000]);
-        Waiting.Until(() => node.Network.Links[new NodeId(1)].Counts.IsConnected, "the connection");
-        Thread.Sleep(50);
+        Eventually.True(() => node.Network.Links[new NodeId(1)].Counts.IsConnected, "the connection");
+        RealTime.Pass(50);
         Assert.InRange(GC.GetTotalAllocatedBytes(precise: true) - before, 0, 30 * 1024 * 1024);
         raw.EndSending();
         Assert.True(raw.IsClosedByOther());

@@ -20,7 +20,7 @@ public sealed class RequestTimesTests
         nodes.Set(1, "a", "1");
         files!.SyncsTakeAtLeast = SlowSync;
         RequestTimes? times = null;
-        Waiting.Until(
+        Eventually.True(
             () =>
             {
                 times = Nodes.Propose(node, "a 2").Times!;
@@ -28,7 +28,7 @@ public sealed class RequestTimesTests
                 return times.Sync > times.Queue + times.Log + times.Majority + times.Apply; // Not so if a thread stood still for longer.
             },
             "a write that waits for nothing but the disk");
-        Waiting.Until(() => node.StatusOf(Nodes.Shard)!.LastIndex == times!.Entry, "its entry to be told as the last");
+        Eventually.True(() => node.StatusOf(Nodes.Shard)!.LastIndex == times!.Entry, "its entry to be told as the last");
     }
 
     // Goal: and where there is no leader, that it waited for one.
@@ -37,7 +37,7 @@ public sealed class RequestTimesTests
     {
         using var nodes = new Nodes(3);
         NodeRuntime node = nodes.Start(1, static options => options with { Node = options.Node with { RequestTicks = 15 } });
-        Waiting.Until(
+        Eventually.True(
             () =>
             {
                 ProposeResult result = Nodes.Propose(node, "a 1");

@@ -117,7 +117,7 @@ internal sealed class Nodes : IDisposable
     // Once all nodes are started. They may not be connected yet, so it campaigns until it is heard.
     public void Lead(int node)
     {
-        Waiting.Until(
+        Eventually.True(
             () =>
             {
                 if (Running.All(n => n.StatusOf(Shard) is { } status && status.LeaderNode == this[node].Node)) { return true; }
@@ -126,7 +126,7 @@ internal sealed class Nodes : IDisposable
                     core.GoFirst(Shard);
                     return true;
                 }));
-                Thread.Sleep(100);
+                RealTime.Pass(100);
                 return false;
             },
             $"node {node} to lead");
@@ -134,20 +134,20 @@ internal sealed class Nodes : IDisposable
 
     public void Stop(int node)
     {
-        Assert.True(this[node].StopAsync().Wait(Waiting.Longest), "the node did not stop");
+        Assert.True(this[node].StopAsync().Wait(Eventually.Deadline), "the node did not stop");
         _nodes[node - 1] = null;
     }
 
     public void Kill(int node)
     {
-        Assert.True(this[node].AbandonAsync().Wait(Waiting.Longest), "the node did not stop");
+        Assert.True(this[node].AbandonAsync().Wait(Eventually.Deadline), "the node did not stop");
         _nodes[node - 1] = null;
     }
 
     public int Leader()
     {
         int leader = 0;
-        Waiting.Until(
+        Eventually.True(
             () => (leader = (int)(Running.FirstOrDefault(static n => n.StatusOf(Shard)?.Role == Role.Leader)?.Node.Value ?? 0)) != 0, "a leader");
         return leader;
     }
@@ -156,14 +156,14 @@ internal sealed class Nodes : IDisposable
     public string Set(int node, string key, string value)
     {
         ProposeResult result = default;
-        Waiting.Until(() => (result = Propose(this[node], $"{key} {value}")).Outcome == RequestOutcome.Done, $"{key} to be set");
+        Eventually.True(() => (result = Propose(this[node], $"{key} {value}")).Outcome == RequestOutcome.Done, $"{key} to be set");
         return Encoding.UTF8.GetString(result.Reply.Span);
     }
 
     public string? Get(int node, string key, ReadLevel level = default)
     {
         ReadResult result = default;
-        Waiting.Until(() => (result = Read(this[node], level)).Outcome == RequestOutcome.Done, $"{key} to be read");
+        Eventually.True(() => (result = Read(this[node], level)).Outcome == RequestOutcome.Done, $"{key} to be read");
         using IReadView view = result.View!;
         return view.TryGet(Encoding.UTF8.GetBytes(key), out ReadOnlySpan<byte> value) ? Encoding.UTF8.GetString(value) : null;
     }
@@ -176,13 +176,13 @@ internal sealed class Nodes : IDisposable
 
     public static T Result<T>(Task<T> task)
     {
-        Assert.True(task.Wait(Waiting.Longest), "no answer");
+        Assert.True(task.Wait(Eventually.Deadline), "no answer");
         return task.Result;
     }
 
     public void Dispose()
     {
-        Task.WaitAll([.. Running.Select(static node => node.AbandonAsync())], Waiting.Longest);
+        Task.WaitAll([.. Running.Select(static node => node.AbandonAsync())], Eventually.Deadline);
         foreach (TempDirectory directory in _directories) { directory.Dispose(); }
     }
 }
@@ -238,7 +238,7 @@ internal sealed class FailingFiles(IFileSystem inner) : IFileSystem
                 throw failure;
             }
 
-            if (files.SyncsTakeAtLeast > TimeSpan.Zero) { Thread.Sleep(files.SyncsTakeAtLeast); }
+            if (files.SyncsTakeAtLeast > TimeSpan.Zero) { RealTime.Pass(files.SyncsTakeAtLeast); }
             inner.Sync();
         }
 

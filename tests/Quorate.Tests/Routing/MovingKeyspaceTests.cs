@@ -18,7 +18,7 @@ namespace Quorate.Tests.Routing;
 public sealed class MovingKeyspaceTests : IDisposable
 {
     private const string Keyspace = "k";
-    private static readonly TimeSpan Patience = Waiting.Longest;
+    private static readonly TimeSpan Patience = Eventually.Deadline;
 
     private readonly Nodes _nodes = new(3);
     private readonly List<DoorHost> _doors = [];
@@ -63,7 +63,7 @@ public sealed class MovingKeyspaceTests : IDisposable
             Assert.Equal(written[i], (await _clients[i].CallAsync(Rpcs.Range, EtcdDoor.NewRange($"w/{i}"), Patience)).Kvs.Single().Version);
         }
 
-        Waiting.Until(
+        Eventually.True(
             () => working.Any(static task => task.IsFaulted) || Enumerable.Range(0, 9).All(i => told.GetValueOrDefault((i / 3, $"w/{i % 3}")) == written[i % 3]), "all watches to be told all");
         Assert.DoesNotContain(waiting, static task => task.IsCompleted);
         ByteString key = held.Key;
@@ -112,14 +112,14 @@ public sealed class MovingKeyspaceTests : IDisposable
             _clients.Add(new RpcClient([new Uri($"http://{_doors[^1].Addresses[1]}")], Patience, RetryRules.Never));
         }
 
-        Waiting.Until(() => _nodes.Running.All(static node => node.ClusterShard == ShardId.Cluster && node.Shows(ShardId.Cluster)), "the cluster's own group");
+        Eventually.True(() => _nodes.Running.All(static node => node.ClusterShard == ShardId.Cluster && node.Shows(ShardId.Cluster)), "the cluster's own group");
         using var manager = new RpcClient([new Uri($"http://{_doors[0].Addresses[0]}")], Patience);
         await manager.CallAsync(Rpcs.KeyspaceCreate, new KeyspaceCreateRequest { Name = Keyspace }, Patience);
-        Waiting.Until(() => _nodes.Running.All(static node => node.Keyspaces.Find(Keyspace) is { } keyspace && node.Shows(keyspace.Shard)), "the keyspace");
+        Eventually.True(() => _nodes.Running.All(static node => node.Keyspaces.Find(Keyspace) is { } keyspace && node.Shows(keyspace.Shard)), "the keyspace");
         return _nodes[1].Keyspaces.Find(Keyspace)!.Shard;
     }
 
-    private static void Place(NodeRuntime node, ShardId shard, ReplicaPart part) => Waiting.Until(
+    private static void Place(NodeRuntime node, ShardId shard, ReplicaPart part) => Eventually.True(
         () =>
         {
             bool isThere = node.Shows(shard) == (part != ReplicaPart.None);
@@ -130,7 +130,7 @@ public sealed class MovingKeyspaceTests : IDisposable
                     core.Place(new PlacementChange.Place(shard, node.Node, part));
                     return true;
                 }).Wait(Patience);
-                Thread.Sleep(50);
+                RealTime.Pass(50);
             }
 
             return isThere;
@@ -179,7 +179,7 @@ public sealed class MovingKeyspaceTests : IDisposable
         {
             await stream.WriteAsync(new LeaseKeepAliveRequest { ID = lease });
             Assert.Equal(600, (await stream.ReadAsync())!.TTL);
-            await Task.Delay(20);
+            await RealTime.PassAsync(20);
         }
     }
 }

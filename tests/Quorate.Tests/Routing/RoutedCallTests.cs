@@ -17,7 +17,7 @@ namespace Quorate.Tests.Routing;
 /// <summary>Clients ask a member that does not have the keyspace, and are served as by one that has it.</summary>
 public sealed class RoutedCallTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Patience = Eventually.Deadline;
     private static readonly ByteString Zero = ByteString.CopyFromUtf8("\0");
 
     // Goal: every form of call is served elsewhere, and its answer says by whom.
@@ -188,7 +188,7 @@ public sealed class RoutedCallTests
         members[0].Node.IsAbsent = true;
         members[1].Node.Gate = new TaskCompletionSource().Task;
         Task<string> put = members[0].ErrorOf(Rpcs.Put, EtcdDoor.NewPut("a", "1"));
-        await members[0].Until(() => members[1].Node.Waiting == 1);
+        await Eventually.TrueAsync(() => members[1].Node.Waiting == 1);
         members.Cut(1);
         string error = await put;
         Assert.Equal("Unavailable: etcdserver: request timed out, possibly due to connection lost", error);
@@ -199,18 +199,19 @@ public sealed class RoutedCallTests
 
     // Goal: a connection that nobody has used for a while is not taken for a dead one while the next call takes its time.
     [Fact]
-    [Trait("Category", "Long")]
     public async Task A_call_may_take_long_after_a_pause()
     {
-        await using MemberDoors members = await MemberDoors.Open(2);
+        var time = new FakeTime();
+        await using MemberDoors members = await MemberDoors.Open(2, firstHost: new DoorHostOptions { CallClock = time });
         members[0].Node.IsAbsent = true;
         await members[0].Put("a", "1");
         int connections = members.ConnectionsTo(1);
-        await Task.Delay(TimeSpan.FromSeconds(7)); // More than the silence that is allowed during a call; after ten the other side would speak.
+        time.Advance(TimeSpan.FromSeconds(7)); // More than the silence that is allowed during a call.
         var gate = new TaskCompletionSource();
         members[1].Node.Gate = gate.Task;
         Task<PutResponse> put = members[0].Put("a", "2");
-        await Task.Delay(TimeSpan.FromSeconds(2.5)); // The connection is looked at each second.
+        await Eventually.TrueAsync(() => members[1].Node.Waiting == 1);
+        time.Advance(TimeSpan.FromSeconds(2.5)); // The connection is looked at each second.
         gate.SetResult();
         await put;
         Assert.Equal(connections, members.ConnectionsTo(1));
@@ -224,13 +225,13 @@ public sealed class RoutedCallTests
         members[0].Node.IsAbsent = true;
         members[1].Node.Gate = new TaskCompletionSource().Task;
         Assert.Equal("DeadlineExceeded: context deadline exceeded", await members[0].ErrorOf(Rpcs.Put, EtcdDoor.NewPut("a", "1"), TimeSpan.FromMilliseconds(300)));
-        await members[1].Until(() => members[1].Node.Waiting == 0);
+        await Eventually.TrueAsync(() => members[1].Node.Waiting == 0);
         RpcStream<WatchRequest, WatchResponse> watch = members[0].OpenStream(Rpcs.Watch);
         await watch.WriteAsync(new WatchRequest { CreateRequest = new() { Key = ByteString.CopyFromUtf8("a") } });
         Assert.True((await watch.ReadAsync())!.Created);
-        await members[1].Until(() => members[1].OpenStreams == 1);
+        await Eventually.TrueAsync(() => members[1].OpenStreams == 1);
         await watch.DisposeAsync();
-        await members[1].Until(() => members[1].OpenStreams == 0);
+        await Eventually.TrueAsync(() => members[1].OpenStreams == 0);
     }
 
     // Goal: what waits for a member has a limit here, however it came: beyond it calls are refused at once, and work again as soon as there is room.
@@ -245,7 +246,7 @@ public sealed class RoutedCallTests
         string body = $$"""{"key":"YQ==","value":"{{Convert.ToBase64String(new byte[value.Length])}}"}""";
         Task<PutResponse>[] puts = [.. Enumerable.Range(0, 6).Select(i => members[0].Put($"k{i}", value))];
         Task<string>[] posts = [.. Enumerable.Range(0, 5).Select(_ => members[0].Post("/v3/kv/put", body))]; // Together a little more than 16 MiB.
-        await members[0].Until(() => members[1].Node.Waiting == puts.Length + posts.Length);
+        await Eventually.TrueAsync(() => members[1].Node.Waiting == puts.Length + posts.Length);
         await using RpcStream<WatchRequest, WatchResponse> watch = members[0].OpenStream(Rpcs.Watch); // It waits: its client would not ask again.
         await watch.WriteAsync(new WatchRequest { CreateRequest = new() { Key = ByteString.CopyFromUtf8("a") } });
         Assert.Equal("ResourceExhausted: etcdserver: too many requests", await members[0].ErrorOf(Rpcs.Put, EtcdDoor.NewPut("a", "1")));
@@ -312,7 +313,7 @@ public sealed class RoutedCallTests
         var gate = new TaskCompletionSource();
         members[1].Node.Gate = gate.Task;
         Task<PutResponse> put = members[0].Put("b", "1");
-        await members[0].Until(() => members[1].Node.Waiting == 1);
+        await Eventually.TrueAsync(() => members[1].Node.Waiting == 1);
         Task stopped = members[stopping].Stop();
         RpcFailure ended = await Assert.ThrowsAsync<RpcFailure>(watch.ReadAsync);
         string words = stopping == 0 ? "server stopped" : "this member does not hold the keyspace, or not yet; ask again, or another member"; // Nobody is left who could go on.
@@ -427,7 +428,7 @@ public sealed class RoutedCallTests
         var request = new LockRequest { Name = ByteString.CopyFromUtf8("l") };
         await members[1].Call(Rpcs.Lock, request);
         Task<LockResponse> waiting = members[0].Call(Rpcs.Lock, request);
-        await members[0].Until(() => members[1].OpenStreams == 1);
+        await Eventually.TrueAsync(() => members[1].OpenStreams == 1);
         await members[1].Stop();
         Assert.Equal(MemberDoors.IdOf(2).Value, (await waiting).Header.MemberId); // In its own store nobody holds it.
     }

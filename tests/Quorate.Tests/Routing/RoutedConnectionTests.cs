@@ -100,8 +100,8 @@ public sealed class RoutedConnectionTests
             members[1].Node.Gate = gate.Task;
             clients.Add(await Connect(members[0]));
             await clients[i].Send($"SET a 1\r\n*3\r\n$3\r\nSET\r\n$1\r\na\r\n${value.Length}\r\n{value}\r\n");
-            await members[0].Until(() => members[1].Node.Waiting == 1);
-            await Task.Delay(50, TestContext.Current.CancellationToken); // The rest comes there, too.
+            await Eventually.TrueAsync(() => members[1].Node.Waiting == 1);
+            await RealTime.PassAsync(50, TestContext.Current.CancellationToken); // The rest comes there, too.
             (members[1].Node.IsAbsent, members[2].Node.IsAbsent) = (true, false);
             gate.SetResult();
             Assert.Equal("+OK\r\n+OK\r\n", Encoding.Latin1.GetString(await clients[i].Read("+OK\r\n+OK\r\n".Length)));
@@ -173,17 +173,17 @@ public sealed class RoutedConnectionTests
         {
             members[holder % 2].Node.IsAbsent = false;
             members[(holder + 1) % 2].Node.IsAbsent = true;
-            string brokers = "";
-            for (int i = 0; !brokers.Contains($"member-{MemberDoors.IdOf(holder % 2).Value:x}", StringComparison.Ordinal); i++)
+
+            // It tells where it is as soon as it has the keyspace.
+            await Eventually.TrueAsync(async () =>
             {
-                Assert.True(i < 1000, brokers); // It tells where it is as soon as it has the keyspace.
                 await client.Send(metadata);
                 byte[] length = await client.Read(4);
                 byte[] answer = await client.Read(BinaryPrimitives.ReadInt32BigEndian(length));
                 Assert.Equal(7, BinaryPrimitives.ReadInt32BigEndian(answer));
-                brokers = Encoding.Latin1.GetString(answer);
-                await Task.Delay(10, TestContext.Current.CancellationToken);
-            }
+                string brokers = Encoding.Latin1.GetString(answer);
+                return brokers.Contains($"member-{MemberDoors.IdOf(holder % 2).Value:x}", StringComparison.Ordinal);
+            });
         }
     }
 

@@ -58,7 +58,7 @@ public sealed class ShardRoutingTests
         var gate = new TaskCompletionSource();
         members[1].Node.Gate = gate.Task;
         Task<string> begun = Ask(members[0].Node, "SET a 1", changesNothing: false);
-        await members[0].Until(() => members[1].Node.Waiting == 1);
+        await Eventually.TrueAsync(() => members[1].Node.Waiting == 1);
         Task stopped = members[0].Stop();
         gate.SetResult();
         Assert.Equal("+OK", await begun);

@@ -47,10 +47,10 @@ public sealed class CallerCertificateTests : IDisposable
         using PeerEnd one = End(1);
         two.Network.SetPeer(new PeerAddress(one.Node, "localhost", one.Port, IsTls: true));
         one.Network.SetPeer(new PeerAddress(two.Node, "localhost", two.Port, IsTls: true));
-        Waiting.Until(() => two.Log.Count("peer-refused") > 0, "the refusal");
+        Eventually.True(() => two.Log.Count("peer-refused") > 0, "the refusal");
         Assert.Contains("'CN=caller' is for elsewhere.example", two.Log.Lines.First(static l => l.StartsWith("peer-refused", StringComparison.Ordinal)), StringComparison.Ordinal);
         _authority.Issue("caller", hosts: ["localhost"]);
-        Waiting.Until(() => two.IsConnectedTo(1), "the connection with the new certificate");
+        Eventually.True(() => two.IsConnectedTo(1), "the connection with the new certificate");
     }
 
     private PeerEnd End(ulong node)

@@ -34,11 +34,11 @@ public sealed class PeerTlsTests : IDisposable
         using PeerEnd two = End(2, _ours.Options("b"));
         using PeerEnd one = End(1, _ours.Options("a"));
         Acquaint(one, two);
-        Waiting.Until(() => one.IsConnectedTo(2) && two.IsConnectedTo(1), "the connection");
+        Eventually.True(() => one.IsConnectedTo(2) && two.IsConnectedTo(1), "the connection");
         string large = new('x', 300_000); // Many TLS records.
         one.Send(2, large);
         two.Send(1, "back");
-        Waiting.Until(() => two.Frames.Contains(large) && one.Frames.Contains("back"), "the frames");
+        Eventually.True(() => two.Frames.Contains(large) && one.Frames.Contains("back"), "the frames");
     }
 
     // Goal: whoever has not the right certificate is not let in, on either side, with a line that says why; the node goes on
@@ -58,7 +58,7 @@ public sealed class PeerTlsTests : IDisposable
             using (PeerEnd one = End(1, wrong))
             {
                 Acquaint(one, two);
-                Waiting.Until(() => two.Log.Count("peer-refused") > 0, "the line");
+                Eventually.True(() => two.Log.Count("peer-refused") > 0, "the line");
                 string line = two.Log.Lines.First(static l => l.StartsWith("peer-refused", StringComparison.Ordinal));
                 Assert.Contains($"kind={kindAsCaller ?? "certificate"} ", line, StringComparison.Ordinal);
                 Assert.False(two.IsConnectedTo(1));
@@ -66,14 +66,14 @@ public sealed class PeerTlsTests : IDisposable
 
             using PeerEnd real = End(1, _ours.Options("a"));
             Acquaint(real, two);
-            Waiting.Until(() => two.IsConnectedTo(1), "the real peer");
+            Eventually.True(() => two.IsConnectedTo(1), "the real peer");
         }
 
         if (wordsAsListener is null) { return; }
         using PeerEnd listener = End(2, wrong);
         using PeerEnd caller = End(1, _ours.Options("a"));
         Acquaint(caller, listener);
-        Waiting.Until(() => caller.Log.Lines.Any(l => l.StartsWith("peer-unreachable", StringComparison.Ordinal)), "the caller's line");
+        Eventually.True(() => caller.Log.Lines.Any(l => l.StartsWith("peer-unreachable", StringComparison.Ordinal)), "the caller's line");
         string reason = caller.Log.Lines.First(static l => l.StartsWith("peer-unreachable", StringComparison.Ordinal));
         Assert.Contains(wordsAsListener == "untrusted" ? "not issued by an authority" : wordsAsListener, reason, StringComparison.Ordinal);
         Assert.False(caller.IsConnectedTo(2));
@@ -87,7 +87,7 @@ public sealed class PeerTlsTests : IDisposable
         using PeerEnd one = End(1, _ours.Options("elsewhere"));
         two.Network.SetPeer(new PeerAddress(one.Node, "localhost", one.Port, IsTls: false));
         one.Network.SetPeer(new PeerAddress(two.Node, "localhost", two.Port, IsTls: true));
-        Waiting.Until(() => two.IsConnectedTo(1) || two.Log.Lines.Any(l => l.Contains("kind=certificate ", StringComparison.Ordinal)), "the refusal");
+        Eventually.True(() => two.IsConnectedTo(1) || two.Log.Lines.Any(l => l.Contains("kind=certificate ", StringComparison.Ordinal)), "the refusal");
         Assert.False(two.IsConnectedTo(1));
     }
 
@@ -107,7 +107,7 @@ public sealed class PeerTlsTests : IDisposable
         using PeerEnd two = End(2, both);
         using PeerEnd one = End(1, both);
         Acquaint(one, two);
-        Waiting.Until(() => two.IsConnectedTo(1), "the connection");
+        Eventually.True(() => two.IsConnectedTo(1), "the connection");
     }
 
     // Goal: an authority between that was taken back vouches for nobody, though the certificate itself is on no list.
@@ -121,7 +121,7 @@ public sealed class PeerTlsTests : IDisposable
         using PeerEnd two = End(2, _ours.Options("b") with { RevocationFile = isRevoked ? chain.RevokedBetween : chain.RevokedNobody });
         using PeerEnd one = End(1, _ours.Options("a") with { CertificateFile = chain.LeafFile, KeyFile = chain.LeafKeyFile });
         Acquaint(one, two);
-        Waiting.Until(() => two.IsConnectedTo(1) || two.Log.Count("peer-refused") > 0, "the connection or its refusal");
+        Eventually.True(() => two.IsConnectedTo(1) || two.Log.Count("peer-refused") > 0, "the connection or its refusal");
         Assert.Equal(isRevoked, two.Log.Lines.Any(static l => l.Contains("kind=revoked ", StringComparison.Ordinal)));
         Assert.Equal(!isRevoked, two.IsConnectedTo(1));
     }
@@ -133,10 +133,10 @@ public sealed class PeerTlsTests : IDisposable
         using PeerEnd two = End(2, _ours.Options("b") with { AllowedNames = ["a"] });
         using PeerEnd one = End(1, _ours.Options("a"));
         Acquaint(one, two);
-        Waiting.Until(() => two.IsConnectedTo(1), "the allowed peer");
+        Eventually.True(() => two.IsConnectedTo(1), "the allowed peer");
         using PeerEnd strict = End(3, _ours.Options("b") with { AllowedNames = ["c"] });
         Acquaint(one, strict);
-        Waiting.Until(() => strict.Log.Lines.Any(l => l.Contains("kind=name-not-allowed", StringComparison.Ordinal)), "the refusal");
+        Eventually.True(() => strict.Log.Lines.Any(l => l.Contains("kind=name-not-allowed", StringComparison.Ordinal)), "the refusal");
     }
 
     // Goal: what --peer-auto-tls makes is enough for a link: nobody is asked, any listener is taken.
@@ -152,7 +152,7 @@ public sealed class PeerTlsTests : IDisposable
         using PeerEnd two = End(2, Auto("auto2"));
         using PeerEnd one = End(1, Auto("auto1"));
         Acquaint(one, two);
-        Waiting.Until(() => two.IsConnectedTo(1), "the connection");
+        Eventually.True(() => two.IsConnectedTo(1), "the connection");
     }
 
     // Goal: a node without TLS and one with it do not connect, whoever calls, and both operators can read why.
@@ -165,7 +165,7 @@ public sealed class PeerTlsTests : IDisposable
         using PeerEnd one = End(1, callerHasTls ? _ours.Options("a") : null);
         two.Network.SetPeer(new PeerAddress(one.Node, "localhost", one.Port, IsTls: false));
         one.Network.SetPeer(new PeerAddress(two.Node, "localhost", two.Port, IsTls: callerHasTls));
-        Waiting.Until(() => one.Log.Count("peer-unreachable") > 0 && two.Log.Count("peer-refused") > 0, "both lines");
+        Eventually.True(() => one.Log.Count("peer-unreachable") > 0 && two.Log.Count("peer-refused") > 0, "both lines");
         string caller = one.Log.Lines.First(static l => l.StartsWith("peer-unreachable", StringComparison.Ordinal));
         string listener = two.Log.Lines.First(static l => l.StartsWith("peer-refused", StringComparison.Ordinal));
         Assert.Contains(callerHasTls ? "it may not speak TLS" : "peer URL is https://", caller, StringComparison.Ordinal);
@@ -187,10 +187,10 @@ public sealed class PeerTlsTests : IDisposable
             Assert.True(raw.IsClosedByOther());
         }
 
-        Waiting.Until(() => two.Log.Count("peer-refused") > 0, "the line");
+        Eventually.True(() => two.Log.Count("peer-refused") > 0, "the line");
         using PeerEnd one = End(1, _ours.Options("a"));
         Acquaint(one, two);
-        Waiting.Until(() => two.IsConnectedTo(1), "the real peer");
+        Eventually.True(() => two.IsConnectedTo(1), "the real peer");
     }
 
     // Goal: a link that breaks is made anew with the certificates that lie there then, of a new authority even.
@@ -201,17 +201,17 @@ public sealed class PeerTlsTests : IDisposable
         using (PeerEnd one = End(1, _ours.Options("a")))
         {
             Acquaint(one, two);
-            Waiting.Until(() => two.IsConnectedTo(1), "the connection");
+            Eventually.True(() => two.IsConnectedTo(1), "the connection");
         }
 
-        Waiting.Until(() => !two.IsConnectedTo(1), "its end");
+        Eventually.True(() => !two.IsConnectedTo(1), "its end");
         _theirs.Issue("a", hosts: ["localhost"]);
         File.Copy(_theirs.CaFile, _ours.CaFile, overwrite: true);
         File.Copy(_theirs.CertFile("b"), _ours.CertFile("b"), overwrite: true);
         File.Copy(_theirs.KeyFile("b"), _ours.KeyFile("b"), overwrite: true);
         using PeerEnd moved = End(1, _theirs.Options("a"));
         Acquaint(moved, two);
-        Waiting.Until(() => two.IsConnectedTo(1), "the connection under the new authority");
+        Eventually.True(() => two.IsConnectedTo(1), "the connection under the new authority");
     }
 
     private static PeerEnd End(ulong node, TlsIdentity? tls, Func<PeerOptions, PeerOptions>? change = null)

@@ -17,7 +17,7 @@ namespace Quorate.Tests.Tls;
 
 public sealed class TlsDoorTests : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Patience = Eventually.Deadline;
 
     private readonly TestAuthority _ours = new();
     private readonly TestAuthority _theirs = new();
@@ -172,8 +172,7 @@ public sealed class TlsDoorTests : IAsyncDisposable
         await old.CallAsync(Rpcs.Put, EtcdDoor.NewPut("a", "1"), Patience);
         string before = await Shown(tls);
         _ours.Issue("server", hosts: ["127.0.0.1"]);
-        for (int i = 0; i < 1200 && await Shown(tls) == before; i++) { await Task.Delay(50); }
-        Assert.NotEqual(before, await Shown(tls));
+        await Eventually.TrueAsync(async () => await Shown(tls) != before);
         Assert.Single((await old.CallAsync(Rpcs.Range, EtcdDoor.NewRange("a"), Patience)).Kvs);
     }
 
@@ -266,11 +265,8 @@ public sealed class TlsDoorTests : IAsyncDisposable
         return stream.RemoteCertificate!.GetCertHashString();
     }
 
-    private async Task Said(string words)
-    {
-        for (int i = 0; i < 600 && !_log.All.Any(l => l.Contains(words, StringComparison.Ordinal)); i++) { await Task.Delay(50); }
-        Assert.Contains(_log.All, l => l.Contains(words, StringComparison.Ordinal));
-    }
+    private Task Said(string words) =>
+        Eventually.HoldsAsync(() => Assert.Contains(_log.All, l => l.Contains(words, StringComparison.Ordinal)));
 
     private byte[] Revocations(string name)
     {

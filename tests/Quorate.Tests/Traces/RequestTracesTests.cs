@@ -52,7 +52,7 @@ public sealed class RequestTracesTests
             .. Enumerable.Range(1, 3).Select(i => new ReportedNode($"n{i}", new PeerAddress(new NodeId((ulong)i), "127.0.0.1", nodes[i].PeerEndPoint.Port)) { IsSelf = nodes[i] == node }),
         ];
         var made = new ConcurrentQueue<RequestTrace>();
-        await using var traces = new RequestTraces(node, () => members, ReportCollector.OverPeerPort(Waiting.Longest), 0, all =>
+        await using var traces = new RequestTraces(node, () => members, ReportCollector.OverPeerPort(Eventually.Deadline), 0, all =>
         {
             foreach (RequestTrace one in all) { made.Enqueue(one); }
             return Task.CompletedTask;
@@ -62,14 +62,14 @@ public sealed class RequestTracesTests
         // The nodes are asked once, a moment later: one that stands still just then, or was not needed and is behind, is left out or late.
         node.TimesAll = true;
         RequestTrace? trace = null;
-        Waiting.Until(
+        Eventually.True(
             () =>
             {
                 long begun = Stopwatch.GetTimestamp();
                 RequestTimes times = Nodes.Propose(node, "a 2").Times!;
                 var request = new SlowRequest("test", "set", [], Stopwatch.GetElapsedTime(begun), "ok", "", "", times);
                 traces.Add(new TracedRequest("set", request, begun, default, Nodes.Shard, []));
-                Waiting.Until(() => made.TryDequeue(out trace), "the trace");
+                Eventually.True(() => made.TryDequeue(out trace), "the trace");
                 return members.All(member => trace!.Parts.Any(part => part.Node == member.Name && part.Name == TraceParts.Sync))
                     && trace!.Parts.Max(static part => part.To) < trace.Parts[0].To + 1_000_000_000;
             },
@@ -101,7 +101,7 @@ public sealed class RequestTracesTests
         long now = Stopwatch.GetTimestamp();
         var times = new RequestTimes(new LogIndex(5), now, now + 1000, now + 2000, now + 3000, now + 4000, now + 5000);
         traces.Add(new TracedRequest("set", new SlowRequest("test", "set", [], TimeSpan.FromSeconds(1), "ok", "", "", times), now, default, new ShardId(1), []));
-        RequestTrace trace = await made.Task.WaitAsync(Waiting.Longest);
+        RequestTrace trace = await made.Task.WaitAsync(Eventually.Deadline);
         Assert.Equal(["set", "queue", "log", "sync", "replicate", "apply"], trace.Parts.Select(static part => part.Name));
     }
 }

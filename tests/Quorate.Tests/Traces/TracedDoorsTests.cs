@@ -11,7 +11,6 @@ using Quorate.StateMachines;
 using Quorate.Tests.FrontDoors;
 using Quorate.Tests.FrontDoors.Kafka;
 using Quorate.Tests.FrontDoors.Redis;
-using Quorate.Tests.Node;
 using Quorate.Tests.StateMachines.Streams;
 using Xunit;
 
@@ -48,7 +47,7 @@ public sealed class TracedDoorsTests : IAsyncDisposable
         program.ActivityTraceFlags = ActivityTraceFlags.Recorded;
         await door.Put("b", "2");
         program.Stop();
-        Waiting.Until(() => !_traced.IsEmpty, "the trace");
+        Eventually.True(() => !_traced.IsEmpty, "the trace");
 
         TracedRequest traced = Assert.Single(_traced);
         Assert.Equal(program.TraceId, traced.Parent.TraceId);
@@ -65,7 +64,7 @@ public sealed class TracedDoorsTests : IAsyncDisposable
         http.DefaultRequestHeaders.Add("traceparent", "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01");
         using HttpResponseMessage answer = await http.PostAsJsonAsync(new Uri($"http://{door.Address}/v3/kv/put"), new { key = "YQ==", value = "YQ==" });
         answer.EnsureSuccessStatusCode();
-        Waiting.Until(() => !_traced.IsEmpty, "the trace");
+        Eventually.True(() => !_traced.IsEmpty, "the trace");
 
         TracedRequest traced = Assert.Single(_traced);
         Assert.Equal(("POST /v3/kv/put", "00f067aa0ba902b7"), (traced.Name, traced.Parent.SpanId.ToHexString()));
@@ -83,7 +82,7 @@ public sealed class TracedDoorsTests : IAsyncDisposable
         var client = new DoorClient(keyspace);
         await client.Do("set a 1");
         await client.DoTogether("set a 2", "set b 3");
-        Waiting.Until(() => _traced.Count == 2, "two traces");
+        Eventually.True(() => _traced.Count == 2, "two traces");
         Assert.Equal(
             [
                 "db.system.name=redis db.operation.name=SET db.namespace=0 quorate.keyspace=cache",
@@ -116,7 +115,7 @@ public sealed class TracedDoorsTests : IAsyncDisposable
             to.Int32(1);
             to.String("nobody");
         });
-        Waiting.Until(() => _traced.Count == 3, "three traces");
+        Eventually.True(() => _traced.Count == 3, "three traces");
         Assert.Equal(["Metadata", "Produce orders", "Heartbeat"], _traced.Select(static traced => traced.Name));
         Assert.Equal(
             [
@@ -141,7 +140,7 @@ public sealed class TracedDoorsTests : IAsyncDisposable
             to.Int32(1);
             to.String("nobody");
         });
-        Waiting.Until(() => door.Slow.Recent.After(0).Count > 0, "the request to be noted");
+        Eventually.True(() => door.Slow.Recent.After(0).Count > 0, "the request to be noted");
         SlowRequest noted = Assert.Single(door.Slow.Recent.After(0)).Item;
         Assert.Equal(("kafka", "Heartbeat", "billing", "COORDINATOR_NOT_AVAILABLE"), (noted.Door, noted.Call, System.Text.Encoding.UTF8.GetString(noted.Key), noted.Status));
     }

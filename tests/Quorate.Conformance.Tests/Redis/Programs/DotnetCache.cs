@@ -40,7 +40,7 @@ internal sealed class DotnetCache : RedisProgram
     // answer is true if it looked now, and not before.
     public override void SeeAll()
     {
-        for (var watch = Stopwatch.StartNew(); watch.Elapsed < LongestLook; Thread.Sleep(50))
+        for (var watch = Stopwatch.StartNew(); watch.Elapsed < LongestLook; RealTime.Pass(50))
         {
             if (_nodes!.GetServers().All(static node => node.IsConnected) && _nodes.Configure()) { return; }
         }
@@ -74,7 +74,7 @@ internal sealed class DotnetCache : RedisProgram
                 _log += string.Create(CultureInfo.InvariantCulture, $"{DateTime.UtcNow:mm:ss}, {value}: {e.Message}\n"); // Kept or not.
             }
 
-            await Task.Delay(50);
+            await RealTime.PassAsync(50);
         }
     }
 

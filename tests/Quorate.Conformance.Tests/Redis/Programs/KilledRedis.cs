@@ -86,19 +86,8 @@ public sealed class KilledRedis : IAsyncLifetime
 
     private static bool IsInstalled(RedisProgram program) => Path.Exists(program.Installed);
 
-    private int FindLeader()
-    {
-        for (var watch = Stopwatch.StartNew(); watch.Elapsed.TotalSeconds < Patience; Thread.Sleep(50))
-        {
-            for (int node = 0; node < Nodes; node++)
-            {
-                using RedisClient client = Redis.Connect(node);
-                if (client.Do("INFO replication").Contains("quorate_raft_role:leader", StringComparison.Ordinal)) { return node; }
-            }
-        }
-
-        throw new TimeoutException($"no leader after {Patience} s");
-    }
+    private int FindLeader() =>
+        Redis.Cluster.Servers.IndexOf(Redis.Cluster.LeaderOfAsync("redis").GetAwaiter().GetResult());
 
     private void Kill(int node)
     {
@@ -114,7 +103,7 @@ public sealed class KilledRedis : IAsyncLifetime
     {
         foreach (JobQueue queue in Queues) { queue.Pause(); }
         WaitFor(Queues, static queue => queue.IsDrained);
-        Thread.Sleep(300); // Libraries keep books after a job too.
+        RealTime.Pass(300); // Libraries keep books after a job too.
     }
 
     // Each program must get on, whatever was killed. One that does not is told of by its test; the others go on without it.
@@ -128,7 +117,7 @@ public sealed class KilledRedis : IAsyncLifetime
     private static T[] WaitFor<T>(IEnumerable<T> programs, Predicate<T> isTrue)
     {
         T[] rest = [.. programs];
-        for (var watch = Stopwatch.StartNew(); rest.Length > 0 && watch.Elapsed.TotalSeconds < Patience; Thread.Sleep(50))
+        for (var watch = Stopwatch.StartNew(); rest.Length > 0 && watch.Elapsed.TotalSeconds < Patience; RealTime.Pass(50))
         {
             rest = [.. rest.Where(program => !isTrue(program))];
         }

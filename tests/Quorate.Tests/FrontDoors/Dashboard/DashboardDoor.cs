@@ -17,7 +17,7 @@ namespace Quorate.Tests.FrontDoors.Dashboard;
 /// <summary>A dashboard on a free port, beside the etcd door of a <see cref="FakeNode"/>, and requests to it as they stand on the wire.</summary>
 internal sealed class DashboardDoor : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Patience = Eventually.Deadline;
 
     private readonly DoorHost _host;
     private readonly RpcClient _client;

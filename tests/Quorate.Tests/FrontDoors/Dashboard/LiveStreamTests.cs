@@ -35,7 +35,7 @@ public sealed class LiveStreamTests
         await page.NextAsync();
         source.RoundTrip = 2;
         int looks = source.Looks;
-        while (source.Looks < looks + 3) { await Task.Delay(10, Stop); }
+        await Eventually.TrueAsync(() => source.Looks >= looks + 3);
         source.Now = 2;
         Assert.Equal(("change", """{"a":2,"links":{"n1>n2":{"roundTrip":2}}}"""), await page.NextAsync());
     }
@@ -97,7 +97,7 @@ public sealed class LiveStreamTests
         var source = new Source();
         await using var live = new LiveStream(source);
         await using (var page = new Page(live)) { await page.NextAsync(); }
-        while (source.Watches > 0) { await Task.Delay(10, Stop); }
+        await Eventually.TrueAsync(() => source.Watches == 0);
 
         await using var next = new Page(live);
         Assert.Equal("state", (await next.NextAsync()).Name);

@@ -25,7 +25,7 @@ public sealed class FetchTests : IDisposable
         await producer.CallAsync(3, 1, static to => to.List(["t"], static (each, name) => each.String(name))); // Makes the topic.
         for (int i = 0; i < batchesBefore; i++) { await ProduceAsync(producer); }
         Task<WireReader?> fetching = FetchAsync((batchesBefore + 1) * _batch.Length);
-        await Task.WhenAny(fetching, Task.Delay(100, TestContext.Current.CancellationToken)); // It looks, and begins to wait.
+        await Task.WhenAny(fetching, RealTime.PassAsync(100, TestContext.Current.CancellationToken)); // It looks, and begins to wait.
         Assert.False(fetching.IsCompleted);
         await ProduceAsync(producer);
         WireReader answer = (await fetching.WaitAsync(TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken))!;
@@ -65,8 +65,8 @@ public sealed class FetchTests : IDisposable
                 each.Int32(1); // Too little for a batch; only the first one comes all the same.
             });
         });
-        while (Volatile.Read(ref reads) < 2) { await Task.Delay(10, TestContext.Current.CancellationToken); } // One before it waits, one when it does.
-        await Task.Delay(100, TestContext.Current.CancellationToken);
+        await Eventually.TrueAsync(() => Volatile.Read(ref reads) >= 2); // One before it waits, one when it does.
+        await RealTime.PassAsync(100, TestContext.Current.CancellationToken);
         Assert.Equal((2, false), (Volatile.Read(ref reads), fetching.IsCompleted));
         consumer.Close();
         Assert.Null(await fetching);
@@ -81,12 +81,12 @@ public sealed class FetchTests : IDisposable
         int reads = 0;
         _door.Node.BeforeRead = () => Interlocked.Increment(ref reads);
         Task<WireReader?> fetching = FetchAsync(1);
-        while (Volatile.Read(ref reads) < 2) { await Task.Delay(10, TestContext.Current.CancellationToken); } // One before it waits, one when it does.
+        await Eventually.TrueAsync(() => Volatile.Read(ref reads) >= 2); // One before it waits, one when it does.
 
         var damage = new CorruptFileException("1.table", 0, "a test");
         _door.Node.BeforeRead = () => throw damage;
         _door.Node.Pass(1);
-        while (_door.Node.Damages.IsEmpty) { await Task.Delay(10, TestContext.Current.CancellationToken); }
+        await Eventually.TrueAsync(() => !_door.Node.Damages.IsEmpty);
         _door.Node.BeforeRead = null;
         await ProduceAsync(producer);
         Assert.NotNull(await fetching.WaitAsync(TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken));

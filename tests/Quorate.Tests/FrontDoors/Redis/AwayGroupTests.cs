@@ -103,14 +103,14 @@ public sealed class AwayGroupTests
     {
         (DoorClient here, DoorClient there) = (new(_keyspace), new(_other));
         Task<string> popped = here.Do("BLPOP a 0");
-        while (!_other.Blocked.HasAny) { await Task.Delay(1, TestContext.Current.CancellationToken); }
+        await Eventually.TrueAsync(() => _other.Blocked.HasAny);
         Assert.False(_keyspace.Blocked.HasAny);
         Assert.Equal(":1", await there.Do("RPUSH a x"));
         _other.Changed(0, "a"u8, EventKind.List, "rpush"u8); // As the machine tells its node.
         Assert.Equal("*2 $1 a $1 x", await popped);
 
         Task<string> read = here.Do("XREAD BLOCK 0 STREAMS {a}s $");
-        while (!_other.Blocked.HasAny) { await Task.Delay(1, TestContext.Current.CancellationToken); }
+        await Eventually.TrueAsync(() => _other.Blocked.HasAny);
         await there.Do("XADD {a}s 5-1 f v");
         _other.Changed(0, "{a}s"u8, EventKind.Stream, "xadd"u8);
         Assert.Equal("*1 *2 $4 {a}s *1 *2 $3 5-1 *2 $1 f $1 v", await read);
@@ -132,7 +132,7 @@ public sealed class AwayGroupTests
     [Fact]
     public async Task A_time_that_is_over_is_not_for_ever()
     {
-        _all[3].BeforeRead = static () => Thread.Sleep(20);
+        _all[3].BeforeRead = static () => RealTime.Pass(20);
         Assert.Equal("*-1", await new DoorClient(_keyspace).Do("XREAD BLOCK 1 STREAMS {a}s $").WaitAsync(TimeSpan.FromMinutes(1), TestContext.Current.CancellationToken));
     }
 
@@ -142,11 +142,11 @@ public sealed class AwayGroupTests
     {
         (DoorClient here, DoorClient there) = (new(_keyspace), new(_other));
         Task<string> popped = here.Do("BLPOP d 0"); // Its group is here.
-        while (!_keyspace.Blocked.HasAny) { await Task.Delay(1, TestContext.Current.CancellationToken); }
+        await Eventually.TrueAsync(() => _keyspace.Blocked.HasAny);
         _keyspace.LookForLeft();
         _node.Away.Add(new(4));
         _keyspace.LookForLeft();
-        while (!_other.Blocked.HasAny) { await Task.Delay(1, TestContext.Current.CancellationToken); }
+        await Eventually.TrueAsync(() => _other.Blocked.HasAny);
         await there.Do("RPUSH d x");
         _other.Changed(0, "d"u8, EventKind.List, "rpush"u8);
         Assert.Equal("*2 $1 d $1 x", await popped);
@@ -161,8 +161,8 @@ public sealed class AwayGroupTests
     {
         var client = new DoorClient(_keyspace);
         Task waiting = client.Session.TakeAsync(DoorClient.Words(command)).AsTask();
-        while (!_keyspace.Blocked.HasAny) { await Task.Delay(1, TestContext.Current.CancellationToken); }
-        await Task.Delay(20, TestContext.Current.CancellationToken);
+        await Eventually.TrueAsync(() => _keyspace.Blocked.HasAny);
+        await RealTime.PassAsync(20, TestContext.Current.CancellationToken);
         _node.SendsClientsOn = true;
         _node.Away.Add(new(2));
         _keyspace.LookForLeft();
@@ -179,7 +179,7 @@ public sealed class AwayGroupTests
         var held = new RedisKeyspace(holder, new ShardListeners(), "cache", Catalog.Redis.Id);
         var asking = new PartNode(_all, held) { Away = { new(5) } };
         Task<string> popped = new DoorClient(new RedisKeyspace(asking, new ShardListeners(), "cache", Catalog.Redis.Id)).Do("BLPOP a 0");
-        while (!held.Blocked.HasAny) { await Task.Delay(1, TestContext.Current.CancellationToken); }
+        await Eventually.TrueAsync(() => held.Blocked.HasAny);
         held.LookForLeft();
         holder.Away.Add(new(5));
         held.LookForLeft();
@@ -204,7 +204,7 @@ public sealed class AwayGroupTests
     public async Task Whoever_waits_for_a_key_hears_that_the_keyspace_is_deleted()
     {
         Task<string> popped = new DoorClient(_keyspace).Do("BLPOP d 0");
-        while (!_keyspace.Blocked.HasAny) { await Task.Delay(1, TestContext.Current.CancellationToken); }
+        await Eventually.TrueAsync(() => _keyspace.Blocked.HasAny);
         _all.Delete();
         _keyspace.LookForLeft();
         Assert.StartsWith("-ERR there is no keyspace 'cache'", await popped.WaitAsync(TimeSpan.FromMinutes(1), TestContext.Current.CancellationToken), StringComparison.Ordinal);

@@ -78,7 +78,7 @@ public sealed class SessionTests
         int reads = 0;
         node.BeforeRead = () => Interlocked.Increment(ref reads);
         await client.Do("GET a");
-        while (Volatile.Read(ref reads) < 2) { await Task.Delay(1, TestContext.Current.CancellationToken); } // The door's own look at the settings comes at some time after the first command.
+        await Eventually.TrueAsync(() => Volatile.Read(ref reads) >= 2); // The door's own look at the settings comes at some time after the first command.
         foreach ((string line, ReadKind level) in steps)
         {
             await client.Do(line);

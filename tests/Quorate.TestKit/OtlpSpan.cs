@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Google.Protobuf;
 
-namespace Quorate.Tests.Traces;
+namespace Quorate.TestKit;
 
 /// <summary>A span as a collector reads it, field by field of opentelemetry-proto's trace.proto.</summary>
 public sealed record OtlpSpan(string Trace, string Id, string Parent, string Name, long Kind, long From, long To, long Status, ImmutableSortedDictionary<string, object> Attributes, ImmutableSortedDictionary<string, object> Resource)

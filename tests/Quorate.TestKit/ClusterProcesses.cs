@@ -1,13 +1,15 @@
 using System.Collections.Immutable;
-using System.Diagnostics;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
 
-namespace Quorate.Conformance.Tests;
+namespace Quorate.TestKit;
 
 /// <summary>A cluster of real processes on loopback, in a directory that is deleted with it.</summary>
-internal sealed class ClusterProcesses : IDisposable
+public sealed class ClusterProcesses : IDisposable
 {
+    // Short, because the server that is asked may be paused.
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(2);
+
     public ClusterProcesses(int count, params string[] extraArguments)
         : this(count, "etcd", Directory.CreateTempSubdirectory("quorate-conformance-").FullName, extraArguments)
     {
@@ -62,36 +64,53 @@ internal sealed class ClusterProcesses : IDisposable
 
     public string DataDirectoryOf(int server) => Path.Combine(DataDirectory, $"n{server}");
 
-    /// <summary>The server that the others take for the leader.</summary>
+    /// <summary>The leader of the keyspace <c>default</c>. Other keyspaces have leaders of their own.</summary>
     public Task<ServerProcess> FindLeaderAsync() => FindLeaderAsync(Servers);
 
     /// <inheritdoc cref="FindLeaderAsync()"/>
-    public static async Task<ServerProcess> FindLeaderAsync(IReadOnlyCollection<ServerProcess> servers)
+    public static Task<ServerProcess> FindLeaderAsync(IReadOnlyCollection<ServerProcess> servers) =>
+        FindAsync(servers, "default", static async client =>
+        {
+            StatusResponse status = await client.CallAsync(Rpcs.Status, new StatusRequest(), CallTimeout);
+            return status.Leader == status.Header.MemberId && status.Leader != 0;
+        });
+
+    /// <summary>The leader of a keyspace of any kind; of its first shard, if it has several.</summary>
+    public Task<ServerProcess> LeaderOfAsync(string keyspace) => FindAsync(Servers, keyspace, async client =>
     {
-        for (var watch = Stopwatch.StartNew(); watch.Elapsed < TimeSpan.FromMinutes(1); await Task.Delay(50))
+        KeyspaceListResponse list = await client.CallAsync(Rpcs.KeyspaceList, new KeyspaceListRequest(), CallTimeout);
+        return list.Keyspaces.Any(one => one.Name == keyspace && one.Leader == list.Header.MemberId);
+    });
+
+    public void Dispose()
+    {
+        foreach (ServerProcess server in Servers) { server.Dispose(); }
+        Directory.Delete(DataDirectory, recursive: true);
+    }
+
+    private static async Task<ServerProcess> FindAsync(
+        IReadOnlyCollection<ServerProcess> servers, string keyspace, Func<RpcClient, Task<bool>> isLeader)
+    {
+        ServerProcess? leader = null;
+        await Eventually.TrueAsync(async () => (leader = await AskAllAsync()) is not null, $"a leader of {keyspace}");
+        return leader!;
+
+        async Task<ServerProcess?> AskAllAsync()
         {
             foreach (ServerProcess server in servers.Where(static server => server.IsRunning))
             {
                 using var client = new RpcClient([server.Endpoint]);
                 try
                 {
-                    StatusResponse status = await client.CallAsync(Rpcs.Status, new StatusRequest(), TimeSpan.FromSeconds(2));
-                    if (status.Leader == status.Header.MemberId && status.Leader != 0) { return server; }
+                    if (await isLeader(client)) { return server; }
                 }
                 catch (RpcFailure)
                 {
                     // It is starting, or going down; the next one may know.
                 }
             }
+
+            return null;
         }
-
-        throw new InvalidOperationException(
-            "no leader after a minute\n" + string.Join('\n', servers.Select(static server => server.Name + ":\n" + server.Log)));
-    }
-
-    public void Dispose()
-    {
-        foreach (ServerProcess server in Servers) { server.Dispose(); }
-        Directory.Delete(DataDirectory, recursive: true);
     }
 }

@@ -2,10 +2,10 @@ using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using Xunit;
 
-namespace Quorate.Client.Tests;
+namespace Quorate.TestKit;
 
 /// <summary>Compares documents with code that compiles.</summary>
-internal static partial class Documents
+public static partial class Documents
 {
     /// <summary>Every block of C# in a document stands in a file, Snippets.cs beside the test if no other is named; whatever its indentation.</summary>
     public static void AreCompiled(string document, int atLeast, string source = "Snippets.cs", [CallerFilePath] string test = "")

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
@@ -5,17 +6,21 @@ using System.Text;
 using System.Text.Json;
 using Xunit;
 
-namespace Quorate.Conformance.Tests;
+namespace Quorate.TestKit;
 
 /// <summary>One server: the real binary in a process of its own, started with etcd's flags.</summary>
-internal sealed class ServerProcess : IDisposable
+public sealed class ServerProcess : IDisposable
 {
     private const int LeastPort = 24_000;
     private const int Blocks = 16;
     private const int Ports = 500; // In a block.
+    private const int RecentLines = 40;
 
     // Test processes run side by side: each has a block to itself for as long as it listens at its first port. Else one would give away what a server of another listens at again soon.
     private static readonly TcpListener Block = TakeBlock();
+
+    // Servers that were started and not yet disposed of.
+    private static readonly ConcurrentDictionary<ServerProcess, bool> InUse = new();
 
     private static int _lastPort;
 
@@ -107,6 +112,12 @@ internal sealed class ServerProcess : IDisposable
         Path.Combine(directory, "dev.json"),
         JsonSerializer.Serialize(FreePorts(4 * nodes).Chunk(4).Select(static four => new { client = four[0], peer = four[1], redis = four[2], kafka = four[3] })));
 
+    /// <summary>The end of the log of every server that a test is using, for the message of a failure.</summary>
+    public static string RecentLogs() => string.Concat(
+        from server in InUse.Keys
+        orderby server.Name, server.ClientPort
+        select $"--- {server.Name}\n{string.Join('\n', server.Log.Split('\n').TakeLast(RecentLines))}\n");
+
     public void Start()
     {
         Assert.False(IsRunning, $"{Name} runs already");
@@ -117,6 +128,7 @@ internal sealed class ServerProcess : IDisposable
         _isReady = false;
         _process?.Dispose();
         _process = Launch(start);
+        InUse[this] = true;
         _process.OutputDataReceived += Take;
         _process.ErrorDataReceived += Take;
         _process.BeginOutputReadLine();
@@ -148,13 +160,8 @@ internal sealed class ServerProcess : IDisposable
     }
 
     /// <summary>Waits until it has printed a text behind a place in its log.</summary>
-    public void WaitForLog(string text, int from = 0, int seconds = 60)
-    {
-        for (var watch = Stopwatch.StartNew(); !Log[from..].Contains(text, StringComparison.Ordinal); Thread.Sleep(10))
-        {
-            Assert.True(watch.Elapsed.TotalSeconds < seconds, $"{Name} did not say '{text}' within {seconds} s:\n{Log}");
-        }
-    }
+    public void WaitForLog(string text, int from = 0) =>
+        Eventually.True(() => Log[from..].Contains(text, StringComparison.Ordinal), $"{Name} to log '{text}'");
 
     /// <summary>Memory it holds, in bytes.</summary>
     public long ResidentBytes
@@ -173,13 +180,10 @@ internal sealed class ServerProcess : IDisposable
         Assert.Equal(0, WaitForExit());
     }
 
-    public void WaitUntilReady(int seconds = 120)
+    public void WaitUntilReady()
     {
-        for (var watch = Stopwatch.StartNew(); !_isReady; Thread.Sleep(10))
-        {
-            Assert.True(IsRunning, $"{Name} ended with {(_process is { HasExited: true } ? ExitCode : -1)}:\n{Log}");
-            Assert.True(watch.Elapsed.TotalSeconds < seconds, $"{Name} is not ready after {seconds} s:\n{Log}");
-        }
+        Eventually.True(() => _isReady || !IsRunning, $"{Name} to become ready");
+        Assert.True(_isReady, $"{Name} ended with {(_process is { HasExited: true } ? ExitCode : -1)}:\n{Log}");
     }
 
     /// <summary>SIGKILL: nothing of it runs any more when this returns.</summary>
@@ -194,15 +198,16 @@ internal sealed class ServerProcess : IDisposable
         Tool.Run("/bin/kill", [$"-{name}", ProcessId.ToString(System.Globalization.CultureInfo.InvariantCulture)]).Succeeded();
 
     /// <summary>Waits for its end and gives its exit code.</summary>
-    public int WaitForExit(int seconds = 60)
+    public int WaitForExit()
     {
-        Assert.True(_process!.WaitForExit(TimeSpan.FromSeconds(seconds)), $"{Name} did not end within {seconds} s:\n{Log}");
+        Assert.True(_process!.WaitForExit(Eventually.Deadline), $"{Name} did not end:\n{Log}");
         _process.WaitForExit(); // The last of its output too.
         return ExitCode;
     }
 
     public void Dispose()
     {
+        InUse.TryRemove(this, out _);
         if (IsRunning) { Kill(); }
         _process?.Dispose();
     }

@@ -1,7 +1,7 @@
-namespace Quorate.Client.Tests;
+namespace Quorate.TestKit;
 
 /// <summary>A clock that a test moves. Timers fire within <see cref="Advance"/>, in the order of their times.</summary>
-internal sealed class FakeTime : TimeProvider
+public sealed class FakeTime : TimeProvider
 {
     private readonly Lock _gate = new();
     private readonly List<Timer> _timers = [];
@@ -50,7 +50,8 @@ internal sealed class FakeTime : TimeProvider
                 }
 
                 _now = next.Due > _now ? next.Due : _now;
-                _timers.Remove(next);
+                if (next.Period > TimeSpan.Zero) { next.Due += next.Period; }
+                else { _timers.Remove(next); }
             }
 
             next.Fire();
@@ -64,10 +65,11 @@ internal sealed class FakeTime : TimeProvider
         return timer;
     }
 
-    // Nothing here uses a period.
     private sealed class Timer(FakeTime time, TimerCallback callback, object? state) : ITimer
     {
-        public TimeSpan Due { get; private set; }
+        public TimeSpan Due { get; set; }
+
+        public TimeSpan Period { get; private set; }
 
         public void Fire() => callback(state);
 
@@ -77,7 +79,7 @@ internal sealed class FakeTime : TimeProvider
             {
                 time._timers.Remove(this);
                 if (dueTime == Timeout.InfiniteTimeSpan) { return true; }
-                Due = time._now + dueTime;
+                (Due, Period) = (time._now + dueTime, period);
                 time._timers.Add(this);
                 return true;
             }

@@ -2,10 +2,10 @@ using System.Diagnostics;
 using System.Text;
 using Xunit;
 
-namespace Quorate.Conformance.Tests;
+namespace Quorate.TestKit;
 
 /// <summary>A program that runs on while a test goes on.</summary>
-internal sealed class RunningTool : IDisposable
+public sealed class RunningTool : IDisposable
 {
     private readonly Process _process;
     private readonly StringBuilder _output = new();
@@ -41,8 +41,7 @@ internal sealed class RunningTool : IDisposable
     /// <summary>Waits until it has printed that many lines, and returns them.</summary>
     public string[] WaitForLines(int count)
     {
-        Assert.True(
-            SpinWait.SpinUntil(() => Output.Count(static c => c == '\n') >= count, TimeSpan.FromMinutes(2)), $"only '{Output}' and '{Error}'");
+        Eventually.True(() => Output.Count(static c => c == '\n') >= count, $"{count} lines", () => Output + Error);
         return Output.Split('\n');
     }
 
@@ -56,7 +55,7 @@ internal sealed class RunningTool : IDisposable
 
     public int WaitForExit()
     {
-        Assert.True(_process.WaitForExit(TimeSpan.FromMinutes(2)), $"still runs: '{Output}' and '{Error}'");
+        Assert.True(_process.WaitForExit(Eventually.Deadline), $"still runs: '{Output}' and '{Error}'");
         _process.WaitForExit(); // For the rest of its output.
         return _process.ExitCode;
     }
@@ -66,7 +65,7 @@ internal sealed class RunningTool : IDisposable
         if (!_process.HasExited)
         {
             _process.Kill(entireProcessTree: true);
-            _process.WaitForExit(TimeSpan.FromMinutes(1)); // Else it holds its files and ports for a moment yet.
+            _process.WaitForExit(Eventually.Deadline); // Else it holds its files and ports for a moment yet.
         }
 
         _process.Dispose();

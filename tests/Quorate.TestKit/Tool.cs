@@ -2,10 +2,10 @@ using System.Diagnostics;
 using System.Globalization;
 using Xunit;
 
-namespace Quorate.Conformance.Tests;
+namespace Quorate.TestKit;
 
 /// <summary>A program that somebody else wrote, run once.</summary>
-internal static class Tool
+public static class Tool
 {
     /// <summary>What a run printed, and its exit code.</summary>
     public sealed record Result(int ExitCode, string Output, string Error)

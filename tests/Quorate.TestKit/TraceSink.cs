@@ -6,7 +6,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.Logging;
 
-namespace Quorate.Tests.Traces;
+namespace Quorate.TestKit;
 
 /// <summary>A collector on loopback that keeps the spans that it is sent.</summary>
 public sealed class TraceSink : IAsyncDisposable

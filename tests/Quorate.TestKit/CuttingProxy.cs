@@ -1,10 +1,10 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace Quorate.Conformance.Tests;
+namespace Quorate.TestKit;
 
 /// <summary>Stands between a client and a server. It can hold back the server's answers, and cut all connections.</summary>
-internal sealed class CuttingProxy : IDisposable
+public sealed class CuttingProxy : IDisposable
 {
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
     private readonly CancellationTokenSource _stop = new();

@@ -1,10 +1,10 @@
 using System.Buffers.Binary;
 using System.Text;
 
-namespace Quorate.Tests.FrontDoors;
+namespace Quorate.TestKit;
 
 /// <summary>HTTP/2 by hand, for what no client library would send.</summary>
-internal static class Http2Bytes
+public static class Http2Bytes
 {
     public static byte[] Preface => Encoding.ASCII.GetBytes("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
 
