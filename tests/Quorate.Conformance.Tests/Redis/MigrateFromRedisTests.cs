@@ -45,7 +45,7 @@ public sealed class MigrateFromRedisTests
                     quorate.Cluster.StartAll();
                     break;
                 case 3500:
-                    (await quorate.Cluster.FindLeaderAsync()).Kill();
+                    (await quorate.Cluster.LeaderOfAsync("redis")).Kill();
                     break;
                 case 4500:
                     source.Do("CLIENT", "KILL", "TYPE", "replica");

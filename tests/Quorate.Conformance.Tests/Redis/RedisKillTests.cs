@@ -23,7 +23,7 @@ public sealed class RedisKillTests(ITestOutputHelper output)
         {
             int target = (round + 1) * Writes / Kills;
             await Eventually.TrueAsync(() => acknowledged.Count >= target);
-            ServerProcess leader = await redis.Cluster.FindLeaderAsync();
+            ServerProcess leader = await redis.Cluster.LeaderOfAsync("redis");
             leader.Kill();
             leader.Start();
             leader.WaitUntilReady();
