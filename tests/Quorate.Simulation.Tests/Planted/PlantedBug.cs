@@ -41,6 +41,12 @@ internal sealed record PlantedBug(string Name, int Catalogue, params ImmutableAr
     /// <summary>The test that catches it, if no simulated run can.</summary>
     public OtherTest? Test { get; init; }
 
+    /// <summary>
+    /// True if the bug makes the code loop or wait forever. Only then does a timeout count as catching it: a slow
+    /// machine causes timeouts too.
+    /// </summary>
+    public bool Hangs { get; init; }
+
     /// <summary>The project that is compiled anew, "Quorate.Raft" say.</summary>
     public string Project => Edits.Select(edit => edit.File.Split('/')[1]).Distinct().Single();
 

@@ -66,7 +66,12 @@ internal sealed class PlantedHunt
             IsBackground = true,
         };
         thread.Start();
-        if (!thread.Join(Longest)) { caught = (nameof(SimNet.Liveness), $"seed {seed} does not end: it goes round in circles"); }
+        if (!thread.Join(Longest))
+        {
+            if (!bug.Hangs) { return TimedOut(bug, $"seed {seed}"); }
+            caught = (nameof(SimNet.Liveness), $"seed {seed} does not end: it goes round in circles");
+        }
+
         if (failure is not null) { return PlantedOutcome.Missed(bug, failure.ToString()); }
         if (caught is not { } found) { return PlantedOutcome.Missed(bug, $"no net caught it in {bug.Seeds} seeds of {bug.Scenario} from {bug.From} on"); }
         string? otherwise = WithoutBug(bug.Scenario, seed);
@@ -84,10 +89,15 @@ internal sealed class PlantedHunt
         if (TestProcess.OutputOf(test.Assembly) is null) { return PlantedOutcome.Missed(bug, $"{test.Assembly} is not built") with { IsUntried = true }; }
         string? otherwise = _testWithoutBug.GetOrAdd(test, known => new(() => TestProcess.Run(known, bug.Project, null))).Value;
         if (otherwise is not null) { return PlantedOutcome.Missed(bug, $"{test.Method} fails without it too: {otherwise}"); }
-        return TestProcess.Run(test, bug.Project, ProductSources.Compile(bug)) is { } failure
+        string? failure = TestProcess.Run(test, bug.Project, ProductSources.Compile(bug));
+        if (failure == TestProcess.TimedOut && !bug.Hangs) { return TimedOut(bug, test.Method); }
+        return failure is not null
             ? new(bug, $"{test.Method.Split('.')[^1]} (a test of its own: {test.Reason})", 0, failure)
             : PlantedOutcome.Missed(bug, $"{test.Method} does not catch it");
     }
+
+    private static PlantedOutcome TimedOut(PlantedBug bug, string what) =>
+        PlantedOutcome.Missed(bug, $"{what} timed out, and the bug is not declared to hang");
 }
 
 /// <summary>What became of a planted bug.</summary>

@@ -8,8 +8,13 @@ namespace Quorate.Simulation.Tests.Planted;
 /// </summary>
 internal static class TestProcess
 {
+    /// <summary>What <see cref="Run(OtherTest, string, byte[])"/> returns for a test that did not end.</summary>
+    public const string TimedOut = "it does not end";
+
     private const string ThisProject = "Quorate.Simulation.Tests";
-    private static readonly TimeSpan Longest = TimeSpan.FromMinutes(2);
+
+    // Longer than any wait within a test, so that a test can report its own failure.
+    private static readonly TimeSpan Longest = TimeSpan.FromMinutes(3);
 
     /// <summary>Runs a test.</summary>
     /// <param name="test">The test.</param>
@@ -42,7 +47,7 @@ internal static class TestProcess
         if (!process.WaitForExit(Longest))
         {
             process.Kill(entireProcessTree: true);
-            return "it does not end";
+            return TimedOut;
         }
 
         bool hasRun = said.Result.Contains("Total: ", StringComparison.Ordinal) && !said.Result.Contains("Total: 0", StringComparison.Ordinal);
