@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using System.Threading.RateLimiting;
 using Microsoft.AspNetCore.Builder;
@@ -50,20 +49,28 @@ public sealed class RateLimitTests(Members members)
     public async Task A_window_lasts_until_its_end()
     {
         var length = TimeSpan.FromSeconds(5);
-        await using Instance app = await StartAsync(members.ConnectionString, "whole", 1000, length);
-        using var limiter = new ClusterRateLimiter(app.Services.GetRequiredService<SharedLimits>(), "whole", 1000, length, LimitWithoutCluster.Reject);
-        long start = Stopwatch.GetTimestamp();
+        var time = new FakeTime();
+        await using Instance app = await Instance.StartAsync(
+            members.ConnectionString, "whole", (builder, _) => builder.Services.AddSingleton<TimeProvider>(time));
+        SharedLimits limits = app.Services.GetRequiredService<SharedLimits>();
+        using var limiter = new ClusterRateLimiter(limits, "whole", 1000, length, LimitWithoutCluster.Reject);
         using RateLimitLease first = await limiter.AcquireAsync();
         Assert.True(first.IsAcquired);
-        await RealTime.PassAsync(TimeSpan.FromSeconds(4.2));
+
+        // The store rounds down, so in the last second of the window it reports that no time is left.
+        await Eventually.TrueAsync(async () =>
+            await members.Client.Kv.GetAsync($"{limits.Space.Prefix}limits/v1/whole") is not { } window
+            || await members.Client.Leases.FindAsync(window.LeaseId) is not { Left.Ticks: > 0 });
+        time.Advance(TimeSpan.FromSeconds(4.2));
         for (int i = 0; i < 100; i++)
         {
             using RateLimitLease next = await limiter.AcquireAsync();
-            TimeSpan? idle = limiter.IdleDuration;
-            if (Stopwatch.GetElapsedTime(start) >= length) { break; }
             Assert.True(next.IsAcquired);
-            Assert.Null(idle);
+            Assert.Null(limiter.IdleDuration);
         }
+
+        time.Advance(length);
+        Assert.NotNull(limiter.IdleDuration);
     }
 
     private static async Task<Instance> StartAsync(
