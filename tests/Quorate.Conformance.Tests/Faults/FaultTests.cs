@@ -25,11 +25,14 @@ public sealed class FaultTests(ITestOutputHelper output)
     // is what takes long. A fault that has no effect fails the test.
     [Theory]
     [MemberData(nameof(Kinds))]
-    public Task Promises_hold_under_faults_of(string kind) => DemandAsync(new FaultRoundOptions
+    public async Task Promises_hold_under_faults_of(string kind)
     {
-        Seed = 1,
-        Faults = [.. RealFaults.All.Where(fault => fault.Kind == kind && IsAvailable(fault))],
-    });
+        ILookup<bool, RealFault> possible = RealFaults.All.Where(fault => fault.Kind == kind)
+            .ToLookup(static fault => fault.Unavailable is null);
+        await DemandAsync(new FaultRoundOptions { Seed = 1, Faults = [.. possible[true]] });
+        string[] untried = [.. possible[false].Select(static fault => $"{fault}: {fault.Unavailable}")];
+        Assert.SkipWhen(untried.Length > 0, $"This machine cannot inject {string.Join("; ", untried)}");
+    }
 
     // Goal: the same under several at once, for which nobody has thought of a test.
     [Fact]
@@ -113,12 +116,6 @@ public sealed class FaultTests(ITestOutputHelper output)
 
     /// <summary>What a run was told by the environment.</summary>
     internal static string? Variable(string name) => Environment.GetEnvironmentVariable(Variables + name) is { Length: > 0 } value ? value : null;
-
-    private bool IsAvailable(RealFault fault)
-    {
-        if (fault.Unavailable is { } reason) { output.WriteLine($"without {fault}: {reason}"); }
-        return fault.Unavailable is null;
-    }
 
     private async Task DemandAsync(FaultRoundOptions options, params IEnumerable<string> rows)
     {
