@@ -42,6 +42,11 @@ public static class FeatureLevel
     /// <summary>A group of a spread keyspace may give a part of its slots to a new one.</summary>
     public const int Splits = 10;
 
+    /// <summary>
+    /// The members of a Redis keyspace register their subscriptions in its log and ask each other about their clients.
+    /// </summary>
+    public const int OneRedis = 11;
+
     /// <summary>This build's.</summary>
-    public const int Newest = Splits;
+    public const int Newest = OneRedis;
 }

@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Replication;
 
 namespace Quorate.Node;
 
@@ -19,4 +20,9 @@ public interface IShardCalls
     /// <summary>Finds a member that shows the shard, and has it answer.</summary>
     /// <returns>As of a command; null: this node shows the shard by now, and nothing has happened.</returns>
     ValueTask<ProposeResult?> AskAsync(ShardQuestion question, CancellationToken cancellationToken = default);
+
+    /// <summary>Asks one particular member, once.</summary>
+    /// <returns>NoShard if the member cannot be reached or does not serve the shard, and nothing happened.</returns>
+    ValueTask<ProposeResult> AskMemberAsync(NodeId member, ShardQuestion question, CancellationToken stop) =>
+        new(new ProposeResult(RequestOutcome.NoShard, default));
 }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Quorate.Core;
 using Quorate.StateMachines.Structures;
 
 namespace Quorate.FrontDoors.Redis;
@@ -53,13 +54,33 @@ internal sealed class AccessLog
     /// <summary>Notes a refusal.</summary>
     public void Add(string user, AccessDenial denial, RedisSession session)
     {
+        lock (_gate) { Add(new Line(user, denial, Environment.TickCount64, Count: 1, session.Describe())); }
+    }
+
+    /// <summary>Merges the logs of the members, for a client's ACL LOG.</summary>
+    public static async ValueTask<AccessLog> GatherAsync(RedisSession session, Arguments words)
+    {
+        var parts = await session.Keyspace.Members.GatherAsync(session, words).ConfigureAwait(false);
+        var merged = new AccessLog { _most = session.Keyspace.Access.Log._most };
+        foreach (Line line in parts.SelectMany(ReadPart).OrderBy(static line => line.Time)) { merged.Add(line); }
+        return merged;
+    }
+
+    /// <summary>Writes this member's entries for <see cref="GatherAsync"/>, oldest first.</summary>
+    public void WritePart(ByteWriter to)
+    {
         lock (_gate)
         {
-            long now = Environment.TickCount64;
-            Line? known = _lines.FirstOrDefault(line => line.User == user && now - line.Time < Together && line.Denial with { Place = 0 } == denial with { Place = 0 });
-            if (known is not null) { _lines.Remove(known); }
-            _lines.AddFirst(new Line(user, denial, now, (known?.Count ?? 0) + 1, session.Describe()));
-            Trim();
+            foreach (Line line in _lines.Reverse())
+            {
+                to.Text(line.User);
+                to.U8((byte)line.Denial.Reason);
+                to.Text(line.Denial.Object);
+                to.U8((byte)line.Denial.Context);
+                to.VarInt(Environment.TickCount64 - line.Time);
+                to.VarUInt((ulong)line.Count);
+                to.Text(line.Client);
+            }
         }
     }
 
@@ -104,6 +125,29 @@ internal sealed class AccessLog
             reply.Bulk("client-info"u8);
             reply.Bulk(Encoding.Latin1.GetBytes(line.Client));
         }
+    }
+
+    private static List<Line> ReadPart(ReadOnlyMemory<byte> part)
+    {
+        var lines = new List<Line>();
+        long now = Environment.TickCount64;
+        for (var reader = new ByteReader(part.Span); reader.Remaining > 0;)
+        {
+            string user = reader.Text();
+            var denial = new AccessDenial((AccessReason)reader.U8(), reader.Text(), 0, (CommandContext)reader.U8());
+            lines.Add(new(user, denial, now - reader.VarInt(), reader.Count(int.MaxValue), reader.Text()));
+        }
+
+        return lines;
+    }
+
+    private void Add(Line added)
+    {
+        Line? known = _lines.FirstOrDefault(line => line.User == added.User && added.Time - line.Time < Together &&
+            line.Denial with { Place = 0 } == added.Denial with { Place = 0 });
+        if (known is not null) { _lines.Remove(known); }
+        _lines.AddFirst(added with { Count = added.Count + (known?.Count ?? 0) });
+        Trim();
     }
 
     private void Trim()

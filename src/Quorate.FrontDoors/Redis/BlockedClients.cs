@@ -15,6 +15,7 @@ internal sealed class BlockedClients(Background background)
     private readonly Dictionary<(int Database, string Key), LinkedList<Waiter>> _waiters = [];
     private readonly Queue<Waiter> _woken = [];
     private readonly HashSet<Waiter> _trying = [];
+    private readonly Dictionary<long, Waiter> _byClient = [];
     private bool _isCalling;
     private volatile int _count;
     private volatile int _tryingCount;
@@ -52,6 +53,21 @@ internal sealed class BlockedClients(Background background)
         }
 
         return waiter;
+    }
+
+    /// <summary>Lets CLIENT UNBLOCK find a waiter by the id of its client, which may be another member's.</summary>
+    public void Name(Waiter waiter, long clientId)
+    {
+        lock (_gate) { _byClient[waiter.ClientId = clientId] = waiter; }
+    }
+
+    /// <summary>Ends the wait of a client, as CLIENT UNBLOCK does. Returns false if it does not wait here.</summary>
+    public bool TryUnblock(long clientId, bool isError)
+    {
+        Waiter? waiter;
+        lock (_gate) { _byClient.Remove(clientId, out waiter); }
+        waiter?.Unblock(isError ? "UNBLOCKED client unblocked via CLIENT UNBLOCK" : "");
+        return waiter is not null;
     }
 
     /// <summary>Something has happened to a key.</summary>
@@ -164,6 +180,7 @@ internal sealed class BlockedClients(Background background)
         lock (_gate)
         {
             _count--;
+            if (_byClient.GetValueOrDefault(waiter.ClientId) == waiter) { _byClient.Remove(waiter.ClientId); }
             foreach (((int Database, string Key) place, LinkedListNode<Waiter> node) in waiter.Places)
             {
                 LinkedList<Waiter> queue = node.List!;
@@ -185,6 +202,9 @@ internal sealed class BlockedClients(Background background)
 
         /// <summary>Where it stands.</summary>
         public List<((int Database, string Key) Place, LinkedListNode<Waiter> Node)> Places { get; } = [];
+
+        /// <summary>The id of its client; 0 until it is named. Under the owner's lock.</summary>
+        public long ClientId { get; set; }
 
         /// <summary>True if all who wait with it may have the same.</summary>
         public bool SharesAll => sharesAll;

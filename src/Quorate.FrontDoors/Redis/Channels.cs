@@ -4,21 +4,9 @@ using Quorate.StateMachines.Structures;
 
 namespace Quorate.FrontDoors.Redis;
 
-/// <summary>The three kinds of subscriptions.</summary>
-internal enum ChannelKind
-{
-    /// <summary>SUBSCRIBE: one channel.</summary>
-    Exact,
-
-    /// <summary>PSUBSCRIBE: all channels that match.</summary>
-    Pattern,
-
-    /// <summary>SSUBSCRIBE: one channel of its own space of names.</summary>
-    Sharded,
-}
-
 /// <summary>Who listens to which channels on this node. Names are bytes: here each is a character.</summary>
-internal sealed class Channels
+/// <param name="changed">Called, outside the lock, when the number of subscribers of a name has changed.</param>
+internal sealed class Channels(Action<ChannelKind, string> changed) : ISubscriptions
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<string, List<RedisSession>>[] _listeners = [new(StringComparer.Ordinal), new(StringComparer.Ordinal), new(StringComparer.Ordinal)];
@@ -27,10 +15,14 @@ internal sealed class Channels
     /// <summary>True if anybody listens to anything.</summary>
     public bool HasAny => _count > 0;
 
-    /// <summary>Channels or patterns of a kind that somebody listens to.</summary>
-    public int Count(ChannelKind kind)
+    /// <inheritdoc/>
+    public long CountSubscribers(ChannelKind kind, ReadOnlySpan<byte> name) =>
+        CountSubscribers(kind, Encoding.Latin1.GetString(name));
+
+    /// <summary>How many clients of this member subscribe to a name.</summary>
+    public int CountSubscribers(ChannelKind kind, string name)
     {
-        lock (_gate) { return _listeners[(int)kind].Count; }
+        lock (_gate) { return _listeners[(int)kind].GetValueOrDefault(name)?.Count ?? 0; }
     }
 
     /// <summary>Adds a listener.</summary>
@@ -43,6 +35,8 @@ internal sealed class Channels
             listeners.Add(session);
             _count++;
         }
+
+        changed(kind, name);
     }
 
     /// <summary>Removes a listener.</summary>
@@ -55,12 +49,30 @@ internal sealed class Channels
             _count--;
             if (listeners.Count == 0) { all.Remove(name); }
         }
+
+        changed(kind, name);
     }
 
-    /// <summary>Names that somebody listens to, with how many do.</summary>
-    public List<(string Name, int Listeners)> List(ChannelKind kind)
+    /// <summary>Removes all subscriptions of some clients.</summary>
+    public void RemoveAll(HashSet<RedisSession> sessions)
     {
-        lock (_gate) { return [.. _listeners[(int)kind].Select(static pair => (pair.Key, pair.Value.Count))]; }
+        (ChannelKind Kind, string Name, RedisSession Session)[] found;
+        lock (_gate)
+        {
+            found =
+            [
+                .. _listeners.SelectMany((names, kind) => names.SelectMany(name =>
+                    name.Value.Where(sessions.Contains).Select(session => ((ChannelKind)kind, name.Key, session)))),
+            ];
+        }
+
+        foreach ((ChannelKind kind, string name, RedisSession session) in found) { Remove(kind, name, session); }
+    }
+
+    /// <inheritdoc/>
+    public IReadOnlyCollection<string> Names(ChannelKind kind)
+    {
+        lock (_gate) { return [.. _listeners[(int)kind].Keys]; }
     }
 
     /// <summary>Who listens to something that a condition holds for.</summary>

@@ -25,6 +25,9 @@ internal enum GroupQuestion : byte
 
     /// <summary>How much there is. Gets <see cref="KeyspaceFigures"/>.</summary>
     Count = 5,
+
+    /// <summary><see cref="Wait"/> for a client that CLIENT UNBLOCK can find: client id u64 | the same body.</summary>
+    WaitAsClient = 6,
 }
 
 /// <summary>Answers questions about groups that this node has: to its own sessions, and to the doors of members that lack them.</summary>
@@ -44,7 +47,12 @@ internal static class GroupDesk
         try
         {
             if (question == GroupQuestion.Run) { return await RunAsync(node, keyspace, group, body).ConfigureAwait(false); }
-            if (question == GroupQuestion.Wait) { return await WaitAsync(node, keyspace, group, body, stop).ConfigureAwait(false); }
+            if (question is GroupQuestion.Wait or GroupQuestion.WaitAsClient)
+            {
+                (long clientId, int length) = question == GroupQuestion.Wait ? (0, 0) : ReadClientId(body.Span);
+                return await WaitAsync(node, keyspace, group, body[length..], clientId, stop).ConfigureAwait(false);
+            }
+
             ReadResult read = await node.ReadAsync(group, ReadLevel.Linearizable, CancellationToken.None).ConfigureAwait(false);
             if (read.View is not { } view) { return new(read.Outcome, default); }
             using (view) { return new(RequestOutcome.Done, Look(question, body, view, read.Clock)); }
@@ -75,7 +83,9 @@ internal static class GroupDesk
     }
 
     // He stands in the queue of this node, behind and before clients who have come here.
-    private static async ValueTask<ProposeResult> WaitAsync(INodeClient node, RedisKeyspace keyspace, ShardId group, ReadOnlyMemory<byte> body, CancellationToken stop)
+    private static async ValueTask<ProposeResult> WaitAsync(
+        INodeClient node, RedisKeyspace keyspace, ShardId group, ReadOnlyMemory<byte> body, long clientId,
+        CancellationToken stop)
     {
         if (!TryReadWait(body, out long left, out int database, out int protocol, out Arguments words, out int length)) { return new(RequestOutcome.NoShard, default); }
         CommandSpec spec = CommandTable.Resolve(words)!;
@@ -93,8 +103,18 @@ internal static class GroupDesk
 
             // The group has left, or is about to: nobody here would hear what comes. What the node is asked to do all the same others do, so its answers do not tell.
             if (!node.Shows(group)) { return new(RequestOutcome.NoShard, default); }
+            if (clientId != 0) { keyspace.Blocked.Name(waiter, clientId); }
             await waiter.WaitAsync(TimeSpan.FromMilliseconds(Math.Min(rest, int.MaxValue)), stop).ConfigureAwait(false);
+            if (waiter.Reason is not { } reason) { continue; }
+            if (reason.Length > 0) { reply = System.Text.Encoding.ASCII.GetBytes($"-{reason}\r\n"); }
+            return new(RequestOutcome.Done, (byte[])[result.Reply.Span[0], .. reply.Span]);
         }
+    }
+
+    private static (long ClientId, int Length) ReadClientId(ReadOnlySpan<byte> body)
+    {
+        var reader = new ByteReader(body);
+        return ((long)reader.U64(), reader.Offset);
     }
 
     private static bool TryReadWait(ReadOnlyMemory<byte> body, out long left, out int database, out int protocol, out Arguments words, out int length)

@@ -62,7 +62,8 @@ internal sealed class GroupNode(INodeClient node) : INodeClient
         var bytes = new ByteWriter(1 + body.Length);
         bytes.U8((byte)question);
         bytes.Raw(body.Span);
-        bool changesNothing = question == GroupQuestion.Run ? ViewBatch.Of(body) is not null : question != GroupQuestion.Wait;
+        bool changesNothing = question == GroupQuestion.Run ? ViewBatch.Of(body) is not null
+            : question is not (GroupQuestion.Wait or GroupQuestion.WaitAsClient);
         for (int search = 1; ; search++)
         {
             ProposeResult? answer = await node.ShardCalls!.AskAsync(new(RedisServer.DoorName, group, bytes.WrittenMemory, changesNothing), stop).ConfigureAwait(false);

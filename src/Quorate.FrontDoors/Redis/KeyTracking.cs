@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text;
+using Quorate.Core;
 
 namespace Quorate.FrontDoors.Redis;
 
@@ -20,6 +21,9 @@ internal sealed class TrackingMode
 
     /// <summary>The client that gets the messages in his place; 0: he does.</summary>
     public long RedirectTo { get; init; }
+
+    /// <summary>The member that serves that client, if it is another one.</summary>
+    public NodeId? RedirectMember { get; set; }
 
     /// <summary>Set once that client is gone.</summary>
     public bool IsBroken { get; set; }

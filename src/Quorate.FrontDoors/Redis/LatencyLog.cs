@@ -1,4 +1,5 @@
 using System.Globalization;
+using Quorate.Core;
 using Quorate.StateMachines.Structures;
 
 namespace Quorate.FrontDoors.Redis;
@@ -23,10 +24,39 @@ internal sealed class LatencyLog
         string name = (spec.Flags & CommandFlags.Fast) != 0 ? "fast-command" : "command";
         long now = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
         int milliseconds = (int)Math.Min(int.MaxValue, microseconds / 1000);
+        lock (_gate) { EventOf(name).Add(now, milliseconds); }
+    }
+
+    /// <summary>Merges the logs of the members, for a client's LATENCY command.</summary>
+    public static async ValueTask<LatencyLog> GatherAsync(RedisSession session, Arguments words)
+    {
+        var parts = await session.Keyspace.Members.GatherAsync(session, words).ConfigureAwait(false);
+        var merged = new LatencyLog();
+        foreach (Sample sample in parts.SelectMany(ReadPart).OrderBy(static sample => sample.Time))
+        {
+            Event found = merged.EventOf(sample.Name);
+            found.Add(sample.Time, sample.Milliseconds);
+            found.Worst = Math.Max(found.Worst, sample.Worst);
+        }
+
+        return merged;
+    }
+
+    /// <summary>Writes this member's samples for <see cref="GatherAsync"/>.</summary>
+    public void WritePart(ByteWriter to)
+    {
         lock (_gate)
         {
-            if (!_events.TryGetValue(name, out Event? found)) { _events[name] = found = new Event(); }
-            found.Add(now, milliseconds);
+            foreach ((string name, Event found) in _events)
+            {
+                foreach ((long time, int milliseconds) in found.Samples)
+                {
+                    to.Text(name);
+                    to.VarInt(time);
+                    to.VarUInt((ulong)milliseconds);
+                    to.VarUInt((ulong)found.Worst);
+                }
+            }
         }
     }
 
@@ -54,11 +84,26 @@ internal sealed class LatencyLog
         }
     }
 
+    private static List<Sample> ReadPart(ReadOnlyMemory<byte> part)
+    {
+        var samples = new List<Sample>();
+        for (var reader = new ByteReader(part.Span); reader.Remaining > 0;)
+        {
+            samples.Add(new(reader.Text(), reader.VarInt(), reader.Count(int.MaxValue), reader.Count(int.MaxValue)));
+        }
+
+        return samples;
+    }
+
+    private Event EventOf(string name) => _events.GetValueOrDefault(name) ?? (_events[name] = new Event());
+
+    private sealed record Sample(string Name, long Time, int Milliseconds, int Worst);
+
     private sealed class Event
     {
         public List<(long Time, int Milliseconds)> Samples { get; } = [];
 
-        public int Worst { get; private set; }
+        public int Worst { get; set; }
 
         public void Add(long time, int milliseconds)
         {

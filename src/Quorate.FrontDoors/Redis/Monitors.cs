@@ -4,14 +4,18 @@ using Quorate.StateMachines.Structures;
 
 namespace Quorate.FrontDoors.Redis;
 
-/// <summary>MONITOR: clients who see every command that comes to this node for the keyspace.</summary>
-internal sealed class Monitors
+/// <summary>MONITOR: clients who see every command for the keyspace.</summary>
+/// <param name="feeds">Carries this member's commands to the monitors of other members.</param>
+internal sealed class Monitors(MemberFeeds feeds)
 {
     private readonly Lock _gate = new();
     private volatile RedisSession[] _all = [];
 
     /// <summary>True if anybody looks.</summary>
-    public bool HasAny => _all.Length > 0;
+    public bool HasAny => _all.Length > 0 || feeds.HasMonitors;
+
+    /// <summary>The clients of this member that see the commands of all members.</summary>
+    public IEnumerable<RedisSession> ClusterWide => _all.Where(static session => session.AnswersForCluster);
 
     /// <summary>True if a client looks.</summary>
     public bool Has(RedisSession session) => _all.Contains(session);
@@ -54,6 +58,7 @@ internal sealed class Monitors
 
         byte[] bytes = Encoding.Latin1.GetBytes(line.Append("\r\n").ToString());
         foreach (RedisSession session in _all) { session.Output.Push(bytes); }
+        feeds.Monitor(bytes);
     }
 
     private static void Quote(StringBuilder to, ReadOnlySpan<byte> word)

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Numerics;
+using Quorate.Core;
 using Quorate.FrontDoors.Metrics;
 using Quorate.StateMachines.Structures;
 
@@ -158,6 +159,21 @@ internal sealed class CommandCount(CommandSpec spec) : CallMeter(spec.Name, meas
         Interlocked.Add(ref _calls[Math.Min(BitOperations.Log2((ulong)Math.Max(1, microseconds)), _calls.Length - 1)], times);
         Interlocked.Add(ref _microseconds, microseconds * times);
         Note((int)CallOutcome.Ok, TimeSpan.FromMicroseconds(microseconds), times);
+    }
+
+    /// <summary>Writes the counts for another member to add.</summary>
+    public void WritePart(ByteWriter to)
+    {
+        foreach (long count in (ReadOnlySpan<long>)[Microseconds, Rejected, Failed, .. _calls]) { to.VarInt(count); }
+    }
+
+    /// <summary>Adds what a member's <see cref="WritePart"/> wrote. One thread only.</summary>
+    public void AddPart(ref ByteReader reader)
+    {
+        _microseconds += reader.VarInt();
+        _rejected += reader.VarInt();
+        _failed += reader.VarInt();
+        for (int power = 0; power < _calls.Length; power++) { _calls[power] += reader.VarInt(); }
     }
 
     /// <summary>It was refused before it was tried.</summary>

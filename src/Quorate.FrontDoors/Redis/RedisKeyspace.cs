@@ -29,6 +29,7 @@ internal sealed class RedisKeyspace : IChangeListener
     private int _isScheduled;
     private volatile EventChoice _events = new(EventKind.None, ByKey: false, ByEvent: false);
     private long _lastSession;
+    private ShardId _applying;
     private HashSet<ShardId> _away = []; // Groups, when it was looked last.
     private volatile Task<PlacementReport?> _placements = Task.FromResult<PlacementReport?>(null);
     private long _placementsAsked = -1000;
@@ -52,6 +53,11 @@ internal sealed class RedisKeyspace : IChangeListener
         Tracking = new KeyTracking(Sessions);
         Evictor = new CacheEvictor(this);
         Access = new AccessGate(this);
+        Members = new MemberCalls(this, node);
+        Feeds = new MemberFeeds(this);
+        Monitors = new Monitors(Feeds);
+        Subscriptions = new SubscriptionRegistry(this);
+        Channels = new Channels(Subscriptions.NoteChange);
     }
 
     /// <summary>Its name.</summary>
@@ -70,7 +76,19 @@ internal sealed class RedisKeyspace : IChangeListener
     public BlockedClients Blocked { get; }
 
     /// <summary>Who listens to what.</summary>
-    public Channels Channels { get; } = new();
+    public Channels Channels { get; }
+
+    /// <summary>Registers <see cref="Channels"/> in the log, where all members count them.</summary>
+    public SubscriptionRegistry Subscriptions { get; }
+
+    /// <summary>Asks the other members that serve the keyspace.</summary>
+    public MemberCalls Members { get; }
+
+    /// <summary>Sends other members what their clients listen to.</summary>
+    public MemberFeeds Feeds { get; }
+
+    /// <summary>Client ids count up from here. Default: 0.</summary>
+    public long ClientIdBase { get; init; }
 
     /// <summary>Who keeps what he reads in a cache of his own.</summary>
     public KeyTracking Tracking { get; }
@@ -94,7 +112,7 @@ internal sealed class RedisKeyspace : IChangeListener
     public LatencyLog Latency { get; } = new();
 
     /// <summary>Who sees all commands.</summary>
-    public Monitors Monitors { get; } = new();
+    public Monitors Monitors { get; }
 
     /// <summary>Who may come in.</summary>
     public AccessGate Access { get; }
@@ -109,7 +127,7 @@ internal sealed class RedisKeyspace : IChangeListener
     public bool IsElsewhere => ConnectionRouting.IsElsewhere(_node, Name);
 
     /// <inheritdoc/>
-    public bool IsListening => Blocked.HasAny || Channels.HasAny || Tracking.HasAny || Uses is not null;
+    public bool IsListening => Blocked.HasAny || HasSubscribers || Tracking.HasAny || Uses is not null;
 
     /// <summary>
     /// The keyspace, if its keys are spread over several groups; else null. As of the last <see cref="TryFind"/>, or further, if a group has told that it is split. Its first group has what is not
@@ -119,6 +137,8 @@ internal sealed class RedisKeyspace : IChangeListener
 
     /// <summary>Its shards; none if it is not there.</summary>
     public IEnumerable<ShardId> Shards => !TryFind(out ShardId shard, out _) ? [] : Spread?.Shards ?? [shard];
+
+    private bool HasSubscribers => Channels.HasAny || Feeds.HasSubscribers;
 
     /// <summary>True of a group that others hold, and this node does not, or not yet.</summary>
     public bool IsAway(ShardId group) => _spread is not null && _groups.IsAway(group);
@@ -149,10 +169,11 @@ internal sealed class RedisKeyspace : IChangeListener
     /// <summary>Answers the door of another member about a group that this node has.</summary>
     public ValueTask<ProposeResult> AnswerAsync(ShardId group, ReadOnlyMemory<byte> question, CancellationToken stop) =>
         question.IsEmpty || !TryFind(out _, out _) ? new(new ProposeResult(RequestOutcome.NoShard, default))
+        : Enum.IsDefined((MemberQuestion)question.Span[0]) ? MemberDesk.AnswerAsync(this, question)
         : GroupDesk.AnswerAsync(_node, this, (GroupQuestion)question.Span[0], group, question[1..], stop);
 
     /// <summary>An id for a new client.</summary>
-    public long NextSession() => Interlocked.Increment(ref _lastSession);
+    public long NextSession() => ClientIdBase + Interlocked.Increment(ref _lastSession);
 
     /// <summary>Finds the keyspace's shard.</summary>
     /// <param name="shard">The shard; of several, the first.</param>
@@ -249,6 +270,21 @@ internal sealed class RedisKeyspace : IChangeListener
     /// <summary>Reads the settings and users again.</summary>
     public async ValueTask RefreshAsync() => await TryRefreshAsync(ReadLevel.Linearizable).ConfigureAwait(false);
 
+    /// <summary>Has all members read them again, so that a confirmed change is in effect everywhere.</summary>
+    public async ValueTask RefreshEverywhereAsync()
+    {
+        Task others = Members.AskAllAsync(static _ => new[] { (byte)MemberQuestion.Refresh });
+        await RefreshAsync().ConfigureAwait(false);
+        await others.ConfigureAwait(false);
+    }
+
+    /// <summary>Renews this member's subscriptions and feeds. To be called once a second.</summary>
+    public void RenewLeases()
+    {
+        Subscriptions.Renew();
+        Feeds.Renew();
+    }
+
     /// <summary>Reads them as this node has them, which takes no time, if they were never read before.</summary>
     public async ValueTask LookAsync()
     {
@@ -304,7 +340,7 @@ internal sealed class RedisKeyspace : IChangeListener
         }
 
         EventChoice events = _events;
-        if (!Channels.HasAny || (events.Kinds & kind) == 0) { return; }
+        if (!HasSubscribers || (events.Kinds & kind) == 0) { return; }
         if (events.ByKey) { Post([.. Encoding.ASCII.GetBytes($"__keyspace@{database}__:"), .. key], name.ToArray(), isSharded: false); }
         if (events.ByEvent) { Post([.. Encoding.ASCII.GetBytes($"__keyevent@{database}__:"), .. name], key.ToArray(), isSharded: false); }
     }
@@ -319,7 +355,7 @@ internal sealed class RedisKeyspace : IChangeListener
     /// <inheritdoc/>
     public void Published(ReadOnlySpan<byte> channel, ReadOnlySpan<byte> message, bool isSharded)
     {
-        if (Channels.HasAny) { Post(channel.ToArray(), message.ToArray(), isSharded); }
+        if (HasSubscribers) { Post(channel.ToArray(), message.ToArray(), isSharded); }
     }
 
     /// <inheritdoc/>
@@ -343,6 +379,16 @@ internal sealed class RedisKeyspace : IChangeListener
     public void Begins(ulong origin) => _origin = origin;
 
     /// <inheritdoc/>
+    public void ComesFrom(ShardId shard) => _applying = shard;
+
+    /// <summary>Queues a message for the subscribers of this member.</summary>
+    public void Enqueue(byte[] channel, byte[] text, bool isSharded)
+    {
+        _messages.Enqueue(new Message(channel, text, isSharded));
+        Schedule();
+    }
+
+    /// <inheritdoc/>
     public void Denied(string user, IReadOnlyList<AccessDenial> denials) => Access.Log.Hold(user, denials);
 
     /// <inheritdoc/>
@@ -359,8 +405,8 @@ internal sealed class RedisKeyspace : IChangeListener
 
     private void Post(byte[] channel, byte[] text, bool isSharded)
     {
-        _messages.Enqueue(new Message(channel, text, isSharded));
-        Schedule();
+        if (Channels.HasAny) { Enqueue(channel, text, isSharded); }
+        Feeds.Publish(_applying, channel, text, isSharded);
     }
 
     private void ForgetAll()

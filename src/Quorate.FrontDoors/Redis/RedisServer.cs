@@ -119,8 +119,15 @@ public sealed class RedisServer : IMovingDoor, IShardDoor
 
     private RedisKeyspace KeyspaceOf(DoorPort port) => KeyspaceOf(port.Keyspace!);
 
-    private RedisKeyspace KeyspaceOf(string keyspace) =>
-        _keyspaces.GetOrAdd(keyspace, name => new RedisKeyspace(_options.Node, _options.Listeners, name, Catalog.Redis.Id) { SlowRequests = _options.Slow });
+    private RedisKeyspace KeyspaceOf(string keyspace) => _keyspaces.GetOrAdd(keyspace, name =>
+        new RedisKeyspace(_options.Node, _options.Listeners, name, Catalog.Redis.Id)
+        {
+            SlowRequests = _options.Slow,
+
+            // A random range needs neither a leader nor a clock. Ids stay below 2^53, since clients keep them in
+            // doubles, and above those of earlier releases, which count from 1.
+            ClientIdBase = Random.Shared.NextInt64(1L << 40, (1L << 53) - (1L << 40)),
+        });
 
     // Who waits for others would wait for ever where nothing is applied any more.
     private async Task LetGoAsync()
@@ -130,7 +137,11 @@ public sealed class RedisServer : IMovingDoor, IShardDoor
         {
             while (await timer.WaitForNextTickAsync(_stops.Token).ConfigureAwait(false))
             {
-                foreach (RedisKeyspace keyspace in _keyspaces.Values) { keyspace.LookForLeft(); }
+                foreach (RedisKeyspace keyspace in _keyspaces.Values)
+                {
+                    keyspace.LookForLeft();
+                    keyspace.RenewLeases();
+                }
             }
         }
         catch (OperationCanceledException)

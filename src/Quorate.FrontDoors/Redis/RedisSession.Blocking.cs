@@ -12,15 +12,6 @@ internal sealed partial class RedisSession
 {
     private BlockedClients.Waiter? _waiter;
 
-    /// <summary>Ends its waiting, as CLIENT UNBLOCK does.</summary>
-    /// <returns>False if it does not wait.</returns>
-    public bool TryUnblock(bool isError)
-    {
-        if (_waiter is not { } waiter) { return false; }
-        waiter.Unblock(isError ? "UNBLOCKED client unblocked via CLIENT UNBLOCK" : "");
-        return true;
-    }
-
     private async ValueTask BlockAsync(CommandSpec spec, Arguments words)
     {
         await FinishAsync().ConfigureAwait(false);
@@ -80,6 +71,7 @@ internal sealed partial class RedisSession
             EndTracked();
             Output.Begin();
             _waiter = waiter;
+            Keyspace.Blocked.Name(waiter, Id);
             bool isCalled = await waiter.WaitAsync(TimeSpan.FromMilliseconds(Math.Min(left, int.MaxValue)), Gone).ConfigureAwait(false);
             _waiter = null;
             if (waiter.Reason is { Length: > 0 } error)

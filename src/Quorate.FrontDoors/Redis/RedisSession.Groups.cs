@@ -92,6 +92,8 @@ internal sealed partial class RedisSession
         {
             if (!TryFindGroup(words, out KeyspaceGroup group, out Core.Keyspace? believed, out string objection)) { return Refuse(objection); }
             var body = new ByteWriter();
+            GroupQuestion wait = Keyspace.Members.AreOneRedis ? GroupQuestion.WaitAsClient : GroupQuestion.Wait;
+            if (wait == GroupQuestion.WaitAsClient) { body.U64((ulong)Id); }
             body.VarUInt((ulong)Math.Max(0, left()));
             body.U8((byte)Database);
             body.U8((byte)Protocol);
@@ -99,7 +101,8 @@ internal sealed partial class RedisSession
             var batch = new CommandBatch { TellsUser = true, LastSlot = LastSlotOf(group), Origin = Tracking?.Origin ?? 0 };
             batch.Add(words);
             batch.Write(body, Database, Protocol, isTransaction: false, Caller);
-            ProposeResult result = await Keyspace.AskAsync(GroupQuestion.Wait, group.Shard, body.WrittenMemory, Gone).ConfigureAwait(false);
+            ProposeResult result = await Keyspace.AskAsync(wait, group.Shard, body.WrittenMemory, Gone)
+                .ConfigureAwait(false);
             if (result.Outcome != RequestOutcome.Done) { return Fail(result.Outcome, replies: 1); }
             if (!TakeReply(result.Reply.Span, out _)) { return false; }
             if (!_isElsewhere) { return true; }

@@ -12,6 +12,7 @@ namespace Quorate.FrontDoors.Redis;
 internal sealed partial class RedisSession
 {
     private const byte Format = 1; // Of what members tell each other.
+    private const byte IdentityPrefix = 0x80; // Comes before the format: client id u64 | no-touch u8.
 
     private ReplyWriter? _unserved; // Commands, in the form in which they come.
     private ByteWriter _left = new();
@@ -35,6 +36,13 @@ internal sealed partial class RedisSession
     {
         if (_unserved is null) { return null; }
         var known = new ByteWriter();
+        if (Keyspace.Members.AreOneRedis)
+        {
+            known.U8(IdentityPrefix);
+            known.U64((ulong)Id);
+            known.Bool(IsNoTouch);
+        }
+
         known.U8(Format);
         known.U8((byte)Database);
         known.U8((byte)Protocol);
@@ -67,6 +75,14 @@ internal sealed partial class RedisSession
     private (string User, ulong Made, int Length) Read(ReadOnlySpan<byte> known)
     {
         var reader = new ByteReader(known);
+        if (known is [IdentityPrefix, ..])
+        {
+            reader.U8();
+            Keyspace.Sessions.TryRemove(Id, out _);
+            (Id, IsNoTouch) = ((long)reader.U64(), reader.Bool());
+            Keyspace.Sessions[Id] = this;
+        }
+
         if (reader.U8() != Format) { return ("", 0, 0); }
         Database = reader.U8();
         Protocol = reader.U8();

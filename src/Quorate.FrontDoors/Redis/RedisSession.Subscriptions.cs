@@ -12,12 +12,16 @@ internal sealed partial class RedisSession
 
     private bool _isConfirming; // That is no reply, so a client that wants none gets it all the same.
 
+    // The output is held until the cluster counts the change. Subscription commands of one pipeline share that wait.
+    private bool _isRegistering;
+
     /// <summary>True if it listens to anything.</summary>
     public bool IsSubscribed => _subscriptions[0].Count + _subscriptions[1].Count + _subscriptions[2].Count > 0;
 
     /// <summary>Begins to listen, and confirms each name.</summary>
     public void Subscribe(ChannelKind kind, Arguments words, ReplyWriter reply)
     {
+        HoldUntilRegistered();
         for (int i = 1; i < words.Count; i++)
         {
             string name = Encoding.Latin1.GetString(words[i]);
@@ -29,6 +33,7 @@ internal sealed partial class RedisSession
     /// <summary>Stops listening, to all if no name is given.</summary>
     public void Unsubscribe(ChannelKind kind, Arguments words, ReplyWriter reply)
     {
+        if (IsSubscribed) { HoldUntilRegistered(); }
         HashSet<string> mine = _subscriptions[(int)kind];
         string[] names = words.Count > 1 ? [.. Enumerable.Range(1, words.Count - 1).Select(i => Encoding.Latin1.GetString(words[i]))] : [.. mine];
         foreach (string name in names)
@@ -43,11 +48,40 @@ internal sealed partial class RedisSession
     /// <summary>Stops listening to anything, without a word.</summary>
     public void UnsubscribeAll()
     {
+        if (IsSubscribed) { HoldUntilRegistered(); }
         for (int kind = 0; kind < _subscriptions.Length; kind++)
         {
             foreach (string name in _subscriptions[kind]) { Keyspace.Channels.Remove((ChannelKind)kind, name, this); }
             _subscriptions[kind].Clear();
         }
+    }
+
+    private static bool ChangesSubscriptions(CommandSpec spec) =>
+        spec.Name.EndsWith("subscribe", StringComparison.Ordinal);
+
+    private void HoldUntilRegistered()
+    {
+        if (!Keyspace.Members.AreOneRedis) { return; }
+        Output.Hold();
+        _isRegistering = true;
+    }
+
+    // A subscription is confirmed only once it is counted. A client that has none left does not wait for a leader.
+    private async ValueTask RegisterAsync()
+    {
+        _isRegistering = false;
+        while (!await Keyspace.Subscriptions.RegisterAsync().ConfigureAwait(false) && IsSubscribed)
+        {
+            await Task.Delay(SubscriptionRegistry.RetryDelay, Keyspace.Background, Gone).ConfigureAwait(false);
+        }
+
+        Output.Release();
+    }
+
+    private async ValueTask RegisterAndTakeAsync(Arguments words)
+    {
+        await RegisterAsync().ConfigureAwait(false);
+        await TakeAsync(words).ConfigureAwait(false);
     }
 
     private void BeginToListen()

@@ -36,15 +36,27 @@ internal sealed partial class RedisSession
         {
             if (Protocol == 3) { Tell(Message(keys, protocol: 3)); }
         }
-        else if (Keyspace.Tracking.Find(mode.RedirectTo) is { } other)
+        else if (Keyspace.Tracking.Find(mode.RedirectTo) is { } other) { other.TakeRedirected(keys); }
+        else if (mode is { RedirectMember: { } member, IsBroken: false })
         {
-            if (other.Protocol == 3 || other.IsSubscribed) { other.Tell(Message(keys, other.Protocol)); }
+            Keyspace.Feeds.Invalidate(member, mode.RedirectTo, keys);
         }
-        else if (!mode.IsBroken)
-        {
-            mode.IsBroken = true;
-            if (Protocol == 3) { Tell(Encoding.ASCII.GetBytes($">2\r\n$21\r\ntracking-redir-broken\r\n:{mode.RedirectTo}\r\n")); }
-        }
+        else { BreakRedirect(); }
+    }
+
+    /// <summary>Sends an invalidation that another client has redirected to this one. Any thread.</summary>
+    public void TakeRedirected(List<string>? keys)
+    {
+        if (Protocol == 3 || IsSubscribed) { Tell(Message(keys, Protocol)); }
+    }
+
+    /// <summary>Reports, once, that the client that gets this one's invalidations is gone. Any thread.</summary>
+    public void BreakRedirect()
+    {
+        if (Tracking is not { IsBroken: false } mode) { return; }
+        mode.IsBroken = true;
+        if (Protocol != 3) { return; }
+        Tell(Encoding.ASCII.GetBytes($">2\r\n$21\r\ntracking-redir-broken\r\n:{mode.RedirectTo}\r\n"));
     }
 
     private void Tell(byte[] message)

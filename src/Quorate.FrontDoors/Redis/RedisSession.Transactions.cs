@@ -162,7 +162,7 @@ internal sealed partial class RedisSession
         }
 
         await RunAsync(transaction).ConfigureAwait(false);
-        if (transaction.ChangesSettings) { await Keyspace.RefreshAsync().ConfigureAwait(false); }
+        if (transaction.ChangesSettings) { await Keyspace.RefreshEverywhereAsync().ConfigureAwait(false); }
         if (transaction.Verbs.Count > 0 && !IsClosing && _bytes.Written[0] == (byte)'*' && !_bytes.Written.StartsWith("*-1"u8))
         {
             await InsertVerbsAsync(transaction).ConfigureAwait(false);
@@ -253,7 +253,7 @@ internal sealed partial class RedisSession
             transaction.Slot = all;
         }
 
-        if (DoorVerbs.Find(spec.Name) is { } verb && !spec.IsOfMachine)
+        if (DoorVerbs.Find(spec.Name) is { } verb && (!spec.IsOfMachine || spec.Group == "pubsub"))
         {
             transaction.Verbs.Add((transaction.Count, verb, words.Clone()));
             transaction.VerbBytes += words.Length;

@@ -65,7 +65,7 @@ internal sealed partial class RedisSession : IBriefCaller
     public RespOutput Output { get; }
 
     /// <summary>Its number, as CLIENT ID tells it.</summary>
-    public long Id { get; }
+    public long Id { get; private set; }
 
     /// <summary>The client's address.</summary>
     public string Address { get; }
@@ -78,6 +78,12 @@ internal sealed partial class RedisSession : IBriefCaller
 
     /// <summary>True if it is to see one of a cluster's nodes.</summary>
     public bool IsCluster { get; init; }
+
+    /// <summary>True if commands about clients and statistics cover all members, not only this one.</summary>
+    public bool AnswersForCluster => !IsCluster && Keyspace.Members.AreOneRedis;
+
+    /// <summary>CLIENT NO-TOUCH: only TOUCH counts as a read of a key for eviction.</summary>
+    public bool IsNoTouch { get; set; }
 
     /// <summary>READONLY: its reads are those of a session, which this node answers by itself if it has what was seen already.</summary>
     public bool ReadsHere { get; set; }
@@ -140,6 +146,7 @@ internal sealed partial class RedisSession : IBriefCaller
             return AnswerAsync(words, spoils: true);
         }
 
+        if (_isRegistering && !ChangesSubscriptions(spec)) { return RegisterAndTakeAsync(words); }
         LastCommand = spec.Name;
         if (Keyspace.Monitors.HasAny) { Keyspace.Monitors.Tell(this, spec, words); }
         if ((spec.Flags & CommandFlags.Admin) != 0) { words = Passwords.Hash(spec, words); }
@@ -160,7 +167,8 @@ internal sealed partial class RedisSession : IBriefCaller
     }
 
     /// <summary>Writes all replies that are still to come.</summary>
-    public ValueTask FinishAsync() => _batch.Count == 0 ? default : FinishAsync(before: null);
+    public ValueTask FinishAsync() =>
+        _batch.Count > 0 ? FinishAsync(before: null) : _isRegistering ? RegisterAsync() : default;
 
     /// <summary>The client is gone, or to be forgotten.</summary>
     public void End()
@@ -169,6 +177,7 @@ internal sealed partial class RedisSession : IBriefCaller
         Keyspace.Monitors.Remove(this);
         Keyspace.Tracking.Remove(this);
         UnsubscribeAll();
+        if (_isRegistering) { _ = Keyspace.Subscriptions.RegisterAsync(); }
     }
 
     // Most commands are the same as the one before.
@@ -241,8 +250,8 @@ internal sealed partial class RedisSession : IBriefCaller
         Add(spec, words);
         await FinishAsync(spec.Name switch
         {
-            "config|set" or "acl|setuser" or "acl|deluser" => Keyspace.RefreshAsync,
-            "publish" or "spublish" => () =>
+            "config|set" or "acl|setuser" or "acl|deluser" => Keyspace.RefreshEverywhereAsync,
+            "publish" or "spublish" when !AnswersForCluster => () =>
             {
                 CountReceivers(words[1], isSharded: spec.Name == "spublish");
                 return default;
@@ -307,6 +316,7 @@ internal sealed partial class RedisSession : IBriefCaller
     private void NoteUse(KeyUses uses, Arguments words)
     {
         if (CommandTable.Find(words[0]) is not { IsReadOnly: true } spec) { return; } // Writes are heard of, wherever they come from.
+        if (IsNoTouch && spec.Name != "touch") { return; }
         var places = new List<int>();
         foreach (KeyPlaces keys in spec.Keys) { keys.Find(words, places); }
         foreach (int place in places) { uses.Note(Database, words[place]); }
@@ -320,10 +330,10 @@ internal sealed partial class RedisSession : IBriefCaller
         _isBrief = true;
     }
 
-    // The machine does not know who listens here.
+    // Replaces the machine's count with that of this member.
     private void CountReceivers(ReadOnlySpan<byte> channel, bool isSharded)
     {
-        if (!_bytes.Written.SequenceEqual(":0\r\n"u8)) { return; }
+        if (!_bytes.Written.StartsWith(":"u8)) { return; }
         _bytes.Clear();
         _reply.Integer(Keyspace.Channels.CountReceivers(channel, isSharded));
     }
@@ -331,8 +341,14 @@ internal sealed partial class RedisSession : IBriefCaller
     // What the connection itself answers comes behind the replies that are still to come.
     private async ValueTask AnswerAsync(CommandSpec spec, DoorVerb verb, Arguments words)
     {
-        await FinishAsync().ConfigureAwait(false);
+        if (_batch.Count > 0) { await FinishAsync().ConfigureAwait(false); }
         if (HasEnded(words)) { return; }
+        if (Keyspace.Pause.IsOn && spec.Name != "client|unpause")
+        {
+            Output.Begin();
+            await Keyspace.Pause.WaitAsync(writes: false, Gone).ConfigureAwait(false);
+        }
+
         _bytes.Clear();
         _reply.HasFailed = false;
         long begun = Stopwatch.GetTimestamp();
@@ -509,7 +525,7 @@ internal sealed partial class RedisSession : IBriefCaller
     }
 
     // Null: nobody knows what became of it.
-    private static string? ErrorOf(RequestOutcome outcome) => outcome switch
+    internal static string? ErrorOf(RequestOutcome outcome) => outcome switch
     {
         RequestOutcome.NoLeader => "NOREPLICAS Not enough good replicas to write.",
         RequestOutcome.TooBusy => "TRYAGAIN too much waits on this node already",
@@ -555,6 +571,7 @@ internal sealed partial class RedisSession : IBriefCaller
     {
         long now = Environment.TickCount64;
         string flags = (IsSubscribed ? "P" : "") + (_transaction is not null ? "x" : "") + (_waiter is not null ? "b" : "") + (Tracking is not null ? "t" : "");
+        if (IsNoTouch) { flags += "T"; }
         return string.Create(
             CultureInfo.InvariantCulture,
             $"id={Id} addr={Address} laddr={LocalAddress} fd=-1 name={Name} age={(now - Times.Connected) / 1000} idle={(now - Times.LastCommand) / 1000} flags={(flags.Length == 0 ? "N" : flags)} db={Database} sub={_subscriptions[0].Count} psub={_subscriptions[1].Count} ssub={_subscriptions[2].Count} multi={_transaction?.Count ?? -1} qbuf={RequestBytes} qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem={Output.Waiting} tot-mem=0 events=r cmd={LastCommand} user={UserName} redir={Tracking?.RedirectTo ?? -1} resp={Protocol} lib-name={LibraryName} lib-ver={LibraryVersion}");

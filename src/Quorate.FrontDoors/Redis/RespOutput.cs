@@ -23,6 +23,7 @@ internal sealed class RespOutput(PipeWriter pipe, Action isTooSlow)
     private Task _flushing = Task.CompletedTask;
     private bool _isFlushing;
     private bool _isEnded;
+    private bool _isHeld;
 
     /// <summary>Bytes that wait to be sent.</summary>
     public int Waiting
@@ -71,6 +72,26 @@ internal sealed class RespOutput(PipeWriter pipe, Action isTooSlow)
         lock (_gate) { Flush(); }
     }
 
+    /// <summary>Starts to send what was written, and holds everything after it until <see cref="Release"/>.</summary>
+    public void Hold()
+    {
+        lock (_gate)
+        {
+            Flush();
+            _isHeld = true;
+        }
+    }
+
+    /// <summary>Ends <see cref="Hold"/> and starts to send.</summary>
+    public void Release()
+    {
+        lock (_gate)
+        {
+            _isHeld = false;
+            Flush();
+        }
+    }
+
     /// <summary>Nothing more is written.</summary>
     public void End()
     {
@@ -80,7 +101,7 @@ internal sealed class RespOutput(PipeWriter pipe, Action isTooSlow)
     // Under the lock.
     private void Flush()
     {
-        if (_isFlushing || _waiting.Length == 0) { return; }
+        if (_isFlushing || _isHeld || _waiting.Length == 0) { return; }
         ValueTask<FlushResult> flush = SendWaiting();
         if (flush.IsCompletedSuccessfully) { _isEnded |= flush.Result.IsCompleted; }
         else
@@ -98,7 +119,7 @@ internal sealed class RespOutput(PipeWriter pipe, Action isTooSlow)
             lock (_gate)
             {
                 _isEnded |= result.IsCompleted;
-                if (_waiting.Length == 0 || _isEnded)
+                if (_waiting.Length == 0 || _isEnded || _isHeld)
                 {
                     _isFlushing = false;
                     return;

@@ -22,50 +22,79 @@ internal static class ServerInfo
         for (int i = 1; i < words.Count; i++) { asked.Add(Encoding.Latin1.GetString(words[i])); }
         bool isAll = asked.Count == 0 || asked.Contains("all") || asked.Contains("default") || asked.Contains("everything");
         var text = new StringBuilder();
-        foreach ((string name, Func<RedisSession, ValueTask<string>> lines) in Sections)
+        ClusterFigures? figures = null;
+        foreach ((string name, Func<RedisSession, ClusterFigures, ValueTask<string>> lines) in Sections)
         {
             bool isRare = name == "Commandstats"; // Only for who asks for it, or for everything.
             bool isWanted = asked.Contains(name) || (isRare ? asked.Contains("all") || asked.Contains("everything") : isAll);
             if (!isWanted) { continue; }
+            if (name is "Clients" or "Stats" or "Commandstats" or "Errorstats")
+            {
+                figures ??= await ClusterFigures.GatherAsync(session, words).ConfigureAwait(false);
+            }
+
             if (text.Length > 0) { text.Append("\r\n"); }
-            text.Append("# ").Append(name).Append("\r\n").Append(await lines(session).ConfigureAwait(false));
+            text.Append("# ").Append(name).Append("\r\n");
+            text.Append(await lines(session, figures ?? new()).ConfigureAwait(false));
         }
 
         reply.Verbatim("txt"u8, Encoding.Latin1.GetBytes(text.ToString()));
     }
 
-    private static readonly (string Name, Func<RedisSession, ValueTask<string>> Lines)[] Sections =
+    private static readonly (string Name, Func<RedisSession, ClusterFigures, ValueTask<string>> Lines)[] Sections =
     [
-        ("Server", static session => new(Lines(
+        ("Server", static (session, _) => new(Lines(
             ("redis_version", RedisVersion), ("redis_mode", session.IsCluster ? "cluster" : "standalone"), ("os", Environment.OSVersion.ToString()), ("arch_bits", "64"), ("process_id", Text(Environment.ProcessId)), ("run_id", RunId),
             ("tcp_port", session.LocalAddress[(session.LocalAddress.LastIndexOf(':') + 1)..]), ("uptime_in_seconds", Text(Uptime(session))), ("uptime_in_days", Text(Uptime(session) / 86400)),
             ("quorate_keyspace", session.Keyspace.Name)))),
-        ("Clients", static session => new(Lines(
-            ("connected_clients", Text(session.Keyspace.Sessions.Count)), ("maxclients", "10000"), ("blocked_clients", Text(session.Keyspace.Blocked.Count + session.Keyspace.Pause.Waiting)), ("tracking_clients", Text(session.Keyspace.Tracking.Counts.Clients))))),
-        ("Memory", MemoryAsync),
-        ("Persistence", static _ => new(Lines(
+        ("Clients", static (_, figures) => new(
+            Sums(figures, "connected_clients", "blocked_clients", "tracking_clients", "pubsub_clients") +
+            Lines(("maxclients", "10000")))),
+        ("Memory", static (session, _) => MemoryAsync(session)),
+        ("Persistence", static (_, _) => new(Lines(
             ("loading", "0"), ("async_loading", "0"), ("rdb_changes_since_last_save", "0"), ("rdb_bgsave_in_progress", "0"), ("rdb_last_save_time", Text(DateTimeOffset.UtcNow.ToUnixTimeSeconds())), ("rdb_last_bgsave_status", "ok"),
             ("aof_enabled", "1"), ("aof_rewrite_in_progress", "0"), ("aof_last_write_status", "ok")))),
-        ("Stats", static session => new(Lines(
-            ("total_connections_received", Text(session.Keyspace.Counters.Connections)), ("total_commands_processed", Text(session.Keyspace.Counters.Commands)), ("instantaneous_ops_per_sec", Text(session.Keyspace.Counters.Rate())), ("rejected_connections", "0"),
-            ("expired_keys", Text(session.Keyspace.Counters.Expired)), ("evicted_keys", Text(session.Keyspace.Counters.Evicted)), ("keyspace_hits", Text(session.Keyspace.Counters.Looks.Found)), ("keyspace_misses", Text(session.Keyspace.Counters.Looks.Missed)), ("pubsub_channels", Text(session.Keyspace.Channels.Count(ChannelKind.Exact))),
-            ("pubsub_patterns", Text(session.Keyspace.Channels.Count(ChannelKind.Pattern))), ("pubsubshard_channels", Text(session.Keyspace.Channels.Count(ChannelKind.Sharded))), ("total_error_replies", Text(session.Keyspace.Counters.Errors)),
-            ("tracking_total_keys", Text(session.Keyspace.Tracking.Counts.Keys)), ("tracking_total_items", Text(session.Keyspace.Tracking.Counts.Readers)), ("tracking_total_prefixes", Text(session.Keyspace.Tracking.Counts.Prefixes))))),
-        ("Replication", static session => new(Replication(session))),
-        ("CPU", static _ => new(Lines(("used_cpu_user", Environment.CpuUsage.UserTime.TotalSeconds.ToString("F6", CultureInfo.InvariantCulture)), ("used_cpu_sys", Environment.CpuUsage.PrivilegedTime.TotalSeconds.ToString("F6", CultureInfo.InvariantCulture))))),
-        ("Commandstats", static session => new(CommandStats(session))),
-        ("Errorstats", static session => new(Lines([.. session.Keyspace.Counters.ByError.OrderBy(static error => error.Key, StringComparer.Ordinal).Select(static error => ("errorstat_" + error.Key, "count=" + Text(error.Value)))]))),
-        ("Cluster", static session => new(Lines(("cluster_enabled", session.IsCluster ? "1" : "0")))),
-        ("Keyspace", KeyspaceAsync),
+        ("Stats", StatsAsync),
+        ("Replication", static (session, _) => new(Replication(session))),
+        ("CPU", static (_, _) => new(Lines(("used_cpu_user", Environment.CpuUsage.UserTime.TotalSeconds.ToString("F6", CultureInfo.InvariantCulture)), ("used_cpu_sys", Environment.CpuUsage.PrivilegedTime.TotalSeconds.ToString("F6", CultureInfo.InvariantCulture))))),
+        ("Commandstats", static (_, figures) => new(CommandStats(figures))),
+        ("Errorstats", static (_, figures) =>
+            new(Lines([.. figures.Errors.Select(static error => (error.Key, "count=" + Text(error.Value)))]))),
+        ("Cluster", static (session, _) => new(Lines(("cluster_enabled", session.IsCluster ? "1" : "0")))),
+        ("Keyspace", static (session, _) => KeyspaceAsync(session)),
     ];
 
-    private static string CommandStats(RedisSession session)
+    // Every replica sees keys expire and be evicted, so those two figures are not added up.
+    private static async ValueTask<string> StatsAsync(RedisSession session, ClusterFigures figures)
+    {
+        RedisKeyspace keyspace = session.Keyspace;
+        string channels = "";
+        bool hasLeader = keyspace.TryFind(out ShardId shard, out _) &&
+            keyspace.Node.StatusOf(shard) is { Leader.IsNone: false };
+        if (hasLeader) { await keyspace.Subscriptions.ReadAsync(session, Count).ConfigureAwait(false); }
+        if (channels.Length == 0) { Count(keyspace.Channels); }
+        return Sums(figures, "total_connections_received", "total_commands_processed", "instantaneous_ops_per_sec") +
+            Lines(
+                ("rejected_connections", "0"), ("expired_keys", Text(keyspace.Counters.Expired)),
+                ("evicted_keys", Text(keyspace.Counters.Evicted))) +
+            Sums(figures, "keyspace_hits", "keyspace_misses") + channels + Sums(figures, "total_error_replies") +
+            Sums(figures, "tracking_total_keys", "tracking_total_items", "tracking_total_prefixes");
+
+        void Count(ISubscriptions subscriptions) => channels = Lines(
+            ("pubsub_channels", Text(subscriptions.Names(ChannelKind.Exact).Count)),
+            ("pubsub_patterns", Text(subscriptions.Names(ChannelKind.Pattern).Count)),
+            ("pubsubshard_channels", Text(subscriptions.Names(ChannelKind.Sharded).Count)));
+    }
+
+    private static string Sums(ClusterFigures figures, params string[] names) =>
+        Lines([.. names.Select(name => (name, Text(figures[name])))]);
+
+    private static string CommandStats(ClusterFigures figures)
     {
         var text = new StringBuilder();
         foreach (CommandSpec spec in CommandTable.WithSubcommands)
         {
-            CommandCount count = session.Keyspace.Counters[spec];
-            if (count.Calls + count.Rejected == 0) { continue; }
+            if (!figures.Commands.TryGetValue(spec, out CommandCount? count)) { continue; }
             double each = count.Calls == 0 ? 0 : (double)count.Microseconds / count.Calls;
             text.Append(CultureInfo.InvariantCulture, $"cmdstat_{spec.Name}:calls={count.Calls},usec={count.Microseconds},usec_per_call={each:F2},rejected_calls={count.Rejected},failed_calls={count.Failed}\r\n");
         }

@@ -10,12 +10,13 @@ public sealed class ShardListeners
     private readonly ConcurrentDictionary<ShardId, Relay> _relays = new();
 
     /// <summary>What a shard's machine tells what it applies.</summary>
-    public IChangeListener Of(ShardId shard) => _relays.GetOrAdd(shard, static _ => new Relay());
+    public IChangeListener Of(ShardId shard) => _relays.GetOrAdd(shard, static id => new Relay(id));
 
     /// <summary>From now on this one hears it, and nobody else.</summary>
-    public void Attach(ShardId shard, IChangeListener listener) => _relays.GetOrAdd(shard, static _ => new Relay()).To = listener;
+    public void Attach(ShardId shard, IChangeListener listener) =>
+        _relays.GetOrAdd(shard, static id => new Relay(id)).To = listener;
 
-    private sealed class Relay : IChangeListener
+    private sealed class Relay(ShardId shard) : IChangeListener
     {
         private volatile IChangeListener? _to;
 
@@ -26,11 +27,19 @@ public sealed class ShardListeners
 
         public bool IsListening => _to is { IsListening: true };
 
-        public void Changed(int database, ReadOnlySpan<byte> key, EventKind kind, ReadOnlySpan<byte> name) => _to?.Changed(database, key, kind, name);
+        public void Changed(int database, ReadOnlySpan<byte> key, EventKind kind, ReadOnlySpan<byte> name)
+        {
+            _to?.ComesFrom(shard);
+            _to?.Changed(database, key, kind, name);
+        }
 
         public void Flushed(int database) => _to?.Flushed(database);
 
-        public void Published(ReadOnlySpan<byte> channel, ReadOnlySpan<byte> message, bool isSharded) => _to?.Published(channel, message, isSharded);
+        public void Published(ReadOnlySpan<byte> channel, ReadOnlySpan<byte> message, bool isSharded)
+        {
+            _to?.ComesFrom(shard);
+            _to?.Published(channel, message, isSharded);
+        }
 
         public bool IsMonitoring => _to is { IsMonitoring: true };
 

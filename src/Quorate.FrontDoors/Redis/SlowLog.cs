@@ -1,4 +1,5 @@
 using System.Globalization;
+using Quorate.Core;
 using Quorate.StateMachines.Structures;
 
 namespace Quorate.FrontDoors.Redis;
@@ -43,7 +44,11 @@ internal sealed class SlowLog
 
         lock (_gate)
         {
-            _lines.AddFirst(new Line(++_lastId, DateTimeOffset.UtcNow.ToUnixTimeSeconds(), microseconds, shown, session.Address, session.Name));
+            // The id is the time in microseconds, so that the entries of all members have one order.
+            DateTimeOffset now = DateTimeOffset.UtcNow;
+            _lastId = Math.Max(_lastId + 1, (now - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond);
+            _lines.AddFirst(
+                new Line(_lastId, now.ToUnixTimeSeconds(), microseconds, shown, session.Address, session.Name));
             Trim();
         }
     }
@@ -58,6 +63,35 @@ internal sealed class SlowLog
     public void Clear()
     {
         lock (_gate) { _lines.Clear(); }
+    }
+
+    /// <summary>Merges the logs of the members, for a client's SLOWLOG GET or LEN.</summary>
+    public static async ValueTask<SlowLog> GatherAsync(RedisSession session, Arguments words)
+    {
+        var parts = await session.Keyspace.Members.GatherAsync(session, words).ConfigureAwait(false);
+        var merged = new SlowLog { _most = session.Keyspace.SlowLog._most };
+        IEnumerable<Line> lines = parts.SelectMany(ReadPart).OrderBy(static line => line.Id);
+        foreach (Line line in lines) { merged._lines.AddFirst(line); }
+        merged.Trim();
+        return merged;
+    }
+
+    /// <summary>Writes this member's entries for <see cref="GatherAsync"/>.</summary>
+    public void WritePart(ByteWriter to)
+    {
+        lock (_gate)
+        {
+            foreach (Line line in _lines)
+            {
+                to.VarInt(line.Id);
+                to.VarInt(line.UnixSeconds);
+                to.VarInt(line.Microseconds);
+                to.Text(line.Address);
+                to.Text(line.Name);
+                to.VarUInt((ulong)line.Words.Count);
+                foreach (byte[] word in line.Words) { to.Bytes(word); }
+            }
+        }
     }
 
     /// <summary>Answers SLOWLOG GET.</summary>
@@ -77,6 +111,19 @@ internal sealed class SlowLog
             reply.Bulk(line.Address);
             reply.Bulk(line.Name);
         }
+    }
+
+    private static List<Line> ReadPart(ReadOnlyMemory<byte> part)
+    {
+        var lines = new List<Line>();
+        for (var reader = new ByteReader(part.Span); reader.Remaining > 0;)
+        {
+            lines.Add(new(reader.VarInt(), reader.VarInt(), reader.VarInt(), [], reader.Text(), reader.Text()));
+            List<byte[]> words = lines[^1].Words;
+            for (int left = reader.Count(MostWords); left > 0; left--) { words.Add(reader.Bytes().ToArray()); }
+        }
+
+        return lines;
     }
 
     private static byte[] Text(string text) => System.Text.Encoding.ASCII.GetBytes(text);

@@ -45,6 +45,14 @@ internal sealed class ShardRouting(CallRouter router, INodeClient node, DoorHost
         return ResultOf(end, call.Answer);
     }
 
+    /// <inheritdoc/>
+    public async ValueTask<ProposeResult> AskMemberAsync(NodeId member, ShardQuestion question, CancellationToken stop)
+    {
+        var call = new Call(router.Callers, node.Keyspaces.Find(question.Shard)?.Name ?? "", question, stop);
+        SentCallEnd end = await call.TryAsync(member).ConfigureAwait(false);
+        return ResultOf(end, call.Answer) ?? new(RequestOutcome.NoShard, default);
+    }
+
     /// <summary>Answers another member, or declines.</summary>
     public async Task TakeAsync(HttpContext context)
     {

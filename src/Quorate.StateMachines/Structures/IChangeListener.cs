@@ -1,3 +1,5 @@
+using Quorate.Core;
+
 namespace Quorate.StateMachines.Structures;
 
 /// <summary>Hears what a machine applies on this node: for keyspace events, blocked clients, published messages. No state depends on it.</summary>
@@ -9,6 +11,11 @@ public interface IChangeListener
 
     /// <summary>What follows is the work of a client that wants to know his own (<see cref="CommandBatch.Origin"/>); 0: of anybody.</summary>
     void Begins(ulong origin)
+    {
+    }
+
+    /// <summary>The change or message that follows comes from this shard.</summary>
+    void ComesFrom(ShardId shard)
     {
     }
 

@@ -143,6 +143,7 @@ public static class Settings
             }
 
             (string? value, string? objection) = Judge(setting, Encoding.Latin1.GetString(call[i + 1]), Read(call.Data.Store, setting.Name));
+            if (call.Data.Level >= FeatureLevel.OneRedis) { objection ??= RangeError(setting, value!); }
             if (objection is null && !changes.TryAdd(setting.Name, value!)) { objection = "duplicate parameter"; }
             if (objection is not null)
             {
@@ -195,6 +196,20 @@ public static class Settings
         Shape.Fixed when !string.Equals(value, now, StringComparison.OrdinalIgnoreCase) => (null, "can't set immutable config"),
         _ => (value, null),
     };
+
+    // A negative length or threshold would be accepted and then treated as another value.
+    private static string? RangeError(Setting setting, string value)
+    {
+        long? minimum = setting.Name switch
+        {
+            SlowerThan => -1,
+            SlowLogLength or LatencyThreshold or TrackedKeys or AccessLogLength => 0,
+            _ => null,
+        };
+        return minimum is not null && long.Parse(value, CultureInfo.InvariantCulture) < minimum
+            ? FormattableString.Invariant($"argument must be between {minimum} and {long.MaxValue} inclusive")
+            : null;
+    }
 
     // KEA becomes AKE: classes, then K and E, then what A does not cover.
     private static string? Normalized(string letters)

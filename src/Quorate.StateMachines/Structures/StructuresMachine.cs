@@ -34,9 +34,10 @@ public sealed class StructuresMachine(KeyCacheMemory memory, IChangeListener? li
     private bool _hasRead; // A script of it.
     private int _part;
     private long? _due; // Of keys.
+    private long? _subscribersDue;
 
     /// <inheritdoc/>
-    public long? NextDeadline => _common.NextDeadline is { } common && _due is { } due ? Math.Min(common, due) : _common.NextDeadline ?? _due;
+    public long? NextDeadline => Earlier(_common.NextDeadline, Earlier(_due, _subscribersDue));
 
     /// <inheritdoc/>
     public void Hold(SlotRange slots) => _slots = slots;
@@ -47,6 +48,7 @@ public sealed class StructuresMachine(KeyCacheMemory memory, IChangeListener? li
         _common.Open(store);
         _cache.Clear();
         listener?.Renewed();
+        _subscribersDue = new SubscriberTable(store).NextExpiry;
         _head = StateHead.Read(store);
         _data = null;
         _store = null;
@@ -78,6 +80,14 @@ public sealed class StructuresMachine(KeyCacheMemory memory, IChangeListener? li
         {
             data.Journal = ChangeJournal.Apply(payload.Span, data.Journal, command.Index, store);
             reply.U8(1);
+            return;
+        }
+
+        if (payload.Span is [SubscriberTable.Format, ..] && command.Level >= FeatureLevel.OneRedis)
+        {
+            var subscribers = new SubscriberTable(store);
+            reply.Bool(subscribers.TryApply(payload.Span, command.Clock, store));
+            _subscribersDue = subscribers.NextExpiry;
             return;
         }
 
@@ -140,6 +150,13 @@ public sealed class StructuresMachine(KeyCacheMemory memory, IChangeListener? li
     public void ApplyTimer(LogIndex index, long due, IStoreWriter store)
     {
         _common.EndDue(due, store);
+        if (_subscribersDue <= due)
+        {
+            var subscribers = new SubscriberTable(store);
+            subscribers.Expire(due, store);
+            _subscribersDue = subscribers.NextExpiry;
+        }
+
         if (_head is null) { return; }
         Dataset data = DataOf(store);
         data.Index = index;
@@ -210,6 +227,8 @@ public sealed class StructuresMachine(KeyCacheMemory memory, IChangeListener? li
 
     /// <inheritdoc/>
     public CommandUrgency UrgencyOf(ReadOnlySpan<byte> command) =>
+        command is [SubscriberTable.Format, ..] && command.Length < 2 * SubscriberTable.FullCommandBytes
+            ? CommandUrgency.MovesDeadline :
         command is [Eviction.Format, ..] || !CommandBatch.TakesSpace(command) ? CommandUrgency.FreesSpace : CommandUrgency.Ordinary;
 
     /// <inheritdoc/>
@@ -217,6 +236,8 @@ public sealed class StructuresMachine(KeyCacheMemory memory, IChangeListener? li
 
     /// <inheritdoc/>
     public ICompactionFilter? CreateCompactionFilter(IStoreReader store) => null;
+
+    private static long? Earlier(long? one, long? other) => other is null || one < other ? one : other;
 
     private void Run(
         Dataset data, ReadOnlyMemory<byte> payload, ref ByteReader reader, bool isTransaction, AccessUser? user, in CommittedCommand command, ReplyWriter replies)
@@ -343,6 +364,7 @@ public sealed class StructuresMachine(KeyCacheMemory memory, IChangeListener? li
         data.Index = command.Index;
         data.Clock = command.Clock;
         data.UnixTime = command.StampedAt.UnixMilliseconds;
+        data.Level = command.Level;
         return data;
     }
 

@@ -22,13 +22,13 @@ internal static class AccessVerbs
             "GETUSER <username>", "    Get the user's details.",
             "GENPASS [<bits>]", "    Generate a secure 256-bit user password. The optional `bits` argument can", "    be used to specify a different size.",
             "LIST", "    Show users details in config file format.",
-            "LOG [<count> | RESET]", "    Show the ACL log entries of this member.",
+            "LOG [<count> | RESET]", "    Show the ACL log entries.",
             "SAVE", "    Nothing to be done: users are on all members' disks.",
             "SETUSER <username> <attribute> [<attribute> ...]", "    Create or modify a user with the specified attributes.",
             "USERS", "    List all the registered usernames.",
             "WHOAMI", "    Return the current connection username.")),
         ("acl|load", DoorVerbs.No("ERR This Redis instance is not configured to use an ACL file. Users are state of the keyspace: ACL SETUSER changes them on all members")),
-        ("acl|log", DoorVerbs.Now(Log)),
+        ("acl|log", LogAsync),
         ("acl|save", DoorVerbs.Yes),
         ("acl|whoami", DoorVerbs.Now(static (session, _, reply) => reply.Bulk(Encoding.Latin1.GetBytes(session.UserName)))),
         ("auth", AuthenticateAsync),
@@ -98,16 +98,15 @@ internal static class AccessVerbs
         reply.Bulk(Convert.ToHexStringLower(RandomNumberGenerator.GetBytes((digits + 1) / 2))[..digits]);
     }
 
-    private static void Log(RedisSession session, Arguments words, ReplyWriter reply)
+    private static async ValueTask LogAsync(RedisSession session, Arguments words, ReplyWriter reply)
     {
         long count = 10;
         if (words.Count > 3) { RefuseCount(words, reply); }
         else if (words.Count == 3 && Ascii.EqualsIgnoreCase(words[2], "RESET"u8))
         {
-            session.Keyspace.Access.Log.Clear();
-            reply.Ok();
+            await DoorVerbs.EverywhereAsync(session, words, reply).ConfigureAwait(false);
         }
         else if (words.Count == 3 && !Numbers.TryInteger(words[2], out count)) { reply.Error("ERR value is not an integer or out of range"); }
-        else { session.Keyspace.Access.Log.Write(reply, count); }
+        else { (await AccessLog.GatherAsync(session, words).ConfigureAwait(false)).Write(reply, count); }
     }
 }

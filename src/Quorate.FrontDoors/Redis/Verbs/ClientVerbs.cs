@@ -1,10 +1,10 @@
-using System.Globalization;
 using System.Text;
+using Quorate.Core;
 using Quorate.StateMachines.Structures;
 
 namespace Quorate.FrontDoors.Redis;
 
-/// <summary>CLIENT: who is connected to this node.</summary>
+/// <summary>CLIENT: who is connected.</summary>
 internal static class ClientVerbs
 {
     /// <summary>What a name may not have.</summary>
@@ -33,23 +33,21 @@ internal static class ClientVerbs
             "UNPAUSE", "    Stop the current client pause, resuming traffic.")),
         ("client|id", DoorVerbs.Now(static (session, _, reply) => reply.Integer(session.Id))),
         ("client|info", DoorVerbs.Now(static (session, _, reply) => reply.Verbatim("txt"u8, Encoding.Latin1.GetBytes(session.Describe() + "\n")))),
-        ("client|kill", static async (session, words, reply) =>
-        {
-            if (await AccessVerbs.FindUserAsync(session, words, reply).ConfigureAwait(false)) { Kill(session, words, reply); }
-        }),
-        ("client|list", DoorVerbs.Now(List)),
+        ("client|kill", KillAsync),
+        ("client|list", ListAsync),
         ("client|no-evict", DoorVerbs.Now(OnOff)),
-        ("client|no-touch", DoorVerbs.Now(OnOff)),
-        ("client|pause", DoorVerbs.Now(Pause)),
+        ("client|no-touch", DoorVerbs.Now(static (session, words, reply) =>
+        {
+            if (Ascii.EqualsIgnoreCase(words[2], "ON"u8)) { session.IsNoTouch = true; }
+            if (Ascii.EqualsIgnoreCase(words[2], "OFF"u8)) { session.IsNoTouch = false; }
+            OnOff(session, words, reply);
+        })),
+        ("client|pause", PauseAsync),
         ("client|reply", DoorVerbs.Now(Reply)),
         ("client|setinfo", DoorVerbs.Now(SetInfo)),
         ("client|setname", DoorVerbs.Now(SetName)),
-        ("client|unblock", DoorVerbs.Now(Unblock)),
-        ("client|unpause", DoorVerbs.Now(static (session, _, reply) =>
-        {
-            session.Keyspace.Pause.End();
-            reply.Ok();
-        })),
+        ("client|unblock", UnblockAsync),
+        ("client|unpause", DoorVerbs.EverywhereAsync),
     ];
 
     /// <summary>A client's name; null if it may not be one.</summary>
@@ -110,20 +108,16 @@ internal static class ClientVerbs
         else { reply.Error("ERR syntax error"); }
     }
 
-    private static void Pause(RedisSession session, Arguments words, ReplyWriter reply)
+    private static async ValueTask PauseAsync(RedisSession session, Arguments words, ReplyWriter reply)
     {
         bool isForAll = words.Count < 4 || Ascii.EqualsIgnoreCase(words[3], "ALL"u8);
         if (words.Count > 4 || (!isForAll && !Ascii.EqualsIgnoreCase(words[3], "WRITE"u8))) { reply.Error("ERR syntax error"); }
         else if (!Numbers.TryInteger(words[2], out long time)) { reply.Error("ERR timeout is not an integer or out of range"); }
         else if (time < 0) { reply.Error("ERR timeout is negative"); }
-        else
-        {
-            session.Keyspace.Pause.Begin(time, isForAll);
-            reply.Ok();
-        }
+        else { await DoorVerbs.EverywhereAsync(session, words, reply).ConfigureAwait(false); }
     }
 
-    private static void Unblock(RedisSession session, Arguments words, ReplyWriter reply)
+    private static async ValueTask UnblockAsync(RedisSession session, Arguments words, ReplyWriter reply)
     {
         bool isError = words.Count == 4 && Ascii.EqualsIgnoreCase(words[3], "ERROR"u8);
         if (words.Count > 4 || (words.Count == 4 && !isError && !Ascii.EqualsIgnoreCase(words[3], "TIMEOUT"u8)))
@@ -132,108 +126,36 @@ internal static class ClientVerbs
             return;
         }
 
-        if (!Numbers.TryInteger(words[2], out long id)) { reply.Error("ERR value is not an integer or out of range"); }
-        else { reply.Integer(session.Keyspace.Sessions.TryGetValue(id, out RedisSession? other) && other.TryUnblock(isError)); }
+        if (!Numbers.TryInteger(words[2], out _)) { reply.Error("ERR value is not an integer or out of range"); }
+        else { reply.Integer(await session.Keyspace.Members.SumAsync(session, words).ConfigureAwait(false) > 0); }
     }
 
-    private static void List(RedisSession session, Arguments words, ReplyWriter reply)
+    private static async ValueTask ListAsync(RedisSession session, Arguments words, ReplyWriter reply)
     {
-        IEnumerable<RedisSession> sessions = session.Keyspace.Sessions.Values.OrderBy(static other => other.Id);
-        if (words.Count > 3 && Ascii.EqualsIgnoreCase(words[2], "ID"u8))
+        if (ClientFilter.OfList(words).Error is { } error)
         {
-            var ids = new HashSet<long>();
-            for (int i = 3; i < words.Count; i++)
-            {
-                if (!Numbers.TryInteger(words[i], out long id) || id < 1)
-                {
-                    reply.Error("ERR Invalid client ID");
-                    return;
-                }
-
-                ids.Add(id);
-            }
-
-            sessions = sessions.Where(other => ids.Contains(other.Id));
-        }
-        else if (words.Count == 4 && Ascii.EqualsIgnoreCase(words[2], "TYPE"u8))
-        {
-            string type = Encoding.Latin1.GetString(words[3]).ToLowerInvariant();
-            if (type is not ("normal" or "master" or "replica" or "slave" or "pubsub"))
-            {
-                reply.Error($"ERR Unknown client type '{type}'");
-                return;
-            }
-
-            sessions = sessions.Where(other => type == (other.IsSubscribed ? "pubsub" : "normal"));
-        }
-        else if (words.Count > 2)
-        {
-            reply.Error("ERR syntax error");
+            reply.Error(error);
             return;
         }
 
-        reply.Verbatim("txt"u8, Encoding.Latin1.GetBytes(string.Concat(sessions.Select(static other => other.Describe() + "\n"))));
+        var lines = new ByteWriter();
+        var parts = await session.Keyspace.Members.GatherAsync(session, words).ConfigureAwait(false);
+        foreach (ReadOnlyMemory<byte> part in parts) { lines.Raw(part.Span); }
+        reply.Verbatim("txt"u8, lines.Written);
     }
 
-    private static void Kill(RedisSession session, Arguments words, ReplyWriter reply)
+    private static async ValueTask KillAsync(RedisSession session, Arguments words, ReplyWriter reply)
     {
-        if (words.Count == 3)
+        if (!await AccessVerbs.FindUserAsync(session, words, reply).ConfigureAwait(false)) { return; }
+        if (ClientFilter.OfKill(words, session.Id).Error is { } error)
         {
-            string address = Encoding.Latin1.GetString(words[2]);
-            if (session.Keyspace.Sessions.Values.FirstOrDefault(other => other.Address == address) is not { } found) { reply.Error("ERR No such client"); }
-            else
-            {
-                End(found, session);
-                reply.Ok();
-            }
-
+            reply.Error(error);
             return;
         }
 
-        if (words.Count % 2 != 0)
-        {
-            reply.Error("ERR syntax error");
-            return;
-        }
-
-        bool sparesMe = true;
-        var conditions = new List<Func<RedisSession, bool>>();
-        for (int i = 2; i < words.Count; i += 2)
-        {
-            string option = Encoding.Latin1.GetString(words[i]).ToLowerInvariant();
-            string value = Encoding.Latin1.GetString(words[i + 1]);
-            string lower = value.ToLowerInvariant();
-            if (option == "skipme" && lower is "yes" or "no") { sparesMe = lower == "yes"; }
-            else if (option == "id")
-            {
-                if (!long.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out long id) || id < 1)
-                {
-                    reply.Error("ERR client-id should be greater than 0");
-                    return;
-                }
-
-                conditions.Add(other => other.Id == id);
-            }
-            else if (option == "addr") { conditions.Add(other => other.Address == value); }
-            else if (option == "laddr") { conditions.Add(other => other.LocalAddress == value); }
-            else if (option == "user") { conditions.Add(other => other.UserName == value); }
-            else if (option == "type" && lower is "normal" or "master" or "replica" or "slave" or "pubsub") { conditions.Add(other => lower == (other.IsSubscribed ? "pubsub" : "normal")); }
-            else
-            {
-                reply.Error(option == "type" ? $"ERR Unknown client type '{value}'" : "ERR syntax error");
-                return;
-            }
-        }
-
-        RedisSession[] ended = [.. session.Keyspace.Sessions.Values.Where(other => conditions.All(condition => condition(other)) && !(sparesMe && other == session))];
-        foreach (RedisSession other in ended) { End(other, session); }
-        reply.Integer(ended.Length);
-    }
-
-    // Who ends his own connection still gets his answer.
-    private static void End(RedisSession session, RedisSession me)
-    {
-        if (session == me) { me.IsClosing = true; }
-        else { session.Kill(); }
+        long killed = await session.Keyspace.Members.SumAsync(session, words).ConfigureAwait(false);
+        if (words.Count > 3) { reply.Integer(killed); }
+        else if (killed > 0) { reply.Ok(); }
+        else { reply.Error("ERR No such client"); }
     }
 }

@@ -58,6 +58,7 @@ internal static class ConnectionVerbs
         session.Name = "";
         session.IsMute = false;
         session.ReadsHere = false;
+        session.IsNoTouch = false;
         session.Track(null);
         session.Keyspace.Monitors.Remove(session);
         session.Logout();

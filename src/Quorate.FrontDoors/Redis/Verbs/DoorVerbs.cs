@@ -29,6 +29,13 @@ internal static class DoorVerbs
     /// <summary>A verb that changes nothing and says yes.</summary>
     public static DoorVerb Yes => Now(static (_, _, reply) => reply.Ok());
 
+    /// <summary>Has the members do their <see cref="MemberParts"/> of a command, and replies OK.</summary>
+    public static async ValueTask EverywhereAsync(RedisSession session, Arguments words, ReplyWriter reply)
+    {
+        await session.Keyspace.Members.GatherAsync(session, words).ConfigureAwait(false);
+        reply.Ok();
+    }
+
     /// <summary>A verb that prints its lines.</summary>
     public static DoorVerb Lines(params string[] lines) => Now((_, _, reply) => Help.Write(reply, lines));
 

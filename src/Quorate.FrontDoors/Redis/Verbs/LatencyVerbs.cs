@@ -4,15 +4,15 @@ using Quorate.StateMachines.Structures;
 
 namespace Quorate.FrontDoors.Redis;
 
-/// <summary>LATENCY: where time goes on this node.</summary>
+/// <summary>LATENCY: where time goes.</summary>
 internal static class LatencyVerbs
 {
     private const int GraphRows = 4;
 
     public static readonly (string Name, DoorVerb Verb)[] All =
     [
-        ("latency|doctor", DoorVerbs.Now(Advise)),
-        ("latency|graph", DoorVerbs.Now(Draw)),
+        ("latency|doctor", Merged(Advise)),
+        ("latency|graph", Merged(Draw)),
         ("latency|help", DoorVerbs.Lines(
             "LATENCY <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
             "DOCTOR", "    Return a human readable latency analysis report.",
@@ -21,10 +21,10 @@ internal static class LatencyVerbs
             "LATEST", "    Return the latest latency samples for all events.",
             "RESET [<event> ...]", "    Reset latency data of one or more <event> classes.", "    (default: reset all data for all event classes)",
             "HISTOGRAM [COMMAND ...]", "    Return a cumulative distribution of latencies in the format of a histogram for the specified command names.")),
-        ("latency|histogram", DoorVerbs.Now(Distribute)),
-        ("latency|history", DoorVerbs.Now(static (session, words, reply) =>
+        ("latency|histogram", DistributeAsync),
+        ("latency|history", Merged(static (log, words, reply) =>
         {
-            (long Time, int Milliseconds)[] samples = session.Keyspace.Latency.History(Encoding.Latin1.GetString(words[2]));
+            (long Time, int Milliseconds)[] samples = log.History(Encoding.Latin1.GetString(words[2]));
             reply.Array(samples.Length);
             foreach ((long time, int milliseconds) in samples)
             {
@@ -33,9 +33,9 @@ internal static class LatencyVerbs
                 reply.Integer(milliseconds);
             }
         })),
-        ("latency|latest", DoorVerbs.Now(static (session, _, reply) =>
+        ("latency|latest", Merged(static (log, _, reply) =>
         {
-            List<(string Name, long Time, int Last, int Worst)> events = session.Keyspace.Latency.Latest();
+            List<(string Name, long Time, int Last, int Worst)> events = log.Latest();
             reply.Array(events.Count);
             foreach ((string name, long time, int last, int worst) in events)
             {
@@ -46,16 +46,23 @@ internal static class LatencyVerbs
                 reply.Integer(worst);
             }
         })),
-        ("latency|reset", DoorVerbs.Now(static (session, words, reply) =>
-            reply.Integer(session.Keyspace.Latency.Reset([.. Enumerable.Range(2, words.Count - 2).Select(i => Encoding.Latin1.GetString(words[i]))])))),
+        ("latency|reset", Merged(static (log, words, reply) => reply.Integer(log.Reset(EventsOf(words))))),
     ];
 
-    private static void Advise(RedisSession session, Arguments words, ReplyWriter reply)
+    /// <summary>The events that LATENCY RESET names.</summary>
+    public static string[] EventsOf(Arguments words) =>
+        [.. Enumerable.Range(2, words.Count - 2).Select(i => Encoding.Latin1.GetString(words[i]))];
+
+    private static DoorVerb Merged(Action<LatencyLog, Arguments, ReplyWriter> answer) =>
+        async (session, words, reply) =>
+            answer(await LatencyLog.GatherAsync(session, words).ConfigureAwait(false), words, reply);
+
+    private static void Advise(LatencyLog log, Arguments words, ReplyWriter reply)
     {
         var text = new StringBuilder();
-        foreach ((string name, _, int last, int worst) in session.Keyspace.Latency.Latest())
+        foreach ((string name, _, int last, int worst) in log.Latest())
         {
-            text.Append(CultureInfo.InvariantCulture, $"{name}: {session.Keyspace.Latency.History(name).Length} spikes, last {last} ms, worst {worst} ms\n");
+            text.Append(CultureInfo.InvariantCulture, $"{name}: {log.History(name).Length} spikes, last {last} ms, worst {worst} ms\n");
         }
 
         if (text.Length == 0) { text.Append("No latency spike was noted. CONFIG SET latency-monitor-threshold <milliseconds> says what is one.\n"); }
@@ -64,10 +71,10 @@ internal static class LatencyVerbs
     }
 
     // A column for each sample, as high as it was long.
-    private static void Draw(RedisSession session, Arguments words, ReplyWriter reply)
+    private static void Draw(LatencyLog log, Arguments words, ReplyWriter reply)
     {
         string name = Encoding.Latin1.GetString(words[2]);
-        (long Time, int Milliseconds)[] samples = session.Keyspace.Latency.History(name);
+        (long Time, int Milliseconds)[] samples = log.History(name);
         if (samples.Length == 0)
         {
             reply.Error($"ERR No samples available for event '{name}'");
@@ -87,12 +94,14 @@ internal static class LatencyVerbs
         reply.Verbatim("txt"u8, Encoding.Latin1.GetBytes(text.ToString()));
     }
 
-    private static void Distribute(RedisSession session, Arguments words, ReplyWriter reply)
+    private static async ValueTask DistributeAsync(RedisSession session, Arguments words, ReplyWriter reply)
     {
         IEnumerable<CommandSpec> asked = words.Count == 2
             ? CommandTable.WithSubcommands
             : Enumerable.Range(2, words.Count - 2).Select(i => CommandTable.Find(words[i])).OfType<CommandSpec>().SelectMany(static spec => spec.Subcommands.Values.Append(spec));
-        CommandCount[] counts = [.. asked.Select(spec => session.Keyspace.Counters[spec]).Where(static count => count.Calls > 0)];
+        ClusterFigures figures = await ClusterFigures.GatherAsync(session, words).ConfigureAwait(false);
+        CommandCount[] counts =
+            [.. asked.Select(figures.Commands.GetValueOrDefault).OfType<CommandCount>().Where(static c => c.Calls > 0)];
         reply.Map(counts.Length);
         foreach (CommandCount count in counts)
         {

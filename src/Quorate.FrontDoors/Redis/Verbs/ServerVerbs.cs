@@ -22,11 +22,7 @@ internal static class ServerVerbs
             "SET <directive> <value>", "    Set the configuration <directive> to <value>, on all members.",
             "RESETSTAT", "    Reset statistics reported by the INFO command.",
             "REWRITE", "    Nothing to be done: what is set stays set.")),
-        ("config|resetstat", DoorVerbs.Now(static (session, _, reply) =>
-        {
-            session.Keyspace.Counters.Reset();
-            reply.Ok();
-        })),
+        ("config|resetstat", DoorVerbs.EverywhereAsync),
         ("config|rewrite", DoorVerbs.Yes),
         ("info", static (session, words, reply) => ServerInfo.WriteAsync(session, words, reply)),
         ("lolwut", DoorVerbs.Now(static (_, _, reply) => reply.Verbatim("txt"u8, Encoding.ASCII.GetBytes($"Redis ver. {ServerInfo.RedisVersion}\n")))),
@@ -36,24 +32,21 @@ internal static class ServerVerbs
         ("memory|purge", DoorVerbs.Yes),
         ("memory|stats", static (session, _, reply) => ServerInfo.WriteMemoryAsync(session, reply)),
         ("module|list", DoorVerbs.Now(static (_, _, reply) => reply.Array(0))),
-        ("monitor", DoorVerbs.Now(static (session, _, reply) =>
+        ("monitor", static async (session, words, reply) =>
         {
+            await DoorVerbs.EverywhereAsync(session, words, reply).ConfigureAwait(false);
             session.Keyspace.Monitors.Add(session);
-            reply.Ok();
-        })),
+        }),
         ("role", DoorVerbs.Now(Role)),
-        ("slowlog|get", DoorVerbs.Now(GetSlowLog)),
+        ("slowlog|get", GetSlowLogAsync),
         ("slowlog|help", DoorVerbs.Lines(
             "SLOWLOG <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
             "GET [<count>]", "    Return top <count> entries from the slowlog (default: 10, -1 mean all).", "    Entries are made of:", "    id, timestamp, time in microseconds, arguments array, client IP and port,", "    client name",
             "LEN", "    Return the length of the slowlog.",
             "RESET", "    Reset the slowlog.")),
-        ("slowlog|len", DoorVerbs.Now(static (session, _, reply) => reply.Integer(session.Keyspace.SlowLog.Count))),
-        ("slowlog|reset", DoorVerbs.Now(static (session, _, reply) =>
-        {
-            session.Keyspace.SlowLog.Clear();
-            reply.Ok();
-        })),
+        ("slowlog|len", static async (session, words, reply) =>
+            reply.Integer((await SlowLog.GatherAsync(session, words).ConfigureAwait(false)).Count)),
+        ("slowlog|reset", DoorVerbs.EverywhereAsync),
         ("time", DoorVerbs.Now(Time)),
         ("shutdown", DoorVerbs.No("ERR this would end the node for all of its keyspaces: stop its process instead")),
         ("replicaof", DoorVerbs.No(NotHere)),
@@ -78,12 +71,12 @@ internal static class ServerVerbs
         reply.BulkInteger(microseconds % 1_000_000);
     }
 
-    private static void GetSlowLog(RedisSession session, Arguments words, ReplyWriter reply)
+    private static async ValueTask GetSlowLogAsync(RedisSession session, Arguments words, ReplyWriter reply)
     {
         long count = 10;
         if (words.Count > 3) { reply.Error("ERR wrong number of arguments for 'slowlog|get' command"); }
         else if (words.Count == 3 && (!Numbers.TryInteger(words[2], out count) || count < -1)) { reply.Error("ERR count should be greater than or equal to -1"); }
-        else { session.Keyspace.SlowLog.Write(reply, count); }
+        else { (await SlowLog.GatherAsync(session, words).ConfigureAwait(false)).Write(reply, count); }
     }
 
     // What was acknowledged is on the disks of a majority, the leader's among them. Of the others nobody knows here, and nothing is pretended.

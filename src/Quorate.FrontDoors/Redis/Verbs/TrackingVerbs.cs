@@ -6,17 +6,26 @@ namespace Quorate.FrontDoors.Redis;
 /// <summary>CLIENT TRACKING and its kin: a cache on the client's side.</summary>
 internal static class TrackingVerbs
 {
+    private const string NoSuchClient = "ERR The client ID you want redirect to does not exist";
+
     public static readonly (string Name, DoorVerb Verb)[] All =
     [
         ("client|caching", DoorVerbs.Now(SayCaching)),
         ("client|getredir", DoorVerbs.Now(static (session, _, reply) => reply.Integer(session.Tracking?.RedirectTo ?? -1))),
-        ("client|tracking", DoorVerbs.Now(Track)),
+        ("client|tracking", TrackAsync),
         ("client|trackinginfo", DoorVerbs.Now(Describe)),
     ];
 
-    private static void Track(RedisSession session, Arguments words, ReplyWriter reply)
+    private static async ValueTask TrackAsync(RedisSession session, Arguments words, ReplyWriter reply)
     {
         string? error = Read(session, words, out TrackingMode? mode);
+        if (mode is { RedirectTo: not 0 } && session.Keyspace.Tracking.Find(mode.RedirectTo) is null)
+        {
+            mode.RedirectMember = await session.Keyspace.Members.FindClientAsync(session, words, mode.RedirectTo)
+                .ConfigureAwait(false);
+            if (mode.RedirectMember is null) { error = NoSuchClient; }
+        }
+
         if (error is not null)
         {
             reply.Error(error);
@@ -47,7 +56,7 @@ internal static class TrackingVerbs
             {
                 if (redirect != 0) { return "ERR A client can only redirect to a single other client"; }
                 if (!Numbers.TryInteger(words[++i], out redirect)) { return "ERR value is not an integer or out of range"; }
-                if (session.Keyspace.Tracking.Find(redirect) is null) { return "ERR The client ID you want redirect to does not exist"; }
+                if (redirect < 1) { return NoSuchClient; }
             }
             else { return "ERR syntax error"; }
         }

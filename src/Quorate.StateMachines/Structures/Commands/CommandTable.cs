@@ -1,6 +1,7 @@
 using System.Collections.Frozen;
 using System.Collections.Immutable;
 using System.Text;
+using Quorate.Core;
 
 namespace Quorate.StateMachines.Structures;
 
@@ -93,12 +94,14 @@ public static class CommandTable
     }
 
     /// <summary>The command that some words of a script are; or why they are none that it may run.</summary>
-    internal static string? FindForScript(Arguments words, bool isReadOnly, out CommandSpec? spec)
+    internal static string? FindForScript(Arguments words, bool isReadOnly, int level, out CommandSpec? spec)
     {
         spec = Resolve(words);
         if (spec is null) { return "ERR Unknown Redis command called from script"; }
         if (!spec.Takes(words.Count)) { return "ERR Wrong number of args calling Redis command from script"; }
-        if ((spec.Flags & CommandFlags.NoScript) != 0 || !spec.IsOfMachine) { return "ERR This Redis command is not allowed from script"; }
+        bool isServed = spec.IsOfMachine &&
+            (level >= FeatureLevel.OneRedis || spec is not { Group: "pubsub", IsSubcommand: true });
+        if ((spec.Flags & CommandFlags.NoScript) != 0 || !isServed) { return "ERR This Redis command is not allowed from script"; }
         if (spec.Name is "xread" or "xreadgroup" && (words.Has("BLOCK"u8) || (words.Count > 1 && Ascii.EqualsIgnoreCase(words[1], "BLOCK"u8)))) { return $"ERR {spec.Name} command is not allowed with BLOCK option from scripts"; }
         bool isForLog = (spec.Flags & CommandFlags.Write) != 0 || spec.Name is "publish" or "spublish";
         return isReadOnly && isForLog ? "ERR Write commands are not allowed from read-only scripts." : null;

@@ -56,12 +56,13 @@ internal static class DatabaseCommands
 
     public static void Echo(Call call) => call.Reply.Bulk(call[1]);
 
-    // Who listens on other nodes is not known here: the node that was asked puts in its own count.
     public static void Publish(Call call)
     {
         call.Data.NoteHeld(call[1].Length + call[2].Length);
         if (call.Data.Listener is { IsListening: true } listener) { listener.Published(call[1], call[2], call.Spec.Name == "spublish"); }
-        call.Reply.Integer(0);
+        var subscribers = new SubscriberTable(call.Data.Store);
+        call.Reply.Integer(subscribers.CountReceivers(call[1], call.Spec.Name == "spublish"));
+        call.Data.Cost += subscribers.Cost;
     }
 
     private static void Flush(Call call, bool isAll)

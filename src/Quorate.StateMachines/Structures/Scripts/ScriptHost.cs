@@ -296,7 +296,7 @@ internal sealed class ScriptHost
     private string? Objection(LuaCall call, out CommandSpec? spec)
     {
         spec = null;
-        return ReadWords(call) ?? CommandTable.FindForScript(_words, _isReadOnly, out spec);
+        return ReadWords(call) ?? CommandTable.FindForScript(_words, _isReadOnly, _runner!.Data.Level, out spec);
     }
 
     private string? ReadWords(LuaCall call)

@@ -58,6 +58,9 @@ internal sealed class Dataset(IStoreReader store, StateHead head)
     /// <summary>Unix time in milliseconds: the entry's stamp. Never decides whether something has ended.</summary>
     public long UnixTime { get; set; }
 
+    /// <summary>The feature level of the entry that is applied.</summary>
+    public int Level { get; set; } = FeatureLevel.Newest;
+
     /// <summary>The entry that is applied.</summary>
     public LogIndex Index { get; set; }
 
