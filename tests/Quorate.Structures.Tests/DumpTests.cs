@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using System.Text.RegularExpressions;
 using Quorate.Core;
 using Quorate.StateMachines.Structures;
 using Xunit;
@@ -28,7 +29,7 @@ public sealed class DumpTests
         ("0202c00701610a00f4aa358a55ed6408", "SMISMEMBER k a 7 b", "*3 :1 :1 :0"),
         ("10121200000004008166028176028167020c01ff0a00de133993f783817e", "HGETALL k", "*4 $1 f $1 v $1 g $2 12"),
         ("112e2e0000000a00816302842d696e6605816102010181620283322e350407010301817802f400008a5d7845630109ff0a003959ec5d6b5a2420",
-            "ZRANGE k 0 -1 WITHSCORES", "*10 $1 c $4 -inf $1 a $1 1 $1 b $3 2.5 $1 7 $1 3 $1 x $5 1e+17"),
+            "ZRANGE k 0 -1 WITHSCORES", "*10 $1 c $4 -inf $1 a $1 1 $1 b $3 2.5 $1 7 $1 3 $1 x $18 100000000000000000"),
         ("05044046" + string.Concat(Enumerable.Repeat("6d", 70)) + "0000000000000840016200000000000004400161000000000000f03f0163000000000000f0ff0a002d871c91e7947d6c",
             "ZRANGE k 0 2 WITHSCORES", "*6 $1 c $4 -inf $1 a $1 1 $1 b $3 2.5"),
         ("13000005010000050101000a00c6649ea899ebb58d", "XADD k 5-1 a b", "-ERR The ID specified in XADD is equal or smaller than the target stream top item"),
@@ -101,8 +102,9 @@ public sealed class DumpTests
             "*2 *12 $4 name $1 g $9 consumers :3 $7 pending :3 $17 last-delivered-id $3 5-2 $12 entries-read :2 $3 lag :1 *12 $4 name " +
             "$1 h $9 consumers :0 $7 pending :0 $17 last-delivered-id $3 5-1 $12 entries-read :1 $3 lag :2", _redis.Do("XINFO GROUPS k"));
         Assert.Equal(
-            "*3 *6 $4 name $3 one $7 pending :1 $4 idle :102135284571 *6 $4 name $5 three $7 pending :0 $4 idle :102135284571 *6 $4 " +
-            "name $3 two $7 pending :2 $4 idle :102135284571", _redis.Do("XINFO CONSUMERS k g"));
+            "*3 *8 $4 name $3 one $7 pending :1 $4 idle :102135284571 $8 inactive :102135284571 " +
+            "*8 $4 name $5 three $7 pending :0 $4 idle :102135284571 $8 inactive :102135284571 " +
+            "*8 $4 name $3 two $7 pending :2 $4 idle :102135284571 $8 inactive :102135284571", _redis.Do("XINFO CONSUMERS k g"));
         Assert.Equal(
             "*3 *4 $3 5-1 $3 one :102135284571 :1 *4 $3 5-2 $3 two :102135284571 :1 *4 $3 6-0 $3 two :200000000000 :4", _redis.Do("XPENDING k g - + 9"));
         Assert.Equal("$3 6-1", _redis.Do("XADD k 6-* f x"));
@@ -135,7 +137,7 @@ public sealed class DumpTests
                 _redis.Do($"DUMP {key}");
                 string dump = LastBulk();
                 Assert.Equal("+OK", _redis.Do("RESTORE", "copy", "0", dump, "REPLACE"));
-                Assert.Equal(_redis.Do(string.Format(CultureInfo.InvariantCulture, question, key)), _redis.Do(string.Format(CultureInfo.InvariantCulture, question, "copy")));
+                Assert.Equal(Ask(question, key), Ask(question, "copy"));
                 _redis.Do("DUMP copy");
                 Assert.Equal(dump, LastBulk());
             }
@@ -290,6 +292,10 @@ public sealed class DumpTests
         _redis.Do("DUMP k");
         return LastBulk();
     }
+
+    // A dump has the format of Redis 7.0, which has no place for the time when a consumer was last active.
+    private string Ask(string question, string key) =>
+        Regex.Replace(_redis.Do(string.Format(CultureInfo.InvariantCulture, question, key)), "active-time [^ ]+", "");
 
     private string LastBulk()
     {

@@ -24,7 +24,7 @@ public sealed class HashTests
     [InlineData("HSET h a 1 b 2 => :2", "HEXPIRE h 10 FIELDS 2 a c => *2 :1 :-2", "HTTL h FIELDS 3 a b c => *3 :10 :-1 :-2", "HPTTL h FIELDS 1 a => *1 :10000", "HEXPIRETIME h FIELDS 1 a => *1 :1700000010", "HPEXPIRETIME h FIELDS 1 a => *1 :1700000010000")]
     [InlineData("HSET h a 1 b 2 => :2", "HEXPIRE h 10 XX FIELDS 1 a => *1 :0", "HEXPIRE h 10 NX FIELDS 1 a => *1 :1", "HEXPIRE h 5 GT FIELDS 2 a b => *2 :0 :0", "HEXPIRE h 5 LT FIELDS 2 a b => *2 :1 :1", "HPERSIST h FIELDS 2 a c => *2 :1 :-2", "HPERSIST h FIELDS 1 a => *1 :-1")]
     [InlineData("HSET h a 1 b 2 => :2", "HEXPIREAT h 1 FIELDS 1 a => *1 :2", "HEXPIRE h 0 FIELDS 1 b => *1 :2", "EXISTS h => :0", "HEXPIRE h 1 FIELDS 1 a => *1 :-2")]
-    [InlineData("HEXPIRE h -1 FIELDS 1 a => -ERR invalid expire time, must be >= 0", "HEXPIRE h 99999999999 FIELDS 1 a => -ERR invalid expire time in 'hexpire' command", "HEXPIRE h 1 FIELD 1 a => -ERR Mandatory argument FIELDS is missing or not at the right position", "HEXPIRE h 1 FIELDS 0 a => -ERR Parameter `numFields` should be greater than 0", "HTTL h FIELDS 2 a => -ERR The `numfields` parameter must match the number of arguments")]
+    [InlineData("HEXPIRE h -1 FIELDS 1 a => -ERR invalid expire time, must be >= 0", "HEXPIRE h 99999999999 FIELDS 1 a => -ERR invalid expire time in 'hexpire' command", "HEXPIRE h 1 FIELD 1 a => -ERR unknown argument: FIELD", "HEXPIRE h 1 FIELDS 0 a => -ERR Parameter `numFields` should be greater than 0", "HTTL h FIELDS 2 a => -ERR The `numfields` parameter must match the number of arguments")]
     public void Fields_end_as_in_redis(params string[] steps) => Steps.Run(_redis, steps);
 
     [Fact]

@@ -39,6 +39,9 @@ internal sealed class StructuresHarness
 
     public int Database { get; set; }
 
+    /// <summary>The feature level of the next entries.</summary>
+    public int Level { get; set; } = FeatureLevel.Newest;
+
     /// <summary>In whose name commands come.</summary>
     public AccessUser User { get; set; } = AccessUser.Open;
 
@@ -145,7 +148,7 @@ internal sealed class StructuresHarness
     public byte[] Apply(ReadOnlySpan<byte> command)
     {
         var reply = new ByteWriter();
-        Machine.Apply(new CommittedCommand(new LogIndex(++_index), HybridTime.FromUnixMilliseconds(UnixTime), command, Clock), Store, reply);
+        Machine.Apply(new CommittedCommand(new LogIndex(++_index), HybridTime.FromUnixMilliseconds(UnixTime), command, Clock) { Level = Level }, Store, reply);
         Machine.Finish(Store);
         return reply.ToArray();
     }
@@ -155,7 +158,7 @@ internal sealed class StructuresHarness
         var command = new ByteWriter();
         _batch.Write(command, Database, Protocol, isTransaction, User, IsNew);
         var reply = new ByteWriter();
-        Machine.Apply(new CommittedCommand(new LogIndex(++_index), HybridTime.FromUnixMilliseconds(UnixTime), command.Written, Clock), Store, reply);
+        Machine.Apply(new CommittedCommand(new LogIndex(++_index), HybridTime.FromUnixMilliseconds(UnixTime), command.Written, Clock) { Level = Level }, Store, reply);
         Machine.Finish(Store);
         Database = reply.Written[0] & CommandBatch.DatabaseBits; // The rest says whether the reply is whole.
         LastReply = reply.Written[1..].ToArray();

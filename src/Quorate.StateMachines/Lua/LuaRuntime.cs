@@ -40,19 +40,23 @@ public sealed class LuaRuntime
     internal readonly LuaFunction NextFunction;
     internal int NativeCalls;
     internal Prng Random = new(0);
+    internal ulong? Rand48; // The state of math.random after math.randomseed.
     internal JsonSettings Json = new();
     private readonly LuaThread _main;
     private readonly LuaTable _allGlobals;
     private readonly int _firstId;
     private long _steps = long.MaxValue;
     private long _bytes = long.MaxValue;
+    private long _stepsAtStart;
     private long _bytesAtStart;
     private int _ids;
 
     /// <summary>Creates it with Lua's own libraries.</summary>
     /// <param name="addLibraries">Adds those of the host: with <see cref="NewTable"/>, <see cref="NewFunction"/> and <see cref="SetGlobal"/>.</param>
-    public LuaRuntime(Action<LuaRuntime>? addLibraries = null)
+    /// <param name="isLegacy">See <see cref="IsLegacy"/>.</param>
+    public LuaRuntime(Action<LuaRuntime>? addLibraries = null, bool isLegacy = false)
     {
+        IsLegacy = isLegacy;
         Globals = _allGlobals = new LuaTable(this);
         StringMetatable = new LuaTable(this);
         BaseLibrary.AddTo(this);
@@ -73,6 +77,12 @@ public sealed class LuaRuntime
         _main = new LuaThread(this);
         _firstId = _ids;
     }
+
+    /// <summary>True if it runs the scripts of entries below <see cref="FeatureLevel.Redis8Replies"/>.</summary>
+    public bool IsLegacy { get; }
+
+    /// <summary>The instructions that the running script has used.</summary>
+    internal long StepsSoFar => _stepsAtStart - _steps;
 
     /// <summary>Makes a table. Within a script it is counted for it.</summary>
     public LuaTable NewTable(int arraySize = 0, int hashSize = 0) => new(this, arraySize, hashSize);
@@ -113,11 +123,12 @@ public sealed class LuaRuntime
     /// <param name="globals">What it sees; null: all.</param>
     public LuaResult Run(LuaChunk chunk, ReadOnlySpan<LuaValue> keys, ReadOnlySpan<LuaValue> arguments, LuaLimits limits, ulong seed, LuaTable? globals = null)
     {
-        _steps = limits.Steps;
+        _steps = _stepsAtStart = limits.Steps;
         _bytes = _bytesAtStart = limits.Bytes;
         _ids = _firstId;
         NativeCalls = 0;
         Random = new Prng(seed);
+        Rand48 = null;
         Json = new JsonSettings();
         _main.Reset();
         try

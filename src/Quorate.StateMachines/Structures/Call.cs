@@ -36,6 +36,9 @@ internal sealed class Call(Dataset data, ReplyWriter reply)
     /// <summary>True if it stands in a transaction or a script: then it never waits.</summary>
     public bool IsNested => Runner.IsNested;
 
+    /// <inheritdoc cref="Dataset.IsLegacy"/>
+    public bool IsLegacy => data.IsLegacy;
+
     /// <summary>True if its user may read keys that the command does not name.</summary>
     public bool MayReadAll => Runner.User?.MayReadAll(Spec, Words) ?? true;
 
@@ -79,13 +82,20 @@ internal sealed class Call(Dataset data, ReplyWriter reply)
     /// <summary>Reads a number with a fraction.</summary>
     public bool TryFloat(int index, out double value, string error = Errors.NotAFloat)
     {
-        if (Numbers.TryFloat(Words[index], out value)) { return true; }
+        if (FloatText.TryParse(Words[index], IsLegacy, out value)) { return true; }
         reply.Error(error);
         return false;
     }
 
     /// <summary>Tells who listens that something has happened to a key.</summary>
     public void Notify(EventKind kind, ReadOnlySpan<byte> name, Entry entry) => data.Notify(kind, name, entry);
+
+    /// <summary>Refuses the command with an error that ends with one of its words, and returns false.</summary>
+    public bool Refuse(string error, int index)
+    {
+        reply.Error([.. Encoding.ASCII.GetBytes(error), .. FloatText.UpToZeroByte(this[index]).TrimEnd("\r\n"u8)]);
+        return false;
+    }
 
     /// <summary>Refuses the command, and says false.</summary>
     public bool Refuse(string error)

@@ -100,6 +100,7 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
             return;
         }
 
+        reply.IsLegacy = data.IsLegacy;
         data.Begin();
         int begin = reply.Bytes.Length;
         reply.Allow(!IsAwaited ? begin + CommittedCommand.ShortReplyBytes : MostReplyBytes);

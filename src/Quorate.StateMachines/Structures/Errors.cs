@@ -8,6 +8,8 @@ internal static class Errors
     public const string NotAnInteger = "ERR value is not an integer or out of range";
     public const string NotPositive = "ERR value is out of range, must be positive";
     public const string OutOfRange = "ERR value is out of range";
+    public const string NotNegatable =
+        "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807";
     public const string NotAFloat = "ERR value is not a valid float";
     public const string OutOfMemory = "OOM command not allowed when used memory > 'maxmemory'.";
     public const string NoSuchKey = "ERR no such key";

@@ -4,6 +4,10 @@ using System.Text;
 namespace Quorate.StateMachines.Structures;
 
 /// <summary>Numbers as Redis reads and writes them: stricter than .NET in what it takes, and with digits of its own.</summary>
+/// <remarks>
+/// Legacy entries and the RDB format use the rules for doubles in this class, so these must never change. Other
+/// entries use <see cref="FloatText"/> and <see cref="LongDouble"/>.
+/// </remarks>
 public static class Numbers
 {
     /// <summary>Room for any number that is written here.</summary>

@@ -13,6 +13,9 @@ public sealed class ReplyWriter(ByteWriter to)
     /// <summary>2 or 3.</summary>
     public int Protocol { get; set; } = 2;
 
+    /// <inheritdoc cref="Dataset.IsLegacy"/>
+    internal bool IsLegacy { get; set; }
+
     /// <summary>Where the bytes go.</summary>
     public ByteWriter Bytes => to;
 
@@ -86,14 +89,14 @@ public sealed class ReplyWriter(ByteWriter to)
     public void BulkDouble(double value)
     {
         Span<byte> digits = stackalloc byte[Numbers.MostDigits];
-        Bulk(digits[..Numbers.Write(value, digits)]);
+        Bulk(digits[..FloatText.Write(value, IsLegacy, digits)]);
     }
 
     /// <summary>A double: RESP2 has it as bytes.</summary>
     public void Double(double value)
     {
         Span<byte> digits = stackalloc byte[Numbers.MostDigits];
-        Double(digits[..Numbers.Write(value, digits)]);
+        Double(digits[..FloatText.Write(value, IsLegacy, digits)]);
     }
 
     /// <summary>A double whose digits are known: RESP2 has it as bytes.</summary>

@@ -243,7 +243,8 @@ public sealed class StructuresMachine(KeyCacheMemory memory, IChangeListener? li
         Dataset data, ReadOnlyMemory<byte> payload, ref ByteReader reader, bool isTransaction, AccessUser? user, in CommittedCommand command, ReplyWriter replies)
     {
         var words = new Arguments();
-        var runner = new CommandRunner(data, unchecked((command.Index.Value * 0x9E3779B97F4A7C15) ^ command.StampedAt.Value), _scripts ??= new ScriptHost())
+        if (_scripts?.IsLegacy != data.IsLegacy) { _scripts = new ScriptHost(data.IsLegacy); }
+        var runner = new CommandRunner(data, unchecked((command.Index.Value * 0x9E3779B97F4A7C15) ^ command.StampedAt.Value), _scripts)
         {
             Context = isTransaction ? CommandContext.Transaction : CommandContext.Single,
             IsAwaited = command.IsAwaited,
@@ -362,9 +363,9 @@ public sealed class StructuresMachine(KeyCacheMemory memory, IChangeListener? li
 
         Dataset data = DataOf(store);
         data.Index = command.Index;
+        data.Level = command.Level;
         data.Clock = command.Clock;
         data.UnixTime = command.StampedAt.UnixMilliseconds;
-        data.Level = command.Level;
         return data;
     }
 

@@ -40,6 +40,10 @@ internal static class ConnectionVerbs
     private static void Select(RedisSession session, Arguments words, ReplyWriter reply)
     {
         if (!Numbers.TryInteger(words[1], out long database)) { reply.Error("ERR value is not an integer or out of range"); }
+        else if (database is < int.MinValue or > int.MaxValue)
+        {
+            reply.Error("ERR value is out of range, value must between -2147483648 and 2147483647");
+        }
         else if (session.IsCluster && database != 0) { reply.Error("ERR SELECT is not allowed in cluster mode"); }
         else if (database is < 0 or >= Databases) { reply.Error("ERR DB index is out of range"); }
         else

@@ -22,7 +22,9 @@ internal static class BaseLibrary
         runtime.SetGlobal("_VERSION", new LuaValue("Lua 5.1"));
         runtime.Globals.Metatable = runtime.NewTable();
         runtime.Globals.Metatable["__index"] = runtime.NewFunction(static call =>
-            throw call.Error($"Script attempted to access nonexistent global variable '{Encoding.Latin1.GetString(TextOf(call[1]))}'"));
+            !call.Runtime.IsLegacy && !call[1].IsNumber && call[1].Type != LuaType.Text
+            ? throw call.Error("Second argument to luaProtectedTableError must be a string or number")
+            : throw call.Error($"Script attempted to access nonexistent global variable '{Encoding.Latin1.GetString(TextOf(call[1]))}'"));
     }
 
     /// <summary>Adds a table of functions.</summary>
@@ -35,7 +37,7 @@ internal static class BaseLibrary
     }
 
     // Tables, functions and coroutines are told apart by a number instead of an address.
-    private static byte[] TextOf(in LuaValue value) => LuaArithmetic.TextOf(value) ?? value.Object switch
+    public static byte[] TextOf(in LuaValue value) => LuaArithmetic.TextOf(value) ?? value.Object switch
     {
         null => "nil"u8.ToArray(),
         LuaObject thing => Encoding.ASCII.GetBytes($"{value.TypeName}: 0x{0x10000000L + (thing.Id * 16L):x12}"),
@@ -46,7 +48,12 @@ internal static class BaseLibrary
     private static int Assert(LuaCall call)
     {
         call.NeedValue(0);
-        if (!call[0].IsTrue) { throw call.Error(call[1].Object is null ? "assertion failed!" : Encoding.Latin1.GetString(call.Text(1))); }
+        if (!call[0].IsTrue)
+        {
+            string message = call[1].Object is null ? "assertion failed!" : Encoding.Latin1.GetString(call.Text(1));
+            throw call.Error(call.Runtime.IsLegacy ? message : message.Split('\0', 2)[0]);
+        }
+
         Span<LuaValue> results = call.ReturnMany(call.Count);
         call.Thread.Stack.AsSpan(call.First, call.Count).CopyTo(results);
         return call.Count;
@@ -224,7 +231,9 @@ internal static class BaseLibrary
             return LuaArithmetic.TryNumber(call[0], out double number) ? call.Return(number) : call.Return(default(LuaValue));
         }
 
-        ReadOnlySpan<byte> text = call.Text(0).AsSpan().Trim(" \t\n\v\f\r"u8);
+        ReadOnlySpan<byte> text = call.Text(0);
+        if (!call.Runtime.IsLegacy && text.IndexOf((byte)0) is >= 0 and int end) { text = text[..end]; }
+        text = text.Trim(" \t\n\v\f\r"u8);
         if (numberBase is < 2 or > 36) { throw call.ArgumentError(1, "base out of range"); }
         bool isNegative = text.Length > 0 && text[0] == '-';
         if (text.Length > 0 && text[0] is (byte)'-' or (byte)'+') { text = text[1..]; }

@@ -15,11 +15,14 @@ internal sealed class JsonSettings
     public bool KeepsBuffer = true;
     public int EncodeInvalid; // 0: an error, 1: as it is, 2: null.
     public int DecodeInvalid = 1;
+    public int MarksArrays; // 1: decode marks arrays with a metatable, so that an empty one is encoded as [].
 }
 
 /// <summary><c>cjson</c>, as Redis has it.</summary>
 internal static class JsonLibrary
 {
+    private const string ArrayMark = "__is_cjson_array";
+
     public static void AddTo(LuaRuntime runtime) => runtime.SetGlobal("cjson", new LuaValue(Make(runtime, null)));
 
     // settings: null are those of the running script.
@@ -41,6 +44,12 @@ internal static class JsonLibrary
         ];
         LuaTable table = runtime.NewTable(0, functions.Length + 3);
         foreach ((string name, LuaBody body) in functions) { table[name] = runtime.NewFunction(body); }
+        if (!runtime.IsLegacy)
+        {
+            table["decode_array_with_array_mt"] =
+                runtime.NewFunction(call => SetWord(call, ref Own(call).MarksArrays, "off", "on"));
+        }
+
         table["null"] = LuaValue.Null;
         table["_NAME"] = new LuaValue("cjson");
         table["_VERSION"] = new LuaValue("2.1.0");
@@ -144,8 +153,10 @@ internal static class JsonLibrary
         private void WriteTable(LuaTable table, int depth)
         {
             if (depth > Math.Min(settings.EncodeDepth, _call.Runtime.MostNested)) { throw _call.Error(string.Create(CultureInfo.InvariantCulture, $"Cannot serialise, excessive nesting ({depth})")); }
-            int length = LengthOf(table);
-            text.Write(length > 0 ? (byte)'[' : (byte)'{');
+            bool isMarked = !_call.Runtime.IsLegacy && table.Metatable?[ArrayMark].IsTrue == true;
+            int length = isMarked ? table.Length : LengthOf(table);
+            bool isArray = isMarked || length > 0;
+            text.Write(isArray ? (byte)'[' : (byte)'{');
             for (int i = 1; i <= length; i++)
             {
                 if (i > 1) { text.Write((byte)','); }
@@ -154,7 +165,7 @@ internal static class JsonLibrary
 
             LuaValue key = default;
             bool isFirst = true;
-            while (length <= 0 && table.TryNext(ref key, out LuaValue value) && key.Object is not null)
+            while (!isArray && table.TryNext(ref key, out LuaValue value) && key.Object is not null)
             {
                 if (!isFirst) { text.Write((byte)','); }
                 isFirst = false;
@@ -163,7 +174,7 @@ internal static class JsonLibrary
                 Write(value, depth);
             }
 
-            text.Write(length > 0 ? (byte)']' : (byte)'}');
+            text.Write(isArray ? (byte)']' : (byte)'}');
         }
 
         private void WriteKey(in LuaValue key)
@@ -265,6 +276,12 @@ internal static class JsonLibrary
         private LuaValue List(int depth)
         {
             LuaTable table = _call.Runtime.NewTable();
+            if (settings.MarksArrays == 1)
+            {
+                table.Metatable = _call.Runtime.NewTable(0, 1);
+                table.Metatable[ArrayMark] = new LuaValue(true);
+            }
+
             Advance();
             if (_token == Token.T_ARR_END) { return new LuaValue(table); }
             for (int i = 1; ; i++)

@@ -53,7 +53,7 @@ internal static class MathLibrary
 
     private static int NextRandom(LuaCall call)
     {
-        double random = (call.Runtime.Random.Next() >> 11) * (1.0 / (1L << 53));
+        double random = NextFraction(call.Runtime);
         if (call.Count == 0) { return call.Return(random); }
         if (call.Count > 2) { throw call.Error("wrong number of arguments"); }
         double low = call.Count == 1 ? 1 : call.Whole(0);
@@ -62,9 +62,18 @@ internal static class MathLibrary
         return call.Return(Math.Floor(random * (high - low + 1)) + low);
     }
 
+    // After math.randomseed, a script gets the sequence of POSIX's lrand48, as in Redis.
+    private static double NextFraction(LuaRuntime runtime)
+    {
+        if (runtime.Rand48 is not { } state) { return (runtime.Random.Next() >> 11) * (1.0 / (1L << 53)); }
+        runtime.Rand48 = state = unchecked((state * 0x5DEECE66D) + 0xB) & ((1UL << 48) - 1);
+        return (state >> 17) % int.MaxValue / (double)int.MaxValue;
+    }
+
     private static int Seed(LuaCall call)
     {
-        call.Runtime.Random = new Prng(unchecked((ulong)call.Whole(0)));
+        if (call.Runtime.IsLegacy) { call.Runtime.Random = new Prng(unchecked((ulong)call.Whole(0))); }
+        else { call.Runtime.Rand48 = ((ulong)unchecked((uint)call.Whole(0)) << 16) | 0x330E; }
         return LuaCall.Nothing;
     }
 }

@@ -26,6 +26,11 @@ internal static class StructLibrary
                     Write(bytes, format.Letter == 'f' ? Bits((float)number) : Bits(number), format.Size, format.IsBigEndian);
                     break;
                 case 'c' or 's':
+                    if (argument == call.Count && !call.Runtime.IsLegacy)
+                    {
+                        throw call.ArgumentError(argument, "string expected, got nil");
+                    }
+
                     ReadOnlySpan<byte> text = call.Text(argument++);
                     if (format.Letter == 's')
                     {
@@ -71,8 +76,14 @@ internal static class StructLibrary
                 case 'c':
                     if (size == 0)
                     {
-                        if (results.Count == 0 || !results[^1].IsNumber) { throw call.Error("format 'c0' needs a previous size"); }
-                        size = (int)Math.Clamp(results[^1].Double, -1, int.MaxValue);
+                        LuaValue last = results.Count == 0 ? default : results[^1];
+                        if ((call.Runtime.IsLegacy && !last.IsNumber) ||
+                            !LuaArithmetic.TryNumber(last, out double given))
+                        {
+                            throw call.Error("format 'c0' needs a previous size");
+                        }
+
+                        size = double.IsNaN(given) && !last.IsNumber ? -1 : (int)Math.Clamp(given, -1, int.MaxValue);
                         results.RemoveAt(results.Count - 1);
                         NeedBytes(call, data, at, size);
                     }

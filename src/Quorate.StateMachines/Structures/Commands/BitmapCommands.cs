@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Diagnostics.CodeAnalysis;
 using System.Numerics;
 using System.Runtime.InteropServices;
 
@@ -85,12 +86,8 @@ internal static class BitmapCommands
 
     private static void Count(Call call)
     {
-        if (!call.TryOpen(1, KeyType.String, out Entry entry)) { return; }
-        if (!entry.IsThere)
-        {
-            call.Reply.Integer(0); // Whatever else was asked.
-            return;
-        }
+        Entry? entry = null;
+        if (call.IsLegacy && !TryOpenValue(call, missing: 0, ref entry)) { return; }
 
         long start = 0;
         long end = -1;
@@ -105,11 +102,19 @@ internal static class BitmapCommands
             if (!call.TryInteger(2, out start) || !call.TryInteger(3, out end)) { return; }
         }
 
-        if (!TryUnit(call, 4, out bool isBits)) { return; }
+        if (!TryUnit(call, 4, out bool isBits) || !TryOpenValue(call, missing: 0, ref entry)) { return; }
         ReadOnlySpan<byte> value = entry.Body;
         bool isBackwards = start < 0 && end < 0 && start > end;
         (start, end) = Clamp(start, end, value.Length, isBits);
         call.Reply.Integer(isBackwards || start > end ? 0 : CountOnes(value, start, end));
+    }
+
+    // Looks the key up once, and replies if it is missing. Legacy entries do so before they read the range.
+    private static bool TryOpenValue(Call call, long missing, [NotNullWhen(true)] ref Entry? entry)
+    {
+        if (entry is null && !call.TryOpen(1, KeyType.String, out entry)) { return false; }
+        if (!entry.IsThere) { call.Reply.Integer(missing); }
+        return entry.IsThere;
     }
 
     // The word BYTE or BIT, if there is one.
@@ -148,12 +153,8 @@ internal static class BitmapCommands
             return;
         }
 
-        if (!call.TryOpen(1, KeyType.String, out Entry entry)) { return; }
-        if (!entry.IsThere)
-        {
-            call.Reply.Integer(-bit);
-            return;
-        }
+        Entry? entry = null;
+        if (call.IsLegacy && !TryOpenValue(call, missing: -bit, ref entry)) { return; }
 
         long start = 0;
         long end = -1;
@@ -165,6 +166,7 @@ internal static class BitmapCommands
 
         if (call.Count > 3 && !call.TryInteger(3, out start)) { return; }
         if (!TryUnit(call, 5, out bool isBits) || (call.Count > 4 && !call.TryInteger(4, out end))) { return; }
+        if (!TryOpenValue(call, missing: -bit, ref entry)) { return; }
         ReadOnlySpan<byte> value = entry.Body;
         (start, end) = Clamp(start, end, value.Length, isBits);
         long found = start > end ? -1 : Find(value, bit == 1, start, end);

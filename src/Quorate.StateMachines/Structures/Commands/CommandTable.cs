@@ -10,6 +10,7 @@ namespace Quorate.StateMachines.Structures;
 public static class CommandTable
 {
     private const int MostShown = 128; // Bytes of a command that errors repeat.
+    private const string WrongCountInScript = "ERR Wrong number of args calling Redis command from script";
 
     private static readonly (string Group, ImmutableArray<CommandSpec> Specs)[] Groups =
     [
@@ -63,7 +64,7 @@ public static class CommandTable
     {
         if (Find(words[0]) is not { IsSubcommand: false } spec)
         {
-            reply.Error(UnknownCommand(words));
+            reply.Error(Encoding.Latin1.GetBytes(UnknownCommand(words)));
             return null;
         }
 
@@ -98,18 +99,31 @@ public static class CommandTable
     {
         spec = Resolve(words);
         if (spec is null) { return "ERR Unknown Redis command called from script"; }
-        if (!spec.Takes(words.Count)) { return "ERR Wrong number of args calling Redis command from script"; }
+        if (!spec.Takes(words.Count)) { return WrongCountInScript; }
+        if (level < FeatureLevel.Redis8Replies && LegacyObjection(spec, words) is { } objection) { return objection; }
         bool isServed = spec.IsOfMachine &&
             (level >= FeatureLevel.OneRedis || spec is not { Group: "pubsub", IsSubcommand: true });
         if ((spec.Flags & CommandFlags.NoScript) != 0 || !isServed) { return "ERR This Redis command is not allowed from script"; }
-        if (spec.Name is "xread" or "xreadgroup" && (words.Has("BLOCK"u8) || (words.Count > 1 && Ascii.EqualsIgnoreCase(words[1], "BLOCK"u8)))) { return $"ERR {spec.Name} command is not allowed with BLOCK option from scripts"; }
         bool isForLog = (spec.Flags & CommandFlags.Write) != 0 || spec.Name is "publish" or "spublish";
         return isReadOnly && isForLog ? "ERR Write commands are not allowed from read-only scripts." : null;
     }
 
+    // What scripts in legacy entries may not call, although the table allows it.
+    private static string? LegacyObjection(CommandSpec spec, Arguments words) => spec.Name switch
+    {
+        "zrank" or "zrevrank" when words.Count > 3 => WrongCountInScript,
+        "blpop" or "brpop" or "blmove" or "brpoplpush" or "bzpopmin" or "bzpopmax" =>
+            "ERR This Redis command is not allowed from script",
+        "xread" or "xreadgroup" when words.Has("BLOCK"u8) || Ascii.EqualsIgnoreCase(words[1], "BLOCK"u8) =>
+            $"ERR {spec.Name} command is not allowed with BLOCK option from scripts",
+        _ => null,
+    };
+
     private static string UnknownCommand(Arguments words)
     {
-        var text = new StringBuilder("ERR unknown command '").Append(Shown(Encoding.Latin1.GetString(words[0]), MostShown)).Append("', with args beginning with: ");
+        var text = new StringBuilder("ERR unknown command '");
+        text.Append(Shown(Encoding.Latin1.GetString(words[0]), MostShown));
+        text.Append(words.Count > 1 ? "', with args beginning with: " : "'");
         int shown = 0;
         for (int i = 1; i < words.Count && shown < MostShown; i++)
         {
@@ -121,7 +135,7 @@ public static class CommandTable
         return text.ToString();
     }
 
-    private static string Shown(string text, int most) => text.Length <= most ? text : text[..most];
+    private static string Shown(string text, int most) => text[..Math.Min(text.Length, most)].Split('\0')[0];
 
     private static FrozenDictionary<string, CommandSpec> Collect()
     {

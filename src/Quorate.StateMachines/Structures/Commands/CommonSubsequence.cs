@@ -8,6 +8,9 @@ internal static class CommonSubsequence
 
     public static void Run(Call call)
     {
+        Entry? first = null;
+        Entry? second = null;
+        if (!call.IsLegacy && !TryOpen(call, out first, out second)) { return; }
         bool wantsLength = false;
         bool wantsPlaces = false;
         bool wantsLengths = false;
@@ -34,14 +37,7 @@ internal static class CommonSubsequence
             return;
         }
 
-        Entry first = call.Open(1);
-        Entry second = call.Open(2);
-        if ((first.IsThere && first.Head.Type != KeyType.String) || (second.IsThere && second.Head.Type != KeyType.String))
-        {
-            call.Refuse("ERR The specified keys must contain string values");
-            return;
-        }
-
+        if ((first is null || second is null) && !TryOpen(call, out first, out second)) { return; }
         byte[] a = first.Body.ToArray();
         byte[] b = second.Body.ToArray();
         if ((a.Length + 1L) * (b.Length + 1L) > MostCells)
@@ -54,6 +50,15 @@ internal static class CommonSubsequence
         int[] lengths = Lengths(a, b);
         if (wantsLength) { call.Reply.Integer(lengths[^1]); }
         else { Answer(call, a, b, lengths, wantsPlaces, wantsLengths, least); }
+    }
+
+    private static bool TryOpen(Call call, out Entry first, out Entry second)
+    {
+        (first, second) = (call.Open(1), call.Open(2));
+        return (IsString(first) && IsString(second)) ||
+            call.Refuse("ERR The specified keys must contain string values");
+
+        static bool IsString(Entry entry) => !entry.IsThere || entry.Head.Type == KeyType.String;
     }
 
     // Cell (i, j): the length for the first i bytes of one and j of the other.

@@ -5,14 +5,8 @@ internal static class DatabaseCommands
 {
     public static void Select(Call call)
     {
-        if (!call.TryInteger(1, out long database)) { return; }
-        if (database is < 0 or >= StateHead.Databases)
-        {
-            call.Refuse(Errors.DatabaseRange);
-            return;
-        }
-
-        call.Data.Database = (int)database;
+        if (!KeyCommands.TryDatabase(call, 1, out int database)) { return; }
+        call.Data.Database = database;
         call.Reply.Ok();
     }
 
@@ -24,7 +18,8 @@ internal static class DatabaseCommands
 
     public static void Swap(Call call)
     {
-        if (!call.TryInteger(1, out long first, "ERR invalid first DB index") || !call.TryInteger(2, out long second, "ERR invalid second DB index")) { return; }
+        if (!TrySwapped(call, 1, "first", out long first)) { return; }
+        if (!TrySwapped(call, 2, "second", out long second)) { return; }
         if (first is < 0 or >= StateHead.Databases || second is < 0 or >= StateHead.Databases)
         {
             call.Refuse(Errors.DatabaseRange);
@@ -64,6 +59,10 @@ internal static class DatabaseCommands
         call.Reply.Integer(subscribers.CountReceivers(call[1], call.Spec.Name == "spublish"));
         call.Data.Cost += subscribers.Cost;
     }
+
+    private static bool TrySwapped(Call call, int index, string which, out long database) =>
+        (Numbers.TryInteger(call[index], out database) && (call.IsLegacy || database == unchecked((int)database))) ||
+        call.Refuse($"ERR invalid {which} DB index");
 
     private static void Flush(Call call, bool isAll)
     {

@@ -45,9 +45,11 @@ internal static class FunctionCommands
 
         byte[] code = FunctionBook.Find(call.Data, library)!;
         if (!ScriptCommands.TryKeys(call, out Range keys, "ERR Bad number of keys provided")) { return; }
-        bool writes = call.Runner.Scripts.TryDescribe(code, call.Data, out List<LibraryFunction> functions, out _) &&
-            functions.Exists(function => function.Name.Equals(name, StringComparison.OrdinalIgnoreCase) && (function.Flags & ScriptFlags.NoWrites) == 0);
-        if (isReadOnly && writes) { call.Refuse("ERR Can not execute a script with write flag using *_ro command."); }
+        List<LibraryFunction> named = FunctionsOf(call, code).FindAll(
+            function => function.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
+        bool writes = named.Exists(static function => (function.Flags & ScriptFlags.NoWrites) == 0);
+        if (!call.IsLegacy && named.Count > 0) { name = named[^1].Name; }
+        if (isReadOnly && writes) { call.Refuse(ScriptCommands.WritesInReadOnly); }
         else { call.Runner.Scripts.RunFunction(call, code, name, isReadOnly, keys); }
     }
 
@@ -64,6 +66,13 @@ internal static class FunctionCommands
             }
 
             replaces = true;
+        }
+
+        if (!call.IsLegacy && !replaces && LibraryHeader.TryRead(call[at], isLegacy: false, out string name, out _) &&
+            FunctionBook.Find(call.Data, name) is not null)
+        {
+            call.Refuse(AlreadyExists(name));
+            return;
         }
 
         if (!TryRead(call, call.Words.Memory(at), out Library? library)) { return; }
@@ -127,7 +136,8 @@ internal static class FunctionCommands
     private static bool TryRead(Call call, ReadOnlyMemory<byte> code, [NotNullWhen(true)] out Library? library)
     {
         library = null;
-        if (!LibraryHeader.TryRead(code.Span, out string name, out string error) || !call.Runner.Scripts.TryDescribe(code, call.Data, out List<LibraryFunction> functions, out error))
+        if (!LibraryHeader.TryRead(code.Span, call.IsLegacy, out string name, out string error) ||
+            !call.Runner.Scripts.TryDescribe(code, call.Data, out List<LibraryFunction> functions, out error))
         {
             call.Reply.Error(Encoding.Latin1.GetBytes(error));
             return false;
@@ -142,7 +152,7 @@ internal static class FunctionCommands
     {
         foreach (Library library in libraries)
         {
-            if (!replaces && FunctionBook.Find(call.Data, library.Name) is not null) { return $"ERR Library '{library.Name}' already exists"; }
+            if (!replaces && FunctionBook.Find(call.Data, library.Name) is not null) { return AlreadyExists(library.Name); }
             foreach (LibraryFunction function in library.Functions)
             {
                 if (FunctionBook.LibraryOf(call.Data, function.Name) is { } other && libraries.TrueForAll(added => added.Name != other)) { return $"ERR Function {function.Name} already exists"; }
@@ -151,6 +161,8 @@ internal static class FunctionCommands
 
         return null;
     }
+
+    private static string AlreadyExists(string library) => $"ERR Library '{library}' already exists";
 
     private static void Put(Call call, Library library)
     {
@@ -221,8 +233,7 @@ internal static class FunctionCommands
 
     private static void WriteLibrary(Call call, string name, byte[] code, bool withCode)
     {
-        bool isGood = call.Runner.Scripts.TryDescribe(code, call.Data, out List<LibraryFunction> functions, out string error);
-        Core.Invariant.Holds(isGood, $"library {name} was loaded once and now says: {error}");
+        List<LibraryFunction> functions = FunctionsOf(call, code);
         call.Reply.Map(withCode ? 4 : 3);
         call.Reply.Bulk("library_name"u8);
         call.Reply.Bulk(Encoding.Latin1.GetBytes(name));
@@ -236,8 +247,9 @@ internal static class FunctionCommands
             call.Reply.Bulk("name"u8);
             call.Reply.Bulk(Encoding.Latin1.GetBytes(function.Name));
             call.Reply.Bulk("description"u8);
-            if (function.Description.Length == 0) { call.Reply.Null(); }
-            else { call.Reply.Bulk(Encoding.Latin1.GetBytes(function.Description)); }
+            string? description = call.IsLegacy && function.Description is "" ? null : function.Description;
+            if (description is null) { call.Reply.Null(); }
+            else { call.Reply.Bulk(Encoding.Latin1.GetBytes(description)); }
             string[] flags = [.. ScriptHeader.NamesOf(function.Flags)];
             call.Reply.Bulk("flags"u8);
             call.Reply.Set(flags.Length);
@@ -262,8 +274,12 @@ internal static class FunctionCommands
         call.Reply.Bulk("libraries_count"u8);
         call.Reply.Integer(all.Count);
         call.Reply.Bulk("functions_count"u8);
-        call.Reply.Integer(all.Sum(library => call.Runner.Scripts.TryDescribe(library.Code, call.Data, out List<LibraryFunction> functions, out _) ? functions.Count : 0));
+        call.Reply.Integer(all.Sum(library => FunctionsOf(call, library.Code).Count));
     }
+
+    // A library that a legacy entry has loaded may fail under today's rules. FCALL then reports its error.
+    private static List<LibraryFunction> FunctionsOf(Call call, byte[] code) =>
+        call.Runner.Scripts.TryDescribe(code, call.Data, out List<LibraryFunction> functions, out _) ? functions : [];
 
     private sealed record Library(string Name, ReadOnlyMemory<byte> Code, List<LibraryFunction> Functions);
 }

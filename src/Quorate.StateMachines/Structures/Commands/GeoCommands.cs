@@ -48,8 +48,17 @@ internal static class GeoCommands
     /// <summary>Answers a distance with four decimals.</summary>
     public static void Reply(ReplyWriter reply, double distance) => reply.Bulk(Encoding.ASCII.GetBytes(distance.ToString("F4", CultureInfo.InvariantCulture)));
 
-    private static void Coordinate(ReplyWriter reply, double degrees) =>
-        reply.Double(Encoding.ASCII.GetBytes(degrees.ToString("F17", CultureInfo.InvariantCulture).TrimEnd('0').TrimEnd('.')));
+    private static void Coordinate(ReplyWriter reply, double degrees)
+    {
+        if (!reply.IsLegacy)
+        {
+            reply.Double(degrees);
+            return;
+        }
+
+        string text = degrees.ToString("F17", CultureInfo.InvariantCulture).TrimEnd('0').TrimEnd('.');
+        reply.Double(Encoding.ASCII.GetBytes(text));
+    }
 
     private static void Add(Call call)
     {

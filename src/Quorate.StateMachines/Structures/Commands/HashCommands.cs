@@ -192,8 +192,13 @@ internal static class HashCommands
 
     private static void IncrementByFloat(Call call)
     {
-        if (!call.TryFloat(3, out double step)) { return; }
-        if (double.IsInfinity(step))
+        if (!FloatIncrement.IsNumber(call, call[3]))
+        {
+            call.Refuse(Errors.NotAFloat);
+            return;
+        }
+
+        if (FloatText.IsInfinity(call[3]))
         {
             call.Refuse("ERR value is NaN or Infinity");
             return;
@@ -201,13 +206,13 @@ internal static class HashCommands
 
         if (!TryOpen(call, out Entry entry, out HashFields hash)) { return; }
         bool isThere = hash.TryGet(call[2], out HashValue old);
-        if (isThere && !Numbers.TryFloat(old.Bytes, out _))
+        if (isThere && !FloatIncrement.IsNumber(call, old.Bytes))
         {
             call.Refuse("ERR hash value is not a float");
             return;
         }
 
-        string sum = Numbers.Add(isThere ? old.Bytes : "0"u8, call[3]);
+        string sum = FloatIncrement.Add(call, isThere ? old.Bytes : "0"u8, call[3]);
         if (sum.Length == 0)
         {
             call.Refuse(Errors.NotFinite);

@@ -27,7 +27,7 @@ internal static class HashExpiryCommands
 
     private static void Expire(Call call, int unit, bool isAbsolute)
     {
-        if (!call.TryInteger(2, out long time)) { return; }
+        if (!HasRightType(call) || !call.TryInteger(2, out long time)) { return; }
         if (time < 0)
         {
             call.Refuse("ERR invalid expire time, must be >= 0");
@@ -40,13 +40,16 @@ internal static class HashExpiryCommands
             return;
         }
 
-        var condition = new ExpiryCondition(call.Is(3, "NX"u8), call.Is(3, "XX"u8), call.Is(3, "GT"u8), call.Is(3, "LT"u8));
-        int at = condition == default ? 3 : 4;
-        if (!TryFields(call, at, "ERR Parameter `numFields` should be greater than 0") || !HashCommands.TryOpen(call, out Entry entry, out HashFields hash)) { return; }
+        if (!TryOptions(call, out ExpiryCondition condition, out int first, out int count) ||
+            !HashCommands.TryOpen(call, out Entry entry, out HashFields hash))
+        {
+            return;
+        }
+
         bool isChanged = false;
         bool isRemoved = false;
-        call.Reply.Array(call.Count - at - 2);
-        for (int i = at + 2; i < call.Count; i++)
+        call.Reply.Array(count);
+        for (int i = first; i < first + count; i++)
         {
             if (!hash.TryGet(call[i], out HashValue value)) { call.Reply.Integer(NoField); }
             else if (!condition.Allows(value.End.Deadline, end.Deadline)) { call.Reply.Integer(NotMet); }
@@ -70,7 +73,8 @@ internal static class HashExpiryCommands
 
     private static void Persist(Call call)
     {
-        if (!TryFields(call, 2) || !HashCommands.TryOpen(call, out Entry entry, out HashFields hash)) { return; }
+        if (!HasRightType(call) || !TryFields(call, 2)) { return; }
+        if (!HashCommands.TryOpen(call, out Entry entry, out HashFields hash)) { return; }
         bool isChanged = false;
         call.Reply.Array(call.Count - 4);
         for (int i = 4; i < call.Count; i++)
@@ -92,13 +96,68 @@ internal static class HashExpiryCommands
 
     private static void Tell(Call call, Func<Dataset, Expiry, long> time)
     {
-        if (!TryFields(call, 2) || !HashCommands.TryOpen(call, out _, out HashFields hash)) { return; }
+        if (!HasRightType(call) || !TryFields(call, 2)) { return; }
+        if (!HashCommands.TryOpen(call, out _, out HashFields hash)) { return; }
         call.Reply.Array(call.Count - 4);
         for (int i = 4; i < call.Count; i++)
         {
             if (!hash.TryGet(call[i], out HashValue value)) { call.Reply.Integer(NoField); }
             else { call.Reply.Integer(value.End.Deadline == 0 ? NoEnd : time(call.Data, value.End)); }
         }
+    }
+
+    // Redis checks the type before the arguments.
+    private static bool HasRightType(Call call) => call.IsLegacy || call.TryOpen(1, KeyType.Hash, out _);
+
+    private static ExpiryCondition ConditionAt(Call call, int at) =>
+        new(call.Is(at, "NX"u8), call.Is(at, "XX"u8), call.Is(at, "GT"u8), call.Is(at, "LT"u8));
+
+    // Reads the condition and the list of fields, which may come in either order.
+    private static bool TryOptions(Call call, out ExpiryCondition condition, out int first, out int count)
+    {
+        const string NotPositive = "ERR Parameter `numFields` should be greater than 0";
+        (condition, first, count) = (default, 0, 0);
+        if (call.IsLegacy)
+        {
+            condition = ConditionAt(call, 3);
+            first = condition == default ? 5 : 6;
+            count = call.Count - first;
+            return TryFields(call, first - 2, NotPositive);
+        }
+
+        for (int i = 3; i < call.Count; i++)
+        {
+            if (!call.Is(i, "FIELDS"u8))
+            {
+                ExpiryCondition given = ConditionAt(call, i);
+                if (given == default) { return call.Refuse("ERR unknown argument: ", i); }
+                if (condition != default && condition != given)
+                {
+                    return call.Refuse("ERR Multiple condition flags specified");
+                }
+
+                condition = given;
+                continue;
+            }
+
+            if (first > 0) { return call.Refuse("ERR FIELDS keyword specified multiple times"); }
+            first = i + 2;
+            if (first >= call.Count)
+            {
+                return call.Refuse("ERR FIELDS requires at least numfields and one field argument");
+            }
+
+            if (!Numbers.TryInteger(call[i + 1], out long number) || number is < 1 or > int.MaxValue)
+            {
+                return call.Refuse(NotPositive);
+            }
+
+            if (number > call.Count - first) { return call.Refuse("ERR wrong number of arguments"); }
+            count = (int)number;
+            i += count + 1;
+        }
+
+        return first > 0 || call.Refuse("ERR missing FIELDS argument");
     }
 
     // FIELDS, their number, and the fields to the end.

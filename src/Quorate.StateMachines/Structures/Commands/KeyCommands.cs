@@ -57,14 +57,24 @@ internal static class KeyCommands
         if (!TryReadCursor(call, at, out scan.Cursor)) { return false; }
         for (int i = at + 1; i < call.Count; i += 2)
         {
-            if (i + 1 == call.Count) { return call.Refuse(Errors.Syntax); }
-            if (call.Is(i, "COUNT"u8))
+            if (!call.IsLegacy && call.Is(i, "NOVALUES"u8))
+            {
+                if (call.Spec.Name != "hscan") { return call.Refuse("ERR NOVALUES option can only be used in HSCAN"); }
+                scan.OmitsValues = true;
+                i--;
+            }
+            else if (i + 1 == call.Count) { return call.Refuse(Errors.Syntax); }
+            else if (call.Is(i, "COUNT"u8))
             {
                 if (!call.TryInteger(i + 1, out long count)) { return false; }
                 if (count < 1) { return call.Refuse(Errors.Syntax); }
                 scan.Count = Math.Min(count, MostScanned);
             }
-            else if (call.Is(i, "MATCH"u8)) { scan.Match = call.Words.Memory(i + 1); }
+            else if (call.Is(i, "MATCH"u8))
+            {
+                scan.Match = call.Words.Memory(i + 1);
+                scan.HasPattern = !call.IsLegacy || !scan.Match.IsEmpty;
+            }
             else if (takesType && call.Is(i, "TYPE"u8)) { scan.Type = call.Words.Memory(i + 1); }
             else { return call.Refuse(Errors.Syntax); }
         }
@@ -118,6 +128,7 @@ internal static class KeyCommands
 
     private static void Expire(Call call, int unit, bool isAbsolute)
     {
+        if (!call.IsLegacy && !ExpiryCondition.TryRead(call, 3, call.Count, out _)) { return; }
         if (!call.TryInteger(2, out long value)) { return; }
         if (Expiry.From(call.Data, value, unit, isAbsolute) is not { } expiry)
         {
@@ -201,10 +212,16 @@ internal static class KeyCommands
         else { call.Reply.Ok(); }
     }
 
-    private static bool TryDatabase(Call call, int index, out int database)
+    /// <summary>Reads the number of a database.</summary>
+    public static bool TryDatabase(Call call, int index, out int database)
     {
         database = 0;
         if (!call.TryInteger(index, out long value)) { return false; }
+        if (!call.IsLegacy && value is < int.MinValue or > int.MaxValue)
+        {
+            return call.Refuse("ERR value is out of range, value must between -2147483648 and 2147483647");
+        }
+
         database = (int)Math.Clamp(value, -1, StateHead.Databases);
         return value is >= 0 and < StateHead.Databases || call.Refuse(Errors.DatabaseRange);
     }
@@ -383,7 +400,13 @@ internal struct ScanRequest
     public ulong Cursor;
     public long Count;
     public ReadOnlyMemory<byte> Match;
+
+    /// <summary>True if <see cref="Match"/> is given.</summary>
+    public bool HasPattern;
+
+    /// <summary>True if HSCAN returns only the fields.</summary>
+    public bool OmitsValues;
     public ReadOnlyMemory<byte> Type;
 
-    public readonly bool Matches(ReadOnlySpan<byte> name) => Match.IsEmpty || Glob.Matches(Match.Span, name);
+    public readonly bool Matches(ReadOnlySpan<byte> name) => !HasPattern || Glob.Matches(Match.Span, name);
 }

@@ -7,11 +7,11 @@ internal static class ListCommands
 {
     public static readonly ImmutableArray<CommandSpec> Table =
     [
-        new("blmove", 6, "bmsw", "1,2,1", "@1:0/1 RW access delete; @2:0/1 RW insert", "6.2", "write list slow blocking", Move),
+        new("blmove", 6, "bmw", "1,2,1", "@1:0/1 RW access delete; @2:0/1 RW insert", "6.2", "write list slow blocking", Move),
         new("blmpop", -5, "bvw", "0,0,0", "@2:n0+1 RW access delete", "7.0", "write list slow blocking", static call => PopFromFirst(call, 2)),
-        new("blpop", -3, "bsw", "1,-2,1", "@1:-2/1 RW access delete", "2.0", "write list slow blocking", static call => WaitAndPop(call, fromHead: true)),
-        new("brpop", -3, "bsw", "1,-2,1", "@1:-2/1 RW access delete", "2.0", "write list slow blocking", static call => WaitAndPop(call, fromHead: false)),
-        new("brpoplpush", 4, "bmsw", "1,2,1", "@1:0/1 RW access delete; @2:0/1 RW insert", "2.2", "write list slow blocking", Rotate),
+        new("blpop", -3, "bw", "1,-2,1", "@1:-2/1 RW access delete", "2.0", "write list slow blocking", static call => WaitAndPop(call, fromHead: true)),
+        new("brpop", -3, "bw", "1,-2,1", "@1:-2/1 RW access delete", "2.0", "write list slow blocking", static call => WaitAndPop(call, fromHead: false)),
+        new("brpoplpush", 4, "bmw", "1,2,1", "@1:0/1 RW access delete; @2:0/1 RW insert", "2.2", "write list slow blocking", Rotate),
         new("lindex", 3, "r", "1,1,1", "@1:0/1 RO", "1.0", "read list slow", Get),
         new("linsert", 5, "mw", "1,1,1", "@1:0/1 RW insert", "2.2", "write list slow", Insert),
         new("llen", 2, "Fr", "1,1,1", "@1:0/1 RO none", "1.0", "read list fast", Length),
@@ -324,7 +324,14 @@ internal static class ListCommands
 
     private static void Remove(Call call)
     {
-        if (!call.TryInteger(2, out long count) || !call.TryOpen(1, KeyType.List, out Entry entry)) { return; }
+        if (!call.TryInteger(2, out long count)) { return; }
+        if (count == long.MinValue && !call.IsLegacy)
+        {
+            call.Refuse(Errors.NotNegatable);
+            return;
+        }
+
+        if (!call.TryOpen(1, KeyType.List, out Entry entry)) { return; }
         long removed = 0;
         if (entry.IsThere)
         {

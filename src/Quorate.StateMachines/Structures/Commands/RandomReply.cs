@@ -23,7 +23,7 @@ internal static class RandomReply
         if (!call.TryInteger(2, out long count)) { return; }
         if (count == long.MinValue)
         {
-            call.Refuse("ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807");
+            call.Refuse(Errors.NotNegatable);
             return;
         }
 

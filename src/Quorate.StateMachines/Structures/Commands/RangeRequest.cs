@@ -60,7 +60,7 @@ internal sealed class RangeRequest
         if (request._kind == RangeKind.Index) { return call.TryInteger(at, out request._first) && call.TryInteger(at + 1, out request._last); }
         (int least, int greatest) = request._isReversed ? (at + 1, at) : (at, at + 1);
         return request._kind == RangeKind.Score
-            ? (TryScore(call[least], isEnd: false, out request._from) && TryScore(call[greatest], isEnd: true, out request._to)) || call.Refuse(NotAFloat)
+            ? (TryScore(call, least, isEnd: false, out request._from) && TryScore(call, greatest, isEnd: true, out request._to)) || call.Refuse(NotAFloat)
             : (TryName(call[least], isEnd: false, out request._from) && TryName(call[greatest], isEnd: true, out request._to)) || call.Refuse(NotAName);
     }
 
@@ -97,10 +97,11 @@ internal sealed class RangeRequest
     private static byte[] PlaceOf(byte[] name, ReadOnlySpan<byte> first) =>
         name.Length == 0 || name.AsSpan().SequenceEqual(ScorePlace.End) ? name : [.. first[..^ScorePlace.MemberOf(first).Length], .. name[1..]];
 
-    private static bool TryScore(ReadOnlySpan<byte> word, bool isEnd, out byte[] place)
+    private static bool TryScore(Call call, int index, bool isEnd, out byte[] place)
     {
+        ReadOnlySpan<byte> word = call[index];
         bool isExclusive = word.Length > 0 && word[0] == (byte)'(';
-        bool isNumber = Numbers.TryFloat(isExclusive ? word[1..] : word, out double score);
+        bool isNumber = FloatText.TryParseBound(isExclusive ? word[1..] : word, call.IsLegacy, out double score);
         place = ScorePlace.Of(score, isBehind: isExclusive != isEnd);
         return isNumber;
     }

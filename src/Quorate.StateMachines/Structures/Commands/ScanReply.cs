@@ -15,8 +15,9 @@ internal static class ScanReply
         if (!KeyCommands.TryReadCursor(call, 2, out _) || !call.TryOpen(1, type, out Entry entry)) { return; }
         var scan = default(ScanRequest);
         if (entry.IsThere && !KeyCommands.TryReadScan(call, 2, takesType: false, out scan)) { return; } // Without a key Redis does not look at the options.
+        if (scan.OmitsValues) { value = null; }
         var page = new ByteWriter();
-        var items = new ReplyWriter(page) { Protocol = call.Reply.Protocol };
+        var items = new ReplyWriter(page) { Protocol = call.Reply.Protocol, IsLegacy = call.IsLegacy };
         long count = 0;
         ulong next = new FieldMap(call.Data, entry).Scan(scan.Cursor, scan.Count, (field, stored) =>
         {

@@ -7,6 +7,8 @@ namespace Quorate.StateMachines.Structures;
 /// <summary>EVAL and its kin. Also those that only read go through the log: where their views come from nobody runs scripts.</summary>
 internal static class ScriptCommands
 {
+    public const string WritesInReadOnly = "ERR Can not execute a script with write flag using *_ro command.";
+
     public static readonly ImmutableArray<CommandSpec> Table =
     [
         new("eval", -3, "Mostv", "0,0,0", "@2:n0+1 RW", "2.6", "slow scripting", static call => Evaluate(call, isReadOnly: false)),
@@ -45,13 +47,15 @@ internal static class ScriptCommands
         if (Compile(call, hash, call.Words.Memory(1), out LuaChunk? chunk, out ScriptFlags flags))
         {
             ScriptBook.Keep(call.Data, hash, call[1]);
+            if (isReadOnly && !MayRunReadOnly(call, call[1], flags)) { return; }
             call.Runner.Scripts.Run(call, chunk!, hash, isReadOnly || (flags & ScriptFlags.NoWrites) != 0, keys);
         }
     }
 
     private static void EvaluateKnown(Call call, bool isReadOnly)
     {
-        if (!TryKeys(call, out Range keys)) { return; }
+        Range keys = default;
+        if ((call.IsLegacy || call[1].Length == 40) && !TryKeys(call, out keys)) { return; }
         string hash = Encoding.Latin1.GetString(call[1]).ToLowerInvariant();
         if (hash.Length != 40 || ScriptBook.Find(call.Data, hash) is not { } script)
         {
@@ -61,8 +65,14 @@ internal static class ScriptCommands
 
         if (!Compile(call, hash, script, out LuaChunk? chunk, out ScriptFlags flags)) { return; }
         ScriptBook.Use(call.Data, hash);
+        if (isReadOnly && !MayRunReadOnly(call, script, flags)) { return; }
         call.Runner.Scripts.Run(call, chunk!, hash, isReadOnly || (flags & ScriptFlags.NoWrites) != 0, keys);
     }
+
+    // A script with a shebang line may write unless that line says otherwise.
+    private static bool MayRunReadOnly(Call call, ReadOnlySpan<byte> script, ScriptFlags flags) =>
+        call.IsLegacy || !script.StartsWith("#!"u8) || (flags & ScriptFlags.NoWrites) != 0 ||
+        call.Refuse(WritesInReadOnly);
 
     private static bool Compile(Call call, string hash, ReadOnlyMemory<byte> script, out LuaChunk? chunk, out ScriptFlags flags)
     {

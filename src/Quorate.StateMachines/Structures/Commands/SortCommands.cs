@@ -73,7 +73,8 @@ internal static class SortCommands
             ReadOnlySpan<byte> text = elements[i];
             bool isThere = options.By is not { } by || TryFind(call, by, elements[i], out text);
             double score = 0;
-            areNumbers &= options.IsAlphabetic || !isThere || text.IsEmpty || Numbers.TryFloat(text, out score);
+            areNumbers &= options.IsAlphabetic || !isThere || (call.IsLegacy && text.IsEmpty) ||
+                FloatText.TryParse(text, call.IsLegacy, out score);
             weights[i] = new Weight(elements[i], options.IsAlphabetic && isThere ? options.By is null ? elements[i] : text.ToArray() : null, score, i);
         }
 

@@ -12,9 +12,9 @@ internal static class SortedSetCommands
         new("zincrby", 4, "Fmw", "1,1,1", "@1:0/1 RW", "1.2", "write sortedset fast", static call => Add(call, increments: true)),
         new("zmscore", -3, "Fr", "1,1,1", "@1:0/1 RO", "6.2", "read sortedset fast", Scores),
         new("zrandmember", -2, "r", "1,1,1", "@1:0/1 RO", "6.2", "read sortedset slow", GetRandom),
-        new("zrank", 3, "Fr", "1,1,1", "@1:0/1 RO", "2.0", "read sortedset fast", static call => Rank(call, isReversed: false)),
+        new("zrank", -3, "Fr", "1,1,1", "@1:0/1 RO", "2.0", "read sortedset fast", static call => Rank(call, isReversed: false)),
         new("zrem", -3, "Fw", "1,1,1", "@1:0/1 RW delete", "1.2", "write sortedset fast", Remove),
-        new("zrevrank", 3, "Fr", "1,1,1", "@1:0/1 RO", "2.0", "read sortedset fast", static call => Rank(call, isReversed: true)),
+        new("zrevrank", -3, "Fr", "1,1,1", "@1:0/1 RO", "2.0", "read sortedset fast", static call => Rank(call, isReversed: true)),
         new("zscan", -3, "r", "1,1,1", "@1:0/1 RO", "2.8", "read sortedset slow", static call => ScanReply.Write(call, KeyType.SortedSet, static (reply, value) => reply.BulkDouble(ScoreMap.ScoreOf(value)))),
         new("zscore", 3, "Fr", "1,1,1", "@1:0/1 RO", "1.2", "read sortedset fast", Score),
         .. SortedSetRangeCommands.Table,
@@ -73,7 +73,7 @@ internal static class SortedSetCommands
             }
 
             if (!condition.Allows(isThere, old, score)) { continue; }
-            result = score;
+            result = isThere || call.IsLegacy ? score : scores[i]; // The reply keeps the sign of -0.
             if (set.Put(member, score)) { added++; }
             else if (old != score) { changed++; }
         }
@@ -128,15 +128,25 @@ internal static class SortedSetCommands
 
     private static void Rank(Call call, bool isReversed)
     {
+        bool withScore = call.Count > 3;
+        if (withScore && (call.IsLegacy || call.Count > 4 || !call.Is(3, "WITHSCORE"u8)))
+        {
+            call.Refuse(call.IsLegacy || call.Count > 4 ? Errors.Arity(call.Spec.Name) : Errors.Syntax);
+            return;
+        }
+
         if (!TryOpen(call, 1, out _, out ScoreMap set)) { return; }
         if (!set.TryGet(call[2], out double score))
         {
-            call.Reply.Null();
+            if (withScore) { call.Reply.NullArray(); }
+            else { call.Reply.Null(); }
             return;
         }
 
         long rank = set.Rank(score, call[2]);
+        if (withScore) { call.Reply.Array(2); }
         call.Reply.Integer(isReversed ? set.Count - 1 - rank : rank);
+        if (withScore) { call.Reply.Double(score); }
     }
 
     private static void GetRandom(Call call)

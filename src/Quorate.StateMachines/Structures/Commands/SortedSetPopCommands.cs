@@ -8,8 +8,8 @@ internal static class SortedSetPopCommands
     public static readonly ImmutableArray<CommandSpec> Table =
     [
         new("bzmpop", -5, "bvw", "0,0,0", "@2:n0+1 RW access delete", "7.0", "write sortedset slow blocking", static call => PopFromFirst(call, 2)),
-        new("bzpopmax", -3, "Fbsw", "1,-2,1", "@1:-2/1 RW access delete", "5.0", "write sortedset fast blocking", static call => WaitAndPop(call, isGreatest: true)),
-        new("bzpopmin", -3, "Fbsw", "1,-2,1", "@1:-2/1 RW access delete", "5.0", "write sortedset fast blocking", static call => WaitAndPop(call, isGreatest: false)),
+        new("bzpopmax", -3, "Fbw", "1,-2,1", "@1:-2/1 RW access delete", "5.0", "write sortedset fast blocking", static call => WaitAndPop(call, isGreatest: true)),
+        new("bzpopmin", -3, "Fbw", "1,-2,1", "@1:-2/1 RW access delete", "5.0", "write sortedset fast blocking", static call => WaitAndPop(call, isGreatest: false)),
         new("zmpop", -4, "vw", "0,0,0", "@1:n0+1 RW access delete", "7.0", "write sortedset slow", static call => PopFromFirst(call, 1)),
         new("zpopmax", -2, "Fw", "1,1,1", "@1:0/1 RW access delete", "5.0", "write sortedset fast", static call => Pop(call, isGreatest: true)),
         new("zpopmin", -2, "Fw", "1,1,1", "@1:0/1 RW access delete", "5.0", "write sortedset fast", static call => Pop(call, isGreatest: false)),
@@ -52,10 +52,12 @@ internal static class SortedSetPopCommands
         long count = 1;
         if (call.Count > end + 1)
         {
-            bool isCount = call.Count == end + 3 && call.Is(end + 1, "COUNT"u8);
-            if (!isCount || !Numbers.TryInteger(call[end + 2], out count) || count < 1)
+            bool isLast = call.Count == end + 3;
+            bool isCount = (call.IsLegacy ? isLast : call.Count >= end + 3) && call.Is(end + 1, "COUNT"u8);
+            bool isBadCount = isCount && (!Numbers.TryInteger(call[end + 2], out count) || count < 1);
+            if (!isCount || isBadCount || !isLast)
             {
-                call.Refuse(isCount ? Errors.CountPositive : Errors.Syntax);
+                call.Refuse(isBadCount ? Errors.CountPositive : Errors.Syntax);
                 return;
             }
         }

@@ -214,6 +214,12 @@ internal static class StreamCommands
         }
 
         var stream = new StreamLog(call.Data, entry);
+        if (!call.IsLegacy && last < stream.LastDeleted)
+        {
+            call.Refuse("ERR The ID specified in XSETID is smaller than current max_deleted_entry_id");
+            return;
+        }
+
         if (last < stream.LastEntry)
         {
             call.Refuse("ERR The ID specified in XSETID is smaller than the target stream top item");
@@ -228,6 +234,7 @@ internal static class StreamCommands
 
         stream.Last = last;
         stream.Added = added >= 0 ? Math.Min(added, StreamLog.MostCounted) : stream.Added;
+        if (!call.IsLegacy && deleted == default(StreamId)) { deleted = null; }
         stream.LastDeleted = deleted ?? stream.LastDeleted;
         stream.Save();
         call.Notify(EventKind.Stream, "xsetid"u8, entry);

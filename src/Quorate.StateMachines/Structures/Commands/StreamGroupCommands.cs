@@ -55,6 +55,17 @@ internal static class StreamGroupCommands
         return false;
     }
 
+    // The consumer to which XCLAIM or XAUTOCLAIM gives an entry.
+    private static StreamConsumer Claimant(Call call, Entry entry, StreamGroup group)
+    {
+        StreamConsumer consumer = Consumer(call, entry, group, call[3]);
+        consumer.Active = call.Data.Clock;
+        return consumer;
+    }
+
+    private static long? AtMostAdded(long? entriesRead, StreamLog stream) =>
+        entriesRead > stream.Added && !stream.Data.IsLegacy ? stream.Added : entriesRead;
+
     private static long Idle(Call call, long since) => Math.Max(0, call.Data.Clock - since);
 
     private static void Acknowledge(Call call)
@@ -179,6 +190,7 @@ internal static class StreamGroupCommands
         while (ids.Count + 5 < call.Count && StreamId.TryParse(call[ids.Count + 5], 0, out StreamId id)) { ids.Add(id); }
         if (!ClaimOptions.TryRead(call, ids.Count + 5, out ClaimOptions options)) { return; }
         if (options.Last > group.Last) { group.Last = options.Last; }
+        if (!call.IsLegacy) { Consumer(call, entry, group, call[3]); }
         int begin = call.Reply.BeginArray();
         int claimed = 0;
         foreach (StreamId id in ids)
@@ -193,7 +205,7 @@ internal static class StreamGroupCommands
 
             if (isPending ? Idle(call, pending.Delivered) < idle : !options.Forces) { continue; }
             long times = isPending ? pending.Times : 1;
-            group.Deliver(id, Consumer(call, entry, group, call[3]), options.Delivered, options.Times ?? (options.OnlyIds ? times : times + 1), before);
+            group.Deliver(id, Claimant(call, entry, group), options.Delivered, options.Times ?? (options.OnlyIds ? times : times + 1), before);
             if (options.OnlyIds) { id.Reply(call.Reply); }
             else { stream.TryReply(call.Reply, id); }
             claimed++;
@@ -227,6 +239,7 @@ internal static class StreamGroupCommands
         }
 
         if (!TryOpen(call, out Entry entry, out StreamLog stream, out StreamGroup group)) { return; }
+        if (!call.IsLegacy) { Consumer(call, entry, group, call[3]); }
         List<(StreamId Id, PendingEntry Pending)> found = FindIdle(call, stream, group, from, idle, most, out StreamId next);
         call.Reply.Array(3);
         next.Reply(call.Reply);
@@ -242,7 +255,7 @@ internal static class StreamGroupCommands
                 continue;
             }
 
-            group.Deliver(id, Consumer(call, entry, group, call[3]), call.Data.Clock, onlyIds ? pending.Times : pending.Times + 1, before);
+            group.Deliver(id, Claimant(call, entry, group), call.Data.Clock, onlyIds ? pending.Times : pending.Times + 1, before);
             if (onlyIds) { id.Reply(call.Reply); }
             else { stream.TryReply(call.Reply, id); }
         }
@@ -344,7 +357,7 @@ internal static class StreamGroupCommands
         }
 
         StreamGroup group = StreamGroup.Create(stream, call[3]);
-        (group.Last, group.EntriesRead) = (last, entriesRead);
+        (group.Last, group.EntriesRead) = (last, AtMostAdded(entriesRead, stream));
         group.Save();
         call.Notify(EventKind.Stream, "xgroup-create"u8, entry);
         call.Reply.Ok();
@@ -358,7 +371,7 @@ internal static class StreamGroupCommands
             return;
         }
 
-        (group.Last, group.EntriesRead) = (last, entriesRead);
+        (group.Last, group.EntriesRead) = (last, AtMostAdded(entriesRead, stream));
         group.Save();
         call.Notify(EventKind.Stream, "xgroup-setid"u8, entry);
         call.Reply.Ok();

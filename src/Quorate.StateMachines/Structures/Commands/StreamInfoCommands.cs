@@ -42,13 +42,16 @@ internal static class StreamInfoCommands
         call.Reply.Array(consumers.Count);
         foreach (StreamConsumer consumer in consumers)
         {
-            call.Reply.Map(3);
+            call.Reply.Map(call.IsLegacy ? 3 : 4);
             call.Reply.Bulk("name"u8);
             call.Reply.Bulk(consumer.Name);
             call.Reply.Bulk("pending"u8);
             call.Reply.Integer(consumer.Pending);
             call.Reply.Bulk("idle"u8);
             call.Reply.Integer(Math.Max(0, call.Data.Clock - consumer.Seen));
+            if (call.IsLegacy) { continue; }
+            call.Reply.Bulk("inactive"u8);
+            call.Reply.Integer(consumer.Active is { } active ? Math.Max(0, call.Data.Clock - active) : -1);
         }
     }
 
@@ -143,11 +146,17 @@ internal static class StreamInfoCommands
             call.Reply.Array(consumers.Count);
             foreach (StreamConsumer consumer in consumers)
             {
-                call.Reply.Map(4);
+                call.Reply.Map(call.IsLegacy ? 4 : 5);
                 call.Reply.Bulk("name"u8);
                 call.Reply.Bulk(consumer.Name);
                 call.Reply.Bulk("seen-time"u8);
                 call.Reply.Integer(call.Data.ToUnixTime(consumer.Seen));
+                if (!call.IsLegacy)
+                {
+                    call.Reply.Bulk("active-time"u8);
+                    call.Reply.Integer(consumer.Active is { } active ? call.Data.ToUnixTime(active) : -1);
+                }
+
                 call.Reply.Bulk("pel-count"u8);
                 call.Reply.Integer(consumer.Pending);
                 call.Reply.Bulk("pending"u8);

@@ -44,6 +44,11 @@ public static class StreamReads
             if (!call.TryOpen(options.FirstKey + i, KeyType.Stream, out Entry entry)) { return; }
             int id = options.FirstId + i;
             if (call[id].SequenceEqual("$"u8)) { after[i] = entry.IsThere ? new StreamLog(call.Data, entry).Last : default; }
+            else if (!call.IsLegacy && call[id].SequenceEqual("+"u8))
+            {
+                StreamId last = entry.IsThere ? new StreamLog(call.Data, entry).LastEntry : default;
+                after[i] = last == default ? default : new StreamId(last.Value - 1);
+            }
             else if (call[id].SequenceEqual(">"u8))
             {
                 call.Refuse("ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.");
@@ -85,10 +90,12 @@ public static class StreamReads
             }
 
             int at = options.FirstId + i;
-            if (call[at].SequenceEqual("$"u8))
+            if (call[at].SequenceEqual("$"u8) || (!call.IsLegacy && call[at].SequenceEqual("+"u8)))
             {
-                call.Refuse("ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get " +
-                    "new messages. The $ ID would just return an empty result set.");
+                char sign = (char)call[at][0];
+                call.Refuse($"ERR The {sign} ID is meaningless in the context of XREADGROUP: you want to read the " +
+                    "history of this consumer by specifying a proper ID, or use the > ID to get new messages. " +
+                    $"The {sign} ID would just return an empty result set.");
                 return;
             }
 
@@ -105,7 +112,14 @@ public static class StreamReads
             Entry entry = call.Open(options.FirstKey + i);
             var stream = new StreamLog(call.Data, entry);
             StreamGroup group = StreamGroup.Find(stream, call[options.Group])!;
-            if (after[i] is null && !stream.HasBehind(group.Last)) { continue; }
+            if (after[i] is null && !stream.HasBehind(group.Last))
+            {
+                if (call.IsLegacy) { continue; }
+                StreamGroupCommands.Consumer(call, entry, group, call[options.Group + 1]); // It exists, and was seen.
+                group.Save();
+                continue;
+            }
+
             BeginStream(call, options.FirstKey + i);
             StreamConsumer consumer = StreamGroupCommands.Consumer(call, entry, group, call[options.Group + 1]);
             if (after[i] is { } id) { ReplyPending(call, stream, group, consumer, id, options.Most); }
@@ -150,6 +164,7 @@ public static class StreamReads
             if (options.IsAcknowledged) { continue; }
             StreamConsumer? before = group.TryGetPending(id, out PendingEntry pending) ? group.FindConsumer(pending.Consumer) : null; // After XGROUP SETID it may be.
             group.Deliver(id, consumer, stream.Data.Clock, times: 1, before);
+            consumer.Active = stream.Data.Clock;
         }
     }
 
@@ -218,7 +233,9 @@ internal struct StreamReadOptions
             {
                 if (left % 2 != 0)
                 {
-                    return call.Refuse($"ERR Unbalanced '{call.Spec.Name}' list of streams: for each stream key an ID or '{(isGroup ? '>' : '$')}' must be specified.");
+                    string others = isGroup ? " or '>'" : call.IsLegacy ? " or '$'" : ", '+', or '$'";
+                    return call.Refuse($"ERR Unbalanced '{call.Spec.Name}' list of streams: " +
+                        $"for each stream key an ID{others} must be specified.");
                 }
 
                 options.FirstKey = i + 1;

@@ -85,16 +85,15 @@ internal static class StringCommands
 
     private static void GetExpire(Call call)
     {
-        Expiry? expiry = null;
+        var option = default(ExpiryOption);
         bool persists = false;
         for (int i = 2; i < call.Count; i++)
         {
-            bool isFirst = expiry is null && !persists;
-            if (isFirst && call.Is(i, "PERSIST"u8)) { persists = true; }
-            else if (isFirst && i + 1 < call.Count && IsExpiryOption(call, i, out int unit, out bool isAbsolute))
+            if (!option.IsGiven && !(persists && call.IsLegacy) && call.Is(i, "PERSIST"u8)) { persists = true; }
+            else if (!persists && option.TryTake(call, i))
             {
-                expiry = Expiry.Read(call, ++i, unit, isAbsolute);
-                if (expiry is null) { return; }
+                i++;
+                if (call.IsLegacy && !option.TryRead(call, out _)) { return; }
             }
             else
             {
@@ -104,6 +103,8 @@ internal static class StringCommands
         }
 
         if (!call.TryOpen(1, KeyType.String, out Entry entry)) { return; }
+        Expiry? expiry = null;
+        if (entry.IsThere && !option.TryRead(call, out expiry)) { return; }
         ReplyValue(call, entry);
         if (!entry.IsThere) { return; }
         if (expiry is { IsPast: true })
@@ -125,16 +126,9 @@ internal static class StringCommands
         }
     }
 
-    private static bool IsExpiryOption(Call call, int index, out int unit, out bool isAbsolute)
-    {
-        unit = call.Is(index, "EX"u8) || call.Is(index, "EXAT"u8) ? 1000 : 1;
-        isAbsolute = call.Is(index, "EXAT"u8) || call.Is(index, "PXAT"u8);
-        return unit == 1000 || isAbsolute || call.Is(index, "PX"u8);
-    }
-
     private static void SetWithOptions(Call call)
     {
-        Expiry? expiry = null;
+        var option = default(ExpiryOption);
         bool keepsExpiry = false;
         bool onlyNew = false;
         bool onlyOld = false;
@@ -144,11 +138,11 @@ internal static class StringCommands
             if (call.Is(i, "NX"u8) && !onlyOld) { onlyNew = true; }
             else if (call.Is(i, "XX"u8) && !onlyNew) { onlyOld = true; }
             else if (call.Is(i, "GET"u8)) { answersOld = true; }
-            else if (call.Is(i, "KEEPTTL"u8) && expiry is null) { keepsExpiry = true; }
-            else if (!keepsExpiry && expiry is null && i + 1 < call.Count && IsExpiryOption(call, i, out int unit, out bool isAbsolute))
+            else if (call.Is(i, "KEEPTTL"u8) && !option.IsGiven) { keepsExpiry = true; }
+            else if (!keepsExpiry && option.TryTake(call, i))
             {
-                expiry = Expiry.Read(call, ++i, unit, isAbsolute);
-                if (expiry is null) { return; }
+                i++;
+                if (call.IsLegacy && !option.TryRead(call, out _)) { return; }
             }
             else
             {
@@ -157,6 +151,7 @@ internal static class StringCommands
             }
         }
 
+        if (!option.TryRead(call, out Expiry? expiry)) { return; }
         Entry entry = call.Open(1);
         if (answersOld)
         {
@@ -337,13 +332,13 @@ internal static class StringCommands
     {
         if (!call.TryOpen(1, KeyType.String, out Entry entry)) { return; }
         ReadOnlySpan<byte> value = entry.IsThere ? entry.Body : "0"u8;
-        if (!Numbers.TryFloat(value, out _) || !Numbers.TryFloat(call[2], out _))
+        if (!FloatIncrement.IsNumber(call, value) || !FloatIncrement.IsNumber(call, call[2]))
         {
             call.Refuse(Errors.NotAFloat);
             return;
         }
 
-        string sum = Numbers.Add(value, call[2]);
+        string sum = FloatIncrement.Add(call, value, call[2]);
         if (sum.Length == 0)
         {
             call.Refuse(Errors.NotFinite);

@@ -17,7 +17,9 @@ public static class WaitTime
     {
         if ((spec.Flags & CommandFlags.Blocking) == 0) { return null; }
         int at = IndexOf(spec, words);
-        return at > 0 && Read(words[at], inSeconds: !IsOfStream(spec), out long milliseconds) is null ? milliseconds : null;
+        return at > 0 && Read(words[at], inSeconds: !IsOfStream(spec), isLegacy: false, out long milliseconds) is null
+            ? milliseconds
+            : null;
     }
 
     /// <summary>The same command with another time, of a millisecond at least: 0 would be for ever.</summary>
@@ -36,15 +38,15 @@ public static class WaitTime
 
     /// <summary>Checks a time of seconds, or of milliseconds. What is wrong with it is the reply.</summary>
     internal static bool Check(Call call, int index, bool inSeconds = true) =>
-        Read(call[index], inSeconds, out _) is not { } error || call.Refuse(error);
+        Read(call[index], inSeconds, call.IsLegacy, out _) is not { } error || call.Refuse(error);
 
     // Null: it is right.
-    private static string? Read(ReadOnlySpan<byte> word, bool inSeconds, out long milliseconds)
+    private static string? Read(ReadOnlySpan<byte> word, bool inSeconds, bool isLegacy, out long milliseconds)
     {
         milliseconds = 0;
         if (inSeconds)
         {
-            if (!Numbers.TryFloat(word, out double seconds)) { return Errors.TimeoutNotAFloat; }
+            if (!FloatText.TryParse(word, isLegacy, out double seconds)) { return Errors.TimeoutNotAFloat; }
             if (seconds * 1000 >= long.MaxValue) { return OutOfRange; }
             milliseconds = (long)Math.Ceiling(Math.Max(-1, seconds * 1000));
         }

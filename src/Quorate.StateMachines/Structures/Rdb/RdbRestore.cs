@@ -110,7 +110,7 @@ internal sealed class RdbRestore
                     break;
                 case RdbPartKind.Consumer:
                     consumer = group!.AddConsumer(part.Name.Written);
-                    consumer.Seen = stream.Data.ToClock(part.Time);
+                    consumer.Active = consumer.Seen = stream.Data.ToClock(part.Time);
                     break;
                 default:
                     group!.Deliver(new StreamId(part.Id), consumer!, stream.Data.ToClock(part.Time), part.Count, before: null);

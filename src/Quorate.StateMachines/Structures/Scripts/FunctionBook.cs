@@ -7,7 +7,7 @@ namespace Quorate.StateMachines.Structures;
 /// <param name="Name">Its name, unique among all libraries.</param>
 /// <param name="Flags">What it says of itself.</param>
 /// <param name="Description">For people; empty if there is none.</param>
-internal sealed record LibraryFunction(string Name, ScriptFlags Flags, string Description);
+internal sealed record LibraryFunction(string Name, ScriptFlags Flags, string? Description);
 
 /// <summary>Libraries of functions. Rows: <c>03 'f' | library</c>: its code; <c>03 'g' | function, in lower case</c>: the library that has it.</summary>
 internal static class FunctionBook

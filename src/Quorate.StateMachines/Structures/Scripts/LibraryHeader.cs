@@ -6,7 +6,7 @@ namespace Quorate.StateMachines.Structures;
 internal static class LibraryHeader
 {
     /// <summary>Reads a library's name.</summary>
-    public static bool TryRead(ReadOnlySpan<byte> code, out string name, out string error)
+    public static bool TryRead(ReadOnlySpan<byte> code, bool isLegacy, out string name, out string error)
     {
         name = "";
         int end = code.IndexOf((byte)'\n');
@@ -15,7 +15,9 @@ internal static class LibraryHeader
         string line = Encoding.Latin1.GetString(code[2..end]).TrimEnd('\r');
         if (line.Length == 0) { return Fail("ERR Missing library metadata", out error); }
         string[] words = line.Split(' ', StringSplitOptions.TrimEntries);
-        if (!words[0].Equals("lua", StringComparison.OrdinalIgnoreCase)) { return Fail($"ERR Engine '{words[0]}' not found", out error); }
+        bool isLua = words[0].Equals("lua", StringComparison.OrdinalIgnoreCase);
+        string noEngine = $"ERR Engine '{words[0]}' not found";
+        if (isLegacy && !isLua) { return Fail(noEngine, out error); }
         foreach (string word in words[1..].Where(static word => word.Length > 0))
         {
             if (!word.StartsWith("name=", StringComparison.OrdinalIgnoreCase)) { return Fail($"ERR Invalid metadata value given: {word}", out error); }
@@ -23,10 +25,11 @@ internal static class LibraryHeader
             name = word["name=".Length..].Trim('"');
         }
 
-        if (name.Length == 0) { return Fail("ERR Library name was not given", out error); }
+        bool isGiven = name.Length > 0 || (!isLegacy && line.Contains(" name=", StringComparison.OrdinalIgnoreCase));
+        if (!isGiven) { return Fail("ERR Library name was not given", out error); }
         if (!IsName(name)) { return Fail("ERR Library names can only contain letters, numbers, or underscores(_) and must be at least one character long", out error); }
         error = "";
-        return true;
+        return isLua || Fail(noEngine, out error);
     }
 
     /// <summary>True if a library or a function may be called so.</summary>

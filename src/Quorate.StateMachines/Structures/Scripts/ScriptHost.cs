@@ -32,11 +32,14 @@ internal sealed class ScriptHost
     private LuaValue _function; // Of it the one that is called.
     private LuaTable? _libraryGlobals; // What its code sees before a function is called.
 
-    public ScriptHost()
+    public ScriptHost(bool isLegacy)
     {
-        _reply = new ReplyWriter(_replyBytes);
-        _runtime = new LuaRuntime(AddLibrary);
+        _reply = new ReplyWriter(_replyBytes) { IsLegacy = isLegacy };
+        _runtime = new LuaRuntime(AddLibrary, isLegacy);
     }
+
+    /// <inheritdoc cref="Dataset.IsLegacy"/>
+    public bool IsLegacy => _runtime.IsLegacy;
 
     /// <summary>Compiles a script, or finds it compiled.</summary>
     /// <returns>False if it does not compile, with the reason.</returns>
@@ -167,15 +170,18 @@ internal sealed class ScriptHost
 
         if (result.End != LuaEnd.Returned)
         {
-            error = $"ERR Error registering functions: {(result.Value.Table is { } table ? table["err"] : result.Value)}";
+            string reason = !IsLegacy ? ScriptFunctions.ErrorText(result.Value)
+                : (result.Value.Table is { } table ? table["err"] : result.Value).ToString();
+            error = $"ERR Error registering functions: {reason}";
             return false;
         }
 
         string? twice = found.GroupBy(static function => function.Name).FirstOrDefault(static group => group.Count() > 1)?.Key;
+        string failed = IsLegacy ? "ERR Error registering functions:" : "ERR Error registering functions: ERR";
         error = found.Count == 0 ? "ERR No functions registered"
-            : twice is not null ? $"ERR Error registering functions: Function already exists in the library"
+            : twice is not null ? $"{failed} Function already exists in the library"
             : found.Any(static function => !LibraryHeader.IsName(function.Name))
-                ? "ERR Error registering functions: Library names can only contain letters, numbers, or underscores(_) and must be at least one character long"
+                ? $"{failed} Library names can only contain letters, numbers, or underscores(_) and must be at least one character long"
                 : "";
         if (error.Length > 0) { return false; }
         if (_described.Count >= MostKept) { _described.Clear(); }
@@ -209,11 +215,11 @@ internal sealed class ScriptHost
         _chunks[hash] = (chunk, flags);
     }
 
-    private static void Write(Call call, in LuaResult result, string name)
+    private void Write(Call call, in LuaResult result, string name)
     {
         if (result.End == LuaEnd.Returned)
         {
-            ScriptValues.Write(call.Reply, result.Value);
+            ScriptValues.Write(call.Reply, result.Value, IsLegacy ? call.Reply.Protocol : _reply.Protocol);
             return;
         }
 
@@ -223,7 +229,9 @@ internal sealed class ScriptHost
             return;
         }
 
-        string text = result.Value.Table is { } table && table["err"] is { Type: LuaType.Text } error ? error.ToString() : "ERR " + result.Value;
+        string text = !IsLegacy ? ScriptFunctions.ErrorText(result.Value)
+            : result.Value.Table is { } table && table["err"] is { Type: LuaType.Text } error ? error.ToString()
+            : "ERR " + result.Value;
         call.Reply.Error(Encoding.Latin1.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{text} script: {name}, on {result.Source}:{result.Line}.")));
     }
 
@@ -244,6 +252,8 @@ internal sealed class ScriptHost
         redis["debug"] = runtime.NewFunction(static _ => LuaCall.Nothing);
         redis["acl_check_cmd"] = runtime.NewFunction(MayRun);
         foreach ((string name, int value) in ((string, int)[])[("REPL_NONE", 0), ("REPL_AOF", 1), ("REPL_SLAVE", 2), ("REPL_REPLICA", 2), ("REPL_ALL", 3)]) { redis[name] = new LuaValue(value); }
+
+        if (!runtime.IsLegacy) { ScriptFunctions.AddTo(runtime, redis); }
 
         // A library's code sees next to nothing; its functions see what scripts do.
         LuaTable library = runtime.NewGlobals();
@@ -272,13 +282,23 @@ internal sealed class ScriptHost
         if (_runner is null) { throw Fail(call, "ERR redis.acl_check_cmd can only be called inside a script invocation"); }
         if (ReadWords(call) is { } objection) { throw Fail(call, objection); }
         CommandSpec spec = CommandTable.Resolve(_words) ?? throw Fail(call, "ERR Invalid command passed to redis.acl_check_cmd()");
+        if (!IsLegacy && !spec.Takes(_words.Count))
+        {
+            throw Fail(call, "ERR Wrong number of args for redis.acl_check_cmd()");
+        }
+
         return call.Return(_runner.User?.Judge(spec, _words) is null);
     }
 
     private int Execute(LuaCall call, bool isProtected)
     {
         if (_runner is null) { throw Fail(call, "ERR redis.call can only be called inside a script invocation"); }
-        if (Objection(call, out CommandSpec? spec) is { } objection) { return Refuse(call, objection, isProtected); }
+        if (ReadWords(call) is { } malformed) { return Refuse(call, Table(call, "err", malformed), isProtected); }
+        if (CommandTable.FindForScript(_words, _isReadOnly, _runner.Data.Level, out CommandSpec? spec) is { } objection)
+        {
+            return Refuse(call, Counted(Table(call, "err", objection)), isProtected);
+        }
+
         _replyBytes.Clear(mostKept: 64 * 1024);
         call.Runtime.TakeSteps(StepsOfCall + (_wordBytes.Length / 16));
         long cost = _runner.Data.Cost;
@@ -289,14 +309,14 @@ internal sealed class ScriptHost
         call.Runtime.TakeSteps(_replyBytes.Length / 16);
         int at = 0;
         LuaValue value = ScriptValues.Read(call.Runtime, _replyBytes.Written, ref at);
-        return !isProtected && _replyBytes.Written[0] == (byte)'-' ? throw call.Error(value) : call.Return(value);
+        return _replyBytes.Written[0] == (byte)'-' ? Refuse(call, Counted(value), isProtected) : call.Return(value);
     }
 
-    // Null if the words are a command that a script may run.
-    private string? Objection(LuaCall call, out CommandSpec? spec)
+    // Redis marks the error of a command as one that its statistics have counted, and scripts see the mark.
+    private LuaValue Counted(in LuaValue error)
     {
-        spec = null;
-        return ReadWords(call) ?? CommandTable.FindForScript(_words, _isReadOnly, _runner!.Data.Level, out spec);
+        if (!IsLegacy) { error.Table!["ignore_error_stats_update"] = new LuaValue(true); }
+        return error;
     }
 
     private string? ReadWords(LuaCall call)
@@ -311,7 +331,11 @@ internal sealed class ScriptHost
         for (int i = 0; i < call.Count; i++)
         {
             int start = _wordBytes.Length;
-            if (call[i].IsNumber) { _wordBytes.Raw(digits[..Numbers.Write(call[i].Number, digits)]); }
+            if (call[i].IsNumber)
+            {
+                double number = !IsLegacy && call[i].Number == 0 ? 0 : call[i].Number; // An argument is never -0.
+                _wordBytes.Raw(digits[..FloatText.Write(number, IsLegacy, digits)]);
+            }
             else if (call[i].Type == LuaType.Text) { _wordBytes.Raw(call[i].Bytes.Span); }
             else { return "ERR Lua redis lib command arguments must be strings or integers"; }
             places[i] = (start, _wordBytes.Length - start);
@@ -322,11 +346,12 @@ internal sealed class ScriptHost
         return null;
     }
 
-    private static int Refuse(LuaCall call, string error, bool isProtected) => isProtected ? call.Return(Table(call, "err", error)) : throw Fail(call, error);
+    private static int Refuse(LuaCall call, in LuaValue error, bool isProtected) =>
+        isProtected ? call.Return(error) : throw call.Error(error);
 
-    private static LuaErrorException Fail(LuaCall call, string error) => call.Error(Table(call, "err", error));
+    internal static LuaErrorException Fail(LuaCall call, string error) => call.Error(Table(call, "err", error));
 
-    private static LuaValue Table(LuaCall call, string name, string value)
+    internal static LuaValue Table(LuaCall call, string name, string value)
     {
         LuaTable table = call.Runtime.NewTable(0, 1);
         table[name] = call.Runtime.NewString(Encoding.Latin1.GetBytes(value));
@@ -344,7 +369,7 @@ internal sealed class ScriptHost
     private static int Hash(LuaCall call)
     {
         if (call.Count != 1) { throw Fail(call, "ERR wrong number of arguments"); }
-        byte[] text = call.Text(0);
+        byte[] text = call.Runtime.IsLegacy ? call.Text(0) : LuaArithmetic.TextOf(call[0]) ?? [];
         call.Runtime.TakeSteps(text.Length / 16);
         return call.Return(new LuaValue(ScriptBook.HashOf(text)));
     }
@@ -352,7 +377,7 @@ internal sealed class ScriptHost
     private int SetProtocol(LuaCall call)
     {
         if (call.Count != 1) { throw Fail(call, "ERR redis.setresp() requires one argument."); }
-        double protocol = call.Number(0);
+        double protocol = IsLegacy ? call.Number(0) : ScriptFunctions.IntegerOrZero(call, 0);
         if (protocol is not (2 or 3)) { throw Fail(call, "ERR RESP version must be 2 or 3."); }
         _reply.Protocol = (int)protocol;
         return LuaCall.Nothing;
@@ -369,27 +394,30 @@ internal sealed class ScriptHost
         return LuaCall.Nothing;
     }
 
+    private static bool IsText(LuaCall call, in LuaValue value) =>
+        value.Type == LuaType.Text || (value.IsNumber && !call.Runtime.IsLegacy);
+
     private static (LibraryFunction Function, LuaValue Body) ReadTwo(LuaCall call)
     {
-        if (call[0].Type != LuaType.Text) { throw Fail(call, "ERR first argument to redis.register_function must be a string"); }
+        if (!IsText(call, call[0])) { throw Fail(call, "ERR first argument to redis.register_function must be a string"); }
         if (call[1].Type != LuaType.Function) { throw Fail(call, "ERR second argument to redis.register_function must be a function"); }
-        return (new LibraryFunction(call[0].ToString(), ScriptFlags.None, ""), call[1]);
+        return (new LibraryFunction(call[0].ToString(), ScriptFlags.None, Description: null), call[1]);
     }
 
     private static (LibraryFunction Function, LuaValue Body) ReadNamed(LuaCall call, LuaTable named)
     {
-        (string? name, string description, LuaValue body, ScriptFlags flags) = (null, "", default, ScriptFlags.None);
+        (string? name, string? description, LuaValue body, ScriptFlags flags) = (null, null, default, ScriptFlags.None);
         LuaValue key = default;
         while (named.TryNext(ref key, out LuaValue value) && !key.IsNil)
         {
-            string argument = key.Type == LuaType.Text ? key.ToString() : throw Fail(call, "ERR named argument key given to redis.register_function is not a string");
-            switch (argument)
+            string argument = IsText(call, key) ? key.ToString() : throw Fail(call, "ERR named argument key given to redis.register_function is not a string");
+            switch (call.Runtime.IsLegacy ? argument : argument.ToLowerInvariant())
             {
                 case "function_name":
-                    name = value.Type == LuaType.Text ? value.ToString() : throw Fail(call, "ERR function_name argument given to redis.register_function must be a string");
+                    name = IsText(call, value) ? value.ToString() : throw Fail(call, "ERR function_name argument given to redis.register_function must be a string");
                     break;
                 case "description":
-                    description = value.Type == LuaType.Text ? value.ToString() : throw Fail(call, "ERR description argument given to redis.register_function must be a string");
+                    description = IsText(call, value) ? value.ToString() : throw Fail(call, "ERR description argument given to redis.register_function must be a string");
                     break;
                 case "callback":
                     body = value.Type == LuaType.Function ? value : throw Fail(call, "ERR callback argument given to redis.register_function must be a function");

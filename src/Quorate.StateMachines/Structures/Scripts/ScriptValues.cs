@@ -41,13 +41,16 @@ internal static class ScriptValues
     }
 
     /// <summary>Writes what a script has returned.</summary>
-    public static void Write(ReplyWriter reply, in LuaValue value)
+    /// <param name="reply">Gets it.</param>
+    /// <param name="value">What the script has returned.</param>
+    /// <param name="protocol">The protocol that the script has chosen, which decides what a boolean means.</param>
+    public static void Write(ReplyWriter reply, in LuaValue value, int protocol)
     {
         int left = MostValues;
-        Write(reply, value, depth: 0, ref left);
+        Write(reply, value, protocol, depth: 0, ref left);
     }
 
-    private static void Write(ReplyWriter reply, in LuaValue value, int depth, ref int left)
+    private static void Write(ReplyWriter reply, in LuaValue value, int protocol, int depth, ref int left)
     {
         if (--left < 0) { reply.Cut(); } // A table may hold itself, more than once.
         if (reply.IsOverfull) { return; }
@@ -60,7 +63,7 @@ internal static class ScriptValues
             case LuaType.Text:
                 reply.Bulk(value.Bytes.Span);
                 break;
-            case LuaType.Boolean when reply.Protocol == 3:
+            case LuaType.Boolean when protocol == 3:
                 reply.Boolean(value.IsTrue);
                 break;
             case LuaType.Boolean when value.IsTrue:
@@ -70,13 +73,20 @@ internal static class ScriptValues
                 reply.Error("ERR reached lua stack limit");
                 break;
             case LuaType.Table:
-                WriteTable(reply, value.Table!, depth, ref left);
+                WriteTable(reply, value.Table!, protocol, depth, ref left);
                 break;
             default:
                 reply.Null();
                 break;
         }
     }
+
+    private static byte[] OneLine(ReadOnlySpan<byte> text) =>
+        Array.ConvertAll(text.ToArray(), static b => b is (byte)'\r' or (byte)'\n' ? (byte)' ' : b);
+
+    // RESP3 has room for exactly three bytes of a verbatim string's format.
+    private static byte[] ThreeLetters(ReadOnlySpan<byte> format) =>
+        ((byte[])[.. FloatText.UpToZeroByte(format[..Math.Min(3, format.Length)]), .. "   "u8])[..3];
 
     private static long Integer(ReadOnlySpan<byte> text) => long.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
 
@@ -119,36 +129,46 @@ internal static class ScriptValues
         };
     }
 
-    private static void WriteTable(ReplyWriter reply, LuaTable table, int depth, ref int left)
+    private static void WriteTable(ReplyWriter reply, LuaTable table, int protocol, int depth, ref int left)
     {
-        if (table["err"] is { Type: LuaType.Text } error) { reply.Error(error.Bytes.Span); }
-        else if (table["ok"] is { Type: LuaType.Text } status) { reply.Simple(status.Bytes.Span); }
+        if (table["err"] is { Type: LuaType.Text } error)
+        {
+            reply.Error(reply.IsLegacy ? error.Bytes.Span : FloatText.UpToZeroByte(error.Bytes.Span).TrimEnd("\r\n"u8));
+        }
+        else if (table["ok"] is { Type: LuaType.Text } status)
+        {
+            reply.Simple(reply.IsLegacy ? status.Bytes.Span : FloatText.UpToZeroByte(status.Bytes.Span));
+        }
         else if (table["double"] is { IsNumber: true } number) { reply.Double(number.Number); }
-        else if (table["big_number"] is { Type: LuaType.Text } digits) { reply.BigNumber(digits.Bytes.Span); }
+        else if (table["big_number"] is { Type: LuaType.Text } digits)
+        {
+            reply.BigNumber(reply.IsLegacy ? digits.Bytes.Span : OneLine(digits.Bytes.Span));
+        }
         else if (table["verbatim_string"].Table is { } verbatim && verbatim["string"] is { Type: LuaType.Text } text && verbatim["format"] is { Type: LuaType.Text } format)
         {
-            reply.Verbatim(format.Bytes.Span, text.Bytes.Span);
+            reply.Verbatim(reply.IsLegacy ? format.Bytes.Span : ThreeLetters(format.Bytes.Span), text.Bytes.Span);
         }
-        else if (table["map"].Table is { } map) { WriteEntries(reply, map, depth, ref left, withValues: true); }
-        else if (table["set"].Table is { } set) { WriteEntries(reply, set, depth, ref left, withValues: false); }
+        else if (table["map"].Table is { } map) { WriteEntries(reply, map, protocol, depth, ref left, withValues: true); }
+        else if (table["set"].Table is { } set) { WriteEntries(reply, set, protocol, depth, ref left, withValues: false); }
         else
         {
             int begin = reply.BeginArray();
             int count = 0;
-            for (int i = 1; !table[i].IsNil; i++, count++) { Write(reply, table[i], depth + 1, ref left); }
+            for (int i = 1; !table[i].IsNil; i++, count++) { Write(reply, table[i], protocol, depth + 1, ref left); }
             reply.EndArray(begin, count);
         }
     }
 
-    private static void WriteEntries(ReplyWriter reply, LuaTable table, int depth, ref int left, bool withValues)
+    private static void WriteEntries(
+        ReplyWriter reply, LuaTable table, int protocol, int depth, ref int left, bool withValues)
     {
         int begin = reply.BeginArray();
         int count = 0;
         LuaValue key = default;
         for (; table.TryNext(ref key, out LuaValue value) && !key.IsNil; count++)
         {
-            Write(reply, key, depth + 1, ref left);
-            if (withValues) { Write(reply, value, depth + 1, ref left); }
+            Write(reply, key, protocol, depth + 1, ref left);
+            if (withValues) { Write(reply, value, protocol, depth + 1, ref left); }
         }
 
         if (withValues) { reply.EndMap(begin, count); }

@@ -61,6 +61,12 @@ internal sealed class Dataset(IStoreReader store, StateHead head)
     /// <summary>The feature level of the entry that is applied.</summary>
     public int Level { get; set; } = FeatureLevel.Newest;
 
+    /// <summary>
+    /// True if the entry is below <see cref="FeatureLevel.Redis8Replies"/>. A script can store any reply that it sees,
+    /// so commands and scripts in such an entry must reply exactly as the release that wrote it did.
+    /// </summary>
+    public bool IsLegacy => Level < FeatureLevel.Redis8Replies;
+
     /// <summary>The entry that is applied.</summary>
     public LogIndex Index { get; set; }
 

@@ -47,13 +47,18 @@ internal sealed class StreamGroup
     public long? EntriesRead { get; set; }
 
     /// <summary>Entries that are still to be delivered; null if nobody can tell.</summary>
-    public long? Lag => _stream.Added == 0 ? 0 : _stream.Added - (EntriesRead is not null && !_stream.HasGapFrom(Last) ? EntriesRead : _stream.AddedUpTo(Last));
+    public long? Lag => _stream.Added == 0 ? 0
+        : !_stream.Data.IsLegacy && (_stream.Count == 0 || IsBeforeAllEntries) ? _stream.Count
+        : _stream.Added -
+            (EntriesRead is not null && !_stream.HasGapFrom(Last) ? EntriesRead : _stream.AddedUpTo(Last));
 
     /// <summary>Entries that are pending.</summary>
     public long Pending { get; private set; }
 
     /// <summary>Consumers that it has.</summary>
     public long Consumers { get; private set; }
+
+    private bool IsBeforeAllEntries => Last < _stream.First && _stream.LastDeleted < _stream.First;
 
     private IStoreReader Store => _stream.Data.Store;
 
@@ -111,6 +116,7 @@ internal sealed class StreamGroup
             _value.Clear();
             _value.VarInt(consumer.Seen);
             _value.VarUInt((ulong)consumer.Pending);
+            if (!_stream.Data.IsLegacy) { _value.VarInt(consumer.Active ?? StreamConsumer.Never); }
             Writer.Put(ConsumerRow(consumer.Name), _value.Written);
             consumer.IsChanged = false;
         }
@@ -129,7 +135,10 @@ internal sealed class StreamGroup
     public void Advance(StreamId id)
     {
         if (id <= Last) { return; }
-        if (EntriesRead is not null && !_stream.HasGapFrom(id)) { EntriesRead++; }
+        bool isNext = _stream.Data.IsLegacy
+            ? !_stream.HasGapFrom(id)
+            : Last >= _stream.First && !_stream.HasGapFrom(Last);
+        if (EntriesRead is not null && isNext) { EntriesRead++; }
         else if (_stream.Added > 0) { EntriesRead = _stream.AddedUpTo(id); }
         Last = id;
     }
@@ -246,6 +255,8 @@ internal sealed class StreamGroup
     {
         var reader = new ByteReader(value);
         var consumer = new StreamConsumer(name.ToArray()) { Seen = reader.VarInt(), Pending = (long)reader.VarUInt() };
+        long active = reader.AtEnd ? consumer.Seen : reader.VarInt(); // Legacy entries do not store it.
+        consumer.Active = active == StreamConsumer.Never ? null : active;
         Invariant.Holds(reader.AtEnd, $"a consumer's record has {value.Length} bytes");
         return consumer;
     }
@@ -351,10 +362,16 @@ internal sealed class StreamGroup
 /// <summary>A consumer of a group.</summary>
 internal sealed class StreamConsumer(byte[] name)
 {
+    /// <summary>What is stored for <see cref="Active"/> if it is null.</summary>
+    public const long Never = long.MinValue;
+
     /// <summary>Its name.</summary>
     public byte[] Name => name;
 
-    /// <summary>When it was served last, or made, by the shard's clock.</summary>
+    /// <summary>When it last read or claimed an entry, by the shard's clock; null if it never has.</summary>
+    public long? Active { get; set; }
+
+    /// <summary>When it last tried to read or claim, or was made, by the shard's clock.</summary>
     public long Seen { get; set; }
 
     /// <summary>Entries that are pending for it.</summary>

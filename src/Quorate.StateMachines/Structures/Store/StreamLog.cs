@@ -106,7 +106,7 @@ internal sealed class StreamLog
     {
         if (Added == 0) { return 0; }
         if (id == Last || (Count == 0 && id < Last)) { return Added; }
-        if (id > First || HasGap) { return null; }
+        if (id > First || HasGap || (!_data.IsLegacy && id != default && id < LastDeleted)) { return null; }
         return id < First ? Added - Count : Added - Count + 1;
     }
 
