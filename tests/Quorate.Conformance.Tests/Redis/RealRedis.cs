@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using Xunit;
 
 namespace Quorate.Conformance.Tests.Redis;
 
@@ -9,9 +10,14 @@ internal sealed class RealRedis : IDisposable
     private readonly Process _process;
 
     public RealRedis(params string[] arguments)
+        : this(Tool.Find("redis-server"), arguments)
+    {
+    }
+
+    private RealRedis(string program, string[] arguments)
     {
         Port = ServerProcess.FreePorts(1)[0];
-        var start = new ProcessStartInfo(Tool.Find("redis-server")) { RedirectStandardOutput = true, RedirectStandardError = true };
+        var start = new ProcessStartInfo(program) { RedirectStandardOutput = true, RedirectStandardError = true };
         string port = Port.ToString(CultureInfo.InvariantCulture);
         bool hasTls = arguments.Contains("--tls-cert-file");
         foreach (string argument in (string[])
@@ -38,6 +44,14 @@ internal sealed class RealRedis : IDisposable
 
     /// <summary>Where it stores files.</summary>
     public string Directory { get; } = System.IO.Directory.CreateTempSubdirectory("quorate-real-redis-").FullName;
+
+    /// <summary>Starts the Redis 8 that tests/redis8/install.sh installs.</summary>
+    public static RealRedis StartVersion8(params string[] arguments)
+    {
+        const string Program = "/usr/local/lib/redis8/bin/redis-server";
+        Assert.SkipUnless(File.Exists(Program), "Redis 8 is not installed; tests/redis8/install.sh installs it");
+        return new RealRedis(Program, arguments);
+    }
 
     public RedisClient Connect() => new(Port);
 

@@ -1,0 +1,84 @@
+using System.Globalization;
+using System.Net.Sockets;
+using System.Text;
+
+namespace Quorate.Conformance.Tests.Redis.Differential;
+
+/// <summary>Sends the same commands to Redis and to Quorate, and collects the replies that differ.</summary>
+internal sealed class Comparison(int redisPort, int quoratePort) : IDisposable
+{
+    private readonly NetworkStream _redis = Connect(redisPort);
+    private readonly NetworkStream _quorate = Connect(quoratePort);
+
+    /// <summary>All commands so far, as lines for redis-cli.</summary>
+    public List<string> Sent { get; } = [];
+
+    /// <summary>The differences that are not accepted.</summary>
+    public List<string> Differences { get; } = [];
+
+    /// <summary>Sends the commands as one pipeline, and returns the replies of Redis.</summary>
+    public List<Reply> Run(params IReadOnlyList<string[]> commands)
+    {
+        var request = new StringBuilder();
+        foreach (string[] command in commands)
+        {
+            request.Append(CultureInfo.InvariantCulture, $"*{command.Length}\r\n");
+            request.AppendJoin("", command.Select(static word => $"${word.Length}\r\n{word}\r\n"));
+        }
+
+        int first = Sent.Count;
+        Sent.AddRange(commands.Select(static command => string.Join(' ', command.Select(Reply.Quote))));
+        List<Reply> expected = Exchange(_redis, request.ToString(), commands.Count);
+        List<Reply> actual = Exchange(_quorate, request.ToString(), commands.Count);
+        for (int i = 0; i < commands.Count; i++)
+        {
+            if (AcceptedDifferences.AreEquivalent(commands[i], expected[i], actual[i])) { continue; }
+            Differences.Add($"#{first + i + 1} {Sent[first + i]}\n  Redis:   {expected[i]}\n  Quorate: {actual[i]}");
+        }
+
+        return expected;
+    }
+
+    /// <summary>Compares the type, value and expiration time of every key of a database.</summary>
+    public void CompareData(string database)
+    {
+        string[] keys = [.. Run(["SELECT", database], ["KEYS", "*"])[1].Items!.Select(static key => key.Text!)];
+        Array.Sort(keys, StringComparer.Ordinal);
+        List<Reply> types = Run([.. keys.Select(static key => new[] { "TYPE", key })]);
+        Run([.. keys.Zip(types, static (key, type) => ReadsOf(key, type.Text!)).SelectMany(static reads => reads)]);
+    }
+
+    public void Dispose()
+    {
+        _redis.Dispose();
+        _quorate.Dispose();
+    }
+
+    private static string[][] ReadsOf(string key, string type) =>
+    [
+        ["PEXPIRETIME", key],
+        type switch
+        {
+            "string" => ["GET", key],
+            "list" => ["LRANGE", key, "0", "-1"],
+            "hash" => ["HGETALL", key],
+            "set" => ["SMEMBERS", key],
+            "zset" => ["ZRANGE", key, "0", "-1", "WITHSCORES"],
+            _ => ["XINFO", "STREAM", key, "FULL", "COUNT", "0"],
+        },
+    ];
+
+    private static NetworkStream Connect(int port)
+    {
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true, ReceiveTimeout = 60_000 };
+        socket.Connect("127.0.0.1", port);
+        return new NetworkStream(socket, ownsSocket: true);
+    }
+
+    private static List<Reply> Exchange(NetworkStream server, string request, int count)
+    {
+        server.Write(Encoding.Latin1.GetBytes(request));
+        var replies = new BufferedStream(server);
+        return [.. Enumerable.Range(0, count).Select(_ => Reply.Read(replies))];
+    }
+}

@@ -1,0 +1,78 @@
+using System.Globalization;
+using Xunit;
+
+namespace Quorate.Conformance.Tests.Redis.Differential;
+
+/// <summary>Compares Quorate with Redis 8 on generated commands and scripts. See DESIGN.md.</summary>
+public sealed class RedisDifferentialTests
+{
+    private const string SeedsVariable = "REDIS_DIFFERENTIAL_SEEDS";
+    private const int GateSeeds = 20;
+    private const int Pipelines = 40;
+    private const int LongestPipeline = 20;
+
+    [Fact]
+    public void Generated_commands_and_scripts_get_the_replies_of_Redis_8_and_leave_its_data()
+    {
+        using RealRedis redis = RealRedis.StartVersion8("--hz", "500", "--locale-collate", "C");
+        using var quorate = new RedisCluster(1);
+        var grammar = new Grammar();
+        var failures = new List<string>();
+        string? firstCommands = null;
+        foreach (int seed in Seeds())
+        {
+            using var comparison = new Comparison(redis.Port, quorate.PortOf(0));
+            try
+            {
+                Run(comparison, grammar, seed);
+            }
+            catch (IOException lost)
+            {
+                comparison.Differences.Add($"A server did not answer the last pipeline: {lost.Message}");
+                firstCommands = null;
+            }
+
+            if (comparison.Differences.Count == 0) { continue; }
+            failures.Add($"{SeedsVariable}={seed}..{seed}\n{string.Join('\n', comparison.Differences)}");
+            firstCommands ??= $"The commands of seed {seed}:\n{string.Join('\n', comparison.Sent)}";
+        }
+
+        if (failures.Count > 0) { Assert.Fail($"{string.Join("\n\n", failures)}\n\n{firstCommands}"); }
+    }
+
+    [Fact]
+    public void The_manual_lists_every_difference_that_the_test_accepts()
+    {
+        string page = File.ReadAllText(Path.Combine(Sources.Directory, "docs/protocols/redis-differences.md"));
+        Assert.All(AcceptedDifferences.Masks, mask => Assert.Contains($"\n| {mask.Row} |", page));
+    }
+
+    // The variable holds a range of seeds, or the number of fresh seeds to try.
+    private static IEnumerable<int> Seeds()
+    {
+        int[] numbers = [.. (Environment.GetEnvironmentVariable(SeedsVariable) ?? "")
+            .Split("..", StringSplitOptions.RemoveEmptyEntries)
+            .Select(static number => int.Parse(number, CultureInfo.InvariantCulture))];
+        return numbers switch
+        {
+            [] => Enumerable.Range(1, GateSeeds),
+            [int count] => Enumerable.Range(Random.Shared.Next(1_000_000_000), count),
+            _ => Enumerable.Range(numbers[0], numbers[1] - numbers[0] + 1),
+        };
+    }
+
+    private static void Run(Comparison comparison, Grammar grammar, int seed)
+    {
+        var random = new Random(seed);
+        comparison.Run([.. grammar.Commands("reset", random)]);
+        if (seed % 2 == 1) { comparison.Run(["HELLO", "3"]); }
+        for (int i = 0; i < Pipelines; i++)
+        {
+            int steps = random.Next(1, LongestPipeline + 1);
+            comparison.Run([.. Enumerable.Range(0, steps).SelectMany(_ => grammar.Commands("step", random))]);
+        }
+
+        comparison.CompareData("0");
+        comparison.CompareData("1");
+    }
+}
