@@ -21,19 +21,20 @@ services:
     <<: *member
     environment: { <<: *environment, QUORATE_NAME: a, QUORATE_ADVERTISE_CLIENT_URLS: "http://127.0.0.1:2379" }
     ports: ["127.0.0.1:2379:2379"]
-    volumes: ["a:/data"]
+    volumes: ["data-a:/data"]
   b:
     <<: *member
     environment: { <<: *environment, QUORATE_NAME: b, QUORATE_ADVERTISE_CLIENT_URLS: "http://127.0.0.1:22379" }
     ports: ["127.0.0.1:22379:2379"]
-    volumes: ["b:/data"]
+    volumes: ["data-b:/data"]
   c:
     <<: *member
     environment: { <<: *environment, QUORATE_NAME: c, QUORATE_ADVERTISE_CLIENT_URLS: "http://127.0.0.1:32379" }
     ports: ["127.0.0.1:32379:2379"]
-    volumes: ["c:/data"]
+    volumes: ["data-c:/data"]
 
+# Compose reads a name of one letter as a Windows drive.
 volumes:
-  a:
-  b:
-  c:
+  data-a:
+  data-b:
+  data-c:

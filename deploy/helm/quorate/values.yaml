@@ -1,6 +1,14 @@
 # 1, 3 or 5. The ids of the members follow from their names: neither the release's name nor its namespace can change later.
 replicas: 3
 
+# false: the pods found a new cluster. true: the cluster exists, and a pod with an empty volume joins it.
+# Set this to true when you change replicas, and leave it so.
+join: false
+
+# A Secret with the keys user and password of a user with the role root. Pods need it to join a cluster that has
+# authentication enabled.
+joinSecret: ""
+
 image:
   repository: quorate
   tag: ""              # Default: the chart's appVersion.

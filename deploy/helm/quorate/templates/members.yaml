@@ -1,7 +1,14 @@
+{{- /* New pods that are given a longer list of founders would try to found a second cluster. */ -}}
+{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name -}}
+{{- $before := int (dig "spec" "replicas" 0 $installed) -}}
+{{- if and $before (ne $before (int .Values.replicas)) (not .Values.join) -}}
+{{- $advice := "Before you reduce them, run 'quorate member remove' for each pod that goes." -}}
+{{- fail (printf "This cluster has %d replicas; changing them needs join=true. %s" $before $advice) -}}
+{{- end -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ .Release.Name | quote }}
   labels: {{- include "quorate.labels" . | nindent 4 }}
 spec:
   replicas: {{ .Values.replicas }}
@@ -15,6 +22,7 @@ spec:
       labels: {{- include "quorate.labels" . | nindent 8 }}
     spec:
       terminationGracePeriodSeconds: 60
+      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 1654
@@ -38,8 +46,24 @@ spec:
               value: $(POD_NAME)
             - name: QUORATE_DATA_DIR
               value: /data/member
+            {{- if .Values.join }}
+            - name: QUORATE_JOIN
+              value: {{ include "quorate.clientUrls" . }}
+            - name: QUORATE_INITIAL_ADVERTISE_PEER_URLS
+              value: {{ include "quorate.scheme" . }}://$(POD_NAME).{{ .Release.Name }}-members.{{ .Release.Namespace }}.svc:2380
+            {{- if .Values.joinSecret }}
+            {{- range $key := list "user" "password" }}
+            - name: QUORATE_{{ upper $key }}
+              valueFrom:
+                secretKeyRef:
+                  name: {{ $.Values.joinSecret | quote }}
+                  key: {{ $key }}
+            {{- end }}
+            {{- end }}
+            {{- else }}
             - name: QUORATE_INITIAL_CLUSTER
               value: {{ include "quorate.cluster" . }}
+            {{- end }}
             - name: QUORATE_LISTEN_CLIENT_URLS
               value: {{ include "quorate.scheme" . }}://0.0.0.0:2379
             - name: QUORATE_ADVERTISE_CLIENT_URLS
@@ -118,7 +142,7 @@ spec:
       volumes:
         - name: tls
           secret:
-            secretName: {{ .Values.tlsSecret }}
+            secretName: {{ .Values.tlsSecret | quote }}
       {{- end }}
   volumeClaimTemplates:
     - metadata:
@@ -126,7 +150,7 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         {{- with .Values.storage.className }}
-        storageClassName: {{ . }}
+        storageClassName: {{ . | quote }}
         {{- end }}
         resources:
           requests:
