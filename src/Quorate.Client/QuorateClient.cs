@@ -14,7 +14,7 @@ public sealed class QuorateClient : IDisposable
     /// <summary>Creates one.</summary>
     /// <exception cref="ArgumentException">The options are wrong; the message says all that is.</exception>
     public QuorateClient(QuorateClientOptions options)
-        : this(Checked(options), new GrpcTransport(options))
+        : this(Checked(options), new GrpcTransport(options), checksCluster: true)
     {
     }
 
@@ -25,11 +25,12 @@ public sealed class QuorateClient : IDisposable
     {
     }
 
-    internal QuorateClient(QuorateClientOptions options, ITransport transport)
+    internal QuorateClient(QuorateClientOptions options, ITransport transport, bool checksCluster = false)
     {
         _transport = transport;
         _tokens = new TokenKeeper(transport, options);
-        Calls = new CallPipeline(transport, _tokens, options);
+        ClusterGuard? guard = checksCluster && options.Endpoints.Count > 1 ? new(transport, options) : null;
+        Calls = new CallPipeline(transport, _tokens, options, guard);
         Kv = new KvClient(Calls, options.CallTimeout);
         Leases = new LeaseClient(Calls);
     }

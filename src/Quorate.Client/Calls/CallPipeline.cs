@@ -12,7 +12,8 @@ internal readonly record struct CallEnd<TResponse>(TResponse? Answer, RpcFailure
     where TResponse : class;
 
 /// <summary>One call from request to answer or failure, as <see cref="CallJudge"/> decides: token, attempts, time, telemetry. Any thread.</summary>
-internal sealed class CallPipeline(ITransport transport, TokenKeeper tokens, QuorateClientOptions options)
+internal sealed class CallPipeline(
+    ITransport transport, TokenKeeper tokens, QuorateClientOptions options, ClusterGuard? guard)
 {
     // Longer than a member that is well takes, and shorter than callers wait.
     private static readonly TimeSpan Silence = TimeSpan.FromMilliseconds(250);
@@ -36,7 +37,27 @@ internal sealed class CallPipeline(ITransport transport, TokenKeeper tokens, Quo
     /// <summary>This moment, for leases.</summary>
     public Moment Moment => new(Now, options.Time.GetUtcNow());
 
+    /// <summary>Null if there is only one endpoint.</summary>
+    public ClusterGuard? Guard => guard;
+
     public Uri AddressOf(int endpoint) => _addresses[endpoint];
+
+    /// <summary>Makes sure that a request may go to an endpoint, and gets the token to send with it.</summary>
+    /// <param name="endpoint">Its position.</param>
+    /// <param name="stop">Gives up.</param>
+    /// <param name="most">How long to wait for an endpoint that has yet to say its cluster.</param>
+    /// <param name="tokenAge">How old the token may be.</param>
+    /// <exception cref="RpcFailure">The request must not be sent there.</exception>
+    public async ValueTask<string?> PrepareAsync(
+        int endpoint, CancellationToken stop, TimeSpan? most = null, TimeSpan? tokenAge = null)
+    {
+        if (guard is not null)
+        {
+            await guard.AdmitAsync(endpoint, most ?? TimeSpan.MaxValue, stop).ConfigureAwait(false);
+        }
+
+        return await tokens.GetAsync(_addresses[endpoint], stop, tokenAge).ConfigureAwait(false);
+    }
 
     /// <exception cref="QuorateException">It failed.</exception>
     /// <exception cref="CallCanceledException">The caller's token was cancelled.</exception>
@@ -88,16 +109,20 @@ internal sealed class CallPipeline(ITransport transport, TokenKeeper tokens, Quo
                 string? token = null;
                 try
                 {
-                    token = await tokens.GetAsync(_addresses[judge.Endpoint], stop.Token).ConfigureAwait(false);
+                    token = await PrepareAsync(judge.Endpoint, stop.Token, most).ConfigureAwait(false);
                     TResponse answer = await AttemptAsync(judge.Endpoint, rpc, request, new(token, most == TimeSpan.MaxValue ? null : most, Read: read), most, most < Left(), stop.Token).ConfigureAwait(false);
+                    guard?.Check(judge.Endpoint, answer);
                     judge.Answered();
                     record.Succeeded();
                     return new(answer, null, judge.MayHaveHappened);
                 }
                 catch (RpcFailure failure)
                 {
+                    guard?.Failed(judge.Endpoint, failure);
+
                     // Whoever waits for nobody is told of all that were not there.
-                    last = last is { WasSent: false } before && !failure.WasSent && !Rules.WaitsForEndpoints
+                    last = last is { WasSent: false } before
+                        && failure is { WasSent: false, Kind: not FailureKind.Final } && !Rules.WaitsForEndpoints
                         ? new RpcFailure(failure.Status, $"{before.Message}; {failure.Message}", wasSent: false, failure)
                         : failure;
                 }

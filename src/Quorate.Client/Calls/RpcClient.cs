@@ -109,9 +109,9 @@ internal sealed class RpcClient : IDisposable
         {
             try
             {
-                return await Typed.Calls.Tokens.GetAsync(Typed.Calls.AddressOf(endpoint), stop.Token).ConfigureAwait(false);
+                return await Typed.Calls.PrepareAsync(endpoint, stop.Token).ConfigureAwait(false);
             }
-            catch (RpcFailure e) when (!e.WasSent && endpoint + 1 < Endpoints)
+            catch (RpcFailure e) when (!e.WasSent && e.Kind != FailureKind.Final && endpoint + 1 < Endpoints)
             {
                 // The next one.
             }

@@ -15,7 +15,7 @@ internal sealed class RpcStream<TRequest, TResponse> : IAsyncDisposable
         CallPipeline calls, Rpc<TRequest, TResponse> rpc, int endpoint, bool requireLeader, TimeSpan freshToken, CancellationToken cancellationToken)
     {
         _calls = calls;
-        _opened = OpenAsync(rpc, calls.AddressOf(endpoint), requireLeader, freshToken, cancellationToken);
+        _opened = OpenAsync(rpc, endpoint, requireLeader, freshToken, cancellationToken);
     }
 
     /// <summary>Sends a request. If the server has ended the call, that shows when it is read.</summary>
@@ -50,9 +50,11 @@ internal sealed class RpcStream<TRequest, TResponse> : IAsyncDisposable
     }
 
     private async Task<IResponses<TResponse>> OpenAsync(
-        Rpc<TRequest, TResponse> rpc, Uri address, bool requireLeader, TimeSpan freshToken, CancellationToken cancellationToken)
+        Rpc<TRequest, TResponse> rpc, int endpoint, bool requireLeader, TimeSpan freshToken,
+        CancellationToken cancellationToken)
     {
-        _token = await _calls.Tokens.GetAsync(address, cancellationToken, freshToken).ConfigureAwait(false);
+        Uri address = _calls.AddressOf(endpoint);
+        _token = await _calls.PrepareAsync(endpoint, cancellationToken, tokenAge: freshToken).ConfigureAwait(false);
         return _calls.Transport.Open(address, rpc, default, new(_token, RequireLeader: requireLeader), cancellationToken);
     }
 }

@@ -62,6 +62,10 @@ internal static class Rpcs
     public static Rpc<SnapshotRequest, SnapshotResponse> Snapshot { get; } =
         new("etcdserverpb.Maintenance", "Snapshot", SnapshotResponse.Parser, static _ => true);
 
+    /// <summary>Whether the member asked is alive or ready.</summary>
+    public static Rpc<HealthCheckRequest, HealthCheckResponse> HealthCheck { get; } =
+        new("grpc.health.v1.Health", "Check", HealthCheckResponse.Parser, static _ => true);
+
     /// <summary>Alarms of the cluster.</summary>
     public static Rpc<AlarmRequest, AlarmResponse> Alarm { get; } =
         new("etcdserverpb.Maintenance", "Alarm", AlarmResponse.Parser, static r => r.Action == AlarmRequest.Types.AlarmAction.Get);

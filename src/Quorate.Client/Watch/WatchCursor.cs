@@ -69,12 +69,14 @@ internal sealed class WatchCursor(CallPipeline calls, Proto.WatchCreateRequest w
                 _stream ??= await OpenAsync().ConfigureAwait(false);
                 Proto.WatchResponse response = await _stream.ReadAsync().ConfigureAwait(false)
                     ?? throw new RpcFailure(StatusCode.Unavailable, "the server ended the watch", wasSent: true);
+                calls.Guard?.Check(Judge.Endpoint, response);
                 if (Judge.Take(response)) { return response; }
                 continue;
             }
             catch (RpcFailure e)
             {
                 failure = e;
+                calls.Guard?.Failed(Judge.Endpoint, e);
             }
 
             await DisposeAsync().ConfigureAwait(false);
@@ -99,7 +101,7 @@ internal sealed class WatchCursor(CallPipeline calls, Proto.WatchCreateRequest w
         cancellationToken.ThrowIfCancellationRequested();
         Proto.WatchRequest first = Judge.Begin(calls.Now);
         Uri endpoint = calls.AddressOf(Judge.Endpoint);
-        _token = await calls.Tokens.GetAsync(endpoint, cancellationToken).ConfigureAwait(false);
+        _token = await calls.PrepareAsync(Judge.Endpoint, cancellationToken).ConfigureAwait(false);
 
         // A member that is cut off from the others would be silent for ever: it is asked to end the stream instead.
         return calls.Transport.Open(endpoint, Rpcs.Watch, first, new(_token, RequireLeader: true), cancellationToken);

@@ -128,7 +128,8 @@ internal sealed class BenchOptions
     // One token for all connections; in use it does not end.
     private BenchPlan LoggedIn(ParseResult parsed, BenchPlan plan, string? keyspace)
     {
-        if (_endpoints.User(parsed) is not { } user) { return plan; }
+        UserLogin? user = _endpoints.User(parsed);
+        if (user is null && plan.Endpoints.Length < 2) { return plan; } // Several must belong to one cluster.
         using var client = new RpcClient(plan.Endpoints, tls: plan.Tls, keyspace: keyspace, user: user);
         try
         {

@@ -30,7 +30,7 @@ internal sealed record HealthLook(IReadOnlyList<EndpointStatus> Endpoints)
     /// <summary>Asks all endpoints at once.</summary>
     public static async Task<HealthLook> TakeAsync(
         Uri[] endpoints, EndpointAccess access, TimeSpan timeout, CancellationToken stop) =>
-        new(await Task.WhenAll(endpoints.Select(e => e.IsAbsoluteUri ? EndpointStatus.AskAsync(e, access, timeout, stop) : Task.FromResult(Misnamed(e)))));
+        new(await EndpointStatus.AskAllAsync(endpoints.Select(e => e.IsAbsoluteUri ? EndpointStatus.AskAsync(e, access, timeout, stop) : Task.FromResult(Misnamed(e)))));
 
     private static EndpointStatus Misnamed(Uri endpoint) =>
         new(endpoint, null, "tells clients a URL that nobody can connect to; start it with another --advertise-client-urls", 0, IsReachable: false);
@@ -68,7 +68,7 @@ internal sealed record HealthLook(IReadOnlyList<EndpointStatus> Endpoints)
         int[] widths = [.. Enumerable.Range(0, rows[0].Length).Select(c => rows.Max(r => r[c].Length))];
         foreach (string[] row in rows) { output.WriteLine(string.Join("  ", row.Select((cell, c) => cell.PadRight(widths[c]))).TrimEnd()); }
         int well = Endpoints.Count(e => Verdict(e) == "ok");
-        output.WriteLine(Leaders.Count > 1
+        output.WriteLine(Leaders.Count > 1 && Endpoints.Any(static e => e.IsHealthy)
             ? "The members do not agree who leads."
             : string.Create(CultureInfo.InvariantCulture, $"{well} of {Endpoints.Count} endpoints are well."));
     }

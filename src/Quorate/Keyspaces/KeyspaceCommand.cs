@@ -254,6 +254,8 @@ internal static class KeyspaceCommand
                     client, Rpcs.KeyspaceList, new KeyspaceListRequest(), wait, isWrite: false, cancellationToken)));
             }
 
+            string? mixed = ClusterGuard.Disagreement(answers.Select(a => (a.Endpoint, a.Answer.Header.ClusterId)));
+            if (mixed is not null) { throw new CliException(ExitCode.Precondition, mixed); }
             TextWriter output = parsed.InvocationConfiguration.Output;
             if (Common.IsJson(parsed, format)) { output.WriteLine(KeyspaceTables.Json(answers).ToJsonString()); }
             else { KeyspaceTables.WriteStatus(output, answers); }

@@ -22,6 +22,22 @@ internal sealed record EndpointStatus(
     /// <summary>True if it serves linearizable reads and raises no alarm.</summary>
     public bool IsHealthy => Health == "ok";
 
+    private ulong Cluster => Status?.Header?.ClusterId ?? 0;
+
+    /// <summary>Asks all endpoints at once. If they belong to different clusters, none of them is healthy.</summary>
+    public static async Task<EndpointStatus[]> AskAllAsync(IEnumerable<Task<EndpointStatus>> questions)
+    {
+        EndpointStatus[] all = await Task.WhenAll(questions);
+        if (ClusterGuard.Disagreement(all.Select(static e => (e.Endpoint, e.Cluster))) is null) { return all; }
+        return
+        [
+            .. all.Select(static e => e.Cluster == 0 ? e : e with
+            {
+                Health = $"the endpoints belong to different clusters; this one to {e.Cluster:x}",
+            }),
+        ];
+    }
+
     /// <summary>Asks one endpoint for its status, and reads through it to see whether it is well.</summary>
     public static async Task<EndpointStatus> AskAsync(
         Uri endpoint, EndpointAccess access, TimeSpan timeout, CancellationToken cancellationToken)
@@ -46,7 +62,11 @@ internal sealed record EndpointStatus(
             double milliseconds = Stopwatch.GetElapsedTime(started).TotalMilliseconds;
 
             // The read has waited for the end of an election; the status was asked in the middle of it.
-            if (status.Leader == 0) { status = await client.CallAsync(Rpcs.Status, new StatusRequest(), timeout, cancellationToken); }
+            if (status.Leader == 0 || status.Errors.Count > 0)
+            {
+                status = await client.CallAsync(Rpcs.Status, new StatusRequest(), timeout, cancellationToken);
+            }
+
             string health = status.Leader == 0 ? "no leader" : status.Errors.Count > 0 ? string.Join("; ", status.Errors) : "ok";
             return new EndpointStatus(endpoint, status, health, milliseconds, true);
         }
@@ -76,7 +96,7 @@ internal static class StatusCommand
         {
             TimeSpan wait = Common.TimeoutOf(parsed, timeout);
             EndpointAccess access = endpoints.Access(parsed);
-            EndpointStatus[] all = await Task.WhenAll(
+            EndpointStatus[] all = await EndpointStatus.AskAllAsync(
                 Common.EndpointUris(parsed, endpoints).Select(e => EndpointStatus.AskAsync(e, access, wait, cancellationToken)));
             TextWriter output = parsed.InvocationConfiguration.Output;
             if (Common.IsJson(parsed, format)) { output.WriteLine(Json(all).ToJsonString()); }

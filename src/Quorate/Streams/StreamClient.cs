@@ -22,6 +22,7 @@ internal sealed class StreamClient(ImmutableArray<ServerUrl> servers, SslClientA
     private const int PauseMilliseconds = 100;
     private const int MostHangUps = 3;
 
+    private readonly StreamClusterCheck _cluster = new(servers, tls, user);
     private StreamLink? _link;
     private int _next;
 
@@ -47,7 +48,13 @@ internal sealed class StreamClient(ImmutableArray<ServerUrl> servers, SslClientA
             time.CancelAfter((int)Math.Clamp(end - Environment.TickCount64, 1, int.MaxValue));
             try
             {
-                _link ??= await StreamLink.ConnectAsync(servers[_next % servers.Length], tls, user, time.Token);
+                if (_link is null)
+                {
+                    ServerUrl server = servers[_next % servers.Length];
+                    _link = await StreamLink.ConnectAsync(server, tls, user, time.Token);
+                    await _cluster.CheckAsync(server, _link, time.Token);
+                }
+
                 wasThere = true;
                 return read(await _link.CallAsync(key, version, write, time.Token));
             }
