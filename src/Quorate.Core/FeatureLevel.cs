@@ -50,6 +50,9 @@ public static class FeatureLevel
     /// </summary>
     public const int OneRedis = 11;
 
+    /// <summary>The deletion of a keyspace that servers create by themselves is recorded.</summary>
+    public const int DeletedKeyspaces = 11;
+
     /// <summary>This build's.</summary>
     public const int Newest = OneRedis;
 }

@@ -97,6 +97,15 @@ public interface INodeClient
     /// <summary>True from a server's start until it has served a linearizable read of that shard: there may be keyspaces of which it has yet to hear.</summary>
     bool IsCatchingUp => false;
 
+    /// <summary>What a server that has started still waits for before it is ready; null once it is.</summary>
+    string? StartObjection => null;
+
+    /// <summary>True while a server that has added itself to the cluster is a learner on the way to its vote.</summary>
+    bool IsJoining => false;
+
+    /// <summary>The peers to which a link stands now.</summary>
+    HashSet<NodeId> ConnectedPeers() => [];
+
     /// <summary>What all members can do, as far as this node knows; see <see cref="FeatureLevel"/>.</summary>
     int Level => FeatureLevel.Newest;
 

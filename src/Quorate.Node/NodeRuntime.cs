@@ -263,6 +263,24 @@ public sealed class NodeRuntime : INodeClient, IReaderThread, IAsyncDisposable
         set => Volatile.Write(ref field, value);
     }
 
+    /// <inheritdoc/>
+    public string? StartObjection
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
+    /// <inheritdoc/>
+    public bool IsJoining
+    {
+        get => Volatile.Read(ref field) && StatusOf(ClusterShard) is { IsLearner: true };
+        set => Volatile.Write(ref field, value);
+    }
+
+    /// <inheritdoc/>
+    public HashSet<NodeId> ConnectedPeers() =>
+        [.. _network.Links.Values.Where(static link => link.Counts.IsConnected).Select(static link => link.Peer)];
+
     /// <summary>State of all shards, at most one tick old.</summary>
     public IReadOnlyCollection<ShardStatus> Statuses => [.. _loop.Statuses];
 

@@ -5,7 +5,7 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>Small files of text lines whose last line is the CRC-32C of those before: whole or not there, whatever crashes.</summary>
-internal static class CheckedText
+public static class CheckedText
 {
     private const int MaxBytes = 16 * 1024 * 1024; // The file "peers" has a line for each node that was ever met.
 

@@ -250,14 +250,6 @@ public sealed class TestCluster : IAsyncDisposable
             return true;
         }).ConfigureAwait(false);
         await UntilAsync(() => _nodes.All(static node => node.Ready.IsCompleted), "nodes that serve", cancellationToken).ConfigureAwait(false);
-        await UntilAsync(() => OthersOf(_places[0]).All(other => IsServed(other.Keyspace)), "keyspaces for Redis and Kafka", cancellationToken).ConfigureAwait(false);
-    }
-
-    // All nodes know it, and one leads it.
-    private bool IsServed(string keyspace)
-    {
-        ShardId?[] shards = [.. _nodes.Select(node => node.Runtime!.Keyspaces.Find(keyspace)?.Shard)];
-        return shards.All(static shard => shard is not null) && _nodes.Any(node => node.Runtime!.StatusOf(shards[0]!.Value) is { Role: Role.Leader });
     }
 
     private int Checked(int node) => node >= 0 && node < _nodes.Length

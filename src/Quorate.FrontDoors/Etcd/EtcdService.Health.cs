@@ -106,9 +106,11 @@ internal sealed partial class EtcdService
     /// <param name="stop">Gives up.</param>
     public async ValueTask<string?> Unhealthy(ReadLevel level, Func<KvAlarmType, bool> isAlarming, CancellationToken stop)
     {
+        string? starting = level == ReadLevel.Linearizable ? _node.StartObjection : null;
+
         // Other members may hold the keyspace, and serve it for this one. How those are is theirs to say.
         bool? isElsewhere = _node.StatusOf(_shard) is null ? await _node.IsElsewhereAsync(_shard, level, stop).ConfigureAwait(false) : false;
-        if (isElsewhere is not false) { return isElsewhere is true ? null : "RAFT NO LEADER"; }
+        if (isElsewhere is not false) { return isElsewhere is true ? starting : "RAFT NO LEADER"; }
         if (level == ReadLevel.Linearizable && _node.StatusOf(_shard) is { Leader.IsNone: true }) { return "RAFT NO LEADER"; }
         (IReadView? view, EtcdError? error) = await Read(
             level, new EtcdCall(RequireLeader: false, stop), allowedOnLearner: level == ReadLevel.Local,
@@ -122,7 +124,7 @@ internal sealed partial class EtcdService
             }
         }
 
-        return null;
+        return starting;
     }
 
     /// <summary>This node takes no votes and serves only reads of its own.</summary>

@@ -27,6 +27,8 @@ internal sealed partial class EtcdService
         // Clients of the first release say none.
         MachineKind? kind = request.Kind.Length == 0 ? Catalog.KeyValue : Catalog.Find(request.Kind);
         if (kind is null) { return EtcdErrors.UnknownKind(request.Kind); }
+        bool needsLevel = kind.Level > FeatureLevel.First || request.Groups > 1 || request.Copies > 0;
+        if (needsLevel) { await ClusterSetUp.WaitForLevelAsync(_node, call.Stop).ConfigureAwait(false); }
         if (_node.Level < kind.Level) { return EtcdErrors.NotEverywhere($"{kind.Name} keyspaces", kind.Level, _node.MemberLevels); }
         string policy = request.MaxMemoryPolicy.Length == 0 ? UsualPolicy : request.MaxMemoryPolicy;
         byte[]? limit = request.MaxMemory > 0 ? kind.LimitMemory?.Invoke(request.MaxMemory, policy) : null;
@@ -38,7 +40,8 @@ internal sealed partial class EtcdService
             if (_node.Level < FeatureLevel.SpreadKeyspaces) { return EtcdErrors.NotEverywhere("keyspaces with several groups", FeatureLevel.SpreadKeyspaces, _node.MemberLevels); }
         }
 
-        (ImmutableArray<NodeId> places, EtcdError? error) = await PlacesFor(request.Copies, isNew: request.Groups <= 1 || request.Copies == 0).ConfigureAwait(false);
+        (ImmutableArray<NodeId> places, EtcdError? error) = await PlacesFor(
+            request.Copies, isNew: request.Groups <= 1 || request.Copies == 0, call.Stop).ConfigureAwait(false);
         if (error is not null) { return error; }
         var create = new KvCommand.KeyspaceCreate(request.Name, request.QuotaBytes) { Machine = kind.Id, Groups = Math.Max(1, request.Groups), Copies = request.Copies, Places = places };
         EtcdResult result = await ProposeKeyspace(create, call).ConfigureAwait(false);

@@ -49,6 +49,7 @@ internal sealed partial class EtcdService
         }
 
         if (response.Leader == 0) { response.Errors.Add(EtcdErrors.NoLeader.Message); }
+        else if (_node.StartObjection is { } starting) { response.Errors.Add(starting); }
         foreach (KvAlarm alarm in alarms) { response.Errors.Add(EtcdErrors.AlarmText(alarm)); }
         foreach (IFrontDoor door in CheckedDoors)
         {

@@ -19,7 +19,7 @@ internal sealed partial class EtcdService
 
     public async ValueTask<EtcdResult> KeyspaceCopies(KeyspaceCopiesRequest request, EtcdCall call)
     {
-        (_, EtcdError? error) = await PlacesFor(request.Copies, isNew: false).ConfigureAwait(false);
+        (_, EtcdError? error) = await PlacesFor(request.Copies, isNew: false, call.Stop).ConfigureAwait(false);
         return error is not null ? error : await ProposeKeyspace(new KvCommand.KeyspaceCopies(request.Name, request.Copies), call).ConfigureAwait(false);
     }
 
@@ -82,12 +82,15 @@ internal sealed partial class EtcdService
     }
 
     // Where a new keyspace begins; none if all members hold it. Nothing is begun that could not be whole.
-    private async ValueTask<(ImmutableArray<NodeId> Places, EtcdError? Error)> PlacesFor(int copies, bool isNew = true)
+    private async ValueTask<(ImmutableArray<NodeId> Places, EtcdError? Error)> PlacesFor(
+        int copies, bool isNew, CancellationToken stop)
     {
         if (!KeyspaceRules.IsNumberOfCopies(copies)) { return ([], EtcdErrors.KeyspaceCopies); }
         if (copies == 0 && isNew) { return ([], null); }
         if (_node.Level < FeatureLevel.Copies) { return ([], EtcdErrors.NotEverywhere("numbers of copies", FeatureLevel.Copies, _node.MemberLevels)); }
-        if (await _node.PlacementsAsync().ConfigureAwait(false) is not { } report) { return ([], EtcdErrors.ClusterRecordsMove); }
+        PlacementReport? report =
+            await ClusterSetUp.PlacementsAsync(_node, isNew ? copies : 0, stop).ConfigureAwait(false);
+        if (report is null) { return ([], EtcdErrors.ClusterRecordsMove); }
         if (!isNew)
         {
             int members = report.Nodes.Count(static member => member is { IsVoter: true, Mode: not MemberMode.Leaving });

@@ -73,9 +73,9 @@ internal sealed class CallRouter : IAsyncDisposable
         _ => EtcdErrors.ConnectionLost,
     };
 
-    /// <summary>Whether another member is to serve a call. A learner refuses what it would refuse if it had the keyspace.</summary>
+    /// <summary>Whether another member is to serve a call. A joining member forwards all until it votes.</summary>
     public bool SendsOn(ShardId shard, string rpc) =>
-        !_node.Shows(shard) && EtcdRpcs.IsServedByAny(rpc) && _node.StatusOf(_node.ClusterShard) is not { IsLearner: true };
+        (!_node.Shows(shard) || _node.IsJoining) && EtcdRpcs.IsServedByAny(rpc);
 
     /// <summary>Takes a call over gRPC of which <see cref="SendsOn"/> is true.</summary>
     public void Open(Http2Stream stream, string keyspace)

@@ -24,6 +24,7 @@ internal static class ClusterJoin
     private const string PasswordVariable = "QUORATE_PASSWORD";
 
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan SayEvery = TimeSpan.FromSeconds(10);
 
@@ -32,7 +33,13 @@ internal static class ClusterJoin
     /// <exception cref="ClusterStartException">The cluster does not want it.</exception>
     public static async Task<ServerSettings> EnterAsync(ServerSettings settings, INodeLog log, CancellationToken stop)
     {
-        if (settings.Join.IsEmpty || NodeCore.OwnerOf(new RealFileSystem(Path.GetFullPath(settings.DataDir))) is { HasData: true }) { return settings; }
+        if (settings.Join.IsEmpty) { return settings; }
+        if (NodeCore.OwnerOf(new RealFileSystem(Path.GetFullPath(settings.DataDir))) is { HasData: true } owner)
+        {
+            if (!DirectoryCheck.HasMetPeers(settings.DataDir)) { await RefuseOtherClusterAsync(settings, owner, stop); }
+            return settings;
+        }
+
         using RpcClient client = Connect(settings);
         long said = 0;
         while (true)
@@ -86,6 +93,27 @@ internal static class ClusterJoin
         {
             log.Write(LogSeverity.Warning, "two-members", new LogField("message", "the cluster has two members now, and writes stop if either fails: let a third join"));
         }
+    }
+
+    // A server that has run alone has a cluster of its own, and would go on serving that in place of the one to join.
+    private static async Task RefuseOtherClusterAsync(
+        ServerSettings settings, DirectoryOwner owner, CancellationToken stop)
+    {
+        using RpcClient client = Connect(settings);
+        ulong cluster;
+        try
+        {
+            cluster = (await client.CallAsync(Rpcs.Status, new StatusRequest(), CheckTimeout, stop)).Header.ClusterId;
+        }
+        catch (RpcFailure)
+        {
+            return; // A restart must not depend on the servers that this one once joined.
+        }
+
+        if (cluster == owner.Cluster.Value) { return; }
+        throw new ClusterStartException(
+            $"{settings.Written(SettingKeys.Join)} names cluster {cluster:x}, but {settings.DataDir} holds the data of "
+            + $"cluster {owner.Cluster.Value:x}. To join, start this server with an empty data directory");
     }
 
     private static void Say(INodeLog log, RpcFailure reason, ref long said)

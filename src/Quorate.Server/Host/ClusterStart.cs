@@ -39,8 +39,9 @@ internal sealed record ClusterStart(
         if (NodeCore.OwnerOf(files) is { } owner) { return Again(settings, owner); }
         if (settings.InitialClusterState == "existing") { return Join(settings, streams, log, stop); }
         ClusterStart founder = Founding(settings);
-        RefuseIfKnown(settings, founder, streams);
-        return founder;
+        return FounderCheck.Judge(founder, AskFounders(settings, founder, streams)) is var (roster, self)
+            ? Joined(roster, self)
+            : founder;
     }
 
     // A member that runs again is who its directory says. Settings that still describe the same birth tell of the other founders, which matters until
@@ -105,11 +106,12 @@ internal sealed record ClusterStart(
             }
         }
 
-        RosterMember self = Match(settings, roster);
-        return new ClusterStart(
-            roster.Cluster, new NodeId(self.Record.Id), Joining, [],
-            [.. roster.Members.Where(m => m != self).Select(m => AddressOf(m.Record)).OfType<PeerAddress>()]);
+        return Joined(roster, Match(settings, roster).Record);
     }
+
+    private static ClusterStart Joined(Roster roster, MemberRecord self) => new(
+        roster.Cluster, new NodeId(self.Id), Joining, [],
+        [.. roster.Members.Where(m => m.Record.Id != self.Id).Select(m => AddressOf(m.Record)).OfType<PeerAddress>()]);
 
     private static bool Knows(Roster roster, ServerSettings settings) =>
         settings.InitialCluster.Any(m => m.Name == settings.Name && roster.Members.Any(r => r.Record.PeerUrls.Contains(m.PeerUrl.Text)));
@@ -160,30 +162,22 @@ internal sealed record ClusterStart(
         if (self is null) { throw new ClusterStartException($"error validating peerURLs [{told}]: none of them is this member's"); }
 
         // It would share a name with what it was before its disk was lost, and that had promised things which are forgotten now.
-        return self.Record.Name.Length == 0 ? self : throw new ClusterStartException(Bootstrapped(new NodeId(self.Record.Id)));
+        return self.Record.Name.Length == 0
+            ? self
+            : throw new ClusterStartException(FounderCheck.Bootstrapped(self.Record.Id));
     }
 
     // A founder with an empty directory is one that starts for the first time, or one that has lost its disk. The others know.
-    private static void RefuseIfKnown(ServerSettings settings, ClusterStart founder, PeerStreamFactory streams)
+    private static (string Name, string Url, Roster Roster)[] AskFounders(
+        ServerSettings settings, ClusterStart founder, PeerStreamFactory streams)
     {
         InitialMember[] others = [.. settings.InitialCluster.Where(m => m.Name != settings.Name)];
         var rosters = new Roster?[others.Length];
         Parallel.For(0, others.Length, i => rosters[i] = Roster.Ask(streams, others[i].PeerUrl, founder.Node, out _));
-        foreach (Roster roster in rosters.OfType<Roster>().Where(r => r.Cluster == founder.Cluster))
-        {
-            if (roster.AskerWasRemoved) { throw new ClusterStartException("the member has been permanently removed from the cluster"); }
-            RosterMember? self = roster.Members.FirstOrDefault(m => m.Record.Id == founder.Node.Value);
-            if (self is { Record.ClientUrls.IsEmpty: false }) { throw new ClusterStartException(Bootstrapped(founder.Node)); }
-        }
-
-        // It would found a cluster of its own and wait there for the others, which are elsewhere.
-        if (rosters.OfType<Roster>().FirstOrDefault(r => r.Cluster != founder.Cluster && MissingLeader.IsAwaited(r, founder.Founders.First(m => m.Id == founder.Node.Value).PeerUrls)) is { } awaiting)
-        {
-            throw new ClusterStartException(
-                $"this member was added to cluster {awaiting.Cluster.Value:x}, which exists: start it with --initial-cluster-state existing");
-        }
+        return
+        [
+            .. others.Zip(rosters).Where(static one => one.Second is not null)
+                .Select(static one => (one.First.Name, one.First.PeerUrl.Text, one.Second!)),
+        ];
     }
-
-    private static string Bootstrapped(NodeId node) =>
-        $"member {node.Value:x} has already been bootstrapped; if its data directory is lost, replace the member: quorate member replace {node.Value:x}";
 }

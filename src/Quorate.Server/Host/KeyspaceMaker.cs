@@ -1,6 +1,7 @@
 using Quorate.Core;
 using Quorate.Node;
 using Quorate.Node.Logging;
+using Quorate.Replication;
 using Quorate.StateMachines;
 using Quorate.StateMachines.KeyValue;
 
@@ -14,22 +15,34 @@ internal static class KeyspaceMaker
     /// <summary>Makes each that is not there yet, as soon as all members know its kind. Another member may do the same meanwhile.</summary>
     public static async Task MakeAsync(NodeRuntime node, IReadOnlyList<string> names, MachineKind kind, INodeLog log, CancellationToken stop)
     {
-        bool hasWarned = false;
         foreach (string name in names)
         {
             while (node.Keyspaces.Find(name) is null)
             {
-                if (node.Level >= kind.Level) { await MemberPublisher.ProposeAsync(node, new KvCommand.KeyspaceCreate(name, QuotaBytes: 0) { Machine = kind.Id }, stop); }
-                else if (!hasWarned && node.StatusOf(ShardId.First) is { Leader.Value: > 0 })
-                {
-                    hasWarned = true;
-                    log.Write(
-                        LogSeverity.Warning, "keyspace-waits", new LogField("keyspace", name),
-                        new LogField("reason", $"not all members know keyspaces of the kind {kind.Name} yet: it is made once all run this release"));
-                }
-
+                bool? isMissing = node.Level < kind.Level ? null : await IsMissingAsync(node, name, stop);
+                if (isMissing is false) { break; }
+                var create = new KvCommand.KeyspaceCreate(name, QuotaBytes: 0) { Machine = kind.Id };
+                if (isMissing is true) { await MemberPublisher.ProposeAsync(node, create, stop); }
                 await Task.Delay(Pause, stop);
             }
+
+            if (node.Keyspaces.Find(name) is not null) { continue; }
+            string reason = "it was deleted, so its port serves nothing until an operator creates it again: "
+                + $"quorate keyspace create {name} --kind {kind.Name}";
+            log.Write(LogSeverity.Warning, "keyspace-deleted", new("keyspace", name), new("reason", reason));
         }
+    }
+
+    /// <summary>
+    /// True if the keyspace has yet to be created. A keyspace that an operator has deleted is not created again, since
+    /// it would come back without its users and be open to everyone.
+    /// </summary>
+    /// <returns>Null if the cluster cannot be read now.</returns>
+    public static async ValueTask<bool?> IsMissingAsync(NodeRuntime node, string name, CancellationToken stop)
+    {
+        ShardId keeper = node.ClusterShard;
+        using IReadView? view = (await node.ReadAsync(keeper, ReadLevel.Linearizable, stop)).View;
+        if (view is null || keeper != node.ClusterShard) { return null; }
+        return node.Keyspaces.Find(name) is null && !DeletedKeyspaces.Contains(view, name);
     }
 }

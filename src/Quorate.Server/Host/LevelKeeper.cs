@@ -22,7 +22,12 @@ internal sealed class LevelKeeper(PeerStreamFactory streams, INodeLog log) : IAs
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(2);
 
     private readonly CancellationTokenSource _stop = new();
+    private readonly WakeUp _wakeUp = new();
     private Task _running = Task.CompletedTask;
+    private int _passes;
+
+    /// <summary>How often all members have been asked.</summary>
+    public int Passes => Volatile.Read(ref _passes);
 
     /// <summary>This build's answer; null if that was not the question.</summary>
     public static byte[]? Answer(ReadOnlySpan<byte> question)
@@ -46,6 +51,9 @@ internal sealed class LevelKeeper(PeerStreamFactory streams, INodeLog log) : IAs
     /// <summary>Begins to ask.</summary>
     public void Start(NodeRuntime node) => _running = Task.Run(() => RunAsync(node));
 
+    /// <summary>Asks again without the usual pause.</summary>
+    public void AskNow() => _wakeUp.Set();
+
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
@@ -64,6 +72,7 @@ internal sealed class LevelKeeper(PeerStreamFactory streams, INodeLog log) : IAs
                 if (await AskAllAsync(node) is { } others)
                 {
                     node.MemberLevels = others;
+                    Interlocked.Increment(ref _passes);
                     int level = others.Select(static member => member.Level ?? FeatureLevel.First).Append(FeatureLevel.Newest).Min();
                     if (level > told)
                     {
@@ -74,7 +83,7 @@ internal sealed class LevelKeeper(PeerStreamFactory streams, INodeLog log) : IAs
                     }
                 }
 
-                await Task.Delay(AskEvery, _stop.Token);
+                await _wakeUp.WaitAsync(AskEvery, _stop.Token);
             }
         }
         catch (OperationCanceledException)

@@ -41,6 +41,9 @@ internal sealed record Roster(ClusterId Cluster, bool AskerWasRemoved, Immutable
                 MemberQueries.Find(view, member.Node) ?? new MemberRecord(member.Node.Value, "", [], []), member.IsLearner)),
         ]);
 
+    /// <summary>True if the cluster has had a leader, or needs no other member to elect one.</summary>
+    public bool HasServed => Members.Length == 1 || Members.Any(static member => !member.Record.ClientUrls.IsEmpty);
+
     /// <summary>What is known of a member; null if it is none.</summary>
     public MemberRecord? Find(NodeId node) => Members.FirstOrDefault(member => member.Record.Id == node.Value)?.Record;
 
@@ -62,12 +65,19 @@ internal sealed record Roster(ClusterId Cluster, bool AskerWasRemoved, Immutable
     /// <param name="asker">Who asks, or none.</param>
     /// <param name="problem">Why there is no answer.</param>
     /// <param name="askerUrls">Where the asker's peers reach it, if they are to be told.</param>
-    public static Roster? Ask(PeerStreamFactory streams, ServerUrl url, NodeId asker, out string problem, ImmutableArray<string> askerUrls = default)
+    public static Roster? Ask(
+        PeerStreamFactory streams, ServerUrl url, NodeId asker, out string problem,
+        ImmutableArray<string> askerUrls = default) =>
+        Ask(streams, new PeerAddress(NodeId.None, url.Host, url.Port, url.IsTls), asker, out problem, askerUrls);
+
+    /// <summary>Asks the node at an address, in the same way.</summary>
+    public static Roster? Ask(
+        PeerStreamFactory streams, PeerAddress address, NodeId asker, out string problem,
+        ImmutableArray<string> askerUrls = default)
     {
         problem = "";
         try
         {
-            var address = new PeerAddress(NodeId.None, url.Host, url.Port, url.IsTls);
             ReadOnlyMemory<byte> answer = default;
             if (!askerUrls.IsDefaultOrEmpty && Question(asker, askerUrls) is { Length: <= MaxQuestionBytes } introduction)
             {

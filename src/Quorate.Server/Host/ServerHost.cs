@@ -33,6 +33,7 @@ internal static class ServerHost
         ClusterStart start;
         PeerTable table;
         LevelKeeper levels;
+        IdentityWatch identity;
         PeerOptions peer;
         NodeReport? report = null;
         var events = new EventLog(log);
@@ -52,10 +53,26 @@ internal static class ServerHost
             held = ServerTls.MakeAutomatic(settings);
             clientTls = ServerTls.Keep(ServerTls.ForClients(settings), "client", log);
             peer = surroundings.Links(PeerOptions(settings, ServerTls.Keep(ServerTls.ForPeers(settings), "peer", log)));
-            start = ClusterStart.Decide(settings, new RealFileSystem(Path.GetFullPath(settings.DataDir)), peer.Streams, log, stop);
+            var files = new RealFileSystem(Path.GetFullPath(settings.DataDir));
+            start = ClusterStart.Decide(settings, files, peer.Streams, log, stop);
+            var runs = new RunBook(files, start.Node);
+            var check = new DirectoryCheck(settings, start, runs, peer.Streams);
+            if (NodeCore.OwnerOf(files) is not null)
+            {
+                held ??= DataDirectoryLock.Take(files.Root); // The process that uses this very directory is no clone.
+                check.Run(log);
+            }
+
+            identity = new IdentityWatch(settings, start, runs, check, peer.Streams, log);
             table = new PeerTable(settings, start.Peers, peer.Streams, log);
             levels = new LevelKeeper(peer.Streams, log);
-            node = NodeRuntime.Start(NodeOptions(settings, start, listeners, peer with { Answer = question => LevelKeeper.Answer(question.Span) ?? report?.Answer(question.Span) ?? table.Answer(question) }), log, surroundings.Machine, held);
+            PeerOptions answering = peer with
+            {
+                Answer = question => LevelKeeper.Answer(question.Span) ?? identity.Answer(question.Span)
+                    ?? report?.Answer(question.Span) ?? table.Answer(question),
+            };
+            node = NodeRuntime.Start(
+                NodeOptions(settings, start, listeners, answering), log, surroundings.Machine, held);
             report = new NodeReport(node, node.Counters, events, BuildInfo.Version) { Details = node.DetailsAsync, Moments = node.MomentsAsync };
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
@@ -74,14 +91,18 @@ internal static class ServerHost
         await using (node)
         await using (table)
         await using (levels)
+        await using (identity)
         using (surroundings.IsGuest ? null : new IdleMemory(node))
         {
             table.Start(node);
             levels.Start(node);
+            identity.Start(node);
             await using var source = new NodeSource(report, () => ReportedMembers.Of(node), peer.Streams);
             using OtlpExporter? exporter = ServerTraces.Exporter(settings, log);
             await using RequestTraces? traces = ServerTraces.Start(settings, node, report, peer.Streams, exporter);
-            return await ServeAsync(settings, start, node, listeners, table, source, traces, clientTls, log, surroundings, stop);
+            return await ServeAsync(
+                settings, start, node, listeners, table, levels, identity.Doubt, source, traces, clientTls,
+                log, surroundings, stop);
         }
     }
 
@@ -154,11 +175,14 @@ internal static class ServerHost
     };
 
     private static async Task<ExitCode> ServeAsync(
-        ServerSettings settings, ClusterStart start, NodeRuntime node, ShardListeners listeners, PeerTable table, NodeSource source, RequestTraces? traces, TlsKeeper? tls, INodeLog log,
+        ServerSettings settings, ClusterStart start, NodeRuntime node, ShardListeners listeners, PeerTable table,
+        LevelKeeper levels, Task<string> doubt, NodeSource source, RequestTraces? traces, TlsKeeper? tls, INodeLog log,
         ServerSurroundings surroundings, CancellationToken stop)
     {
         ServiceManager manager = surroundings.IsGuest ? ServiceManager.None : ServiceManager.OfThisProcess;
         node.IsCatchingUp = true;
+        node.IsJoining = !settings.Join.IsEmpty;
+        node.StartObjection = "starting: catching up with the cluster";
         DoorHost doors;
         try
         {
@@ -182,17 +206,22 @@ internal static class ServerHost
             surroundings.Listening?.Invoke(node);
             using var ready = CancellationTokenSource.CreateLinkedTokenSource(stop);
             var misplaced = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            Task announcing = AnnounceReadyAsync(settings, start, node, log, misplaced, Ready, ready.Token);
+            Task announcing = AnnounceReadyAsync(settings, start, node, levels, log, misplaced, Ready, ready.Token);
             using var ended = new CancellationTokenSource();
             TimeSpan? patience = surroundings.IsGuest ? null : Watchdog.PatienceOf(Environment.GetEnvironmentVariable("WATCHDOG_USEC"), Environment.GetEnvironmentVariable("WATCHDOG_PID"), Environment.ProcessId);
             _ = Watchdog.KeepAsync(manager, patience, () => node.DetailsAsync([], entries: 0), ended.Token);
-            Task first = await Task.WhenAny(node.Fatal, stopping.Task, table.Removed, misplaced.Task);
+            Task first = await Task.WhenAny(node.Fatal, stopping.Task, table.Removed, misplaced.Task, doubt);
             await ready.CancelAsync();
             await announcing;
             if (first == node.Fatal)
             {
                 // Said already, with its reason. Nothing is acknowledged any more, so nobody is waited for.
                 return (ExitCode)(await node.Fatal).ExitCode;
+            }
+
+            if (first == doubt)
+            {
+                log.Write(LogSeverity.Error, "identity-in-doubt", new LogField("reason", await doubt));
             }
 
             if (first == table.Removed) { await BidFarewellAsync(node, log, stopping.Task); }
@@ -203,7 +232,8 @@ internal static class ServerHost
             await ended.CancelAsync();
             await node.StopAsync();
             log.Write(LogSeverity.Info, "stopped");
-            return node.Fatal.IsCompleted ? (ExitCode)(await node.Fatal).ExitCode : first == misplaced.Task ? ExitCode.Precondition : ExitCode.Ok;
+            return node.Fatal.IsCompleted ? (ExitCode)(await node.Fatal).ExitCode
+                : first == misplaced.Task || first == doubt ? ExitCode.Precondition : ExitCode.Ok;
         }
 
         void Ready()
@@ -238,10 +268,11 @@ internal static class ServerHost
         log.Write(LogSeverity.Info, "removed", new LogField("message", "the data-dir used by this member must be removed."));
     }
 
-    // A server is ready once it has served a linearizable read, so it has found a leader and caught up with it, and all members know where
-    // clients reach it.
+    // A server is ready once it has served a linearizable read, all members know where clients reach it,
+    // and it serves everything else that is configured.
     private static async Task AnnounceReadyAsync(
-        ServerSettings settings, ClusterStart start, NodeRuntime node, INodeLog log, TaskCompletionSource misplaced, Action ready, CancellationToken stop)
+        ServerSettings settings, ClusterStart start, NodeRuntime node, LevelKeeper levels, INodeLog log,
+        TaskCompletionSource misplaced, Action ready, CancellationToken stop)
     {
         var pause = TimeSpan.FromMilliseconds(50);
         try
@@ -252,17 +283,28 @@ internal static class ServerHost
                 bool isElsewhere = await node.IsElsewhereAsync(ShardId.First, ReadLevel.Linearizable, stop) is true;
                 ReadResult read = isElsewhere ? default : await node.ReadAsync(ShardId.First, ReadLevel.Linearizable, stop);
                 (bool isPublished, bool hasUsers) = (false, isElsewhere);
+                string? ignored = null;
                 if (isElsewhere || read.View is not null)
                 {
                     using (read.View) { hasUsers |= read.View is { } view && AuthQueries.State(view).IsEnabled; }
                     read = await node.ReadAsync(node.ClusterShard, ReadLevel.Linearizable, stop);
                     using IReadView? members = read.View;
                     if (members is not null) { node.IsCatchingUp = false; }
+                    ignored = members is null ? null : FounderCheck.Ignored(settings, node.Cluster, members);
                     isPublished = members is not null && await MemberPublisher.PublishAsync(settings, start.Founders, node, members, stop);
                 }
 
                 if (isPublished)
                 {
+                    if (ignored is not null)
+                    {
+                        log.Write(LogSeverity.Warning, "setting", new LogField("message", ignored));
+                    }
+
+                    await ClusterJoin.PromoteAsync(settings, node, log, stop);
+                    await new Readiness(settings, node, levels, log).WaitAsync(stop);
+                    node.StartObjection = null;
+
                     // Scripts written for etcd wait for these words.
                     log.Write(
                         LogSeverity.Info, "ready", new LogField("message", "ready to serve client requests"),
@@ -270,7 +312,6 @@ internal static class ServerHost
                         new LogField("client-urls", string.Join(',', settings.AdvertiseClientUrls)));
                     ready();
                     if (!hasUsers && BrowserRules.Danger(settings) is { } danger) { log.Write(LogSeverity.Warning, "open-to-browsers", new LogField("message", $"{danger}: {BrowserRules.Advice}")); }
-                    await ClusterJoin.PromoteAsync(settings, node, log, stop);
                     return;
                 }
 

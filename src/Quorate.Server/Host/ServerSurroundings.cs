@@ -18,6 +18,6 @@ internal sealed record ServerSurroundings
     /// <summary>Is told that clients can connect. There may be no leader yet.</summary>
     public Action<NodeRuntime>? Listening { get; init; }
 
-    /// <summary>Is told that it serves: it has found a leader, and caught up.</summary>
+    /// <summary>Is told that it serves: it has caught up, and serves everything that is configured.</summary>
     public Action? Ready { get; init; }
 }

@@ -58,6 +58,9 @@ internal sealed record ServerSettings
     /// <summary>Where clients reach the cluster that is to take this member in; empty: none is.</summary>
     public ImmutableArray<ServerUrl> Join { get; init; } = [];
 
+    /// <summary>The code by which the operator overrules one doubt about the data directory; empty: none.</summary>
+    public string ConfirmIdentity { get; init; } = "";
+
     /// <summary>Where this member stands.</summary>
     public string Zone { get; init; } = "";
 

@@ -63,10 +63,10 @@ internal static class SettingKeys
     };
 
     public static readonly SettingKey RedisListen = new(
-        "redis-listen", "host:port", "Where Redis clients connect: 127.0.0.1:6379. They get the keyspace redis, which is made if there is none of that name.");
+        "redis-listen", "host:port", "Where Redis clients connect: 127.0.0.1:6379. They get the keyspace redis, which is created at the first start.");
 
     public static readonly SettingKey KafkaListen = new(
-        "kafka-listen", "host:port", "Where Kafka clients connect: 127.0.0.1:9092. They get the keyspace kafka, which is made if there is none of that name.");
+        "kafka-listen", "host:port", "Where Kafka clients connect: 127.0.0.1:9092. They get the keyspace kafka, which is created at the first start.");
 
     public static readonly SettingKey ListenPeerUrls = new(
         "listen-peer-urls", "urls", "Where the other members connect, separated by commas. Default: http://localhost:2380.");
@@ -86,6 +86,11 @@ internal static class SettingKeys
     public static readonly SettingKey Join = new(
         "join", "urls",
         "Client URLs of a cluster that is to take this member in, while its data directory is empty: first without a vote, which it gets once it is in sync. Default: none.");
+
+    public static readonly SettingKey ConfirmIdentity = new(
+        "confirm-identity", "code",
+        "Starts a member on a data directory that was refused as a possible clone or outdated copy. The refusal prints "
+        + "the code. Default: none.");
 
     public static readonly SettingKey Zone = new(
         "zone", "region/rack", "Where this member stands, with as many levels as there are: copies of a keyspace are spread over zones. Default: none.");
@@ -327,7 +332,7 @@ internal static class SettingKeys
     public static readonly SettingKey[] All =
     [
         Name, DataDir, ListenClientUrls, AdvertiseClientUrls, ReadListen, KeyspaceListen, KeyspaceAdvertise, RedisListen, KafkaListen, ListenPeerUrls, AdvertisePeerUrls, InitialCluster,
-        InitialClusterToken, InitialClusterState, Join, Zone, MemberWeight, ReplaceAfter, MoveBytesPerSecond, HeartbeatInterval, ElectionTimeout, WatchProgressInterval, QuotaBackendBytes, SnapshotCount, MemTableBytes,
+        InitialClusterToken, InitialClusterState, Join, ConfirmIdentity, Zone, MemberWeight, ReplaceAfter, MoveBytesPerSecond, HeartbeatInterval, ElectionTimeout, WatchProgressInterval, QuotaBackendBytes, SnapshotCount, MemTableBytes,
         BlockCacheBytes, KeyCacheBytes, RequestMemoryBytes, ScrubBytesPerSecond, SlowedWriteBytes, MergeSyncTarget, WalSegmentBytes, .. Checks, AllowPlaintext, .. Tls, .. Door, .. Traces, .. Dashboard,
     ];
 }

@@ -59,6 +59,10 @@ internal sealed class SettingsBuilder
         foreach ((string name, string value) in environment.OrderBy(e => e.Key, StringComparer.Ordinal))
         {
             if (!name.StartsWith(SettingKey.VariablePrefix, StringComparison.Ordinal) || OtherVariables.Contains(name)) { continue; }
+
+            // With two underscores it belongs to the .NET configuration of an application, section Quorate.
+            if (name.StartsWith(SettingKey.VariablePrefix + "_", StringComparison.Ordinal)) { continue; }
+            if (LinkVariables.IsLink(name, environment)) { continue; }
             SettingKey? key = Array.Find(SettingKeys.All, k => k.Variable == name);
             if (key is null) { problems.Add($"{name} is set, but there is no such setting{Hint(name, SettingKeys.All.Select(k => k.Variable))}."); }
             else { found.Add(new RawSetting(key, value, name)); }
@@ -89,7 +93,8 @@ internal sealed class SettingsBuilder
     // Read or set by other verbs, not settings of a server.
     private static readonly ImmutableHashSet<string> OtherVariables =
         ["QUORATE_ENDPOINTS", "QUORATE_CONFIG", "QUORATE_CACERT", "QUORATE_CERT", "QUORATE_KEY", "QUORATE_INSECURE_SKIP_TLS_VERIFY",
-            "QUORATE_LOCK_KEY", "QUORATE_LOCK_REV", "QUORATE_KEYSPACE", "QUORATE_USER", "QUORATE_PASSWORD"];
+            "QUORATE_LOCK_KEY", "QUORATE_LOCK_REV", "QUORATE_KEYSPACE", "QUORATE_USER", "QUORATE_PASSWORD",
+            "QUORATE_KAFKA_ENDPOINTS"];
 
     private ServerSettings Settings(SettingsDefaults defaults)
     {
@@ -116,6 +121,7 @@ internal sealed class SettingsBuilder
             Token = token,
             InitialClusterState = Text(SettingKeys.InitialClusterState, "new"),
             Join = Urls(SettingKeys.Join, []),
+            ConfirmIdentity = Text(SettingKeys.ConfirmIdentity, ""),
             Zone = Text(SettingKeys.Zone, ""),
             MemberWeight = LongNumber(SettingKeys.MemberWeight, plain.MemberWeight),
             ReplaceAfter = Duration(SettingKeys.ReplaceAfter, plain.ReplaceAfter),

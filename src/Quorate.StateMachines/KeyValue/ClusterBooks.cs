@@ -46,7 +46,7 @@ internal sealed class ClusterBooks
                 refusal = _keyspaces.Tell(tell, command, store, out keyspace);
                 break;
             case KvCommand.KeyspaceDelete gone:
-                refusal = _keyspaces.Delete(gone, store, out keyspace);
+                refusal = _keyspaces.Delete(gone, command.Level, store, out keyspace);
                 break;
             case KvCommand.MemberAdd or KvCommand.MemberPromote or KvCommand.MemberRemove or KvCommand.MemberUpdate
                 or KvCommand.MemberPublish or KvCommand.MemberSeed:

@@ -102,12 +102,13 @@ internal sealed class KeyspaceBook
     }
 
     /// <summary>Deletes a keyspace. Its shard's number stays used up.</summary>
-    public KvRefusal Delete(KvCommand.KeyspaceDelete delete, IStoreWriter store, out Keyspace? deleted)
+    public KvRefusal Delete(KvCommand.KeyspaceDelete delete, int level, IStoreWriter store, out Keyspace? deleted)
     {
         KvRefusal refusal = Find(delete.Name, quotaBytes: 0, out deleted);
         if (refusal != KvRefusal.None) { return refusal; }
         store.Delete(KeyOf(delete.Name));
         if (List.Told.Contains(delete.Name)) { store.Delete(ToldKeyOf(delete.Name)); } // A later one of that name begins closed.
+        DeletedKeyspaces.Note(store, delete.Name, level);
         List = List.Without(deleted!);
         return KvRefusal.None;
     }
@@ -179,7 +180,7 @@ internal sealed class KeyspaceBook
     private static ImmutableSortedSet<string> ReadTold(IStoreReader store)
     {
         ImmutableSortedSet<string> told = KeyspaceList.Empty.Told;
-        using ICursor cursor = store.OpenCursor([CounterKind, 0], [CounterKind + 1]);
+        using ICursor cursor = store.OpenCursor([CounterKind, 0], DeletedKeyspaces.Lower);
         for (bool isValid = cursor.SeekFirst(); isValid; isValid = cursor.Next()) { told = told.Add(Encoding.ASCII.GetString(cursor.Key[1..])); }
         return told;
     }

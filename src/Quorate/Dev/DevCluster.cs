@@ -45,7 +45,7 @@ internal sealed class DevCluster : IDisposable
     /// <summary>Revisions per second between the last two questions.</summary>
     public double WritesPerSecond { get; private set; }
 
-    /// <summary>Starts all nodes and waits until each serves linearizable reads.</summary>
+    /// <summary>Starts all nodes and waits until each is ready.</summary>
     /// <exception cref="CliException">One ended, or the time is over.</exception>
     public async Task StartAsync(TimeSpan timeout, CancellationToken stop)
     {

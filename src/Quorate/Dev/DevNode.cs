@@ -241,14 +241,14 @@ internal sealed partial class DevNode : IDisposable
         return _asking;
     }
 
-    /// <summary>True once it has served a linearizable read.</summary>
+    /// <summary>True once it serves clients of all protocols.</summary>
     public async Task<bool> IsReadyAsync()
     {
         try
         {
-            await _client.CallAsync(
-                Rpcs.Range, new RangeRequest { Key = Google.Protobuf.ByteString.CopyFromUtf8("health") }, TimeSpan.FromSeconds(1));
-            return true;
+            var request = new HealthCheckRequest { Service = "readyz" };
+            HealthCheckResponse answer = await _client.CallAsync(Rpcs.HealthCheck, request, TimeSpan.FromSeconds(1));
+            return answer.Status == HealthCheckResponse.Types.ServingStatus.Serving;
         }
         catch (RpcFailure)
         {

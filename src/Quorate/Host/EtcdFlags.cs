@@ -25,7 +25,7 @@ internal static class EtcdFlags
         SettingKeys.ListenPeerUrls, SettingKeys.AdvertisePeerUrls, SettingKeys.InitialCluster,
         SettingKeys.InitialClusterToken, SettingKeys.InitialClusterState, SettingKeys.SnapshotCount,
         SettingKeys.HeartbeatInterval, SettingKeys.ElectionTimeout, SettingKeys.WatchProgressInterval, SettingKeys.QuotaBackendBytes,
-        SettingKeys.CorruptCheckTime, SettingKeys.CompactHashCheckTime,
+        SettingKeys.CorruptCheckTime, SettingKeys.CompactHashCheckTime, SettingKeys.ConfirmIdentity,
         .. SettingKeys.Tls, .. SettingKeys.Door, .. SettingKeys.Traces, .. SettingKeys.Dashboard,
     ];
 
@@ -233,6 +233,7 @@ internal static class EtcdFlags
         foreach ((string variable, string value) in environment.OrderBy(e => e.Key, StringComparer.Ordinal))
         {
             if (!variable.StartsWith("ETCD_", StringComparison.Ordinal) || value.Length == 0) { continue; }
+            if (LinkVariables.IsLink(variable, environment)) { continue; }
             string flag = variable["ETCD_".Length..].ToLowerInvariant().Replace('_', '-');
             if (flag is "unsupported-arch" or "config-file") { continue; }
             if (Knows(flag)) { Take(flag, value, variable, result); }

@@ -1,0 +1,62 @@
+using System.Diagnostics;
+using Quorate.Core;
+using Quorate.Node;
+using Quorate.Replication;
+
+namespace Quorate.FrontDoors.Etcd;
+
+/// <summary>
+/// Lets the creation of a keyspace wait for what members learn of each other in the first moments after a start, so
+/// that the request is not refused for a reason that is about to pass.
+/// </summary>
+internal static class ClusterSetUp
+{
+    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
+
+    /// <summary>Waits until this member has started and knows the feature level that the cluster has reached.</summary>
+    public static async ValueTask WaitForLevelAsync(INodeClient node, CancellationToken stop)
+    {
+        long start = Stopwatch.GetTimestamp();
+        while (node.Level < FeatureLevel.Newest && node.StartObjection is not null && MayWait(start, stop))
+        {
+            await Task.Delay(Pause, CancellationToken.None).ConfigureAwait(false);
+        }
+
+        if (node.Level >= FeatureLevel.Newest) { return; }
+        (await node.ReadAsync(node.ClusterShard, ReadLevel.Linearizable, stop).ConfigureAwait(false)).View?.Dispose();
+    }
+
+    /// <summary>The placement map, with what is known of the members; null if there is none yet.</summary>
+    /// <param name="node">This member.</param>
+    /// <param name="copies">The number of replicas that are to be placed.</param>
+    /// <param name="stop">Gives up.</param>
+    public static async ValueTask<PlacementReport?> PlacementsAsync(
+        INodeClient node, int copies, CancellationToken stop)
+    {
+        long start = Stopwatch.GetTimestamp();
+        while (true)
+        {
+            PlacementReport? report = await node.PlacementsAsync().ConfigureAwait(false);
+            if (report is not null && !IsSettled(report))
+            {
+                // Members report their load every few seconds. One that is connected can take an empty replica before.
+                HashSet<NodeId> present = [node.Node, .. node.ConnectedPeers()];
+                report = report with { Nodes = [.. report.Nodes.Select(member => WithLoad(member, present))] };
+            }
+
+            if ((report is not null && IsSettled(report)) || !MayWait(start, stop)) { return report; }
+            await Task.Delay(Pause, CancellationToken.None).ConfigureAwait(false);
+        }
+
+        bool IsSettled(PlacementReport report) =>
+            !report.Nodes.Any(static member => member is { IsHeard: true, Load: null })
+            || report.PlacesFor(node.Keyspaces.Next, copies).Length >= copies;
+    }
+
+    private static NodeFacts WithLoad(NodeFacts member, HashSet<NodeId> present) =>
+        member.Load is null && present.Contains(member.Node) ? member with { Load = new(0, 0, 0, []) } : member;
+
+    private static bool MayWait(long start, CancellationToken stop) =>
+        !stop.IsCancellationRequested && Stopwatch.GetElapsedTime(start) < Limit;
+}

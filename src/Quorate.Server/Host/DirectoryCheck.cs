@@ -1,0 +1,126 @@
+using System.Collections.Immutable;
+using System.Text;
+using Quorate.Core;
+using Quorate.Node.Logging;
+using Quorate.Node.Peers;
+using Quorate.Settings;
+
+namespace Quorate.Host;
+
+/// <summary>
+/// Decides whether a server may run as the member that its data directory names. It runs before the node opens, so a
+/// clone or an outdated copy never votes, acknowledges a write or serves a client.
+/// </summary>
+/// <param name="settings">The server's settings.</param>
+/// <param name="start">The member that the directory names.</param>
+/// <param name="runs">The directory's record of runs.</param>
+/// <param name="streams">As for links between members.</param>
+internal sealed class DirectoryCheck(
+    ServerSettings settings, ClusterStart start, RunBook runs, PeerStreamFactory streams)
+{
+    // Holds the reason for which a running member stopped itself.
+    private const string DoubtFile = "in-doubt";
+
+    /// <summary>The highest run number that a peer has on record for this member.</summary>
+    public ulong NewestRun { get; private set; }
+
+    /// <summary>True if the operator has overruled a doubt for this start.</summary>
+    public bool IsConfirmed { get; private set; }
+
+    /// <summary>Where this server runs: what its settings say, or else the address of this machine.</summary>
+    public ImmutableArray<string> OwnUrls { get; } = SelfDescription.Of(settings).PeerUrls is { IsEmpty: false } given
+        ? given
+        : [.. settings.AdvertisePeerUrls.Select(static url => url.Text)];
+
+    private string DoubtPath => Path.Combine(settings.DataDir, DoubtFile);
+
+    /// <summary>True if the member of this directory has ever exchanged a message with another member.</summary>
+    public static bool HasMetPeers(string dataDirectory) => File.Exists(Path.Combine(dataDirectory, "peers"));
+
+    /// <summary>Checks the directory. Blocks for about a second if an address does not answer.</summary>
+    /// <exception cref="ClusterStartException">The server must not run as this member.</exception>
+    public void Run(INodeLog log)
+    {
+        var told = SelfDescription.ReadTold(settings.DataDir);
+        string[] formerUrls = [.. runs.Own.PeerUrls.Union(told?.PeerUrls ?? [])];
+        (string Url, RunAnswer Answer)[] answers = AskAll(formerUrls);
+        bool hasPeers = HasMetPeers(settings.DataDir);
+        string? twin =
+            answers.Where(one => one.Answer.Node == start.Node).Select(one => Twin(one.Url)).FirstOrDefault();
+        if (twin is not null && hasPeers) { throw new ClusterStartException(twin); }
+
+        RunAnswer? newest = answers.Select(static one => one.Answer).Where(answer => answer.Node != start.Node)
+            .MaxBy(static answer => (answer.OfAsker.Number, answer.UnreplicatedKeyspace.Length));
+        NewestRun = newest?.OfAsker.Number ?? 0;
+        bool expectsPeers = hasPeers || !settings.Join.IsEmpty;
+        string? renamed = expectsPeers && told is not null && told.Name != settings.Name
+            && !formerUrls.Intersect(OwnUrls).Any() ? Renamed(told.Name) : null;
+        string? recorded = File.Exists(DoubtPath) ? File.ReadAllText(DoubtPath) : null;
+        if ((recorded ?? twin ?? newest?.Doubt(runs.Own, OwnUrls) ?? renamed) is { } doubt)
+        {
+            DemandConfirmation(doubt);
+            log.Write(LogSeverity.Warning, "identity-confirmed", new LogField("overruled", doubt));
+        }
+        else if (newest is not null && newest.OfAsker.Supersedes(runs.Own))
+        {
+            const string Message = "the data directory is an older copy; the other members bring it up to date";
+            log.Write(LogSeverity.Warning, "outdated-directory", new LogField("message", Message));
+        }
+    }
+
+    /// <summary>Records a doubt that arose while the member ran, so that it does not start again by itself.</summary>
+    /// <returns>The message for the operator.</returns>
+    public string Record(string doubt)
+    {
+        try
+        {
+            File.WriteAllText(DoubtPath, doubt);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return doubt; // The next run finds the same doubt again.
+        }
+
+        return WithAdvice(doubt);
+    }
+
+    // The code depends on the doubt, so a setting that is left in place, or cloned, confirms no later doubt.
+    private static string CodeOf(string doubt) => $"{Crc32C.Compute(Encoding.UTF8.GetBytes(doubt)):x8}";
+
+    private static string WithAdvice(string doubt) =>
+        $"{doubt}. If this directory is to be the member nevertheless, start it once with "
+        + $"--{SettingKeys.ConfirmIdentity.Flag} {CodeOf(doubt)}";
+
+    private void DemandConfirmation(string doubt)
+    {
+        if (settings.ConfirmIdentity != CodeOf(doubt)) { throw new ClusterStartException(WithAdvice(doubt)); }
+        File.Delete(DoubtPath);
+        IsConfirmed = true;
+    }
+
+    private string Twin(string url) =>
+        $"{settings.DataDir} is a copy of the data directory of member {start.Node.Value:x}, which is running at "
+        + $"{url}. To add a new member, start it with an empty data directory and --join. To move the member, stop "
+        + "it first and then copy its directory";
+
+    private string Renamed(string name) =>
+        $"{settings.DataDir} is the data directory of member {name} ({start.Node.Value:x}), but this server has "
+        + $"another name ({settings.Name}) and other peer URLs ({string.Join(',', OwnUrls)}), as a clone would. To add "
+        + "a new member, start it with an empty data directory and --join";
+
+    // This server does not listen yet, so whichever server answers as this member is another process.
+    private (string Url, RunAnswer Answer)[] AskAll(IEnumerable<string> formerUrls)
+    {
+        IEnumerable<string> listed = settings.InitialCluster.Where(member => member.Name != settings.Name)
+            .Select(static member => member.PeerUrl.Text);
+        string[] urls = [.. formerUrls.Union(runs.PeerUrls).Union(listed)];
+        var question = new RunQuestion(start.Cluster, start.Node, NodeId.None, runs.Own);
+        var answers = new RunAnswer?[urls.Length];
+        Parallel.For(0, urls.Length, i =>
+        {
+            if (ServerUrl.TryParse(urls[i], out ServerUrl? url) is not null) { return; }
+            question.TryAsk(streams, new(NodeId.None, url!.Host, url.Port, url.IsTls), out answers[i]);
+        });
+        return [.. urls.Zip(answers).Where(one => one.Second?.Cluster == start.Cluster)!];
+    }
+}

@@ -1,0 +1,209 @@
+using System.Collections.Concurrent;
+using Quorate.Core;
+using Quorate.Node;
+using Quorate.Node.Logging;
+using Quorate.Node.Peers;
+using Quorate.Replication;
+using Quorate.Settings;
+using Quorate.StateMachines.KeyValue;
+
+namespace Quorate.Host;
+
+/// <summary>
+/// Exchanges runs with the other members while the node runs, and reports a doubt about this member's identity that
+/// could not be seen at its start because the servers that know better were down.
+/// </summary>
+/// <remarks>
+/// A member records only what it hears from a peer's registered address, where TLS proves who answers. A question
+/// merely prompts it to ask back.
+/// </remarks>
+internal sealed class IdentityWatch(
+    ServerSettings settings, ClusterStart start, RunBook runs, DirectoryCheck check, PeerStreamFactory streams,
+    INodeLog log) : IAsyncDisposable
+{
+    // The members that miss this one ask twice a second. Later, a stranger's word cannot stop a server.
+    private const long ClaimMilliseconds = 60_000;
+
+    private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(500);
+
+    private readonly long _started = Environment.TickCount64;
+    private readonly CancellationTokenSource _stop = new();
+    private readonly WakeUp _wakeUp = new();
+    private readonly TaskCompletionSource<string> _doubt = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly ConcurrentDictionary<NodeId, bool> _upToDate = [];
+    private readonly LineLimiter _warnings = new(TimeSpan.FromMinutes(1));
+    private volatile NodeRuntime? _node;
+    private volatile RunQuestion? _claim;
+    private Task _running = Task.CompletedTask;
+    private bool _hasBegun;
+
+    /// <summary>Completes, with the message for the operator, if this member must stop.</summary>
+    public Task<string> Doubt => _doubt.Task;
+
+    private ulong AgeMilliseconds => (ulong)Math.Max(
+        0, (DateTime.UtcNow - File.GetLastWriteTimeUtc(Path.Combine(settings.DataDir, "identity"))).TotalMilliseconds);
+
+    /// <summary>Answers a <see cref="RunQuestion"/>; null if the bytes are another question. Any thread.</summary>
+    public byte[]? Answer(ReadOnlySpan<byte> bytes)
+    {
+        if (RunQuestion.Read(bytes) is not { } question) { return null; }
+        MemberRun known = question.Cluster == start.Cluster ? runs.Of(question.From) : MemberRun.None;
+        if (question.Cluster == start.Cluster && question.To == start.Node)
+        {
+            if (known.Number == 0 && Environment.TickCount64 - _started < ClaimMilliseconds) { _claim = question; }
+            if (question.Run.Number > known.Number)
+            {
+                _upToDate.TryRemove(question.From, out _);
+                _wakeUp.Set();
+            }
+        }
+
+        string keyspace = known.Supersedes(question.Run) ? UnreplicatedKeyspaceOn(question.From) : "";
+        return new RunAnswer(start.Cluster, start.Node, AgeMilliseconds, runs.Own, known, keyspace).Write();
+    }
+
+    /// <summary>Begins to watch.</summary>
+    public void Start(NodeRuntime node)
+    {
+        _node = node;
+        _running = Task.Run(() => RunAsync(node));
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask DisposeAsync()
+    {
+        await _stop.CancelAsync();
+        await _running;
+        _stop.Dispose();
+    }
+
+    private string UnreplicatedKeyspaceOn(NodeId member)
+    {
+        if (_node is not { } node) { return ""; }
+        return IsOnlyThere(ShardId.First)
+            ? KeyspaceRules.DefaultName
+            : node.Keyspaces.All.FirstOrDefault(keyspace => keyspace.Shards.Any(IsOnlyThere))?.Name ?? "";
+
+        bool IsOnlyThere(ShardId shard) => node.HoldersOf(shard) is [var only] && only == member;
+    }
+
+    private async Task RunAsync(NodeRuntime node)
+    {
+        try
+        {
+            while (!_doubt.Task.IsCompleted)
+            {
+                try
+                {
+                    string? doubt = await JudgeClaimAsync(node) ?? await AskPeersAsync(node);
+                    if (doubt is not null) { _doubt.SetResult(check.Record(doubt)); }
+                }
+                catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+                {
+                    // The disk refused, perhaps because it is full. The next pass tries again.
+                }
+
+                await _wakeUp.WaitAsync(Period, _stop.Token);
+            }
+        }
+        catch (OperationCanceledException)
+        {
+            // The server stops.
+        }
+    }
+
+    // The founder of a cluster of one has no peer to ask. If it loses its directory after the cluster has grown, it
+    // founds the cluster a second time under the same ids, and only the members that look for it can tell.
+    private async ValueTask<string?> JudgeClaimAsync(NodeRuntime node)
+    {
+        if (Interlocked.Exchange(ref _claim, null) is not { } claim || check.IsConfirmed) { return null; }
+        if (node.StatusOf(node.ClusterShard) is not { Members.Length: 1 }) { return null; }
+        using IReadView? view = (await node.ReadAsync(node.ClusterShard, ReadLevel.Linearizable, _stop.Token)).View;
+        bool isUnknown = view is not null && claim.From != node.Node && !MemberQueries.IsRemoved(view, claim.From)
+            && ShardMembers.Read(view).All(member => member.Node == node.Node);
+        return isUnknown
+            ? $"this server runs as the only member of cluster {start.Cluster.Value:x}, but that cluster has other "
+                + "members, which are looking for it: its data directory was lost or is an outdated copy. Run "
+                + $"'quorate member replace {node.Node.Value:x}' at another member, and start this server with an "
+                + "empty data directory and --join"
+            : null;
+    }
+
+    private async ValueTask<string?> AskPeersAsync(NodeRuntime node)
+    {
+        MemberRecord[] peers = await PeersAsync(node);
+        if (peers.Length == 0) { return null; }
+        if (!_hasBegun) { Begin(check.NewestRun); }
+        HashSet<NodeId> connected = node.ConnectedPeers();
+        bool looksForAbsent = node.StatusOf(node.ClusterShard) is not { Leader.IsNone: false } status
+            || status.LeaderNode == node.Node;
+        foreach (MemberRecord peer in peers)
+        {
+            var id = new NodeId(peer.Id);
+            if (connected.Contains(id) ? _upToDate.ContainsKey(id) : !looksForAbsent) { continue; }
+            foreach (PeerAddress address in ClusterStart.AddressOf(peer)?.All ?? [])
+            {
+                if (await AskAsync(peer, address, peers) is { } doubt) { return doubt; }
+            }
+        }
+
+        return null;
+    }
+
+    private async ValueTask<string?> AskAsync(MemberRecord peer, PeerAddress address, MemberRecord[] peers)
+    {
+        var question = new RunQuestion(start.Cluster, start.Node, address.Node, runs.Own);
+        RunAnswer? answer = null;
+        _upToDate[address.Node] = true; // Before the question, so that a newer run that comes meanwhile is not missed.
+        bool isThere = await Task.Run(() => question.TryAsk(streams, address, out answer)).WaitAsync(_stop.Token);
+        if (answer is null || answer.Cluster != start.Cluster || answer.Node != address.Node)
+        {
+            if (!isThere || answer is not null) { _upToDate.TryRemove(address.Node, out _); }
+            return isThere && peer.ClientUrls.IsEmpty ? await JudgeAbsentFounderAsync(peer, address, answer) : null;
+        }
+
+        if (answer.Doubt(runs.Own, check.OwnUrls) is { } doubt) { return doubt; }
+        if (answer.OfAsker.Supersedes(runs.Own)) { Begin(answer.OfAsker.Number); }
+        runs.Note(address.Node, answer.Own, peers.Select(static member => new NodeId(member.Id)));
+        return null;
+    }
+
+    // A quorum of founders starts without the others. If one of those turns out to have been in another cluster all
+    // along, this cluster should not have been founded. Of the two, the younger one stops.
+    private async ValueTask<string?> JudgeAbsentFounderAsync(MemberRecord peer, PeerAddress address, RunAnswer? answer)
+    {
+        Roster? roster = await Task.Run(() => Roster.Ask(streams, address, NodeId.None, out _)).WaitAsync(_stop.Token);
+        if (roster is not { HasServed: true } || roster.Cluster == start.Cluster) { return null; }
+        string found = FounderCheck.InOtherCluster(peer.Name, address.HostAndPort, roster.Cluster);
+        bool isOlder = answer is null || answer.AgeMilliseconds > AgeMilliseconds;
+        if (isOlder && roster.Find(address.Node) is not null && !check.IsConfirmed)
+        {
+            return $"{found}. This member has founded a second cluster ({start.Cluster.Value:x}) beside it, which has "
+                + $"none of its data. {FounderCheck.HowToGrow}";
+        }
+
+        if (_warnings.MayWrite("other-cluster", out _))
+        {
+            log.Write(LogSeverity.Warning, "other-cluster", new LogField("message", found));
+        }
+
+        return null;
+    }
+
+    private void Begin(ulong after)
+    {
+        runs.Begin(after, check.OwnUrls);
+        _hasBegun = true;
+        _upToDate.Clear();
+    }
+
+    // Until the cluster has records of its founders, the settings say where they are.
+    private async ValueTask<MemberRecord[]> PeersAsync(NodeRuntime node)
+    {
+        using IReadView? view = (await node.ReadAsync(node.ClusterShard, ReadLevel.Local, _stop.Token)).View;
+        MemberRecord[] known = view is null ? [] : [.. MemberQueries.All(view)];
+        IEnumerable<MemberRecord> founders =
+            start.Founders.Where(founder => view is null || !MemberQueries.IsRemoved(view, new NodeId(founder.Id)));
+        return [.. known.UnionBy(founders, static member => member.Id).Where(member => member.Id != node.Node.Value)];
+    }
+}

@@ -1,0 +1,139 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Sockets;
+using Quorate.Client.Calls;
+using Quorate.Host;
+using Quorate.Node.Logging;
+using Quorate.Settings;
+using Xunit;
+
+namespace Quorate.Tests.Cli;
+
+/// <summary>Whole servers in this process, started with an operator's settings. Each place has its own ports.</summary>
+internal sealed class HostedServers : IAsyncDisposable
+{
+    public static readonly TimeSpan Deadline = TimeSpan.FromMinutes(2);
+
+    // Below the kernel's ephemeral ports, so that no connection takes a port while its server is down.
+    private static int _lastPort = 18_000 + (Environment.ProcessId % 16 * 100);
+
+    private readonly string _path = Directory.CreateTempSubdirectory("quorate-hosted-").FullName;
+    private readonly Dictionary<string, int> _ports = [];
+    private readonly List<HostedServer> _servers = [];
+
+    public int Port(string place)
+    {
+        while (!_ports.ContainsKey(place))
+        {
+            int port = Interlocked.Increment(ref _lastPort);
+            using var listener = new TcpListener(IPAddress.Loopback, port);
+            try
+            {
+                listener.Start();
+                _ports[place] = port;
+            }
+            catch (SocketException)
+            {
+                // Another process has it.
+            }
+        }
+
+        return _ports[place];
+    }
+
+    public string ClientUrl(string place) => $"http://127.0.0.1:{Port(place)}";
+
+    public string PeerUrl(string place) => ClientUrl($"{place} peer");
+
+    public string DirectoryOf(string place) => Path.Combine(_path, place);
+
+    public (SettingKey, string) Founders(params string[] names) =>
+        (SettingKeys.InitialCluster, string.Join(',', names.Select(name => $"{name}={PeerUrl(name)}")));
+
+    public RpcClient Client(params string[] places) =>
+        new(places.Select(place => new Uri(ClientUrl(place))), Deadline, new RetryRules());
+
+    /// <summary>Starts a server that is named after its place, unless the settings say otherwise.</summary>
+    public HostedServer Start(string place, params (SettingKey Key, string Value)[] more)
+    {
+        (SettingKey Key, string Value)[] flags =
+        [
+            (SettingKeys.Name, place), (SettingKeys.DataDir, DirectoryOf(place)),
+            (SettingKeys.ListenClientUrls, ClientUrl(place)), (SettingKeys.ListenPeerUrls, PeerUrl(place)),
+            (SettingKeys.WalSegmentBytes, "1048576"), .. more,
+        ];
+        var problems = new List<string>();
+        ServerSettings settings = MemberSettings.Build(
+            SettingsDefaults.Start, problems, [flags.Select(static f => new RawSetting(f.Key, f.Value, f.Key.Flag))]);
+        Assert.Empty(problems);
+        _servers.Add(new HostedServer(settings));
+        return _servers[^1];
+    }
+
+    /// <summary>Replaces the data directory of one place with a copy of another's.</summary>
+    public void Copy(string from, string to)
+    {
+        (string source, string target) = (DirectoryOf(from), DirectoryOf(to));
+        if (Directory.Exists(target)) { Directory.Delete(target, recursive: true); }
+        foreach (string file in Directory.EnumerateFiles(source, "*", SearchOption.AllDirectories))
+        {
+            string copy = Path.Combine(target, Path.GetRelativePath(source, file));
+            Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
+            File.Copy(file, copy);
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await Task.WhenAll(_servers.Select(static server => server.DisposeAsync().AsTask()));
+        Directory.Delete(_path, recursive: true);
+    }
+}
+
+/// <summary>One run of a server, and its log.</summary>
+internal sealed class HostedServer : INodeLog, IAsyncDisposable
+{
+    private readonly ConcurrentQueue<string> _lines = [];
+    private readonly CancellationTokenSource _stop = new();
+    private readonly TaskCompletionSource _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Task<ExitCode> _running;
+
+    public HostedServer(ServerSettings settings) => _running = Task.Run(
+        () => ServerHost.RunAsync(settings, this, _stop.Token, new() { IsGuest = true, Ready = _ready.SetResult }));
+
+    public string Log => string.Join('\n', _lines);
+
+    public void Write(LogSeverity severity, string name, params ReadOnlySpan<LogField> fields) =>
+        _lines.Enqueue($"{name} {string.Join(' ', fields.ToArray().Select(static field => field.Value))}");
+
+    public async Task<HostedServer> ReadyAsync()
+    {
+        await Ended(Task.WhenAny(_ready.Task, _running));
+        Assert.True(_ready.Task.IsCompleted, Log);
+        return this;
+    }
+
+    /// <summary>Expects the server to end with exit code 3, and returns the log line with the words.</summary>
+    public async Task<string> RefusedAsync(string words)
+    {
+        await Ended(_running);
+        Assert.True(_running.IsCompleted && await _running == ExitCode.Precondition, Log);
+        Assert.Contains(words, Log, StringComparison.Ordinal);
+        return _lines.First(line => line.Contains(words, StringComparison.Ordinal));
+    }
+
+    public async Task StopAsync()
+    {
+        if (!_running.IsCompleted) { await _stop.CancelAsync(); }
+        await _running;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await StopAsync();
+        _stop.Dispose();
+    }
+
+    private static async Task Ended(Task task) =>
+        await task.WaitAsync(HostedServers.Deadline).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+}
