@@ -1,6 +1,4 @@
 using System.Collections.Concurrent;
-using System.Net;
-using System.Net.Sockets;
 using Quorate.Client.Calls;
 using Quorate.Host;
 using Quorate.Node.Logging;
@@ -12,32 +10,13 @@ namespace Quorate.Tests.Cli;
 /// <summary>Whole servers in this process, started with an operator's settings. Each place has its own ports.</summary>
 internal sealed class HostedServers : IAsyncDisposable
 {
-    public static readonly TimeSpan Deadline = TimeSpan.FromMinutes(2);
-
-    // Below the kernel's ephemeral ports, so that no connection takes a port while its server is down.
-    private static int _lastPort = 18_000 + (Environment.ProcessId % 16 * 100);
-
     private readonly string _path = Directory.CreateTempSubdirectory("quorate-hosted-").FullName;
     private readonly Dictionary<string, int> _ports = [];
     private readonly List<HostedServer> _servers = [];
 
     public int Port(string place)
     {
-        while (!_ports.ContainsKey(place))
-        {
-            int port = Interlocked.Increment(ref _lastPort);
-            using var listener = new TcpListener(IPAddress.Loopback, port);
-            try
-            {
-                listener.Start();
-                _ports[place] = port;
-            }
-            catch (SocketException)
-            {
-                // Another process has it.
-            }
-        }
-
+        if (!_ports.ContainsKey(place)) { _ports[place] = ServerProcess.FreePorts(1)[0]; }
         return _ports[place];
     }
 
@@ -51,7 +30,7 @@ internal sealed class HostedServers : IAsyncDisposable
         (SettingKeys.InitialCluster, string.Join(',', names.Select(name => $"{name}={PeerUrl(name)}")));
 
     public RpcClient Client(params string[] places) =>
-        new(places.Select(place => new Uri(ClientUrl(place))), Deadline, new RetryRules());
+        new(places.Select(place => new Uri(ClientUrl(place))), Eventually.Deadline, new RetryRules());
 
     /// <summary>Starts a server that is named after its place, unless the settings say otherwise.</summary>
     public HostedServer Start(string place, params (SettingKey Key, string Value)[] more)
@@ -135,5 +114,5 @@ internal sealed class HostedServer : INodeLog, IAsyncDisposable
     }
 
     private static async Task Ended(Task task) =>
-        await task.WaitAsync(HostedServers.Deadline).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await task.WaitAsync(Eventually.Deadline).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 }

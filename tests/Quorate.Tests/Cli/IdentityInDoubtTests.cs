@@ -23,9 +23,9 @@ public sealed class IdentityInDoubtTests : IAsyncDisposable
         HostedServer[] all = await Task.WhenAll(names.Select(name => _servers.Start(name, founders).ReadyAsync()));
         using RpcClient client = _servers.Client(names);
         var lone = new KeyspaceCreateRequest { Name = "lone", Copies = 1 };
-        await client.CallAsync(Rpcs.KeyspaceCreate, lone, HostedServers.Deadline);
+        await client.CallAsync(Rpcs.KeyspaceCreate, lone, Eventually.Deadline);
         KeyspaceListResponse list =
-            await client.CallAsync(Rpcs.KeyspaceList, new() { Name = "lone" }, HostedServers.Deadline);
+            await client.CallAsync(Rpcs.KeyspaceList, new() { Name = "lone" }, Eventually.Deadline);
         string m = names.Single(name => IdOf(name).Value == list.Keyspaces[0].Members[0]);
         string[] others = [.. names.Except([m])];
         (SettingKey, string) sameName = (SettingKeys.Name, m);
@@ -94,7 +94,7 @@ public sealed class IdentityInDoubtTests : IAsyncDisposable
     private void WaitUntilRecorded(string place, string[] others)
     {
         NodeId id = IdOf(place);
-        Assert.True(SpinWait.SpinUntil(IsRecorded, HostedServers.Deadline));
+        Eventually.True(IsRecorded);
 
         bool IsRecorded() => RunAt(place) is { Number: > 0 } own && own.PeerUrls[0] == _servers.PeerUrl(place)
             && others.All(other => RunAt(other).Token == own.Token);

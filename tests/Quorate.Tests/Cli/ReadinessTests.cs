@@ -26,11 +26,11 @@ public sealed class ReadinessTests : IAsyncDisposable
         using RpcClient client = _servers.Client("a");
         Assert.Equal(["default", "kafka", "redis"], await KeyspacesAsync(client));
         var create = new KeyspaceCreateRequest { Name = "sharded", Kind = "redis", Groups = 2, Copies = 1 };
-        await client.CallAsync(Rpcs.KeyspaceCreate, create, HostedServers.Deadline);
+        await client.CallAsync(Rpcs.KeyspaceCreate, create, Eventually.Deadline);
         Assert.DoesNotContain("ready-without", server.Log, StringComparison.Ordinal);
         Assert.DoesNotContain("keyspace-waits", server.Log, StringComparison.Ordinal);
 
-        await client.CallAsync(Rpcs.KeyspaceDelete, new() { Name = "kafka" }, HostedServers.Deadline);
+        await client.CallAsync(Rpcs.KeyspaceDelete, new() { Name = "kafka" }, Eventually.Deadline);
         await server.StopAsync();
         await _servers.Start("a", ports).ReadyAsync();
         Assert.Equal(["default", "redis", "sharded"], await KeyspacesAsync(client));
@@ -64,7 +64,7 @@ public sealed class ReadinessTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _servers.DisposeAsync();
 
     private static async Task<IEnumerable<string>> KeyspacesAsync(RpcClient client) =>
-        (await client.CallAsync(Rpcs.KeyspaceList, new(), HostedServers.Deadline)).Keyspaces.Select(static k => k.Name);
+        (await client.CallAsync(Rpcs.KeyspaceList, new(), Eventually.Deadline)).Keyspaces.Select(static k => k.Name);
 
     private async Task<string?> RedisAsync(string command)
     {
