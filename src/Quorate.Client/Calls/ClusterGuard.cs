@@ -14,9 +14,9 @@ namespace Quorate.Client.Calls;
 /// </remarks>
 internal sealed class ClusterGuard(ITransport transport, QuorateClientOptions options)
 {
-    // How long the first calls wait for the other endpoints once one has answered.
-    private static readonly TimeSpan SurveyTime = TimeSpan.FromSeconds(1);
-
+    // How long the first calls wait for the other endpoints once one has answered. Our own tools, which bring their
+    // own rules, can afford more than an application, whose caches give up after half a second.
+    private readonly TimeSpan _surveyTime = TimeSpan.FromMilliseconds(options.Rules is null ? 250 : 1000);
     private readonly ImmutableArray<Uri> _addresses = [.. options.Endpoints];
     private readonly Lock _gate = new();
     private readonly Task<RpcFailure?>?[] _probes = new Task<RpcFailure?>?[options.Endpoints.Count];
@@ -116,7 +116,7 @@ internal sealed class ClusterGuard(ITransport transport, QuorateClientOptions op
     // Calls share one wait, so that it ends even if each caller gives up earlier.
     private Task Survey(Task[] probes)
     {
-        lock (_gate) { return _survey ??= EndsWithinAsync(Task.WhenAll(probes), SurveyTime, CancellationToken.None); }
+        lock (_gate) { return _survey ??= EndsWithinAsync(Task.WhenAll(probes), _surveyTime, CancellationToken.None); }
     }
 
     // Under the lock.
