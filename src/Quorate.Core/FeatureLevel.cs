@@ -53,6 +53,9 @@ public static class FeatureLevel
     /// <summary>The deletion of a keyspace that servers create by themselves is recorded.</summary>
     public const int DeletedKeyspaces = 11;
 
+    /// <summary>Produced batches carry a summary of their records, and OffsetDelete needs the right to read.</summary>
+    public const int KafkaValidation = 11;
+
     /// <summary>This build's.</summary>
     public const int Newest = OneRedis;
 }

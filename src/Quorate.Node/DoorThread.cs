@@ -92,8 +92,8 @@ public static class DoorThread
         return true;
     }
 
-    // Before each call that may wait for the disk.
-    internal static void WillWait()
+    /// <summary>Lets another thread take over. Called before a wait for the disk or a long computation.</summary>
+    public static void WillWait()
     {
         BriefAnswers.NoteWait();
         if (_waits is null) { return; }

@@ -141,6 +141,9 @@ public interface INodeClient
     /// <summary>How other members are asked for what this one does not show. Null: they cannot be.</summary>
     ICallConnections? Calls => null;
 
+    /// <summary>Whether a member is this node, or has a connection to it that has not gone silent.</summary>
+    bool IsConnectedTo(NodeId member) => true;
+
     /// <summary>State of the shard, at most one tick old; null if this node has no such shard.</summary>
     ShardStatus? StatusOf(ShardId shard);
 

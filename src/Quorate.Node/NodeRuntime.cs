@@ -200,6 +200,10 @@ public sealed class NodeRuntime : INodeClient, IReaderThread, IAsyncDisposable
     public ShardStatus? StatusOf(ShardId shard) => _loop.StatusOf(shard);
 
     /// <inheritdoc/>
+    public bool IsConnectedTo(NodeId member) =>
+        member == Node || (_network.Links.TryGetValue(member, out PeerLink? link) && link.Counts.IsConnected);
+
+    /// <inheritdoc/>
     public bool Shows(ShardId shard) => _core.Shows(shard);
 
     /// <inheritdoc/>

@@ -62,7 +62,8 @@ internal static class Compactor
     private static bool IsOurs(KafkaKeyspace keyspace, ShardId shard, IReadView view)
     {
         if (keyspace.Node.StatusOf(shard) is not { } status) { return false; }
-        NodeId[] able = [.. StreamQueries.Brokers(view).Select(static broker => broker.Node).Where(node => status.Members.Any(member => member.Node == node))];
+        NodeId[] live = BrokerList.LiveMembers(keyspace, status);
+        NodeId[] able = [.. StreamQueries.Brokers(view).Select(static broker => broker.Node).Intersect(live)];
         return keyspace.Node.Node == (able.Contains(status.LeaderNode) ? status.LeaderNode : able.FirstOrDefault());
     }
 

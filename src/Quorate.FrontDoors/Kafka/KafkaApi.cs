@@ -18,11 +18,11 @@ internal sealed record KafkaApi(short Key, string Name, short Advertised, short 
     public static readonly ImmutableArray<KafkaApi> All =
     [
         new(ProduceApi.Key, "Produce", 0, 3, 8, 9, ProduceApi.ServeAsync) { MayOverlap = true },
-        new(1, "Fetch", 0, 4, 11, 12, FetchApi.ServeAsync) { Waits = true, Needs = AclOperation.Read },
-        new(2, "ListOffsets", 0, 1, 5, 6, ListOffsetsApi.ServeAsync),
+        new(1, "Fetch", 4, 4, 11, 12, FetchApi.ServeAsync) { Waits = true, Needs = AclOperation.Read },
+        new(2, "ListOffsets", 1, 1, 5, 6, ListOffsetsApi.ServeAsync),
         new(3, "Metadata", 0, 0, 8, 9, MetadataApi.ServeAsync),
-        new(8, "OffsetCommit", 0, 2, 7, 8, OffsetCommitApi.ServeAsync),
-        new(9, "OffsetFetch", 0, 1, 7, 6, OffsetFetchApi.ServeAsync),
+        new(8, "OffsetCommit", 2, 2, 7, 8, OffsetCommitApi.ServeAsync),
+        new(9, "OffsetFetch", 1, 1, 7, 6, OffsetFetchApi.ServeAsync),
         new(10, "FindCoordinator", 0, 0, 2, 3, FindCoordinatorApi.ServeAsync),
         new(11, "JoinGroup", 0, 0, 5, 6, JoinGroupApi.ServeAsync) { Waits = true },
         new(12, "Heartbeat", 0, 0, 3, 4, HeartbeatApi.ServeAsync),

@@ -153,6 +153,9 @@ public enum StreamError : short
     /// <summary>There is no such group.</summary>
     GroupIdNotFound = 69,
 
+    /// <summary>A fetch continues a session that the server does not have.</summary>
+    FetchSessionIdNotFound = 70,
+
     /// <summary>Topics are not to be deleted.</summary>
     TopicDeletionDisabled = 73,
 

@@ -36,6 +36,9 @@ internal sealed class StreamState(AuthBook users)
     /// <summary>Why what takes more space is refused; see <see cref="CommonState.RefusalOfWrites"/>.</summary>
     public bool IsFull { get; set; }
 
+    /// <summary>The <see cref="FeatureLevel"/> of the last command's entry.</summary>
+    public int Level { get; set; }
+
     /// <summary>Who sends the command, and what he may do.</summary>
     public CommandAccess Access { get; } = new(users);
 

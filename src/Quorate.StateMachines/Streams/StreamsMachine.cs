@@ -32,6 +32,7 @@ public sealed class StreamsMachine : IStateMachine
         if (_common.TryApply(command, store, reply)) { return; }
         _state.Begin(store, command.Index, command.Clock, command.StampedAt.UnixMilliseconds);
         _state.IsFull = _common.RefusalOfWrites != KvRefusal.None;
+        _state.Level = command.Level;
         var reader = new ByteReader(command.Payload);
         if (!_state.Access.Admits(store, ref reader, reply)) { return; }
         if (StreamWorks.Find(reader.U8()) is { } work) { work(ref reader, _state, reply); }

@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using Quorate.Cli;
 using Quorate.Client.Calls;
+using Quorate.FrontDoors.Kafka.Apis;
 using Quorate.FrontDoors.Kafka.Wire;
 using Quorate.Settings;
 
@@ -78,7 +79,7 @@ internal sealed class StreamLink : IDisposable
         _request.Int16(key);
         _request.Int16(version);
         _request.Int32(++_correlation);
-        _request.String("quorate");
+        _request.String(Listings.CommandLineClientId);
         write(_request);
         _request.End();
         await _stream.WriteAsync(_request.Bytes.WrittenMemory, stop);

@@ -66,6 +66,11 @@ internal sealed class FakeNode : INodeClient
 
     public bool IsLearner { get; set; }
 
+    /// <summary>The members that this node has no connection to.</summary>
+    public ImmutableArray<NodeId> Disconnected { get; set; } = [];
+
+    public bool IsConnectedTo(NodeId member) => !Disconnected.Contains(member);
+
     /// <summary>Writes wait for it before anything happens, or for the caller to give up.</summary>
     public Task Gate { get; set; } = Task.CompletedTask;
 

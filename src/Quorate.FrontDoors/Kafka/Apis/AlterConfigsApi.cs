@@ -24,9 +24,15 @@ internal static class AlterConfigsApi
             setting => (setting.String(), isIncremental ? (SettingOperation)setting.Int8() : SettingOperation.Set, setting.NullableString()))));
         bool isTrial = request.Bool();
         var answers = new List<(Alteration Alteration, Objection Objection)>();
+        HashSet<(SettingOwner, string)> repeated = Repeated.Among(all.Select(static one => (one.Owner, one.Name)));
         foreach (Alteration one in all)
         {
-            Objection objection = ObjectionTo(one);
+            Objection objection = repeated.Contains((one.Owner, one.Name)) ? Repeated.Refusal : ObjectionTo(one);
+            if (objection.Error == StreamError.None && one.Owner == SettingOwner.Broker)
+            {
+                objection = await CheckBrokerAsync(call, one.Name).ConfigureAwait(false);
+            }
+
             if (objection.Error == StreamError.None) { objection = isTrial ? await TryAsync(call, one).ConfigureAwait(false) : await ChangeAsync(call, one, !isIncremental).ConfigureAwait(false); }
             answers.Add((one, objection));
         }
@@ -42,6 +48,15 @@ internal static class AlterConfigsApi
 
     private static ValueTask<Objection> ChangeAsync(KafkaCall call, Alteration one, bool replacesAll) => Administration.ChangeAsync(call, to => ChangeSettings.Write(
         to, one.Owner == SettingOwner.Topic ? one.Name : "", replacesAll, [.. one.Changes.Select(static change => new SettingChange(change.Name, change.How, change.Value ?? ""))]));
+
+    private static async ValueTask<Objection> CheckBrokerAsync(KafkaCall call, string name)
+    {
+        KafkaKeyspace keyspace = call.Session.Keyspace;
+        using IReadView? view =
+            await keyspace.ReadAsync(ReadLevel.Linearizable, call.Session.Gone).ConfigureAwait(false);
+        return view is null ? Objection.Of(StreamError.NotController)
+            : SettingRequests.ObjectionToName(view, SettingOwner.Broker, name);
+    }
 
     private static async ValueTask<Objection> TryAsync(KafkaCall call, Alteration one)
     {

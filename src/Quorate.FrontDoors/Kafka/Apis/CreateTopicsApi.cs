@@ -22,19 +22,25 @@ internal static class CreateTopicsApi
             string name = from.String();
             int partitions = from.Int32();
             short copies = from.Int16();
-            int placed = from.List(static part =>
-            {
-                part.Int32();
-                return part.List(static broker => broker.Int32()).Count;
-            }).Count;
-            return new WantedTopic(name, placed > 0 ? placed : partitions, placed > 0 ? (short)Unsaid : copies, from.List(static setting => (setting.String(), setting.NullableString())));
+            List<(int, List<int>)> assignments =
+                from.List(static part => (part.Int32(), part.List(static broker => broker.Int32())));
+            List<(string, string?)> settings =
+                from.List(static setting => (setting.String(), setting.NullableString()));
+            return new WantedTopic(name, partitions, copies, settings) { Assignments = assignments };
         });
         request.Int32(); // The client's patience.
         bool isTrial = call.Version >= 1 && request.Bool();
         var answers = new List<(string Name, Objection Objection)>();
-        foreach (WantedTopic topic in topics)
+        HashSet<string> repeated = Repeated.Among(topics.Select(static topic => topic.Name));
+        foreach (WantedTopic topic in topics.DistinctBy(static topic => topic.Name))
         {
-            Objection objection = ObjectionTo(topic, Administration.CopiesOf(call.Session.Keyspace));
+            Objection objection = repeated.Contains(topic.Name) ? Repeated.Refusal
+                : ObjectionTo(topic, Administration.CopiesOf(call.Session.Keyspace));
+            if (objection.Error == StreamError.None && topic.Assignments.Count > 0)
+            {
+                objection = await CheckAssignmentsAsync(call, topic).ConfigureAwait(false);
+            }
+
             if (objection.Error == StreamError.None) { objection = isTrial ? await TryAsync(call, topic).ConfigureAwait(false) : await MakeAsync(call, topic).ConfigureAwait(false); }
             answers.Add((topic.Name, objection));
         }
@@ -55,6 +61,20 @@ internal static class CreateTopicsApi
     {
         using IReadView? view = await call.Session.Keyspace.ReadAsync(ReadLevel.Linearizable, call.Session.Gone).ConfigureAwait(false);
         return Objection.Of(view is null ? StreamError.NotController : !call.May(view, AclResource.Topic, topic.Name) ? StreamError.TopicAuthorizationFailed : CreateTopic.Objection(view, topic.Name, topic.KnownPartitions));
+    }
+
+    private static ValueTask<Objection> CheckAssignmentsAsync(KafkaCall call, WantedTopic topic)
+    {
+        if (topic.Partitions != Unsaid || topic.Copies != Unsaid)
+        {
+            return new(new Objection(StreamError.InvalidRequest,
+                "With a replica assignment, the number of partitions and the replication factor must be -1."));
+        }
+
+        IEnumerable<int> numbers = topic.Assignments.Select(static each => each.Partition).Order();
+        return numbers.SequenceEqual(Enumerable.Range(0, topic.Assignments.Count))
+            ? ReplicaAssignments.CheckAsync(call, topic.Assignments.ConvertAll(static each => each.Brokers))
+            : new(ReplicaAssignments.Invalid("Partitions must be numbered consecutively from 0."));
     }
 
     private static Objection ObjectionTo(WantedTopic topic, int members)
@@ -80,7 +100,10 @@ internal static class CreateTopicsApi
 
     private sealed record WantedTopic(string Name, int Partitions, short Copies, List<(string Name, string? Value)> Settings)
     {
+        /// <summary>The brokers that the client chose for each partition; empty if it chose none.</summary>
+        public required List<(int Partition, List<int> Brokers)> Assignments { get; init; }
+
         /// <summary>0 if the server is to choose.</summary>
-        public int KnownPartitions => Math.Max(0, Partitions);
+        public int KnownPartitions => Math.Max(Assignments.Count, Partitions);
     }
 }

@@ -12,7 +12,7 @@ internal static class DeleteGroupsApi
     public static async ValueTask ServeAsync(KafkaCall call)
     {
         var answers = new List<(string Name, StreamError Error)>();
-        foreach (string name in call.Request.List(static from => from.String()))
+        foreach (string name in call.Request.List(static from => from.String()).Distinct())
         {
             var command = new ByteWriter();
             DeleteGroup.Write(command, name);

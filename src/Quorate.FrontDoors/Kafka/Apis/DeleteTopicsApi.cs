@@ -12,7 +12,9 @@ internal static class DeleteTopicsApi
         List<string> names = call.Request.List(static from => from.String());
         call.Request.Int32(); // The client's patience.
         var answers = new List<(string Name, StreamError Error)>();
-        foreach (string name in names)
+        HashSet<string> repeated = Repeated.Among(names);
+        answers.AddRange(repeated.Select(static name => (name, Repeated.Refusal.Error)));
+        foreach (string name in names.Except(repeated))
         {
             bool isMade = name.StartsWith(TopicNames.Changes, StringComparison.Ordinal); // 'quorate keyspace update NAME --changes off' ends it.
             answers.Add((name, isMade ? StreamError.InvalidTopic : (await Administration.ChangeAsync(call, to => DeleteTopic.Write(to, name)).ConfigureAwait(false)).Error));

@@ -11,7 +11,7 @@ internal static class DescribeClusterApi
     /// <summary>Serves it.</summary>
     public static async ValueTask ServeAsync(KafkaCall call)
     {
-        call.Request.Bool(); // Whether the user wants to know what he may do.
+        bool wantsOperations = call.Request.Bool();
         call.Request.Tags();
         KafkaKeyspace keyspace = call.Session.Keyspace;
         using IReadView? view = await keyspace.ReadAsync(ReadLevel.Local, call.Session.Gone).ConfigureAwait(false);
@@ -29,7 +29,8 @@ internal static class DescribeClusterApi
             to.String(null);
             to.Tags();
         });
-        answer.Int32(int.MinValue); // Not asked.
+        answer.Int32(wantsOperations && view is not null
+            ? AuthorizedOperations.OfCluster(call, view) : AuthorizedOperations.Omitted);
         answer.Tags();
     }
 }

@@ -28,10 +28,22 @@ internal static class DescribeConfigsApi
             var found = view is null || !isKnown || isRefused ? null : SettingRequests.Find(view, call.Session.Keyspace, resource.Owner, resource.Name);
             Objection objection = !isKnown ? new(StreamError.InvalidRequest, "Only topics and brokers have settings.")
                 : Objection.Of(view is null ? StreamError.NotController : isRefused ? AccessBook.RefusalOf(what) : found is null ? StreamError.UnknownTopicOrPartition : StreamError.None);
+            if (view is not null && isKnown && !isRefused
+                && SettingRequests.ObjectionToName(view, resource.Owner, resource.Name) is { Reason: not null } wrong)
+            {
+                (objection, found) = (wrong, null);
+            }
+
             objection.Write(call, to);
             to.Int8((sbyte)resource.Owner);
             to.String(resource.Name);
             IEnumerable<Setting> settings = found?.All.Values ?? [];
+            if (resource.Name.Length == 0)
+            {
+                // Tools show all of this answer as the cluster-wide values that an operator has set.
+                settings = settings.Where(setting => found!.Value.Set.ContainsKey(setting.Name));
+            }
+
             to.List([.. settings.Where(setting => resource.Keys is not { Count: > 0 } keys || keys.Contains(setting.Name))], (each, setting) =>
                 Write(call, each, resource.Owner, setting, found!.Value.Set.GetValueOrDefault(setting.Name), wantsSynonyms, wantsMeaning));
         });

@@ -9,12 +9,11 @@ namespace Quorate.FrontDoors.Kafka.Apis;
 /// <summary>Tells tools who is in a group, and what each has.</summary>
 internal static class DescribeGroupsApi
 {
-    private const int NotAsked = int.MinValue; // What the user may do, for clients that want to know.
-
     /// <summary>Serves it.</summary>
     public static async ValueTask ServeAsync(KafkaCall call)
     {
         List<string> names = call.Request.List(static from => from.String());
+        bool wantsOperations = call.Version >= 3 && call.Request.Bool();
         using IReadView? view = await call.Session.Keyspace.ReadAsync(ReadLevel.Linearizable, call.Session.Gone).ConfigureAwait(false);
         if (call.Version >= 1) { call.Answer.Int32(0); }
         call.Answer.List(names, (to, name) =>
@@ -24,7 +23,7 @@ internal static class DescribeGroupsApi
             bool isStable = group?.Phase == GroupPhase.Stable;
             call.WriteError(view is null ? StreamError.CoordinatorNotAvailable : isRefused ? StreamError.GroupAuthorizationFailed : StreamError.None);
             to.String(name);
-            to.String(PhaseOf(group));
+            to.String(view is null || isRefused ? "" : PhaseOf(group));
             to.String(group?.ProtocolType ?? "");
             to.String(isStable ? group!.Protocol : "");
             to.List(group is null ? [] : GroupQueries.Members(view!, group.Number), (_, member) =>
@@ -36,7 +35,9 @@ internal static class DescribeGroupsApi
                 to.Blob(isStable ? member.Facts.MetadataFor(group!.Protocol).Span : []);
                 to.Blob(isStable ? member.Assignment : []);
             });
-            if (call.Version >= 3) { to.Int32(NotAsked); }
+            if (call.Version < 3) { return; }
+            to.Int32(wantsOperations && view is not null && !isRefused
+                ? AuthorizedOperations.OfGroup(call, view, name) : AuthorizedOperations.Omitted);
         });
     }
 

@@ -19,6 +19,7 @@ internal static class DescribeLogDirsApi
         List<(string Name, List<(int Number, long Bytes)> Partitions)> topics = view is null || error != StreamError.None ? []
             : asked is null ? [.. StreamQueries.AllTopics(view).Select(topic => (topic.Name, Sizes(view, topic.Topic, Enumerable.Range(0, topic.Topic.Partitions.Length))))]
             : [.. asked.Select(topic => (topic.Topic, StreamQueries.FindTopic(view, topic.Topic) is { } found ? Sizes(view, found, topic.Partitions) : []))];
+        topics.RemoveAll(static topic => topic.Partitions.Count == 0);
         call.Answer.Int32(0);
         call.Answer.Count(1);
         call.WriteError(error);

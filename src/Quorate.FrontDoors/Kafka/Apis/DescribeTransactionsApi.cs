@@ -26,7 +26,10 @@ internal static class DescribeTransactionsApi
             to.Int64(found is { State: TransactionState.Ongoing } ? found.BegunTime : -1);
             to.Int64(found?.Producer ?? -1);
             to.Int16(found?.Epoch ?? -1);
-            to.List(found?.Partitions.GroupBy(static partition => partition.Topic).ToArray() ?? [], static (each, topic) =>
+            IGrouping<string, TransactionPartition>[]? topics = found?.Partitions
+                .GroupBy(static partition => partition.Topic)
+                .Where(topic => call.May(view!, AclResource.Topic, topic.Key)).ToArray();
+            to.List(topics ?? [], static (each, topic) =>
             {
                 each.String(topic.Key);
                 each.List(topic.ToArray(), static (place, partition) => place.Int32(partition.Place));

@@ -25,19 +25,23 @@ internal static class FetchApi
         int leastBytes = request.Int32();
         int mostBytes = Math.Clamp(request.Int32(), 0, MostBytes);
         bool isCommitted = request.Int8() == 1;
-        if (call.Version >= 7)
+        if (call.Version >= 7 && ContinuesSession(request))
         {
-            request.Int32();
-            request.Int32();
+            // Such a request names only the partitions that changed, so an answer to it would leave out the others.
+            call.Answer.Int32(0);
+            call.WriteError(StreamError.FetchSessionIdNotFound);
+            call.Answer.Int32(0);
+            call.Answer.Count(0);
+            return;
         }
 
         List<FetchedTopic> topics = request.List(from => new FetchedTopic(call.About(AclResource.Topic, from.String()), from.List(part =>
         {
             int number = part.Int32();
-            if (call.Version >= 9) { part.Int32(); }
+            int leaderEpoch = call.Version >= 9 ? part.Int32() : -1;
             long offset = part.Int64();
             if (call.Version >= 5) { part.Int64(); }
-            return new FetchedPartition(number, offset, part.Int32());
+            return new FetchedPartition(number, offset, part.Int32(), leaderEpoch);
         })));
 
         int begin = call.Answer.Bytes.Length;
@@ -69,6 +73,12 @@ internal static class FetchApi
         }
     }
 
+    private static bool ContinuesSession(WireReader request)
+    {
+        request.Int32(); // The session's id.
+        return request.Int32() is not (0 or -1); // These epochs mark a full request.
+    }
+
     private static (bool IsEnough, bool IsBehind) Write(
         KafkaCall call, List<FetchedTopic> topics, bool isCommitted, TopicViews? views, ReadLevel level, int leastBytes, int mostBytes, List<Arrivals.Place> waitsFor)
     {
@@ -96,6 +106,7 @@ internal static class FetchApi
                 StreamError error = views is null ? StreamError.NotLeaderOrFollower
                     : isRefused ? StreamError.TopicAuthorizationFailed
                     : !isThere ? StreamError.UnknownTopicOrPartition
+                    : wanted.LeaderEpoch > 0 ? StreamError.UnknownLeaderEpoch
                     : level == ReadLevel.Linearizable && (wanted.Offset < extent.Start || wanted.Offset > extent.Next) ? StreamError.OffsetOutOfRange
                     : StreamError.None;
                 hasErrors |= error != StreamError.None;
@@ -117,10 +128,10 @@ internal static class FetchApi
                 if (copied > 0 && isCommitted) { AbortedList.Insert(answer, aborted, topic, wanted.Number, wanted.Offset, place + 4); }
             });
         });
-        return (hasErrors || total >= Math.Max(1, leastBytes) || topics.Count == 0, isBehind);
+        return (hasErrors || total >= leastBytes || topics.Count == 0, isBehind);
     }
 
     private sealed record FetchedTopic(string Topic, List<FetchedPartition> Partitions);
 
-    private readonly record struct FetchedPartition(int Number, long Offset, int MostBytes);
+    private readonly record struct FetchedPartition(int Number, long Offset, int MostBytes, int LeaderEpoch);
 }

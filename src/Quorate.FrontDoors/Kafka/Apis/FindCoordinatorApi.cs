@@ -25,6 +25,7 @@ internal static class FindCoordinatorApi
         StreamError error = kind is < 0 or > OfTransactions ? StreamError.InvalidRequest
             : view is not null && !call.May(view, resource, name) ? AccessBook.RefusalOf(resource)
             : number < 0 ? StreamError.CoordinatorNotAvailable : StreamError.None;
+        if (error != StreamError.None) { (number, place) = (-1, new BrokerPlace("", -1)); }
         WireWriter answer = call.Answer;
         if (call.Version >= 1) { answer.Int32(0); }
         call.WriteError(error);

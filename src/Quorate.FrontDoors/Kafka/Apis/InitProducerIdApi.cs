@@ -18,7 +18,9 @@ internal static class InitProducerIdApi
         if (id is not null) { call.About(AclResource.TransactionalId, id); }
         int patience = request.Int32();
         (long Producer, short Epoch) asker = call.Version >= 3 ? (request.Int64(), request.Int16()) : (-1, -1);
-        (StreamError error, long producer, short epoch) = id is null ? await NewAsync(call).ConfigureAwait(false)
+        (StreamError error, long producer, short epoch) =
+            asker.Producer == -1 != (asker.Epoch == -1) ? (StreamError.InvalidRequest, -1, -1)
+            : id is null ? await NewAsync(call).ConfigureAwait(false)
             : patience is <= 0 or > TakeTransactionalId.MostPatience ? (StreamError.InvalidTransactionTimeout, -1, -1)
             : await TakeAsync(call, id, patience, asker).ConfigureAwait(false);
         call.Answer.Int32(0);

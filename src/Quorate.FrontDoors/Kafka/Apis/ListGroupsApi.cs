@@ -6,7 +6,7 @@ using Quorate.StateMachines.Streams.Groups;
 
 namespace Quorate.FrontDoors.Kafka.Apis;
 
-/// <summary>Names all groups.</summary>
+/// <summary>Names all groups, at their coordinator.</summary>
 internal static class ListGroupsApi
 {
     /// <summary>Serves it.</summary>
@@ -14,8 +14,15 @@ internal static class ListGroupsApi
     {
         using IReadView? view = await call.Session.Keyspace.ReadAsync(ReadLevel.Linearizable, call.Session.Gone).ConfigureAwait(false);
         if (call.Version >= 1) { call.Answer.Int32(0); }
-        call.WriteError(view is null ? StreamError.CoordinatorNotAvailable : StreamError.None);
-        call.Answer.List(view is null ? [] : GroupQueries.All(view).FindAll(group => call.May(view, AclResource.Group, group.Name)), static (to, group) =>
+        (StreamError error, bool isListed) = Listings.Decide(call, view);
+        call.WriteError(error);
+        List<(string Name, GroupState State)> groups = isListed ? GroupQueries.All(view!) : [];
+        if (isListed && !call.May(view!, AclResource.Cluster, Acl.Cluster))
+        {
+            groups.RemoveAll(group => !call.May(view!, AclResource.Group, group.Name));
+        }
+
+        call.Answer.List(groups, static (to, group) =>
         {
             to.String(group.Name);
             to.String(group.State.ProtocolType);

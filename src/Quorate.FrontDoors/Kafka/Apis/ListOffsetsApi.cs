@@ -19,12 +19,11 @@ internal static class ListOffsetsApi
         WireReader request = call.Request;
         request.Int32(); // A replica's number.
         bool isCommitted = call.Version >= 2 && request.Int8() == 1;
-        List<(string Topic, List<(int Number, long Time)> Partitions)> topics = request.List(from => (call.About(AclResource.Topic, from.String()), from.List(part =>
-        {
-            int number = part.Int32();
-            if (call.Version >= 4) { part.Int32(); }
-            return (number, part.Int64());
-        })));
+        List<(string Topic, List<(int Number, int Epoch, long Time)> Partitions)> topics =
+            request.List(from => (call.About(AclResource.Topic, from.String()),
+                from.List(part => (part.Int32(), call.Version >= 4 ? part.Int32() : -1, part.Int64()))));
+        HashSet<(string, int)> repeated = Repeated.Among(
+            topics.SelectMany(static asked => asked.Partitions.Select(partition => (asked.Topic, partition.Number))));
         using TopicViews? views = await TopicViews.OpenAsync(call.Session, topics.Select(static asked => asked.Topic), ReadLevel.Linearizable).ConfigureAwait(false);
         if (call.Version >= 2) { call.Answer.Int32(0); }
         call.Answer.List(topics, (to, asked) =>
@@ -35,12 +34,19 @@ internal static class ListOffsetsApi
             to.List(asked.Partitions, (each, partition) =>
             {
                 bool isThere = topic is not null && partition.Number >= 0 && partition.Number < topic.Partitions;
-                (long time, long offset) = isThere ? Find(topic!, partition.Number, partition.Time, isCommitted) : (-1, -1);
+                StreamError error = views is null ? StreamError.NotLeaderOrFollower
+                    : isRefused ? StreamError.TopicAuthorizationFailed
+                    : repeated.Contains((asked.Topic, partition.Number)) ? StreamError.InvalidRequest
+                    : partition.Time < Beginning ? StreamError.UnsupportedVersion // Special values of later versions.
+                    : !isThere ? StreamError.UnknownTopicOrPartition
+                    : partition.Epoch > 0 ? StreamError.UnknownLeaderEpoch : StreamError.None;
+                (long time, long offset) = error == StreamError.None
+                    ? Find(topic!, partition.Number, partition.Time, isCommitted) : (-1, -1);
                 each.Int32(partition.Number);
-                call.WriteError(views is null ? StreamError.NotLeaderOrFollower : isRefused ? StreamError.TopicAuthorizationFailed : isThere ? StreamError.None : StreamError.UnknownTopicOrPartition);
+                call.WriteError(error);
                 each.Int64(time);
                 each.Int64(offset);
-                if (call.Version >= 4) { each.Int32(0); }
+                if (call.Version >= 4) { each.Int32(offset < 0 ? -1 : 0); }
             });
         });
     }

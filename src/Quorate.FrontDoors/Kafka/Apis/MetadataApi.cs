@@ -11,8 +11,6 @@ namespace Quorate.FrontDoors.Kafka.Apis;
 /// <summary>Tells clients which nodes and topics there are. The node that leads the group is named as leader of all partitions, as it is quickest there; but any node serves.</summary>
 internal static class MetadataApi
 {
-    private const int NotAsked = int.MinValue; // What the user may do, for clients that want to know.
-
     /// <summary>Serves it.</summary>
     public static async ValueTask ServeAsync(KafkaCall call)
     {
@@ -20,14 +18,22 @@ internal static class MetadataApi
         List<string>? names = request.NullableList(static from => from.String())?.Distinct().ToList();
         if (call.Version == 0 && names is { Count: 0 }) { names = null; }
         bool makes = call.Version < 4 || request.Bool();
+        bool wantsClusterOperations = call.Version >= 8 && request.Bool();
+        bool wantsTopicOperations = call.Version >= 8 && request.Bool();
         KafkaKeyspace keyspace = call.Session.Keyspace;
-        using IReadView? view = await ReadAsync(call, names, makes, call.Session.Gone).ConfigureAwait(false);
+        var notMade = new Dictionary<string, StreamError>();
+        using IReadView? view = await ReadAsync(call, names, makes, notMade, call.Session.Gone).ConfigureAwait(false);
         BrokerList brokers = BrokerList.Of(view, keyspace, call.Session.Listener);
-        Write(call, view, names, brokers);
+        Write(call, view, names, brokers, notMade, wantsTopicOperations);
+        if (call.Version < 8) { return; }
+        call.Answer.Int32(wantsClusterOperations && view is not null
+            ? AuthorizedOperations.OfCluster(call, view) : AuthorizedOperations.Omitted);
     }
 
     // A topic that this node does not know yet may be there; one that is not is made if the client wants it.
-    private static async ValueTask<IReadView?> ReadAsync(KafkaCall call, List<string>? names, bool makes, CancellationToken stop)
+    private static async ValueTask<IReadView?> ReadAsync(
+        KafkaCall call, List<string>? names, bool makes, Dictionary<string, StreamError> notMade,
+        CancellationToken stop)
     {
         KafkaKeyspace keyspace = call.Session.Keyspace;
         IReadView? view = await keyspace.ReadAsync(ReadLevel.Local, stop).ConfigureAwait(false);
@@ -41,9 +47,13 @@ internal static class MetadataApi
             if (missing.Length == 0) { return view; }
             foreach (string name in missing)
             {
-                var command = new ByteWriter();
-                CreateTopic.Write(command, name, partitions: 0, ImmutableSortedDictionary<string, string>.Empty);
-                await keyspace.ProposeAsync(command.WrittenMemory, stop).ConfigureAwait(false);
+                if (!call.May(view, AclResource.Topic, name)) { continue; }
+                Objection objection = await Administration.ChangeAsync(call, to => CreateTopic.Write(
+                    to, name, partitions: 0, ImmutableSortedDictionary<string, string>.Empty)).ConfigureAwait(false);
+
+                // After any other failure the client asks again, as it does while Kafka creates a topic.
+                notMade[name] = objection.Error is StreamError.TopicAuthorizationFailed or StreamError.PolicyViolation
+                    ? objection.Error : StreamError.LeaderNotAvailable;
             }
         }
     }
@@ -52,7 +62,9 @@ internal static class MetadataApi
     private static int PartitionsOf(IReadView view, KafkaKeyspace keyspace, string name) =>
         StreamQueries.FindTopic(view, name)?.Partitions.Length ?? (keyspace.Changes.Find(name) is null ? 0 : 1);
 
-    private static void Write(KafkaCall call, IReadView? view, List<string>? names, BrokerList brokers)
+    private static void Write(
+        KafkaCall call, IReadView? view, List<string>? names, BrokerList brokers,
+        Dictionary<string, StreamError> notMade, bool wantsOperations)
     {
         WireWriter answer = call.Answer;
         if (call.Version >= 3) { answer.Int32(0); }
@@ -76,6 +88,7 @@ internal static class MetadataApi
             call.WriteError(view is null ? StreamError.LeaderNotAvailable
                 : IsRefused(topic.Name) ? StreamError.TopicAuthorizationFailed
                 : topic.Partitions > 0 ? StreamError.None
+                : notMade.TryGetValue(topic.Name, out StreamError failure) ? failure
                 : TopicNames.IsLegal(topic.Name) ? StreamError.UnknownTopicOrPartition : StreamError.InvalidTopic);
             to.String(topic.Name);
             if (call.Version >= 1) { to.Bool(false); }
@@ -86,13 +99,14 @@ internal static class MetadataApi
                 to.Int32(i);
                 to.Int32(brokers.Leader);
                 if (call.Version >= 7) { to.Int32(-1); }
-                to.List(brokers.All, static (each, broker) => each.Int32(broker.Number));
-                to.List(brokers.All, static (each, broker) => each.Int32(broker.Number));
-                if (call.Version >= 5) { to.Count(0); }
+                to.List(brokers.Replicas, static (each, number) => each.Int32(number));
+                to.List(brokers.InSync, static (each, number) => each.Int32(number));
+                if (call.Version >= 5) { to.List(brokers.Offline, static (each, number) => each.Int32(number)); }
             }
 
-            if (call.Version >= 8) { to.Int32(NotAsked); }
+            if (call.Version < 8) { return; }
+            to.Int32(wantsOperations && view is not null && !IsRefused(topic.Name)
+                ? AuthorizedOperations.OfTopic(call, view, topic.Name) : AuthorizedOperations.Omitted);
         });
-        if (call.Version >= 8) { answer.Int32(NotAsked); }
     }
 }

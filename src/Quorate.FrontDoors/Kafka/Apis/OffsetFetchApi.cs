@@ -28,6 +28,7 @@ internal static class OffsetFetchApi
         IEnumerable<(string Topic, int Partition, GroupOffset? Offset)> found = asked is not null
             ? asked.SelectMany(topic => topic.Partitions.Select(part => (topic.Topic, part, group is null ? null : GroupQueries.FindOffset(view!, group.Number, topic.Topic, part))))
             : group is null ? [] : GroupQueries.Offsets(view!, group.Number).Where(each => call.May(view!, AclResource.Topic, each.Topic))
+                .Where(static each => each.Offset is not { Offset: -1, Metadata: "" }) // Staged, but not committed.
                 .Select(static each => (each.Topic, each.Partition, (GroupOffset?)each.Offset));
 
         WireWriter answer = call.Answer;

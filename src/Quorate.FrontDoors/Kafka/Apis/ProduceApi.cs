@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Quorate.Core;
+using Quorate.FrontDoors.Kafka.Batches;
 using Quorate.FrontDoors.Kafka.Wire;
 using Quorate.Node;
 using Quorate.StateMachines.Streams;
@@ -29,15 +30,17 @@ internal static class ProduceApi
             return;
         }
 
-        request.NullableString(); // A transaction's id.
+        var validator = new BatchValidator(call.Version, hasTransactionalId: request.RawString() is not null);
         short acks = request.Int16();
         request.Int32(); // The client's patience.
         call.HasAnswer = acks != 0;
         var appends = new List<Appending>();
         int topics = request.Count();
         call.Answer.Count(topics);
-        for (; topics > 0; topics--) { ReadTopic(call, acks, appends); }
+        for (; topics > 0; topics--) { ReadTopic(call, acks, validator, appends); }
         call.Answer.Int32(0);
+
+        RecordErrors? recordErrors = null;
 
         // All are on their way before the first is waited for.
         foreach (Appending append in appends) { append.Proposal = call.Session.ProposeAsync(append.Buffers); }
@@ -46,15 +49,22 @@ internal static class ProduceApi
             (StreamError error, RequestTimes? times) = await append.Proposal.ConfigureAwait(false);
             call.Times = times ?? call.Times;
             Answer(call, append, error, append.Buffers.Reply.Written);
+            if (error == StreamError.None && RecordErrors.AreWanted(call))
+            {
+                await (recordErrors ??= new(call)).FindAsync(append.Buffers, append.Places).ConfigureAwait(false);
+            }
+
             Appending.GiveBack(append);
         }
+
+        recordErrors?.Write();
 
         // There is no other way to tell a client that wants no answers.
         if (!call.HasAnswer && call.Outcome != Metrics.CallOutcome.Ok) { call.EndsConnection = true; }
     }
 
     // The answer is written at once, since the request is gone later; what became of each batch comes into its place.
-    private static void ReadTopic(KafkaCall call, short acks, List<Appending> appends)
+    private static void ReadTopic(KafkaCall call, short acks, BatchValidator validator, List<Appending> appends)
     {
         (WireReader request, WireWriter answer) = (call.Request, call.Answer);
         ReadOnlySpan<byte> topic = (request.RawString() ?? default).Span;
@@ -65,10 +75,12 @@ internal static class ProduceApi
         for (; partitions > 0; partitions--)
         {
             int partition = request.Int32();
-            ReadOnlySpan<byte> batch = (request.Bytes() ?? default).Span;
-            BatchHeader header = default;
-            StreamError error = acks is < -1 or > 1 ? StreamError.InvalidRequiredAcks : partition < 0 ? StreamError.UnknownTopicOrPartition : BatchHeader.Check(batch, out header);
-            if (error == StreamError.None) { error = PackedRecords.Check(call.Session.Keyspace, topic, header, batch); }
+            ReadOnlyMemory<byte> sent = request.Bytes() ?? default;
+            ValidatedBatch validated = acks is < -1 or > 1 ? new(StreamError.InvalidRequiredAcks)
+                : partition < 0 ? new(StreamError.UnknownTopicOrPartition)
+                : validator.Validate(sent).ForLevelOf(call.Session.Keyspace, topic);
+            ReadOnlySpan<byte> batch = validated.Bytes;
+            StreamError error = validated.Error;
             answer.Int32(partition);
             int place = answer.Bytes.Length;
             call.WriteError(error);
@@ -78,12 +90,12 @@ internal static class ProduceApi
             if (call.Version >= 8)
             {
                 answer.Count(0);
-                answer.String(null);
+                answer.String(validated.Reason);
             }
 
             if (error != StreamError.None) { continue; }
             if (appends.Count == 0 || appends[^1].Buffers.Command.Length + batch.Length > MostCommandBytes) { appends.Add(Appending.Begin()); }
-            Produce.Add(appends[^1].Buffers.Command, topic, partition, batch);
+            Produce.Add(appends[^1].Buffers.Command, topic, partition, batch, validated.Summary);
             appends[^1].Places.Add(place);
         }
     }
@@ -108,6 +120,7 @@ internal static class ProduceApi
     {
         (WireReader request, WireWriter answer) = (call.Request, call.Answer);
         call.HasAnswer = request.Int16() != 0;
+        call.EndsConnection = !call.HasAnswer;
         request.Int32();
         List<(string Topic, List<int> Partitions)> topics = request.List(static from => (from.String(), from.List(static part =>
         {

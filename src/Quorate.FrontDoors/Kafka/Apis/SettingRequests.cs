@@ -30,6 +30,19 @@ internal static class SettingRequests
         : value is null ? $"{name} needs a value."
         : setting.Objection(value);
 
+    /// <summary>Refuses an illegal topic name, or the id of no broker. An empty id means all brokers.</summary>
+    public static Objection ObjectionToName(IStoreReader view, SettingOwner owner, string name)
+    {
+        if (owner == SettingOwner.Topic)
+        {
+            return TopicNames.IsLegal(name) ? default : Objection.Of(StreamError.InvalidTopic);
+        }
+
+        bool isKnown = name.Length == 0
+            || (Setting.TryNumber(name, out long id) && StreamQueries.Brokers(view).Any(broker => broker.Number == id));
+        return isKnown ? default : new(StreamError.InvalidRequest, "There is no broker with this id.");
+    }
+
     /// <summary>What was set of a topic or of the brokers, and what there is to set; null if there is no such topic.</summary>
     public static (ImmutableSortedDictionary<string, Setting> All, ImmutableSortedDictionary<string, string> Set)? Find(IStoreReader view, KafkaKeyspace keyspace, SettingOwner owner, string name)
     {

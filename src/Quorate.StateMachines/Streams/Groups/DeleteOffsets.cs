@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.StateMachines.Streams.Access;
 
 namespace Quorate.StateMachines.Streams.Groups;
 
@@ -33,6 +34,13 @@ public static class DeleteOffsets
         {
             string topic = command.Text();
             int partition = (int)command.VarInt();
+            StreamError refusal = state.Access.Judge(AclOperation.Read, AclResource.Topic, topic);
+            if (refusal != StreamError.None && state.Level >= FeatureLevel.KafkaValidation)
+            {
+                reply.U16((ushort)refusal);
+                continue;
+            }
+
             bool isRead = group!.Members.Any() && read!.Contains(topic);
             reply.U16((ushort)(isRead ? StreamError.GroupSubscribedToTopic : OffsetBook.Delete(state, group, topic, partition)));
         }

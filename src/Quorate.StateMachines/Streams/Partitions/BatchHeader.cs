@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Quorate.Core;
+using Quorate.StateMachines.Streams.Records;
 
 namespace Quorate.StateMachines.Streams.Partitions;
 
@@ -26,6 +27,9 @@ public readonly record struct BatchHeader(
     public const int CheckedFrom = 21;
 
     private const int LengthEnd = 12; // The length is that of what follows it.
+
+    /// <summary>How its records are compressed.</summary>
+    public CompressionCodec Codec => (CompressionCodec)(Attributes & BatchAttributes.Codec);
 
     /// <summary>The producer's number of its last record.</summary>
     public int LastSequence => unchecked((int)(((uint)FirstSequence + (uint)LastDelta) & int.MaxValue));
@@ -69,7 +73,7 @@ public readonly record struct BatchHeader(
         BinaryPrimitives.WriteUInt32BigEndian(batch[17..], Crc32C.Compute(batch[CheckedFrom..]));
     }
 
-    /// <summary>What is wrong with a batch that a client has sent: src: LogValidator. The server trusts nothing else of it.</summary>
+    /// <summary>What is wrong with the header or the checksum of a batch that a client has sent.</summary>
     public static StreamError Check(ReadOnlySpan<byte> batch, out BatchHeader header)
     {
         if (!TryRead(batch, out header)) { return StreamError.CorruptMessage; }

@@ -9,11 +9,14 @@ namespace Quorate.StateMachines.Streams.Partitions;
 /// <summary>
 /// Appends batches, at most one to a partition. Each: topic bytes | partition varuint | batch bytes, until the end. Reply, for each: error u16 | first offset varint | start of
 /// the partition varint | time of the append varint. What is refused of one touches no other.
+/// If bit 32 of the partition is set, a summary follows it: earliest time varint | has all keys bool.
 /// </summary>
 public static class Produce
 {
     /// <summary>First byte of the command.</summary>
     internal const byte Number = 0x10;
+
+    private const ulong HasSummary = 1UL << 32;
 
     /// <summary>Begins the command.</summary>
     public static void Begin(ByteWriter to) => to.U8(Number);
@@ -23,11 +26,28 @@ public static class Produce
     /// <param name="topic">Its name, in UTF-8.</param>
     /// <param name="partition">Its place in the topic, from 0.</param>
     /// <param name="batch">One that <see cref="BatchHeader.Check"/> has found good.</param>
-    public static void Add(ByteWriter to, ReadOnlySpan<byte> topic, int partition, ReadOnlySpan<byte> batch)
+    /// <param name="summary">Of its records. Must be null below <see cref="FeatureLevel.KafkaValidation"/>.</param>
+    public static void Add(
+        ByteWriter to, ReadOnlySpan<byte> topic, int partition, ReadOnlySpan<byte> batch, BatchSummary? summary = null)
     {
         to.Bytes(topic);
-        to.VarUInt((ulong)partition);
+        to.VarUInt((uint)partition | (summary is null ? 0 : HasSummary));
+        if (summary is { } known)
+        {
+            to.VarInt(known.EarliestTime);
+            to.Bool(known.HasAllKeys);
+        }
+
         to.Bytes(batch);
+    }
+
+    /// <summary>Reads the next batch of a command.</summary>
+    public static ProducedBatch ReadBatch(scoped ref ByteReader command)
+    {
+        ReadOnlySpan<byte> topic = command.Bytes();
+        ulong partition = command.VarUInt();
+        BatchSummary? summary = (partition & HasSummary) == 0 ? null : new(command.VarInt(), command.Bool());
+        return new() { Topic = topic, Partition = partition & ~HasSummary, Summary = summary, Bytes = command.Bytes() };
     }
 
     /// <summary>Reads what became of the next batch.</summary>
@@ -37,9 +57,9 @@ public static class Produce
     {
         while (command.Remaining > 0)
         {
-            ReadOnlySpan<byte> name = command.Bytes();
-            ulong place = command.VarUInt();
-            ReadOnlySpan<byte> batch = command.Bytes();
+            ProducedBatch batch = ReadBatch(ref command);
+            ReadOnlySpan<byte> name = batch.Topic;
+            ulong place = batch.Partition;
             Topic? topic = command.Failed ? null : state.Topics.Find(state.Store, name);
             StreamError refusal = state.Access.Judge(AclOperation.Write, AclResource.Topic, name);
             AppendResult result = refusal != StreamError.None ? new(refusal, -1, -1)
@@ -52,8 +72,9 @@ public static class Produce
         }
     }
 
-    private static AppendResult Append(StreamState state, Topic topic, Partition partition, ReadOnlySpan<byte> batch)
+    private static AppendResult Append(StreamState state, Topic topic, Partition partition, in ProducedBatch produced)
     {
+        ReadOnlySpan<byte> batch = produced.Bytes;
         PartitionExtent extent = partition.Extent;
         if (!BatchHeader.TryRead(batch, out BatchHeader header)) { return new(StreamError.CorruptMessage, -1, extent.Start); }
         ProducerState? producer = null;
@@ -66,7 +87,7 @@ public static class Produce
         }
 
         if (state.IsFull) { return new(StreamError.StorageError, -1, extent.Start); }
-        StreamError objection = Objection(state, topic.Rules, header, batch);
+        StreamError objection = Objection(state, topic.Rules, header, batch, produced.Summary);
         if (objection != StreamError.None) { return new(objection, -1, extent.Start); }
         long first = extent.Next;
         long last = first + header.LastDelta;
@@ -92,9 +113,18 @@ public static class Produce
     }
 
     // What a topic's settings have against a batch. Records that are compressed are looked at before the log: replicas must not depend on a codec.
-    private static StreamError Objection(StreamState state, TopicRules rules, in BatchHeader header, ReadOnlySpan<byte> batch)
+    private static StreamError Objection(
+        StreamState state, TopicRules rules, in BatchHeader header, ReadOnlySpan<byte> batch, BatchSummary? summary)
     {
         if (batch.Length > rules.MostBatchBytes) { return StreamError.MessageTooLarge; }
+        if (summary is { } known)
+        {
+            bool isInTime = rules.AllowsTime(known.EarliestTime, state.Time)
+                && rules.AllowsTime(header.GreatestTime, state.Time);
+            return !isInTime ? StreamError.InvalidTimestamp
+                : rules.Compacts && !known.HasAllKeys ? StreamError.InvalidRecord : StreamError.None;
+        }
+
         if (!rules.UsesAppendTime && (Math.Max(0, header.GreatestTime) - state.Time > rules.MostAhead || state.Time - Math.Max(0, header.FirstTime) > rules.MostBehind))
         {
             return StreamError.InvalidTimestamp;

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.IO.Compression;
+using System.Runtime.InteropServices;
 using K4os.Compression.LZ4.Streams;
 using Quorate.Core;
 using Quorate.StateMachines.Streams.Partitions;
@@ -18,6 +19,7 @@ public static class RecordCodec
     public const int MostBytes = 64 * 1024 * 1024;
 
     private const int PieceBytes = 64 * 1024;
+    private const int MaxSnappyRatio = 32; // The densest element of a block makes 64 bytes of 3.
 
     // What Java's snappy puts in front: its name, its version and the first one that reads it. Blocks follow, each behind its length.
     private static ReadOnlySpan<byte> SnappyHeader => [0x82, (byte)'S', (byte)'N', (byte)'A', (byte)'P', (byte)'P', (byte)'Y', 0, 0, 0, 0, 1, 0, 0, 0, 1];
@@ -31,14 +33,30 @@ public static class RecordCodec
     {
         records = batch[BatchHeader.Bytes..header.Length];
         if ((header.Attributes & BatchAttributes.Codec) == 0) { return true; }
+        var unpacked = new ByteWriter();
+        if (Unpack(header.Codec, records.ToArray(), unpacked, MostBytes) != StreamError.None) { return false; }
+        records = unpacked.Written;
+        return true;
+    }
+
+    /// <summary>Decompresses records.</summary>
+    /// <param name="codec">How they are compressed.</param>
+    /// <param name="packed">What follows the header of the batch.</param>
+    /// <param name="to">An empty writer, which receives them.</param>
+    /// <param name="limit">The maximum number of bytes to write.</param>
+    /// <returns>MessageTooLarge if they exceed the limit, InvalidRecord if they cannot be read, or None.</returns>
+    public static StreamError Unpack(CompressionCodec codec, ReadOnlyMemory<byte> packed, ByteWriter to, int limit)
+    {
         try
         {
-            records = Unpack(header.Attributes & BatchAttributes.Codec, records.ToArray());
-            return true;
+            bool fits = codec == CompressionCodec.Snappy
+                ? UnpackSnappy(packed.Span, to, limit)
+                : UnpackStream(codec, packed, to, limit);
+            return fits ? StreamError.None : StreamError.MessageTooLarge;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            return false; // Each library has exceptions of its own for what is not in its format.
+            return StreamError.InvalidRecord; // Each library has exceptions of its own for what is not in its format.
         }
     }
 
@@ -69,43 +87,48 @@ public static class RecordCodec
         }
     }
 
-    private static byte[] Unpack(BatchAttributes codec, byte[] packed)
+    private static bool UnpackStream(CompressionCodec codec, ReadOnlyMemory<byte> packed, ByteWriter to, int limit)
     {
-        if ((int)codec == 2) { return UnpackSnappy(packed); }
-        using var source = new MemoryStream(packed);
-        using Stream unpacked = (int)codec switch
+        if (!MemoryMarshal.TryGetArray(packed, out ArraySegment<byte> bytes)) { bytes = packed.ToArray(); }
+        using var source = new MemoryStream(bytes.Array!, bytes.Offset, bytes.Count, writable: false);
+        using Stream unpacked = codec switch
         {
-            1 => new GZipStream(source, CompressionMode.Decompress),
-            3 => LZ4Stream.Decode(source),
-            4 => new DecompressionStream(source),
+            CompressionCodec.Gzip => new GZipStream(source, CompressionMode.Decompress),
+            CompressionCodec.Lz4 => LZ4Stream.Decode(source),
+            CompressionCodec.Zstd => new DecompressionStream(source),
             _ => throw new InvalidDataException($"no codec {codec}"),
         };
-        var records = new ByteWriter(packed.Length * 4);
-        while (true)
+        while (to.Length < limit)
         {
-            int read = unpacked.Read(records.GetSpan(PieceBytes)[..PieceBytes]);
-            if (read == 0) { return records.ToArray(); }
-            records.Advance(read);
-            if (records.Length > MostBytes) { throw new InvalidDataException("too large"); }
+            Span<byte> room = to.GetSpan(1);
+            int read = unpacked.Read(room[..Math.Min(room.Length, limit - to.Length)]);
+            if (read == 0) { return true; }
+            to.Advance(read);
         }
+
+        return unpacked.ReadByte() < 0;
     }
 
     // Of Java clients with their header; other clients write one block without any.
-    private static byte[] UnpackSnappy(ReadOnlySpan<byte> packed)
+    private static bool UnpackSnappy(ReadOnlySpan<byte> packed, ByteWriter to, int limit)
     {
-        if (!packed.StartsWith(SnappyHeader[..8])) { return UnpackBlock(packed); }
-        var records = new ByteWriter(packed.Length * 4);
+        if (!packed.StartsWith(SnappyHeader[..8])) { return UnpackBlock(packed, to, limit); }
         for (packed = packed[SnappyHeader.Length..]; packed.Length > 0;)
         {
             int length = BinaryPrimitives.ReadInt32BigEndian(packed);
-            records.Raw(UnpackBlock(packed.Slice(4, length)));
-            if (records.Length > MostBytes) { throw new InvalidDataException("too large"); }
+            if (!UnpackBlock(packed.Slice(4, length), to, limit)) { return false; }
             packed = packed[(4 + length)..];
         }
 
-        return records.ToArray();
+        return true;
     }
 
-    private static byte[] UnpackBlock(ReadOnlySpan<byte> block) =>
-        Snappy.GetUncompressedLength(block) <= MostBytes ? Snappy.DecompressToArray(block) : throw new InvalidDataException("too large");
+    private static bool UnpackBlock(ReadOnlySpan<byte> block, ByteWriter to, int limit)
+    {
+        int length = Snappy.GetUncompressedLength(block);
+        if (length < 0 || length / MaxSnappyRatio > block.Length) { throw new InvalidDataException("wrong length"); }
+        if (length > limit - to.Length) { return false; }
+        if (Snappy.Decompress(block, to.Reserve(length)) != length) { throw new InvalidDataException("cut off"); }
+        return true;
+    }
 }

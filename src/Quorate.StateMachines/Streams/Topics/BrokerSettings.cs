@@ -23,7 +23,8 @@ public static class BrokerSettings
     {
         new(MakesTopics, SettingType.Boolean, "true", "A topic is made when a client first asks for it."),
         new(DeletesTopics, SettingType.Boolean, "true", "Topics can be deleted."),
-        new(Partitions, SettingType.Int, "1", "Partitions of a topic whose maker does not say how many.") { Least = 1 },
+        new(Partitions, SettingType.Int, "1", "Partitions of a topic whose maker does not say how many.")
+            { Least = 1, Maximum = CreateTopic.MostPartitions },
         new(Copies, SettingType.Int, "1", "Each member has a copy of all topics.") { IsFixed = true },
         new("log.cleanup.policy", SettingType.List, "delete", "Set it of topics.") { IsFixed = true },
         new("log.retention.bytes", SettingType.Long, "-1", "Set retention.bytes of topics.") { IsFixed = true },

@@ -13,7 +13,13 @@ public sealed record Setting(string Name, SettingType Type, string Default, stri
     /// <summary>Least value of a number.</summary>
     public long Least { get; init; } = long.MinValue;
 
-    /// <summary>The words that a string or the elements of a list may be.</summary>
+    /// <summary>The maximum value of a 32-bit number.</summary>
+    public int Maximum { get; init; } = int.MaxValue;
+
+    /// <summary>False if the value is only stored and reported, because tools expect the setting to exist.</summary>
+    public bool HasEffect { get; init; } = true;
+
+    /// <summary>The words that a string, a boolean or the elements of a list may be. Empty allows any.</summary>
     public ImmutableArray<string> Choices { get; init; } = [];
 
     /// <summary>True for what is told and cannot be changed.</summary>
@@ -24,8 +30,10 @@ public sealed record Setting(string Name, SettingType Type, string Default, stri
     {
         (bool isGood, string wanted) = Type switch
         {
-            SettingType.Boolean => (bool.TryParse(value, out _), "true or false"),
-            SettingType.Int => (TryNumber(value, out long number) && number >= Least && number <= int.MaxValue, $"a number from {Least} to {int.MaxValue}"),
+            SettingType.Boolean when Choices.IsEmpty => (bool.TryParse(value, out _), "true or false"),
+            SettingType.String when Choices.IsEmpty => (value.Length is > 0 and <= 100, "1 to 100 characters"),
+            SettingType.Int => (TryNumber(value, out long number) && number >= Least && number <= Maximum,
+                $"a number from {Least} to {Maximum}"),
             SettingType.Long => (TryNumber(value, out long number) && number >= Least, Least == long.MinValue ? "a number" : $"a number from {Least} on"),
             SettingType.Double => (double.TryParse(value, NumberStyles.Float, CultureInfo.InvariantCulture, out double part) && part is >= 0 and <= 1, "a part, from 0 to 1"),
             SettingType.List => (ElementsOf(value).All(Choices.Contains), $"some of {string.Join(", ", Choices)}"),

@@ -18,6 +18,11 @@ public sealed record Topic(uint Id, ImmutableArray<uint> Partitions, ImmutableSo
     /// <summary>What its settings come to.</summary>
     internal TopicRules Rules { get; } = TopicRules.Of(Settings);
 
+    /// <summary>The error for a record that is appended at the time <paramref name="now"/>, or None.</summary>
+    public StreamError CheckRecord(bool hasKey, long time, long now) =>
+        Rules.Compacts && !hasKey ? StreamError.InvalidRecord
+        : Rules.AllowsTime(time, now) ? StreamError.None : StreamError.InvalidTimestamp;
+
     /// <summary>Whether a partition, by its number, is one of it.</summary>
     internal bool Has(uint partition) => Partitions.AsSpan().BinarySearch(partition) >= 0;
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Quorate.StateMachines.Streams.Partitions;
 
 namespace Quorate.StateMachines.Streams.Topics;
 
@@ -69,6 +70,11 @@ internal sealed class TopicRules
 
     /// <summary>Milliseconds after which it is, however little there is.</summary>
     public long MostCompactionLag { get; }
+
+    /// <summary>Whether a record with this timestamp may be appended at the time <paramref name="now"/>.</summary>
+    public bool AllowsTime(long time, long now) =>
+        UsesAppendTime || time == BatchSummary.NoTime
+        || (time > now ? time - now <= MostAhead : time >= now - MostBehind);
 
     /// <summary>Those of a topic.</summary>
     public static TopicRules Of(ImmutableSortedDictionary<string, string> settings) => settings.IsEmpty ? Defaults : new(settings);

@@ -124,6 +124,7 @@ public sealed class GroupApiTests : IDisposable
     [Fact]
     public async Task Groups_and_their_offsets_are_listed_and_deleted()
     {
+        await _door.Node.AddBrokerAsync(_door.Node.Node, port: 9092); // Only the coordinator lists groups.
         KafkaWire client = _door.Connect();
         await client.CallAsync(3, 0, static to => to.List(["t"], static (each, topic) => each.String(topic)));
         await CommitAsync(client, 2, "", 5, generation: -1);
