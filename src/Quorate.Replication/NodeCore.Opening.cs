@@ -50,7 +50,7 @@ public sealed partial class NodeCore
                 _found.Add((opening.Shard, damage.Message));
             }
 
-            AddReplica(opening.Replica!);
+            if (opening.Replica is { } replica) { AddReplica(replica); }
         }
     }
 
@@ -86,6 +86,10 @@ public sealed partial class NodeCore
         /// <summary>Why it is not, if the others can fill it anew.</summary>
         public CorruptFileException? Damage { get; private set; }
 
+        // The disk filled up while the replica was being created.
+        private bool IsUnfinished =>
+            recovered is null && Shard != ShardId.First && !node.Config.Bootstrap.Any(first => first.Shard == Shard);
+
         public void Run()
         {
             try
@@ -95,6 +99,10 @@ public sealed partial class NodeCore
             catch (CorruptFileException damage) when (node._peers.KnowsAny)
             {
                 Damage = damage;
+            }
+            catch (DiskException full) when (full.Fault == DiskFault.Full && IsUnfinished)
+            {
+                // It has promised nothing. The node creates it again when there is room, as it would without a restart.
             }
         }
 

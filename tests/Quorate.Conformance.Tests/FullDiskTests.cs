@@ -75,12 +75,10 @@ public sealed class FullDiskTests : IDisposable
         Assert.Contains("No space left on device", server.Log, StringComparison.Ordinal);
 
         int restarted = server.Log.Length;
-        await ExpectNoWritesOnFullDiskAsync(server, restarted);
+        await ExpectNoWritesOnFullDiskAsync(server);
 
         File.Delete(Filler);
-        if (!server.IsRunning) { server.Start(); }
-        server.WaitUntilReady();
-        if (server.Log[restarted..].Contains("disk-nearly-full", StringComparison.Ordinal)) { server.WaitForLog("disk-has-room", restarted); }
+        server.WaitForLog("disk-has-room", restarted);
         using var again = new KeyValues(server);
         await again.ExpectManyAsync("disk/", 1, 50);
         await again.PutManyAsync("disk/", 51, 60);
@@ -132,20 +130,10 @@ public sealed class FullDiskTests : IDisposable
     private static async Task<RpcFailure> RefusedPutAsync(KeyValues client) =>
         await Assert.ThrowsAsync<RpcFailure>(() => client.PutAsync("disk/refused", "x"));
 
-    // Whether what the failed write left behind is room enough to begin a segment, the next start finds out: it serves reads then,
-    // else it ends and says why.
-    private static async Task ExpectNoWritesOnFullDiskAsync(ServerProcess server, int logBefore)
+    private static async Task ExpectNoWritesOnFullDiskAsync(ServerProcess server)
     {
         server.Start();
-        await Eventually.TrueAsync(
-            () => !server.IsRunning || server.Log[logBefore..].Contains("ready to serve", StringComparison.Ordinal));
-        if (!server.IsRunning)
-        {
-            Assert.Equal(1, server.WaitForExit());
-            Assert.Contains("No space left on device", server.Log[logBefore..], StringComparison.Ordinal);
-            return;
-        }
-
+        server.WaitUntilReady();
         using var client = new KeyValues(server);
         await client.ExpectManyAsync("disk/", 1, 50);
         RpcFailure refusal = await RefusedPutAsync(client);

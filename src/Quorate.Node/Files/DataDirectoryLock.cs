@@ -95,8 +95,15 @@ public sealed class DataDirectoryLock : IDisposable
     // For people only: the lock is the kernel's, not this text.
     private static void WriteHolder(SafeFileHandle file)
     {
-        RandomAccess.SetLength(file, 0);
-        RandomAccess.Write(file, Encoding.ASCII.GetBytes($"{Environment.ProcessId}\n"), 0);
+        try
+        {
+            RandomAccess.SetLength(file, 0);
+            RandomAccess.Write(file, Encoding.ASCII.GetBytes($"{Environment.ProcessId}\n"), 0);
+        }
+        catch (IOException e) when (DiskExceptions.FaultOf(e.HResult) == DiskFault.Full)
+        {
+            // A full disk must not keep a member from starting.
+        }
     }
 
     private static string Holder(SafeFileHandle file)

@@ -45,7 +45,17 @@ internal sealed class SimFileNode : SimNode
 
     public void TurnInCache(long bit) => _turnedInCache.Add(bit);
 
-    public void ForgetCached(long offset, long length) => _turnedInCache.RemoveWhere(bit => bit / 8 >= offset && bit / 8 < offset + length);
+    public void ForgetCached(long offset, long length)
+    {
+        _turnedInCache.RemoveWhere(bit => bit / 8 >= offset && bit / 8 < offset + length);
+
+        // What a failed sync has left in the cache alone is gone. Pages that wait to be written stay.
+        long end = Math.Min(_now.Count, (offset + length + PageBytes - 1) / PageBytes);
+        for (int page = (int)(offset / PageBytes); page < end; page++)
+        {
+            if (!_pending.ContainsKey(page)) { _now[page] = PageOf(_durable, page); }
+        }
+    }
 
     public void Write(long offset, ReadOnlySpan<byte> bytes)
     {

@@ -37,7 +37,12 @@ public sealed partial class StorageEngine
             {
                 manifest.ReplaceLater(content?.Generation ?? 0);
                 ManifestEdit whole = state.ToEdit();
-                manifest.Append(whole, () => whole);
+                try { manifest.Append(whole, () => whole); }
+                catch (DiskException full) when (full.Fault == DiskFault.Full && content is not null)
+                {
+                    // The next edit replaces the manifest. Until then, the one on the disk must say the same.
+                    if (!IsOnDisk(files, directory, content)) { throw; }
+                }
             }
 
             // Only now: what the manifest says is durable.
@@ -85,6 +90,16 @@ public sealed partial class StorageEngine
 
         EngineFiles.CreateDirectory(files, directory);
         ManifestWriter.WriteFirst(files, directory, content.Generation, content.State.ToEdit());
+    }
+
+    // A later generation is the replacement, which lacks only its seal.
+    private static bool IsOnDisk(IFileSystem files, string directory, ManifestContent read)
+    {
+        string path = EngineFiles.PathOf(directory, EngineFiles.Manifest);
+        DiskContent.Reveal(files, path);
+        files.SyncDirectory(directory);
+        ManifestContent durable = ManifestContent.Parse(ManifestContent.ReadFile(files, path), path);
+        return durable.Generation > read.Generation || durable.End == read.End;
     }
 
     // Null for an engine that does not exist yet.

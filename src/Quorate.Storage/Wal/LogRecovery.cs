@@ -49,12 +49,22 @@ internal sealed class LogRecovery
 
     public WalRecovery Found { get; private set; } = new([], 0);
 
+    /// <summary>Where the last whole batch of the log ends.</summary>
+    public WalPosition End => _end;
+
+    /// <summary>The segments from the one that holds <see cref="Synced"/> on, needed or not.</summary>
+    public IEnumerable<SegmentScan> Tail => _scans.Where(scan => scan.Sequence >= Synced.Sequence);
+
+    /// <param name="files">The disk.</param>
+    /// <param name="directory">The log's own directory.</param>
+    /// <param name="isSettled">True if the caller knows that everything readable is on the disk.</param>
     /// <exception cref="CorruptFileException">Synced bytes are damaged or missing.</exception>
-    public static LogRecovery Read(IFileSystem files, string directory)
+    public static LogRecovery Read(IFileSystem files, string directory, bool isSettled = false)
     {
         var recovery = new LogRecovery(files, directory);
         recovery.Scan();
         recovery._links = recovery.FindChain();
+        if (isSettled) { recovery.Synced = recovery._end; }
         foreach ((SegmentScan scan, uint end) in recovery._links) { recovery.Replay(scan, end); }
         foreach (SegmentScan scan in recovery._scans)
         {

@@ -12,6 +12,7 @@ public sealed partial class WriteAheadLog
     private int _firstInChain; // Of _chain: the first segment that is still needed.
     private WalSegment? _next; // Has its full length and a durable name; holds no batch of its own.
     private bool _copying;
+    private bool _isShortOfSpace; // From a segment that did not fit until one of a quarter of the full length does.
 
     /// <summary>
     /// Does ahead what a later <see cref="Write"/> would have to do itself: makes the next segment ready, deletes segments
@@ -24,9 +25,10 @@ public sealed partial class WriteAheadLog
     public void PrepareNext()
     {
         FailIfUnusable();
+        if (_isShortOfSpace) { ReleaseOldSegments(); }
         try
         {
-            if (_next is null) { PrepareSegment(OrdinaryBytes); }
+            if (_next is null) { PrepareSegmentThatFits(NextBytes, least: 0); }
         }
         catch (DiskException e) when (e.Fault == DiskFault.Full)
         {
@@ -52,6 +54,9 @@ public sealed partial class WriteAheadLog
 
     // As long as all there are, up to what is set: a log that holds little neither takes nor fills 128 MiB when it begins.
     private long OrdinaryBytes => Math.Clamp(DiskBytes, _options.LeastSegmentBytes, _options.SegmentBytes);
+
+    // After a shortage the segments grow by doubling, so that the next one does not take all the room that was freed.
+    private long NextBytes => _isShortOfSpace ? Math.Min(OrdinaryBytes, 2 * Current.Length) : OrdinaryBytes;
 
     // Room for the closing batch is kept in every segment, so that a clean stop never needs a new one.
     private static long RoomIn(WalSegment segment) => segment.Length - segment.End - BatchHeader.Padded(0);
@@ -79,10 +84,10 @@ public sealed partial class WriteAheadLog
 
         if (_next is null)
         {
-            long length = Math.Max(OrdinaryBytes, (least + 4095) / 4096 * 4096);
+            long length = Math.Max(NextBytes, (least + 4095) / 4096 * 4096);
             Invariant.Holds(length <= int.MaxValue, $"a segment of {length} bytes");
             if (length > _options.SegmentBytes) { Probes.LargeSegment.Hit(); }
-            PrepareSegment(length);
+            PrepareSegmentThatFits(length, least);
             TrimSpares();
         }
 
@@ -91,6 +96,24 @@ public sealed partial class WriteAheadLog
         _file = _files.Open(_next!.Path, OpenMode.ReadWrite);
         _chain.Add(_next);
         _next = null;
+    }
+
+    // On a full disk any segment that is long enough will do: a spare one of another length, or else a short new one.
+    private void PrepareSegmentThatFits(long wanted, long least)
+    {
+        try
+        {
+            PrepareSegment(wanted);
+            _isShortOfSpace &= wanted < _options.SegmentBytes / 4;
+        }
+        catch (DiskException e) when (e.Fault == DiskFault.Full)
+        {
+            _isShortOfSpace = true;
+            long length = _free.Where(segment => segment.Length >= least).Min(segment => (long?)segment.Length)
+                ?? Math.Max(_options.LeastSegmentBytes, (least + 4095) / 4096 * 4096);
+            if (length == wanted) { throw; }
+            PrepareSegment(length);
+        }
     }
 
     // A segment's name never appears before all of its bytes are written, so a short one is always damage.
@@ -136,7 +159,8 @@ public sealed partial class WriteAheadLog
 
     private void TrimSpares()
     {
-        while (_free.Count > _options.SpareSegments || _free.Any(segment => segment.Length != _options.SegmentBytes))
+        int most = _isShortOfSpace ? 0 : _options.SpareSegments;
+        while (_free.Count > most || _free.Any(segment => segment.Length != _options.SegmentBytes))
         {
             int odd = _free.FindIndex(segment => segment.Length != _options.SegmentBytes);
             WalSegment victim = _free[Math.Max(0, odd)];
@@ -152,13 +176,36 @@ public sealed partial class WriteAheadLog
         while (_chain[_firstInChain].NeededRuns == 0 && _firstInChain < _chain.Count - 1) { _firstInChain++; }
         WalSegment oldest = _chain[_firstInChain];
         if (_copying || oldest == Current || _chain.Count - 1 - _firstInChain < _options.MaxSegmentsBehind) { return; }
-        long live = _state.Shards.Sum(shard => shard.Runs.Where(run => run.Segment == oldest).Sum(run => run.Bytes));
+        long live = LiveBytesIn(oldest);
         if (live > _options.SegmentBytes / 4 && 4 * _state.Shards.Sum(shard => shard.Runs.Sum(run => run.Bytes)) > _chain.Sum(segment => segment.Length)) { return; }
+        if (_isShortOfSpace && 2 * live > RoomIn(Current)) { return; } // The copies must not need another segment.
         Probes.LaggardCopied.Hit();
         _copying = true;
         CopyLive(oldest);
         _copying = false;
     }
+
+    // A few entries of idle shards hold old segments, and a full disk cannot wait until they are far enough behind.
+    private void ReleaseOldSegments()
+    {
+        try
+        {
+            while (_chain.Find(segment => segment.NeededRuns > 0) is { } oldest && oldest != Current
+                && LiveBytesIn(oldest) <= Math.Min(oldest.Length / 4, RoomIn(Current) / 2))
+            {
+                CopyLive(oldest);
+                SyncFiles();
+            }
+        }
+        catch
+        {
+            _failed = true;
+            throw;
+        }
+    }
+
+    private long LiveBytesIn(WalSegment segment) =>
+        _state.Shards.Sum(shard => shard.Runs.Where(run => run.Segment == segment).Sum(run => run.Bytes));
 
     private void CopyLive(WalSegment oldest)
     {

@@ -53,7 +53,7 @@ public sealed partial class WriteAheadLog : IDisposable
 
     private WalSegment Current => _chain[^1];
 
-    /// <summary>Opens or creates the log and reads what it holds. Always begins a new segment.</summary>
+    /// <summary>Opens or creates the log and reads what it holds. Begins a new segment if there is room.</summary>
     /// <param name="files">The disk.</param>
     /// <param name="directory">The log's own directory; created if it is not there. Files with names of others are left alone.</param>
     /// <param name="options">Sizes. They may differ from those the log was written with.</param>
@@ -91,6 +91,14 @@ public sealed partial class WriteAheadLog : IDisposable
         try
         {
             log.Begin(found);
+        }
+        catch (DiskException full) when (full.Fault == DiskFault.Full && log._file is null)
+        {
+            if (LogTail.Settle(files, directory, found) is not { } settled) { throw; }
+            log = new WriteAheadLog(files, directory, options, settled) { _isShortOfSpace = true };
+            if (RoomIn(log.Current) < 0) { throw; }
+            log._free.AddRange(settled.Free);
+            log._file = files.Open(log.Current.Path, OpenMode.ReadWrite);
         }
         catch
         {

@@ -1,0 +1,53 @@
+using Quorate.Core;
+
+namespace Quorate.Storage.Wal;
+
+/// <summary>
+/// Prepares a log to continue in its last segment, because the disk has no room for a new one (DESIGN.md, "A full
+/// disk").
+/// </summary>
+internal static class LogTail
+{
+    private const int ZeroBytes = 16 * 1024;
+
+    /// <summary>Makes the end of the log durable where it is, and erases what a crash has left behind it.</summary>
+    /// <param name="files">The disk.</param>
+    /// <param name="directory">The log's own directory.</param>
+    /// <param name="found">What recovery has read, possibly from the operating system's cache.</param>
+    /// <returns>The same log with nothing to carry; null if there is no log, or the disk lacks a part of it.</returns>
+    public static LogRecovery? Settle(IFileSystem files, string directory, LogRecovery found)
+    {
+        if (found.End == WalPosition.Zero) { return null; }
+        foreach (SegmentScan segment in found.Tail.Where(segment => files.Exists(segment.Path)))
+        {
+            DiskContent.Reveal(files, segment.Path);
+        }
+
+        LogRecovery settled = LogRecovery.Read(files, directory, isSettled: true);
+        if (settled.End != found.End) { return null; }
+
+        // New batches would fill the hole in front of the dropped ones, and make them a part of the log again.
+        foreach (WalSegment dropped in settled.Free.FindAll(segment => segment.Sequence > settled.End.Sequence))
+        {
+            files.Delete(dropped.Path);
+            settled.Free.Remove(dropped);
+        }
+
+        files.SyncDirectory(directory);
+        EraseTornEnd(files, settled.Tail.First());
+        return settled;
+    }
+
+    private static void EraseTornEnd(IFileSystem files, SegmentScan last)
+    {
+        if (last.TornEnd == last.End) { return; }
+        using IFile file = files.Open(last.Path, OpenMode.ReadWrite);
+        byte[] zeros = new byte[ZeroBytes];
+        for (long offset = last.End; offset < last.TornEnd; offset += zeros.Length)
+        {
+            file.Write(offset, zeros.AsSpan(0, (int)Math.Min(zeros.Length, last.TornEnd - offset)));
+        }
+
+        file.Sync();
+    }
+}
