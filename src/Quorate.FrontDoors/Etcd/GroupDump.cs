@@ -30,6 +30,7 @@ internal static class GroupDump
             Clock = machine == Catalog.KeyValue.Id ? 0 : ShardClock.Read(view),
             Group = group,
         };
+        if (shard != ShardId.First && node.Keyspaces.Find(shard) is { } own) { header = header.Named(own.Name); }
 
         // Keys that went to another group meanwhile would be in neither.
         if (group != default && StructureReader.SlotsOf(view) is { } slots && slots != group.Slots) { return (header, EtcdErrors.KeyspaceGroupsChange); }

@@ -22,6 +22,13 @@ public readonly record struct DumpGroup(int Number, int Count, SlotRange Slots)
 /// <param name="Program">What wrote it, for people.</param>
 public sealed record DumpHeader(ulong Cluster, long Since, long Revision, long Compacted, string Program)
 {
+    private const string KeyspaceMark = ", keyspace ";
+
+    /// <summary>The name of the keyspace; null if an earlier release did not record it.</summary>
+    public string? Keyspace => Program.IndexOf(KeyspaceMark, StringComparison.Ordinal) is >= 0 and int at
+        ? Program[(at + KeyspaceMark.Length)..].Replace('~', '_')
+        : Shard == ShardId.First ? KeyValue.KeyspaceRules.DefaultName : null;
+
     /// <summary>Id of the keyspace's kind.</summary>
     public int Machine { get; init; } = Catalog.KeyValue.Id;
 
@@ -42,6 +49,13 @@ public sealed record DumpHeader(ulong Cluster, long Since, long Revision, long C
 
     /// <summary>True of a keyspace that dumps of the first release can be of: its header is as theirs.</summary>
     public bool IsPlain => this is { Machine: 1, Clock: 0 } && Shard == ShardId.First;
+
+    /// <summary>
+    /// The same header with the name of its keyspace. The name goes into <see cref="Program"/>, so that earlier
+    /// releases still read the dump; their catalogues cannot hold an underscore, so it is written as a tilde.
+    /// </summary>
+    public DumpHeader Named(string keyspace) =>
+        this with { Program = Program + KeyspaceMark + keyspace.Replace('_', '~') };
 
     internal void Write(ByteWriter writer)
     {

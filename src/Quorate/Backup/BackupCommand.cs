@@ -133,12 +133,14 @@ internal static class BackupCommand
         return string.Create(
             CultureInfo.InvariantCulture,
             $"{entry.Name}  {(header.IsIncrement ? $"revisions {header.Since + 1} to {header.Revision}" : $"everything as of {(header.Machine == Catalog.KeyValue.Id ? "revision" : $"{header.Kind} entry")} {header.Revision}")}{(header.Group == default ? "" : $" in {header.Group.Count} groups")}, "
-            + $"{entry.Bytes} bytes, {entry.Taken:u}");
+            + $"{entry.Bytes} bytes, {entry.Taken:u}, of {BackupOrigin.Describe(header)}");
     }
 
     private static JsonObject Json(BackupEntry entry) => new()
     {
         ["file"] = entry.Name,
+        ["keyspace"] = entry.Header.Keyspace,
+        ["shard"] = entry.Header.Shard.Value,
         ["kind"] = entry.Header.Kind,
         ["since"] = entry.Header.Since,
         ["revision"] = entry.Header.Revision,

@@ -75,10 +75,10 @@ internal sealed class BackupDirectory
         .Where(name => name.EndsWith(Extension, StringComparison.Ordinal) && Entries.All(entry => entry.Name != name)
             && (Entries.IsEmpty || string.CompareOrdinal(name, Entries[^1].Name) > 0));
 
-    /// <summary>True if a dump can be the next one here.</summary>
-    public bool Continues(DumpHeader header) =>
-        !header.IsIncrement
-        || (Entries is [.., { } last] && last.Header.Cluster == header.Cluster && last.Header.Shard == header.Shard && last.Header.Revision == header.Since);
+    /// <summary>True if a dump can be the next one: it has the origin of the last one and leaves no gap.</summary>
+    public bool Continues(DumpHeader header) => Entries is [.., { Header: var last }]
+        ? BackupOrigin.Of(last) == BackupOrigin.Of(header) && (!header.IsIncrement || last.Revision == header.Since)
+        : !header.IsIncrement;
 
     /// <summary>Adds a file that is in the directory and whole. Durable when this returns.</summary>
     public void Add(string name, DumpHeader header, DateTime taken)

@@ -28,36 +28,61 @@ internal static class BackupRun
 
         // A snapshot is one member's own state. If it lagged, or was cut off, what it lacks would be missing in the newest backup.
         long least = (await Calls.RunAsync(() => client.CallAsync(Rpcs.AuthStatus, new AuthStatusRequest(), CallTime, stop))).Header.Revision;
-        long since = directory.Entries is [.., { } last] ? last.Header.Revision : 0;
+        DumpHeader? last = directory.Entries.LastOrDefault()?.Header;
+        long since = last?.Revision ?? 0;
         DumpHeader header = await Calls.RunAsync(async () =>
         {
             try
             {
-                return await DumpDownload.SaveAsync(client, directory.Files, name, since, stop);
+                return await DumpDownload.FetchAsync(client, directory.Files, name, since, stop);
             }
             catch (RpcFailure e) when (since > 0 && e.Status == StatusCode.OutOfRange)
             {
-                // Compacted in between, or another cluster that has not come as far.
-                return await DumpDownload.SaveAsync(client, directory.Files, name, since: 0, stop);
+                // Compacted in between; or it is another keyspace, which the header will show.
+                return await DumpDownload.FetchAsync(client, directory.Files, name, since: 0, stop);
             }
         });
 
-        if (!directory.Continues(header))
+        try
         {
-            // The changes of another cluster, or keyspace: they continue nothing here.
-            directory.Files.Delete(name);
-            header = await Calls.RunAsync(() => DumpDownload.SaveAsync(client, directory.Files, name, since: 0, stop));
+            if (last is not null) { await DemandSameHistoryAsync(client, directory, header, least, stop); }
+            if (header.Revision < least)
+            {
+                throw new CliException(
+                    ExitCode.CannotConnect, $"the member that was asked is at revision {header.Revision}, the cluster at {least} or later. Nothing was added; try again, or another of --endpoints.");
+            }
+        }
+        catch
+        {
+            directory.Files.Delete(DumpDownload.PartOf(name));
+            throw;
         }
 
-        if (header.Revision < least)
-        {
-            directory.Files.Delete(name);
-            throw new CliException(
-                ExitCode.CannotConnect, $"the member that was asked is at revision {header.Revision}, the cluster at {least} or later. Nothing was added; try again, or another of --endpoints.");
-        }
-
+        DumpDownload.Keep(directory.Files, name);
         directory.Add(name, header, DateTime.UtcNow);
         return directory.Entries[^1];
+    }
+
+    private static async Task DemandSameHistoryAsync(
+        RpcClient client, BackupDirectory directory, DumpHeader header, long revision, CancellationToken stop)
+    {
+        const string Advice =
+            "Nothing was added. A directory holds one keyspace of one cluster: give another with --to.";
+        DumpHeader last = directory.Entries[^1].Header;
+        string holds = $"{directory.Files.Root} holds backups of {BackupOrigin.Describe(last)}";
+        if (!directory.Continues(header))
+        {
+            throw new CliException(
+                ExitCode.Precondition, $"{holds}, and this is {BackupOrigin.Describe(header)}. {Advice}");
+        }
+
+        if (await Calls.RunAsync(() => BackupHistory.DiffersAsync(client, directory, revision, CallTime, stop)))
+        {
+            throw new CliException(
+                ExitCode.Precondition,
+                $"{holds}, but the cluster has another history up to revision {last.Revision}: it was founded again or "
+                + $"restored under the same id. {Advice}");
+        }
     }
 
     // A crash between a file's name and the catalogue: the file is whole, so it counts.

@@ -11,7 +11,17 @@ namespace Quorate.Backup;
 /// <summary>Takes a dump from a server into a file.</summary>
 internal static class DumpDownload
 {
-    /// <summary>Writes NAME.part, makes it durable, reads it back and checks it, and only then gives it its name, which must be free.</summary>
+    /// <summary>What a file is called until <see cref="Keep"/> gives it its name.</summary>
+    public static string PartOf(string name) => name + ".part";
+
+    /// <summary>Gives a fetched file its name, durably.</summary>
+    public static void Keep(RealFileSystem files, string name)
+    {
+        files.Rename(PartOf(name), name);
+        files.SyncDirectory("");
+    }
+
+    /// <summary>Writes NAME.part, makes it durable, reads it back and checks it. The name must be free.</summary>
     /// <param name="client">The servers; the first that answers is taken.</param>
     /// <param name="files">The directory.</param>
     /// <param name="name">The file.</param>
@@ -21,10 +31,10 @@ internal static class DumpDownload
     /// <exception cref="RpcFailure">The server refused, or broke off.</exception>
     /// <exception cref="CorruptFileException">What came is not what was sent.</exception>
     /// <exception cref="DiskException">The disk refused.</exception>
-    public static async Task<DumpHeader> SaveAsync(
+    public static async Task<DumpHeader> FetchAsync(
         RpcClient client, RealFileSystem files, string name, long since, CancellationToken stop)
     {
-        string part = name + ".part";
+        string part = PartOf(name);
         Invariant.Holds(!files.Exists(name), $"{name} exists");
         for (int endpoint = 0; ; endpoint++)
         {
@@ -40,10 +50,7 @@ internal static class DumpDownload
             }
         }
 
-        (DumpHeader header, _) = DumpFile.Verify(Path.Combine(files.Root, part));
-        files.Rename(part, name);
-        files.SyncDirectory("");
-        return header;
+        return DumpFile.Verify(Path.Combine(files.Root, part)).Header;
     }
 
     private static async Task ReceiveAsync(

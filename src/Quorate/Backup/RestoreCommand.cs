@@ -29,6 +29,10 @@ internal static class RestoreCommand
             Description = "What fills another keyspace, of whatever kind; made by this name. Repeatable, the same for each member.",
             HelpName = "name=source",
         };
+        var asDefault = new Option<bool>("--as-default")
+        {
+            Description = "Fill the keyspace default although the source was taken from another keyspace.",
+        };
         var revision = new Option<long>("--revision") { Description = "The state as of this revision. Default: the newest.", HelpName = "revision" };
         var skipHash = new Option<bool>("--skip-hash-check") { Description = "Take a snapshot without its SHA-256, as one copied from a disk." };
         var bump = new Option<long>("--bump-revision")
@@ -46,7 +50,7 @@ internal static class RestoreCommand
             + "--initial-advertise-peer-urls http://127.0.0.1:2380 --data-dir ./a",
             "quorate restore ./backups --keyspace-from team-a=./team-a --data-dir ./restored")
         {
-            source, others, revision, skipHash, bump, mark,
+            source, others, asDefault, revision, skipHash, bump, mark,
         };
         var flags = new List<(SettingKey Key, Option<string?> Option)>();
         foreach (SettingKey key in Keys)
@@ -70,17 +74,34 @@ internal static class RestoreCommand
             if (skipped > 0 != parsed.GetValue(mark)) { problems.Add("--mark-compacted required if --bump-revision"); }
             ImmutableArray<(string Name, string Source)> named = Named(parsed.GetValue(others) ?? [], problems);
             if (parsed.GetValue(source) is null && named.IsEmpty) { problems.Add("nothing to restore; name a source, or --keyspace-from NAME=SOURCE."); }
+            if (parsed.GetValue(source) is null && (parsed.GetValue(revision) != 0 || parsed.GetValue(asDefault)))
+            {
+                problems.Add("--revision and --as-default apply to the source of default alone, and there is none.");
+            }
+
             if (problems.Count > 0) { throw new CliException(ExitCode.Usage, string.Join(Environment.NewLine, problems)); }
 
             bool skips = parsed.GetValue(skipHash);
-            RestorePlan main = parsed.GetValue(source) is { } path ? RestorePlan.Of(path, parsed.GetValue(revision), skips) : new EmptyRestorePlan();
+            RestorePlan main = parsed.GetValue(source) is { } path
+                ? RestorePlan.Of(path, KeyspaceRules.DefaultName, parsed.GetValue(revision), skips)
+                : new EmptyRestorePlan();
             if (main.Kind != Catalog.KeyValue)
             {
                 throw new CliException(
                     ExitCode.Precondition, $"{parsed.GetValue(source)} has a {main.Kind.Name} keyspace, and default is an etcd one; give --keyspace-from NAME={parsed.GetValue(source)}.");
             }
 
-            ImmutableArray<(string Name, RestorePlan Plan)> keyspaces = [.. named.Select(one => (one.Name, RestorePlan.Of(one.Source, revision: 0, skips)))];
+            if (main.Newest is { Keyspace: not KeyspaceRules.DefaultName } other && !parsed.GetValue(asDefault))
+            {
+                throw new CliException(
+                    ExitCode.Precondition,
+                    $"{parsed.GetValue(source)} holds {BackupOrigin.Describe(other)}, not default. "
+                    + $"Nothing was restored. Give --keyspace-from {other.Keyspace ?? "NAME"}="
+                    + $"{parsed.GetValue(source)}, or add --as-default.");
+            }
+
+            ImmutableArray<(string Name, RestorePlan Plan)> keyspaces =
+                [.. named.Select(one => (one.Name, RestorePlan.Of(one.Source, one.Name, revision: 0, skips)))];
             RestorePlan? continued = keyspaces.Select(static one => one.Plan).Prepend(main).FirstOrDefault(plan => plan.Continued == settings.Cluster.Value);
             if (continued is not null && !settings.WrittenAs.ContainsKey(SettingKeys.InitialClusterToken.Flag))
             {
@@ -98,6 +119,14 @@ internal static class RestoreCommand
             }
 
             new RestoreRun(settings, skipped, parsed.GetValue(mark)).Make(main, keyspaces, parsed.InvocationConfiguration.Output);
+            foreach ((string name, RestorePlan plan) in keyspaces.Prepend((KeyspaceRules.DefaultName, main)))
+            {
+                if (plan.Newest is not { } from || (from.Keyspace == name && !plan.IsOneOfSeveral)) { continue; }
+                parsed.InvocationConfiguration.Output.WriteLine(
+                    $"Note: keyspace {name} now holds the data of {BackupOrigin.Describe(from)}."
+                    + (plan.IsOneOfSeveral ? " Its directory also has backups of other keyspaces or clusters." : ""));
+            }
+
             if (main.Advice is { } advice) { parsed.InvocationConfiguration.Error.WriteLine(advice); }
             return (int)ExitCode.Ok;
         });

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Globalization;
 using Quorate.Cli;
 using Quorate.Core;
 using Quorate.Migrate;
@@ -12,13 +13,15 @@ namespace Quorate.Backup;
 internal abstract record RestorePlan(long Revision, long Compacted)
 {
     /// <summary>Makes the plan; reads everything that it names, so that nothing is made of a damaged source.</summary>
-    /// <param name="source">A file or a directory of backups.</param>
+    /// <param name="source">A file or a directory of backups; DIRECTORY@N is one origin in a directory.</param>
+    /// <param name="keyspace">The keyspace to fill.</param>
     /// <param name="revision">0: the newest.</param>
     /// <param name="skipHash">See above.</param>
     /// <exception cref="CliException">The source does not have that revision.</exception>
     /// <exception cref="CorruptFileException">A file is damaged.</exception>
-    public static RestorePlan Of(string source, long revision, bool skipHash) =>
-        Directory.Exists(source) ? OfDirectory(source, revision)
+    public static RestorePlan Of(string source, string keyspace, long revision, bool skipHash) =>
+        Directory.Exists(source) ? OfDirectory(source, keyspace, origin: null, revision)
+        : OriginIn(source) is var (directory, origin) ? OfDirectory(directory, keyspace, origin, revision)
         : File.Exists(source) && EtcdSnapshotFile.Claims(source) ? EtcdRestorePlan.Of(source, revision, skipHash)
         : OfFile(source, revision, skipHash);
 
@@ -41,6 +44,12 @@ internal abstract record RestorePlan(long Revision, long Compacted)
 
     /// <summary>The cluster whose incremental backups go on where the source is; null: none's.</summary>
     public ulong? Continued { get; init; }
+
+    /// <summary>The header of the newest dump that is used; null if the source is no dump.</summary>
+    public DumpHeader? Newest { get; init; }
+
+    /// <summary>True if the source is a directory that also has backups of another origin.</summary>
+    public bool IsOneOfSeveral { get; init; }
 
     /// <summary>What the operator must know of it; null: nothing.</summary>
     public virtual string? Advice => null;
@@ -65,14 +74,27 @@ internal abstract record RestorePlan(long Revision, long Compacted)
 
         if (revision == 0) { revision = header.Revision; }
         Demand(path, First(header), header.Revision, revision);
-        return new DumpRestorePlan([path], revision, Math.Min(header.Compacted, revision), skipHash) { Kind = KindOf(path, header), Clock = header.Clock, Groups = found.Groups };
+        return new DumpRestorePlan([path], revision, Math.Min(header.Compacted, revision), skipHash)
+        {
+            Kind = KindOf(path, header),
+            Clock = header.Clock,
+            Groups = found.Groups,
+            Newest = header,
+        };
     }
 
-    private static DumpRestorePlan OfDirectory(string path, long revision)
+    private static (string Directory, int Origin)? OriginIn(string source) =>
+        !File.Exists(source) && source.LastIndexOf('@') is > 0 and int at && Directory.Exists(source[..at])
+        && int.TryParse(source.AsSpan(at + 1), NumberStyles.None, CultureInfo.InvariantCulture, out int origin)
+            ? (source[..at], origin)
+            : null;
+
+    private static DumpRestorePlan OfDirectory(string path, string keyspace, int? origin, long revision)
     {
         BackupDirectory directory = BackupDirectory.Read(path);
         ImmutableArray<BackupEntry> entries = directory.Entries;
         if (entries.IsEmpty) { throw new CliException(ExitCode.Precondition, $"{path} has no backups."); }
+        entries = BackupOrigin.Choose(path, entries, keyspace, origin);
         if (revision == 0) { revision = entries[^1].Header.Revision; }
 
         // The newest chain that reaches the revision.
@@ -92,7 +114,15 @@ internal abstract record RestorePlan(long Revision, long Compacted)
             var plan = new DumpRestorePlan(
                 [.. chain.Select(entry => directory.PathOf(entry))], revision,
                 chain.Select(entry => entry.Header.Compacted).Where(compacted => compacted <= revision).Max(), SkipHash: false);
-            return plan with { Continued = entries[^1].Header.Cluster, Kind = KindOf(path, entries[last].Header), Clock = entries[last].Header.Clock, Groups = groups };
+            return plan with
+            {
+                Continued = entries[^1].Header.Cluster,
+                Kind = KindOf(path, entries[last].Header),
+                Clock = entries[last].Header.Clock,
+                Groups = groups,
+                Newest = entries[last].Header,
+                IsOneOfSeveral = entries.Length < directory.Entries.Length,
+            };
         }
 
         throw new CliException(

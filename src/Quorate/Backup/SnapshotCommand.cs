@@ -33,8 +33,11 @@ internal static class SnapshotCommand
             string full = Path.GetFullPath(parsed.GetValue(path)!);
             if (Path.Exists(full)) { throw new CliException(ExitCode.Precondition, $"{full} exists; name another file."); }
             using RpcClient client = Common.Client(parsed, endpoints);
-            DumpHeader header = await Calls.RunAsync(
-                () => DumpDownload.SaveAsync(client, new RealFileSystem(Path.GetDirectoryName(full)!), Path.GetFileName(full), since: 0, stop));
+            var files = new RealFileSystem(Path.GetDirectoryName(full)!);
+            string name = Path.GetFileName(full);
+            DumpHeader header =
+                await Calls.RunAsync(() => DumpDownload.FetchAsync(client, files, name, since: 0, stop));
+            DumpDownload.Keep(files, name);
             parsed.InvocationConfiguration.Output.WriteLine($"Snapshot of revision {header.Revision} saved at {parsed.GetValue(path)}");
             return (int)ExitCode.Ok;
         });
@@ -63,6 +66,7 @@ internal static class SnapshotCommand
                 output.WriteLine(new JsonObject
                 {
                     ["cluster"] = cluster,
+                    ["keyspace"] = header.Keyspace,
                     ["kind"] = header.Kind,
                     ["since"] = header.Since,
                     ["revision"] = header.Revision,
@@ -75,6 +79,7 @@ internal static class SnapshotCommand
             }
 
             output.WriteLine($"cluster    {cluster}");
+            output.WriteLine($"keyspace   {header.Keyspace ?? $"of shard {header.Shard.Value}"}");
             output.WriteLine($"kind       {header.Kind}");
             output.WriteLine(header.IsIncrement ? $"revisions  {header.Since + 1} to {header.Revision}" : $"revision   {header.Revision}");
             output.WriteLine($"compacted  {header.Compacted}");

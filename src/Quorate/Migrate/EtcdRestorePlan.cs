@@ -22,7 +22,7 @@ internal sealed record EtcdRestorePlan(string Path, bool SkipHash, bool HadAuth,
     /// <summary>Reads all of a snapshot, so that nothing is made of a damaged one.</summary>
     /// <exception cref="Cli.CliException">It does not have that revision.</exception>
     /// <exception cref="CorruptFileException">It is damaged.</exception>
-    public static new EtcdRestorePlan Of(string path, long revision, bool skipHash)
+    public static EtcdRestorePlan Of(string path, long revision, bool skipHash)
     {
         using EtcdSnapshotFile file = Open(path, skipHash);
         try
