@@ -114,7 +114,9 @@ internal static class SettingKeys
         "watch-progress-notify-interval", "time", "Time after which an idle watch that asked for it is told so: 10m, 30s, 500ms. Default: 10m, as in etcd.");
 
     public static readonly SettingKey QuotaBackendBytes = new(
-        "quota-backend-bytes", "bytes", "Bytes of data at which writes are refused with the alarm NOSPACE. Default: 0, no quota.");
+        "quota-backend-bytes", "bytes",
+        "Bytes of data at which an etcd keyspace refuses writes with the alarm NOSPACE; Redis and Kafka keyspaces have "
+        + "no quota. 0 or less: none. Default: 0.");
 
     public static readonly SettingKey CorruptCheckTime = new(
         "corrupt-check-time", "time", "Time after which all members are compared by a hash of their state, again and again; 0 for never. Default: 24h.");

@@ -192,7 +192,11 @@ internal static class EtcdFlags
             else { Take(name, value ?? "true", "--" + name, result); }
         }
 
-        return file.Length == 0 || result.Problems.Exists(IsOfTheLine) ? result : EtcdConfigFile.Read(file);
+        if (file.Length == 0 || result.Problems.Exists(IsOfTheLine)) { return result; }
+        EtcdFlagsResult read = EtcdConfigFile.Read(file);
+        read.Warnings.AddRange(result.Settings.Select(
+            static raw => $"{raw.WrittenAs} has no effect: beside --config-file only the file counts, as in etcd"));
+        return read;
     }
 
     /// <summary>The names in all tables.</summary>
