@@ -42,6 +42,9 @@ public static class FeatureLevel
     /// <summary>A group of a spread keyspace may give a part of its slots to a new one.</summary>
     public const int Splits = 10;
 
+    /// <summary>A member can ask another one whether a client administers a keyspace.</summary>
+    public const int AdministratorChecks = 11;
+
     /// <summary>Redis commands and scripts reply, and format numbers, as Redis 8 does.</summary>
     public const int Redis8Replies = 11;
 

@@ -16,7 +16,14 @@ public static class Catalog
 
     /// <summary>Redis' data structures.</summary>
     public static readonly MachineKind Redis =
-        new(3, "redis", FeatureLevel.RedisKeyspaces, static (shard, shared) => new StructuresMachine(shared.KeyCache, shared.Listeners(shard))) { LimitMemory = MemoryLimit.Command, WhyOneGroup = null, HasChanges = true, KeepChanges = ChangeJournal.Command };
+        new(3, "redis", FeatureLevel.RedisKeyspaces, static (shard, shared) => new StructuresMachine(shared.KeyCache, shared.Listeners(shard)))
+        {
+            LimitMemory = MemoryLimit.Command,
+            WhyOneGroup = null,
+            HasChanges = true,
+            KeepChanges = ChangeJournal.Command,
+            ProtocolUsers = new RedisUsers(),
+        };
 
     /// <summary>Kafka's event streams.</summary>
     public static readonly MachineKind Kafka = new(4, "kafka", FeatureLevel.KafkaKeyspaces, static (_, _) => new StreamsMachine()) { WhyOneGroup = "transactions and the offsets of groups cannot span several yet" };

@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.StateMachines.KeyValue;
 using Quorate.StateMachines.Structures;
 
 namespace Quorate.StateMachines;
@@ -26,6 +27,13 @@ public sealed record MachineKind(int Id, string Name, int Level, Func<ShardId, M
 
     /// <summary>Why a keyspace of this kind has one group, for who wants several. Null: its keys can be spread. Default: they have no slots.</summary>
     public string? WhyOneGroup { get; init; } = "its keys have no slots";
+
+    /// <summary>The users that its own protocol manages. Default: null, it has only those of every kind.</summary>
+    public IProtocolUsers? ProtocolUsers { get; init; }
+
+    /// <summary>True if a keyspace of this kind requires a login, by either sort of users.</summary>
+    public bool IsProtected(IReadView view) =>
+        AuthQueries.State(view).IsEnabled || ProtocolUsers?.RequireLogin(view) == true;
 
     /// <summary>Makes a machine for one replica.</summary>
     /// <param name="shard">The shard; for what watches the machine, which does not know it itself.</param>

@@ -88,6 +88,16 @@ internal static class EtcdErrors
     public static readonly EtcdError PermissionNotGranted =
         Of(GrpcStatus.FailedPrecondition, "permission is not granted to the role");
 
+    public static readonly EtcdError ProtocolLoginNeeded = Of(
+        GrpcStatus.PermissionDenied,
+        "permission denied: this keyspace has a Redis password or ACL users. Log in as a Redis user that may run all "
+        + "commands on all keys (+@all ~*), for example with --user default:PASSWORD");
+
+    public static EtcdError AdministratorNeeded(string keyspace) => Of(
+        GrpcStatus.PermissionDenied,
+        $"permission denied: keyspace {keyspace} requires a login, and its change topic would publish all its data. "
+        + "Name its root user, or a Redis user with all rights, with --keyspace-user NAME:PASSWORD");
+
     // Go's, hence etcd's, without a code of its own.
     public static readonly EtcdError PasswordTooLong =
         new(GrpcStatus.Unknown, $"bcrypt: password length exceeds {PasswordHash.MaxPasswordBytes} bytes");
@@ -266,6 +276,7 @@ internal static class EtcdErrors
     {
         KvRefusal.EmptyKey => EmptyKey,
         KvRefusal.KeyNotFound => KeyNotFound,
+        KvRefusal.ProtocolLoginNeeded => ProtocolLoginNeeded,
         KvRefusal.ValueProvided => ValueProvided,
         KvRefusal.LeaseProvided => LeaseProvided,
         KvRefusal.TooManyOperations or KvRefusal.TooDeep => TooManyOps,

@@ -22,6 +22,7 @@ public sealed class EtcdServer : IShardDoor
     private readonly ICallConnections? _members;
     private readonly INodeClient _node;
     private readonly DoorHost _host;
+    private readonly AdministratorCheck _administrators;
 
     /// <summary>Creates it.</summary>
     /// <param name="options">Where and what.</param>
@@ -58,6 +59,7 @@ public sealed class EtcdServer : IShardDoor
         _host = host;
         _members = options.Node.Calls;
         _node = options.Node;
+        _administrators = new(options.Node, options.Auth);
         host.Elsewhere = _doors.Connections;
         host.ServeMember = connection => new Http2Connection(connection, _doors, OfMembers(limits)).RunAsync();
     }
@@ -89,7 +91,11 @@ public sealed class EtcdServer : IShardDoor
         DoorHost.StartAsync(hostOptions ?? new DoorHostOptions(), host => [new EtcdServer(options, host, log)], log, cancellationToken);
 
     /// <inheritdoc/>
-    ValueTask<ShardAnswer> IShardDoor.AnswerAsync(ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop) => GroupDump.AnswerAsync(_node, shard, question, stop);
+    ValueTask<ShardAnswer> IShardDoor.AnswerAsync(
+        ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop) =>
+        AdministratorCheck.IsQuestion(question.Span)
+            ? _administrators.AnswerAsync(shard, question, stop)
+            : GroupDump.AnswerAsync(_node, shard, question, stop);
 
     /// <summary>The API of a keyspace, for what this process serves itself; null: there is none of that name now.</summary>
     /// <param name="keyspace">Its name; null: the one that every cluster has.</param>

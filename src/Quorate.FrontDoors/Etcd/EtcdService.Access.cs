@@ -13,7 +13,7 @@ internal sealed partial class EtcdService
     private readonly AuthGate _auth;
 
     /// <summary>Judges what does not depend on the request.</summary>
-    private async ValueTask<EtcdError?> Judge(EtcdAccess access, EtcdCall call)
+    public async ValueTask<EtcdError?> Judge(EtcdAccess access, EtcdCall call)
     {
         if (access == EtcdAccess.BeforeLogin) { access = _options.Auth.ProtectsMemberList ? EtcdAccess.AnyUser : EtcdAccess.Everyone; }
         if (access is EtcdAccess.Everyone or EtcdAccess.ByRequest) { return null; }

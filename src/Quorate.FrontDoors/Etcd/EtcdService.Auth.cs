@@ -41,7 +41,7 @@ internal sealed partial class EtcdService
             using (view)
             {
                 KvAuthState state = _auth.StateOf(view);
-                if (!state.IsEnabled) { return EtcdErrors.AuthNotEnabled; }
+                if (!state.IsEnabled) { return AuthenticateProtocolUser(view, request); }
                 (revision, header) = (state.Revision, Header(RevisionOf(view)));
                 user = AuthQueries.User(view, request.Name);
             }
@@ -151,8 +151,27 @@ internal sealed partial class EtcdService
         new KvCommand.RoleRevoke(request.Role, request.Key.Memory, request.RangeEnd.Memory), call,
         static header => new AuthRoleRevokePermissionResponse { Header = header });
 
+    // Any other client continues without a login, and is refused where that matters.
+    private EtcdResult AuthenticateProtocolUser(IReadView view, AuthenticateRequest request)
+    {
+        string token = ProtocolLogin.TokenOf(request.Name, request.Password);
+        return _auth.ProtocolUsers is { } users && users.RequireLogin(view)
+            && ProtocolLogin.IsAdministrator(users, view, token)
+            ? EtcdResult.Of(new AuthenticateResponse { Header = Header(RevisionOf(view)), Token = token })
+            : EtcdErrors.AuthNotEnabled;
+    }
+
     private async ValueTask<EtcdResult> Administer(KvCommand.Auth command, EtcdCall call, Func<ResponseHeader, IMessage> answer)
     {
+        // Otherwise anyone could become root of a keyspace that its protocol protects, and then take a snapshot.
+        if (_auth.ProtocolUsers is not null && !call.IsMember)
+        {
+            (IReadView? view, EtcdError? refusal) =
+                await Read(ReadLevel.Linearizable, call, allowedOnLearner: false, KvNeeds.Root).ConfigureAwait(false);
+            view?.Dispose();
+            if (refusal is not null) { return refusal; }
+        }
+
         var bytes = new ByteWriter();
         command.Encode(bytes);
         (KvReply? reply, EtcdError? error) = await Replicate(bytes.WrittenMemory, call).ConfigureAwait(false);

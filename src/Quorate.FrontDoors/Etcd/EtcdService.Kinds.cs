@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.FrontDoors.Redis;
+using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines;
 using Quorate.StateMachines.KeyValue;
@@ -54,10 +55,23 @@ internal sealed partial class EtcdService
     public async ValueTask<EtcdResult> KeyspaceChanges(KeyspaceChangesRequest request, EtcdCall call)
     {
         if (_node.Level < FeatureLevel.ToldChanges) { return EtcdErrors.NotEverywhere("topics of changes", FeatureLevel.ToldChanges, _node.MemberLevels); }
+        if (!IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
+        ReadResult map = await _node.ReadAsync(MembersShard, ReadLevel.Linearizable, call.Stop).ConfigureAwait(false);
+        if (map.View is null) { return EtcdErrors.Of(map.Outcome); }
+        map.View.Dispose(); // This member knows the keyspace now, if it exists.
         Keyspace? keyspace = _node.Keyspaces.Find(request.Name);
         if (keyspace is { IsSpread: true }) { return EtcdErrors.NoOrderedChanges; }
         MachineKind? kind = keyspace is null ? Catalog.KeyValue : Catalog.Find(keyspace.Machine);
         if (kind is not { HasChanges: true }) { return EtcdErrors.NoChanges(request.Name, kind?.Name ?? "unknown"); }
+        if (request.On && request.Name != KeyspaceRules.DefaultName)
+        {
+            if (keyspace is null) { return EtcdErrors.KeyspaceNotFound; }
+            var check = new AdministratorCheck(_node, _options.Auth);
+            EtcdError? objection =
+                await check.ObjectionAsync(keyspace, call with { Token = request.KeyspaceToken }).ConfigureAwait(false);
+            if (objection is not null) { return objection; }
+        }
+
         EtcdResult result = await ProposeKeyspace(new KvCommand.KeyspaceTell(request.Name, request.On), call).ConfigureAwait(false);
         if (result.Error is not null || kind.KeepChanges is not { } keep) { return result; }
         return await TellKeyspace(request.Name, keep(request.On), call).ConfigureAwait(false) ? result : EtcdErrors.ChangesNotKeptYet(request.Name);
@@ -73,7 +87,11 @@ internal sealed partial class EtcdService
             ShardId[] groups = [.. _node.Keyspaces.Find(name)?.Shards ?? []];
             foreach (ShardId group in groups.Where(group => !told.Contains(group)))
             {
-                if ((await node.ProposeAsync(group, command, call.Stop).ConfigureAwait(false)).Outcome == RequestOutcome.Done) { told.Add(group); }
+                // With a replication factor, even the first group may be on other members only.
+                ProposeResult? result = _node.ShardCalls is null || _node.Shows(group)
+                    ? await node.ProposeAsync(group, command, call.Stop).ConfigureAwait(false)
+                    : await node.AskAsync(GroupQuestion.Run, group, command, call.Stop).ConfigureAwait(false);
+                if (result?.Outcome == RequestOutcome.Done) { told.Add(group); }
             }
 
             if (groups.Length > 0 && told.Count == groups.Length) { return true; }

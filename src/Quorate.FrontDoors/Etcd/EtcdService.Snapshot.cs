@@ -22,8 +22,11 @@ internal sealed partial class EtcdService
         StreamRead read = await stream.ReadAsync(call.Stop).ConfigureAwait(false);
         if (read.Request is not SnapshotRequest request) { return read.Error ?? EtcdErrors.CutShort; }
         ImmutableArray<KeyspaceGroup> groups = _node.Keyspaces.Find(_shard)?.Groups ?? [];
+
+        // The other groups are read as they are now, so the users that protect them must not come from an older state.
         (IReadView? view, EtcdError? error) = await Read(
-            ReadLevel.Local, call, allowedOnLearner: true, KvNeeds.Root).ConfigureAwait(false);
+            groups.IsEmpty ? ReadLevel.Local : ReadLevel.Linearizable,
+            call, allowedOnLearner: true, KvNeeds.Root).ConfigureAwait(false);
         if (view is null) { return error; }
         using var sha = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         DumpGroup first = groups.IsEmpty ? default : new(0, groups.Length, groups[0].Slots);

@@ -40,7 +40,10 @@ internal sealed partial class EtcdService
         Watches = new WatchHub(OpenLocal);
         _tokenUses = new TokenUses(options.Auth.TokenLife);
         _auth = new AuthGate(
-            _tokenUses, RenewToken, options.Auth.SignedTokens is { } signed ? token => signed.Verify(_shard, token, DateTimeOffset.UtcNow) : null);
+            _tokenUses, RenewToken, options.Auth.SignedTokens is { } signed ? token => signed.Verify(_shard, token, DateTimeOffset.UtcNow) : null)
+        {
+            ProtocolUsers = Catalog.Find(_machine)?.ProtocolUsers,
+        };
     }
 
     /// <summary>The shard that it serves.</summary>
@@ -48,6 +51,9 @@ internal sealed partial class EtcdService
 
     /// <summary>The name of its keyspace.</summary>
     public string Keyspace => _options.Keyspace;
+
+    /// <summary>False if users other than the cluster's protect the keys: then no report may name one.</summary>
+    public bool MayReportKeys => IsDefault || _auth.WasOff;
 
     /// <summary>Writes that callers wait for.</summary>
     public long PendingProposals => Volatile.Read(ref _pendingProposals);

@@ -26,7 +26,9 @@ internal sealed partial class RedisSession
     {
         byte[]? key = null;
         CommandSpec spec = _specs[0]; // The others were as slow.
-        _batch.ForEach(words => key ??= KeyOf(spec, words));
+
+        // The dashboard's users are not this keyspace's, so they see only keys that every client may see.
+        if (User is { Name: AccessUser.Default, IsOpen: true }) { _batch.ForEach(words => key ??= KeyOf(spec, words)); }
         string call = _specs.Count == 1 ? spec.Name : $"{spec.Name} and {_specs.Count - 1} more";
         return new SlowRequest("redis", call, key ?? [], took, _refusal ?? "ok", Address, UserName, _times);
     }

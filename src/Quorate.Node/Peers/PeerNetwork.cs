@@ -204,6 +204,12 @@ internal sealed partial class PeerNetwork : IDisposable
         }
     }
 
+    private Func<ReadOnlyMemory<byte>, byte[]>? AnswersFor(Stream caller) =>
+        _options is { Answer: { } anyone, AnswerMember: { } member }
+        && PeerTls.MayBeMember(caller, _links.Values.Select(static link => link.Address))
+            ? question => member(question) ?? anyone(question)
+            : _options.Answer;
+
     private void Serve(Socket socket, PeerConnection connection)
     {
         PeerLink? link = null;
@@ -213,7 +219,7 @@ internal sealed partial class PeerNetwork : IDisposable
             connection.LearnRemote();
             connection.Open(_options.Streams(socket, dialed: null));
             Action<CallConnection>? taker = _taker;
-            if (PeerHandshake.Accept(connection.Stream, connection.Reader, _self, _links.ContainsKey, _options.Answer, taker is not null) is not var (peer, isForCalls))
+            if (PeerHandshake.Accept(connection.Stream, connection.Reader, _self, _links.ContainsKey, AnswersFor(connection.Stream), taker is not null) is not var (peer, isForCalls))
             {
                 connection.EndSending();
                 connection.Close();

@@ -79,6 +79,12 @@ public sealed record PeerOptions
     /// </summary>
     public Func<ReadOnlyMemory<byte>, byte[]>? Answer { get; init; }
 
+    /// <summary>
+    /// Answers the questions that only members may ask, and returns null for all others. A caller that was asked for a
+    /// certificate must have shown one for a member's host. Default: null, there are no such questions.
+    /// </summary>
+    public Func<ReadOnlyMemory<byte>, byte[]?>? AnswerMember { get; init; }
+
     /// <summary>Most bytes of an answer: the names and addresses of all members, and room.</summary>
     public const int MostAnswerBytes = 256 * 1024;
 

@@ -37,6 +37,11 @@ public static class PeerTls
             ? $"the certificate '{certificate.Subject}' is for {TlsMaterial.HostsOf(certificate)}, not for {string.Join(" or ", member.All.Select(static a => a.Host))}, where {member.Node} is"
             : null;
 
+    // False for a caller whose certificate is for no member's host, such as a client's from the same authority.
+    internal static bool MayBeMember(Stream stream, IEnumerable<PeerAddress> members) =>
+        stream is not SslStream { RemoteCertificate: not null }
+        || members.Any(member => Objection(stream, member) is null);
+
     private static SslStream Dial(Socket socket, PeerAddress peer, TlsKeeper keeper)
     {
         TlsObjection? objection = null;

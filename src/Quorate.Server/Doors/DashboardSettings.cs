@@ -1,9 +1,12 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography;
+using Quorate.Core;
 using Quorate.FrontDoors.Dashboard;
 using Quorate.FrontDoors.Dashboard.Keys;
 using Quorate.FrontDoors.Dashboard.Streams;
 using Quorate.FrontDoors.Host;
+using Quorate.Node;
+using Quorate.Node.Files;
 using Quorate.Node.Logging;
 using Quorate.Settings;
 
@@ -22,7 +25,14 @@ internal static class DashboardSettings
         DoorSettings door = start.Settings.Door;
         if (door.ListenAdminUrls.IsEmpty) { return null; }
         string file = Path.GetFullPath(Path.Combine(start.Settings.DataDir, TokenFile));
-        MakeToken(file);
+        try { MakeToken(file); }
+        catch (IOException e) when (DiskExceptions.FaultOf(e.HResult) == DiskFault.Full)
+        {
+            start.Log.Write(
+                LogSeverity.Warning, "admin-token-not-written", new("token-file", file),
+                new("reason", "The disk is full. Make room, then write a secret into this file or restart."));
+        }
+
         string url = door.ListenAdminUrls[0].Text;
         start.Log.Write(LogSeverity.Info, "dashboard", new("url", string.Join(',', door.ListenAdminUrls)), new("token-file", file));
         return new DashboardServer(
@@ -30,7 +40,7 @@ internal static class DashboardSettings
             {
                 Ports = [.. door.ListenAdminUrls.DistinctBy(static listen => (listen.BindAddress, listen.IsTls)).Select(static listen => DoorTable.Port(listen))],
                 Source = start.Dashboard,
-                Routes = [.. KeyRoutes.Of(start.Host, start.Node), .. StreamRoutes.Of(start.Node), .. MaintenanceRoutes.Of(start.Host)],
+                Routes = Routes(start.Host, start.Node),
                 Hosts = Names(start.Settings),
                 Token = () => ReadToken(file),
                 WhereIsTheLink = $"On the server's machine this prints it: echo \"{url}/login?t=$(cat DATA-DIR/{TokenFile})\"; its log says which directory that is.",
@@ -38,6 +48,10 @@ internal static class DashboardSettings
             },
             start.Host, start.Log);
     }
+
+    /// <summary>All routes of a server's dashboard.</summary>
+    public static ImmutableArray<DashboardRoute> Routes(DoorHost host, INodeClient node) =>
+        [.. KeyRoutes.Of(host, node), .. StreamRoutes.Of(host, node), .. MaintenanceRoutes.Of(host)];
 
     // By which the operator himself calls this machine.
     private static ImmutableArray<string> Names(ServerSettings settings) =>

@@ -69,7 +69,8 @@ internal static class ServerHost
             PeerOptions answering = peer with
             {
                 Answer = question => LevelKeeper.Answer(question.Span) ?? identity.Answer(question.Span)
-                    ?? report?.Answer(question.Span) ?? table.Answer(question),
+                    ?? table.Answer(question),
+                AnswerMember = question => report?.Answer(question.Span),
             };
             node = NodeRuntime.Start(
                 NodeOptions(settings, start, listeners, answering), log, surroundings.Machine, held);

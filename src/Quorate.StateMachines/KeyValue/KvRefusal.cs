@@ -165,6 +165,9 @@ public enum KvRefusal : byte
     /// <summary>The group's members are changing, or a group of the same keyspace is being split.</summary>
     ShardBusy = 101,
 
+    /// <summary>The keyspace's own protocol requires a login, and the caller is no administrator there.</summary>
+    ProtocolLoginNeeded = 102,
+
     /// <summary>Members and keyspaces are kept by the cluster's own group, or on their way there.</summary>
     KeptElsewhere = 97,
 }

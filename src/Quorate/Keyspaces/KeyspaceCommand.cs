@@ -86,10 +86,20 @@ internal static class KeyspaceCommand
             await VerbCalls.CallAsync(inside, Rpcs.AuthStatus, new AuthStatusRequest(), wait, isWrite: false, cancellationToken);
             EndpointAccess access = endpoints.Access(parsed);
             await Task.WhenAll(Common.EndpointUris(parsed, endpoints).Select(endpoint => WaitFor(created, access, endpoint, wait, cancellationToken)));
+            if (parsed.GetValue(quota) > 0) { WarnOfIdleQuota(parsed, parsed.GetValue(kind)!); }
             Tell(parsed, format, response, $"keyspace {created} created, shard {response.Shard}{(given is null ? $", {count} groups" : "")}");
             return (int)ExitCode.Ok;
         });
         return verb;
+    }
+
+    // Servers of the first release report no kind: they have etcd keyspaces only.
+    private static void WarnOfIdleQuota(ParseResult parsed, string kind)
+    {
+        if (kind.Length == 0 || kind == Catalog.KeyValue.Name) { return; }
+        parsed.InvocationConfiguration.Error.WriteLine(
+            $"Warning: --quota-bytes is stored, but it has no effect on a {kind} keyspace. "
+            + "Limit Redis with maxmemory, and Kafka with retention.bytes.");
     }
 
     private static long BytesOf(string? text) => text is null ? 0 : StateMachines.Structures.Settings.TryBytes(text, out long bytes) && bytes > 0 ? bytes
@@ -141,6 +151,12 @@ internal static class KeyspaceCommand
             HelpName = "on|off",
         };
         changes.AcceptOnlyFromAmong("on", "off");
+        var administrator = new Option<string>("--keyspace-user")
+        {
+            Description = "With --changes on, if the keyspace requires a login: its root user, or a Redis user with "
+                + "all rights. Default: --user.",
+            HelpName = "name[:password]",
+        };
         Option<string> copies = Copies();
         var (endpoints, timeout, format) = (Common.ClusterEndpoints(), Common.Timeout(), Common.Format());
         var verb = new Verb(
@@ -148,7 +164,7 @@ internal static class KeyspaceCommand
             "Change a keyspace's quota, how many members hold it, or whether its changes are told; what is not given stays. Exit code 3 if there is no such keyspace, 5 if the outcome is unknown.",
             "quorate keyspace update team-a --quota-bytes 2147483648", "quorate keyspace update default --copies 3", "quorate keyspace update default --changes on")
         {
-            name, quota, copies, changes, endpoints, timeout, format,
+            name, quota, copies, changes, administrator, endpoints, timeout, format,
         };
         verb.SetAction(async (parsed, cancellationToken) =>
         {
@@ -158,12 +174,28 @@ internal static class KeyspaceCommand
             string? number = parsed.GetValue(copies);
             int wanted = CopiesOf(number);
             if (!hasQuota && told is null && number is null) { throw new CliException(ExitCode.Usage, "Say what to change: --quota-bytes, --copies or --changes. Nothing was done."); }
+            string? login = parsed.GetValue(administrator);
+            if (login is not null && (told != "on" || updated == KeyspaceRules.DefaultName))
+            {
+                throw new CliException(
+                    ExitCode.Usage,
+                    "--keyspace-user is only for --changes on with a keyspace other than default. Nothing was done.");
+            }
+
             using RpcClient client = Common.Client(parsed, endpoints);
             KeyspaceResponse? response = null;
             if (hasQuota)
             {
                 response = await VerbCalls.CallAsync(
                     client, Rpcs.KeyspaceUpdate, new KeyspaceUpdateRequest { Name = updated, QuotaBytes = parsed.GetValue(quota) }, wait, isWrite: true, cancellationToken);
+                if (parsed.GetValue(quota) > 0)
+                {
+                    var one = new KeyspaceListRequest { Name = updated };
+                    KeyspaceListResponse seen =
+                        await VerbCalls.CallAsync(
+                            client, Rpcs.KeyspaceList, one, wait, isWrite: false, cancellationToken);
+                    WarnOfIdleQuota(parsed, seen.Keyspaces.FirstOrDefault(found => found.Name == updated)?.Kind ?? "");
+                }
             }
 
             if (number is not null)
@@ -174,14 +206,32 @@ internal static class KeyspaceCommand
 
             if (told is not null)
             {
+                var request = new KeyspaceChangesRequest { Name = updated, On = told == "on" };
+                if (request.On && updated != KeyspaceRules.DefaultName)
+                {
+                    EndpointAccess access = endpoints.Access(parsed, updated);
+                    UserLogin? user =
+                        login is null ? access.User : PasswordInput.UserOf(administrator.Name, login, null);
+                    using RpcClient inside =
+                        (access with { User = user }).Connect(Common.EndpointUris(parsed, endpoints));
+                    request.KeyspaceToken = await TokenOrNoneAsync(inside, wait, cancellationToken);
+                }
+
                 response = await VerbCalls.CallAsync(
-                    client, Rpcs.KeyspaceChanges, new KeyspaceChangesRequest { Name = updated, On = told == "on" }, wait, isWrite: true, cancellationToken);
+                    client, Rpcs.KeyspaceChanges, request, wait, isWrite: true, cancellationToken);
             }
 
             Tell(parsed, format, response!, $"keyspace {updated} updated");
             return (int)ExitCode.Ok;
         });
         return verb;
+    }
+
+    // If the keyspace rejects the login, the server's refusal of the change says what to do.
+    private static async Task<string> TokenOrNoneAsync(RpcClient client, TimeSpan wait, CancellationToken stop)
+    {
+        try { return await client.TokenAsync(wait, stop) ?? ""; }
+        catch (RpcFailure e) when (e.Kind == FailureKind.Final) { return ""; }
     }
 
     private static Verb Delete()
@@ -275,7 +325,8 @@ internal static class KeyspaceCommand
 
     private static Option<long> Quota() => new("--quota-bytes")
     {
-        Description = "Most bytes that it is to hold on each member. Default: 0, no limit of its own.",
+        Description = "Most bytes that an etcd keyspace is to hold on each member; it has no effect on other kinds. "
+            + "Default: 0, no limit of its own.",
         HelpName = "bytes",
     };
 

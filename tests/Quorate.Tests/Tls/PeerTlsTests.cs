@@ -41,6 +41,26 @@ public sealed class PeerTlsTests : IDisposable
         Eventually.True(() => two.Frames.Contains(large) && one.Frames.Contains("back"), "the frames");
     }
 
+    // Goal: a report names keys and users, so a certificate that is for no member's host does not get it.
+    [Theory]
+    [InlineData("a", "report")]
+    [InlineData("elsewhere", "roster")]
+    public void Only_members_get_the_answers_for_members(string certificate, string expected)
+    {
+        using PeerEnd two = End(2, _ours.Options("b"), options => options with
+        {
+            Answer = _ => "roster"u8.ToArray(),
+            AnswerMember = _ => "report"u8.ToArray(),
+        });
+        using PeerEnd one = End(1, _ours.Options("a"));
+        Acquaint(one, two);
+        var keeper = new TlsKeeper(_ours.Options(certificate), "peer", new RecordingLog());
+        ReadOnlyMemory<byte> answer = PeerInquiry.Ask(
+            PeerTls.Streams(keeper, listens: true), new PeerAddress(two.Node, "localhost", two.Port, IsTls: true),
+            "?"u8.ToArray(), TimeSpan.FromSeconds(30));
+        Assert.Equal(expected, System.Text.Encoding.ASCII.GetString(answer.Span));
+    }
+
     // Goal: whoever has not the right certificate is not let in, on either side, with a line that says why; the node goes on
     // and lets its real peer in.
     [Theory]

@@ -10,7 +10,13 @@ internal static class EtcdCaller
     public static async ValueTask<(EtcdCall Call, DashboardAnswer? Refusal)> IdentifyAsync(EtcdService service, string keyspace, DashboardRequest request)
     {
         var call = new EtcdCall(RequireLeader: false, request.Stop);
-        if (!await service.AsksForUsers(request.Stop).ConfigureAwait(false)) { return (call, null); }
+        if (!await service.AsksForUsers(request.Stop).ConfigureAwait(false))
+        {
+            // The keyspace's own protocol may have users.
+            string? token = request.Login is { } shown ? ProtocolLogin.TokenOf(shown.Name, shown.Password) : null;
+            return (call with { Token = token }, null);
+        }
+
         if (keyspace == KeyspaceRules.DefaultName && request.Session.User.Length > 0) { return (call with { CertificateUser = request.Session.User }, null); }
         if (request.Login is not { } login) { return (call, KeyRoutes.AskForLogin(keyspace)); }
         (long _, EtcdError? error) = await service.Recognize(login.Name, login.Password, request.Stop).ConfigureAwait(false);

@@ -49,6 +49,7 @@ public static class KeyRoutes
     {
         ["error"] = reason ?? $"The keyspace {keyspace} asks for a name and a password.",
         ["login"] = "keyspace",
+        ["keyspace"] = keyspace,
     }) with
     { Status = StatusCodes.Status403Forbidden, Outcome = reason ?? "no user" };
 

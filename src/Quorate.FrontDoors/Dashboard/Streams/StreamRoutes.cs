@@ -2,6 +2,9 @@ using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Quorate.Core;
+using Quorate.FrontDoors.Dashboard.Keys;
+using Quorate.FrontDoors.Etcd;
+using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Kafka.Figures;
 using Quorate.Node;
 using Quorate.Replication;
@@ -24,9 +27,27 @@ public static class StreamRoutes
     public static ImmutableArray<DashboardRoute> All(Func<string, DashboardRequest, ValueTask<DashboardAnswer>> serve) => [new("streams", request => serve("streams", request)) { OnlyAsks = true }];
 
     /// <summary>The calls, served by a node.</summary>
-    public static ImmutableArray<DashboardRoute> Of(INodeClient node) => All((_, request) => ServeAsync(node, request));
+    public static ImmutableArray<DashboardRoute> Of(DoorHost? host, INodeClient node) =>
+        All((_, request) => ServeAsync(host, node, request));
 
-    private static async ValueTask<DashboardAnswer> ServeAsync(INodeClient node, DashboardRequest request)
+    // The page shows all topics and groups, so it takes the role root of the keyspace's own users.
+    private static async ValueTask<DashboardAnswer?> ObjectionAsync(
+        DoorHost? host, string keyspace, DashboardRequest request)
+    {
+        if (host?.Doors.OfType<EtcdServer>().FirstOrDefault()?.ServiceOf(keyspace) is not { } service)
+        {
+            return KeyRoutes.AskForLogin(keyspace);
+        }
+
+        (EtcdCall call, DashboardAnswer? refusal) =
+            await EtcdCaller.IdentifyAsync(service, keyspace, request).ConfigureAwait(false);
+        return refusal ?? (await service.Judge(EtcdAccess.Root, call).ConfigureAwait(false) is null
+            ? null
+            : KeyRoutes.AskForLogin(keyspace, $"Only users of {keyspace} with the role root see its topics here."));
+    }
+
+    private static async ValueTask<DashboardAnswer> ServeAsync(
+        DoorHost? host, INodeClient node, DashboardRequest request)
     {
         if (!request.Session.IsRoot) { return DashboardAnswer.Refuse(StatusCodes.Status403Forbidden, "Topics and groups are shown to users with the role root."); }
         Keyspace[] all = [.. node.Keyspaces.All.Where(static keyspace => keyspace.Machine == Catalog.Kafka.Id)];
@@ -40,6 +61,12 @@ public static class StreamRoutes
         if (read.View is not { } view) { return DashboardAnswer.Refuse(StatusCodes.Status503ServiceUnavailable, $"This node does not hold {keyspace.Name}, or not yet."); }
         using (view)
         {
+            if (Catalog.Kafka.IsProtected(view)
+                && await ObjectionAsync(host, keyspace.Name, request).ConfigureAwait(false) is { } refusal)
+            {
+                return refusal;
+            }
+
             var figures = StreamFigures.Read(node, view);
             string find = RequestBody.Text(request.Body, "find") ?? "";
             TopicFigures[] topics = [.. figures.Topics.Where(topic => topic.Name.Contains(find, StringComparison.OrdinalIgnoreCase))];

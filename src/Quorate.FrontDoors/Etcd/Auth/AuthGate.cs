@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.StateMachines;
 using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.FrontDoors.Etcd;
@@ -28,6 +29,9 @@ internal sealed class AuthGate
         _uses = uses;
         _renew = renew;
     }
+
+    /// <summary>The users of the keyspace's own protocol; they count while authentication is disabled.</summary>
+    public IProtocolUsers? ProtocolUsers { get; init; }
 
     /// <summary>
     /// True if users were not asked for in the last state seen. Good enough for a write: where it is applied, one without a sender
@@ -74,7 +78,8 @@ internal sealed class AuthGate
     public KvRefusal Check(IReadView view, EtcdCall call, in KvNeeds needs)
     {
         KvAuthState state = StateOf(view);
-        if (!state.IsEnabled || needs.IsNothing) { return KvRefusal.None; }
+        if (needs.IsNothing) { return KvRefusal.None; }
+        if (!state.IsEnabled) { return needs.IsRoot ? CheckProtocolLogin(view, call) : KvRefusal.None; }
         (KvCaller caller, KvRefusal refusal) = Identify(call, view);
         return refusal == KvRefusal.None
             ? AccessRules.Check(view, state, caller, AccessOf(view, state, caller), needs)
@@ -83,7 +88,15 @@ internal sealed class AuthGate
 
     /// <summary>True of what only tells that the request's credential is not good, as of a state that may be an old one.</summary>
     public static bool IsAboutCredential(KvRefusal refusal) =>
-        refusal is KvRefusal.UserNameEmpty or KvRefusal.InvalidAuthToken or KvRefusal.OldAuthRevision;
+        refusal is KvRefusal.UserNameEmpty or KvRefusal.InvalidAuthToken or KvRefusal.OldAuthRevision
+            or KvRefusal.ProtocolLoginNeeded;
+
+    // What takes the role root in other keyspaces takes an administrator of the protocol here.
+    private KvRefusal CheckProtocolLogin(IReadView view, EtcdCall call) =>
+        ProtocolUsers is not { } users || call.IsMember || !users.RequireLogin(view)
+            || ProtocolLogin.IsAdministrator(users, view, call.Token)
+            ? KvRefusal.None
+            : KvRefusal.ProtocolLoginNeeded;
 
     private KvUserAccess? AccessOf(IReadView view, in KvAuthState state, in KvCaller caller)
     {

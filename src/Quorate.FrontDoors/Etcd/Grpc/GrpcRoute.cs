@@ -64,7 +64,8 @@ internal abstract class GrpcRoute(EtcdService service, int maxMessageBytes, Door
     protected SlowRequest Describe(Http2Stream stream, GrpcStatus status, TimeSpan took, CallSubject subject)
     {
         string user = Service.NameOf(new EtcdCall(RequireLeader: false, default, stream.User, stream.Token ?? TokenHeader.WithoutBearer(stream.Authorization)));
-        return new("etcd", Meter.Call, SlowRequests.Cut(subject.Key.Span), took, status == GrpcStatus.OK ? "ok" : subject.Refusal ?? status.ToString(), stream.Connection.Client, user, subject.Times);
+        byte[] key = Service.MayReportKeys ? SlowRequests.Cut(subject.Key.Span) : [];
+        return new("etcd", Meter.Call, key, took, status == GrpcStatus.OK ? "ok" : subject.Refusal ?? status.ToString(), stream.Connection.Client, user, subject.Times);
     }
 
     // The caller's own deadline explains all that fails after it (etcd answers with the context's error, too).

@@ -129,7 +129,8 @@ internal sealed class JsonGateway
         (string server, string client) = (EndOf(context.Connection.LocalIpAddress, context.Connection.LocalPort), EndOf(context.Connection.RemoteIpAddress, context.Connection.RemotePort));
         int status = context.Response.StatusCode;
         (string call, string path) = (rpc.Path[(rpc.Path.LastIndexOf('.') + 1)..], rpc.JsonPath!);
-        var request = new SlowRequest("etcd", call, SlowRequests.Cut(subject.Key.Span), Stopwatch.GetElapsedTime(begun), error?.Message ?? "ok", client, "", subject.Times);
+        byte[] key = _service.MayReportKeys ? SlowRequests.Cut(subject.Key.Span) : [];
+        var request = new SlowRequest("etcd", call, key, Stopwatch.GetElapsedTime(begun), error?.Message ?? "ok", client, "", subject.Times);
         return new($"POST {path}", request, begun, parent, _service.Shard,
         [
             new("http.request.method", "POST"), new("http.route", path), new("url.path", path), new("url.scheme", context.Request.Scheme), new("http.response.status_code", status),

@@ -23,7 +23,19 @@ internal sealed class ChangesFeed(INodeClient node, ShardId shard, int machine, 
     public async ValueTask<ChangesTopic?> OpenAsync(KafkaSession session, ReadLevel level)
     {
         ReadResult read = await node.ReadAsync(shard, level, session.Gone).ConfigureAwait(false);
-        return read.View is not { } view ? null : machine == Catalog.Redis.Id ? new RedisChanges(this, view) : new KeyChanges(this, session, view);
+        if (read.View is not { } view) { return null; }
+        ChangesTopic topic =
+            machine == Catalog.Redis.Id ? new RedisChanges(this, view) : new KeyChanges(this, session, view);
+        try
+        {
+            topic.IsProtected = Catalog.Find(machine)!.IsProtected(view);
+            return topic;
+        }
+        catch
+        {
+            topic.Dispose();
+            throw;
+        }
     }
 
     /// <summary>How far the topic is, as this node knows it; nothing if it has no replica.</summary>

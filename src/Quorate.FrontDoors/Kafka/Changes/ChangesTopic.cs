@@ -7,6 +7,9 @@ namespace Quorate.FrontDoors.Kafka.Changes;
 /// <summary>The changes of a keyspace as a topic with one partition, as of a moment. A kind of keyspace is one of these.</summary>
 internal abstract class ChangesTopic(ChangesFeed feed) : ITopicView, IDisposable
 {
+    /// <summary>True if the keyspace whose changes it has requires a login.</summary>
+    public bool IsProtected { get; set; }
+
     /// <inheritdoc/>
     public int Partitions => 1;
 

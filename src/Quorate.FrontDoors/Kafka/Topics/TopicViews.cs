@@ -45,7 +45,9 @@ internal sealed class TopicViews : IDisposable
     }
 
     /// <summary>True if a client may do to a topic what he asks for, as of the same moment.</summary>
-    public bool AreOpenTo(KafkaCall call, string topic) => call.May(_rows, AclResource.Topic, topic);
+    /// <remarks>The changes of a keyspace that requires a login are served only where Kafka requires one too.</remarks>
+    public bool AreOpenTo(KafkaCall call, string topic) => call.May(_rows, AclResource.Topic, topic)
+        && (_changes.GetValueOrDefault(topic) is not { IsProtected: true } || AccessState.Read(_rows).IsOn);
 
     /// <summary>A topic; null if there is none of that name.</summary>
     public ITopicView? Find(string name) =>

@@ -29,6 +29,9 @@ public readonly record struct KvNeeds
     /// <summary>True of <see cref="Nothing"/>.</summary>
     public bool IsNothing => What == Kind.Nothing;
 
+    /// <summary>True of <see cref="Root"/>.</summary>
+    public bool IsRoot => What == Kind.Root;
+
     internal Kind What { get; private init; }
 
     internal ReadOnlyMemory<byte> Key { get; private init; }

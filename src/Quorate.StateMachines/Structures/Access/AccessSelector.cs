@@ -19,6 +19,9 @@ internal sealed class AccessSelector
     /// <summary>True if it allows everything.</summary>
     public bool IsUnlimited => _commands.AreAll && _hasAllKeys && _hasAllChannels;
 
+    /// <summary>True if it allows every command on every key, whatever it says about channels.</summary>
+    public bool HasAllCommandsAndKeys => _commands.AreAll && _hasAllKeys;
+
     /// <summary>The rules about commands.</summary>
     public string Commands => _commands.ToString();
 

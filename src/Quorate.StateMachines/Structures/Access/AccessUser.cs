@@ -57,6 +57,9 @@ public sealed class AccessUser
     /// <summary>True if he may do everything.</summary>
     public bool IsUnlimited { get; private set; }
 
+    /// <summary>True if the user may run every command on every key.</summary>
+    public bool HasAllCommandsAndKeys => _selectors.Exists(static selector => selector.HasAllCommandsAndKeys);
+
     /// <summary>SHA-256 hashes of his passwords.</summary>
     internal IReadOnlyList<string> Passwords => _passwords;
 

@@ -84,7 +84,7 @@ public sealed class StreamFiguresTests : IAsyncLifetime
     {
         using var body = JsonDocument.Parse(question);
         var request = new DashboardRequest(new DashboardSession("", "") { IsRoot = isRoot }, new QueryCollection(), body.RootElement, CancellationToken.None);
-        return JsonNode.Parse(Encoding.UTF8.GetString((await StreamRoutes.Of(_node)[0].Serve(request)).Body.Span))!;
+        return JsonNode.Parse(Encoding.UTF8.GetString((await StreamRoutes.Of(host: null, _node)[0].Serve(request)).Body.Span))!;
     }
 
     private async Task Do(Action<ByteWriter> write)

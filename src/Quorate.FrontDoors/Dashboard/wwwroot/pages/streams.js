@@ -1,8 +1,9 @@
 // Topics of event streams and the groups that read them, asked for every other second. What is opened stands in the address: #/streams/kafka?find=orders&topic=orders
 import { html, useEffect, useRef, useState } from "../view.js";
-import { act } from "../live.js";
 import { link } from "../route.js";
 import { count, size } from "../parts/format.js";
+import { askAs } from "../parts/keys/ask.js";
+import { Login } from "../parts/keys/login.js";
 import { Search } from "../parts/narrow.js";
 import { Facts, Table } from "../parts/table.js";
 
@@ -11,7 +12,12 @@ const Pause = 2000; // ms
 export function Streams({ route }) {
   const { find = "", topic = "", group = "" } = route.query;
   const keyspace = route.rest[0] ?? "";
-  const { page, problem, rates } = useStreams({ keyspace, find, topic, group });
+  const [logins, setLogins] = useState(0);
+  const { page, problem, locked, rates } = useStreams({ keyspace, find, topic, group }, logins);
+  const retry = () => {
+    location.hash = link("streams", [locked], route.query);
+    setLogins(logins + 1);
+  };
   const toggle = (name, value) => link("streams", route.rest, { ...route.query, [name]: route.query[name] === value ? "" : value });
   const opener = (name, value) => html`<a href=${toggle(name, value)} aria-expanded=${String(route.query[name] === value)}>${value}</a>`;
   return html`
@@ -20,6 +26,8 @@ export function Streams({ route }) {
         ${page.keyspaces.map((name) => html`<option key=${name} value=${name}>${name}</option>`)}</select>`}
       <${Search} value=${find} /></div>
     ${problem && html`<p class="bad" role="alert">${problem}</p>`}
+    ${locked && html`<section class="card">
+      <${Login} keyspace=${locked} label="show the topics" done=${retry} /></section>`}
     ${page && html`
       <section class="card"><h2>Topics</h2>
         ${page.topics.length === 0 && html`<p class="quiet">${find ? "No topic is called so." : "There are none yet. The first record that a producer sends makes one."}</p>`}
@@ -74,7 +82,7 @@ function Group({ of }) {
 }
 
 // What the server says, and how many records a second have come since it said it last.
-function useStreams(question) {
+function useStreams(question, logins) {
   const [seen, setSeen] = useState({ page: null, problem: "", rates: {} });
   const before = useRef(null);
   useEffect(() => {
@@ -82,7 +90,9 @@ function useStreams(question) {
     let isOver = false;
     const load = async () => {
       if (document.visibilityState !== "hidden") {
-        const next = await act("streams", question).then((page) => ({ page, problem: "" }), (error) => ({ page: null, problem: error.message }));
+        const next = await askAs("streams", question).then(
+          (page) => ({ page, problem: "" }),
+          (error) => ({ page: null, problem: error.message, locked: error.login && error.keyspace }));
         if (isOver) return;
         setSeen({ ...next, rates: next.page ? ratesOf(before, next.page) : {} });
       }
@@ -93,7 +103,7 @@ function useStreams(question) {
       isOver = true;
       clearTimeout(timer);
     };
-  }, [question.keyspace, question.find, question.topic, question.group]);
+  }, [question.keyspace, question.find, question.topic, question.group, logins]);
   return seen;
 }
 

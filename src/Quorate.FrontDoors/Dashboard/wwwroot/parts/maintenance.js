@@ -1,12 +1,12 @@
 // What an operator does to a keyspace from its page, where the server allows it: another leader, no history, no alarm. Never a fault.
 import { html, useState } from "../view.js";
-import { act } from "../live.js";
 import { visible } from "./bytes.js";
+import { askAs } from "./keys/ask.js";
 
 export function Maintenance({ state, group }) {
   const [said, setSaid] = useState(null);
   if (!state.can?.actions || state.lab) return null; // In the lab there is more to do, elsewhere.
-  const run = (what, body) => act(`maintenance/${what}`, { keyspace: group.keyspace, ...body }).then(({ done }) => setSaid({ text: done }), (error) => setSaid({ text: error.message, isBad: true }));
+  const run = (what, body) => askAs(`maintenance/${what}`, { keyspace: group.keyspace, ...body }).then(({ done }) => setSaid({ text: done }), (error) => setSaid({ text: error.message, isBad: true }));
   const others = group.replicas.filter((replica) => replica.up && replica.name !== group.leader && replica.role !== "learner");
   return html`<p class="key-buttons">
     ${others.length > 0 && (state.from === group.leader

@@ -6,13 +6,16 @@ const logins = {};
 
 export const login = (keyspace, name, password) => (logins[keyspace] = base64Of(new TextEncoder().encode(`${name}:${password}`)));
 
-export async function ask(what, body) {
+export const ask = (what, body) => askAs(`keys/${what}`, body);
+
+/** Calls any route with the login that was given for the keyspace of the body. */
+export async function askAs(path, body) {
   const headers = { "Content-Type": "application/json", "X-Quorate": "1" };
   if (logins[body.keyspace]) headers["X-Quorate-Login"] = logins[body.keyspace];
-  const answer = await fetch(`api/keys/${what}`, { method: "POST", headers, body: JSON.stringify(body) }).catch(() => {
+  const answer = await fetch(`api/${path}`, { method: "POST", headers, body: JSON.stringify(body) }).catch(() => {
     throw new Error("The server does not answer.");
   });
   const value = await answer.json();
-  if (!answer.ok) throw Object.assign(new Error(value.error), { login: value.login === "keyspace", status: answer.status });
+  if (!answer.ok) throw Object.assign(new Error(value.error), { login: value.login === "keyspace", keyspace: value.keyspace, status: answer.status });
   return value;
 }

@@ -2,7 +2,7 @@
 import { html } from "../../view.js";
 import { login } from "./ask.js";
 
-export function Login({ keyspace, done }) {
+export function Login({ keyspace, done, label = "show the keys" }) {
   const send = (event) => {
     event.preventDefault();
     const { name, password } = event.target.elements;
@@ -12,6 +12,6 @@ export function Login({ keyspace, done }) {
   return html`<form class="editor" onSubmit=${send}>
     <label>name <input type="text" name="name" autocomplete="username" /></label>
     <label>password <input type="password" name="password" autocomplete="current-password" /></label>
-    <p><button class="main">show the keys</button></p>
+    <p><button class="main">${label}</button></p>
   </form>`;
 }

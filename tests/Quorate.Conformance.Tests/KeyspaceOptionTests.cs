@@ -1,0 +1,74 @@
+using Quorate.Conformance.Tests.Redis;
+using Xunit;
+
+namespace Quorate.Conformance.Tests;
+
+/// <summary>Each option of keyspace create and update takes effect, is refused, or gets a warning.</summary>
+public sealed class KeyspaceOptionTests
+{
+    // For etcd, redis and kafka: what `keyspace list --format json` shows afterwards, or "refused", or "warning".
+    private static readonly (string Command, string Options, string[] Outcomes)[] Table =
+    [
+        ("create", "--quota-bytes 5000000", ["5000000", "warning", "warning"]),
+        ("create", "--quota-bytes -1", ["refused", "refused", "refused"]),
+        ("create", "--groups 2", ["refused", "\"groups\":2", "refused"]),
+        ("create", "--copies 1", ["\"copies\":1", "\"copies\":1", "\"copies\":1"]),
+        ("create", "--maxmemory-policy allkeys-lfu", ["refused", "refused", "refused"]),
+        ("create", "--maxmemory 2mb --maxmemory-policy allkeys-lfu", ["refused", "\"redis\"", "refused"]),
+        ("update", "--quota-bytes 6000000", ["6000000", "warning", "warning"]),
+        ("update", "--quota-bytes -1", ["refused", "refused", "refused"]),
+        ("update", "--copies 1", ["\"copies\":1", "\"copies\":1", "\"copies\":1"]),
+        ("update", "--changes on", ["\"changes\":true", "\"changes\":true", "refused"]),
+        ("update", "--changes off --keyspace-user a:b", ["refused", "refused", "refused"]),
+    ];
+
+    [Fact]
+    public void Every_option_is_in_the_table()
+    {
+        string[] general = OptionsOf("list");
+        foreach (string command in (string[])["create", "update"])
+        {
+            IEnumerable<string> tried =
+                Table.Where(row => row.Command == command).SelectMany(row => row.Options.Split(' '));
+            Assert.Empty(OptionsOf(command).Except([.. general, "--kind", .. tried]));
+        }
+    }
+
+    [Fact]
+    public void Every_option_has_its_outcome_for_every_kind()
+    {
+        int port = ServerProcess.FreePorts(1)[0];
+        using var cluster = new ClusterProcesses(
+            1, "start", Directory.CreateTempSubdirectory("quorate-options-").FullName,
+            "--keyspace-listen", $"redis5=redis://127.0.0.1:{port}");
+        cluster.StartAll();
+        Tool.Result Keyspace(params string[] words) =>
+            Tool.Quorate(["keyspace", .. words, "--endpoints", cluster.Endpoints]);
+        foreach ((int column, string kind) in ((string[])["etcd", "redis", "kafka"]).Index())
+        {
+            foreach ((int row, (string command, string options, string[] outcomes)) in Table.Index())
+            {
+                string name = kind + (command == "create" ? row : 0);
+                string[] ofKind = command == "create" ? ["--kind", kind] : [];
+                Tool.Result result = Keyspace([command, name, .. ofKind, .. options.Split(' ')]);
+                string found = result.ExitCode != 0 ? "refused"
+                    : result.Error.Contains("has no effect", StringComparison.Ordinal) ? "warning"
+                    : Keyspace("list", "--format", "json").Succeeded().Replace(" ", "", StringComparison.Ordinal)
+                        .Split("\"name\":").Single(part => part.StartsWith($"\"{name}\"", StringComparison.Ordinal));
+                Assert.True(
+                    found.Contains(outcomes[column], StringComparison.Ordinal),
+                    $"{command} {kind} {options}: {found} {result.Error}");
+            }
+        }
+
+        using var redis = new RedisClient(port);
+        Assert.Equal("[maxmemory 2097152]", redis.Do("CONFIG GET maxmemory"));
+        Assert.Equal("[maxmemory-policy allkeys-lfu]", redis.Do("CONFIG GET maxmemory-policy"));
+    }
+
+    private static string[] OptionsOf(string command) =>
+    [
+        .. Keyspaces.KeyspaceCommand.Create().Subcommands.Single(one => one.Name == command).Options
+            .Select(option => option.Name),
+    ];
+}
