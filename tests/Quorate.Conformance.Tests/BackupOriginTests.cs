@@ -5,6 +5,7 @@ using Xunit;
 namespace Quorate.Conformance.Tests;
 
 /// <summary>A directory of backups holds one keyspace, and a restore never renames one without saying so.</summary>
+[Trait("Category", "Long")]
 public sealed class BackupOriginTests : IDisposable
 {
     private readonly ClusterProcesses _cluster = ClusterProcesses.StartReady(1);

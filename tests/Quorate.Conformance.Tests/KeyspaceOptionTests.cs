@@ -4,6 +4,7 @@ using Xunit;
 namespace Quorate.Conformance.Tests;
 
 /// <summary>Each option of keyspace create and update takes effect, is refused, or gets a warning.</summary>
+[Trait("Category", "Long")]
 public sealed class KeyspaceOptionTests
 {
     // For etcd, redis and kafka: what `keyspace list --format json` shows afterwards, or "refused", or "warning".
