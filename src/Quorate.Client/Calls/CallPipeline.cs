@@ -122,7 +122,7 @@ internal sealed class CallPipeline(
 
                     // Whoever waits for nobody is told of all that were not there.
                     last = last is { WasSent: false } before
-                        && failure is { WasSent: false, Kind: not FailureKind.Final } && !Rules.WaitsForEndpoints
+                        && failure is { WasSent: false, Kind: FailureKind.NotSent } && !Rules.WaitsForEndpoints
                         ? new RpcFailure(failure.Status, $"{before.Message}; {failure.Message}", wasSent: false, failure)
                         : failure;
                 }

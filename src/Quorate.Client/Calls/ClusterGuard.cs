@@ -138,8 +138,12 @@ internal sealed class ClusterGuard(ITransport transport, QuorateClientOptions op
         return new(StatusCode.Unavailable, message, wasSent);
     }
 
+    // The server may only be slow, so the call goes on trying for as long as it has time.
     private RpcFailure Silent(int endpoint) =>
-        new(StatusCode.Unavailable, $"{_addresses[endpoint]} did not answer in time", wasSent: false);
+        new(StatusCode.Unavailable, $"{_addresses[endpoint]} did not answer in time", wasSent: false)
+        {
+            Kind = FailureKind.NotNow,
+        };
 
     // Under the lock. Concurrent calls share one question, and a failed one is repeated.
     private Task<RpcFailure?> Probe(int endpoint)
@@ -155,7 +159,7 @@ internal sealed class ClusterGuard(ITransport transport, QuorateClientOptions op
     private async Task<RpcFailure?> ProbeAsync(int endpoint)
     {
         Uri address = _addresses[endpoint];
-        using var time = new CancellationTokenSource(options.AttemptTimeout, options.Time);
+        using var time = new CancellationTokenSource(options.CallTimeout, options.Time);
         bool isThere = false;
         Proto.ResponseHeader? header = null;
         try
