@@ -12,6 +12,9 @@ internal static class Seeds
     /// <summary>Of event streams: a snapshot was offered again while the files of its first time were being deleted.</summary>
     public static readonly ulong[] Kafka = [718];
 
+    /// <summary>Of consumer groups: the checker dated an OffsetFetch by its answer, not its request.</summary>
+    public static readonly ulong[] Groups = [700034];
+
     /// <summary>Of clusters that place copies.</summary>
     public static readonly (string Scenario, ulong Seed)[] ScaleOut =
     [
@@ -28,7 +31,8 @@ internal static class Seeds
 
     /// <summary>All of these, with their scenarios.</summary>
     public static IEnumerable<(string Scenario, ulong Seed)> Failed =>
-        Regression.Select(seed => (Scenarios.Swarm.Name, seed)).Concat(Keyspaces.Select(seed => ("keyspaces", seed))).Concat(Kafka.Select(seed => ("kafka", seed))).Concat(ScaleOut);
+        Regression.Select(seed => (Scenarios.Swarm.Name, seed)).Concat(Keyspaces.Select(seed => ("keyspaces", seed))).Concat(Kafka.Select(seed => ("kafka", seed))).Concat(ScaleOut)
+            .Concat(Groups.Select(seed => ("groups", seed)));
 
     /// <summary>The sweep, and unless the environment names one, all seeds that ever failed.</summary>
     public static IEnumerable<ulong> All =>

@@ -45,6 +45,24 @@ public sealed class LogGroupTests
         Assert.Equal(isLegal ? [] : ["commit lost"], Rules());
     }
 
+    // Goal: a static member that was replaced shares its generation with its successor, whose commit may overlap the
+    // member's slow OffsetFetch. The answer must show the commit only if the request came after it.
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false, "commit lost")]
+    public void A_fetched_offset_is_judged_by_the_time_of_its_request(bool overlaps, params string[] broken)
+    {
+        Begin("a", generation: 1, offset: 0);
+        Read(0, 1, 2);
+        Commit(generation: 1, offset: 1);
+        long before = _time++;
+        Commit(generation: 1, offset: 3);
+        long asked = overlaps ? before : _time++;
+        (string, JsonNode?)[] member = [("offset", 1), ("generation", 1), ("by", "a"), ("asked", asked)];
+        Add("assign", "p", null, HistoryEventType.Ok, member, []);
+        Assert.Equal(broken, Rules());
+    }
+
     [Fact]
     public void A_partition_has_one_owner_in_a_generation()
     {

@@ -5,7 +5,8 @@ namespace Quorate.Simulation.Checkers;
 /// <param name="Generation">The generation of the group.</param>
 /// <param name="By">Who.</param>
 /// <param name="Offset">Where it begins: it was told that the group is there.</param>
-internal sealed record LogMember(HistoryOperation Operation, long Generation, string By, long Offset);
+/// <param name="Asked">When it asked for that offset. The answer need not show a commit that ended later.</param>
+internal sealed record LogMember(HistoryOperation Operation, long Generation, string By, long Offset, long Asked);
 
 /// <summary>A member tells how far the group is: <c>commit</c> key, value (the next offset), <c>generation</c>; by a process of its own.</summary>
 /// <param name="Operation">The operation.</param>
@@ -62,7 +63,7 @@ internal sealed class LogGroup(IReadOnlyCollection<LogPartition> partitions, Fin
     {
         LogCommit? last = partition.Commits
             .Where(commit => commit.Operation.Outcome == HistoryOutcome.Ok
-                && (commit.Generation < member.Generation || (commit.Generation == member.Generation && commit.Operation.Returned < member.Operation.Invoked)))
+                && (commit.Generation < member.Generation || (commit.Generation == member.Generation && commit.Operation.Returned < member.Asked)))
             .MaxBy(static commit => (commit.Generation, commit.Operation.Invoked));
         LogCommit[] told = [.. partition.Commits.Where(commit => commit.Offset == member.Offset && commit.Operation.Outcome != HistoryOutcome.Failed)];
         if (last is not null && member.Offset < last.Offset && !told.Any(commit => commit.Operation.IsUnknown && commit.Generation >= last.Generation))

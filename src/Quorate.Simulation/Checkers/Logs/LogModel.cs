@@ -115,7 +115,10 @@ internal sealed class LogPartition(string name, Findings findings)
             case "assign":
                 if (operation.Outcome != HistoryOutcome.Ok) { break; }
                 _reads.Add(new LogRead(operation, [], asked.Has("offset") ? asked.Number("offset") : null));
-                if (asked.Has("generation")) { Members.Add(new LogMember(operation, asked.Number("generation"), asked.Text("by"), asked.Number("offset"))); }
+                if (!asked.Has("generation")) { break; }
+                Members.Add(new LogMember(
+                    operation, asked.Number("generation"), asked.Text("by"), asked.Number("offset"),
+                    asked.Has("asked") ? asked.Number("asked") : operation.Invoked));
                 break;
             case "commit":
                 long offset = operation.Invoke.Value is { ValueKind: JsonValueKind.Number } told && told.TryGetInt64(out long number) ? number : throw asked.Bad("commit has no \"value\"; it is the next offset to be read");

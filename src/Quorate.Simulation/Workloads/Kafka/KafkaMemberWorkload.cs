@@ -172,7 +172,7 @@ public abstract record KafkaMemberWorkload : KafkaWorkload
                 Positions = null;
                 Seat.Join(Next);
             }
-            else if (Positions is null) { Begin(); }
+            else if (Positions is null) { Begin(asked: Cluster.Now); }
             else if (Cluster.Now >= _beatsAt)
             {
                 _beatsAt = Cluster.Now + Random.Between(500_000, 2_000_000);
@@ -181,7 +181,7 @@ public abstract record KafkaMemberWorkload : KafkaWorkload
             else { Work(); }
         }
 
-        private void Begin() => Seat.FindOffsets(AwaitsTransactions, offsets =>
+        private void Begin(long asked) => Seat.FindOffsets(AwaitsTransactions, offsets =>
         {
             if (offsets is not null)
             {
@@ -189,7 +189,9 @@ public abstract record KafkaMemberWorkload : KafkaWorkload
                 foreach ((int place, long offset) in offsets)
                 {
                     Positions[place] = Math.Max(0, offset);
-                    _workload.NoteAssigned(Cluster, Process, place, Positions[place], ("generation", Seat.Generation), ("by", Seat.Name));
+                    _workload.NoteAssigned(
+                        Cluster, Process, place, Positions[place], ("generation", Seat.Generation), ("by", Seat.Name),
+                        ("asked", asked));
                 }
             }
 
