@@ -17,7 +17,17 @@ public abstract record CrashFault : SimFault
     public int KillPercent { get; init; } = 30;
 
     /// <inheritdoc/>
-    public override ImmutableArray<string> Rows => ["P1", "D1", "D2", "D3", "D4"];
+    public override ImmutableArray<string> Rows => KillPercent < 100 ? ["P1", .. RowsOf(Outcome)] : ["P1"];
+
+    // A power cut that keeps nothing cannot tear or reorder writes, and one that keeps everything loses nothing.
+    private static IEnumerable<string> RowsOf(SimCrash outcome)
+    {
+        bool losesSectors = outcome.KeepPercent + outcome.TearPercent < 100;
+        if (losesSectors) { yield return "D1"; }
+        if (outcome.TearPercent > 0) { yield return "D2"; }
+        if (losesSectors && outcome.KeepPercent > 0) { yield return "D3"; }
+        if (outcome.KeepNamePercent < 100) { yield return "D4"; }
+    }
 
     // False if it was down already.
     private protected bool Fell(SimCluster cluster, Prng random, SimNode node)
@@ -53,7 +63,7 @@ public sealed record CrashNodes : CrashFault
     public int ManyPercent { get; init; } = 15;
 
     /// <inheritdoc/>
-    public override ImmutableArray<string> Rows => [.. base.Rows, "P2"];
+    public override ImmutableArray<string> Rows => ManyPercent > 0 ? [.. base.Rows, "P2"] : base.Rows;
 
     internal override void Start(SimCluster cluster, Prng random, long end) => Every(cluster, random, Interval, end, () =>
     {

@@ -14,7 +14,7 @@ public sealed record DiskErrors : SimFault
     public TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(6);
 
     /// <inheritdoc/>
-    public override ImmutableArray<string> Rows => ["D5", "D6", "D1", "D2", "D3", "D4"];
+    public override ImmutableArray<string> Rows => ["D5", "D6", "D1"];
 
     internal override void Start(SimCluster cluster, Prng random, long end) => Every(cluster, random, Interval, end, () =>
     {

@@ -19,7 +19,8 @@ public sealed record LossyNetwork : SimFault
     public TimeSpan MaxDelay { get; init; } = TimeSpan.FromMilliseconds(200);
 
     /// <inheritdoc/>
-    public override ImmutableArray<string> Rows => ["N6", "N7", "N8", "N13"];
+    public override ImmutableArray<string> Rows =>
+        DropPercent > 0 ? ["N6", "N7", "N8", "N13"] : ["N6", "N8", "N13"];
 
     internal override void Start(SimCluster cluster, Prng random, long end)
     {

@@ -71,7 +71,7 @@ public static class FaultCatalogue
         new("K2", "a client dies while it holds something"),
         new("K3", "a watch breaks and resumes at a revision that is gone"),
         new("K4", "consumers come and go all the time"),
-        new("K5", "a client asks the wrong shard", "the scenario `slots` tries it, and is in no record"),
+        new("K5", "a client asks the wrong shard", "the scenario `slots` tries it, and does not count it"),
         new("L1", "ten times more requests than can be served, with retries"),
         new("L2", "one key is hot; values and ranges are huge"),
         new("L3", "thousands connect at once, or sit there idle"),
