@@ -59,6 +59,9 @@ public static class FeatureLevel
     /// <summary>Produced batches carry a summary of their records, and OffsetDelete needs the right to read.</summary>
     public const int KafkaValidation = 11;
 
+    /// <summary>A member forwards commands together with their order, which the leader keeps.</summary>
+    public const int OrderedForwarding = 11;
+
     /// <summary>This build's.</summary>
     public const int Newest = OneRedis;
 }

@@ -14,6 +14,9 @@ public sealed class ProposalBuffers
     /// <summary>The machine's reply, if the outcome is Done.</summary>
     public ByteWriter Reply { get; } = new();
 
+    /// <summary>The commands among which this one keeps its place; null if it has no order.</summary>
+    public ProposalOrder? Order { get; set; }
+
     // The node may go on reading the command: it keeps that buffer for good, and the owner has another one.
     internal void LeaveCommand()
     {

@@ -7,7 +7,14 @@ namespace Quorate.Replication;
 /// <param name="Sequence">Its number within the session.</param>
 /// <param name="FirstIndex">What that node knew to be committed when it took the command: no earlier entry can hold it.</param>
 /// <param name="Command">The bytes for the state machine.</param>
-internal readonly record struct QueuedCommand(ulong Session, ulong Sequence, LogIndex FirstIndex, ReadOnlyMemory<byte> Command);
+internal readonly record struct QueuedCommand(ulong Session, ulong Sequence, LogIndex FirstIndex, ReadOnlyMemory<byte> Command)
+{
+    /// <summary>
+    /// The sequence number of the command that must precede it in the log: 0 if none must, null if the command has no
+    /// order. The entry does not store it.
+    /// </summary>
+    public ulong? After { get; init; }
+}
 
 /// <summary>
 /// The payload of an <see cref="EntryKind.Command"/> entry: version u8 (3) | stamp u64 | elapsed varint | due varint | level varint | count

@@ -200,6 +200,9 @@ public abstract class ProposeRequest
     /// <summary>Of a command that another member has taken before; null: it gets one here.</summary>
     public CommandIdentity? Identity { get; set; }
 
+    /// <summary>The commands among which it keeps its place; null if it may overtake and be overtaken.</summary>
+    public CommandOrder? Order { get; set; }
+
     /// <summary>Its shard's replica has left this node. Another member may go on with the command, under this identity alone.</summary>
     /// <param name="identity">Its identity from now on.</param>
     /// <param name="wasSent">It may be in the log already.</param>
@@ -226,6 +229,22 @@ public abstract class ProposeRequest
 
     // How often its command waits to become part of an entry.
     internal int Copies { get; set; }
+
+    // The sequence number of its predecessor in its order; 0 once that is applied.
+    internal ulong After { get; set; }
+
+    // The sequence number of the next request in its order; 0 if there is none yet.
+    internal ulong Successor { get; set; }
+
+    // It is queued again when its predecessor is sent or ends.
+    internal bool IsParked { get; set; }
+
+    // Nothing has happened, and nothing later in its order will.
+    internal void Reject(RequestOutcome outcome)
+    {
+        Order?.Break();
+        Complete(outcome, default);
+    }
 }
 
 /// <summary>A read on its way. The node calls <see cref="Complete"/> exactly once, on its loop.</summary>

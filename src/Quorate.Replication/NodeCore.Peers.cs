@@ -130,6 +130,12 @@ public sealed partial class NodeCore
                 FindReplica(shard)?.Forwarded(from, _received);
                 return true;
 
+            case PeerItem.OrderedForward:
+                _received.Clear();
+                if (!PeerFrame.TryReadOrderedForward(body, out ForwardHeader header, _received)) { return false; }
+                FindReplica(header.Shard)?.Forwarded(from, header, _received);
+                return true;
+
             case PeerItem.ForwardRefused:
                 _receivedSequences.Clear();
                 if (!PeerFrame.TryReadForwardRefused(body.Span, out ShardId refusing, _receivedSequences)) { return false; }

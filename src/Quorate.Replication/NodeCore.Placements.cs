@@ -77,6 +77,9 @@ public sealed partial class NodeCore
     private bool TryGoOn(ProposeRequest request)
     {
         UsedNumbers used = FindAny(request.Shard)?.Used ?? _keeper.UsedOf(request.Shard);
-        return used.Requests is { } numbers && GoesOnElsewhere(request.Shard) && request.TryGoOn(new(Session, numbers.Skip(), used.Applied), wasSent: false);
+        if (used.Requests is not { } numbers || !GoesOnElsewhere(request.Shard)) { return false; }
+        ulong sequence = numbers.Skip();
+        request.Order?.Last = sequence; // If the replica returns meanwhile, it must not let a later command overtake.
+        return request.TryGoOn(new(Session, sequence, used.Applied), wasSent: false);
     }
 }

@@ -196,7 +196,7 @@ public sealed partial class NodeCore : IDisposable
         Invariant.Holds(!HostCommand.Is(request.Command.Span), $"a command for {request.Shard} is one of the host's");
         if (_isStopping) { request.Complete(RequestOutcome.Stopping, default); }
         else if (FindReplica(request.Shard) is { } replica) { replica.Propose(request); }
-        else if (request.Identity is not null || !TryGoOn(request)) { request.Complete(RequestOutcome.NoShard, default); }
+        else if (request.Identity is not null || !TryGoOn(request)) { request.Reject(RequestOutcome.NoShard); }
     }
 
     /// <summary>Takes a read that this node cannot answer at once; see <see cref="ReadNear"/>.</summary>

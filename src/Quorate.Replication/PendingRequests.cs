@@ -15,8 +15,15 @@ internal sealed class PendingRequests
     /// <summary>Those of the large ones.</summary>
     public long LargeBytes { get; private set; }
 
+    /// <summary>No ordered request up to this number waits any more, and the leader must drop late copies.</summary>
+    public ulong GivenUp { get; set; }
+
     /// <summary>From now on no number is given out that the other has given out. Nothing waits here yet.</summary>
-    public void ContinueAfter(PendingRequests other) => _first = _next = other._next;
+    public void ContinueAfter(PendingRequests other)
+    {
+        _first = _next = other._next;
+        GivenUp = _next - 1;
+    }
 
     /// <summary>Gives the request the next number.</summary>
     public void Add(ProposeRequest request)

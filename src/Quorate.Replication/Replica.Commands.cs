@@ -11,7 +11,9 @@ internal sealed partial class Replica
     private const int ForgetAtPart = 8; // Records of applied commands go when there are so much more than are needed.
 
     private readonly PendingRequests _pending = new();
-    private readonly Queue<ProposeRequest> _unsent = [];
+    private readonly UnsentRequests _unsent;
+    private readonly HeldRequests _held;
+    private readonly OrderGate _order;
     private readonly Queue<(QueuedCommand Command, NodeId Origin)> _queue = [];
     private readonly Queue<(QueuedCommand Command, NodeId Origin)> _largeQueue = []; // Small ones need not wait for them.
     private readonly List<QueuedCommand> _chunk = [];
@@ -36,32 +38,58 @@ internal sealed partial class Replica
     /// <summary>Takes a client's command; it is completed in any case, by its deadline at the latest.</summary>
     public void Propose(ProposeRequest request)
     {
-        RequestOutcome? refusal = Refusal(request.Command, _pending.Bytes, Math.Max(_pending.LargeBytes, _largeQueueBytes), request.Command.Length);
+        bool isBehindOthers = request.Order is { IsBroken: true } or { Held.Count: > 0 };
+        RequestOutcome? refusal = isBehindOthers ? RequestOutcome.TooBusy : Refusal(request);
         if (refusal is null && Buggify("too-busy")) { refusal = RequestOutcome.TooBusy; }
-        if (refusal is { } outcome)
+        if (refusal is not { } outcome)
+        {
+            Admit(request);
+        }
+        else if (outcome == RequestOutcome.TooBusy && request.Order is { IsBroken: false } order
+            && _held.Bytes < Config.MaxWaitingBytes)
+        {
+            Probes.Held.Hit();
+            request.DeadlineTick = Now + Config.RequestTicks;
+            _held.Add(order, request);
+            MarkDirty();
+        }
+        else
         {
             if (outcome == RequestOutcome.TooBusy) { Probes.TooBusy.Hit(); }
-            request.Complete(outcome, default);
-            return;
+            request.Reject(outcome);
         }
+    }
 
+    private RequestOutcome? Refusal(ProposeRequest request) => Refusal(
+        request.Command, _pending.Bytes, Math.Max(_pending.LargeBytes, _largeQueueBytes), request.Command.Length);
+
+    private void Admit(ProposeRequest request)
+    {
         request.FirstIndex = request.Identity?.First ?? _raft.HeardCommit; // Not what is applied: after a start that may be far behind, and the command would be too old at once.
         request.DeadlineTick = Now + Config.RequestTicks;
         (request.WasSent, request.Entry) = (request.Identity is not null, LogIndex.Zero); // Its owner may have used it before.
         _pending.Add(request);
         if (request.Identity is { } known) { AddGuest(known, request); }
-        Queue(request);
+        _unsent.AddNew(request);
         MarkDirty();
     }
 
+    /// <summary>Takes forwarded commands, of which some are ordered.</summary>
+    public void Forwarded(NodeId origin, ForwardHeader header, List<QueuedCommand> commands)
+    {
+        DropGivenUp(header.Session, header.GivenUp);
+        Forwarded(origin, commands, isOfOtherTerm: header.Term != _raft.Term);
+    }
+
     /// <summary>Takes commands that another node forwards to this one as the leader.</summary>
-    public void Forwarded(NodeId origin, List<QueuedCommand> commands)
+    public void Forwarded(NodeId origin, List<QueuedCommand> commands, bool isOfOtherTerm = false)
     {
         foreach (QueuedCommand command in commands)
         {
             bool isRefused = Refusal(command.Command, _queueBytes, _largeQueueBytes, more: 0) is not null || Buggify("refuse-forwarded");
+            isRefused |= isOfOtherTerm || !_order.Allows(command);
             if (isRefused || _raft.Role != Role.Leader || IsHalted) { _refused.Add((origin, command.Sequence)); }
-            else
+            else if (!_order.Has(command))
             {
                 // The frame's buffer is the connection's; the command waits longer than that.
                 Enqueue(command with { Command = command.Command.ToArray() }, origin);
@@ -69,6 +97,13 @@ internal sealed partial class Replica
         }
 
         MarkDirty();
+    }
+
+    // A command that was given up must not enter the log behind later ones. The others in the queues are sent again.
+    private void DropGivenUp(ulong session, ulong sequence)
+    {
+        if (!_order.GiveUp(session, sequence)) { return; }
+        if (_queue.Concat(_largeQueue).Any(queued => _order.IsGivenUp(queued.Command))) { GiveBackQueue(); }
     }
 
     // Why a command is not taken now, here or from another node; null if it is. Machines look at a command only if there is need.
@@ -97,7 +132,7 @@ internal sealed partial class Replica
             if (_pending.Find(sequence) is { } request)
             {
                 Probes.ForwardRefused.Hit();
-                request.SentTick = Now - ResendTicks + Config.Raft.HeartbeatTicks;
+                SendAgainSoon(request);
             }
         }
     }
@@ -107,18 +142,16 @@ internal sealed partial class Replica
 
     private int ResendTicks => 2 * Config.Raft.ElectionTicks;
 
-    private void Queue(ProposeRequest request)
-    {
-        if (request.IsQueued) { return; }
-        request.IsQueued = true;
-        _unsent.Enqueue(request);
-    }
+    private void SendAgainSoon(ProposeRequest request) =>
+        request.SentTick = Now - ResendTicks + Config.Raft.HeartbeatTicks;
 
     private void Enqueue(in QueuedCommand command, NodeId origin, bool isOrdinary = false)
     {
         bool changesMembers = !isOrdinary && _cluster is not null &&
             (HostCommand.IsFreeze(command.Command.Span) || HostCommand.IsPlacement(command.Command.Span) || _cluster.ChangesMembers(command.Command.Span) || (WaitsForMove && _cluster.IsAboutCluster(command.Command.Span)));
-        bool isLarge = !changesMembers && command.Command.Length > LargeBytes;
+        bool isLarge = !changesMembers &&
+            (command.Command.Length > LargeBytes || _order.Follows(command, CommandPlace.LargeQueue));
+        _order.Place(command, isLarge ? CommandPlace.LargeQueue : CommandPlace.SmallQueue);
         (changesMembers ? _memberQueue : isLarge ? _largeQueue : _queue).Enqueue((command, origin));
         _queueBytes += command.Command.Length;
         if (isLarge) { _largeQueueBytes += command.Command.Length; }
@@ -127,6 +160,7 @@ internal sealed partial class Replica
     // Whoever leads gets the commands: we ourselves, or the leader we know. Without one they wait.
     private void FeedCommands()
     {
+        _held.Release(Now);
         if (_raft.Role == Role.Leader && !IsHalted) { ProposeQueued(); }
         else { GiveBackQueue(); }
         if (_raft.Role != Role.Leader) { ForwardUnsent(); }
@@ -135,14 +169,20 @@ internal sealed partial class Replica
 
     private void ProposeQueued()
     {
-        while (_unsent.TryDequeue(out ProposeRequest? request))
+        DropGivenUp(_node.Session, _pending.GivenUp);
+        while (_unsent.TryTake(leaderKeepsOrder: true, out ProposeRequest? request))
         {
-            request.IsQueued = false;
-            if (_pending.Find(request.Sequence) != request) { continue; }
-            request.WasSent = true;
+            QueuedCommand command = NamedCommand(request);
+            if (!_order.Allows(command))
+            {
+                SendAgainSoon(request);
+                continue;
+            }
+
             request.SentTick = long.MaxValue / 2; // It is in our own log; only a change of leader can lose it.
+            if (_order.Has(command)) { continue; }
             request.Copies++;
-            Enqueue(NamedCommand(request), NodeId.None);
+            Enqueue(command, NodeId.None);
         }
 
         BeginTerm();
@@ -161,6 +201,7 @@ internal sealed partial class Replica
             long limit = Buggify("one-command-per-entry") ? 0 : Config.MaxEntryBytes;
             foreach ((QueuedCommand command, _) in queue)
             {
+                if (isLarge && _order.Follows(command, CommandPlace.SmallQueue)) { break; }
                 bytes += command.Command.Length + EntryPayload.CommandOverhead;
                 bool isAlone = _machine.StandsAlone(command.Command.Span) || HostCommand.IsSplit(command.Command.Span);
                 if (count > 0 && (bytes > limit || isAlone)) { break; }
@@ -168,6 +209,7 @@ internal sealed partial class Replica
                 if (isAlone) { break; }
             }
 
+            if (isLarge && count == 0) { return true; } // Its predecessor is throttled.
             HybridTime stamp = _lastStamp.Advance(_node.UnixMilliseconds);
             // What waits here came before the timer, so that may not overtake it into an earlier entry. No large command moves a deadline.
             bool isLast = !isLarge && count == queue.Count;
@@ -197,6 +239,7 @@ internal sealed partial class Replica
             for (int i = 0; i < count; i++)
             {
                 (QueuedCommand command, NodeId origin) = queue.Dequeue();
+                _order.Place(command, CommandPlace.Log);
                 _queueBytes -= command.Command.Length;
                 if (isLarge) { _largeQueueBytes -= command.Command.Length; }
                 if (origin == NodeId.None && Find(command.Session, command.Sequence) is { } request) { request.Copies--; }
@@ -217,11 +260,12 @@ internal sealed partial class Replica
             else if (Find(queued.Command.Session, queued.Command.Sequence) is { } request)
             {
                 request.Copies--;
-                request.SentTick = Now - ResendTicks + Config.Raft.HeartbeatTicks;
+                SendAgainSoon(request);
             }
         }
 
         (_queueBytes, _largeQueueBytes) = (0, 0);
+        _order.ForgetPlaces();
         _isRefusalQueued = false;
     }
 
@@ -231,20 +275,26 @@ internal sealed partial class Replica
         if (_unsent.Count == 0 || leader == NodeId.None || leader == Config.Node) { return; }
         _chunk.Clear();
         long bytes = 0;
-        while (bytes < Config.MaxEntryBytes && _unsent.TryDequeue(out ProposeRequest? request))
+        bool leaderKeepsOrder = _node.Level >= FeatureLevel.OrderedForwarding;
+        bool hasOrder = false;
+        while (bytes < Config.MaxEntryBytes && _unsent.TryTake(leaderKeepsOrder, out ProposeRequest? request))
         {
             bytes += request.Command.Length;
-            request.IsQueued = false;
-            if (_pending.Find(request.Sequence) != request) { continue; }
-            request.WasSent = true;
+            hasOrder |= request.Order is not null;
             request.SentTick = Now;
             _chunk.Add(NamedCommand(request));
         }
 
         if (_unsent.Count > 0) { MarkDirty(); }
-        if (_chunk.Count > 0)
+        ReadOnlySpan<QueuedCommand> chunk = System.Runtime.InteropServices.CollectionsMarshal.AsSpan(_chunk);
+        if (hasOrder && leaderKeepsOrder)
         {
-            PeerFrame.AddForward(FrameTo(leader), Shard, System.Runtime.InteropServices.CollectionsMarshal.AsSpan(_chunk));
+            var header = new ForwardHeader(Shard, _raft.Term, _node.Session, _pending.GivenUp);
+            PeerFrame.AddOrderedForward(FrameTo(leader), header, chunk);
+        }
+        else if (_chunk.Count > 0)
+        {
+            PeerFrame.AddForward(FrameTo(leader), Shard, chunk);
         }
     }
 
@@ -268,7 +318,7 @@ internal sealed partial class Replica
         if (_raft.Leader.IsNone) { return; }
         _pending.ForEach(request =>
         {
-            if (request.WasSent) { Queue(request); }
+            if (request.WasSent) { _unsent.Add(request); }
         });
         RetryReads();
         MarkDirty();
@@ -279,13 +329,14 @@ internal sealed partial class Replica
         while (_pending.Oldest is { } oldest && oldest.DeadlineTick <= Now)
         {
             Remove(oldest);
+            if (oldest is { Order: not null, WasSent: true }) { _pending.GivenUp = oldest.Sequence; }
             oldest.Complete(oldest.WasSent ? RequestOutcome.Unknown : RequestOutcome.NoLeader, default);
         }
 
         if (Now % Config.Raft.HeartbeatTicks != 0) { return; }
         _pending.ForEach(request =>
         {
-            if (request.WasSent && (Now - request.SentTick >= ResendTicks || Buggify("send-again"))) { Queue(request); }
+            if (request.WasSent && (Now - request.SentTick >= ResendTicks || Buggify("send-again"))) { _unsent.Add(request); }
         });
     }
 
@@ -419,6 +470,7 @@ internal sealed partial class Replica
         int mostAtOnce = reader.Remaining > 1 ? int.MaxValue : Buggify("small-steps") ? 2 : StepKeys;
         while (reader.TryNext(out ulong session, out ulong sequence, out LogIndex firstIndex, out ReadOnlySpan<byte> command))
         {
+            _order.Forget(session, sequence);
             if (entry.Index.Value > firstIndex.Value + (ulong)Config.DedupeEntries)
             {
                 // Nobody can tell any more whether an earlier entry has applied it.
@@ -479,6 +531,7 @@ internal sealed partial class Replica
         _recordCount++;
         if (isAwaited && Take(session, sequence) is { } request)
         {
+            _unsent.Applied(request);
             request.Entry = index;
             _applied.Add((request, _replies.Length, _reply.Length));
             _replies.Raw(_reply.Written);
@@ -544,7 +597,8 @@ internal sealed partial class Replica
     // The entry that applied our command was not applied here one by one: it came in a snapshot.
     private void CompleteFromRecord(ulong whose, ulong wanted, LogIndex firstIndex)
     {
-        if (Find(whose, wanted) is null) { return; }
+        if (Find(whose, wanted) is not { } request) { return; }
+        _unsent.Applied(request);
         Span<byte> from = stackalloc byte[16];
         using ICursor cursor = _engine.OpenCursor(HostRecords.AppliedKey(firstIndex, from), HostRecords.AppliedUpper);
         for (bool more = cursor.SeekFirst(); more; more = cursor.Next())
@@ -585,6 +639,7 @@ internal sealed partial class Replica
     {
         CompleteUnpublished();
         AnswerAllAtClose();
+        _held.AdmitAll();
         bool goesOn = IsTombstoned && !_node.IsStopping && _node.GoesOnElsewhere(Shard);
         while (_pending.Oldest is { } request)
         {

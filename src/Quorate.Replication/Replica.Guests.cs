@@ -35,10 +35,14 @@ internal sealed partial class Replica
     private void Remove(ProposeRequest request)
     {
         _pending.Take(request.Sequence);
+        _unsent.Removed(request);
         if (request.Identity is { } known) { _guests.Remove((known.Session, known.Sequence)); }
     }
 
     private QueuedCommand NamedCommand(ProposeRequest request) => request.Identity is { } known
         ? new(known.Session, known.Sequence, known.First, request.Command)
-        : new(_node.Session, request.Sequence, request.FirstIndex, request.Command);
+        : new(_node.Session, request.Sequence, request.FirstIndex, request.Command)
+        {
+            After = request.Order is null ? null : request.After,
+        };
 }

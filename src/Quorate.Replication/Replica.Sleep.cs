@@ -161,6 +161,7 @@ internal sealed partial class Replica
 
     // Nothing here waits for a tick.
     private bool IsIdle =>
+        _held.IsEmpty &&
         _pending.Oldest is null && _queue.Count + _largeQueue.Count + _memberQueue.Count + _unsent.Count + _refused.Count + NewReads.Count + _rounds.Count + _patientReads.Count + _committed.Count == 0 &&
         _senders.Count + _handOvers.Count + _heldAnswers.Count == 0 && _catchUpUntil == 0 && _receiver is null && _received is null && _machine.NextDeadline is null && !_wantsEntry && !IsSlowed &&
         _hashing is null && _report is null && !_isCheckAsked && !_wantsFirstCheck && !IsCheckDue && Damage is null && _mark is null && _retryJobsTick == 0;

@@ -60,6 +60,7 @@ internal sealed partial class Replica
         Id = self;
         Directory = ReplicaStore.DirectoryOf(Shard);
         _payloads = new(node.SparePieces, LogStepBytes);
+        (_unsent, _held, _order) = (new(_pending), new(Refusal, Admit), new(_sessions));
         _machineId = descriptor.Machine;
         _machine = node.Config.Machines(descriptor.Shard, descriptor.Machine) ??
             throw new WrongDataDirectoryException(

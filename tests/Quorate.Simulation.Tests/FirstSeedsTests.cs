@@ -19,6 +19,7 @@ public sealed class FirstSeedsTests
     [InlineData("users", 4)]
     [InlineData("kafka", 4)]
     [InlineData("groups", 4)]
+    [InlineData("order", 8)]
     [InlineData("routing", 4)]
     public void They_hold(string scenario, int seeds)
     {
@@ -37,6 +38,13 @@ public sealed class FirstSeedsTests
     // Method: all voters of a group were to go, and the nodes of the next ones had to give up their last replicas first.
     [Fact]
     public void One_of_moves_that_failed_holds() => Assert.Null(SimRun.Execute(Scenarios.All.Single(static known => known.Name == "moves").Plan(99)).Failure);
+
+    [Fact]
+    public void Those_of_consumer_groups_that_failed_hold()
+    {
+        Scenario groups = Scenarios.All.Single(static known => known.Name == "groups");
+        Assert.All(Seeds.Groups, seed => Assert.Null(SimRun.Execute(groups.Plan(seed)).Failure));
+    }
 
     [Fact]
     public void Those_of_scale_out_that_failed_hold() =>

@@ -26,6 +26,8 @@ internal sealed class KafkaConnection
     private const int MostPiece = 256 * 1024; // Of an answer.
     private const int MostUnsent = 1024 * 1024; // Of answers to requests that came together: then the client has to take them before there are more.
 
+    private static readonly TimeSpan MaxTimeAfterClose = TimeSpan.FromSeconds(15); // For admission and replication.
+
     private readonly KafkaSession _session;
     private readonly PipeReader _input;
     private readonly PipeWriter _output;
@@ -53,7 +55,11 @@ internal sealed class KafkaConnection
     public static async Task<ReadOnlyMemory<byte>?> ServeAsync(
         ConnectionContext connection, KafkaKeyspace keyspace, string listener, int mostBytes, ReadOnlyMemory<byte> known, CancellationToken stops)
     {
-        using var gone = CancellationTokenSource.CreateLinkedTokenSource(connection.ConnectionClosed, stops);
+        // A producer with acks=0 closes its connection while requests are unread, so the end of the input ends serving.
+        using var gone = new CancellationTokenSource(Timeout.InfiniteTimeSpan, keyspace.Background);
+        using CancellationTokenRegistration stopping = stops.Register(gone.Cancel);
+        using CancellationTokenRegistration closing =
+            connection.ConnectionClosed.Register(() => gone.CancelAfter(MaxTimeAfterClose));
         if (connection.Features.Get<IInlineSocket>() is { } socket)
         {
             // One thread receives, brings what has come to the node, and sends its answer.
@@ -79,11 +85,15 @@ internal sealed class KafkaConnection
         }
         finally
         {
-            await gone.CancelAsync().ConfigureAwait(false); // What was begun for the client and waits for others ends too.
+            if (keyspace.Background.HasThreads) { await default(PoolThread); }
+            Cancel(gone); // What was begun for the client and waits for others ends too.
         }
 
         return null;
     }
+
+    // On this thread: CancelAsync would use the thread pool, which a simulation does not have.
+    private static void Cancel(CancellationTokenSource source) => source.Cancel();
 
     // Returns what the next door must know, if there is one.
     private async Task<ReadOnlyMemory<byte>?> RunAsync()
@@ -100,6 +110,8 @@ internal sealed class KafkaConnection
             if (_begun.Count == 0)
             {
                 await _output.FlushAsync(_session.Gone).ConfigureAwait(false);
+                if (_session.CannotKeepOrder) { return null; }
+                _session.NoteIdle();
                 if (mustMove) { return await LeaveAsync().ConfigureAwait(false); }
                 if (_start == _end) { ReplaceBuffer([]); }
                 if (!await ReceiveAsync().ConfigureAwait(false)) { return null; }
@@ -117,8 +129,8 @@ internal sealed class KafkaConnection
                     _reading ??= _input.ReadAsync(_session.Gone).AsTask();
                     if (await Task.WhenAny(done, _reading).ConfigureAwait(false) != done)
                     {
-                        if (!await ReceiveAsync().ConfigureAwait(false)) { return null; }
-                        continue;
+                        if (await ReceiveAsync().ConfigureAwait(false)) { continue; }
+                        if (call.Api.Waits) { return null; }
                     }
                 }
             }
@@ -129,7 +141,7 @@ internal sealed class KafkaConnection
             {
                 if (!DoorThread.IsLent && _session.Keyspace.Background.HasThreads) { await default(PoolThread); } // Who has sent more already must not hold up a thread of the node that has answered him.
                 _pipelines |= _begun.Count > 0;
-                if (!Take(more)) { return null; }
+                Take(more); // If the input has ended, the requests that came before are still served.
             }
         }
     }

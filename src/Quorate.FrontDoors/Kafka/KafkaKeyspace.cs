@@ -110,17 +110,18 @@ internal sealed class KafkaKeyspace(INodeClient node, string name, INodeLog log,
             // Nothing was done: users are asked for by now.
         }
 
-        (StreamError error, ReadOnlyMemory<byte> reply, RequestTimes? times) = await ProposeSignedAsync(shard, command, stop).ConfigureAwait(false);
+        (StreamError error, ReadOnlyMemory<byte> reply, RequestTimes? times) = await ProposeSignedAsync(shard, command, order: null, stop).ConfigureAwait(false);
         _session?.Note(times);
         return (error, reply);
     }
 
     /// <summary>The same where users are asked for, and with where the time went.</summary>
-    public async ValueTask<(StreamError Error, ReadOnlyMemory<byte> Reply, RequestTimes? Times)> ProposeSignedAsync(ShardId shard, ReadOnlyMemory<byte> command, CancellationToken stop)
+    public async ValueTask<(StreamError Error, ReadOnlyMemory<byte> Reply, RequestTimes? Times)> ProposeSignedAsync(
+        ShardId shard, ReadOnlyMemory<byte> command, ProposalOrder? order, CancellationToken stop)
     {
-        var signed = new ByteWriter(command.Length + 128);
-        SentCommand.Write(signed, Caller, command.Span);
-        ProposeResult sent = await Node.ProposeAsync(shard, signed.WrittenMemory, stop).ConfigureAwait(false);
+        var signed = new ProposalBuffers { Order = order };
+        SentCommand.Write(signed.Command, Caller, command.Span);
+        ProposeResult sent = await Node.ProposeAsync(shard, signed, stop).ConfigureAwait(false);
         if (sent.Outcome != RequestOutcome.Done) { return (ErrorOf(sent.Outcome), default, sent.Times); }
         (StreamError refusal, ReadOnlyMemory<byte> reply) = SentCommand.ReadReply(sent.Reply);
         return refusal != StreamError.IllegalSaslState ? (refusal, reply, sent.Times) : throw NotLoggedIn();

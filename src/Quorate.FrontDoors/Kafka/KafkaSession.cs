@@ -27,6 +27,8 @@ internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndP
     private KafkaKeyspace? _keyspace;
     private SaslLogin? _login;
     private RequestTimes? _times;
+    private ProposalOrder _order = new();
+    private bool _hadUnknownOutcome;
 
     /// <summary>Its port's keyspace, as far as the client may use it.</summary>
     public KafkaKeyspace Keyspace => _keyspace ??= keyspace.For(this);
@@ -117,26 +119,61 @@ internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndP
         else if (writer.Bytes.Capacity <= MostSharedBytes) { Large.Add(writer); }
     }
 
-    /// <summary>Proposes a command of a client who gets a short answer, which any thread may write.</summary>
+    /// <summary>
+    /// True if a produce request with an unknown outcome could still be stored behind a later one. Only this member can
+    /// prevent that, and only with a leader that keeps orders.
+    /// </summary>
+    public bool CannotKeepOrder =>
+        _hadUnknownOutcome && (MustMove || keyspace.Node.Level < FeatureLevel.OrderedForwarding);
+
+    /// <summary>All requests that have arrived are answered, so a failure among them affects no later one.</summary>
+    public void NoteIdle()
+    {
+        if (_order.IsBroken) { _order = new(); }
+    }
+
+    /// <summary>
+    /// Proposes batches, which take effect in the order of the calls. Once a call has failed, later ones fail too,
+    /// until <see cref="NoteIdle"/>. Any thread may write the answer.
+    /// </summary>
     /// <returns>What a client is told if nothing came of it; None if it was applied: the reply is in the buffers. And where the time went.</returns>
     public async ValueTask<(StreamError Error, RequestTimes? Times)> ProposeAsync(ProposalBuffers buffers)
     {
-        if (keyspace.Find() is not { } shard) { return (StreamError.NotLeaderOrFollower, null); }
-        if (keyspace.Access.WasOff)
+        ProposalOrder order = _order;
+        if (keyspace.Find() is not { } shard) { return Ended(order, StreamError.NotLeaderOrFollower, null); }
+        if (order.IsBroken) { return (StreamError.NotEnoughReplicas, null); }
+
+        // A user's commands are always signed: one that had to be proposed again with a signature would lose its place.
+        if (keyspace.Access.WasOff && Caller.User.Length == 0)
         {
             ValueTask<ProposeResult> proposal;
+            buffers.Order = order;
             DoorThread.Caller = this;
             try { proposal = keyspace.Node.ProposeAsync(shard, buffers, Gone); }
             finally { DoorThread.Caller = null; }
             ProposeResult result = await proposal.ConfigureAwait(false);
-            if (result.Outcome != RequestOutcome.Done || buffers.Reply.Length > 0) { return (KafkaKeyspace.ErrorOf(result.Outcome), result.Times); }
-
-            // Nothing was done: users are asked for by now.
+            bool needsLogin = result.Outcome == RequestOutcome.Done && buffers.Reply.Length == 0;
+            if (needsLogin) { throw KafkaKeyspace.NotLoggedIn(); }
+            return Ended(order, KafkaKeyspace.ErrorOf(result.Outcome), result.Times);
         }
 
-        (StreamError error, ReadOnlyMemory<byte> reply, RequestTimes? times) = await Keyspace.ProposeSignedAsync(shard, buffers.Command.WrittenMemory, Gone).ConfigureAwait(false);
+        (StreamError error, ReadOnlyMemory<byte> reply, RequestTimes? times) =
+            await Keyspace.ProposeSignedAsync(shard, buffers.Command.WrittenMemory, order, Gone).ConfigureAwait(false);
         buffers.Reply.Clear();
         buffers.Reply.Raw(reply.Span);
+        return Ended(order, error, times);
+    }
+
+    private (StreamError, RequestTimes?) Ended(ProposalOrder order, StreamError error, RequestTimes? times)
+    {
+        // What the state machine refuses, such as a user without permission, concerns that request alone.
+        if (error is StreamError.RequestTimedOut or StreamError.NotEnoughReplicas or StreamError.NotLeaderOrFollower
+            or StreamError.StorageError)
+        {
+            order.Break();
+        }
+
+        if (error == StreamError.RequestTimedOut) { _hadUnknownOutcome = true; }
         return (error, times);
     }
 

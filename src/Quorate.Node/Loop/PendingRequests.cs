@@ -81,6 +81,7 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
     public void Begin(ShardId shard, ReadOnlyMemory<byte> command, ProposalBuffers? buffers, CancellationToken token)
     {
         (Shard, Command, _buffers, _isCancellable, _isBrief) = (shard, command, buffers, token.CanBeCanceled, DoorThread.Caller is not null);
+        Order = buffers?.Order;
         (_asked, Taken) = (Stopwatch.GetTimestamp(), 0);
         if (_isCancellable) { _cancellation = token.UnsafeRegister(static self => ((PendingProposal)self!).Cancel(), this); }
     }
@@ -101,8 +102,12 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
     public override bool TryGoOn(in CommandIdentity identity, bool wasSent)
     {
         if (_guard.Elsewhere is not { } elsewhere || Volatile.Read(ref _isEnded) != 0) { return false; }
+        var order = (ProposalOrder?)Order;
+        if (order is { IsBroken: true }) { return false; }
         _guard.Pending.Remove(this);
-        _ = GoOnAsync(elsewhere, new LeftCommand(Shard, identity, wasSent, Command));
+        var command = new LeftCommand(Shard, identity, wasSent, Command);
+        Task<bool> routed = GoOnAsync(elsewhere, command, order?.LastRouted);
+        order?.LastRouted = routed;
         return true;
     }
 
@@ -111,19 +116,27 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
     // Refused before NodeCore saw it.
     public void Refuse(RequestOutcome outcome)
     {
+        Order?.Break();
         _cancellation.Unregister();
         if (Interlocked.Exchange(ref _isEnded, 1) == 0) { End(new ProposeResult(outcome, default)); }
     }
 
     // The object serves no other request: what has left may still know it.
-    private async Task GoOnAsync(Func<LeftCommand, CancellationToken, ValueTask<ProposeResult>> elsewhere, LeftCommand command)
+    // Ordered commands go one at a time, each after its predecessor was applied. Returns whether this one was.
+    private async Task<bool> GoOnAsync(
+        Func<LeftCommand, CancellationToken, ValueTask<ProposeResult>> elsewhere, LeftCommand command,
+        Task<bool>? predecessor)
     {
         await System.Threading.Tasks.Task.Yield(); // The loop must not wait for doors.
-        ProposeResult result = await elsewhere(command, _cancellation.Token).ConfigureAwait(false);
-        if (Interlocked.Exchange(ref _isEnded, 1) != 0) { return; }
+        ProposeResult result = predecessor is null || await predecessor.ConfigureAwait(false)
+            ? await elsewhere(command, _cancellation.Token).ConfigureAwait(false)
+            : new(command.WasSent ? RequestOutcome.Unknown : RequestOutcome.NoShard, default);
+        bool isApplied = result.Outcome == RequestOutcome.Done;
+        if (Interlocked.Exchange(ref _isEnded, 1) != 0) { return isApplied; }
         _cancellation.Unregister();
         _buffers?.LeaveCommand();
         End(result with { Reply = result.Outcome == RequestOutcome.Done ? Kept(result.Reply.Span) : default });
+        return isApplied;
     }
 
     private void Cancel()
@@ -155,6 +168,7 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
         ProposeResult result = _source.GetResult(token); // Throws if it was asked for before.
         if (!_isFree) { return result; }
         (Command, _buffers, _cancellation, _result, _isFree, _isEnded) = (default, null, default, default, false, 0);
+        Order = null;
         _source.Reset();
         _guard.Proposals.Give(this);
         return result;

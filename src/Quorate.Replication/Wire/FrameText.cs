@@ -37,6 +37,11 @@ public static class FrameText
             case PeerItem.Forward:
                 var commands = new List<QueuedCommand>();
                 return PeerFrame.TryReadForward(body, out ShardId to, commands) ? $"{to} Forward of {Count(commands.Count, "command")}" : null;
+            case PeerItem.OrderedForward:
+                var ordered = new List<QueuedCommand>();
+                return PeerFrame.TryReadOrderedForward(body, out ForwardHeader header, ordered)
+                    ? $"{header.Shard} OrderedForward of {Count(ordered.Count, "command")} term {header.Term}"
+                    : null;
             case PeerItem.ForwardRefused:
                 var sequences = new List<ulong>();
                 return PeerFrame.TryReadForwardRefused(body.Span, out ShardId by, sequences) ? $"{by} ForwardRefused of {Count(sequences.Count, "command")}" : null;

@@ -37,7 +37,21 @@ internal enum PeerItem : byte
 
     /// <summary>The receiver leads a shard, and another member is to; body: shard varuint | node u64.</summary>
     LeadElsewhere = 10,
+
+    /// <summary>
+    /// Commands for the leader, some of them ordered; from <see cref="FeatureLevel.OrderedForwarding"/> on. Body: the
+    /// fields of <see cref="ForwardHeader"/> | count | commands, each followed by its predecessor's sequence number
+    /// plus 1, or by 0 if it has no order.
+    /// </summary>
+    OrderedForward = 11,
 }
+
+/// <summary>What the leader must know about a member that forwards ordered commands.</summary>
+/// <param name="Shard">The shard.</param>
+/// <param name="Term">The member's term. A leader of another term refuses the commands.</param>
+/// <param name="Session">The member's session.</param>
+/// <param name="GivenUp">See <see cref="PendingRequests.GivenUp"/>.</param>
+internal readonly record struct ForwardHeader(ShardId Shard, Term Term, ulong Session, ulong GivenUp);
 
 /// <summary>The files of a snapshot that a leader offers to a follower.</summary>
 internal sealed record SnapshotOffer(
@@ -138,9 +152,39 @@ internal static class PeerFrame
 
     public static bool TryReadForward(ReadOnlyMemory<byte> body, out ShardId shard, List<QueuedCommand> commands)
     {
-        ReadOnlySpan<byte> span = body.Span;
-        var reader = new ByteReader(span);
+        var reader = new ByteReader(body.Span);
         shard = new(reader.VarUInt());
+        return TryReadCommands(body, ref reader, withOrder: false, commands);
+    }
+
+    public static void AddOrderedForward(ByteWriter frame, ForwardHeader header, ReadOnlySpan<QueuedCommand> commands)
+    {
+        int start = Begin(frame, PeerItem.OrderedForward);
+        frame.VarUInt(header.Shard.Value);
+        frame.VarUInt(header.Term.Value);
+        frame.U64(header.Session);
+        frame.VarUInt(header.GivenUp);
+        frame.VarUInt((ulong)commands.Length);
+        foreach (ref readonly QueuedCommand command in commands)
+        {
+            EntryPayload.Add(frame, command);
+            frame.VarUInt(command.After + 1 ?? 0);
+        }
+
+        End(frame, start);
+    }
+
+    public static bool TryReadOrderedForward(
+        ReadOnlyMemory<byte> body, out ForwardHeader header, List<QueuedCommand> commands)
+    {
+        var reader = new ByteReader(body.Span);
+        header = new(new(reader.VarUInt()), new(reader.VarUInt()), reader.U64(), reader.VarUInt());
+        return TryReadCommands(body, ref reader, withOrder: true, commands);
+    }
+
+    private static bool TryReadCommands(
+        ReadOnlyMemory<byte> body, ref ByteReader reader, bool withOrder, List<QueuedCommand> commands)
+    {
         int count = reader.Count(reader.Remaining);
         for (int i = 0; i < count && !reader.Failed; i++)
         {
@@ -149,7 +193,9 @@ internal static class PeerFrame
             var firstIndex = new LogIndex(reader.VarUInt());
             int length = reader.Bytes().Length;
             if (firstIndex.Value >= RaftMessageCodec.MaxNumber) { return false; }
-            commands.Add(new(session, sequence, firstIndex, body.Slice(reader.Offset - length, length)));
+            var command = new QueuedCommand(session, sequence, firstIndex, body.Slice(reader.Offset - length, length));
+            ulong after = withOrder ? reader.VarUInt() : 0;
+            commands.Add(after == 0 ? command : command with { After = after - 1 });
         }
 
         return reader.AtEnd;

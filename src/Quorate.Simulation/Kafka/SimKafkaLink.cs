@@ -55,7 +55,8 @@ internal sealed class SimKafkaLink
     /// <param name="write">Writes what follows the header.</param>
     /// <param name="patienceMicros">After that time without an answer the connection is given up.</param>
     /// <param name="done">Takes the answer behind its header, in an event of its own; null: there will be none.</param>
-    public void Send(short key, short version, Action<WireWriter> write, long patienceMicros, Action<WireReader?> done)
+    /// <remarks>A request that gets no answer, a Produce with acks=0, has no <paramref name="done"/>.</remarks>
+    public void Send(short key, short version, Action<WireWriter> write, long patienceMicros, Action<WireReader?>? done)
     {
         KafkaApi api = KafkaApi.Find(key)!;
         int correlation = ++_requests;
@@ -71,17 +72,7 @@ internal sealed class SimKafkaLink
         request.End();
         byte[] bytes = request.Bytes.ToArray();
 
-        bool isAnswered = false;
-        _awaited.Enqueue((correlation, request.IsFlexible, answer =>
-        {
-            isAnswered = true;
-            done(answer);
-        }
-        ));
-        _cluster.After(patienceMicros, () =>
-        {
-            if (!isAnswered) { End(); }
-        });
+        if (done is not null) { Await(correlation, request.IsFlexible, patienceMicros, done); }
         if (!IsReached) { return; }
         if (_random.Below(100) < _cluster.ClientLinks.LoseRequestPercent)
         {
@@ -92,6 +83,21 @@ internal sealed class SimKafkaLink
 
         if (_random.Chance(_cluster.ClientLinks.HoldPerMille, 1000)) { Hold(patienceMicros); }
         There(() => _socket?.Receive(bytes));
+    }
+
+    private void Await(int correlation, bool isFlexible, long patienceMicros, Action<WireReader?> done)
+    {
+        bool isAnswered = false;
+        _awaited.Enqueue((correlation, isFlexible, answer =>
+        {
+            isAnswered = true;
+            done(answer);
+        }
+        ));
+        _cluster.After(patienceMicros, () =>
+        {
+            if (!isAnswered) { End(); }
+        });
     }
 
     // And all behind it.

@@ -65,6 +65,24 @@ internal sealed class SimProducer(SimCluster cluster, SimKafkaClient client, Prn
         Pump();
     }
 
+    /// <summary>Writes a Produce request of version 7 with one batch.</summary>
+    public static void WriteRequest(
+        WireWriter to, string? transaction, short acks, string topic, int partition, byte[] batch)
+    {
+        to.String(transaction);
+        to.Int16(acks);
+        to.Int32(30_000);
+        to.Count(1);
+        to.String(topic);
+        to.Count(1);
+        to.Int32(partition);
+        to.Blob(batch);
+    }
+
+    /// <summary>Reads the answer to such a request. No answer counts as a timeout.</summary>
+    public static (StreamError Error, long Offset) ReadAnswer(WireReader? answer) =>
+        answer is null ? (StreamError.RequestTimedOut, -1) : Read(answer);
+
     private void Pump()
     {
         foreach (List<Batch> batches in _open.Values.ToArray())
@@ -90,26 +108,12 @@ internal sealed class SimProducer(SimCluster cluster, SimKafkaClient client, Prn
             else { Pump(); }
         });
 
-        void Write(WireWriter to)
-        {
-            to.String(Transaction);
-            to.Int16(-1);
-            to.Int32(30_000);
-            to.List([topic], (each, name) =>
-            {
-                each.String(name);
-                each.List([batch], static (one, sent) =>
-                {
-                    one.Int32(sent.Partition);
-                    one.Blob(sent.Bytes);
-                });
-            });
-        }
+        void Write(WireWriter to) => WriteRequest(to, Transaction, acks: -1, topic, batch.Partition, batch.Bytes);
     }
 
     private void Take(Batch batch, bool isFirst, WireReader? answer)
     {
-        (StreamError error, long offset) = answer is null ? (StreamError.RequestTimedOut, -1) : Read(answer);
+        (StreamError error, long offset) = ReadAnswer(answer);
         switch (error)
         {
             case StreamError.None or StreamError.DuplicateSequenceNumber:

@@ -49,6 +49,9 @@ internal sealed class SimDoorNode(SimCluster cluster, SimNode node, Prng random)
     public ICallConnections? Calls => ShardCalls is null ? null : NoConnections.Instance;
 
     /// <inheritdoc/>
+    public int Level => cluster.Options.Level;
+
+    /// <inheritdoc/>
     public bool Shows(ShardId shard) => node.Core?.Shows(shard) == true;
 
     /// <inheritdoc/>
@@ -78,11 +81,17 @@ internal sealed class SimDoorNode(SimCluster cluster, SimNode node, Prng random)
     public override void Begin(Action work) => Soon(work);
 
     /// <inheritdoc/>
-    public ValueTask<ProposeResult> ProposeAsync(ShardId shard, ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default)
+    public ValueTask<ProposeResult> ProposeAsync(ShardId shard, ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>
+        Propose(shard, command, order: null);
+
+    /// <inheritdoc/>
+    public async ValueTask<ProposeResult> ProposeAsync(
+        ShardId shard, ProposalBuffers buffers, CancellationToken cancellationToken = default)
     {
-        var request = new Proposal(this) { Shard = shard, Command = command.ToArray() };
-        Ask(core => core.Propose(request));
-        return new(request.Answer.Task);
+        ProposeResult result = await Propose(shard, buffers.Command.WrittenMemory, buffers.Order).ConfigureAwait(false);
+        buffers.Reply.Clear();
+        buffers.Reply.Raw(result.Reply.Span);
+        return result;
     }
 
     /// <inheritdoc/>
@@ -157,6 +166,13 @@ internal sealed class SimDoorNode(SimCluster cluster, SimNode node, Prng random)
 
     private static Keyspace Changed(Keyspace keyspace) => keyspace.Groups is not [.. var others, var one, var other] ? keyspace
         : keyspace with { Groups = [.. others, one with { Shard = other.Shard }, other with { Shard = one.Shard }] };
+
+    private ValueTask<ProposeResult> Propose(ShardId shard, ReadOnlyMemory<byte> command, CommandOrder? order)
+    {
+        var request = new Proposal(this) { Shard = shard, Command = command.ToArray(), Order = order };
+        Ask(core => core.Propose(request));
+        return new(request.Answer.Task);
+    }
 
     private void Soon(Action code, long micros = 0) =>
         node.Later(micros + random.Between(0, MaxHopMicros), () => node.Do(_ => Step(code)));

@@ -30,6 +30,10 @@ public static class Scenarios
         new("splits", "The same clients while groups of their keyspace are split, again and again.", RedisScenario.Splits),
         new("kafka", "Clients of the Kafka door under the sweep's faults: idempotent producers, consumers, transactions, offsets of groups.", KafkaScenario.Plan),
         new("groups", "Members of a consumer group come and go under the sweep's faults; every record is read, and with transactions worked on exactly once.", KafkaScenario.Groups),
+        new(
+            "order",
+            "Kafka producers without idempotence pipeline requests of mixed sizes while leaders change: none may swap.",
+            OrderScenario.Plan),
         new("keyspaces", "Three keyspaces with clients each, while others come and go, under the sweep's faults.", KeyspaceScenario.Plan),
         new("levels", "Reads of each level while nodes are cut off, stand still or are gone: none may be older than it says.", LevelScenario.Plan),
         new("routing", "Clients of the etcd service ask nodes that hold none of the data, under the sweep's faults.", static seed =>

@@ -138,6 +138,16 @@ public sealed partial class ReliabilityFactsTests
         Assert.Equal(ReliabilityPage.Write(facts), File.ReadAllText(Path.Combine(docs, "reliability.md")));
     }
 
+    [Fact]
+    public void Every_scenario_is_in_the_record()
+    {
+        var facts = ReliabilityFacts.Parse(File.ReadAllText(Path.Combine(Root(), "docs", "reliability.json")));
+        string[] missing = [.. Scenarios.All.Select(scenario => scenario.Name).Except(facts.Simulated.Seeds.Keys)];
+        Assert.True(
+            missing.Length == 0,
+            $"Run 'quorate sim --scenario NAME --record docs/reliability.json' for {string.Join(", ", missing)}.");
+    }
+
     // Goal: what the simulation counts has a row in the table, or its figures could not be recorded.
     [Fact]
     public void Every_row_that_the_source_names_is_in_the_catalogue()

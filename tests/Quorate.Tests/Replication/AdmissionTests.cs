@@ -89,6 +89,54 @@ public sealed class AdmissionTests
         Assert.All(small, outcome => Assert.Equal(RequestOutcome.Done, outcome));
     }
 
+    // Goal: overload delays ordered commands, and neither refuses nor reorders them. Method: flushes stand still for
+    // three seconds, so that small commands are throttled, large ones stop, and admission ends.
+    [Theory]
+    [InlineData(2)]
+    [InlineData(3)]
+    [InlineData(40)]
+    public void Ordered_writes_of_mixed_sizes_wait_for_their_turn(int largeEvery)
+    {
+        var host = new Host();
+        using NodeCore core = Open(host, memTableBytes: 200_000);
+        Settle(core, host);
+        var order = new CommandOrder();
+        var ended = new List<(int, RequestOutcome)>();
+        for (int tick = 0; tick < 600; tick++)
+        {
+            core.Tick(unixMilliseconds: 0, milliseconds: 0);
+            host.RunsJobs = tick >= 300;
+            foreach (int i in Enumerable.Range(4 * tick, tick < 40 ? 4 : 0))
+            {
+                int bytes = i % largeEvery == largeEvery - 1 ? 70_000 : 5_000;
+                core.Propose(new Write(tick, i, outcome => ended.Add((i, outcome)), bytes) { Order = order });
+            }
+
+            Settle(core, host);
+            if (tick == 299) { Assert.InRange(ended.Count, 1, 159); }
+        }
+
+        Assert.Equal(Enumerable.Range(0, 160).Select(static i => (i, RequestOutcome.Done)), ended);
+    }
+
+    [Fact]
+    public void An_ordered_write_is_refused_if_an_earlier_one_was()
+    {
+        var host = new Host();
+        using NodeCore core = Open(host);
+        Settle(core, host);
+        var order = new CommandOrder();
+        var ended = new RequestOutcome?[4];
+        foreach (int i in Enumerable.Range(0, 4))
+        {
+            core.DiskNearlyFull = i == 1;
+            core.Propose(new Write(0, i, outcome => ended[i] = outcome) { Order = i < 3 ? order : new() });
+        }
+
+        Settle(core, host);
+        Assert.Equal([RequestOutcome.Done, RequestOutcome.NoSpace, RequestOutcome.TooBusy, RequestOutcome.Done], ended);
+    }
+
     // Goal: a node that was started again takes writes at once, however much of its log is still to be applied.
     [Fact]
     public void A_write_is_done_though_the_log_before_it_is_not_applied_yet()

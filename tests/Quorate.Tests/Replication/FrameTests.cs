@@ -115,6 +115,7 @@ public sealed class FrameTests
         var random = new Prng(5);
         var writer = new ByteWriter();
         PeerFrame.AddForward(writer, new(9), [new(1, 2, new(3), new byte[40])]);
+        PeerFrame.AddOrderedForward(writer, new(new(9), new(4), 1, 1), [new(1, 3, new(3), new byte[9]) { After = 2 }]);
         PeerFrame.AddOffer(writer, new(new(9), 1, new(1), new(2), new(3), 7, default, [("a", 1)], new byte[20]));
         byte[] good = writer.ToArray();
         for (int run = 0; run < 20_000; run++)
@@ -127,6 +128,7 @@ public sealed class FrameTests
                 switch (item)
                 {
                     case PeerItem.Forward: PeerFrame.TryReadForward(body, out _, []); break;
+                    case PeerItem.OrderedForward: PeerFrame.TryReadOrderedForward(body, out _, []); break;
                     case PeerItem.ForwardRefused: PeerFrame.TryReadForwardRefused(body.Span, out _, []); break;
                     case PeerItem.SnapshotOffer: PeerFrame.TryReadOffer(body.Span, out _); break;
                     case PeerItem.SnapshotChunk: PeerFrame.TryReadChunk(body, out _); break;

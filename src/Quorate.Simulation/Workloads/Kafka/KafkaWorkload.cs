@@ -150,6 +150,9 @@ public abstract partial record KafkaWorkload : SimWorkload
     /// <summary>What a partition is called in the history.</summary>
     private protected string KeyOf(string topic, int place) => topic == Topic ? $"p{place}" : $"{topic}/{place}";
 
+    /// <summary>A client waits for one more answer, and calls <see cref="Rest"/> when it has it.</summary>
+    private protected void Busy() => _busy++;
+
     /// <summary>A client waits for nothing more.</summary>
     private protected void Rest() => _busy--;
 }

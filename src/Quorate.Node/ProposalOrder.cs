@@ -1,0 +1,12 @@
+using Quorate.Replication;
+
+namespace Quorate.Node;
+
+/// <summary>The order of one connection's commands, which also holds when their replica leaves this node.</summary>
+public sealed class ProposalOrder : CommandOrder
+{
+    /// <summary>
+    /// Ends when the last command that went to another member has its outcome: true if it was applied. Loop only.
+    /// </summary>
+    internal Task<bool>? LastRouted { get; set; }
+}

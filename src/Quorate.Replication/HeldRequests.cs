@@ -1,0 +1,64 @@
+namespace Quorate.Replication;
+
+/// <summary>
+/// Ordered requests for which a busy replica has no room yet. They wait here instead of being refused, because the
+/// client would retry a refused request behind those that it has sent in the meantime.
+/// </summary>
+/// <param name="refusal">Says why the replica cannot admit a request now; null if it can.</param>
+/// <param name="admit">Admits a request.</param>
+internal sealed class HeldRequests(Func<ProposeRequest, RequestOutcome?> refusal, Action<ProposeRequest> admit)
+{
+    private readonly Queue<CommandOrder> _orders = [];
+
+    /// <summary>The size of all commands that wait.</summary>
+    public long Bytes { get; private set; }
+
+    /// <summary>True if no request waits.</summary>
+    public bool IsEmpty => _orders.Count == 0;
+
+    /// <summary>Lets a request wait until its deadline, behind the others of its order.</summary>
+    public void Add(CommandOrder order, ProposeRequest request)
+    {
+        if (order.Held.Count == 0) { _orders.Enqueue(order); }
+        order.Held.Enqueue(request);
+        Bytes += request.Command.Length;
+    }
+
+    /// <summary>Admits the requests for which there is room, and refuses those that cannot wait any longer.</summary>
+    public void Release(long now)
+    {
+        for (int left = _orders.Count; left > 0; left--)
+        {
+            CommandOrder order = _orders.Dequeue();
+            Release(order, now);
+            if (order.Held.Count > 0) { _orders.Enqueue(order); }
+        }
+
+        // Another connection is first next time, so that one cannot take all the room.
+        if (_orders.Count > 1) { _orders.Enqueue(_orders.Dequeue()); }
+    }
+
+    /// <summary>Admits all requests, so that a replica that closes treats them like its other ones.</summary>
+    public void AdmitAll()
+    {
+        while (_orders.TryDequeue(out CommandOrder? order))
+        {
+            while (order.Held.TryDequeue(out ProposeRequest? request)) { admit(request); }
+        }
+
+        Bytes = 0;
+    }
+
+    private void Release(CommandOrder order, long now)
+    {
+        while (order.Held.TryPeek(out ProposeRequest? request))
+        {
+            RequestOutcome? refused = order.IsBroken ? RequestOutcome.TooBusy : refusal(request);
+            if (refused == RequestOutcome.TooBusy && !order.IsBroken && now < request.DeadlineTick) { return; }
+            order.Held.Dequeue();
+            Bytes -= request.Command.Length;
+            if (refused is { } outcome) { request.Reject(outcome); }
+            else { admit(request); }
+        }
+    }
+}

@@ -1,0 +1,70 @@
+namespace Quorate.Replication;
+
+/// <summary>Where a command waits at the leader.</summary>
+internal enum CommandPlace
+{
+    /// <summary>In the queue of small commands.</summary>
+    SmallQueue,
+
+    /// <summary>In the queue of large commands.</summary>
+    LargeQueue,
+
+    /// <summary>In the log, not yet applied.</summary>
+    Log,
+}
+
+/// <summary>
+/// The leader's part in keeping commands in order: an ordered command enters the log only behind its predecessor, and
+/// not after its member has given it up. Order.md explains why that suffices.
+/// </summary>
+/// <param name="applied">The commands that were applied.</param>
+internal sealed class OrderGate(SessionTable applied)
+{
+    private readonly Dictionary<(ulong Session, ulong Sequence), CommandPlace> _places = [];
+    private readonly Dictionary<ulong, ulong> _givenUp = [];
+
+    /// <summary>True if the command may be queued, as far as its order is concerned.</summary>
+    public bool Allows(in QueuedCommand command)
+    {
+        if (command.After is not { } after) { return true; }
+        if (IsGivenUp(command)) { return false; }
+        return after == 0 || _places.ContainsKey((command.Session, after)) || applied.Contains(command.Session, after);
+    }
+
+    /// <summary>True if the command is ordered and a copy of it is queued or in the log already.</summary>
+    public bool Has(in QueuedCommand command) =>
+        command.After is not null && _places.ContainsKey((command.Session, command.Sequence));
+
+    /// <summary>True if the command has a predecessor that is in this place.</summary>
+    public bool Follows(in QueuedCommand command, CommandPlace place) =>
+        command.After is > 0 and var after
+        && _places.TryGetValue((command.Session, after), out CommandPlace found) && found == place;
+
+    /// <summary>Records where a command is now.</summary>
+    public void Place(in QueuedCommand command, CommandPlace place)
+    {
+        if (command.After is not null) { _places[(command.Session, command.Sequence)] = place; }
+    }
+
+    /// <summary>Forgets a command whose entry is being applied.</summary>
+    public void Forget(ulong session, ulong sequence)
+    {
+        if (_places.Count > 0) { _places.Remove((session, sequence)); }
+    }
+
+    /// <summary>Forgets all places: the queues were emptied, and another leader may overwrite the log.</summary>
+    public void ForgetPlaces() => _places.Clear();
+
+    /// <summary>Records that a member has given up its ordered commands up to a sequence number.</summary>
+    /// <returns>True if that is news.</returns>
+    public bool GiveUp(ulong session, ulong sequence)
+    {
+        if (sequence == 0 || sequence <= _givenUp.GetValueOrDefault(session)) { return false; }
+        _givenUp[session] = sequence;
+        return true;
+    }
+
+    /// <summary>True if the command is ordered and its member has given it up.</summary>
+    public bool IsGivenUp(in QueuedCommand command) =>
+        command.After is not null && command.Sequence <= _givenUp.GetValueOrDefault(command.Session);
+}

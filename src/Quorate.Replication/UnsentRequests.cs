@@ -1,0 +1,84 @@
+using System.Diagnostics.CodeAnalysis;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// The pending requests that are to go to the leader, for the first time or again. An ordered request leaves after its
+/// predecessor, and is sent again whenever its predecessor is.
+/// </summary>
+/// <param name="pending">All requests that wait for their command to be applied.</param>
+internal sealed class UnsentRequests(PendingRequests pending)
+{
+    private readonly Queue<ProposeRequest> _queue = [];
+
+    /// <summary>How many are queued.</summary>
+    public int Count => _queue.Count;
+
+    /// <summary>Queues a request that has just got its sequence number, and links it to its predecessor.</summary>
+    public void AddNew(ProposeRequest request)
+    {
+        (request.After, request.Successor, request.IsParked) = (request.Order?.Last ?? 0, 0, false);
+        request.Order?.Last = request.Sequence;
+        PredecessorOf(request)?.Successor = request.Sequence;
+        Add(request);
+    }
+
+    /// <summary>Queues a request, unless it is queued already.</summary>
+    public void Add(ProposeRequest request)
+    {
+        if (request.IsQueued) { return; }
+        (request.IsQueued, request.IsParked) = (true, false);
+        _queue.Enqueue(request);
+    }
+
+    /// <summary>Takes the next request that may be sent now, and marks it as sent.</summary>
+    /// <param name="leaderKeepsOrder">False: an ordered request waits until its predecessor is applied.</param>
+    /// <param name="request">The request.</param>
+    public bool TryTake(bool leaderKeepsOrder, [NotNullWhen(true)] out ProposeRequest? request)
+    {
+        while (_queue.TryDequeue(out request))
+        {
+            request.IsQueued = false;
+            if (pending.Find(request.Sequence) != request) { continue; }
+            if (request.After != 0 && !MayFollow(request, leaderKeepsOrder)) { continue; }
+            request.WasSent = true;
+            if (pending.Find(request.Successor) is { } successor) { Add(successor); }
+            return true;
+        }
+
+        return false;
+    }
+
+    /// <summary>The request's command was applied, so its successor depends on nothing any more.</summary>
+    public void Applied(ProposeRequest request)
+    {
+        if (request.Order is not { } order) { return; }
+        if (order.Last == request.Sequence) { order.Last = 0; }
+        pending.Find(request.Successor)?.After = 0;
+    }
+
+    /// <summary>The request is no longer pending, so its successor stops waiting for it.</summary>
+    public void Removed(ProposeRequest request)
+    {
+        if (pending.Find(request.Successor) is { IsParked: true } successor) { Add(successor); }
+    }
+
+    private bool MayFollow(ProposeRequest request, bool leaderKeepsOrder)
+    {
+        if (PredecessorOf(request) is { } predecessor)
+        {
+            request.IsParked = predecessor.IsQueued || predecessor.IsParked || !leaderKeepsOrder;
+            return !request.IsParked;
+        }
+
+        // The predecessor has failed. A request that was sent before may be in the log, so it waits for its deadline.
+        if (request.WasSent) { return leaderKeepsOrder; }
+        pending.Take(request.Sequence);
+        Removed(request);
+        request.Reject(RequestOutcome.NoLeader);
+        return false;
+    }
+
+    private ProposeRequest? PredecessorOf(ProposeRequest request) =>
+        pending.Find(request.After) is { } found && found.Order == request.Order ? found : null;
+}
