@@ -110,7 +110,8 @@ internal sealed class KafkaKeyspace(INodeClient node, string name, INodeLog log,
             // Nothing was done: users are asked for by now.
         }
 
-        (StreamError error, ReadOnlyMemory<byte> reply, RequestTimes? times) = await ProposeSignedAsync(shard, command, order: null, stop).ConfigureAwait(false);
+        (StreamError error, ReadOnlyMemory<byte> reply, RequestTimes? times) =
+            await ProposeSignedAsync(shard, command, order: null, stop).ConfigureAwait(false);
         _session?.Note(times);
         return (error, reply);
     }

@@ -15,14 +15,16 @@ public sealed class KafkaOrderTests
     {
         using var kafka = new KafkaCluster(1);
         string[] keys = [.. Enumerable.Range(0, Records).Select(static i => i.ToString(CultureInfo.InvariantCulture))];
-        string input = string.Join('\n', keys.Select(static (key, i) => $"{key}:{new string('x', i % 3 == 0 ? 70_000 : 9)}"));
+        string input = string.Join(
+            '\n', keys.Select(static (key, i) => $"{key}:{new string('x', i % 3 == 0 ? 70_000 : 9)}"));
         foreach (string acks in (string[])["all", "0"])
         {
             string topic = $"acks-{acks}";
             kafka.Kcat(
                 input, "-P", "-t", topic, "-p", "0", "-K:", "-X", $"acks={acks}", "-X", "enable.idempotence=false",
                 "-X", "linger.ms=0", "-X", "batch.num.messages=1");
-            string read = kafka.Kcat(null, "-C", "-t", topic, "-o", "beginning", "-c", $"{Records}", "-q", "-f", "%k\n");
+            string read = kafka.Kcat(
+                null, "-C", "-t", topic, "-o", "beginning", "-c", $"{Records}", "-q", "-f", "%k\n");
             Assert.Equal(keys, read.Split('\n', StringSplitOptions.RemoveEmptyEntries));
         }
     }
