@@ -48,6 +48,9 @@ public static class FeatureLevel
     /// <summary>Redis commands and scripts reply, and format numbers, as Redis 8 does.</summary>
     public const int Redis8Replies = 11;
 
+    /// <summary>Redis transactions and scripts are undone at every limit, and WATCH covers absent keys.</summary>
+    public const int AtomicRedis = 11;
+
     /// <summary>
     /// The members of a Redis keyspace register their subscriptions in its log and ask each other about their clients.
     /// </summary>

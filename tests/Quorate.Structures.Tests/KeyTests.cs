@@ -54,6 +54,7 @@ public sealed class KeyTests
         seen = _redis.ChangeOf("a");
         _redis.Do("SET a 3"); // The same value.
         Assert.Equal("*-1", _redis.TransactionIf("a", seen, "SET a 9"));
+        _redis.Do("WATCH none");
         seen = _redis.ChangeOf("none");
         _redis.Do("DEL none");
         Assert.Equal("*1 +OK", _redis.TransactionIf("none", seen, "SET a 9"));

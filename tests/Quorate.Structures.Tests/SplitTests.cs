@@ -52,6 +52,25 @@ public sealed class SplitTests
         Assert.Equal(kept, Above(whole));
     }
 
+    [Fact]
+    public void An_absent_key_stays_watched_in_the_half_that_gets_its_slot()
+    {
+        var whole = new StructuresHarness(new SlotRange(0, SlotRange.Count - 1));
+        int[] keys = [.. Enumerable.Range(0, 20)];
+        foreach (int key in keys) { whole.Do($"WATCH k{key}"); }
+        LogIndex[] watched = [.. keys.Select(key => whole.ChangeOf($"k{key}"))];
+        Prepare(whole);
+        whole.Tick();
+        StructuresHarness upper = Split(whole);
+        foreach (int key in keys)
+        {
+            StructuresHarness owner = SlotOf(key) >= Slot ? upper : whole;
+            Assert.Equal("*2 +OK :1", owner.TransactionIf($"k{key}", watched[key], $"SET k{key} 1", $"DEL k{key}"));
+            owner.Do($"WATCH k{key}");
+            Assert.Equal("*-1", owner.TransactionIf($"k{key}", watched[key], $"SET k{key} 1"));
+        }
+    }
+
     // Goal: no step reads so much that the node would stand still for it.
     [Fact]
     public void Long_values_are_counted_in_more_steps()

@@ -34,6 +34,9 @@ internal sealed class StructuresHarness
 
     public long UnixTime { get; set; } = 1_700_000_000_000;
 
+    /// <summary>False on a replica where no client waits for the replies.</summary>
+    public bool IsAwaited { get; set; } = true;
+
     /// <summary>2 or 3.</summary>
     public int Protocol { get; set; } = 2;
 
@@ -148,7 +151,7 @@ internal sealed class StructuresHarness
     public byte[] Apply(ReadOnlySpan<byte> command)
     {
         var reply = new ByteWriter();
-        Machine.Apply(new CommittedCommand(new LogIndex(++_index), HybridTime.FromUnixMilliseconds(UnixTime), command, Clock) { Level = Level }, Store, reply);
+        Machine.Apply(Next(command), Store, reply);
         Machine.Finish(Store);
         return reply.ToArray();
     }
@@ -158,12 +161,20 @@ internal sealed class StructuresHarness
         var command = new ByteWriter();
         _batch.Write(command, Database, Protocol, isTransaction, User, IsNew);
         var reply = new ByteWriter();
-        Machine.Apply(new CommittedCommand(new LogIndex(++_index), HybridTime.FromUnixMilliseconds(UnixTime), command.Written, Clock) { Level = Level }, Store, reply);
+        Machine.Apply(Next(command.Written), Store, reply);
         Machine.Finish(Store);
+        if (reply.Length == 0) { return ""; } // Nobody waits for it, and it is long.
         Database = reply.Written[0] & CommandBatch.DatabaseBits; // The rest says whether the reply is whole.
         LastReply = reply.Written[1..].ToArray();
         return Text(LastReply);
     }
+
+    private CommittedCommand Next(ReadOnlySpan<byte> command) =>
+        new(new LogIndex(++_index), HybridTime.FromUnixMilliseconds(UnixTime), command, Clock)
+        {
+            Level = Level,
+            IsAwaited = IsAwaited,
+        };
 
     private sealed class StoreView(CheckedStore store) : IReadView
     {

@@ -16,7 +16,7 @@ internal enum GroupQuestion : byte
 
     /// <summary>
     /// Who has changed keys last: database u8 | words of WATCH | <see cref="CommandBatch.LastSlot"/> varuint. That comes last, since members of the release before neither send
-    /// nor read it. Gets whether one has to be ended first, u8 | entries varuint.
+    /// nor read it. Gets whether the log must expire or mark a key first, u8 | versions varuint.
     /// </summary>
     Watch = 3,
 
@@ -55,7 +55,7 @@ internal static class GroupDesk
 
             ReadResult read = await node.ReadAsync(group, ReadLevel.Linearizable, CancellationToken.None).ConfigureAwait(false);
             if (read.View is not { } view) { return new(read.Outcome, default); }
-            using (view) { return new(RequestOutcome.Done, Look(question, body, view, read.Clock)); }
+            using (view) { return new(RequestOutcome.Done, Look(question, body, view, read.Clock, node.Level)); }
         }
         catch (CorruptFileException damage)
         {
@@ -127,7 +127,8 @@ internal static class GroupDesk
     }
 
     // Nothing: the group has other slots than whoever asks believes.
-    private static ReadOnlyMemory<byte> Look(GroupQuestion question, ReadOnlyMemory<byte> body, IReadView view, long clock)
+    private static ReadOnlyMemory<byte> Look(
+        GroupQuestion question, ReadOnlyMemory<byte> body, IReadView view, long clock, int level)
     {
         var answer = new ByteWriter();
         if (question == GroupQuestion.Count)
@@ -151,8 +152,14 @@ internal static class GroupDesk
         }
 
         answer.U8(0);
-        for (int i = 1; i < words.Count; i++) { answer.VarUInt(group.ChangeOf(database, words.Memory(i)).Value); }
-        answer.Patch(0, 1)[0] = group.NeedsLog ? (byte)1 : (byte)0;
+        bool needsMarker = false;
+        for (int i = 1; i < words.Count; i++)
+        {
+            answer.VarUInt(group.ChangeOf(database, words.Memory(i)).Value);
+            needsMarker |= level >= FeatureLevel.AtomicRedis && group.NeedsMarker(database, words.Memory(i));
+        }
+
+        answer.Patch(0, 1)[0] = group.NeedsLog || needsMarker ? (byte)1 : (byte)0;
         return answer.WrittenMemory;
     }
 }

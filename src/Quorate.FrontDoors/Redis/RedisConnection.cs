@@ -14,22 +14,34 @@ internal static class RedisConnection
     private const int FirstBytes = 4096;
     private const int MostKept = 64 * 1024; // A large request leaves no large buffer behind.
 
+    private static ReadOnlySpan<byte> OverflowError =>
+        "-ERR the pipeline is too large: this command and all later ones were not run. "u8 +
+        "Read replies while sending, or send smaller pipelines\r\n"u8;
+
     /// <summary>Serves a connection until it ends, or goes on at another member.</summary>
     /// <param name="connection">The connection, decrypted if it was TLS.</param>
     /// <param name="keyspace">Its port's keyspace.</param>
     /// <param name="isCluster">Whether its port is for clients of a cluster.</param>
     /// <param name="limits">What the client may send.</param>
+    /// <param name="budget">Limits the requests that are read ahead.</param>
     /// <param name="known">What the door of another member knew of the client; empty: he has just come.</param>
     /// <param name="stops">Cancelled when the server stops.</param>
     /// <returns>What the next door must know; null: the connection has ended.</returns>
     public static async Task<ReadOnlyMemory<byte>?> ServeAsync(
-        ConnectionContext connection, RedisKeyspace keyspace, bool isCluster, RespLimits limits, ReadOnlyMemory<byte> known, CancellationToken stops)
+        ConnectionContext connection, RedisKeyspace keyspace, bool isCluster, RespLimits limits, BacklogBudget budget,
+        ReadOnlyMemory<byte> known, CancellationToken stops)
     {
         await keyspace.LookAsync().ConfigureAwait(false);
         using var gone = CancellationTokenSource.CreateLinkedTokenSource(connection.ConnectionClosed, stops);
-        ReadOnlyMemory<byte>? next = null;
+        ByteWriter? next = null;
         RedisSession? session = null;
-        var output = new RespOutput(connection.Transport.Output, () => session!.Cut()); // He does not take what he is sent.
+        var input = new RespInput(connection.Transport.Input, budget, keyspace.Background)
+        {
+            IsTrusted = () => session!.LimitsOf(limits) != RespLimits.Unauthenticated,
+            Overflowed = () => EndWaits(gone),
+            Abort = () => session!.Kill(),
+        };
+        var output = new RespOutput(connection.Transport.Output, isTooSlow: () => session!.Cut()) { Input = input };
         session = new RedisSession(keyspace, output, Text(connection.RemoteEndPoint), Text(connection.LocalEndPoint), gone.Token)
         {
             IsCluster = isCluster,
@@ -49,10 +61,26 @@ internal static class RedisConnection
         {
             if ((known.IsEmpty ? known : await session.GoOnAsync(known).ConfigureAwait(false)) is { } come)
             {
-                next = await ReadAsync(connection.Transport.Input, come, session, limits, stops).ConfigureAwait(false);
+                try
+                {
+                    next = await ReadAsync(connection.Transport.Input, input, come, session, limits, stops)
+                        .ConfigureAwait(false);
+                }
+                catch (OperationCanceledException) when (input.HasOverflowed)
+                {
+                    // The overflow has ended a blocking command, which gets the error.
+                }
             }
 
             await output.FlushAsync().ConfigureAwait(false);
+
+            // A session that closes may have a command with an unknown outcome. An error would pass for its refusal.
+            if (input.HasOverflowed && (!session.IsClosing || next is not null))
+            {
+                next = null;
+                output.Write(OverflowError);
+                await output.FlushAsync().ConfigureAwait(false);
+            }
         }
         catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException || (e is IOException && e is not (DiskException or CorruptFileException)))
         {
@@ -62,13 +90,28 @@ internal static class RedisConnection
         {
             output.End();
             session.End();
+            await input.StopAsync(next).ConfigureAwait(false);
         }
 
-        return next;
+        return next?.WrittenMemory;
+    }
+
+    private static void EndWaits(CancellationTokenSource gone)
+    {
+        try
+        {
+            gone.Cancel();
+        }
+        catch (ObjectDisposedException)
+        {
+            // The connection has just ended.
+        }
     }
 
     // What has come already is served first. Returns what the next door must know, if there is one.
-    private static async Task<ReadOnlyMemory<byte>?> ReadAsync(PipeReader input, ReadOnlyMemory<byte> come, RedisSession session, RespLimits limits, CancellationToken stops)
+    private static async Task<ByteWriter?> ReadAsync(
+        PipeReader input, RespInput ahead, ReadOnlyMemory<byte> come, RedisSession session, RespLimits limits,
+        CancellationToken stops)
     {
         var parser = new RespParser();
         byte[] buffer = new byte[FirstBytes];
@@ -78,7 +121,13 @@ internal static class RedisConnection
         Take(new(come), ref buffer, ref start, ref end);
         while (!session.IsClosing)
         {
-            if (come.IsEmpty)
+            if (come.IsEmpty && ahead.HasReadAhead && await ahead.TakeAsync(stops).ConfigureAwait(false) is { } chunk)
+            {
+                if (session.Keyspace.Background.HasThreads) { await default(PoolThread); }
+                Take(new(chunk), ref buffer, ref start, ref end);
+            }
+            else if (ahead.HasOverflowed) { return null; }
+            else if (come.IsEmpty)
             {
                 if (!input.TryRead(out ReadResult read)) { read = await input.ReadAsync(stops).ConfigureAwait(false); }
                 else if (!DoorThread.IsLent && session.Keyspace.Background.HasThreads) { await default(PoolThread); } // Who has sent more already must not hold up a thread of the node that has answered him.
@@ -105,7 +154,12 @@ internal static class RedisConnection
                 return null;
             }
 
-            await session.Output.FlushAsync().ConfigureAwait(false);
+            session.Output.Begin();
+            if (session.Output.Waiting > RedisSession.MostUnsent)
+            {
+                await session.Output.FlushAsync().ConfigureAwait(false);
+            }
+
             if (isLast) { break; }
         }
 

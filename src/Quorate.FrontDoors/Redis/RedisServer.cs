@@ -47,6 +47,7 @@ public sealed class RedisServer : IMovingDoor, IShardDoor
     private readonly RedisServerOptions _options;
     private readonly ConcurrentDictionary<string, RedisKeyspace> _keyspaces = new(StringComparer.Ordinal);
     private readonly CancellationTokenSource _stops = new();
+    private readonly BacklogBudget _backlogs = new();
     private Task _making = Task.CompletedTask;
 
     /// <summary>Makes the door.</summary>
@@ -85,7 +86,8 @@ public sealed class RedisServer : IMovingDoor, IShardDoor
     public Task<ReadOnlyMemory<byte>?> ServeAsync(ConnectionContext connection, DoorPort port, ReadOnlyMemory<byte> known)
     {
         var limits = new RespLimits(_options.MaxBulkBytes, _options.MaxArguments, _options.MaxBulkBytes);
-        return RedisConnection.ServeAsync(connection, KeyspaceOf(port), IsCluster(port), limits, known, _stops.Token);
+        return RedisConnection.ServeAsync(
+            connection, KeyspaceOf(port), IsCluster(port), limits, _backlogs, known, _stops.Token);
     }
 
     /// <inheritdoc/>

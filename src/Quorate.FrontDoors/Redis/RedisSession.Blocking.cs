@@ -72,7 +72,13 @@ internal sealed partial class RedisSession
             Output.Begin();
             _waiter = waiter;
             Keyspace.Blocked.Name(waiter, Id);
-            bool isCalled = await waiter.WaitAsync(TimeSpan.FromMilliseconds(Math.Min(left, int.MaxValue)), Gone).ConfigureAwait(false);
+            bool isCalled;
+            using (Output.Input?.ReadAhead())
+            {
+                TimeSpan timeout = TimeSpan.FromMilliseconds(Math.Min(left, int.MaxValue));
+                isCalled = await waiter.WaitAsync(timeout, Gone).ConfigureAwait(false);
+            }
+
             _waiter = null;
             if (waiter.Reason is { Length: > 0 } error)
             {

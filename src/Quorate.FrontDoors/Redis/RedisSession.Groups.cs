@@ -88,6 +88,7 @@ internal sealed partial class RedisSession
         if (Keyspace.TryFind(out ShardId first, out _) && await ObjectionToUserAsync(first).ConfigureAwait(false) is { } refused) { return Refuse(refused); }
         EndTracked();
         Output.Begin(); // What was answered so far must not wait for this.
+        using RespInput.Wait? readsAhead = Output.Input?.ReadAhead();
         for (int attempt = 0; ; attempt++)
         {
             if (!TryFindGroup(words, out KeyspaceGroup group, out Core.Keyspace? believed, out string objection)) { return Refuse(objection); }

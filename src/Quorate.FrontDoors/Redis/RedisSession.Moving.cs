@@ -32,7 +32,7 @@ internal sealed partial class RedisSession
     /// <summary>What the next door must know.</summary>
     /// <param name="rest">What has come and was not looked at.</param>
     /// <returns>Null: the connection has ended.</returns>
-    public ReadOnlyMemory<byte>? TellNext(ReadOnlySpan<byte> rest)
+    public ByteWriter? TellNext(ReadOnlySpan<byte> rest)
     {
         if (_unserved is null) { return null; }
         var known = new ByteWriter();
@@ -61,7 +61,7 @@ internal sealed partial class RedisSession
 
         known.Raw(_left.Written);
         known.Raw(rest);
-        return known.WrittenMemory;
+        return known;
     }
 
     /// <summary>Takes over what another member's door has told.</summary>

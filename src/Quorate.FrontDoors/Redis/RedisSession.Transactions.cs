@@ -13,6 +13,7 @@ internal sealed partial class RedisSession
 {
     private const int MostAttempts = 5;
     private const int MostInsertedBytes = 64 * 1024 * 1024; // Of replies to what the connection itself answers.
+    private const int MostShortReplyBytes = 512;
     private const int MostTransactionBytes = 15 * 1024 * 1024; // A command of the log may have 16 MiB.
     private const int MostWatched = 10_000;
 
@@ -66,6 +67,7 @@ internal sealed partial class RedisSession
 
         if (_watched.Count + words.Count > MostWatched)
         {
+            FailWatch(words);
             reply.Error("ERR too many keys are watched");
             return;
         }
@@ -74,6 +76,7 @@ internal sealed partial class RedisSession
         {
             if (!TryFindGroup(words, out KeyspaceGroup group, out Core.Keyspace? believed, out string objection))
             {
+                if (objection != CommandSlot.Crossed) { FailWatch(words); }
                 reply.Error(objection);
                 return;
             }
@@ -82,7 +85,12 @@ internal sealed partial class RedisSession
             if (found.Outcome != RequestOutcome.Done)
             {
                 _bytes.Clear();
-                if (found.Outcome != RequestOutcome.NoShard || !TryLeave()) { Fail(found.Outcome, replies: 1); }
+                if (found.Outcome != RequestOutcome.NoShard || !TryLeave())
+                {
+                    FailWatch(words);
+                    Fail(found.Outcome, replies: 1);
+                }
+
                 HasEnded(words);
                 return;
             }
@@ -90,21 +98,23 @@ internal sealed partial class RedisSession
             if (found.Reply.IsEmpty)
             {
                 if (await Keyspace.WaitForSplitAsync(believed, attempt).ConfigureAwait(false)) { continue; }
+                FailWatch(words);
                 reply.Error(CommandSlot.Elsewhere);
                 return;
             }
 
-            bool hasMetExpired = found.Reply.Span[0] != 0;
-            if (!hasMetExpired || attempt >= MostAttempts)
+            bool needsLog = found.Reply.Span[0] != 0;
+            if (!needsLog || attempt >= MostAttempts)
             {
                 AddWatched(words, found.Reply.Span[1..]);
                 reply.Ok();
                 return;
             }
 
-            // A key past its deadline: the log takes it away, so that its end is not taken for a change later on.
+            // The log removes keys past their deadline, so that this is not taken for a change, and marks absent keys.
+            byte[] name = (Keyspace.Node.Level >= FeatureLevel.AtomicRedis ? "watch"u8 : "exists"u8).ToArray();
             var look = new Arguments();
-            look.Set([.. Enumerable.Range(0, words.Count).Select(i => i == 0 ? "exists"u8.ToArray() : words[i].ToArray())]);
+            look.Set([.. Enumerable.Range(0, words.Count).Select(i => i == 0 ? name : words[i].ToArray())]);
             _batch.Add(look);
             _isWriting = true;
             await RunAsync().ConfigureAwait(false);
@@ -117,6 +127,13 @@ internal sealed partial class RedisSession
                 return;
             }
         }
+    }
+
+    // A client that pipelines WATCH and EXEC sees the error too late. No key has this version, so EXEC does nothing.
+    private void FailWatch(Arguments words)
+    {
+        _watched.Clear();
+        _watched.Add((Database, words[1].ToArray(), new LogIndex(ulong.MaxValue)));
     }
 
     /// <summary>Runs what was queued.</summary>
@@ -277,8 +294,15 @@ internal sealed partial class RedisSession
             if (verbs.TryPeek(out (int Place, DoorVerb Verb, Arguments Words) next) && next.Place == place)
             {
                 verbs.Dequeue();
-                if (_bytes.Length > MostInsertedBytes) { _reply.Error("ERR the replies of this transaction are too large: ask outside of it"); }
-                else { await next.Verb(this, next.Words, _reply).ConfigureAwait(false); }
+                int begin = _bytes.Length;
+                await next.Verb(this, next.Words, _reply).ConfigureAwait(false);
+
+                // The transaction has taken effect, so every command runs. Only long reports can be left out.
+                if (_bytes.Length - at > MostInsertedBytes && _bytes.Length - begin > MostShortReplyBytes)
+                {
+                    _reply.Replace(begin, "ERR the replies of this transaction are too large: ask outside of it");
+                }
+
                 continue;
             }
 

@@ -18,11 +18,13 @@ namespace Quorate.FrontDoors.Redis;
 /// <remarks>Two proposals in flight have no order: one may be sent again after a change of leader and be applied behind its successor.</remarks>
 internal sealed partial class RedisSession : IBriefCaller
 {
+    /// <summary>With more bytes of replies than this waiting, the next commands wait for the client.</summary>
+    public const int MostUnsent = 4 * 1024 * 1024;
+
     private const int MostBatchBytes = 256 * 1024;
     private const int MostWordBytes = 64;
     private const int MostRiding = 32; // Every member makes their replies.
     private const int MostBrief = 64;
-    private const int MostUnsent = 4 * 1024 * 1024;
 
     private readonly CommandBatch _batch = new();
     private readonly List<CommandSpec> _specs = []; // Of the batch.
@@ -446,8 +448,10 @@ internal sealed partial class RedisSession : IBriefCaller
                 if (_isElsewhere) { break; }
                 if (part == 0) { return true; }
                 _batch.Skip(part);
-                if (_isWriting) { continue; }
-                if (!IsMute) { Output.Write(_bytes.Written); } // Reads of a group elsewhere may have as much to say as those of a view.
+
+                // These replies go out now: they may be large, and the client needs them even if the rest fails.
+                Keyspace.Deliver();
+                if (!IsMute) { Output.Write(_bytes.Written); }
                 _bytes.Clear();
                 await Output.FlushAsync().ConfigureAwait(false);
             }

@@ -24,6 +24,10 @@ internal sealed class RespOutput(PipeWriter pipe, Action isTooSlow)
     private bool _isFlushing;
     private bool _isEnded;
     private bool _isHeld;
+    private int _pushed; // Bytes of messages among those that wait.
+
+    /// <summary>Goes on reading while the client does not take its replies; null if there is nothing to read.</summary>
+    public RespInput? Input { get; init; }
 
     /// <summary>Bytes that wait to be sent.</summary>
     public int Waiting
@@ -48,7 +52,8 @@ internal sealed class RespOutput(PipeWriter pipe, Action isTooSlow)
         {
             if (_isEnded) { return; }
             _waiting.Raw(message);
-            isTooMuch = _waiting.Length > MostPushed;
+            _pushed += message.Length;
+            isTooMuch = _pushed > MostPushed; // Replies do not count: they may hold the only copy of popped elements.
             _isEnded |= isTooMuch;
             if (!isTooMuch) { Flush(); }
         }
@@ -59,11 +64,15 @@ internal sealed class RespOutput(PipeWriter pipe, Action isTooSlow)
     /// <summary>Sends what was written; completes once the client has room for more.</summary>
     public ValueTask FlushAsync()
     {
+        Task flushing;
         lock (_gate)
         {
             Flush();
-            return _isFlushing ? new ValueTask(_flushing) : default;
+            if (!_isFlushing) { return default; }
+            flushing = _flushing;
         }
+
+        return Input?.WaitForClientAsync(flushing) ?? new ValueTask(flushing);
     }
 
     /// <summary>Begins to send what was written.</summary>
@@ -134,6 +143,7 @@ internal sealed class RespOutput(PipeWriter pipe, Action isTooSlow)
     private ValueTask<FlushResult> SendWaiting()
     {
         (_waiting, _sending) = (_sending, _waiting);
+        _pushed = 0;
         pipe.Write(_sending.Written);
         _sending.Clear(MostKept);
         return pipe.FlushAsync();

@@ -15,6 +15,10 @@ namespace Quorate.FrontDoors.Routing;
 internal sealed class RoutedConnection(MemberCallers callers, ConnectionContext connection, string path, RoutedClient client, CancellationToken stop)
     : RoutedCall(callers, client.Keyspace, isRepeatable: false, timeLeft: null, stop)
 {
+    private static readonly TimeSpan LastRepliesTimeout = TimeSpan.FromSeconds(3);
+
+    // Completes when the client has sent something that nobody will read, because the call has ended.
+    private TaskCompletionSource _unread = new();
     private ReadOnlyMemory<byte> _told = client.Encode(); // Until a member has taken him: with what he had sent to the last one it may be much.
     private int _digits; // Bytes of the next piece's length that have come.
     private int _length;
@@ -55,7 +59,10 @@ internal sealed class RoutedConnection(MemberCallers callers, ConnectionContext 
             if (!part.Body.IsEmpty)
             {
                 Take(part.Body.Span, output);
-                FlushResult flushed = await output.FlushAsync(Stop).ConfigureAwait(false);
+                ValueTask<FlushResult> flush = output.FlushAsync(Stop);
+                FlushResult flushed = flush.IsCompleted
+                    ? await flush.ConfigureAwait(false)
+                    : await WaitForClientAsync(flush.AsTask()).ConfigureAwait(false);
                 if (flushed.IsCompleted) { return SentCallEnd.GivenUp; }
             }
 
@@ -64,6 +71,27 @@ internal sealed class RoutedConnection(MemberCallers callers, ConnectionContext 
             if (part.End == SentCallEnd.Answered) { GivenBack = _given?.WrittenMemory; }
             return part.End;
         }
+    }
+
+    /// <inheritdoc/>
+    protected override async Task SendRestAsync(PipeReader requests, SentCall call)
+    {
+        TaskCompletionSource unread = _unread = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        await base.SendRestAsync(requests, call).ConfigureAwait(false);
+        if (call.HasEnded && _given is null) { unread.SetResult(); }
+    }
+
+    // A client that sends before it reads would wait for this member forever, while this member waits for it.
+    private async Task<FlushResult> WaitForClientAsync(Task<FlushResult> flush)
+    {
+        await Task.WhenAny(flush, _unread.Task).ConfigureAwait(false);
+        await ((Task)flush).WaitAsync(LastRepliesTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!flush.IsCompleted)
+        {
+            connection.Abort(new ConnectionAbortedException("the member that served the client has ended the call"));
+        }
+
+        return await flush.ConfigureAwait(false);
     }
 
     private void Take(ReadOnlySpan<byte> bytes, PipeWriter output)

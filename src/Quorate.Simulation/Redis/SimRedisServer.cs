@@ -119,7 +119,9 @@ internal sealed class SimRedisServer(SimRedisDoor doors, SimNode node, ShardId s
     {
         try
         {
-            await RedisConnection.ServeAsync(socket.Context, keyspace, isCluster: false, Limits, known: default, CancellationToken.None).ConfigureAwait(false);
+            await RedisConnection.ServeAsync(
+                socket.Context, keyspace, isCluster: false, Limits, new BacklogBudget(), known: default,
+                CancellationToken.None).ConfigureAwait(false);
         }
         catch (Exception e)
         {

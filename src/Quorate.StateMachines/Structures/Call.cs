@@ -97,6 +97,16 @@ internal sealed class Call(Dataset data, ReplyWriter reply)
         return false;
     }
 
+    /// <summary>
+    /// Refuses a command that Redis would run, because of one of Quorate's own limits. A transaction or script around
+    /// the command is undone.
+    /// </summary>
+    public bool RefuseAtLimit(string error) =>
+        Runner.Scope is null ? Refuse(error) : throw new LimitReachedException(error);
+
+    /// <summary>Refuses the command at Quorate's own limit, or with a plain error if Redis refuses it too.</summary>
+    public bool RefuseAtLimit(string error, bool redisRefuses) => redisRefuses ? Refuse(error) : RefuseAtLimit(error);
+
     /// <summary>Refuses the command, and says false.</summary>
     public bool Refuse(string error)
     {

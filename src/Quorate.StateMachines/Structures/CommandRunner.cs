@@ -9,6 +9,7 @@ namespace Quorate.StateMachines.Structures;
 internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? scripts = null)
 {
     private const int MostLoggedBytes = 128 * 1024 * 1024;
+    private const string ReplyTooLarge = "ERR the reply is too large: ask for a part of it";
     private const int MostDenials = 128; // As many as ACL LOG keeps.
 
     private Prng? _random;
@@ -31,6 +32,15 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
 
     /// <summary>Instructions that all scripts of this runner may still execute.</summary>
     public long ScriptSteps { get; set; } = 100_000_000;
+
+    /// <summary>True if the rules of <see cref="FeatureLevel.AtomicRedis"/> apply. False over a view.</summary>
+    public bool IsAtomic { get; init; }
+
+    /// <summary>The scope that the commands run in; null outside of one.</summary>
+    public AtomicScope? Scope { get; set; }
+
+    /// <summary>The bytes of the replies for the client so far. Every replica counts the same number.</summary>
+    public long ReplySize { get; private set; }
 
     /// <summary>Where the commands stand.</summary>
     public CommandContext Context { get; set; }
@@ -69,12 +79,13 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
     }
 
     /// <summary>False if the keyspace is a cache that is full, and nothing in it may go.</summary>
-    public bool HasRoom() => data.Limit is not { IsExceeded: true } limit || !data.CanWrite || Eviction.TryMakeRoom(data, limit, Random);
+    public bool HasRoom() => Scope?.HasRoom() ??
+        (data.Limit is not { IsExceeded: true } limit || !data.CanWrite || Eviction.TryMakeRoom(data, limit, Random));
 
     /// <summary>Runs a command whose line is known.</summary>
     public void Run(Arguments words, CommandSpec spec, ReplyWriter reply)
     {
-        if (spec.Handler is not { } handler)
+        if (spec.Handler is null)
         {
             reply.Error($"ERR '{spec.Name}' is answered by the connection, not here");
             return;
@@ -101,12 +112,44 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
         }
 
         reply.IsLegacy = data.IsLegacy;
-        data.Begin();
+        if (IsAtomic && Scope is null && words.Count >= spec.ScopeFromWords) { ExecuteInScope(words, spec, reply); }
+        else { Execute(words, spec, reply); }
+    }
+
+    private void ExecuteInScope(Arguments words, CommandSpec spec, ReplyWriter reply)
+    {
         int begin = reply.Bytes.Length;
-        reply.Allow(!IsAwaited ? begin + CommittedCommand.ShortReplyBytes : MostReplyBytes);
-        handler(new Call(data, reply) { Words = words, Spec = spec, Runner = this });
+        var scope = new AtomicScope(this, isFull: !HasRoom());
+        try
+        {
+            Execute(words, spec, reply);
+        }
+        catch (LimitReachedException limit)
+        {
+            scope.Abort();
+            reply.Replace(begin, $"{limit.Message}; nothing of it has happened");
+            return;
+        }
+
+        scope.Commit();
+    }
+
+    private void Execute(Arguments words, CommandSpec spec, ReplyWriter reply)
+    {
+        data.Begin();
+        if ((spec.Flags & CommandFlags.Write) != 0) { Scope?.NoteWrite(); }
+        int begin = reply.Bytes.Length;
+
+        // The replies of a transaction share the limit. Size decides, so the writer must not overflow before that does.
+        long room = MostReplyBytes - (Context == CommandContext.Transaction ? ReplySize : 0);
+        long end = IsAtomic ? begin + room + ReplyWriter.MostHeadBytes : MostReplyBytes;
+        reply.Allow(IsAwaited ? end : begin + CommittedCommand.ShortReplyBytes);
+        spec.Handler!(new Call(data, reply) { Words = words, Spec = spec, Runner = this });
+        long size = reply.Size;
+        if (Context != CommandContext.Script) { ReplySize += size; }
+        if (Scope is not null && size > room) { throw new LimitReachedException(ReplyTooLarge); }
         HasCut |= reply.IsOverfull && !(spec.IsReadOnly && IsAwaited);
-        if (reply.IsOverfull) { reply.Replace(begin, "ERR the reply is too large: ask for a part of it"); }
+        if (reply.IsOverfull) { reply.Replace(begin, ReplyTooLarge); }
         else { reply.Allow(long.MaxValue); }
     }
 
@@ -117,7 +160,7 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
         if (slot == CommandSlot.None && IsNested && spec.Spread != SpreadForm.Whole) { return CommandSlot.AboutAll(spec); }
         if (Context == CommandContext.Script)
         {
-            return slot == CommandSlot.None || slot == _slot ? null : throw new ScriptStoppedException($"CROSSSLOT {Errors.ScriptCrossed}");
+            return slot == CommandSlot.None || slot == _slot ? null : throw new LimitReachedException($"CROSSSLOT {Errors.ScriptCrossed}");
         }
 
         _slot = slot;

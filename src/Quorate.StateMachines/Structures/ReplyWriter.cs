@@ -8,6 +8,9 @@ namespace Quorate.StateMachines.Structures;
 /// <param name="to">Gets the bytes.</param>
 public sealed class ReplyWriter(ByteWriter to)
 {
+    /// <summary>The room that the head of a collection needs when it is put before its elements.</summary>
+    internal const int MostHeadBytes = 32;
+
     private long _end = long.MaxValue; // What would go beyond it is not written.
 
     /// <summary>2 or 3.</summary>
@@ -25,15 +28,33 @@ public sealed class ReplyWriter(ByteWriter to)
     /// <summary>True if something was not written, since it would have gone beyond what <see cref="Allow"/> says: then nothing that was written since is a reply.</summary>
     public bool IsOverfull { get; private set; }
 
+    /// <summary>
+    /// The bytes since the last <see cref="Allow"/>, including those that were not written for lack of room. Every
+    /// replica counts the same number, whether or not it keeps the reply.
+    /// </summary>
+    public long Size { get; private set; }
+
     /// <summary>Says up to which length the bytes may grow.</summary>
     public void Allow(long length)
     {
         _end = length;
+        Size = 0;
         IsOverfull = false;
     }
 
     /// <summary>What was begun will not be whole.</summary>
-    public void Cut() => IsOverfull = true;
+    public void Cut()
+    {
+        IsOverfull = true;
+        Size += int.MaxValue;
+    }
+
+    /// <summary>Adds replies that are encoded already.</summary>
+    public void Raw(ReadOnlySpan<byte> replies)
+    {
+        Size += replies.Length;
+        to.Raw(replies);
+    }
 
     /// <summary>Puts an error in the place of what was written from a length on.</summary>
     public void Replace(int length, string error)
@@ -68,7 +89,6 @@ public sealed class ReplyWriter(ByteWriter to)
     /// <summary>Bytes.</summary>
     public void Bulk(ReadOnlySpan<byte> value)
     {
-        if (!HasRoom(value.Length)) { return; }
         Number((byte)'$', value.Length);
         Put(value);
         Put("\r\n"u8);
@@ -124,7 +144,7 @@ public sealed class ReplyWriter(ByteWriter to)
 
         Number((byte)'=', text.Length + 4);
         Put(format);
-        to.U8((byte)':');
+        Raw(":"u8);
         Put(text);
         Put("\r\n"u8);
     }
@@ -184,6 +204,7 @@ public sealed class ReplyWriter(ByteWriter to)
 
     private void Put(ReadOnlySpan<byte> bytes)
     {
+        Size += bytes.Length;
         if (HasRoom(bytes.Length)) { to.Raw(bytes); }
     }
 
@@ -195,9 +216,10 @@ public sealed class ReplyWriter(ByteWriter to)
 
     private void InsertHead(int begin, byte kind, long count)
     {
-        if (!HasRoom(32)) { return; }
+        bool hasRoom = HasRoom(MostHeadBytes);
         int length = to.Length - begin;
         Number(kind, count);
+        if (!hasRoom) { return; }
         int head = to.Length - begin - length;
         Span<byte> all = to.Patch(begin, length + head);
         Span<byte> moved = stackalloc byte[head];
@@ -217,6 +239,7 @@ public sealed class ReplyWriter(ByteWriter to)
 
     private void Line(byte kind, ReadOnlySpan<byte> text)
     {
+        Size += text.Length + 3;
         if (!HasRoom(text.Length + 3)) { return; }
         Span<byte> line = to.Reserve(text.Length + 3);
         line[0] = kind;

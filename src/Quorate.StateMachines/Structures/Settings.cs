@@ -173,7 +173,7 @@ public static class Settings
             limit = new MemoryLimit { Slots = call.Data.Head.Slots };
             if (!limit.TryCount(call.Data.Writer, MostCounted))
             {
-                return call.Refuse("ERR CONFIG SET failed (possibly related to argument 'maxmemory') - this keyspace holds too much to become a cache: create one with quorate keyspace create NAME --kind redis --maxmemory BYTES");
+                return call.RefuseAtLimit("ERR CONFIG SET failed (possibly related to argument 'maxmemory') - this keyspace holds too much to become a cache: create one with quorate keyspace create NAME --kind redis --maxmemory BYTES");
             }
 
             call.Data.Limit = limit;

@@ -142,11 +142,18 @@ public sealed class StructureReader
         _runner.Run(words, reply);
     }
 
-    /// <summary>The entry that changed a key last, for WATCH; none if there is no such key.</summary>
+    /// <summary>Returns true if WATCH must go through the log first, to mark that a key is absent.</summary>
+    public bool NeedsMarker(int database, ReadOnlyMemory<byte> key)
+    {
+        _data.Begin();
+        return WatchBook.NeedsMarker(_data.Store, _data.Open(database, key));
+    }
+
+    /// <summary>Returns the version of a key for WATCH, or none if the key is absent and has no marker.</summary>
     public LogIndex ChangeOf(int database, ReadOnlyMemory<byte> key)
     {
         _data.Begin();
-        return _data.Open(database, key).Head.Changed;
+        return new LogIndex(WatchBook.VersionOf(_data.Store, _data.Open(database, key)));
     }
 
     // Null: he may do everything.

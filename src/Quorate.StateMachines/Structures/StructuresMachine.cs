@@ -16,6 +16,7 @@ public sealed class StructuresMachine(KeyCacheMemory memory, IChangeListener? li
     private const int MostKeptBytes = 64 * 1024; // A larger command leaves no large buffer behind.
     private const long MostCost = 32 * 1024 * 1024; // Bytes that one command of the log looks at or writes, about, before the rest waits for the next.
     private const long MostTransactionCost = 512 * 1024 * 1024; // That cannot be parted.
+    private const long MostBatchReplyBytes = 32 * 1024 * 1024; // Then the rest of a pipeline waits for the next entry.
     private const int MostUsers = 1000; // In memory.
     private const int MostEnded = 1000; // Keys, in one step of the log.
     private const int MostScriptBytes = 1024 * 1024; // Of those that were sent once; who asks for another one sends it again.
@@ -128,8 +129,7 @@ public sealed class StructuresMachine(KeyCacheMemory memory, IChangeListener? li
         (_hasCut, _hasRead, _part) = (false, false, 0);
         if (origin != 0) { listener?.Begins(origin); }
         if (isTransaction && data.Head.IsSpread && SlotObjection(data, payload, reader) is { } objection) { replies.Error(objection); }
-        else if (AreUnchanged(data, payload, ref reader)) { Run(data, payload, ref reader, isTransaction, user, command, replies); }
-        else { replies.NullArray(); }
+        else { Run(data, payload, ref reader, isTransaction, user, command, replies); }
         if (origin != 0) { listener?.Begins(0); }
         reply.Patch(databaseAt, 1)[0] = (byte)data.Database;
         if (user == AccessUser.Nobody) { reply.Patch(databaseAt, 1)[0] |= CommandBatch.IsNobody; }
@@ -219,7 +219,13 @@ public sealed class StructuresMachine(KeyCacheMemory memory, IChangeListener? li
         (StateHead below, StateHead above) = _head!.Split();
         below.Write(store);
         MemoryLimit.Remove(store);
-        return [(StoreRows.Head.ToArray(), above.Encode()), .. FunctionBook.Rows(store), .. ScriptBook.Rows(store, MostScriptBytes)];
+        return
+        [
+            (StoreRows.Head.ToArray(), above.Encode()),
+            .. FunctionBook.Rows(store),
+            .. ScriptBook.Rows(store, MostScriptBytes),
+            .. WatchBook.RowsFrom(store, slot),
+        ];
     }
 
     /// <inheritdoc/>
@@ -242,7 +248,6 @@ public sealed class StructuresMachine(KeyCacheMemory memory, IChangeListener? li
     private void Run(
         Dataset data, ReadOnlyMemory<byte> payload, ref ByteReader reader, bool isTransaction, AccessUser? user, in CommittedCommand command, ReplyWriter replies)
     {
-        var words = new Arguments();
         if (_scripts?.IsLegacy != data.IsLegacy) { _scripts = new ScriptHost(data.IsLegacy); }
         var runner = new CommandRunner(data, unchecked((command.Index.Value * 0x9E3779B97F4A7C15) ^ command.StampedAt.Value), _scripts)
         {
@@ -250,17 +255,57 @@ public sealed class StructuresMachine(KeyCacheMemory memory, IChangeListener? li
             IsAwaited = command.IsAwaited,
             Monitor = command.IsAwaited && listener is { IsMonitoring: true } ? listener : null,
             User = user,
+            IsAtomic = command.Level >= FeatureLevel.AtomicRedis,
         };
+
+        // Evictions come before the check of watched keys, since they may remove one.
+        bool isUndoable = isTransaction && runner.IsAtomic;
+        bool isFull = isUndoable && !runner.HasRoom();
+        if (!AreUnchanged(data, payload, ref reader, runner.IsAtomic))
+        {
+            replies.NullArray();
+            return;
+        }
+
+        int begin = replies.Bytes.Length;
+        AtomicScope? scope = isUndoable ? new AtomicScope(runner, isFull) : null;
+        try
+        {
+            RunEach(runner, payload, ref reader, isTransaction, replies);
+            scope?.Commit();
+            _hasCut = runner.HasCut;
+        }
+        catch (LimitReachedException limit) when (scope is not null)
+        {
+            scope.Abort();
+            replies.Replace(begin, $"EXECABORT Transaction discarded because of: {limit.Message}");
+        }
+
+        _hasRead = runner.HasRead;
+        if (command.IsAwaited && runner.Denials.Count > 0) { listener?.Denied(user!.Name, runner.Denials); }
+    }
+
+    private void RunEach(
+        CommandRunner runner, ReadOnlyMemory<byte> payload, ref ByteReader reader, bool isTransaction,
+        ReplyWriter replies)
+    {
+        Dataset data = runner.Data;
+        var words = new Arguments();
         int begin = replies.BeginArray();
         int count = 0;
         long costBefore = data.Cost;
         while (reader.Remaining > 0)
         {
             long cost = data.Cost - costBefore;
-            if (!isTransaction && cost > MostCost)
+            if (!isTransaction && (cost > MostCost || HasUsedItsShare(runner)))
             {
                 _part = count;
                 break;
+            }
+
+            if (cost > MostTransactionCost && runner.IsAtomic)
+            {
+                throw new LimitReachedException("ERR the transaction reads or writes too much: split it");
             }
 
             bool isWhole = words.TryRead(payload, ref reader);
@@ -271,10 +316,11 @@ public sealed class StructuresMachine(KeyCacheMemory memory, IChangeListener? li
         }
 
         if (isTransaction) { replies.EndArray(begin, count); }
-        _hasCut = runner.HasCut;
-        _hasRead = runner.HasRead;
-        if (command.IsAwaited && runner.Denials.Count > 0) { listener?.Denied(user!.Name, runner.Denials); }
     }
+
+    // No command of a pipeline may reach a limit because of the commands before it.
+    private static bool HasUsedItsShare(CommandRunner runner) =>
+        runner.IsAtomic && (runner.ReplySize > MostBatchReplyBytes || runner.ScriptSteps < ScriptHost.MostSteps);
 
     // In whose name a command comes, with the rights that he has now. Null: he may do everything.
     private AccessUser? UserOf(Dataset data, ReadOnlyMemory<byte> payload, int flags, ref ByteReader reader)
@@ -334,7 +380,7 @@ public sealed class StructuresMachine(KeyCacheMemory memory, IChangeListener? li
         return slot == CommandSlot.Several ? CommandSlot.Crossed : slot == CommandSlot.None || data.Head.Slots.Contains(slot) ? null : CommandSlot.Elsewhere;
     }
 
-    private static bool AreUnchanged(Dataset data, ReadOnlyMemory<byte> payload, ref ByteReader reader)
+    private static bool AreUnchanged(Dataset data, ReadOnlyMemory<byte> payload, ref ByteReader reader, bool hasMarkers)
     {
         bool isUnchanged = true;
         for (int left = reader.Count(reader.Remaining); left > 0; left--)
@@ -343,10 +389,11 @@ public sealed class StructuresMachine(KeyCacheMemory memory, IChangeListener? li
             int length = reader.Count(reader.Remaining);
             ReadOnlyMemory<byte> key = payload.Slice(reader.Offset, length);
             reader.Raw(length);
-            var changed = new LogIndex(reader.VarUInt());
+            ulong watched = reader.VarUInt();
             if (reader.Failed || database >= StateHead.Databases) { return false; }
             data.Begin();
-            isUnchanged &= data.Open(database, key).Head.Changed == changed;
+            ulong version = WatchBook.VersionOf(data.Store, data.Open(database, key));
+            isUnchanged &= version == watched && (version != 0 || !hasMarkers);
         }
 
         return isUnchanged;
@@ -376,7 +423,16 @@ public sealed class StructuresMachine(KeyCacheMemory memory, IChangeListener? li
         _store = store;
         MemoryLimit? limit = _data?.Limit ?? MemoryLimit.Read(store);
         ChangeJournal? journal = _data is null ? ChangeJournal.Read(store) : _data.Journal;
-        _data = new Dataset(store, _head!) { Limit = limit, Journal = journal, Cache = _cache, Listener = listener, IsHeadChanged = isHeadChanged };
+        _data = new Dataset(store, _head!)
+        {
+            Limit = limit,
+            Journal = journal,
+            Cache = _cache,
+            Listener = listener,
+            IsHeadChanged = isHeadChanged,
+            Watches = new WatchBook(store),
+        };
+
         _data.ReadAgenda();
         return _data;
     }

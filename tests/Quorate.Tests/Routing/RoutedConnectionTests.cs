@@ -41,11 +41,31 @@ public sealed class RoutedConnectionTests
         Assert.Equal(":0\r\n", Encoding.Latin1.GetString(await next.Read(4))); // These members have a store each.
     }
 
+    [Fact(Timeout = 120_000)]
+    public async Task A_pipeline_that_is_sent_before_it_is_read_ends_with_the_member_that_serves_it()
+    {
+        await using MemberDoors members = await OpenRedis(2);
+        members[0].Node.IsAbsent = true;
+        using EtcdDoor.RawConnection client = await Connect(members[0]);
+        string echo = $"*2\r\n$4\r\nECHO\r\n$1000000\r\n{new string('v', 1_000_000)}\r\n";
+        await SendAsync(); // More than the sockets hold, in both directions.
+        members.Cut(1);
+        await Assert.ThrowsAsync<SocketException>(SendAsync);
+
+        async Task SendAsync()
+        {
+            for (int i = 0; i < 80; i++) { await client.Send(echo); }
+        }
+    }
+
     // Goal: when the keyspace leaves a member, its clients go on elsewhere with the next command, which finds what they had said of themselves: there and back again.
     [Fact]
     public async Task A_redis_client_goes_on_elsewhere()
     {
         await using MemberDoors members = await OpenRedis(2);
+        using EtcdDoor.RawConnection other = await Connect(members[1]);
+        await other.Send("SELECT 3\r\nWATCH w\r\n"); // These members have a store each, and replicas share the marker.
+        await other.Read("+OK\r\n".Length * 2);
         members[1].Node.IsAbsent = true;
         using EtcdDoor.RawConnection client = await Connect(members[0]);
         await client.Send("SELECT 3\r\nCLIENT SETNAME me\r\nWATCH w\r\nSET here 0\r\n");

@@ -5,7 +5,8 @@ namespace Quorate.Simulation;
 
 /// <summary>
 /// Transactions that read lists and append to them: all within MULTI, or read before it and watched, so that EXEC does nothing if one has changed meanwhile. Strictly serializable
-/// both ways.
+/// both ways. Every transaction that appends to a list also creates and removes the list's guard key, and half of the
+/// watching clients watch only those keys, which are absent before and after.
 /// </summary>
 public sealed record RedisTransactionWorkload() : RedisWorkload("append")
 {
@@ -55,11 +56,28 @@ public sealed record RedisTransactionWorkload() : RedisWorkload("append")
             else { session.NotDone(asked, answers[^1].Fate); }
             session.Idle();
         },
-        [["MULTI"], .. steps.Select(static step => step.Command), ["EXEC"]]);
+        [["MULTI"], .. steps.Select(static step => step.Command), .. TouchGuards(session, steps), ["EXEC"]]);
+
+    private static IEnumerable<string[]> TouchGuards(Session session, Step[] steps)
+    {
+        foreach (string guard in steps.Where(static step => step.IsAppend).Select(static step => GuardOf(step.List)))
+        {
+            yield return ["SET", guard, "1"];
+            yield return session.Random.Below(3) switch
+            {
+                0 => ["DEL", guard],
+                1 => ["PEXPIRE", guard, "1"],
+                _ => ["RENAME", guard, guard + ".old"],
+            };
+        }
+    }
+
+    private static string GuardOf(string list) => list + ".guard";
 
     private static void Watched(Session session, Step[] steps, HistoryOperation asked, int tries)
     {
         string[] lists = [.. steps.Select(static step => step.List).Distinct()];
+        IEnumerable<string> watched = session.Random.Chance(1, 2) ? lists : lists.Select(GuardOf);
         session.Send(
             answers =>
             {
@@ -74,7 +92,7 @@ public sealed record RedisTransactionWorkload() : RedisWorkload("append")
                 session.Refused(asked);
                 session.Send(_ => session.Idle(), ["UNWATCH"]);
             },
-            [["WATCH", .. lists], .. lists.Select(static list => new[] { "LRANGE", list, "0", "-1" })]);
+            [["WATCH", .. watched], .. lists.Select(static list => new[] { "LRANGE", list, "0", "-1" })]);
     }
 
     private static void Write(Session session, Step[] steps, HistoryOperation asked, int tries, Dictionary<string, object?[]> lists)
@@ -101,7 +119,12 @@ public sealed record RedisTransactionWorkload() : RedisWorkload("append")
                 else { session.NotDone(asked, answers[^1].Fate); }
                 session.Idle();
             },
-            [["MULTI"], .. steps.Where(static step => step.IsAppend).Select(static step => step.Command), ["EXEC"]]);
+            [
+                ["MULTI"],
+                .. steps.Where(static step => step.IsAppend).Select(static step => step.Command),
+                .. TouchGuards(session, steps),
+                ["EXEC"],
+            ]);
     }
 
     private Step NewStep(Session session)

@@ -65,7 +65,7 @@ internal static class AccessCommands
 
         if (user.Rules.Length > MostRules)
         {
-            call.Refuse("ERR the user has too many rules");
+            call.RefuseAtLimit("ERR the user has too many rules");
             return;
         }
 

@@ -128,7 +128,8 @@ internal static class BitFields
         bool isNumber = Numbers.TryInteger(isCounted ? call[index][1..] : call[index], out offset) && offset >= 0 && offset < BitmapCommands.MostBits;
         if (isCounted && isNumber) { offset *= field.Bits; }
         long end = writes ? BitmapCommands.MostStoredBits - field.Bits + 1 : BitmapCommands.MostBits;
-        return (isNumber && offset < end) || call.Refuse(BitmapCommands.BadOffset);
+        return (isNumber && offset < end) ||
+            call.RefuseAtLimit(BitmapCommands.BadOffset, redisRefuses: !isNumber || offset >= BitmapCommands.MostBits);
     }
 
     private readonly record struct Step(Action Action, Field Field, long Offset, long Value, Overflow Overflow);

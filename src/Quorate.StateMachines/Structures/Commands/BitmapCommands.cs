@@ -54,7 +54,7 @@ internal static class BitmapCommands
         if (!call.TryInteger(2, out long offset, BadOffset)) { return; }
         if (offset is < 0 or >= MostStoredBits)
         {
-            call.Refuse(BadOffset);
+            call.RefuseAtLimit(BadOffset, redisRefuses: offset is < 0 or >= MostBits);
             return;
         }
 

@@ -96,6 +96,7 @@ public sealed class CommandSpec
         Since = since;
         Categories = [.. categories.Split(' ')];
         Handler = handler;
+        ScopeFromWords = AtomicScope.ScopeFromWords(name);
     }
 
     /// <summary>In lower case; a subcommand's is <c>config|get</c>.</summary>
@@ -147,6 +148,9 @@ public sealed class CommandSpec
     public bool IsReadOnly => (Flags & CommandFlags.ReadOnly) != 0;
 
     internal CommandHandler? Handler { get; }
+
+    /// <summary>With at least this many words, the command runs in an <see cref="AtomicScope"/>.</summary>
+    internal int ScopeFromWords { get; }
 
     /// <summary>True if a command may have so many words.</summary>
     public bool Takes(int words) => Arity >= 0 ? words == Arity : words >= -Arity;

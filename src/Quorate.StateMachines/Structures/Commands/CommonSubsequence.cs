@@ -42,7 +42,9 @@ internal static class CommonSubsequence
         byte[] b = second.Body.ToArray();
         if ((a.Length + 1L) * (b.Length + 1L) > MostCells)
         {
-            call.Refuse("ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len");
+            call.RefuseAtLimit(
+                "ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len",
+                redisRefuses: (a.Length + 1L) * (b.Length + 1L) > 2 * MostCells);
             return;
         }
 

@@ -29,9 +29,29 @@ internal static class DatabaseCommands
         StateHead head = call.Data.Head;
         (head[(int)first], head[(int)second]) = (head[(int)second], head[(int)first]);
         call.Data.IsHeadChanged = true;
+        if (call.Runner.IsAtomic && first != second) { WatchBook.NoteSwap(call.Data, (int)first, (int)second); }
         call.Data.Listener?.Renewed();
         call.Data.Keep((int)first, "swapdb"u8);
         call.Data.Keep((int)second, "swapdb"u8);
+        call.Reply.Ok();
+    }
+
+    // The door sends WATCH through the log only to mark absent keys. It reads their versions from a view afterwards.
+    public static void Watch(Call call)
+    {
+        if (!call.Runner.IsAtomic || call.IsNested)
+        {
+            call.Refuse("ERR 'watch' is answered by the connection, not here");
+            return;
+        }
+
+        for (int i = 1; i < call.Count; i++)
+        {
+            call.Data.Begin();
+            Entry entry = call.Open(i);
+            call.Data.Watches!.Mark(call.Data.Writer, entry);
+        }
+
         call.Reply.Ok();
     }
 

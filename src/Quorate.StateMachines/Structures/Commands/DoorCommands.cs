@@ -99,7 +99,7 @@ internal static class DoorCommands
         new("exec", 1, "Llst", "0,0,0", "-", "1.2", "slow transaction"),
         new("multi", 1, "BFlst", "0,0,0", "-", "1.2", "fast transaction"),
         new("unwatch", 1, "BFlst", "0,0,0", "-", "2.2", "fast transaction"),
-        new("watch", -2, "BFlst", "1,-1,1", "@1:-1/1 RO none", "2.2", "fast transaction"),
+        new("watch", -2, "BFlst", "1,-1,1", "@1:-1/1 RO none", "2.2", "fast transaction", DatabaseCommands.Watch),
     ];
 
     public static readonly ImmutableArray<CommandSpec> PubSub =

@@ -52,7 +52,7 @@ internal static class DumpCommands
 
         if (!value.IsRight())
         {
-            call.Refuse("ERR Bad data format");
+            call.RefuseAtLimit("ERR Bad data format", redisRefuses: !value.IsTooLarge);
             return;
         }
 

@@ -34,9 +34,10 @@ internal static class RandomReply
             return;
         }
 
-        if ((hasValues && count is < -long.MaxValue / 2 or > long.MaxValue / 2) || count < -MostRepeating)
+        bool redisRefuses = hasValues && count is < -long.MaxValue / 2 or > long.MaxValue / 2;
+        if (redisRefuses || count < -MostRepeating)
         {
-            call.Refuse(Errors.OutOfRange);
+            call.RefuseAtLimit(Errors.OutOfRange, redisRefuses);
             return;
         }
 

@@ -30,6 +30,6 @@ internal static class ScanReply
         call.Reply.Array(2);
         call.Reply.Bulk(next.ToString(CultureInfo.InvariantCulture));
         call.Reply.Array(value is null ? count : 2 * count);
-        call.Reply.Bytes.Raw(page.Written);
+        call.Reply.Raw(page.Written);
     }
 }

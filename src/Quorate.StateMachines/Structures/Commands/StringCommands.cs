@@ -233,7 +233,7 @@ internal static class StringCommands
         ReadOnlySpan<byte> old = entry.Body;
         if (old.Length + (long)call[2].Length > MostBytes)
         {
-            call.Refuse(Errors.TooLong);
+            call.RefuseAtLimit(Errors.TooLong);
             return;
         }
 
@@ -280,7 +280,7 @@ internal static class StringCommands
 
         if (offset > MostBytes - part.Length)
         {
-            call.Refuse(Errors.TooLong);
+            call.RefuseAtLimit(Errors.TooLong, redisRefuses: offset > (BitmapCommands.MostBits / 8) - part.Length);
             return;
         }
 

@@ -27,6 +27,9 @@ internal sealed class RdbRestore
         return isRight ? new RdbRestore(dump) : null;
     }
 
+    /// <summary>True if <see cref="IsRight"/> found the value larger than Quorate allows.</summary>
+    public bool IsTooLarge { get; private set; }
+
     /// <summary>True if it can be stored.</summary>
     public bool IsRight()
     {
@@ -35,9 +38,11 @@ internal sealed class RdbRestore
         foreach (RdbPart _ in RdbValue.Read(_type, input))
         {
             isEmpty = false;
-            if (input.Failed || input.Expanded > MostExpanded) { return false; }
+            IsTooLarge = !input.Failed && input.Expanded > MostExpanded;
+            if (input.Failed || IsTooLarge) { return false; }
         }
 
+        IsTooLarge = input.AtEnd && input.HasSkipped;
         return input.AtEnd && !input.HasSkipped && !isEmpty;
     }
 

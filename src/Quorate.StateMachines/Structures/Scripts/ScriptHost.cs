@@ -41,6 +41,9 @@ internal sealed class ScriptHost
     /// <inheritdoc cref="Dataset.IsLegacy"/>
     public bool IsLegacy => _runtime.IsLegacy;
 
+    /// <summary>The number of instructions that one script may execute.</summary>
+    public static long MostSteps => Limits.Steps;
+
     /// <summary>Compiles a script, or finds it compiled.</summary>
     /// <returns>False if it does not compile, with the reason.</returns>
     public bool TryCompile(string hash, ReadOnlyMemory<byte> script, out LuaChunk? chunk, out ScriptFlags flags, out string error)
@@ -83,7 +86,9 @@ internal sealed class ScriptHost
         call.Runner.Context = CommandContext.Script;
         call.Runner.IsAwaited = true; // The script waits, on every member alike.
         _reply.Protocol = 2;
-        call.Data.BeginScript();
+        bool ownsUndo = call.Runner.Scope is null; // Only in entries below FeatureLevel.AtomicRedis.
+        if (ownsUndo) { call.Data.BeginUndo(); }
+        call.Data.Undo!.BeginScript();
         bool isKept = false;
         try
         {
@@ -91,16 +96,23 @@ internal sealed class ScriptHost
             LuaResult result = _runtime.Run(chunk, keyValues, arguments, Limits with { Steps = most }, call.Random.Next(), globals);
             call.Runner.ScriptSteps -= _runtime.UsedSteps;
             isKept = result.End != LuaEnd.Exhausted;
+            if (!isKept && !ownsUndo) { throw new LimitReachedException($"ERR {result.Value}"); }
             Write(call, result, name);
         }
-        catch (ScriptStoppedException stopped)
+        catch (LimitReachedException) when (!ownsUndo)
+        {
+            call.Runner.ScriptSteps = 0; // The rest of a pipeline waits for another entry.
+            throw;
+        }
+        catch (LimitReachedException stopped)
         {
             if (call.Data.Head.IsSpread) { call.Runner.ScriptSteps -= _runtime.UsedSteps; } // Of others, older members do not count them.
             call.Reply.Error($"{stopped.Message}; nothing of it has happened");
         }
         finally
         {
-            call.Data.EndScript(isKept);
+            call.Data.Undo!.EndScript();
+            if (ownsUndo) { call.Data.EndUndo(isKept); }
             call.Data.Database = database;
             (call.Runner.Context, call.Runner.IsAwaited) = (context, isAwaited);
             (_runner, _isReadOnly) = (before, wasReadOnly);
@@ -112,7 +124,7 @@ internal sealed class ScriptHost
     {
         if (ChunkOf(library) is not { } chunk)
         {
-            call.Refuse("ERR the library of this function is too complex to be called");
+            call.RefuseAtLimit("ERR the library of this function is too complex to be called");
             return;
         }
 
@@ -165,7 +177,7 @@ internal sealed class ScriptHost
         if (result.End == LuaEnd.Exhausted)
         {
             error = $"ERR FUNCTION LOAD timeout: {result.Value}";
-            return false;
+            return data?.Undo is null ? false : throw new LimitReachedException(error);
         }
 
         if (result.End != LuaEnd.Returned)
@@ -324,7 +336,12 @@ internal sealed class ScriptHost
         if (call.Count == 0) { return "ERR Please specify at least one argument for this redis lib call"; }
         long size = 0;
         for (int i = 0; i < call.Count; i++) { size += call[i].Bytes.Length; }
-        if (size > StringCommands.MostBytes) { return "ERR the command is too large"; }
+        if (size > StringCommands.MostBytes)
+        {
+            const string TooLarge = "ERR the command is too large";
+            return _runner?.Scope is null ? TooLarge : throw new LimitReachedException(TooLarge);
+        }
+
         _wordBytes.Clear(mostKept: 64 * 1024);
         Span<byte> digits = stackalloc byte[Numbers.MostDigits];
         Span<(int Start, int Length)> places = call.Count <= 64 ? stackalloc (int, int)[call.Count] : new (int, int)[call.Count];

@@ -8,6 +8,7 @@ internal static class ScriptValues
 {
     private const int MostDepth = 100;
     private const int MostValues = 2_000_000;
+    private const long MostBytes = 256 * 1024 * 1024; // More than any reply may have.
 
     /// <summary>Reads a reply of RESP2 or RESP3 that was written here.</summary>
     public static LuaValue Read(LuaRuntime runtime, ReadOnlySpan<byte> reply, ref int at)
@@ -52,8 +53,14 @@ internal static class ScriptValues
 
     private static void Write(ReplyWriter reply, in LuaValue value, int protocol, int depth, ref int left)
     {
-        if (--left < 0) { reply.Cut(); } // A table may hold itself, more than once.
-        if (reply.IsOverfull) { return; }
+        // A table may hold itself, more than once. A full reply does not end the walk: every replica measures it.
+        if (--left < 0 || reply.Size > MostBytes)
+        {
+            reply.Cut();
+            left = 0;
+            return;
+        }
+
         switch (value.Type)
         {
             case LuaType.Number:

@@ -11,11 +11,13 @@ namespace Quorate.StateMachines.Structures;
 /// <param name="head">The group's record as of it.</param>
 internal sealed class Dataset(IStoreReader store, StateHead head)
 {
+    /// <summary>The cost of looking at a key, including a body that is kept.</summary>
+    public const int CostOfLook = 256;
+
     private readonly IStoreWriter? _writer = store as IStoreWriter;
     private const int MostSpare = 64;
     private const int CountedAtOnce = 10_000; // Keys: some milliseconds.
     private const int BytesOfCounted = 1024; // A longer row counts as several keys: it is read as a whole.
-    private const int CostOfLook = 256; // At a key, with a body that is kept.
 
     private readonly ByteWriter _row = new();
     private readonly ByteWriter _otherRow = new();
@@ -23,7 +25,7 @@ internal sealed class Dataset(IStoreReader store, StateHead head)
     private readonly Stack<Entry> _spare = [];
     private UndoLog? _undo;
     private SizedWriter? _sized;
-    private long _usedBefore;
+    private (MemoryLimit? Limit, long Bytes, EvictionPolicy Policy, long Used) _limitBefore;
     private int _madeBefore;
     private StateHead? _headBefore;
     private bool _wasHeadChanged;
@@ -94,6 +96,9 @@ internal sealed class Dataset(IStoreReader store, StateHead head)
     /// <summary>Keeps what changes; null if that is not told.</summary>
     public ChangeJournal? Journal { get; set; }
 
+    /// <summary>The markers of absent keys that clients watch; null over a view.</summary>
+    public WatchBook? Watches { get; init; }
+
     /// <summary>True since the group's record was changed.</summary>
     public bool IsHeadChanged { get; set; }
 
@@ -115,16 +120,18 @@ internal sealed class Dataset(IStoreReader store, StateHead head)
     }
 
     /// <summary>From here on all can be undone, and nobody hears of it yet.</summary>
-    public void BeginScript()
+    public void BeginUndo()
     {
-        _undo = new UndoLog(_writer!);
-        (_headBefore, _wasHeadChanged, _listener, _usedBefore, _madeBefore) = (head.Clone(), IsHeadChanged, Listener, Limit?.Used ?? 0, Journal?.Made ?? 0);
-        Listener = Listener is null ? null : new HeldChanges();
+        _undo = new UndoLog(_writer!, head.Secret);
+        (_headBefore, _wasHeadChanged, _listener, _madeBefore) =
+            (head.Clone(), IsHeadChanged, Listener, Journal?.Made ?? 0);
+        _limitBefore = Limit is { } limit ? (limit, limit.Bytes, limit.Policy, limit.Used) : default;
+        Listener = Listener is null ? null : new HeldChanges(Listener);
     }
 
     /// <summary>Ends it.</summary>
     /// <param name="isKept">False: nothing has happened.</param>
-    public void EndScript(bool isKept)
+    public void EndUndo(bool isKept)
     {
         UndoLog undo = _undo!;
         _undo = null;
@@ -133,7 +140,7 @@ internal sealed class Dataset(IStoreReader store, StateHead head)
         if (isKept)
         {
             undo.Keep();
-            if (held is not null) { held.TellTo(_listener!); }
+            held?.Release();
             return;
         }
 
@@ -141,9 +148,15 @@ internal sealed class Dataset(IStoreReader store, StateHead head)
         Journal?.Undo(_madeBefore);
         Cache?.Clear();
         head.Restore(_headBefore!);
-        Limit?.Add(_usedBefore - Limit.Used);
         IsHeadChanged = _wasHeadChanged;
+        Limit = _limitBefore.Limit; // A transaction may have set it.
+        if (Limit is null) { return; }
+        (Limit.Bytes, Limit.Policy) = (_limitBefore.Bytes, _limitBefore.Policy);
+        Limit.Add(_limitBefore.Used - Limit.Used);
     }
+
+    /// <summary>The log of changes since <see cref="BeginUndo"/>; null if nothing can be undone.</summary>
+    public UndoLog? Undo => _undo;
 
     /// <summary>A script says something to others, which waits until it is done. Counted whoever listens, alike on every member.</summary>
     public void NoteHeld(long bytes) => _undo?.NoteHeld(bytes);
@@ -246,6 +259,7 @@ internal sealed class Dataset(IStoreReader store, StateHead head)
         entry.IsThere = true;
         entry.Stored = entry.Head;
         entry.KeepBody(_record.Written[offset..]);
+        if (old.Type == KeyType.None) { Watches?.NoteCreated(this, entry); }
     }
 
     /// <summary>Writes a head alone: a deadline, a count.</summary>

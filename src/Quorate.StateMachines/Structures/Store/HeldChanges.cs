@@ -1,12 +1,13 @@
 namespace Quorate.StateMachines.Structures;
 
-/// <summary>Keeps what a script has changed until it is sure to stay.</summary>
-internal sealed class HeldChanges : IChangeListener
+/// <summary>Keeps the events of a transaction or script until its changes are sure to stay.</summary>
+/// <param name="next">Gets the events then.</param>
+internal sealed class HeldChanges(IChangeListener next) : IChangeListener
 {
     private readonly List<Action<IChangeListener>> _held = [];
 
     /// <inheritdoc/>
-    public bool IsListening => true;
+    public bool IsListening => next.IsListening;
 
     /// <inheritdoc/>
     public void Changed(int database, ReadOnlySpan<byte> key, EventKind kind, ReadOnlySpan<byte> name)
@@ -32,8 +33,8 @@ internal sealed class HeldChanges : IChangeListener
     public void Configured() => _held.Add(static listener => listener.Configured());
 
     /// <summary>Tells all of it, in order.</summary>
-    public void TellTo(IChangeListener listener)
+    public void Release()
     {
-        foreach (Action<IChangeListener> change in _held) { change(listener); }
+        foreach (Action<IChangeListener> change in _held) { change(next); }
     }
 }

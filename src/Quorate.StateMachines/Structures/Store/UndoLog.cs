@@ -1,23 +1,35 @@
 using Quorate.Core;
+using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.StateMachines.Structures;
 
-/// <summary>Remembers what was there before a script wrote, so that one which is stopped leaves nothing behind.</summary>
-/// <param name="store">Gets the writes at once; the script sees them.</param>
-internal sealed class UndoLog(IStoreWriter store) : IStoreWriter
+/// <summary>Remembers the rows that a transaction or script overwrites, so that it can be undone.</summary>
+/// <param name="store">Gets the writes at once, so that later commands see them.</param>
+/// <param name="secret">Keys the hash of rows, so that clients cannot choose collisions.</param>
+internal sealed class UndoLog(IStoreWriter store, UInt128 secret) : IStoreWriter
 {
-    private const long MostBytes = 64 * 1024 * 1024;
+    private const long MostScriptBytes = 64 * 1024 * 1024; // Every write of one script counts.
+    private const long MostHeldBytes = 512 * 1024 * 1024; // Only the first change of each row counts.
+    private const int RowOverhead = 48;
 
     private readonly List<(byte[] Key, byte[]? Old)> _changes = [];
+    private readonly HashSet<byte[]> _changed = new(new RowComparer(secret));
     private readonly List<(byte[] Lower, byte[] Upper)> _later = [];
-    private long _bytes;
+    private long? _scriptBytes; // Null while no script runs.
+    private long _heldBytes;
+
+    /// <summary>Begins to count the changes of a script.</summary>
+    public void BeginScript() => _scriptBytes = 0;
+
+    /// <summary>Stops counting the changes of a script.</summary>
+    public void EndScript() => _scriptBytes = null;
 
     /// <inheritdoc/>
     public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         byte[] copy = value.ToArray(); // It may be memory of the store.
-        Note(key);
-        _bytes += copy.Length; // The memory for it is given back only when the script is done.
+        Note(key.ToArray());
+        _scriptBytes += copy.Length; // The memory for it is given back only when the script is done.
         store.Put(key, copy);
     }
 
@@ -32,24 +44,25 @@ internal sealed class UndoLog(IStoreWriter store) : IStoreWriter
     /// <inheritdoc/>
     public void DeleteRange(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
     {
-        var keys = new List<byte[]>();
         using (ICursor cursor = store.OpenCursor(lower, upper))
         {
             for (bool isValid = cursor.SeekFirst(); isValid; isValid = cursor.Next())
             {
-                keys.Add(cursor.Key.ToArray());
-                Remember(keys[^1], cursor.Value.ToArray());
+                Remember(cursor.Key.ToArray(), exists: true, cursor.Value);
             }
         }
 
-        foreach (byte[] key in keys) { store.Delete(key); }
+        store.DeleteRange(lower, upper);
     }
 
-    /// <summary>Something that the script says to others waits until it is done.</summary>
+    /// <summary>Counts bytes that a script changes or publishes against its limit.</summary>
     public void NoteHeld(long bytes)
     {
-        _bytes += bytes;
-        if (_bytes > MostBytes) { throw new ScriptStoppedException("ERR script made more changes than it may"); }
+        _scriptBytes += bytes;
+        if (_scriptBytes > MostScriptBytes)
+        {
+            throw new LimitReachedException("ERR script made more changes than it may");
+        }
     }
 
     /// <summary>Removes rows that nobody can reach any more, however many, once the script has done its work.</summary>
@@ -82,16 +95,34 @@ internal sealed class UndoLog(IStoreWriter store) : IStoreWriter
     /// <inheritdoc/>
     public ICursor OpenCursor(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) => store.OpenCursor(lower, upper);
 
-    private void Note(ReadOnlySpan<byte> key) => Remember(key.ToArray(), store.TryGet(key, out ReadOnlySpan<byte> old) ? old.ToArray() : null);
-
-    private void Remember(byte[] key, byte[]? old)
+    private void Note(byte[] key)
     {
-        _bytes += key.Length + (old?.Length ?? 0) + 48;
-        if (_bytes > MostBytes) { throw new ScriptStoppedException("ERR script made more changes than it may"); }
-        _changes.Add((key, old));
+        bool exists = store.TryGet(key, out ReadOnlySpan<byte> old);
+        Remember(key, exists, exists ? old : default);
+    }
+
+    private void Remember(byte[] key, bool exists, ReadOnlySpan<byte> old)
+    {
+        long bytes = key.Length + old.Length + RowOverhead;
+        NoteHeld(bytes);
+        if (!_changed.Add(key)) { return; }
+        _heldBytes += bytes;
+        if (_heldBytes > MostHeldBytes)
+        {
+            throw new LimitReachedException("ERR the changes are too large to be undone: send them in smaller parts");
+        }
+
+        _changes.Add((key, exists ? old.ToArray() : null));
+    }
+
+    private sealed class RowComparer(UInt128 secret) : IEqualityComparer<byte[]>
+    {
+        public bool Equals(byte[]? x, byte[]? y) => x.AsSpan().SequenceEqual(y);
+
+        public int GetHashCode(byte[] obj) => unchecked((int)SipHash.Compute(obj, secret));
     }
 }
 
-/// <summary>A script has done what it may not. It is undone, and told so.</summary>
-/// <param name="error">What that was, with a word for clients.</param>
-internal sealed class ScriptStoppedException(string error) : Exception(error);
+/// <summary>A transaction or script has reached one of Quorate's own limits and must be undone.</summary>
+/// <param name="error">The error for the client.</param>
+internal sealed class LimitReachedException(string error) : Exception(error);

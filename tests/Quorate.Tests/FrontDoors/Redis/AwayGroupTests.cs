@@ -167,7 +167,7 @@ public sealed class AwayGroupTests
         _node.Away.Add(new(2));
         _keyspace.LookForLeft();
         await waiting.WaitAsync(TimeSpan.FromMinutes(1), TestContext.Current.CancellationToken);
-        string told = Encoding.Latin1.GetString(client.Session.TellNext([])!.Value.Span);
+        string told = Encoding.Latin1.GetString(client.Session.TellNext([])!.WrittenMemory.Span);
         Assert.Matches(sentOn, told[told.IndexOf('*', StringComparison.Ordinal)..].Replace("\r\n", " ", StringComparison.Ordinal));
     }
 

@@ -191,7 +191,7 @@ public sealed class ClusterWideClientTests
         node.Away.Add(all.Keyspaces.Find("cache")!.Shard);
         Assert.True(before.Session.TryLeave());
         var after = new DoorClient(other);
-        await after.Session.GoOnAsync(before.Session.TellNext([])!.Value);
+        await after.Session.GoOnAsync(before.Session.TellNext([])!.WrittenMemory);
         Assert.Equal(":1", await after.Do("CLIENT ID"));
         Assert.Equal([1], other.Sessions.Keys);
     }
