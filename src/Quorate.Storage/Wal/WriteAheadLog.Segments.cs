@@ -12,6 +12,7 @@ public sealed partial class WriteAheadLog
     private int _firstInChain; // Of _chain: the first segment that is still needed.
     private WalSegment? _next; // Has its full length and a durable name; holds no batch of its own.
     private bool _copying;
+    private bool _isOutOfSpace; // During this shortage the log was opened, or not even a short segment did fit.
     private bool _isShortOfSpace; // From a segment that did not fit until one of a quarter of the full length does.
 
     /// <summary>
@@ -25,7 +26,7 @@ public sealed partial class WriteAheadLog
     public void PrepareNext()
     {
         FailIfUnusable();
-        if (_isShortOfSpace) { ReleaseOldSegments(); }
+        if (_isOutOfSpace) { ReleaseOldSegments(); }
         try
         {
             if (_next is null) { PrepareSegmentThatFits(NextBytes, least: 0); }
@@ -105,14 +106,17 @@ public sealed partial class WriteAheadLog
         {
             PrepareSegment(wanted);
             _isShortOfSpace &= wanted < _options.SegmentBytes / 4;
+            _isOutOfSpace &= _isShortOfSpace;
         }
         catch (DiskException e) when (e.Fault == DiskFault.Full)
         {
-            _isShortOfSpace = true;
+            bool wasOutOfSpace = _isOutOfSpace || _file is null;
+            (_isShortOfSpace, _isOutOfSpace) = (true, true);
             long length = _free.Where(segment => segment.Length >= least).Min(segment => (long?)segment.Length)
                 ?? Math.Max(_options.LeastSegmentBytes, (least + 4095) / 4096 * 4096);
             if (length == wanted) { throw; }
             PrepareSegment(length);
+            _isOutOfSpace = wasOutOfSpace;
         }
     }
 

@@ -95,7 +95,7 @@ public sealed partial class WriteAheadLog : IDisposable
         catch (DiskException full) when (full.Fault == DiskFault.Full && log._file is null)
         {
             if (LogTail.Settle(files, directory, found) is not { } settled) { throw; }
-            log = new WriteAheadLog(files, directory, options, settled) { _isShortOfSpace = true };
+            log = new WriteAheadLog(files, directory, options, settled) { _isShortOfSpace = true, _isOutOfSpace = true };
             if (RoomIn(log.Current) < 0) { throw; }
             log._free.AddRange(settled.Free);
             log._file = files.Open(log.Current.Path, OpenMode.ReadWrite);
