@@ -11,12 +11,14 @@ declare -A soak=(
   [planted]='Every_planted_bug_is_caught'
   [faults]='Promises_hold_under_faults_of A_planted_bug_is_found Random_faults'
   [seven-nodes]='SevenNodesTests'
+  [scenarios]='ScenarioCoverageTests'
   [patroni]='PatroniTests'
   [redis-programs]='Programs.ProgramTests'
   [samples]='Quorate.Apps.Tests Clients.SampleTests'
   [installs]='InstallTests'
   [bench-scripts]='BenchScriptTests'
 )
+parts=$(printf '%s\n' "${!soak[@]}" seeds redis8 | sort | xargs) # These two run fresh seeds.
 
 results="$(mktemp -d)"
 chmod 755 "$results" # One test starts the binary as another user.

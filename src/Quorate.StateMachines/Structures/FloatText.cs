@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Globalization;
 using Quorate.StateMachines.Lua;
 
@@ -10,6 +11,8 @@ internal static class FloatText
     public const int MaxLength = 5 * 1024 - 1;
 
     private const double MaxPlainInteger = 1L << 62;
+
+    private static readonly SearchValues<byte> ZeroCharacters = SearchValues.Create("+-.0xX"u8);
 
     /// <summary>Reads a whole text as a double. It refuses NaN, white space, overflow and underflow.</summary>
     public static bool TryParse(ReadOnlySpan<byte> text, bool isLegacy, out double value)
@@ -63,7 +66,7 @@ internal static class FloatText
     private static bool HasNonZeroDigit(ReadOnlySpan<byte> number)
     {
         int exponent = number.IndexOfAny(number.ContainsAny("xX"u8) ? "pP"u8 : "eE"u8);
-        return (exponent < 0 ? number : number[..exponent]).ContainsAnyExcept("+-.0xX"u8);
+        return (exponent < 0 ? number : number[..exponent]).ContainsAnyExcept(ZeroCharacters);
     }
 
     // Writes digits * 10^scale.

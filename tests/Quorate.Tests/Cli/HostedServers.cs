@@ -16,8 +16,8 @@ internal sealed class HostedServers : IAsyncDisposable
 
     public int Port(string place)
     {
-        if (!_ports.ContainsKey(place)) { _ports[place] = ServerProcess.FreePorts(1)[0]; }
-        return _ports[place];
+        if (!_ports.TryGetValue(place, out int port)) { _ports[place] = port = ServerProcess.FreePorts(1)[0]; }
+        return port;
     }
 
     public string ClientUrl(string place) => $"http://127.0.0.1:{Port(place)}";
