@@ -47,6 +47,65 @@ public sealed class AtomicityTests
         Assert.Equal(":3", _redis.Do("DBSIZE"));
     }
 
+    // The first deletions use up what the undo log copies, so it defers all later ones.
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void Deferred_deletions_are_invisible_and_can_be_undone(int seed)
+    {
+        StructuresHarness singly = new();
+        var random = new Random(seed);
+        string[] forms =
+        [
+            "DEL s#", "SET s# v#", "GET s#", "LTRIM l # -#", "LPUSH l #", "RPUSH l #", "LRANGE l 0 -1", "RPOP l 3",
+            "ZADD z # m#", "ZREM z m#", "ZREMRANGEBYRANK z # #", "ZREVRANGE z 0 -1", "HDEL h f#", "HSET h f# #",
+            "HGET h f#", "XTRIM x MAXLEN 2##", "XREVRANGE x + - COUNT 400", "DBSIZE",
+        ];
+        string[] commands =
+        [
+            "DEL big0 big1 big2 big3",
+            .. Enumerable.Range(0, 200).Select(_ => string.Concat(
+                forms[random.Next(forms.Length)].Select(c => c == '#' ? (char)('1' + random.Next(9)) : c))),
+        ];
+        foreach (StructuresHarness redis in (StructuresHarness[])[_redis, singly])
+        {
+            for (int i = 0; i < 4; i++) { redis.Do("SET", $"big{i}", Large[..3_000_000]); }
+            for (int i = 1; i <= 400; i++)
+            {
+                redis.Transaction(
+                    $"SET s{i} v", $"RPUSH l {i}", $"ZADD z {i} m{i}", $"HSET h f{i} v", $"XADD x {i}-1 f v");
+            }
+        }
+
+        string before = StateOf(_redis);
+        Assert.StartsWith(Aborted, _redis.Transaction([.. commands, "SETBIT b 200000000 1"]), StringComparison.Ordinal);
+        Assert.Equal(before, StateOf(_redis));
+
+        string replies = string.Join(' ', commands.Select(command => singly.Do(command)));
+        Assert.Equal($"*{commands.Length} {replies}", _redis.Transaction(commands));
+        Assert.All(
+            (string[])["LRANGE l 0 -1", "ZRANGE z 0 -1", "HLEN h", "XRANGE x - +", "MGET s1 s2 s3 s4 big3", "DBSIZE"],
+            read => Assert.Equal(singly.Do(read), _redis.Do(read)));
+    }
+
+    [Fact]
+    public void A_transaction_deletes_more_than_it_may_hold_in_memory()
+    {
+        string[] keys = [.. Enumerable.Range(0, 10).Select(static i => $"k{i}")];
+        foreach (string key in keys) { _redis.Do("SET", key, Large); }
+        Assert.Equal("*2 :10 :0", _redis.Transaction($"DEL {string.Join(' ', keys)}", "EXISTS k9"));
+        Assert.Equal(":0", _redis.Do("DBSIZE"));
+    }
+
+    [Fact]
+    public void Line_breaks_that_are_trimmed_from_errors_count_against_the_limit_of_a_reply()
+    {
+        const string Script =
+            "local e = {err = 'x' .. string.rep('\\n', 1e6)} local t = {} for i = 1, 1e5 do t[i] = e end return t";
+        Assert.Equal(TooLarge, _redis.Do("EVAL", Script, "0"));
+    }
+
     [Theory]
     [InlineData("LPUSH a x", "-WRONGTYPE")]
     [InlineData("SETBIT bits 5000000000 1", "-ERR bit offset")]

@@ -140,7 +140,10 @@ internal static class ScriptValues
     {
         if (table["err"] is { Type: LuaType.Text } error)
         {
-            reply.Error(reply.IsLegacy ? error.Bytes.Span : FloatText.UpToZeroByte(error.Bytes.Span).TrimEnd("\r\n"u8));
+            ReadOnlySpan<byte> whole = reply.IsLegacy ? error.Bytes.Span : FloatText.UpToZeroByte(error.Bytes.Span);
+            ReadOnlySpan<byte> trimmed = reply.IsLegacy ? whole : whole.TrimEnd("\r\n"u8);
+            left -= whole.Length - trimmed.Length; // Skipping takes time, and the reply's size does not count it.
+            reply.Error(trimmed);
         }
         else if (table["ok"] is { Type: LuaType.Text } status)
         {

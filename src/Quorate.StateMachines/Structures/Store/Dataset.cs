@@ -122,7 +122,7 @@ internal sealed class Dataset(IStoreReader store, StateHead head)
     /// <summary>From here on all can be undone, and nobody hears of it yet.</summary>
     public void BeginUndo()
     {
-        _undo = new UndoLog(_writer!, head.Secret);
+        store = _undo = new UndoLog(_writer!, head.Secret);
         (_headBefore, _wasHeadChanged, _listener, _madeBefore) =
             (head.Clone(), IsHeadChanged, Listener, Journal?.Made ?? 0);
         _limitBefore = Limit is { } limit ? (limit, limit.Bytes, limit.Policy, limit.Used) : default;
@@ -134,7 +134,7 @@ internal sealed class Dataset(IStoreReader store, StateHead head)
     public void EndUndo(bool isKept)
     {
         UndoLog undo = _undo!;
-        _undo = null;
+        (_undo, store) = (null, _writer!);
         var held = Listener as HeldChanges;
         Listener = _listener;
         if (isKept)

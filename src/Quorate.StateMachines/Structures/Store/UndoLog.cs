@@ -4,19 +4,24 @@ using Quorate.StateMachines.KeyValue;
 namespace Quorate.StateMachines.Structures;
 
 /// <summary>Remembers the rows that a transaction or script overwrites, so that it can be undone.</summary>
-/// <param name="store">Gets the writes at once, so that later commands see them.</param>
+/// <param name="store">Gets the writes. Commands must read through this log, which hides deferred deletions.</param>
 /// <param name="secret">Keys the hash of rows, so that clients cannot choose collisions.</param>
 internal sealed class UndoLog(IStoreWriter store, UInt128 secret) : IStoreWriter
 {
     private const long MostScriptBytes = 64 * 1024 * 1024; // Every write of one script counts.
-    private const long MostHeldBytes = 512 * 1024 * 1024; // Only the first change of each row counts.
+    private const long MostHeldBytes = 128 * 1024 * 1024; // Only the first change of each row counts.
+    private const long MaxCopiedBytes = 4 * 1024 * 1024; // Beyond it, deletions are deferred instead of copied.
     private const int RowOverhead = 48;
 
     private readonly List<(byte[] Key, byte[]? Old)> _changes = [];
     private readonly HashSet<byte[]> _changed = new(new RowComparer(secret));
     private readonly List<(byte[] Lower, byte[] Upper)> _later = [];
+    private readonly DeferredDeletes _deferred = new(store);
     private long? _scriptBytes; // Null while no script runs.
     private long _heldBytes;
+
+    // A script has a limit of its own on what it deletes.
+    private bool DefersDeletes => _scriptBytes is null && _heldBytes > MaxCopiedBytes;
 
     /// <summary>Begins to count the changes of a script.</summary>
     public void BeginScript() => _scriptBytes = 0;
@@ -30,6 +35,7 @@ internal sealed class UndoLog(IStoreWriter store, UInt128 secret) : IStoreWriter
         byte[] copy = value.ToArray(); // It may be memory of the store.
         Note(key.ToArray());
         _scriptBytes += copy.Length; // The memory for it is given back only when the script is done.
+        _deferred.Reveal(key);
         store.Put(key, copy);
     }
 
@@ -37,6 +43,12 @@ internal sealed class UndoLog(IStoreWriter store, UInt128 secret) : IStoreWriter
     public void Delete(ReadOnlySpan<byte> key)
     {
         byte[] copy = key.ToArray();
+        if (DefersDeletes)
+        {
+            Defer(copy, DeferredDeletes.After(copy));
+            return;
+        }
+
         Note(copy);
         store.Delete(copy);
     }
@@ -48,6 +60,12 @@ internal sealed class UndoLog(IStoreWriter store, UInt128 secret) : IStoreWriter
         {
             for (bool isValid = cursor.SeekFirst(); isValid; isValid = cursor.Next())
             {
+                if (DefersDeletes)
+                {
+                    Defer(lower.ToArray(), upper.ToArray());
+                    return;
+                }
+
                 Remember(cursor.Key.ToArray(), exists: true, cursor.Value);
             }
         }
@@ -71,6 +89,7 @@ internal sealed class UndoLog(IStoreWriter store, UInt128 secret) : IStoreWriter
     /// <summary>The script is done: what waited for that happens.</summary>
     public void Keep()
     {
+        _deferred.Commit();
         foreach ((byte[] lower, byte[] upper) in _later) { store.DeleteRange(lower, upper); }
     }
 
@@ -86,14 +105,14 @@ internal sealed class UndoLog(IStoreWriter store, UInt128 secret) : IStoreWriter
     }
 
     /// <inheritdoc/>
-    public bool TryGet(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value) => store.TryGet(key, out value);
+    public bool TryGet(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value) => _deferred.TryGet(key, out value);
 
     /// <inheritdoc/>
     public bool TryGetFirst(ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from, out ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value) =>
-        store.TryGetFirst(prefix, from, out key, out value);
+        _deferred.TryGetFirst(prefix, from, out key, out value);
 
     /// <inheritdoc/>
-    public ICursor OpenCursor(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) => store.OpenCursor(lower, upper);
+    public ICursor OpenCursor(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) => _deferred.OpenCursor(lower, upper);
 
     private void Note(byte[] key)
     {
@@ -106,13 +125,23 @@ internal sealed class UndoLog(IStoreWriter store, UInt128 secret) : IStoreWriter
         long bytes = key.Length + old.Length + RowOverhead;
         NoteHeld(bytes);
         if (!_changed.Add(key)) { return; }
+        Hold(bytes);
+        _changes.Add((key, exists ? old.ToArray() : null));
+    }
+
+    private void Defer(byte[] lower, byte[] upper)
+    {
+        Hold(lower.Length + upper.Length + RowOverhead);
+        _deferred.Hide(lower, upper);
+    }
+
+    private void Hold(long bytes)
+    {
         _heldBytes += bytes;
         if (_heldBytes > MostHeldBytes)
         {
             throw new LimitReachedException("ERR the changes are too large to be undone: send them in smaller parts");
         }
-
-        _changes.Add((key, exists ? old.ToArray() : null));
     }
 
     private sealed class RowComparer(UInt128 secret) : IEqualityComparer<byte[]>
