@@ -21,6 +21,10 @@ internal sealed class DirectoryCheck(
     // Holds the reason for which a running member stopped itself.
     private const string DoubtFile = "in-doubt";
 
+    private const string ForgottenWrites =
+        "this data directory is an outdated copy, and another member is down. That member may be the only one that "
+        + "holds some acknowledged writes, which would be lost if this copy voted. Start that member first";
+
     /// <summary>The highest run number that a peer has on record for this member.</summary>
     public ulong NewestRun { get; private set; }
 
@@ -56,12 +60,14 @@ internal sealed class DirectoryCheck(
         string? renamed = expectsPeers && told is not null && told.Name != settings.Name
             && !formerUrls.Intersect(OwnUrls).Any() ? Renamed(told.Name) : null;
         string? recorded = File.Exists(DoubtPath) ? File.ReadAllText(DoubtPath) : null;
-        if ((recorded ?? twin ?? newest?.Doubt(runs.Own, OwnUrls) ?? renamed) is { } doubt)
+        bool isOutdated = newest is not null && newest.OfAsker.Supersedes(runs.Own);
+        string? forgotten = isOutdated && IsAnyPeerAbsent(answers) ? ForgottenWrites : null;
+        if ((recorded ?? twin ?? newest?.Doubt(runs.Own, OwnUrls) ?? renamed ?? forgotten) is { } doubt)
         {
             DemandConfirmation(doubt);
             log.Write(LogSeverity.Warning, "identity-confirmed", new LogField("overruled", doubt));
         }
-        else if (newest is not null && newest.OfAsker.Supersedes(runs.Own))
+        else if (isOutdated)
         {
             const string Message = "the data directory is an older copy; the other members bring it up to date";
             log.Write(LogSeverity.Warning, "outdated-directory", new LogField("message", Message));
@@ -97,6 +103,9 @@ internal sealed class DirectoryCheck(
         File.Delete(DoubtPath);
         IsConfirmed = true;
     }
+
+    private bool IsAnyPeerAbsent((string Url, RunAnswer Answer)[] answers) =>
+        runs.Peers.Except(answers.Select(static one => one.Answer.Node)).Any();
 
     private string Twin(string url) =>
         $"{settings.DataDir} is a copy of the data directory of member {start.Node.Value:x}, which is running at "

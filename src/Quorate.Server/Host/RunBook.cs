@@ -43,6 +43,9 @@ internal sealed class RunBook
     /// <summary>The peer URLs of all runs on record, those of this member included.</summary>
     public IEnumerable<string> PeerUrls => _runs.Values.SelectMany(static run => run.PeerUrls);
 
+    /// <summary>The other members that have a run on record.</summary>
+    public IEnumerable<NodeId> Peers => _runs.Keys.Where(member => member != _self);
+
     /// <summary>The latest known run of a member.</summary>
     public MemberRun Of(NodeId member) => _runs.GetValueOrDefault(member, MemberRun.None);
 

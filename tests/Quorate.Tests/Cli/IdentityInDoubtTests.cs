@@ -55,6 +55,30 @@ public sealed class IdentityInDoubtTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task An_outdated_copy_waits_for_every_member_that_may_hold_its_writes()
+    {
+        string[] names = ["a", "b", "c"];
+        (SettingKey, string) founders = _servers.Founders(names);
+        HostedServer[] all = await Task.WhenAll(names.Select(name => _servers.Start(name, founders).ReadyAsync()));
+        WaitUntilRecorded("a", ["b", "c"]);
+        WaitUntilRecorded("b", ["a"]);
+        await all[0].StopAsync();
+        _servers.Copy("a", "image");
+        HostedServer a = await _servers.Start("a", founders).ReadyAsync();
+        await Eventually.TrueAsync(() => RunOf("a").Number > RunOf("image").Number);
+        WaitUntilRecorded("a", ["b", "c"]);
+        await a.StopAsync();
+        await all[1].StopAsync();
+
+        _servers.Copy("image", "a");
+        await _servers.Start("a", founders).RefusedAsync("another member is down");
+        await _servers.Start("b", founders).ReadyAsync();
+        await _servers.Start("a", founders).ReadyAsync();
+
+        MemberRun RunOf(string place) => new RunBook(new RealFileSystem(_servers.DirectoryOf(place)), IdOf("a")).Own;
+    }
+
+    [Fact]
     public async Task A_longer_list_of_founders_makes_no_second_cluster()
     {
         (SettingKey, string) three = _servers.Founders("a", "b", "c");
