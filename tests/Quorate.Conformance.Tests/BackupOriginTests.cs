@@ -53,6 +53,13 @@ public sealed class BackupOriginTests : IDisposable
         AssertRefused("another history", Run(backup));
         for (int i = 0; i < 3; i++) { Run("kv", "put", "k", "new").Succeeded(); }
         AssertRefused("another history", Run(backup));
+
+        // This history lacks the deleted key too, but it never had it.
+        _cluster.Servers[0].Kill();
+        Directory.Delete(_cluster.DataDirectoryOf(0), recursive: true);
+        _cluster.StartAll();
+        for (int i = 0; i < 3; i++) { Run("kv", "put", "other", "new").Succeeded(); }
+        AssertRefused("another history", Run(backup));
     }
 
     [Fact]

@@ -31,10 +31,15 @@ internal static class BackupHistory
         {
             var request = new RangeRequest { Key = ByteString.CopyFrom(change.Key.Span), Revision = last.Revision };
             RangeResponse found = await client.CallAsync(Rpcs.Range, request, timeout, stop);
-            return change.Value is { } value
-                ? found.Kvs is not [var kv] || kv.ModRevision != change.Revision
-                    || !kv.Value.Span.SequenceEqual(value.Span)
-                : found.Kvs.Count > 0;
+            if (change.Value is { } value)
+            {
+                return found.Kvs is not [var kv] || kv.ModRevision != change.Revision
+                    || !kv.Value.Span.SequenceEqual(value.Span);
+            }
+
+            // Any cluster lacks the deleted key. The right one had it one revision earlier.
+            request.Revision = change.Revision - 1;
+            return found.Kvs.Count > 0 || (await client.CallAsync(Rpcs.Range, request, timeout, stop)).Kvs.Count == 0;
         }
         catch (RpcFailure e) when (e.Status == StatusCode.OutOfRange)
         {
