@@ -434,13 +434,19 @@ public sealed class NodeRuntime : INodeClient, IReaderThread, IAsyncDisposable
     {
         _guard.HasFailed = true;
         if (Interlocked.Exchange(ref _isFailing, 1) != 0) { return; }
-        _inbox.Close();
         var error = new FatalError(cause);
-        bool isDisk = cause is DiskException or CorruptFileException;
-        _log.Write(
-            LogSeverity.Error, "fatal", new("exit-code", error.ExitCode), new("kind", cause.GetType().Name),
-            new("reason", cause.Message), new("stack", isDisk ? "-" : cause.StackTrace ?? "-"));
-        _fatal.TrySetResult(error);
+        try
+        {
+            _inbox.Close();
+            bool isDisk = cause is DiskException or CorruptFileException;
+            _log.Write(
+                LogSeverity.Error, "fatal", new("exit-code", error.ExitCode), new("kind", cause.GetType().Name),
+                new("reason", cause.Message), new("stack", isDisk ? "-" : cause.StackTrace ?? "-"));
+        }
+        finally
+        {
+            _fatal.TrySetResult(error); // Without memory the log line fails too, and the server must still end.
+        }
     }
 
     private Task Stop(bool isGraceful)
