@@ -15,8 +15,8 @@ namespace Quorate.FrontDoors.Etcd;
 /// <param name="options">How tokens are verified.</param>
 internal sealed class AdministratorCheck(INodeClient node, EtcdAuthOptions options)
 {
-    // No question of GroupDump begins so: it would ask for group 0 of 0.
-    private static ReadOnlySpan<byte> Mark => [0, 0];
+    // No question of GroupDump begins so: it would ask for a group whose number is above int.MaxValue.
+    private static ReadOnlySpan<byte> Mark => [0xFF, 0xFF, 0xFF, 0xFF, 0x0F];
 
     /// <summary>True if another member's question is one for <see cref="AnswerAsync"/>.</summary>
     public static bool IsQuestion(ReadOnlySpan<byte> question) => question.StartsWith(Mark);
