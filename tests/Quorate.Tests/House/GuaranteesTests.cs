@@ -41,7 +41,7 @@ public sealed partial class GuaranteesTests
     [InlineData("`no-such-scenario`", "no such scenario")]
     [InlineData("`no_such_script`", "no such script")]
     [InlineData("`P99`", "no run has survived it")]
-    [InlineData("`K4`", "no run has survived it")]
+    [InlineData("`P8`", "no run has survived it")]
     public void What_is_named_must_exist(string shownBy, string? problem)
     {
         string page = $"| what | shown by |\n|---|---|\n| `anything` goes here | {shownBy} |\n\n| a | b |\n|---|---|\n| `x` | `y` |\n";
