@@ -157,15 +157,25 @@ public sealed class LockTests
         Assert.Equal(keys[1], $"{held[0]} {held[1]["token ".Length..]}");
         asked.Signal("CONT");
 
-        // The member has ended the abandoned call, and has applied all that it proposed for it.
+        // The member serves again, has ended every call from before its pause, and has applied what it proposed.
+        using var woken = new KeyValues(asked);
+        await woken.PutAsync("barrier", "1");
         using var http = new HttpClient { BaseAddress = asked.Endpoint };
-        await Eventually.TrueAsync(async () => (await http.GetStringAsync("/metrics")).Split('\n').Any(static line =>
-            line.StartsWith("grpc_server_handled_total{", StringComparison.Ordinal)
-            && line.Contains("grpc_method=\"Lock\"", StringComparison.Ordinal)
-            && !line.EndsWith(" 0", StringComparison.Ordinal)));
-        using (var woken = new KeyValues(asked)) { await woken.PutAsync("barrier", "1"); }
+        await Eventually.HoldsAsync(async () =>
+        {
+            string[] metrics = (await http.GetStringAsync("/metrics")).Split('\n');
+            Assert.InRange(UnaryCalls(metrics, "grpc_server_started_total"), 1, long.MaxValue);
+            Assert.Equal(
+                UnaryCalls(metrics, "grpc_server_started_total"), UnaryCalls(metrics, "grpc_server_handled_total"));
+        });
+        await woken.PutAsync("barrier", "2");
         Assert.Equal([keys[1]], await Queue(client, 1));
     }
+
+    private static long UnaryCalls(string[] metrics, string name) => metrics
+        .Where(line => line.StartsWith(name, StringComparison.Ordinal))
+        .Where(static line => line.Contains("grpc_type=\"unary\"", StringComparison.Ordinal))
+        .Sum(static line => long.Parse(line.Split(' ')[^1], System.Globalization.CultureInfo.InvariantCulture));
 
     private static async Task<string> Converse(string endpoint)
     {
