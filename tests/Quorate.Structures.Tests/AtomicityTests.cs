@@ -12,6 +12,8 @@ public sealed class AtomicityTests
 {
     private const string Aborted = "-EXECABORT Transaction discarded because of: ";
     private const string TooLarge = "-ERR the reply is too large: ask for a part of it; nothing of it has happened";
+    private const string TooLargeToUndo =
+        "-ERR the changes are too large to be undone: send them in smaller parts; nothing of it has happened";
 
     // Nine of these are more than one reply may hold.
     private static readonly string Large = new('x', 15 * 1024 * 1024);
@@ -150,14 +152,15 @@ public sealed class AtomicityTests
 
     [Theory]
     [InlineData("SADD key", "SPOP key 9", "SCARD key", ":9")]
-    [InlineData("ZADD key 1", "ZPOPMIN key 9", "ZCARD key", ":9")]
+    [InlineData("ZADD key 1", "ZPOPMIN key 9", "ZCARD key", ":9", TooLargeToUndo)] // Members are part of row keys.
     [InlineData("XADD key * field", "XREADGROUP GROUP g c STREAMS key >", "XPENDING key g", "*4 :0 $-1 $-1 *-1")]
-    public void A_command_does_not_take_what_it_cannot_return(string add, string take, string count, string expected)
+    public void A_command_does_not_take_what_it_cannot_return(
+        string add, string take, string count, string expected, string error = TooLarge)
     {
         for (int i = 0; i < 9; i++) { _redis.Do([.. add.Split(' '), $"{i}{Large}"]); }
         _redis.Do("XGROUP CREATE key g 0"); // Refused unless the key is a stream.
         _redis.Heard.Lines.Clear();
-        Assert.Equal(TooLarge, _redis.Do(take));
+        Assert.Equal(error, _redis.Do(take));
         Assert.Equal(expected, _redis.Do(count));
         Assert.Empty(_redis.Heard.Lines);
     }
