@@ -21,7 +21,9 @@ internal sealed class RedisKeyspace : IChangeListener
     private readonly ShardListeners _listeners;
     private readonly int _kind;
     private readonly Lock _attaching = new();
+    private readonly Lock _settingsGate = new();
     private ShardId _attached;
+    private (ShardId Shard, ulong Index) _configured;
     private volatile Keyspace? _known; // As the node's list has it.
     private volatile Keyspace? _spread;
     private readonly ConcurrentQueue<Message> _messages = new();
@@ -298,6 +300,20 @@ internal sealed class RedisKeyspace : IChangeListener
         if (read.View is not { } view) { return false; }
         using (view)
         {
+            Configure(shard, view);
+            Access.Renew(new StructureReader(view, read.Clock, unixTime: 0, seed: 0));
+        }
+
+        return true;
+    }
+
+    // Refreshes run concurrently, and an older view must not overwrite the settings of a newer one.
+    private void Configure(ShardId shard, IReadView view)
+    {
+        lock (_settingsGate)
+        {
+            if (shard == _configured.Shard && view.AppliedIndex.Value < _configured.Index) { return; }
+            _configured = (shard, view.AppliedIndex.Value);
             (EventKind kinds, bool byKey, bool byEvent) = Settings.ReadEvents(view);
             _events = new EventChoice(kinds, byKey, byEvent);
             Tracking.Configure((int)Math.Min(int.MaxValue, long.Parse(Settings.Read(view, Settings.TrackedKeys), System.Globalization.CultureInfo.InvariantCulture)));
@@ -305,10 +321,7 @@ internal sealed class RedisKeyspace : IChangeListener
             Latency.Configure(Settings.Read(view, Settings.LatencyThreshold));
             SlowLog.Configure(Settings.Read(view, Settings.SlowerThan), Settings.Read(view, Settings.SlowLogLength));
             Access.Log.Configure(Settings.Read(view, Settings.AccessLogLength));
-            Access.Renew(new StructureReader(view, read.Clock, unixTime: 0, seed: 0));
         }
-
-        return true;
     }
 
     /// <summary>Delivers what was published so far. Whoever writes a reply does it first, so that a message comes before the reply of a later command.</summary>
