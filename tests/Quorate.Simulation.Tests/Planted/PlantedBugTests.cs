@@ -13,7 +13,7 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
     // in a copy without it. The environment may say more:
     // QUORATE_PLANTED picks the bugs whose names contain one of its parts, separated by commas;
     // QUORATE_PLANTED_RECORD names a file for what caught which;
-    // QUORATE_PLANTED_SEEDS is another number of seeds, tried from 1: to find the first that shows a bug.
+    // QUORATE_PLANTED_SEEDS is another number of seeds, tried from 1; the run then rewrites FirstSeeds.txt.
     [Fact]
     [Trait("Category", "Long")]
     public void Every_planted_bug_is_caught()
@@ -37,6 +37,8 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
         {
             File.WriteAllLines(record, outcomes.Where(outcome => !outcome.IsUntried).Select(outcome => outcome.ToJson()));
         }
+
+        if (seeds > 0) { FirstSeeds.Rewrite(outcomes.Where(outcome => outcome.IsCaught)); }
 
         string[] missed = [.. outcomes.Where(outcome => !outcome.IsCaught && !outcome.IsUntried).Select(outcome => $"{outcome.Bug.Name}: {outcome.Message}")];
         Assert.True(missed.Length == 0, $"{missed.Length} of {bugs.Length} bugs were not caught\n{string.Join('\n', missed)}");

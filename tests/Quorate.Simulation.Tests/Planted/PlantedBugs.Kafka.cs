@@ -4,67 +4,61 @@ namespace Quorate.Simulation.Tests.Planted;
 
 internal static partial class PlantedBugs
 {
-    private const string Producers = "src/Quorate.StateMachines/Streams/Partitions/ProducerState.cs";
-    private const string Fetches = "src/Quorate.FrontDoors/Kafka/Apis/FetchApi.cs";
-    private const string OffsetFetches = "src/Quorate.FrontDoors/Kafka/Apis/OffsetFetchApi.cs";
-    private const string Offsets = "src/Quorate.StateMachines/Streams/Groups/OffsetBook.cs";
-    private const string TransactionEnds = "src/Quorate.StateMachines/Streams/Transactions/TransactionEnd.cs";
-
     private static ImmutableArray<PlantedBug> InKafka =>
     [
-        new("kafka-a-producers-epoch-is-not-checked", 18, Producers,
+        new("kafka-a-producers-epoch-is-not-checked", 18, "ProducerState.Judge",
             "if (batch.Epoch < known?.Epoch) { return StreamError.InvalidProducerEpoch; }\nbool isSameEpoch = batch.Epoch == known?.Epoch;",
             "bool isSameEpoch = known is not null;") { Scenario = "kafka" },
-        new("kafka-an-offset-is-used-again", 19, "src/Quorate.StateMachines/Streams/Partitions/PartitionBook.cs",
+        new("kafka-an-offset-is-used-again", 19, "PartitionBook.Write",
             "store.Put(StreamRows.Partition(partition.Number), _value.Written);",
             "if (partition.Extent.Next % 16 < 12) { store.Put(StreamRows.Partition(partition.Number), _value.Written); }") { Scenario = "kafka" },
-        new("kafka-producers-are-known-from-memory", 0, Producers,
+        new("kafka-producers-are-known-from-memory", 0, "ProducerState.Find",
             "if (!store.TryGet(StreamRows.Producer(partition.Number, producer), out ReadOnlySpan<byte> value)) { return null; }",
             "if (!store.TryGet(StreamRows.Producer(partition.Number, producer), out ReadOnlySpan<byte> value) || producer > 0) { return null; }") { Scenario = "kafka" },
-        new("kafka-a-new-producer-begins-anywhere", 0, Producers,
+        new("kafka-a-new-producer-begins-anywhere", 0, "ProducerState.MayGoOn",
             "producer <= head.LastForgottenProducer || producer > head.LastProducer;", "producer >= 0 || head.LastProducer > 0;")
         {
             Test = new(UnitTests, "Quorate.Tests.StateMachines.Streams.ProduceTests.A_new_producer_begins_with_0", "a new producer's second batch has to overtake its first"),
         },
-        new("kafka-a-transaction-is-torn", 0, TransactionEnds,
+        new("kafka-a-transaction-is-torn", 0, "TransactionEnd.Do",
             "EndIn(state, topic, state.Partitions.Of(state.Store, joined.Number), transaction.Producer, commits, epoch, time);",
-            "EndIn(state, topic, state.Partitions.Of(state.Store, joined.Number), transaction.Producer, commits && joined == transaction.Partitions[0], epoch, time);") { Scenario = "kafka", From = 3 },
-        new("kafka-the-last-stable-offset-forgets-others", 0, TransactionEnds,
+            "EndIn(state, topic, state.Partitions.Of(state.Store, joined.Number), transaction.Producer, commits && joined == transaction.Partitions[0], epoch, time);") { Scenario = "kafka" },
+        new("kafka-the-last-stable-offset-forgets-others", 0, "TransactionEnd.EndIn",
             "extent = extent with { FirstOpen = NextOpen(state.Store, partition.Number, first) };",
             "extent = extent with { FirstOpen = NextOpen(state.Store, partition.Number, first) is null ? null : extent.Next };") { Scenario = "kafka" },
-        new("kafka-a-late-end-ends-the-next-transaction", 0, "src/Quorate.StateMachines/Streams/Transactions/EndTransaction.cs",
+        new("kafka-a-late-end-ends-the-next-transaction", 0, "EndTransaction.Judge",
             "heard == transaction.Turn ? StreamError.None : StreamError.ConcurrentTransactions",
-            "heard <= transaction.Turn ? StreamError.None : StreamError.ConcurrentTransactions") { Scenario = "kafka", From = 29 },
-        new("kafka-late-offsets-get-into-the-next-transaction", 0, "src/Quorate.StateMachines/Streams/Transactions/StageOffsets.cs",
+            "heard <= transaction.Turn ? StreamError.None : StreamError.ConcurrentTransactions") { Scenario = "kafka" },
+        new("kafka-late-offsets-get-into-the-next-transaction", 0, "StageOffsets.Apply",
             "if (heard != transaction!.Turn && (setsBack || !IsHarmless(state, transaction, heard, group, who)))", "if (heard > transaction!.Turn)") { Scenario = "late-requests" },
-        new("kafka-a-batch-opens-a-transaction", 0, Producers,
-            "if (isInTransaction != ((batch.Attributes & BatchAttributes.Transactional) != 0)) { return StreamError.InvalidTransactionState; }", "") { Scenario = "kafka", From = 45 },
-        new("kafka-an-offset-of-a-group-is-lost", 0, "src/Quorate.StateMachines/Streams/Transactions/StagedOffsets.cs",
-            "if (commits) { OffsetBook.Commit(state, group, offset); }", "if (commits && offset.Offset % 8 != 0) { OffsetBook.Commit(state, group, offset); }") { Scenario = "kafka", From = 5 },
-        new("kafka-a-repeated-batch-gets-the-offset-of-the-last", 0, Producers, "stored = sent.Offset;", "stored = known._batches[^1].Offset;") { Scenario = "kafka" },
-        new("kafka-who-takes-an-id-leaves-its-transaction-open", 0, "src/Quorate.StateMachines/Streams/Transactions/TakeTransactionalId.cs",
+        new("kafka-a-batch-opens-a-transaction", 0, "ProducerState.Judge",
+            "if (isInTransaction != ((batch.Attributes & BatchAttributes.Transactional) != 0)) { return StreamError.InvalidTransactionState; }", "") { Scenario = "kafka" },
+        new("kafka-an-offset-of-a-group-is-lost", 0, "StagedOffsets.End",
+            "if (commits) { OffsetBook.Commit(state, group, offset); }", "if (commits && offset.Offset % 8 != 0) { OffsetBook.Commit(state, group, offset); }") { Scenario = "kafka" },
+        new("kafka-a-repeated-batch-gets-the-offset-of-the-last", 0, "ProducerState.Judge", "stored = sent.Offset;", "stored = known._batches[^1].Offset;") { Scenario = "kafka" },
+        new("kafka-who-takes-an-id-leaves-its-transaction-open", 0, "TakeTransactionalId.Take",
             "known = TransactionEnd.Fence(state, known, state.Time);", "known = known with { Epoch = (short)(known.Epoch + 1) };") { Scenario = "kafka" },
-        new("kafka-readers-are-not-told-what-was-aborted", 0, Fetches, "if (copied > 0 && isCommitted)", "if (copied < 0 && isCommitted)") { Scenario = "kafka", From = 2 },
+        new("kafka-readers-are-not-told-what-was-aborted", 0, "FetchApi.Write", "if (copied > 0 && isCommitted)", "if (copied < 0 && isCommitted)") { Scenario = "kafka" },
         new("kafka-a-node-that-lags-denies-an-offset", 0,
-            new Edit(Fetches, "level == ReadLevel.Linearizable && (wanted.Offset < extent.Start", "(wanted.Offset < extent.Start"),
-            new Edit(Fetches, "if (isBehind && level == ReadLevel.Local)", "if (isBehind && level != ReadLevel.Local)")) { Scenario = "kafka" },
-        new("kafka-a-group-is-where-the-node-thinks", 0, OffsetFetches, "ReadAsync(ReadLevel.Linearizable,", "ReadAsync(ReadLevel.Local,") { Scenario = "late-requests", From = 9 },
+            new Edit("FetchApi.Write", "level == ReadLevel.Linearizable && (wanted.Offset < extent.Start", "(wanted.Offset < extent.Start"),
+            new Edit("FetchApi.ServeAsync", "if (isBehind && level == ReadLevel.Local)", "if (isBehind && level != ReadLevel.Local)")) { Scenario = "kafka" },
+        new("kafka-a-group-is-where-the-node-thinks", 0, "OffsetFetchApi.ServeAsync", "ReadAsync(ReadLevel.Linearizable,", "ReadAsync(ReadLevel.Local,") { Scenario = "late-requests" },
     ];
 
     private static ImmutableArray<PlantedBug> InKafkaGroups =>
     [
-        new("kafka-a-commit-of-an-old-generation-is-taken", 0, Offsets,
+        new("kafka-a-commit-of-an-old-generation-is-taken", 0, "OffsetBook.Judge",
             "StreamError error = MemberClaim.Judge(group, who, out _);", "StreamError error = MemberClaim.Judge(group, who with { Generation = group.State.Generation }, out _);")
         {
             Test = new(UnitTests, "Quorate.Tests.StateMachines.Streams.GroupOffsetTests.What_cannot_be_kept_is_refused",
                 "who keeps its place by a name has to stand still while the others share anew, and tell its offset before it hears of that and before its session ends"),
         },
-        new("kafka-a-transaction-moves-a-group-that-has-gone-on", 0, Offsets, "if (who.IsNone) { return isTransactional", "if (isTransactional || who.IsNone) { return isTransactional") { Scenario = "groups", From = 4 },
-        new("kafka-a-group-does-not-wait-for-its-transactions", 0, OffsetFetches, "{ Pending: > 0 }", "{ Pending: > 9 }") { Scenario = "groups", From = 6 },
-        new("kafka-who-is-left-out-keeps-its-part", 0, "src/Quorate.StateMachines/Streams/Groups/SyncGroup.cs",
+        new("kafka-a-transaction-moves-a-group-that-has-gone-on", 0, "OffsetBook.Judge", "if (who.IsNone) { return isTransactional", "if (isTransactional || who.IsNone) { return isTransactional") { Scenario = "groups" },
+        new("kafka-a-group-does-not-wait-for-its-transactions", 0, "OffsetFetchApi.ServeAsync", "{ Pending: > 0 }", "{ Pending: > 9 }") { Scenario = "groups" },
+        new("kafka-who-is-left-out-keeps-its-part", 0, "SyncGroup.Apply",
             "{ group.Assign(state.Store, each, parts.GetValueOrDefault(each.Facts.Id)); }",
-            "{ if (parts.TryGetValue(each.Facts.Id, out byte[]? part)) { group.Assign(state.Store, each, part); } }") { Scenario = "groups", From = 37 },
-        new("kafka-the-silent-stay", 0, "src/Quorate.StateMachines/Streams/Groups/Rebalance.cs",
+            "{ if (parts.TryGetValue(each.Facts.Id, out byte[]? part)) { group.Assign(state.Store, each, part); } }") { Scenario = "groups" },
+        new("kafka-the-silent-stay", 0, "Rebalance.Renew",
             "long deadline = state.Clock + member.Facts.SessionTimeout;", "long deadline = state.Clock + (member.Facts.SessionTimeout * 100L);") { Scenario = "groups" },
     ];
 }

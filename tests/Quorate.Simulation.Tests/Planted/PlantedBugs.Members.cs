@@ -4,28 +4,23 @@ namespace Quorate.Simulation.Tests.Planted;
 
 internal static partial class PlantedBugs
 {
-    private const string MemberBook = "src/Quorate.StateMachines/KeyValue/MemberBook.cs";
-    private const string MemberJudge = "src/Quorate.StateMachines/KeyValue/MemberJudge.cs";
-    private const string MemberStore = "src/Quorate.StateMachines/KeyValue/MemberStore.cs";
-    private const string ReplicaMembers = "src/Quorate.Replication/Replica.Members.cs";
-
     private static ImmutableArray<PlantedBug> InMembers =>
     [
-        new("promotes-who-is-not-in-sync", 0, MemberJudge,
-            "if (found is { IsInSync: false, IsLearner: true }) { return KvRefusal.LearnerNotReady; }", "") { Scenario = "operators", From = 5 },
-        new("record-changes-without-the-group", 0, ReplicaMembers,
+        new("promotes-who-is-not-in-sync", 0, "Group.AgainstPromoting",
+            "if (found is { IsInSync: false, IsLearner: true }) { return KvRefusal.LearnerNotReady; }", "") { Scenario = "operators" },
+        new("record-changes-without-the-group", 0, "Replica.ProposeMembers",
             "if (verdict is not { Steps.IsEmpty: false })",
             "if (verdict is not { Steps.IsEmpty: false } || verdict.Steps[0].Kind == MemberStepKind.Remove)") { Scenario = "operators" },
-        new("group-changes-without-the-record", 0, MemberBook,
+        new("group-changes-without-the-record", 0, "MemberBook.Apply",
             "if (add.Refusal == KvRefusal.None) { MemberStore.Write(store, new MemberRecord(add.Id, \"\", add.PeerUrls, [])); }", "") { Scenario = "operators" },
-        new("learner-joins-with-a-vote", 0, ReplicaMembers,
+        new("learner-joins-with-a-vote", 0, "Replica.ProposeMembers",
             "MemberStepKind.AddLearner => MembershipStep.AddLearner,", "MemberStepKind.AddLearner => MembershipStep.AddVoter,") { Scenario = "operators" },
-        new("removed-founder-comes-back", 0, MemberBook,
+        new("removed-founder-comes-back", 0, "MemberBook.Apply",
             "MemberStore.Find(store, founder.Id) is not null || MemberStore.IsRemoved(store, founder.Id);",
             "MemberStore.Find(store, founder.Id) is not null;") { Scenario = "operators" },
-        new("removed-id-is-forgotten", 0, MemberStore,
+        new("removed-id-is-forgotten", 0, "MemberStore.Remove",
             "store.Put(Key(RemovedKind, id, key), [Format]);", "") { Scenario = "operators" },
-        new("a-second-adoption-overwrites-the-records", 0, "src/Quorate.Replication/HostCommand.cs",
+        new("a-second-adoption-overwrites-the-records", 0, "HostCommand.Apply",
             "if (command is not [0, AdoptKind, ..] || before.State != ClusterRecordsState.Awaited) { return before; }", "if (command is not [0, AdoptKind, ..]) { return before; }")
         {
             Test = new(UnitTests, "Quorate.Tests.Replication.HostCommandTests.A_second_adoption_changes_nothing",

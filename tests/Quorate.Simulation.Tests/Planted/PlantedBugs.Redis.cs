@@ -4,28 +4,25 @@ namespace Quorate.Simulation.Tests.Planted;
 
 internal static partial class PlantedBugs
 {
-    private const string RedisSession = "src/Quorate.FrontDoors/Redis/RedisSession.cs";
-    private const string RedisTransactions = "src/Quorate.FrontDoors/Redis/RedisSession.Transactions.cs";
-
     private static ImmutableArray<PlantedBug> InRedis =>
     [
-        new("a-pop-is-answered-twice", 0, "src/Quorate.StateMachines/Structures/Commands/ListCommands.cs",
+        new("a-pop-is-answered-twice", 0, "ListCommands.WaitAndPop",
             "PopOne(call, entry, fromHead);\nreturn;\n}\n\ncall.Reply.NullArray();",
-            "if (entry.Head.Count > 1) { PopOne(call, entry, fromHead); }\nelse { call.Reply.Bulk(new ElementList(call.Data, entry)[0]); }\nreturn;\n}\n\ncall.Reply.NullArray();") { Scenario = "redis", From = 4 },
-        new("a-key-ends-by-the-wall-clock", 20, "src/Quorate.StateMachines/Structures/Store/Dataset.cs",
+            "if (entry.Head.Count > 1) { PopOne(call, entry, fromHead); }\nelse { call.Reply.Bulk(new ElementList(call.Data, entry)[0]); }\nreturn;\n}\n\ncall.Reply.NullArray();") { Scenario = "redis" },
+        new("a-key-ends-by-the-wall-clock", 20, "Dataset.Open",
             "if (!IsDue(entry.Head.Deadline) && !IsDue(entry.Head.FieldDeadline)) { return entry; }",
-            "if (CanWrite && entry.Head.ExpiresAt != 0 && entry.Head.ExpiresAt <= UnixTime) { entry.Head.Deadline = Clock; }\nif (!IsDue(entry.Head.Deadline) && !IsDue(entry.Head.FieldDeadline)) { return entry; }") { Scenario = "redis", From = 38 },
+            "if (CanWrite && entry.Head.ExpiresAt != 0 && entry.Head.ExpiresAt <= UnixTime) { entry.Head.Deadline = Clock; }\nif (!IsDue(entry.Head.Deadline) && !IsDue(entry.Head.FieldDeadline)) { return entry; }") { Scenario = "redis" },
         new("watch-forgets-a-change-of-leader", 0,
-            new Edit(RedisTransactions, "AddWatched(words, ", "LibraryVersion = $\"{Keyspace.Node.StatusOf(group.Shard)?.Term}\"; // Any place of the connection's will do.\nAddWatched(words, "),
-            new Edit(RedisTransactions,
+            new Edit("RedisSession.WatchAsync", "AddWatched(words, ", "LibraryVersion = $\"{Keyspace.Node.StatusOf(group.Shard)?.Term}\"; // Any place of the connection's will do.\nAddWatched(words, "),
+            new Edit("RedisSession.ExecAsync",
                 "foreach ((int database, byte[] key, LogIndex changed) in _watched) { transaction.Batch.Watch(database, key, changed); }",
-                "if (Keyspace.TryFind(out ShardId led, out _) && LibraryVersion != $\"{Keyspace.Node.StatusOf(led)?.Term}\") { _watched.Clear(); }\nforeach ((int database, byte[] key, LogIndex changed) in _watched) { transaction.Batch.Watch(database, key, changed); }")) { Scenario = "redis", From = 56 },
-        new("watch-is-left-out-without-a-leader", 0, RedisTransactions,
+                "if (Keyspace.TryFind(out ShardId led, out _) && LibraryVersion != $\"{Keyspace.Node.StatusOf(led)?.Term}\") { _watched.Clear(); }\nforeach ((int database, byte[] key, LogIndex changed) in _watched) { transaction.Batch.Watch(database, key, changed); }")) { Scenario = "redis" },
+        new("watch-is-left-out-without-a-leader", 0, "RedisSession.ExecAsync",
             "foreach ((int database, byte[] key, LogIndex changed) in _watched) { transaction.Batch.Watch(database, key, changed); }",
-            "if (Keyspace.TryFind(out ShardId led, out _) && Keyspace.Node.StatusOf(led) is { Leader.IsNone: false })\n{\nforeach ((int database, byte[] key, LogIndex changed) in _watched) { transaction.Batch.Watch(database, key, changed); }\n}") { Scenario = "redis", From = 182 },
-        new("watch-misses-a-key-that-came-and-went", 0, "src/Quorate.StateMachines/Structures/Store/Dataset.cs",
+            "if (Keyspace.TryFind(out ShardId led, out _) && Keyspace.Node.StatusOf(led) is { Leader.IsNone: false })\n{\nforeach ((int database, byte[] key, LogIndex changed) in _watched) { transaction.Batch.Watch(database, key, changed); }\n}") { Scenario = "redis" },
+        new("watch-misses-a-key-that-came-and-went", 0, "Dataset.Save",
             "if (old.Type == KeyType.None) { Watches?.NoteCreated(this, entry); }", "") { Scenario = "redis" },
-        new("a-pipeline-does-not-wait-for-its-answers", 0, RedisSession,
+        new("a-pipeline-does-not-wait-for-its-answers", 0, "RedisSession.RunAsync",
             "ProposeResult result = await ProposeAsync(shard).ConfigureAwait(false);\n_times = result.Times;\nif (result.Outcome != RequestOutcome.Done) { return !TryLeave(result.Outcome) && Fail(result.Outcome, _batch.Count); }",
             """
             var underWay = new List<ValueTask<ProposeResult>>();
@@ -46,13 +43,13 @@ internal static partial class PlantedBugs
 
             if (underWay.Count > 0) { return true; }
             ProposeResult result = await ProposeAsync(shard).ConfigureAwait(false);
-            """) { Scenario = "redis", From = 7 },
+            """) { Scenario = "redis" },
         new("a-group-takes-keys-of-others", 0,
         [
-            new("src/Quorate.StateMachines/Structures/CommandRunner.cs", "slot == CommandSlot.None || data.Head.Slots.Contains(slot) ? null : CommandSlot.Elsewhere;", "null;"),
-            new("src/Quorate.StateMachines/Structures/StructuresMachine.cs", "if (last != data.Head.Slots.Last)", "if (last < 0)"),
-        ]) { Scenario = "slots", From = 4 },
-        new("nobody-calls-who-waits-for-a-key", 0, "src/Quorate.FrontDoors/Redis/RedisKeyspace.cs",
-            "if (Blocked.HasAny) { Blocked.Wake(database, Encoding.Latin1.GetString(key)); }", "") { Scenario = "redis", From = 4 },
+            new("CommandRunner.SlotObjection", "slot == CommandSlot.None || data.Head.Slots.Contains(slot) ? null : CommandSlot.Elsewhere;", "null;"),
+            new("StructuresMachine.Apply", "if (last != data.Head.Slots.Last)", "if (last < 0)"),
+        ]) { Scenario = "slots" },
+        new("nobody-calls-who-waits-for-a-key", 0, "RedisKeyspace.Changed",
+            "if (Blocked.HasAny) { Blocked.Wake(database, Encoding.Latin1.GetString(key)); }", "") { Scenario = "redis" },
     ];
 }

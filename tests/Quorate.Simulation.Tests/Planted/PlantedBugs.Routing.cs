@@ -4,17 +4,15 @@ namespace Quorate.Simulation.Tests.Planted;
 
 internal static partial class PlantedBugs
 {
-    private const string Guests = "src/Quorate.Replication/Replica.Guests.cs";
-
     private static ImmutableArray<PlantedBug> InRouting =>
     [
-        new("a-routed-write-is-sent-again", 0, "src/Quorate.FrontDoors/Routing/HolderSearch.cs",
-            "if (end == SentCallEnd.Broken && !call.MayRepeat) { return end; }", "") { Scenario = "routing", From = 28 },
-        new("a-command-goes-on-under-a-new-identity", 0, Guests,
-            "NamedCommand(ProposeRequest request) => request.Identity is { } known", "NamedCommand(ProposeRequest request) => request.Identity is { Session: 0 } known") { Scenario = "moves", From = 66 },
-        new("a-command-goes-on-under-the-session-of-the-next-node", 0, Guests,
-            "new(known.Session, known.Sequence, known.First, request.Command)", "new(_node.Session, known.Sequence, known.First, request.Command)") { Scenario = "moves", From = 100 },
-        new("a-command-that-went-on-is-refused-though-it-may-have-happened", 0, "src/Quorate.FrontDoors/Routing/TravellingCommand.cs",
+        new("a-routed-write-is-sent-again", 0, "HolderSearch.RunAsync",
+            "if (end == SentCallEnd.Broken && !call.MayRepeat) { return end; }", "") { Scenario = "routing" },
+        new("a-command-goes-on-under-a-new-identity", 0, "Replica.NamedCommand",
+            "NamedCommand(ProposeRequest request) => request.Identity is { } known", "NamedCommand(ProposeRequest request) => request.Identity is { Session: 0 } known") { Scenario = "moves" },
+        new("a-command-goes-on-under-the-session-of-the-next-node", 0, "Replica.NamedCommand",
+            "new(known.Session, known.Sequence, known.First, request.Command)", "new(_node.Session, known.Sequence, known.First, request.Command)") { Scenario = "moves" },
+        new("a-command-that-went-on-is-refused-though-it-may-have-happened", 0, "TravellingCommand.EndAsync",
             "_answer.Outcome == RequestOutcome.Done || !_mayHaveHappened ? _answer : new(RequestOutcome.Unknown, default)", "_answer")
         {
             Test = new(UnitTests, "Quorate.Tests.Routing.TravellingCommandTests.What_may_have_happened_is_never_refused", "no member may answer for a second after one has taken the command"),
