@@ -22,7 +22,7 @@ public static class FeatureLevel
     public const int KafkaKeyspaces = 4;
 
     /// <summary>A keyspace's changes may be told as a topic of event streams.</summary>
-    public const int ToldChanges = 5;
+    public const int ChangeTopics = 5;
 
     /// <summary>Members and keyspaces are kept by a group of their own.</summary>
     public const int ClusterGroup = 6;

@@ -94,7 +94,7 @@ public interface IStateMachine
     /// Tells the store what <see cref="Apply"/> will look up for a command that is not committed yet: then the disk works while the
     /// log is synced, for all commands at once. Changes nothing, and may tell nothing.
     /// </summary>
-    void Foresee(ReadOnlySpan<byte> command, IStoreWriter store)
+    void PrefetchFor(ReadOnlySpan<byte> command, IStoreWriter store)
     {
     }
 
@@ -189,7 +189,7 @@ public interface IStateMachine
     /// Replicas were compared, and no majority has the same state: nobody can tell whose is right. A step of every replica at the same place of the log; called before
     /// <see cref="Finish"/>, as after a command.
     /// </summary>
-    void Doubt(IStoreWriter store)
+    void MarkDiverged(IStoreWriter store)
     {
     }
 

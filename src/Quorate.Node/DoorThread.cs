@@ -10,7 +10,7 @@ public static class DoorThread
     private static bool _hasMore;
 
     [ThreadStatic]
-    private static IBriefCaller? _caller;
+    private static IInlineCaller? _caller;
 
     [ThreadStatic]
     private static Action? _waits;
@@ -37,7 +37,7 @@ public static class DoorThread
     /// Who brings requests now, if all he does with a result is to write an answer, and wait for nothing: then any thread of the node may run what follows. Null: that is the
     /// thread pool's, since a caller that blocks would hold up the log.
     /// </summary>
-    public static IBriefCaller? Caller
+    public static IInlineCaller? Caller
     {
         get => _caller;
         set => _caller = value;
@@ -114,11 +114,11 @@ public static class DoorThread
 }
 
 /// <summary>A caller that answers briefly; see <see cref="DoorThread.Caller"/>.</summary>
-public interface IBriefCaller
+public interface IInlineCaller
 {
     /// <summary>
-    /// Tells a view what the read will look up in it (<see cref="IStoreReader.Foresee"/>). Called at most once, before the read has its result, and only if the disk may have to
+    /// Tells a view what the read will look up in it (<see cref="IStoreReader.PrefetchFor"/>). Called at most once, before the read has its result, and only if the disk may have to
     /// be asked. Must not throw.
     /// </summary>
-    void Foresee(IReadView view);
+    void PrefetchFor(IReadView view);
 }

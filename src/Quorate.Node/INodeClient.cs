@@ -32,7 +32,7 @@ public readonly record struct ReadResult(RequestOutcome Outcome, IReadView? View
 /// <param name="Identity">Under which it may be sent to other members.</param>
 /// <param name="WasSent">It may be in the log already.</param>
 /// <param name="Command">Unchanged until its outcome is known.</param>
-public sealed record LeftCommand(ShardId Shard, CommandIdentity Identity, bool WasSent, ReadOnlyMemory<byte> Command);
+public sealed record OrphanedProposal(ShardId Shard, CommandIdentity Identity, bool WasSent, ReadOnlyMemory<byte> Command);
 
 /// <summary>What front doors call. Any thread. Nothing here throws for an outcome that a client may expect.</summary>
 public interface INodeClient
@@ -64,10 +64,10 @@ public interface INodeClient
 
     /// <summary>Goes on with a command that another member had taken.</summary>
     /// <returns>As above; a refusal says nothing of what became of the command elsewhere.</returns>
-    ValueTask<ProposeResult> ProposeAsync(LeftCommand command, CancellationToken cancellationToken = default) => new(new ProposeResult(RequestOutcome.NoShard, default));
+    ValueTask<ProposeResult> ProposeAsync(OrphanedProposal command, CancellationToken cancellationToken = default) => new(new ProposeResult(RequestOutcome.NoShard, default));
 
     /// <summary>Brings commands to other members whose replica leaves this node. Default: null, their outcome is unknown then.</summary>
-    Func<LeftCommand, CancellationToken, ValueTask<ProposeResult>>? Elsewhere
+    Func<OrphanedProposal, CancellationToken, ValueTask<ProposeResult>>? Elsewhere
     {
         set { }
     }

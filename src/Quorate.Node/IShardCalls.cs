@@ -8,7 +8,7 @@ namespace Quorate.Node;
 /// <param name="Shard">The shard.</param>
 /// <param name="Body">In the door's own form. Unchanged until it is answered.</param>
 /// <param name="ChangesNothing">It may be asked again, though nobody knows whether it was heard.</param>
-public sealed record ShardQuestion(string Door, ShardId Shard, ReadOnlyMemory<byte> Body, bool ChangesNothing)
+public sealed record ShardRequest(string Door, ShardId Shard, ReadOnlyMemory<byte> Body, bool ChangesNothing)
 {
     /// <summary>Takes the reply piece by piece, as it comes. Default: null, the answer has all of it.</summary>
     public Func<ReadOnlyMemory<byte>, ValueTask>? Take { get; init; }
@@ -19,10 +19,10 @@ public interface IShardCalls
 {
     /// <summary>Finds a member that shows the shard, and has it answer.</summary>
     /// <returns>As of a command; null: this node shows the shard by now, and nothing has happened.</returns>
-    ValueTask<ProposeResult?> AskAsync(ShardQuestion question, CancellationToken cancellationToken = default);
+    ValueTask<ProposeResult?> AskAsync(ShardRequest question, CancellationToken cancellationToken = default);
 
     /// <summary>Asks one particular member, once.</summary>
     /// <returns>NoShard if the member cannot be reached or does not serve the shard, and nothing happened.</returns>
-    ValueTask<ProposeResult> AskMemberAsync(NodeId member, ShardQuestion question, CancellationToken stop) =>
+    ValueTask<ProposeResult> AskMemberAsync(NodeId member, ShardRequest question, CancellationToken stop) =>
         new(new ProposeResult(RequestOutcome.NoShard, default));
 }

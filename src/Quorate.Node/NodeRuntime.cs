@@ -152,14 +152,14 @@ public sealed class NodeRuntime : INodeClient, IReaderThread, IAsyncDisposable
         Propose(shard, buffers.Command.WrittenMemory, buffers, cancellationToken);
 
     /// <inheritdoc/>
-    public ValueTask<ProposeResult> ProposeAsync(LeftCommand command, CancellationToken cancellationToken = default)
+    public ValueTask<ProposeResult> ProposeAsync(OrphanedProposal command, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(command);
         return Propose(command.Shard, command.Command, null, cancellationToken, command.Identity);
     }
 
     /// <inheritdoc/>
-    public Func<LeftCommand, CancellationToken, ValueTask<ProposeResult>>? Elsewhere
+    public Func<OrphanedProposal, CancellationToken, ValueTask<ProposeResult>>? Elsewhere
     {
         set => _guard.Elsewhere = value;
     }

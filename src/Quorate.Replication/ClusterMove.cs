@@ -7,7 +7,7 @@ namespace Quorate.Replication;
 /// Moves the records of members and keyspaces from the first shard to the cluster's own group, once all members know how. Remembers no step: whoever leads compares, and
 /// proposes the next one. ClusterMove.md has the steps, and why a crash between any two of them does no harm.
 /// </summary>
-internal sealed class ClusterMove(NodeCore node, ReplicaKeeper keeper)
+internal sealed class ClusterMove(NodeCore node, ReplicaReconciler keeper)
 {
     /// <summary>A tick has passed.</summary>
     public void Tick()

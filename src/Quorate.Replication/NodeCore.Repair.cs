@@ -65,7 +65,7 @@ public sealed partial class NodeCore
     {
         try
         {
-            replica.Foresee();
+            replica.PrefetchFor();
             if (replica.HasCommitted) { replica.ApplySlice(Config.SliceBytes); }
             if (replica.JudgeByCheck() is { } difference) { FoundDamage(replica, difference, canGoOn: false); }
         }

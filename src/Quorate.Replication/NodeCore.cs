@@ -30,9 +30,9 @@ public sealed partial class NodeCore : IDisposable
     private AfterPersist? _lastInFlight;
     private readonly ulong _directory;
     private readonly PeerDirectories _peers;
-    private readonly ReplicaKeeper _keeper;
-    private readonly PlacementFollower _follower;
-    private readonly SplitFollower _splits;
+    private readonly ReplicaReconciler _keeper;
+    private readonly PlacementReconciler _follower;
+    private readonly SplitReconciler _splits;
     private readonly ClusterMove _move;
     private readonly PlacementRunner? _runner;
 

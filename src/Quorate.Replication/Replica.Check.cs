@@ -38,7 +38,7 @@ internal sealed partial class Replica
         _scratch.Clear();
         check.Write(_scratch);
         _engine.Put(HostRecords.CheckKey, _scratch.Written);
-        if (check.EndsInDoubt) { _machine.Doubt(_engine); }
+        if (check.EndsInDoubt) { _machine.MarkDiverged(_engine); }
     }
 
     /// <summary>Goes on where the replica that it takes the place of has stopped.</summary>

@@ -341,13 +341,13 @@ internal sealed partial class Replica
     }
 
     /// <summary>Lets the disk begin with what the entries that are on their way to the log will look up.</summary>
-    public void Foresee()
+    public void PrefetchFor()
     {
         if (IsHalted) { _foreseen.Clear(); } // It applies nothing, and the damage may be what it would look at.
         foreach (LogEntry entry in _foreseen)
         {
             var reader = new EntryPayload.Reader(entry.Payload.Span);
-            while (reader.TryNext(out _, out _, out _, out ReadOnlySpan<byte> command)) { _machine.Foresee(command, _engine); }
+            while (reader.TryNext(out _, out _, out _, out ReadOnlySpan<byte> command)) { _machine.PrefetchFor(command, _engine); }
         }
 
         _foreseen.Clear();

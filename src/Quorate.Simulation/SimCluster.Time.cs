@@ -9,7 +9,7 @@ public sealed partial class SimCluster
     /// <param name="micros">Simulated microseconds since the start; not before now.</param>
     public void RunTo(long micros)
     {
-        Demand(micros >= Now, SimNet.Invariants, $"time does not go back to {micros} us");
+        Demand(micros >= Now, SimCheck.Invariants, $"time does not go back to {micros} us");
         RunWhile(() => _events.TryPeek(out _, out (long At, long Order) next) && (next.At < micros || (next.At == micros && next.Order < 0)));
         Now = micros;
     }

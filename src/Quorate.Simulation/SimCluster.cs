@@ -31,7 +31,7 @@ public sealed partial class SimCluster : IDisposable
     private readonly int _thread = Environment.CurrentManagedThreadId;
     private volatile string? _strayed; // How it got to another thread.
     private readonly SortedDictionary<(ShardId Shard, LogIndex Applied), (ulong Hash, int Node)> _states = [];
-    private readonly ApplyWatch _applied;
+    private readonly ApplyInvariant _applied;
     private readonly StruckFaults _struck = new();
     private readonly SortedSet<NodeId> _everMembers = [];
     private long _order;
@@ -79,13 +79,13 @@ public sealed partial class SimCluster : IDisposable
     internal SimClientLinks ClientLinks { get; } = new();
 
     /// <summary>Listens to all that is sent.</summary>
-    internal WireWatch Wire { get; }
+    internal WireInvariant Wire { get; }
 
     /// <summary>Follows replicas from node to node.</summary>
-    internal PlacementWatch Placements { get; }
+    internal PlacementInvariant Placements { get; }
 
     /// <summary>Follows the slots of spread keyspaces from group to group.</summary>
-    internal SlotWatch Slots { get; }
+    internal SlotInvariant Slots { get; }
 
     /// <summary>What changes under machines without their doing.</summary>
     internal SilentRecords Changes { get; }
@@ -151,7 +151,7 @@ public sealed partial class SimCluster : IDisposable
         // Every request is answered by its deadline at the latest.
         SimFault[] all = [.. faults];
         RunWhile(() => !(workloads.All(static workload => workload.IsIdle) && all.All(static fault => fault.IsIdle)) && Now < end + 60_000_000);
-        Demand(workloads.All(workload => workload.IsIdle), SimNet.Answers, "a request was never answered");
+        Demand(workloads.All(workload => workload.IsIdle), SimCheck.Answers, "a request was never answered");
     }
 
     /// <summary>A fault strikes: counted for the report, and a line of the trace. One that hits a node without a replica does not count.</summary>
@@ -250,7 +250,7 @@ public sealed partial class SimCluster : IDisposable
             check = Now + 20_000;
             return Now < end && !condition(this);
         });
-        if (!condition(this)) { Demand(false, SimNet.Liveness, $"not reached within {within.TotalSeconds} s of simulated time{Standing()}"); }
+        if (!condition(this)) { Demand(false, SimCheck.Liveness, $"not reached within {within.TotalSeconds} s of simulated time{Standing()}"); }
     }
 
     // Where each replica stands, for whoever must find out why they do not agree.
@@ -335,7 +335,7 @@ public sealed partial class SimCluster : IDisposable
                     continue;
                 }
 
-                Demand(hash == known.Hash, SimNet.States, $"{shard}: nodes {known.Node + 1} and {node.Index + 1} differ in state at entry {applied}");
+                Demand(hash == known.Hash, SimCheck.States, $"{shard}: nodes {known.Node + 1} and {node.Index + 1} differ in state at entry {applied}");
             }
         }
     }
@@ -349,13 +349,13 @@ public sealed partial class SimCluster : IDisposable
         .FirstOrDefault();
 
     /// <summary>Throws unless the fact holds, with the seed and what happened last.</summary>
-    public void Demand(bool fact, SimNet net, string failure)
+    public void Demand(bool fact, SimCheck net, string failure)
     {
         if (!fact) { throw new SimulationException(net, $"seed {Seed}, at {Now} us: {failure}\n{string.Join('\n', _recent)}"); }
     }
 
     /// <summary>The same with words that are put together only then: it is asked at every event.</summary>
-    internal void Demand(bool fact, SimNet net, [InterpolatedStringHandlerArgument(nameof(fact))] ref DemandText failure)
+    internal void Demand(bool fact, SimCheck net, [InterpolatedStringHandlerArgument(nameof(fact))] ref DemandText failure)
     {
         if (!fact) { Demand(fact, net, failure.ToStringAndClear()); }
     }
@@ -391,7 +391,7 @@ public sealed partial class SimCluster : IDisposable
     internal void DemandThread()
     {
         if (Environment.CurrentManagedThreadId != _thread) { _strayed ??= Environment.StackTrace.ReplaceLineEndings(""); }
-        if (_strayed is { } trace) { Demand(false, SimNet.Invariants, $"code of a simulated node runs on another thread: {trace}"); }
+        if (_strayed is { } trace) { Demand(false, SimCheck.Invariants, $"code of a simulated node runs on another thread: {trace}"); }
     }
 
     internal NodeConfig ConfigOf(NodeId node, Prng random)
@@ -461,7 +461,7 @@ public sealed partial class SimCluster : IDisposable
         Reported[change.Name] = Reported.GetValueOrDefault(change.Name) + 1;
         if (change.Name == "membership-changed" && (change.Shard == ShardId.First || change.Shard == ShardId.Cluster)) { NoteMembersOf(Nodes[node]); }
         bool isExplained = change.Name is not ("state-differs" or "state-undecided") || Changes.HaveHappened;
-        Demand(isExplained, SimNet.States, $"node {node + 1} found a difference between states that nothing has changed: {change.Detail}");
+        Demand(isExplained, SimCheck.States, $"node {node + 1} found a difference between states that nothing has changed: {change.Detail}");
         _recent.Enqueue($"{Now,12} us node {node + 1} {change.Shard} {change.Name} {change.Detail}");
         if (_recent.Count > 60) { _recent.Dequeue(); }
         Observer?.Changed(node, change.Name, change.Detail, Now);
@@ -495,7 +495,7 @@ public sealed partial class SimCluster : IDisposable
         catch (Exception thrown) when (thrown is not SimulationException)
         {
             throw new SimulationException(
-                SimNet.Invariants, $"seed {Seed}, at {Now} us: {thrown.GetType().Name}: {thrown.Message}\n{string.Join('\n', _recent)}", thrown);
+                SimCheck.Invariants, $"seed {Seed}, at {Now} us: {thrown.GetType().Name}: {thrown.Message}\n{string.Join('\n', _recent)}", thrown);
         }
     }
 
@@ -504,7 +504,7 @@ public sealed partial class SimCluster : IDisposable
     {
         if (Now >= _secondFrom + 1_000_000) { (_secondFrom, _secondEvents) = (Now, 0); }
         bool isModest = Options.Costs is not null || ++_secondEvents <= MostEventsInSecond && _events.Count <= MostEventsInSecond;
-        Demand(isModest, SimNet.Liveness, $"{_secondEvents} events in one simulated second, {_events.Count} to come: it goes round in circles");
+        Demand(isModest, SimCheck.Liveness, $"{_secondEvents} events in one simulated second, {_events.Count} to come: it goes round in circles");
     }
 
     private void Mix(ulong value) => _trace = unchecked((_trace ^ value) * 1099511628211);

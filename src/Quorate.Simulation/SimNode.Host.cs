@@ -242,7 +242,7 @@ public sealed partial class SimNode
         int rounds = 0;
         while (core.Flush())
         {
-            _cluster.Demand(++rounds < MostFlushes, SimNet.Liveness, $"node {Index + 1} has something to flush for ever");
+            _cluster.Demand(++rounds < MostFlushes, SimCheck.Liveness, $"node {Index + 1} has something to flush for ever");
         }
     }
 

@@ -16,7 +16,7 @@ public static class Catalog
 
     /// <summary>Redis' data structures.</summary>
     public static readonly MachineKind Redis =
-        new(3, "redis", FeatureLevel.RedisKeyspaces, static (shard, shared) => new StructuresMachine(shared.KeyCache, shared.Listeners(shard)))
+        new(3, "redis", FeatureLevel.RedisKeyspaces, static (shard, shared) => new RedisMachine(shared.KeyCache, shared.Listeners(shard)))
         {
             LimitMemory = MemoryLimit.Command,
             WhyOneGroup = null,
@@ -26,7 +26,7 @@ public static class Catalog
         };
 
     /// <summary>Kafka's event streams.</summary>
-    public static readonly MachineKind Kafka = new(4, "kafka", FeatureLevel.KafkaKeyspaces, static (_, _) => new StreamsMachine()) { WhyOneGroup = "transactions and the offsets of groups cannot span several yet" };
+    public static readonly MachineKind Kafka = new(4, "kafka", FeatureLevel.KafkaKeyspaces, static (_, _) => new KafkaMachine()) { WhyOneGroup = "transactions and the offsets of groups cannot span several yet" };
 
     /// <summary>The cluster's own, of which there is one: no keyspace is of this kind.</summary>
     public static readonly MachineKind Cluster = new(2, "cluster", FeatureLevel.ClusterGroup, static (_, _) => new ClusterMachine());

@@ -52,8 +52,8 @@ internal sealed class CommonState
     /// <summary>As <see cref="IStateMachine.ApplyTimer(LogIndex, long, int, IStoreWriter)"/>.</summary>
     public void EndDue(long due, IStoreWriter store) => Users.EndDue(due, store);
 
-    /// <summary>As <see cref="IStateMachine.Doubt"/>: the alarm of no member.</summary>
-    public void Doubt(IStoreWriter store) => _alarms.Apply(new(Raise: true, Member: 0, KvAlarmType.Corrupt), store);
+    /// <summary>As <see cref="IStateMachine.MarkDiverged"/>: the alarm of no member.</summary>
+    public void MarkDiverged(IStoreWriter store) => _alarms.Apply(new(Raise: true, Member: 0, KvAlarmType.Corrupt), store);
 
     /// <summary>True for records that mean nothing in another cluster: tokens, alarms.</summary>
     public static bool IsOfCluster(ReadOnlySpan<byte> key) => key[0] is AuthStore.TokenKind or AlarmStore.Kind;

@@ -26,24 +26,24 @@ public sealed partial class JudgeTests
     [InlineData(StatusCode.Unknown, "HTTP 502 without a gRPC status", true, nameof(FailureKind.Unknown))]
     [InlineData(StatusCode.Internal, "internal error", true, nameof(FailureKind.Unknown))]
     public void A_failure_tells_whether_something_may_have_happened(StatusCode status, string words, bool wasSent, string expected) =>
-        Assert.Equal(expected, FailureJudge.Of(status, words, wasSent).ToString());
+        Assert.Equal(expected, FailureClassifier.Of(status, words, wasSent).ToString());
 
     // Goal: etcd's quotaApplierV3 carries out the write that crosses the quota, and answers with this error all the same.
     [Fact]
     public void A_write_that_found_the_store_full_may_have_happened() =>
-        Assert.Equal(FailureKind.FinalButUnknown, FailureJudge.Of(StatusCode.ResourceExhausted, "etcdserver: mvcc: database space exceeded", wasSent: true));
+        Assert.Equal(FailureKind.FinalButUnknown, FailureClassifier.Of(StatusCode.ResourceExhausted, "etcdserver: mvcc: database space exceeded", wasSent: true));
 
     // Goal: etcd's applierV3Corrupt, which answers with this one, carries out nothing.
     [Fact]
     public void A_write_to_a_corrupt_cluster_did_not_happen() =>
-        Assert.Equal(FailureKind.Final, FailureJudge.Of(StatusCode.DataLoss, "etcdserver: corrupt cluster", wasSent: true));
+        Assert.Equal(FailureKind.Final, FailureClassifier.Of(StatusCode.DataLoss, "etcdserver: corrupt cluster", wasSent: true));
 
     // Goal: a write of unknown outcome is sent once, however patient the client is; the next call asks another server.
     [Fact]
     public void A_write_of_unknown_outcome_is_never_repeated()
     {
         var endpoints = new EndpointSet(3, first: 2);
-        CallJudge judge = Begun(new(), endpoints, Repeat.IfNothingHappened);
+        CallRetries judge = Begun(new(), endpoints, Repeat.IfNothingHappened);
         Assert.Equal(2, judge.Endpoint);
         Assert.True(judge.Failed(FailureKind.Unknown, TimeSpan.Zero, Long, 0).IsOver);
         Assert.True(judge.MayHaveHappened);
@@ -54,7 +54,7 @@ public sealed partial class JudgeTests
     [Fact]
     public void A_read_of_unknown_outcome_is_repeated_elsewhere()
     {
-        CallJudge judge = Begun(new(), new EndpointSet(3), Repeat.Freely);
+        CallRetries judge = Begun(new(), new EndpointSet(3), Repeat.Freely);
         NextStep next = judge.Failed(FailureKind.Unknown, TimeSpan.Zero, Long, 0);
         Assert.True(!next.IsOver && next.Pause > TimeSpan.Zero);
         judge.Begin(next.Pause, Long);
@@ -65,7 +65,7 @@ public sealed partial class JudgeTests
     [Fact]
     public void All_endpoints_are_tried_before_the_call_is_given_up()
     {
-        CallJudge judge = Begun(RetryRules.Never, new EndpointSet(3), Repeat.IfNothingHappened);
+        CallRetries judge = Begun(RetryRules.Never, new EndpointSet(3), Repeat.IfNothingHappened);
         for (int endpoint = 0; endpoint < 2; endpoint++)
         {
             Assert.Equal(new NextStep(IsOver: false), judge.Failed(FailureKind.NotSent, TimeSpan.Zero, Long, 1));
@@ -75,7 +75,7 @@ public sealed partial class JudgeTests
 
         Assert.True(judge.Failed(FailureKind.NotSent, TimeSpan.Zero, Long, 1).IsOver);
 
-        CallJudge patient = Begun(new(), new EndpointSet(1), Repeat.IfNothingHappened);
+        CallRetries patient = Begun(new(), new EndpointSet(1), Repeat.IfNothingHappened);
         NextStep next = patient.Failed(FailureKind.NotSent, TimeSpan.Zero, Long, 1);
         Assert.True(!next.IsOver && next.Pause > TimeSpan.Zero);
     }
@@ -84,7 +84,7 @@ public sealed partial class JudgeTests
     [Fact]
     public void Refusals_are_repeated_with_growing_pauses()
     {
-        CallJudge judge = Begun(new RetryRules { MostPauses = 8 }, new EndpointSet(2), Repeat.IfNothingHappened);
+        CallRetries judge = Begun(new RetryRules { MostPauses = 8 }, new EndpointSet(2), Repeat.IfNothingHappened);
         foreach (double most in (double[])[25, 50, 100, 200, 400, 800, 1000, 1000])
         {
             Assert.Equal(most * 0.75, judge.Failed(FailureKind.NotNow, TimeSpan.Zero, Long, 0.5).Pause.TotalMilliseconds, precision: 3);
@@ -102,7 +102,7 @@ public sealed partial class JudgeTests
     [InlineData(nameof(FailureKind.BadToken), 60_000, false)]
     public void A_call_is_given_up_when_another_attempt_cannot_help(string failure, int leftMillis, bool isLate)
     {
-        CallJudge judge = Begun(new(), new EndpointSet(3), Repeat.Freely);
+        CallRetries judge = Begun(new(), new EndpointSet(3), Repeat.Freely);
         NextStep next = judge.Failed(Enum.Parse<FailureKind>(failure), TimeSpan.Zero, TimeSpan.FromMilliseconds(leftMillis), 0);
         Assert.Equal((true, isLate), (next.IsOver, next.IsLate));
     }
@@ -112,8 +112,8 @@ public sealed partial class JudgeTests
     public void Only_what_may_be_repeated_has_a_time_for_each_attempt()
     {
         var rules = new RetryRules { AttemptTime = TimeSpan.FromSeconds(3) };
-        Assert.Equal(rules.AttemptTime, new CallJudge(rules, new(1), Repeat.Freely, hasUser: false).Begin(TimeSpan.Zero, Long));
-        Assert.Equal(Long, new CallJudge(rules, new(1), Repeat.IfNothingHappened, hasUser: false).Begin(TimeSpan.Zero, Long));
+        Assert.Equal(rules.AttemptTime, new CallRetries(rules, new(1), Repeat.Freely, hasUser: false).Begin(TimeSpan.Zero, Long));
+        Assert.Equal(Long, new CallRetries(rules, new(1), Repeat.IfNothingHappened, hasUser: false).Begin(TimeSpan.Zero, Long));
     }
 
     // Goal: the simulator can run all of it: its files name no clock, no randomness, no task and no connection.
@@ -127,9 +127,9 @@ public sealed partial class JudgeTests
 
     private static string Here([CallerFilePath] string path = "") => path;
 
-    private static CallJudge Begun(RetryRules rules, EndpointSet endpoints, Repeat repeat)
+    private static CallRetries Begun(RetryRules rules, EndpointSet endpoints, Repeat repeat)
     {
-        var judge = new CallJudge(rules, endpoints, repeat, hasUser: false);
+        var judge = new CallRetries(rules, endpoints, repeat, hasUser: false);
         judge.Begin(TimeSpan.Zero, Long);
         return judge;
     }

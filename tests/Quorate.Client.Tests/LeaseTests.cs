@@ -134,7 +134,7 @@ public sealed class LeaseTests
     {
         using ScriptedTransport servers = new ScriptedTransport().Answers(
             new RpcFailure(StatusCode.Unavailable, "the connection broke", wasSent: true),
-            new RpcFailure(StatusCode.FailedPrecondition, FailureJudge.LeaseExists, wasSent: true),
+            new RpcFailure(StatusCode.FailedPrecondition, FailureClassifier.LeaseExists, wasSent: true),
             new Proto.LeaseTimeToLiveResponse { TTL = 8, GrantedTTL = 9 },
             new Proto.LeaseRevokeResponse());
         using QuorateClient client = servers.Client();

@@ -94,7 +94,7 @@ public sealed class RetryTests
     {
         using ScriptedTransport servers = new ScriptedTransport().Answers(
             new RpcFailure(StatusCode.Unavailable, Unavailable, wasSent: true),
-            new RpcFailure(StatusCode.NotFound, FailureJudge.LeaseNotFound, wasSent: true));
+            new RpcFailure(StatusCode.NotFound, FailureClassifier.LeaseNotFound, wasSent: true));
         using QuorateClient client = servers.Client();
         LeaseNotFoundException e = await Assert.ThrowsAsync<LeaseNotFoundException>(() => client.Leases.RevokeAsync(7));
         Assert.Equal((Outcome.Unknown, 2), (e.Outcome, servers.All.Count));

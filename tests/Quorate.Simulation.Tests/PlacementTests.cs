@@ -13,7 +13,7 @@ public sealed class PlacementTests
     private static readonly SimOptions Options = new() { ClusterGroup = true };
 
     // Goal: a power cut in any change of the disk, while a keyspace leaves a node and comes back, leaves a node with all of it, under one new id. Method: the cut comes at the n-th
-    // change, for every n there is; PlacementWatch and WireWatch look on.
+    // change, for every n there is; PlacementInvariant and WireInvariant look on.
     [Fact]
     public void A_power_cut_anywhere_between_leaving_and_coming_back_does_no_harm()
     {

@@ -17,7 +17,7 @@ public sealed class SimShrinkerTests
         Assert.True(shrinker.Shrink(SimCuts.None));
 
         Assert.Equal(["Poison"], shrinker.Plan().Faults.Select(fault => fault.Name));
-        Assert.Equal(SimNet.Histories, shrinker.Failure.Failure!.Net);
+        Assert.Equal(SimCheck.Histories, shrinker.Failure.Failure!.Net);
         Assert.InRange(shrinker.Plan().Span, TimeSpan.FromSeconds(3), TimeSpan.FromSeconds(3.2));
         Assert.Equal(
             (3, 0, 1, 2), (shrinker.Plan().Options.Nodes, shrinker.Plan().Options.Spares, shrinker.Plan().Options.Shards, shrinker.Plan().Workloads.Single().Clients));
@@ -93,7 +93,7 @@ public sealed class SimShrinkerTests
         {
             if (_cluster!.Nodes.Length >= 3 && Clients >= 2 && _cluster.Struck.ContainsKey("P7"))
             {
-                throw new SimulationException(SimNet.Histories, "poisoned");
+                throw new SimulationException(SimCheck.Histories, "poisoned");
             }
         }
     }

@@ -143,7 +143,7 @@ public sealed class SortedSetTests
     /// <summary>Counts what is read and written.</summary>
     private sealed class CountingStore : IStoreWriter
     {
-        private readonly CheckedStore _store = new(new StructuresMachine(new KeyCacheMemory(1024 * 1024, secret: 7)));
+        private readonly CheckedStore _store = new(new RedisMachine(new KeyCacheMemory(1024 * 1024, secret: 7)));
 
         public int RowsRead { get; set; }
 

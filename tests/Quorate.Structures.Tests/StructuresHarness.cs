@@ -17,13 +17,13 @@ internal sealed class StructuresHarness
     public StructuresHarness(SlotRange slots = default)
     {
         _slots = slots;
-        Machine = new StructuresMachine(new KeyCacheMemory(1024 * 1024, secret: 7), Heard);
+        Machine = new RedisMachine(new KeyCacheMemory(1024 * 1024, secret: 7), Heard);
         Machine.Hold(slots);
         Store = new CheckedStore(Machine);
         Machine.Open(Store);
     }
 
-    public StructuresMachine Machine { get; private set; }
+    public RedisMachine Machine { get; private set; }
 
     public CheckedStore Store { get; }
 
@@ -125,7 +125,7 @@ internal sealed class StructuresHarness
     /// <summary>What a replica does that starts anew with this store.</summary>
     public void Restart()
     {
-        Machine = new StructuresMachine(new KeyCacheMemory(1024 * 1024, secret: 7), Heard);
+        Machine = new RedisMachine(new KeyCacheMemory(1024 * 1024, secret: 7), Heard);
         Machine.Hold(_slots);
         Machine.Open(Store);
     }

@@ -11,7 +11,7 @@ namespace Quorate.Client.Calls;
 internal readonly record struct CallEnd<TResponse>(TResponse? Answer, RpcFailure? Failure, bool MayHaveHappened, bool IsLate = false)
     where TResponse : class;
 
-/// <summary>One call from request to answer or failure, as <see cref="CallJudge"/> decides: token, attempts, time, telemetry. Any thread.</summary>
+/// <summary>One call from request to answer or failure, as <see cref="CallRetries"/> decides: token, attempts, time, telemetry. Any thread.</summary>
 internal sealed class CallPipeline(
     ITransport transport, TokenKeeper tokens, QuorateClientOptions options, ClusterGuard? guard)
 {
@@ -77,7 +77,7 @@ internal sealed class CallPipeline(
     {
         CallEnd<TResponse> end = await RunAsync(rpc, request, repeat, timeout, cancellationToken, attemptTimeout, read).ConfigureAwait(false);
         if (end.Answer is { } answer) { return (answer, end.MayHaveHappened); }
-        if (!end.IsLate) { throw FailureJudge.ToException(end.Failure!, end.MayHaveHappened); }
+        if (!end.IsLate) { throw FailureClassifier.ToException(end.Failure!, end.MayHaveHappened); }
         string reason = $"no success within {timeout.TotalSeconds:0.###} s; last: {end.Failure!.Message}";
         throw end.MayHaveHappened
             ? new OutcomeUnknownException(StatusCode.DeadlineExceeded, reason, end.Failure)
@@ -97,7 +97,7 @@ internal sealed class CallPipeline(
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
         TimeSpan start = Now;
         TimeSpan asked = start;
-        var judge = new CallJudge(Rules, Endpoints, repeat, tokens.HasUser);
+        var judge = new CallRetries(Rules, Endpoints, repeat, tokens.HasUser);
         RpcFailure? last = null;
         try
         {

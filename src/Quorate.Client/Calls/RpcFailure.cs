@@ -13,5 +13,5 @@ internal sealed class RpcFailure(StatusCode status, string message, bool wasSent
     public static RpcFailure Of(CallCanceledException e) => new(StatusCode.Canceled, "context canceled", e.Outcome == Outcome.Unknown, e);
 
     /// <summary>What it tells of the request.</summary>
-    public FailureKind Kind { get; init; } = FailureJudge.Of(status, message, wasSent);
+    public FailureKind Kind { get; init; } = FailureClassifier.Of(status, message, wasSent);
 }

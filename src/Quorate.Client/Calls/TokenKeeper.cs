@@ -59,7 +59,7 @@ internal sealed class TokenKeeper(ITransport transport, QuorateClientOptions opt
                 endpoint, Rpcs.Authenticate, who, new(Token: null, options.AttemptTimeout), stop.Token).ConfigureAwait(false);
             return answer.Token;
         }
-        catch (RpcFailure e) when (e.Message == FailureJudge.AuthNotEnabled)
+        catch (RpcFailure e) when (e.Message == FailureClassifier.AuthNotEnabled)
         {
             return null; // As clientv3: a user may be given before it is needed.
         }

@@ -13,7 +13,7 @@ namespace Quorate.Client.Calls;
 internal sealed class WatchJudge(Proto.WatchCreateRequest what, RetryRules rules, EndpointSet endpoints, bool hasUser)
 {
     private readonly List<Proto.Event> _fragments = [];
-    private readonly CallJudge _streams = new(rules, endpoints, Repeat.Freely, hasUser);
+    private readonly CallRetries _streams = new(rules, endpoints, Repeat.Freely, hasUser);
     private int _silent = rules.WaitsForEndpoints ? int.MaxValue : endpoints.Count; // Failures in a row that end a watch which was never served.
 
     /// <summary>The first revision that was not handed out: where the next stream begins. 0: not known yet, the server's "now".</summary>

@@ -42,7 +42,7 @@ public sealed class LeaseClient
                     Rpcs.LeaseGrant, request, Repeat.Idempotently, timeout, cancellationToken).ConfigureAwait(false);
                 return new Lease(_calls, id, TimeSpan.FromSeconds(answer.TTL), sent);
             }
-            catch (RefusedException e) when (e.Message == FailureJudge.LeaseExists)
+            catch (RefusedException e) when (e.Message == FailureClassifier.LeaseExists)
             {
                 // By an earlier attempt of ours, whose answer was lost; or, once in the age of the universe, somebody else's.
                 if (e.Outcome == Outcome.Unknown && await FindAsync(id, cancellationToken).ConfigureAwait(false) is { } ours)
@@ -74,7 +74,7 @@ public sealed class LeaseClient
                     Rpcs.LeaseGrant, request, Repeat.Idempotently, _calls.Options.CallTimeout, cancellationToken).ConfigureAwait(false);
                 return id;
             }
-            catch (RefusedException e) when (e.Message == FailureJudge.LeaseExists)
+            catch (RefusedException e) when (e.Message == FailureClassifier.LeaseExists)
             {
                 // If it ends at this very moment, it is made anew.
                 if (await RenewAsync(id, cancellationToken).ConfigureAwait(false) > TimeSpan.Zero) { return id; }

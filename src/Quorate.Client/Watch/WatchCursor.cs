@@ -82,7 +82,7 @@ internal sealed class WatchCursor(CallPipeline calls, Proto.WatchCreateRequest w
             await DisposeAsync().ConfigureAwait(false);
             NextStep next = Judge.Failed(failure, calls.Now, Random.Shared.NextDouble());
             if (next.WithNewToken) { calls.Tokens.Reject(_token); }
-            if (next.IsOver) { throw FailureJudge.ToException(failure, mayHaveHappened: false); }
+            if (next.IsOver) { throw FailureClassifier.ToException(failure, mayHaveHappened: false); }
             QuorateTelemetry.WatchReconnects.Add(1);
             if (next.Pause > TimeSpan.Zero) { await Task.Delay(next.Pause, calls.Options.Time, cancellationToken).ConfigureAwait(false); }
         }

@@ -27,7 +27,7 @@ public interface IStoreReader
     ICursor OpenCursor(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper);
 
     /// <summary>Says that <see cref="TryGetFirst"/> will soon be asked this, so that the disk can begin. Changes nothing.</summary>
-    void Foresee(ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from)
+    void PrefetchFor(ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from)
     {
     }
 
@@ -80,7 +80,7 @@ public interface IReadView : IStoreReader, IDisposable
     /// </summary>
     IStoreReader Flushed { get; }
 
-    /// <summary>True while much of what is looked up comes from the disk: then it pays to <see cref="IStoreReader.Foresee"/> it.</summary>
+    /// <summary>True while much of what is looked up comes from the disk: then it pays to <see cref="IStoreReader.PrefetchFor"/> it.</summary>
     bool ReadsDisk => false;
 
     /// <summary>Disposes of the view and lets the object serve another reader, perhaps at once. Only for who alone knows it, and never touches it again.</summary>

@@ -54,7 +54,7 @@ internal sealed partial class EtcdService
 
     public async ValueTask<EtcdResult> KeyspaceChanges(KeyspaceChangesRequest request, EtcdCall call)
     {
-        if (_node.Level < FeatureLevel.ToldChanges) { return EtcdErrors.NotEverywhere("topics of changes", FeatureLevel.ToldChanges, _node.MemberLevels); }
+        if (_node.Level < FeatureLevel.ChangeTopics) { return EtcdErrors.NotEverywhere("topics of changes", FeatureLevel.ChangeTopics, _node.MemberLevels); }
         if (!IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
         ReadResult map = await _node.ReadAsync(MembersShard, ReadLevel.Linearizable, call.Stop).ConfigureAwait(false);
         if (map.View is null) { return EtcdErrors.Of(map.Outcome); }
@@ -80,7 +80,7 @@ internal sealed partial class EtcdService
     // Until each of its groups has done a command; false if the caller has no more time.
     private async ValueTask<bool> TellKeyspace(string name, byte[] command, EtcdCall call)
     {
-        var node = new GroupNode(_node);
+        var node = new RoutedNodeClient(_node);
         HashSet<ShardId> told = [];
         while (!call.Stop.IsCancellationRequested)
         {

@@ -61,7 +61,7 @@ internal sealed partial class EtcdService
             }
 
             bool hasCome = false;
-            var question = new ShardQuestion(EtcdServer.DoorName, shard, GroupDump.Ask(group), ChangesNothing: true)
+            var question = new ShardRequest(EtcdServer.DoorName, shard, GroupDump.Ask(group), ChangesNothing: true)
             {
                 Take = async piece =>
                 {

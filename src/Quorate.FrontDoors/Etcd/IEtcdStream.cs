@@ -20,7 +20,7 @@ internal interface IEtcdStream : IWakeSignal
     ValueTask FlushAsync(CancellationToken stop);
 
     /// <summary>The handler is about to end with <see cref="EtcdErrors.KeyspaceNotHere"/>: another member is to go on, and is told this.</summary>
-    void Leave(CarriedStream carried)
+    void Leave(ResumableStream carried)
     {
         // Where that cannot be, the caller hears why it ends.
     }

@@ -16,7 +16,7 @@ public sealed class RequestMemory(long bytes)
     public long Taken => Volatile.Read(ref _taken);
 
     /// <summary>What they share beside it: the processors.</summary>
-    public WalkTurns Turns { get; } = new();
+    public ScanScheduler Turns { get; } = new();
 
     /// <summary>Takes so much, or nothing if that is not there.</summary>
     public bool TryTake(long amount)

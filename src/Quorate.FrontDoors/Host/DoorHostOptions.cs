@@ -7,7 +7,7 @@ namespace Quorate.FrontDoors.Host;
 public sealed record DoorHostOptions
 {
     /// <summary>What is shown and asked for on ports with TLS. Needed if there are any.</summary>
-    public TlsKeeper? Tls { get; init; }
+    public CertificateReloader? Tls { get; init; }
 
     /// <summary>Takes the requests that are traced. Default: none is.</summary>
     public RequestTraces? Traces { get; init; }

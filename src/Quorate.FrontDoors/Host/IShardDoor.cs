@@ -5,7 +5,7 @@ using Quorate.Replication;
 
 namespace Quorate.FrontDoors.Host;
 
-/// <summary>What a door says to a <see cref="ShardQuestion"/>.</summary>
+/// <summary>What a door says to a <see cref="ShardRequest"/>.</summary>
 /// <param name="Outcome">As of a command.</param>
 /// <param name="Reply">If that is done.</param>
 internal readonly record struct ShardAnswer(RequestOutcome Outcome, ReadOnlyMemory<byte> Reply)

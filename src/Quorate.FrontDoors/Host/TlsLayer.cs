@@ -21,7 +21,7 @@ internal sealed class TlsLayer
 {
     private const byte HandshakeRecord = 0x16; // RFC 8446, 5.1.
 
-    private readonly TlsKeeper _keeper;
+    private readonly CertificateReloader _keeper;
     private readonly TimeSpan _timeout;
     private readonly INodeLog _log;
     private readonly LineLimiter _limiter = new(TimeSpan.FromMinutes(1));
@@ -29,7 +29,7 @@ internal sealed class TlsLayer
     /// <param name="keeper">Certificates.</param>
     /// <param name="timeout">Time for the first byte, and then for the handshake.</param>
     /// <param name="log">Gets the lines.</param>
-    public TlsLayer(TlsKeeper keeper, TimeSpan timeout, INodeLog log)
+    public TlsLayer(CertificateReloader keeper, TimeSpan timeout, INodeLog log)
     {
         _keeper = keeper;
         _timeout = timeout;

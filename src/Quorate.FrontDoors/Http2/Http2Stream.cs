@@ -63,7 +63,7 @@ internal sealed class Http2Stream : IHeaderSink
     public string? OwnLease { get; set; }
 
     /// <summary>What another member must know to go on with the call; null: it cannot.</summary>
-    public Routing.CarriedStream? Carried { get; set; }
+    public Routing.ResumableStream? Carried { get; set; }
 
     /// <summary>The user that the client's certificate names; null if it names nobody. Another member that has sent the call on says so, and is believed; whatever a client says is not.</summary>
     public string? User => Connection.IsOfMember ? _toldUser : Connection.User;

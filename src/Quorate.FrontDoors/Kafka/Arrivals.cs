@@ -6,13 +6,13 @@ namespace Quorate.FrontDoors.Kafka;
 
 /// <summary>Tells consumers on this node that a partition has more.</summary>
 /// <param name="node">The node.</param>
-/// <param name="background">Where they go on.</param>
+/// <param name="scheduler">Where they go on.</param>
 /// <param name="nextOf">The offset that the next record of a partition gets.</param>
-internal sealed class Arrivals(INodeClient node, Background background, Func<IReadView, uint, long> nextOf) : Lookout(node, background)
+internal sealed class Arrivals(INodeClient node, DoorScheduler scheduler, Func<IReadView, uint, long> nextOf) : ShardObserver(node, scheduler)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<uint, List<(Waiter Waiter, long Offset)>> _waiters = [];
-    private readonly Background _background = background;
+    private readonly DoorScheduler _scheduler = scheduler;
 
     /// <summary>Begins to wait for records at or behind an offset in any of these partitions. To be disposed of.</summary>
     public Waiter Wait(ShardId shard, IReadOnlyList<(uint Partition, long Offset)> places)
@@ -81,7 +81,7 @@ internal sealed class Arrivals(INodeClient node, Background background, Func<IRe
     /// <summary>Somebody who waits.</summary>
     internal sealed class Waiter(Arrivals arrivals, IReadOnlyList<(uint Partition, long Offset)> places) : IDisposable
     {
-        private readonly Signal _arrived = new(arrivals._background);
+        private readonly Signal _arrived = new(arrivals._scheduler);
 
         /// <summary>What for.</summary>
         public IReadOnlyList<(uint Partition, long Offset)> Places { get; } = places;

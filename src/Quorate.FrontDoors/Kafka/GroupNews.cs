@@ -6,11 +6,11 @@ using Quorate.StateMachines.Streams.Groups;
 namespace Quorate.FrontDoors.Kafka;
 
 /// <summary>Tells those on this node who wait for a group that something has happened there.</summary>
-internal sealed class GroupNews(INodeClient node, Background background) : Lookout(node, background)
+internal sealed class GroupNews(INodeClient node, DoorScheduler scheduler) : ShardObserver(node, scheduler)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<string, List<Waiter>> _waiters = new(StringComparer.Ordinal);
-    private readonly Background _background = background;
+    private readonly DoorScheduler _scheduler = scheduler;
 
     /// <summary>Begins to wait for news of a group. To be disposed of.</summary>
     /// <param name="shard">Where it is.</param>
@@ -59,7 +59,7 @@ internal sealed class GroupNews(INodeClient node, Background background) : Looko
     /// <summary>Somebody who waits.</summary>
     internal sealed class Waiter(GroupNews news, string group, (uint Number, ulong Changes) known) : IDisposable
     {
-        private readonly Signal _arrived = new(news._background);
+        private readonly Signal _arrived = new(news._scheduler);
 
         /// <summary>For which group.</summary>
         public string Group { get; } = group;

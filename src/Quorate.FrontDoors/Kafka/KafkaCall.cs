@@ -15,7 +15,7 @@ namespace Quorate.FrontDoors.Kafka;
 /// <param name="request">Behind the header. To be read whole before the first await.</param>
 internal sealed class KafkaCall(KafkaSession session, KafkaApi api, short version, int correlation, WireReader request)
 {
-    private readonly Signal? _isHurried = api.Waits ? new(session.Keyspace.Background) : null;
+    private readonly Signal? _isHurried = api.Waits ? new(session.Keyspace.Scheduler) : null;
 
     /// <summary>The client's connection.</summary>
     public KafkaSession Session { get; } = session;

@@ -56,7 +56,7 @@ internal sealed class KafkaConnection
         ConnectionContext connection, KafkaKeyspace keyspace, string listener, int mostBytes, ReadOnlyMemory<byte> known, CancellationToken stops)
     {
         // A producer with acks=0 closes its connection while requests are unread, so the end of the input ends serving.
-        using var gone = new CancellationTokenSource(Timeout.InfiniteTimeSpan, keyspace.Background);
+        using var gone = new CancellationTokenSource(Timeout.InfiniteTimeSpan, keyspace.Scheduler);
         using CancellationTokenRegistration stopping = stops.Register(gone.Cancel);
         using CancellationTokenRegistration closing =
             connection.ConnectionClosed.Register(() => gone.CancelAfter(MaxTimeAfterClose));
@@ -85,7 +85,7 @@ internal sealed class KafkaConnection
         }
         finally
         {
-            if (keyspace.Background.HasThreads) { await default(PoolThread); }
+            if (keyspace.Scheduler.HasThreads) { await default(PoolThread); }
             Cancel(gone); // What was begun for the client and waits for others ends too.
         }
 
@@ -139,7 +139,7 @@ internal sealed class KafkaConnection
             if (_isEnding) { return null; }
             if (_reading is null && _input.TryRead(out ReadResult more))
             {
-                if (!DoorThread.IsLent && _session.Keyspace.Background.HasThreads) { await default(PoolThread); } // Who has sent more already must not hold up a thread of the node that has answered him.
+                if (!DoorThread.IsLent && _session.Keyspace.Scheduler.HasThreads) { await default(PoolThread); } // Who has sent more already must not hold up a thread of the node that has answered him.
                 _pipelines |= _begun.Count > 0;
                 Take(more); // If the input has ended, the requests that came before are still served.
             }
@@ -234,7 +234,7 @@ internal sealed class KafkaConnection
             if (_isEnding) { return; }
         }
 
-        if (!call.Api.MayOverlap && _session.Keyspace.Background.HasThreads) { await default(PoolThread); } // It may read much.
+        if (!call.Api.MayOverlap && _session.Keyspace.Scheduler.HasThreads) { await default(PoolThread); } // It may read much.
         _begun.Enqueue((call, KafkaCalls.ServeAsync(call), frame.Length));
         _begunBytes += frame.Length;
     }

@@ -22,8 +22,8 @@ namespace Quorate.FrontDoors.Kafka;
 /// <param name="node">The node.</param>
 /// <param name="name">The keyspace's name; it need not be there yet.</param>
 /// <param name="log">Gets, at most once a minute and kind, a line for what clients do wrong.</param>
-/// <param name="background">Where requests go on that may take long, and their clock. Null: the thread pool and the system's.</param>
-internal sealed class KafkaKeyspace(INodeClient node, string name, INodeLog log, Background? background = null) : IDisposable
+/// <param name="scheduler">Where requests go on that may take long, and their clock. Null: the thread pool and the system's.</param>
+internal sealed class KafkaKeyspace(INodeClient node, string name, INodeLog log, DoorScheduler? scheduler = null) : IDisposable
 {
     private readonly LineLimiter _limiter = new(TimeSpan.FromMinutes(1));
     private readonly ImmutableDictionary<short, CallMeter> _meters = KafkaApi.All.ToImmutableDictionary(static api => api.Key, static api => new CallMeter(api.Name, measures: true));
@@ -37,22 +37,22 @@ internal sealed class KafkaKeyspace(INodeClient node, string name, INodeLog log,
     public INodeClient Node { get; } = node;
 
     /// <summary>Where requests go on that may take long, and their clock.</summary>
-    public Background Background { get; } = background ?? Background.Pool;
+    public DoorScheduler Scheduler { get; } = scheduler ?? DoorScheduler.Pool;
 
     /// <summary>What clients call the cluster: some refuse to go from one to another.</summary>
     public string ClusterId { get; } = $"{node.Cluster.Value:x16}-{name}";
 
     /// <summary>Who waits for records.</summary>
-    public Arrivals Arrivals { get; } = new(node, background ?? Background.Pool, static (view, partition) => StreamQueries.Extent(view, partition).Next);
+    public Arrivals Arrivals { get; } = new(node, scheduler ?? DoorScheduler.Pool, static (view, partition) => StreamQueries.Extent(view, partition).Next);
 
     /// <summary>Who waits for committed records: they may come long after their offsets.</summary>
-    public Arrivals Commits { get; } = new(node, background ?? Background.Pool, static (view, partition) => StreamQueries.Extent(view, partition).Stable);
+    public Arrivals Commits { get; } = new(node, scheduler ?? DoorScheduler.Pool, static (view, partition) => StreamQueries.Extent(view, partition).Stable);
 
     /// <summary>Topics that are the changes of other keyspaces.</summary>
-    public ChangesTopics Changes { get; } = new(node, background);
+    public ChangesTopics Changes { get; } = new(node, scheduler);
 
     /// <summary>Who waits for a group.</summary>
-    public GroupNews GroupNews { get; } = new(node, background ?? Background.Pool);
+    public GroupNews GroupNews { get; } = new(node, scheduler ?? DoorScheduler.Pool);
 
     /// <summary>Judges what clients read.</summary>
     public AccessGate Access { get; } = new();

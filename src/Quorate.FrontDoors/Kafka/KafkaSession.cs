@@ -15,7 +15,7 @@ namespace Quorate.FrontDoors.Kafka;
 /// <param name="remote">Where the client is.</param>
 /// <param name="gone">Cancelled when the client is gone, or the server stops.</param>
 /// <param name="local">The address that it came to.</param>
-internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndPoint? remote, CancellationToken gone, EndPoint? local = null) : IBriefCaller
+internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndPoint? remote, CancellationToken gone, EndPoint? local = null) : IInlineCaller
 {
     private const int MostKeptBytes = 64 * 1024; // In a connection; what is larger is shared.
     private const byte Format = 1; // Of what members tell each other.
@@ -93,7 +93,7 @@ internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndP
     /// <exception cref="OperationCanceledException">The client is gone.</exception>
     public async ValueTask WaitAsync(Task something, TimeSpan patience)
     {
-        await something.WaitAsync(patience, keyspace.Background, Gone).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await something.WaitAsync(patience, keyspace.Scheduler, Gone).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Gone.ThrowIfCancellationRequested();
     }
 
@@ -178,7 +178,7 @@ internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndP
     }
 
     /// <inheritdoc/>
-    public void Foresee(IReadView view)
+    public void PrefetchFor(IReadView view)
     {
         // It reads none.
     }

@@ -4,7 +4,7 @@ namespace Quorate.FrontDoors.Redis;
 
 /// <summary>
 /// Stands for a view of a group that another member holds. It has nothing, not even the record of a group that was written to: for its commands that means that only the log can tell,
-/// and the way there leads to that member (<see cref="GroupNode"/>), which answers from a view of its own.
+/// and the way there leads to that member (<see cref="RoutedNodeClient"/>), which answers from a view of its own.
 /// </summary>
 internal sealed class AwayView : IReadView, ICursor
 {

@@ -7,10 +7,10 @@ namespace Quorate.FrontDoors.Redis;
 /// Clients that wait for a key, in the order in which they came. Whenever something happens to the key the first of them tries again; who gets nothing keeps his place. One thread
 /// lets them try, one after the other, so their commands reach the log in that order.
 /// </summary>
-/// <param name="background">Where they try, and their clock.</param>
-internal sealed class BlockedClients(Background background)
+/// <param name="scheduler">Where they try, and their clock.</param>
+internal sealed class BlockedClients(DoorScheduler scheduler)
 {
-    private readonly Background _background = background;
+    private readonly DoorScheduler _scheduler = scheduler;
     private readonly Lock _gate = new();
     private readonly Dictionary<(int Database, string Key), LinkedList<Waiter>> _waiters = [];
     private readonly Queue<Waiter> _woken = [];
@@ -110,7 +110,7 @@ internal sealed class BlockedClients(Background background)
     // A task for each who asks: of several who await one task, the runtime lets some go on elsewhere.
     private Task EndOfAttempt(Waiter waiter)
     {
-        var end = new TaskCompletionSource(_background.HasThreads ? TaskCreationOptions.RunContinuationsAsynchronously : TaskCreationOptions.None);
+        var end = new TaskCompletionSource(_scheduler.HasThreads ? TaskCreationOptions.RunContinuationsAsynchronously : TaskCreationOptions.None);
         waiter.Settling.Add(end);
         return end.Task;
     }
@@ -134,7 +134,7 @@ internal sealed class BlockedClients(Background background)
         if (_trying.Add(waiter)) { _tryingCount++; }
         if (_isCalling) { return; }
         _isCalling = true;
-        _background.Begin(CallWoken);
+        _scheduler.Begin(CallWoken);
     }
 
     private void CallWoken()
@@ -247,7 +247,7 @@ internal sealed class BlockedClients(Background background)
                 _call = call;
             }
 
-            using ITimer clock = owner._background.CreateTimer(static self => ((Waiter)self!).End(isCalled: false), this, time, Timeout.InfiniteTimeSpan);
+            using ITimer clock = owner._scheduler.CreateTimer(static self => ((Waiter)self!).End(isCalled: false), this, time, Timeout.InfiniteTimeSpan);
             using CancellationTokenRegistration registration = gone.UnsafeRegister(static self => ((Waiter)self!).Leave(), this);
             return await call.Task.ConfigureAwait(false);
         }

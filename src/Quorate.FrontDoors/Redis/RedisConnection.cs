@@ -35,7 +35,7 @@ internal static class RedisConnection
         using var gone = CancellationTokenSource.CreateLinkedTokenSource(connection.ConnectionClosed, stops);
         ByteWriter? next = null;
         RedisSession? session = null;
-        var input = new RespInput(connection.Transport.Input, budget, keyspace.Background)
+        var input = new RespInput(connection.Transport.Input, budget, keyspace.Scheduler)
         {
             IsTrusted = () => session!.LimitsOf(limits) != RespLimits.Unauthenticated,
             Overflowed = () => EndWaits(gone),
@@ -123,14 +123,14 @@ internal static class RedisConnection
         {
             if (come.IsEmpty && ahead.HasReadAhead && await ahead.TakeAsync(stops).ConfigureAwait(false) is { } chunk)
             {
-                if (session.Keyspace.Background.HasThreads) { await default(PoolThread); }
+                if (session.Keyspace.Scheduler.HasThreads) { await default(PoolThread); }
                 Take(new(chunk), ref buffer, ref start, ref end);
             }
             else if (ahead.HasOverflowed) { return null; }
             else if (come.IsEmpty)
             {
                 if (!input.TryRead(out ReadResult read)) { read = await input.ReadAsync(stops).ConfigureAwait(false); }
-                else if (!DoorThread.IsLent && session.Keyspace.Background.HasThreads) { await default(PoolThread); } // Who has sent more already must not hold up a thread of the node that has answered him.
+                else if (!DoorThread.IsLent && session.Keyspace.Scheduler.HasThreads) { await default(PoolThread); } // Who has sent more already must not hold up a thread of the node that has answered him.
 
                 Take(read.Buffer, ref buffer, ref start, ref end);
                 input.AdvanceTo(read.Buffer.End);

@@ -17,7 +17,7 @@ internal sealed class RedisKeyspace : IChangeListener
     private static readonly TimeSpan BetweenLooks = TimeSpan.FromMilliseconds(20);
 
     private readonly INodeClient _node;
-    private readonly GroupNode _groups;
+    private readonly RoutedNodeClient _groups;
     private readonly ShardListeners _listeners;
     private readonly int _kind;
     private readonly Lock _attaching = new();
@@ -42,16 +42,16 @@ internal sealed class RedisKeyspace : IChangeListener
     /// <param name="listeners">By which it hears what is applied.</param>
     /// <param name="name">The keyspace's name; it need not be there yet.</param>
     /// <param name="kind">The id of the machine that it must have.</param>
-    /// <param name="background">Where its clients go on; null: on the thread pool.</param>
-    public RedisKeyspace(INodeClient node, ShardListeners listeners, string name, int kind, Background? background = null)
+    /// <param name="scheduler">Where its clients go on; null: on the thread pool.</param>
+    public RedisKeyspace(INodeClient node, ShardListeners listeners, string name, int kind, DoorScheduler? scheduler = null)
     {
         _node = node;
-        _groups = new GroupNode(node);
+        _groups = new RoutedNodeClient(node);
         _listeners = listeners;
         Name = name;
         _kind = kind;
-        Background = background ?? Background.Pool;
-        Blocked = new BlockedClients(Background);
+        Scheduler = scheduler ?? DoorScheduler.Pool;
+        Blocked = new BlockedClients(Scheduler);
         Tracking = new KeyTracking(Sessions);
         Evictor = new CacheEvictor(this);
         Access = new AccessGate(this);
@@ -72,7 +72,7 @@ internal sealed class RedisKeyspace : IChangeListener
     public ConcurrentDictionary<long, RedisSession> Sessions { get; } = new();
 
     /// <summary>Where its clients go on who must not hold up others.</summary>
-    public Background Background { get; }
+    public DoorScheduler Scheduler { get; }
 
     /// <summary>Who waits for a key.</summary>
     public BlockedClients Blocked { get; }
@@ -152,7 +152,7 @@ internal sealed class RedisKeyspace : IChangeListener
         {
             if (!IsAway(group))
             {
-                ProposeResult here = await GroupDesk.AnswerAsync(_node, this, question, group, body, stop).ConfigureAwait(false);
+                ProposeResult here = await RedisShardHandler.AnswerAsync(_node, this, question, group, body, stop).ConfigureAwait(false);
                 if (here.Outcome != RequestOutcome.NoShard || !IsAway(group)) { return here; }
             }
 
@@ -172,7 +172,7 @@ internal sealed class RedisKeyspace : IChangeListener
     public ValueTask<ProposeResult> AnswerAsync(ShardId group, ReadOnlyMemory<byte> question, CancellationToken stop) =>
         question.IsEmpty || !TryFind(out _, out _) ? new(new ProposeResult(RequestOutcome.NoShard, default))
         : Enum.IsDefined((MemberQuestion)question.Span[0]) ? MemberDesk.AnswerAsync(this, question)
-        : GroupDesk.AnswerAsync(_node, this, (GroupQuestion)question.Span[0], group, question[1..], stop);
+        : RedisShardHandler.AnswerAsync(_node, this, (GroupQuestion)question.Span[0], group, question[1..], stop);
 
     /// <summary>An id for a new client.</summary>
     public long NextSession() => ClientIdBase + Interlocked.Increment(ref _lastSession);
@@ -216,7 +216,7 @@ internal sealed class RedisKeyspace : IChangeListener
         }
 
         if (attempt * BetweenLooks >= SplitPatience) { return false; }
-        await Task.Delay(BetweenLooks, Background).ConfigureAwait(false);
+        await Task.Delay(BetweenLooks, Scheduler).ConfigureAwait(false);
         return true;
     }
 
@@ -405,14 +405,14 @@ internal sealed class RedisKeyspace : IChangeListener
     public void Denied(string user, IReadOnlyList<AccessDenial> denials) => Access.Log.Hold(user, denials);
 
     /// <inheritdoc/>
-    public void Configured() => Background.Begin(() => _ = RefreshAsideAsync());
+    public void Configured() => Scheduler.Begin(() => _ = RefreshAsideAsync());
 
     // A node that just started may have no leader to ask yet.
     private async Task RefreshAsideAsync()
     {
         for (int attempt = 0; attempt < MostRefreshes && !await TryRefreshAsync(ReadLevel.Linearizable).ConfigureAwait(false); attempt++)
         {
-            await Task.Delay(BetweenRefreshes, Background).ConfigureAwait(false);
+            await Task.Delay(BetweenRefreshes, Scheduler).ConfigureAwait(false);
         }
     }
 

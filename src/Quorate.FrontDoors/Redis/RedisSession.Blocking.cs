@@ -20,7 +20,7 @@ internal sealed partial class RedisSession
         _hasWritten = !spec.IsReadOnly;
         await WaitForPauseAsync(spec, words).ConfigureAwait(false);
         long microseconds = 0; // Of the attempt that was answered: waiting is no work.
-        TimeProvider clock = Keyspace.Background;
+        TimeProvider clock = Keyspace.Scheduler;
         long came = clock.GetTimestamp();
         long? time = WaitTime.Of(spec, words); // 0: for ever.
         using BlockedClients.Waiter waiter = Keyspace.Blocked.Add(Database, BlockedClients.KeysOf(spec, words), sharesAll: spec.Group == "stream");

@@ -37,7 +37,7 @@ internal sealed partial class RedisSession
             return (null, group.Shard);
         }
 
-        var spread = new SpreadBatch(keyspace, _isWriting, Protocol, (ulong)Keyspace.Background.GetTimestamp())
+        var spread = new SpreadBatch(keyspace, _isWriting, Protocol, (ulong)Keyspace.Scheduler.GetTimestamp())
         {
             User = Caller,
             Map = isElsewhere ? await ClusterMap.ReadAsync(Keyspace).ConfigureAwait(false) : null,
@@ -118,7 +118,7 @@ internal sealed partial class RedisSession
             return true;
         }
 
-        var parted = new SpreadBatch(now, group.IsWriting, Protocol, (ulong)Keyspace.Background.GetTimestamp()) { User = Caller, TellsSlots = TellsSlots };
+        var parted = new SpreadBatch(now, group.IsWriting, Protocol, (ulong)Keyspace.Scheduler.GetTimestamp()) { User = Caller, TellsSlots = TellsSlots };
         group.Batch.ForEach(parted.Add);
         group.Batch.Clear();
         var reply = new ReplyWriter(group.Replies) { Protocol = Protocol };
@@ -153,8 +153,8 @@ internal sealed partial class RedisSession
             int begin = group.Replies.Length;
             try
             {
-                long now = Keyspace.Background.GetUtcNow().ToUnixTimeMilliseconds();
-                var reader = new StructureReader(view, clock, now, (ulong)Keyspace.Background.GetTimestamp(), Caller, isNew: false, KindOf(group.Batch), group.Batch.LastSlot);
+                long now = Keyspace.Scheduler.GetUtcNow().ToUnixTimeMilliseconds();
+                var reader = new StructureReader(view, clock, now, (ulong)Keyspace.Scheduler.GetTimestamp(), Caller, isNew: false, KindOf(group.Batch), group.Batch.LastSlot);
                 var reply = new ReplyWriter(group.Replies) { Protocol = Protocol };
                 reader.Run(group.Batch, CollectionsMarshal.AsSpan(group.Specs)[^group.Batch.Count..], Database, reply, group.Sent + MostUnsent, out bool isDone);
                 if (isDone) { group.Batch.Clear(); }

@@ -72,7 +72,7 @@ internal sealed partial class RedisSession
         _isRegistering = false;
         while (!await Keyspace.Subscriptions.RegisterAsync().ConfigureAwait(false) && IsSubscribed)
         {
-            await Task.Delay(SubscriptionRegistry.RetryDelay, Keyspace.Background, Gone).ConfigureAwait(false);
+            await Task.Delay(SubscriptionRegistry.RetryDelay, Keyspace.Scheduler, Gone).ConfigureAwait(false);
         }
 
         Output.Release();

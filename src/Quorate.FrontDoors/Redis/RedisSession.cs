@@ -16,7 +16,7 @@ namespace Quorate.FrontDoors.Redis;
 /// at a time, with all that has come meanwhile in the next.
 /// </summary>
 /// <remarks>Two proposals in flight have no order: one may be sent again after a change of leader and be applied behind its successor.</remarks>
-internal sealed partial class RedisSession : IBriefCaller
+internal sealed partial class RedisSession : IInlineCaller
 {
     /// <summary>With more bytes of replies than this waiting, the next commands wait for the client.</summary>
     public const int MostUnsent = 4 * 1024 * 1024;
@@ -209,7 +209,7 @@ internal sealed partial class RedisSession : IBriefCaller
     }
 
     /// <inheritdoc/>
-    public void Foresee(IReadView view)
+    public void PrefetchFor(IReadView view)
     {
         // What a command looks up depends on what it finds.
     }
@@ -354,7 +354,7 @@ internal sealed partial class RedisSession : IBriefCaller
         _bytes.Clear();
         _reply.HasFailed = false;
         long begun = Stopwatch.GetTimestamp();
-        if ((spec.Flags & CommandFlags.Fast) == 0 && Keyspace.Background.HasThreads) { await default(PoolThread); }
+        if ((spec.Flags & CommandFlags.Fast) == 0 && Keyspace.Scheduler.HasThreads) { await default(PoolThread); }
         await verb(this, words, _reply).ConfigureAwait(false);
         if (IsClosing && _unserved is not null) { return; } // Another member answers it: a reply that is to be skipped is still to come.
         long microseconds = (long)Stopwatch.GetElapsedTime(begun).TotalMicroseconds;
@@ -427,7 +427,7 @@ internal sealed partial class RedisSession : IBriefCaller
                 ReadResult read = await ReadAsync(shard).ConfigureAwait(false);
                 _times = read.Times;
                 if (read.View is not { } view) { return !TryLeave(read.Outcome) && Fail(read.Outcome, _batch.Count); }
-                if (!_isBrief && Keyspace.Background.HasThreads) { await default(PoolThread); }
+                if (!_isBrief && Keyspace.Scheduler.HasThreads) { await default(PoolThread); }
                 if (!TryReadView(shard, view, read.Clock, out bool isDone, out bool needsLog)) { return Fail(RequestOutcome.NoShard, _batch.Count); }
                 if (isDone) { return true; }
                 if (needsLog || _isElsewhere) { break; } // The log tells what has ended.
@@ -501,8 +501,8 @@ internal sealed partial class RedisSession : IBriefCaller
         (isDone, needsLog) = (false, false);
         try
         {
-            long now = Keyspace.Background.GetUtcNow().ToUnixTimeMilliseconds();
-            ulong seed = (ulong)Keyspace.Background.GetTimestamp();
+            long now = Keyspace.Scheduler.GetUtcNow().ToUnixTimeMilliseconds();
+            ulong seed = (ulong)Keyspace.Scheduler.GetTimestamp();
             if (_reader is null) { _reader = new StructureReader(view, clock, now, seed, Caller, _isNew, KindOf(_batch), _batch.LastSlot); }
             else { _reader.Reopen(view, clock, now, seed, Caller, _isNew, KindOf(_batch), _batch.LastSlot); }
             if (!_reader.IsNobody) { _isNew = false; }

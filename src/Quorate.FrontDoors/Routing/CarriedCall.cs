@@ -19,7 +19,7 @@ namespace Quorate.FrontDoors.Routing;
 /// <param name="time">The client's; null: it has said nothing.</param>
 /// <param name="stop">The client waits no longer, or this node does not serve any more.</param>
 [SuppressMessage("Design", "CA1001", Justification = "A token source without a timer, whose wait handle nobody asks for, holds nothing to release.")]
-internal sealed class CarriedCall(CallRouter router, Http2Stream stream, CarriedStream carried, int maxMessageBytes, TimeSpan? time, CancellationToken stop)
+internal sealed class CarriedCall(CallRouter router, Http2Stream stream, ResumableStream carried, int maxMessageBytes, TimeSpan? time, CancellationToken stop)
     : RoutedCall(router.Callers, stream.Keyspace!, isRepeatable: true, time, stop)
 {
     private const int MostKeptBytes = 64 * 1024;

@@ -23,7 +23,7 @@ internal sealed class CommandRouting(CallRouter router, INodeClient node)
     public static bool Brings(HttpContext context) => context.Request.Path.Value == Path;
 
     /// <summary>Has another member go on with a command.</summary>
-    public async ValueTask<ProposeResult> SendOnAsync(LeftCommand command, CancellationToken stop)
+    public async ValueTask<ProposeResult> SendOnAsync(OrphanedProposal command, CancellationToken stop)
     {
         string keyspace = node.Keyspaces.Find(command.Shard)?.Name ?? KeyspaceRules.DefaultName;
         using var time = CancellationTokenSource.CreateLinkedTokenSource(stop, router.Ending);
@@ -42,7 +42,7 @@ internal sealed class CommandRouting(CallRouter router, INodeClient node)
     /// <summary>Goes on with another member's command, or declines it.</summary>
     public async Task TakeAsync(HttpContext context)
     {
-        LeftCommand? command = Decode(await ReadAllAsync(context.Request.BodyReader, context.RequestAborted).ConfigureAwait(false));
+        OrphanedProposal? command = Decode(await ReadAllAsync(context.Request.BodyReader, context.RequestAborted).ConfigureAwait(false));
         ProposeResult result = command is null || !node.Shows(command.Shard) ? new(RequestOutcome.NoShard, default)
             : await node.ProposeAsync(command, context.RequestAborted).ConfigureAwait(false);
         if (result.Outcome == RequestOutcome.NoShard)
@@ -72,7 +72,7 @@ internal sealed class CommandRouting(CallRouter router, INodeClient node)
         }
     }
 
-    private static byte[] Encode(LeftCommand command)
+    private static byte[] Encode(OrphanedProposal command)
     {
         var bytes = new ByteWriter(64 + command.Command.Length);
         bytes.VarUInt(command.Shard.Value);
@@ -83,13 +83,13 @@ internal sealed class CommandRouting(CallRouter router, INodeClient node)
         return bytes.ToArray();
     }
 
-    private static LeftCommand? Decode(byte[] bytes)
+    private static OrphanedProposal? Decode(byte[] bytes)
     {
         var reader = new ByteReader(bytes);
         var shard = new ShardId(reader.VarUInt());
         var identity = new CommandIdentity(reader.U64(), reader.VarUInt(), new(reader.VarUInt()));
         byte[] command = reader.Bytes().ToArray();
-        return reader.AtEnd ? new LeftCommand(shard, identity, WasSent: true, command) : null;
+        return reader.AtEnd ? new OrphanedProposal(shard, identity, WasSent: true, command) : null;
     }
 
     private sealed class Call(MemberCallers callers, string keyspace, TravellingCommand travelling, CancellationToken stop)

@@ -45,7 +45,7 @@ internal sealed class GrpcRouting(CallRouter router, IHttp2Server doors, bool is
             message.CopyTo(request.AsSpan(Http2Connection.GrpcPrefixBytes));
         }
 
-        if (isStreaming) { stream.Carried ??= CarriedStream.Of(stream.Path!); } // It may have been served elsewhere before.
+        if (isStreaming) { stream.Carried ??= ResumableStream.Of(stream.Path!); } // It may have been served elsewhere before.
         Begin(stream, request);
     }
 

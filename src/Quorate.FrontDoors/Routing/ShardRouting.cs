@@ -36,7 +36,7 @@ internal sealed class ShardRouting(CallRouter router, INodeClient node, DoorHost
     };
 
     /// <inheritdoc/>
-    public async ValueTask<ProposeResult?> AskAsync(ShardQuestion question, CancellationToken cancellationToken = default)
+    public async ValueTask<ProposeResult?> AskAsync(ShardRequest question, CancellationToken cancellationToken = default)
     {
         // It does not end with this node's streams: a command that was begun comes to its end. Whoever may wait for long has a token that does.
         var call = new Call(router.Callers, node.Keyspaces.Find(question.Shard)?.Name ?? "", question, cancellationToken);
@@ -46,7 +46,7 @@ internal sealed class ShardRouting(CallRouter router, INodeClient node, DoorHost
     }
 
     /// <inheritdoc/>
-    public async ValueTask<ProposeResult> AskMemberAsync(NodeId member, ShardQuestion question, CancellationToken stop)
+    public async ValueTask<ProposeResult> AskMemberAsync(NodeId member, ShardRequest question, CancellationToken stop)
     {
         var call = new Call(router.Callers, node.Keyspaces.Find(question.Shard)?.Name ?? "", question, stop);
         SentCallEnd end = await call.TryAsync(member).ConfigureAwait(false);
@@ -85,7 +85,7 @@ internal sealed class ShardRouting(CallRouter router, INodeClient node, DoorHost
         return reader.Failed ? default : (shard, reader.Offset);
     }
 
-    private sealed class Call(MemberCallers callers, string keyspace, ShardQuestion question, CancellationToken stop)
+    private sealed class Call(MemberCallers callers, string keyspace, ShardRequest question, CancellationToken stop)
         : RoutedCall(callers, keyspace, question.ChangesNothing, timeLeft: null, stop)
     {
         private NodeId _leader;
@@ -130,7 +130,7 @@ internal sealed class ShardRouting(CallRouter router, INodeClient node, DoorHost
             }
         }
 
-        private static ReadOnlyMemory<byte> Encode(ShardQuestion question)
+        private static ReadOnlyMemory<byte> Encode(ShardRequest question)
         {
             var bytes = new ByteWriter(16 + question.Body.Length);
             bytes.VarUInt(question.Shard.Value);

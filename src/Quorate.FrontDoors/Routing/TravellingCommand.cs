@@ -10,13 +10,13 @@ namespace Quorate.FrontDoors.Routing;
 /// </summary>
 /// <param name="node">This node.</param>
 /// <param name="command">The command.</param>
-internal sealed class TravellingCommand(INodeClient node, LeftCommand command)
+internal sealed class TravellingCommand(INodeClient node, OrphanedProposal command)
 {
     private bool _mayHaveHappened = command.WasSent;
     private ProposeResult _answer = new(RequestOutcome.NoShard, default);
 
     /// <summary>The command.</summary>
-    public LeftCommand Command => command;
+    public OrphanedProposal Command => command;
 
     /// <summary>A member has answered.</summary>
     /// <returns>What that means for the search: whatever but a reply keeps it going.</returns>

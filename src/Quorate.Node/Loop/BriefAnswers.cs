@@ -50,7 +50,7 @@ internal static class BriefAnswers
         _ended = _spare; // Who is answered may ask again at once, and this thread help again.
         _spare = null;
         // Who may be bringing a request here is another than whose answer follows.
-        IBriefCaller? caller = DoorThread.Caller;
+        IInlineCaller? caller = DoorThread.Caller;
         DoorThread.Caller = null;
         try
         {

@@ -105,7 +105,7 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
         var order = (ProposalOrder?)Order;
         if (order is { IsBroken: true }) { return false; }
         _guard.Pending.Remove(this);
-        var command = new LeftCommand(Shard, identity, wasSent, Command);
+        var command = new OrphanedProposal(Shard, identity, wasSent, Command);
         Task<bool> routed = GoOnAsync(elsewhere, command, order?.LastRouted);
         order?.LastRouted = routed;
         return true;
@@ -124,7 +124,7 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
     // The object serves no other request: what has left may still know it.
     // Ordered commands go one at a time, each after its predecessor was applied. Returns whether this one was.
     private async Task<bool> GoOnAsync(
-        Func<LeftCommand, CancellationToken, ValueTask<ProposeResult>> elsewhere, LeftCommand command,
+        Func<OrphanedProposal, CancellationToken, ValueTask<ProposeResult>> elsewhere, OrphanedProposal command,
         Task<bool>? predecessor)
     {
         await System.Threading.Tasks.Task.Yield(); // The loop must not wait for doors.
@@ -188,7 +188,7 @@ internal sealed class PendingRead : ReadRequest, IPendingRequest, IValueTaskSour
     private ManualResetValueTaskSourceCore<ReadResult> _source;
     private CancellationTokenRegistration _cancellation;
     private ReadResult _result;
-    private IBriefCaller? _caller; // Null unless he answers briefly.
+    private IInlineCaller? _caller; // Null unless he answers briefly.
     private long _asked;
     private int _isEnded;
     private bool _isCancellable;
@@ -252,7 +252,7 @@ internal sealed class PendingRead : ReadRequest, IPendingRequest, IValueTaskSour
     }
 
     // Lets the disk begin with what the caller will look up.
-    public void Foresee() => _caller!.Foresee(_result.View!);
+    public void PrefetchFor() => _caller!.PrefetchFor(_result.View!);
 
     void IThreadPoolWorkItem.Execute() => _source.SetResult(_result);
 
@@ -310,7 +310,7 @@ internal sealed class PendingHandOver : HandOverRequest
 internal sealed class LoopGuard
 {
     private volatile bool _hasFailed;
-    private Func<LeftCommand, CancellationToken, ValueTask<ProposeResult>>? _elsewhere;
+    private Func<OrphanedProposal, CancellationToken, ValueTask<ProposeResult>>? _elsewhere;
 
     // Requests that NodeCore has. Loop only.
     public PendingList Pending { get; } = new();
@@ -324,7 +324,7 @@ internal sealed class LoopGuard
     public ReadGroups ReadGroups { get; init; } = new(static group => ThreadPool.UnsafeQueueUserWorkItem(group, preferLocal: false));
 
     // Brings commands to other members. Set by doors, from any thread.
-    public Func<LeftCommand, CancellationToken, ValueTask<ProposeResult>>? Elsewhere
+    public Func<OrphanedProposal, CancellationToken, ValueTask<ProposeResult>>? Elsewhere
     {
         get => Volatile.Read(ref _elsewhere);
         set => Volatile.Write(ref _elsewhere, value);

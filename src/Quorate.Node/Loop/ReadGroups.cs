@@ -40,7 +40,7 @@ internal sealed class ReadGroups(Action<IThreadPoolWorkItem> run)
 
             if (Reads.Count > 1)
             {
-                foreach (PendingRead read in Reads) { read.Foresee(); }
+                foreach (PendingRead read in Reads) { read.PrefetchFor(); }
             }
 
             // Each may serve another request as soon as it was executed.

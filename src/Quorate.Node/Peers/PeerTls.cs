@@ -25,7 +25,7 @@ public static class PeerTls
     /// <summary>The streams of a node.</summary>
     /// <param name="keeper">Its certificates.</param>
     /// <param name="listens">True if its own peer URL is https; which others are called by TLS is said by their addresses.</param>
-    public static PeerStreamFactory Streams(TlsKeeper keeper, bool listens) => (socket, dialed) =>
+    public static PeerStreamFactory Streams(CertificateReloader keeper, bool listens) => (socket, dialed) =>
         dialed is { IsTls: true } ? Dial(socket, dialed, keeper)
         : dialed is null && listens ? Accept(socket, keeper)
         : new NetworkStream(socket, ownsSocket: true);
@@ -42,7 +42,7 @@ public static class PeerTls
         stream is not SslStream { RemoteCertificate: not null }
         || members.Any(member => Objection(stream, member) is null);
 
-    private static SslStream Dial(Socket socket, PeerAddress peer, TlsKeeper keeper)
+    private static SslStream Dial(Socket socket, PeerAddress peer, CertificateReloader keeper)
     {
         TlsObjection? objection = null;
         var stream = new SslStream(new NetworkStream(socket, ownsSocket: true));
@@ -58,7 +58,7 @@ public static class PeerTls
         }
     }
 
-    private static SslStream Accept(Socket socket, TlsKeeper keeper)
+    private static SslStream Accept(Socket socket, CertificateReloader keeper)
     {
         RefusePlain(socket);
         TlsObjection? objection = null;

@@ -14,7 +14,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     private readonly SortedDictionary<NodeId, long> _heard = []; // The tick at which each member was there; of one that never was, since when it is known.
     private readonly SortedDictionary<ShardId, long> _resting = []; // Until which tick they keep their leader.
     private readonly WritePaces _paces = new();
-    private readonly ToldPaces _toldPaces = new();
+    private readonly ReportedWriteRates _toldPaces = new();
     private (PlacementTable Table, ulong State) _quiet = (PlacementTable.Empty, 0); // There was nothing to do.
     private long _toldTick;
     private long _budget; // Bytes of copies that may be sent now.

@@ -49,7 +49,7 @@ internal static class DoorTable
 
     /// <summary>Opens the doors that the settings want.</summary>
     /// <exception cref="IOException">An address cannot be listened on.</exception>
-    public static Task<DoorHost> OpenAsync(ServerSettings settings, ClusterStart cluster, NodeRuntime node, ShardListeners listeners, NodeSource dashboard, RequestTraces? traces, TlsKeeper? tls, INodeLog log)
+    public static Task<DoorHost> OpenAsync(ServerSettings settings, ClusterStart cluster, NodeRuntime node, ShardListeners listeners, NodeSource dashboard, RequestTraces? traces, CertificateReloader? tls, INodeLog log)
     {
         var memory = new RequestMemory(settings.RequestMemoryBytes);
         return DoorHost.StartAsync(

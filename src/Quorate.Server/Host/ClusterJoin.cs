@@ -58,7 +58,7 @@ internal static class ClusterJoin
             }
             catch (RpcFailure e)
             {
-                string advice = FailureJudge.ToException(e, mayHaveHappened: false) is AccessDeniedException ? $"; {UserVariable} and {PasswordVariable} must name a user with the role root" : "";
+                string advice = FailureClassifier.ToException(e, mayHaveHappened: false) is AccessDeniedException ? $"; {UserVariable} and {PasswordVariable} must name a user with the role root" : "";
                 throw new ClusterStartException($"the cluster at {settings.Written(SettingKeys.Join)} does not take this member in: {e.Message}{advice}");
             }
 

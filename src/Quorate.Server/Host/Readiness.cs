@@ -16,7 +16,7 @@ namespace Quorate.Host;
 /// be created, and each keyspace that has a port here answers. Every wait is bounded, so that what is missing never
 /// keeps the member from serving etcd clients.
 /// </summary>
-internal sealed class Readiness(ServerSettings settings, NodeRuntime node, LevelKeeper levels, INodeLog log)
+internal sealed class Readiness(ServerSettings settings, NodeRuntime node, FeatureLevelPoller levels, INodeLog log)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);

@@ -29,10 +29,10 @@ internal static class ServerHost
     {
         surroundings ??= new ServerSurroundings();
         NodeRuntime node;
-        TlsKeeper? clientTls;
+        CertificateReloader? clientTls;
         ClusterStart start;
         PeerTable table;
-        LevelKeeper levels;
+        FeatureLevelPoller levels;
         IdentityWatch identity;
         PeerOptions peer;
         NodeReport? report = null;
@@ -65,10 +65,10 @@ internal static class ServerHost
 
             identity = new IdentityWatch(settings, start, runs, check, peer.Streams, log);
             table = new PeerTable(settings, start.Peers, peer.Streams, log);
-            levels = new LevelKeeper(peer.Streams, log);
+            levels = new FeatureLevelPoller(peer.Streams, log);
             PeerOptions answering = peer with
             {
-                Answer = question => LevelKeeper.Answer(question.Span) ?? identity.Answer(question.Span)
+                Answer = question => FeatureLevelPoller.Answer(question.Span) ?? identity.Answer(question.Span)
                     ?? table.Answer(question),
                 AnswerMember = question => report?.Answer(question.Span),
             };
@@ -159,7 +159,7 @@ internal static class ServerHost
     private static long Ticks(ServerSettings settings, TimeSpan time) => (long)(time.TotalMilliseconds / settings.TickMilliseconds);
 
     /// <summary>Links to the other members.</summary>
-    public static PeerOptions PeerOptions(ServerSettings settings, TlsKeeper? tls)
+    public static PeerOptions PeerOptions(ServerSettings settings, CertificateReloader? tls)
     {
         var options = new PeerOptions { Listen = settings.ListenPeerUrls[0].BindAddress!, ListenToo = [.. settings.ListenPeerUrls[1..].Select(u => u.BindAddress!)] };
         return tls is null ? options : options with { Streams = PeerTls.Streams(tls, settings.ListenPeerUrls[0].IsTls) };
@@ -177,7 +177,7 @@ internal static class ServerHost
 
     private static async Task<ExitCode> ServeAsync(
         ServerSettings settings, ClusterStart start, NodeRuntime node, ShardListeners listeners, PeerTable table,
-        LevelKeeper levels, Task<string> doubt, NodeSource source, RequestTraces? traces, TlsKeeper? tls, INodeLog log,
+        FeatureLevelPoller levels, Task<string> doubt, NodeSource source, RequestTraces? traces, CertificateReloader? tls, INodeLog log,
         ServerSurroundings surroundings, CancellationToken stop)
     {
         ServiceManager manager = surroundings.IsGuest ? ServiceManager.None : ServiceManager.OfThisProcess;
@@ -272,7 +272,7 @@ internal static class ServerHost
     // A server is ready once it has served a linearizable read, all members know where clients reach it,
     // and it serves everything else that is configured.
     private static async Task AnnounceReadyAsync(
-        ServerSettings settings, ClusterStart start, NodeRuntime node, LevelKeeper levels, INodeLog log,
+        ServerSettings settings, ClusterStart start, NodeRuntime node, FeatureLevelPoller levels, INodeLog log,
         TaskCompletionSource misplaced, Action ready, CancellationToken stop)
     {
         var pause = TimeSpan.FromMilliseconds(50);

@@ -50,7 +50,7 @@ internal static class ServerTls
 
     /// <summary>Reads the files; null if there are none to read.</summary>
     /// <exception cref="TlsFileException">A file cannot be used.</exception>
-    public static TlsKeeper? Keep(TlsIdentity? options, string side, INodeLog log) => options is null ? null : new TlsKeeper(options, side, log);
+    public static CertificateReloader? Keep(TlsIdentity? options, string side, INodeLog log) => options is null ? null : new CertificateReloader(options, side, log);
 
     private static TlsIdentity Options(ServerSettings settings, TlsSettings tls, string side, bool namesUsers)
     {

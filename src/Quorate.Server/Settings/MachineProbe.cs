@@ -79,7 +79,7 @@ internal static class MachineProbe
     {
         try
         {
-            TlsKeeper.Try(options);
+            CertificateReloader.Try(options);
             return null;
         }
         catch (TlsFileException e)

@@ -63,7 +63,7 @@ internal sealed class SimEtcdClient
         private readonly string _path;
         private readonly byte[] _request;
         private readonly long _deadline;
-        private readonly CallJudge _judge;
+        private readonly CallRetries _judge;
         private readonly Action<byte[]?, FailureKind, string> _done;
         private Attempt? _attempt;
         private bool _isUnknown; // Also of what may be repeated: a renewal, say, may have happened.
@@ -78,7 +78,7 @@ internal sealed class SimEtcdClient
             _path = path;
             _request = request;
             _deadline = _cluster.Now + timeoutMicros;
-            _judge = new CallJudge(new RetryRules(), client._endpoints, repeat, hasUser: false);
+            _judge = new CallRetries(new RetryRules(), client._endpoints, repeat, hasUser: false);
             _done = done;
             _cluster.After(timeoutMicros, () =>
             {
@@ -113,7 +113,7 @@ internal sealed class SimEtcdClient
 
         public void Failed(StatusCode status, string message, bool wasSent)
         {
-            FailureKind failure = FailureJudge.Of(status, message, wasSent);
+            FailureKind failure = FailureClassifier.Of(status, message, wasSent);
             _isUnknown |= failure == FailureKind.Unknown;
             NextStep next = _judge.Failed(failure, _client.Now, TimeLeft, _client.NextFraction());
             if (next.IsOver) { Finish(null, _isUnknown ? FailureKind.Unknown : failure, message); }
@@ -136,7 +136,7 @@ internal sealed class SimEtcdClient
 
         private void Finish(byte[]? response, FailureKind failure, string message)
         {
-            _cluster.Demand(!_isDone, SimNet.Answers, $"a call of {_path} was answered twice");
+            _cluster.Demand(!_isDone, SimCheck.Answers, $"a call of {_path} was answered twice");
             _isDone = true;
             _cluster.Trace(_judge.Endpoint, response is null ? message : "answer", response is null ? (ulong)failure : Crc32C.Compute(response));
             _done(response, failure, message);

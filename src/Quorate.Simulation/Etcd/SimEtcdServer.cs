@@ -152,7 +152,7 @@ internal sealed class SimEtcdServer
     }
 
     // As CommandRouting does.
-    private async ValueTask<ProposeResult> GoOnAsync(SimEtcdCall call, LeftCommand command)
+    private async ValueTask<ProposeResult> GoOnAsync(SimEtcdCall call, OrphanedProposal command)
     {
         var travelling = new TravellingCommand(_client, command);
         SentCallEnd end = await _search.RunAsync(new SimRoutedCommand(_cluster, _node, _client, _door.Servers, call, Keyspace, travelling, _routes)).ConfigureAwait(false);
@@ -208,7 +208,7 @@ internal sealed class SimEtcdServer
 
     // An exception of the disk is a fault's doing; any other is a bug.
     private void ReportBug(string rpc, Exception exception) => _cluster.Demand(
-        exception is DiskException or CorruptFileException, SimNet.Invariants, $"{rpc} on node {_node.Index + 1} failed: {exception}");
+        exception is DiskException or CorruptFileException, SimCheck.Invariants, $"{rpc} on node {_node.Index + 1} failed: {exception}");
 }
 
 /// <summary>A request that a server has taken.</summary>
@@ -262,7 +262,7 @@ internal sealed class SimEtcdCall : IDisposable
         if (!_result!.IsCompleted)
         {
             // It waits for the node, or it has left for a thread of its own.
-            _cluster.Demand(Waiting > 0, SimNet.Invariants, "a request's code went on outside of the simulator's thread");
+            _cluster.Demand(Waiting > 0, SimCheck.Invariants, "a request's code went on outside of the simulator's thread");
             return;
         }
 

@@ -36,14 +36,14 @@ internal sealed class SimNodeClient : INodeClient
     public SimEtcdCall? Running { get; private set; }
 
     /// <summary>Brings commands to other nodes whose replica leaves this one, for the call that waits; null: nobody does.</summary>
-    public Func<SimEtcdCall, LeftCommand, ValueTask<ProposeResult>>? GoesOn { get; set; }
+    public Func<SimEtcdCall, OrphanedProposal, ValueTask<ProposeResult>>? GoesOn { get; set; }
 
     /// <inheritdoc/>
     public ValueTask<ProposeResult> ProposeAsync(ShardId shard, ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>
         Propose(shard, command, identity: null, cancellationToken);
 
     /// <inheritdoc/>
-    public ValueTask<ProposeResult> ProposeAsync(LeftCommand command, CancellationToken cancellationToken = default) =>
+    public ValueTask<ProposeResult> ProposeAsync(OrphanedProposal command, CancellationToken cancellationToken = default) =>
         Propose(command.Shard, command.Command, command.Identity, cancellationToken);
 
     private ValueTask<ProposeResult> Propose(ShardId shard, ReadOnlyMemory<byte> command, CommandIdentity? identity, CancellationToken cancellationToken)

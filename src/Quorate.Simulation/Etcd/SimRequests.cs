@@ -67,7 +67,7 @@ internal sealed class SimProposal(SimNodeClient client, SimEtcdCall call) : Prop
     public override bool TryGoOn(in CommandIdentity identity, bool wasSent)
     {
         if (client.GoesOn is not { } goesOn) { return false; }
-        var command = new LeftCommand(Shard, identity, wasSent, Command);
+        var command = new OrphanedProposal(Shard, identity, wasSent, Command);
         client.Resume(call, () => _ = EndAsync(goesOn(call, command)));
         return true;
     }

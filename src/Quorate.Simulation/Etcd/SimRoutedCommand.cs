@@ -21,7 +21,7 @@ internal sealed class SimRoutedCommand(
     /// <inheritdoc/>
     protected override void Serve(SimEtcdServer server, Action<Func<SentCallEnd>> answer)
     {
-        LeftCommand command = travelling.Command;
+        OrphanedProposal command = travelling.Command;
         if (!server.Shows) { answer(static () => SentCallEnd.Declined); }
         else { server.Node.Core!.Propose(new Guest(answer, travelling) { Shard = command.Shard, Identity = command.Identity, Command = command.Command.ToArray() }); }
     }

@@ -32,11 +32,11 @@ public sealed record GroupSplits : SimFault
             int next = 0;
             foreach ((ShardId shard, SlotRange slots) in keyspace.Groups)
             {
-                cluster.Demand(slots.First == next && slots.Last >= slots.First, SimNet.Protocol, $"{shard} has slots {slots.First} to {slots.Last}, and those before end with {next - 1}");
+                cluster.Demand(slots.First == next && slots.Last >= slots.First, SimCheck.Protocol, $"{shard} has slots {slots.First} to {slots.Last}, and those before end with {next - 1}");
                 next = slots.Last + 1;
             }
 
-            cluster.Demand(next == SlotRange.Count, SimNet.Protocol, $"the slots of {keyspace.Name} end with {next - 1}");
+            cluster.Demand(next == SlotRange.Count, SimCheck.Protocol, $"the slots of {keyspace.Name} end with {next - 1}");
         }
     }
 }

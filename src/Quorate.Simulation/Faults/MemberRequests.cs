@@ -85,7 +85,7 @@ public sealed record MemberRequests : SimFault
         Dictionary<ulong, bool> members = ShardMembers.Read(view).ToDictionary(static member => member.Node.Value, static member => member.IsLearner);
         foreach (ulong id in _removed)
         {
-            cluster.Demand(!members.ContainsKey(id) && MemberQueries.IsRemoved(view, new NodeId(id)), SimNet.Answers, $"member {id} was removed, and is back");
+            cluster.Demand(!members.ContainsKey(id) && MemberQueries.IsRemoved(view, new NodeId(id)), SimCheck.Answers, $"member {id} was removed, and is back");
         }
 
         foreach ((SortedSet<ulong> known, bool isLearner) in new[] { (_voters, false), (_learners, true) })
@@ -93,7 +93,7 @@ public sealed record MemberRequests : SimFault
             foreach (ulong id in known.Except(_mayBeRemoved))
             {
                 bool isSo = members.TryGetValue(id, out bool learns) && learns == isLearner;
-                cluster.Demand(isSo, SimNet.Answers, $"member {id} was made a {(isLearner ? "learner" : "voter")}, and is none");
+                cluster.Demand(isSo, SimCheck.Answers, $"member {id} was made a {(isLearner ? "learner" : "voter")}, and is none");
             }
         }
     }
@@ -138,9 +138,9 @@ public sealed record MemberRequests : SimFault
         {
             ulong id = response.Member.ID;
             cluster.Strike("O1", "member-is-added");
-            cluster.Demand(_given.Add(id) && id > (ulong)cluster.Options.Nodes, SimNet.Answers, $"the id {id} was given twice");
+            cluster.Demand(_given.Add(id) && id > (ulong)cluster.Options.Nodes, SimCheck.Answers, $"the id {id} was given twice");
             bool isAsAsked = response.Members.FirstOrDefault(member => member.ID == id)?.IsLearner == isLearner;
-            cluster.Demand(isAsAsked, SimNet.Answers, $"member {id} was added as a {(isLearner ? "learner" : "voter")}, and is none");
+            cluster.Demand(isAsAsked, SimCheck.Answers, $"member {id} was added as a {(isLearner ? "learner" : "voter")}, and is none");
             (isLearner ? _learners : _voters).Add(id);
         }, () => _adds--);
     }
@@ -166,7 +166,7 @@ public sealed record MemberRequests : SimFault
             {
                 bool isStillDead = wasDead && learner.Core is null && learner.Lives == life;
                 bool mayBeLate = cluster.Struck.ContainsKey("P4"); // A leader that stood still hears afterwards what was said before.
-                cluster.Demand(!isStillDead || mayBeLate, SimNet.Answers, $"member {id} was promoted, and has been dead for {pause} us");
+                cluster.Demand(!isStillDead || mayBeLate, SimCheck.Answers, $"member {id} was promoted, and has been dead for {pause} us");
                 cluster.Strike("O1", "member-is-promoted");
                 _voters.Add(id);
             }, () =>
@@ -252,9 +252,9 @@ public sealed record MemberRequests : SimFault
                 ImmutableArray<NodeId> group = [.. ShardMembers.Read(view).Select(static member => member.Node)];
                 ImmutableArray<NodeId> records = [.. MemberQueries.All(view).Select(static member => new NodeId(member.Id))];
                 bool isSame = records.IsEmpty || group.SequenceEqual(records);
-                cluster.Demand(isSame, SimNet.States, $"node {node.Index + 1}: the group is {string.Join(' ', group)}, its records are of {string.Join(' ', records)}");
+                cluster.Demand(isSame, SimCheck.States, $"node {node.Index + 1}: the group is {string.Join(' ', group)}, its records are of {string.Join(' ', records)}");
                 bool isBack = group.Any(member => MemberQueries.IsRemoved(view, member));
-                cluster.Demand(!isBack, SimNet.States, $"node {node.Index + 1}: a member of {string.Join(' ', group)} was removed before");
+                cluster.Demand(!isBack, SimCheck.States, $"node {node.Index + 1}: a member of {string.Join(' ', group)} was removed before");
             }
         }
     }

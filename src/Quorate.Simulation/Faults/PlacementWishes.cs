@@ -54,9 +54,9 @@ public sealed record PlacementWishes : SimFault
         {
             int copies = group.Shard.Copies;
             bool areEnough = group.Voters.Length <= copies && group.Voters.Length >= Math.Min(copies, full.Length);
-            cluster.Demand(areEnough, SimNet.Protocol, $"{group.Shard.Shard} has {group.Voters.Length} copies of {copies}, and {full.Length} members could have one: {string.Join(' ', group.Shard.Wanted)}");
+            cluster.Demand(areEnough, SimCheck.Protocol, $"{group.Shard.Shard} has {group.Voters.Length} copies of {copies}, and {full.Length} members could have one: {string.Join(' ', group.Shard.Wanted)}");
             bool isWell = full.Length < copies || !group.Voters.Any(leaving.Contains);
-            cluster.Demand(isWell, SimNet.Protocol, $"{group.Shard.Shard} has a copy on a member that leaves: {string.Join(' ', group.Shard.Wanted)}");
+            cluster.Demand(isWell, SimCheck.Protocol, $"{group.Shard.Shard} has a copy on a member that leaves: {string.Join(' ', group.Shard.Wanted)}");
         }
     }
 

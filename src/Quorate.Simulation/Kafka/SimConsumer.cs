@@ -77,8 +77,8 @@ internal static class SimConsumer
                 List<(long, long)>? aborted = from.NullableList(static each => (each.Int64(), each.Int64()));
                 from.Int32();
                 ReadOnlySpan<byte> batches = (from.Bytes() ?? default).Span;
-                cluster.Demand(error is StreamError.None or StreamError.NotLeaderOrFollower, SimNet.Answers, $"a consumer at offset {offset} is answered {error}");
-                cluster.Demand(isCommitted || aborted is null, SimNet.Answers, "a consumer that wants all records is told what was aborted");
+                cluster.Demand(error is StreamError.None or StreamError.NotLeaderOrFollower, SimCheck.Answers, $"a consumer at offset {offset} is answered {error}");
+                cluster.Demand(isCommitted || aborted is null, SimCheck.Answers, "a consumer that wants all records is told what was aborted");
                 return error == StreamError.None ? Consume(batches, offset, aborted ?? []) : null;
             })[0];
         })[0];

@@ -158,7 +158,7 @@ internal sealed class SimGroupMember(SimCluster cluster, SimKafkaClient client, 
             return offsets;
         }).SelectMany(static each => each).ToList();
         StreamError worst = found?.Select(static each => each.Error).FirstOrDefault(static error => error != StreamError.None) ?? StreamError.CoordinatorNotAvailable;
-        cluster.Demand(worst is StreamError.None or StreamError.CoordinatorNotAvailable or StreamError.UnstableOffsetCommit, SimNet.Answers, $"a member that asks for offsets is answered {worst}");
+        cluster.Demand(worst is StreamError.None or StreamError.CoordinatorNotAvailable or StreamError.UnstableOffsetCommit, SimCheck.Answers, $"a member that asks for offsets is answered {worst}");
         done(worst == StreamError.None ? [.. found!.Select(static each => (each.Place, each.Offset))] : null);
     });
 
@@ -244,7 +244,7 @@ internal sealed class SimGroupMember(SimCluster cluster, SimKafkaClient client, 
                 IsShutOut = true;
                 break;
             default:
-                cluster.Demand(false, SimNet.Answers, $"member {Name} of {group} is answered {error}");
+                cluster.Demand(false, SimCheck.Answers, $"member {Name} of {group} is answered {error}");
                 break;
         }
     }

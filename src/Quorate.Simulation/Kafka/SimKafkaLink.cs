@@ -155,11 +155,11 @@ internal sealed class SimKafkaLink
             int length = BinaryPrimitives.ReadInt32BigEndian(all);
             if (all.Length < 4 + length) { return; }
             _came.RemoveRange(0, 4 + length);
-            _cluster.Demand(_awaited.Count > 0, SimNet.Answers, "an answer came to no request");
+            _cluster.Demand(_awaited.Count > 0, SimCheck.Answers, "an answer came to no request");
             (int correlation, bool isFlexible, Action<WireReader?> done) = _awaited.Dequeue();
             var answer = new WireReader(all.AsMemory(4, length)) { IsFlexible = isFlexible };
             int answered = answer.Int32();
-            _cluster.Demand(answered == correlation, SimNet.Answers, $"answer {answered} came to request {correlation}");
+            _cluster.Demand(answered == correlation, SimCheck.Answers, $"answer {answered} came to request {correlation}");
             answer.Tags();
             _cluster.Trace(_server.Node.Index, "kafka-answer", (ulong)length);
             done(answer);

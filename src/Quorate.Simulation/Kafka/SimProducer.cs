@@ -123,7 +123,7 @@ internal sealed class SimProducer(SimCluster cluster, SimKafkaClient client, Prn
                 Retry(batch);
                 break;
             case StreamError.OutOfOrderSequenceNumber:
-                cluster.Demand(!isFirst, SimNet.Answers, $"batch {Id}/{Epoch} of partition {batch.Partition} is out of order, though all before it were answered");
+                cluster.Demand(!isFirst, SimCheck.Answers, $"batch {Id}/{Epoch} of partition {batch.Partition} is out of order, though all before it were answered");
                 Retry(batch);
                 break;
             case StreamError.InvalidProducerEpoch when Transaction is not null:
@@ -134,7 +134,7 @@ internal sealed class SimProducer(SimCluster cluster, SimKafkaClient client, Prn
                 foreach (Action<long?> done in all) { done(null); }
                 break;
             default:
-                cluster.Demand(false, SimNet.Answers, $"a batch of producer {Id}/{Epoch} ({Transaction}) is answered {error}");
+                cluster.Demand(false, SimCheck.Answers, $"a batch of producer {Id}/{Epoch} ({Transaction}) is answered {error}");
                 break;
         }
     }

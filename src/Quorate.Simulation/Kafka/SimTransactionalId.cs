@@ -41,7 +41,7 @@ internal sealed class SimTransactionalId(SimCluster cluster, SimKafkaClient clie
         {
             answer?.Int32();
             (StreamError error, long producer, short epoch) = answer is null ? (StreamError.CoordinatorNotAvailable, -1, -1) : ((StreamError)answer.Int16(), answer.Int64(), answer.Int16());
-            cluster.Demand(error is StreamError.None or StreamError.CoordinatorNotAvailable, SimNet.Answers, $"{name} is not given: {error}");
+            cluster.Demand(error is StreamError.None or StreamError.CoordinatorNotAvailable, SimCheck.Answers, $"{name} is not given: {error}");
             if (error == StreamError.None) { (Producer, Epoch) = (producer, epoch); }
             done();
         });
@@ -100,7 +100,7 @@ internal sealed class SimTransactionalId(SimCluster cluster, SimKafkaClient clie
                     done(false);
                     break;
                 default:
-                    cluster.Demand(false, SimNet.Answers, $"request {key} of {name}, {Producer}/{Epoch}, is answered {error}");
+                    cluster.Demand(false, SimCheck.Answers, $"request {key} of {name}, {Producer}/{Epoch}, is answered {error}");
                     break;
             }
         });

@@ -148,7 +148,7 @@ internal sealed class SimRedisClient(SimRedisDoor door, Prng random, int? endpoi
             int at = 0;
             while (at < all.Length && SimReply.TryRead(all, ref at, out object? reply)) { _replies.Add(reply); }
             _came.RemoveRange(0, at);
-            _cluster.Demand(_replies.Count <= _awaited, SimNet.Answers, $"{_replies.Count} replies to {_awaited} commands");
+            _cluster.Demand(_replies.Count <= _awaited, SimCheck.Answers, $"{_replies.Count} replies to {_awaited} commands");
             if (_replies.Count == _awaited && _done is not null) { Finish(); }
         }
 

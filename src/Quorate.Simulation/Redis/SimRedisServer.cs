@@ -58,7 +58,7 @@ internal sealed class SimRedisServer(SimRedisDoor doors, SimNode node, ShardId s
     /// <param name="question">About a group.</param>
     /// <param name="answer">Takes the answer, unless the node dies before.</param>
     /// <param name="stop">Cancelled by <see cref="Stop"/>.</param>
-    public void Answer(ShardQuestion question, Action<ProposeResult> answer, CancellationToken stop)
+    public void Answer(ShardRequest question, Action<ProposeResult> answer, CancellationToken stop)
     {
         if (!TryOpen() || !_door!.Shows(question.Shard))
         {
@@ -101,7 +101,7 @@ internal sealed class SimRedisServer(SimRedisDoor doors, SimNode node, ShardId s
         },
         null, BetweenLooks, Timeout.InfiniteTimeSpan);
 
-    private static async Task AnswerAsync(SimDoorNode door, RedisKeyspace keyspace, ShardQuestion question, Action<ProposeResult> answer, CancellationToken stop)
+    private static async Task AnswerAsync(SimDoorNode door, RedisKeyspace keyspace, ShardRequest question, Action<ProposeResult> answer, CancellationToken stop)
     {
         try
         {

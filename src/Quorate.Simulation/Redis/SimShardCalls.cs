@@ -21,7 +21,7 @@ internal sealed class SimShardCalls(SimCluster cluster, SimNode asked, SimDoorNo
     private readonly HolderSearch _search = new(door, () => [.. cluster.Nodes.Where(other => other != asked).Select(static other => other.Id)]);
 
     /// <inheritdoc/>
-    public async ValueTask<ProposeResult?> AskAsync(ShardQuestion question, CancellationToken cancellationToken = default)
+    public async ValueTask<ProposeResult?> AskAsync(ShardRequest question, CancellationToken cancellationToken = default)
     {
         var call = new Call(this, question, cancellationToken);
         SentCallEnd end = await _search.RunAsync(call).ConfigureAwait(false);
@@ -30,7 +30,7 @@ internal sealed class SimShardCalls(SimCluster cluster, SimNode asked, SimDoorNo
 
     private long Delay() => random.Between(cluster.Options.MinDelayMicros, cluster.Options.MaxDelayMicros);
 
-    private sealed class Call(SimShardCalls calls, ShardQuestion question, CancellationToken gone) : IRoutedCall
+    private sealed class Call(SimShardCalls calls, ShardRequest question, CancellationToken gone) : IRoutedCall
     {
         private readonly SimCluster _cluster = calls.Cluster;
         private readonly int _life = calls.Asked.Lives;

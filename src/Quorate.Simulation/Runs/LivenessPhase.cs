@@ -28,7 +28,7 @@ internal static class LivenessPhase
         {
             if (shard == ShardId.Cluster && cluster.Options.PlacesCopies) { continue; } // What it has placed since is news.
             bool isSame = !before.TryGetValue((shard, node), out ulong known) || known == hash;
-            cluster.Demand(isSame, SimNet.States, $"{shard}: node {node + 1} has another state after its log was replayed");
+            cluster.Demand(isSame, SimCheck.States, $"{shard}: node {node + 1} has another state after its log was replayed");
         }
     }
 

@@ -9,7 +9,7 @@ public static class SeedRun
     /// <summary>Runs a seed.</summary>
     /// <param name="scenario">Name of one of <see cref="Scenarios.All"/>.</param>
     /// <param name="seed">The seed.</param>
-    /// <returns>The net that caught a failure (a name of <see cref="SimNet"/>) and its message; null if every promise held.</returns>
+    /// <returns>The net that caught a failure (a name of <see cref="SimCheck"/>) and its message; null if every promise held.</returns>
     /// <exception cref="ArgumentException">There is no such scenario.</exception>
     public static (string Net, string Message)? Execute(string scenario, ulong seed)
     {

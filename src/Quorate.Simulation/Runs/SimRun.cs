@@ -34,7 +34,7 @@ public static class SimRun
         }
         catch (Exception thrown)
         {
-            failure = new(SimNet.Invariants, $"seed {plan.Seed}, at {cluster.Now} us: {thrown.GetType().Name}: {thrown.Message}", thrown);
+            failure = new(SimCheck.Invariants, $"seed {plan.Seed}, at {cluster.Now} us: {thrown.GetType().Name}: {thrown.Message}", thrown);
         }
 
         tracer?.WriteHeading(failure is null ? "passed" : $"caught by {failure.Net}: {failure.Message.Split('\n')[0]}");
@@ -81,7 +81,7 @@ public static class SimRun
         }
 
         int fewest = (int)(plan.FewestPerMinute * plan.Span.TotalMinutes);
-        cluster.Demand(acknowledged >= fewest, SimNet.Canary, $"only {acknowledged} of at least {fewest} operations were acknowledged: the run proves nothing");
+        cluster.Demand(acknowledged >= fewest, SimCheck.Canary, $"only {acknowledged} of at least {fewest} operations were acknowledged: the run proves nothing");
     }
     private static StateComparison Comparison(TimeSpan span)
     {

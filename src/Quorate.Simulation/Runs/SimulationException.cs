@@ -1,7 +1,7 @@
 namespace Quorate.Simulation;
 
 /// <summary>The nets of a run: what can show that something is wrong.</summary>
-public enum SimNet
+public enum SimCheck
 {
     /// <summary>An assertion in the product, or an exception that a node should not survive.</summary>
     Invariants,
@@ -32,9 +32,9 @@ public enum SimNet
 public sealed class SimulationException : Exception
 {
     /// <summary>Creates the exception.</summary>
-    public SimulationException(SimNet net, string message, Exception? cause = null)
+    public SimulationException(SimCheck net, string message, Exception? cause = null)
         : base(message, cause) => Net = net;
 
     /// <summary>What caught it.</summary>
-    public SimNet Net { get; }
+    public SimCheck Net { get; }
 }

@@ -58,7 +58,7 @@ public abstract record EtcdClientWorkload : SimWorkload
     {
         IModel model = Models.Find(Name) ?? throw new InvariantException($"there is no model {Name}");
         Verdict verdict = model.Check(History, new());
-        if (!verdict.IsLegal) { throw new SimulationException(SimNet.Histories, verdict.Explanation); }
+        if (!verdict.IsLegal) { throw new SimulationException(SimCheck.Histories, verdict.Explanation); }
     }
 
     /// <summary>Does the next operation; ends with <see cref="Session.Idle"/>.</summary>
@@ -77,10 +77,10 @@ public abstract record EtcdClientWorkload : SimWorkload
             RangeResponse? response = null;
             node.Do(_ => door.Servers[node.Index].Serve(Rpcs.Range.Path, request.ToByteArray(), 1_000_000, (error, bytes) =>
             {
-                cluster.Demand(error is null, SimNet.Liveness, $"node {node.Index + 1} refuses a read of its own: {error}");
+                cluster.Demand(error is null, SimCheck.Liveness, $"node {node.Index + 1} refuses a read of its own: {error}");
                 response = RangeResponse.Parser.ParseFrom(bytes);
             }, user, isOfThisNode: true));
-            cluster.Demand(response is not null, SimNet.Liveness, $"node {node.Index + 1} does not answer a read of its own");
+            cluster.Demand(response is not null, SimCheck.Liveness, $"node {node.Index + 1} does not answer a read of its own");
             take(response!);
         }
     }

@@ -138,7 +138,7 @@ public sealed partial record EtcdWorkload
             catch (CompactedException e)
             {
                 // What was not told is gone: begin at what is there.
-                _cluster.Demand(e.RestartFrom > next, SimNet.Histories, $"a watch from {next} was cancelled: {response}");
+                _cluster.Demand(e.RestartFrom > next, SimCheck.Histories, $"a watch from {next} was cancelled: {response}");
                 if (_wasBroken) { _cluster.Strike("K3", "resumed-too-late", 0); }
                 From(e.RestartFrom);
                 _connection!.Close();
@@ -155,7 +155,7 @@ public sealed partial record EtcdWorkload
                 if (_versions.TryGetValue(change.Kv.Key, out long before))
                 {
                     _cluster.Demand(
-                        version == 0 ? before > 0 : version == before + 1, SimNet.Histories,
+                        version == 0 ? before > 0 : version == before + 1, SimCheck.Histories,
                         $"a watch that was resumed told version {version} of {change.Kv.Key.ToStringUtf8()} after version {before}");
                 }
 

@@ -166,7 +166,7 @@ public sealed record LeaseWorkload : EtcdClientWorkload
     {
         TimeSpan left = lease.Judge.Left(Now(session));
         session.Cluster.Demand(
-            !isGone || FastestPercent > 100 || left <= TimeSpan.Zero, SimNet.Histories,
+            !isGone || FastestPercent > 100 || left <= TimeSpan.Zero, SimCheck.Histories,
             $"the lease {lease.Name} has ended, and its keeper was to rely on it for {left.TotalSeconds} s yet");
     }
 

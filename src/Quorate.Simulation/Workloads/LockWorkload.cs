@@ -127,7 +127,7 @@ public sealed partial record LockWorkload : EtcdClientWorkload
             else
             {
                 session.Cluster.Demand(
-                    answer.Response.Succeeded, SimNet.Histories, $"the lock {hold.Lock} was not {hold.Owner}'s any more when it was released");
+                    answer.Response.Succeeded, SimCheck.Histories, $"the lock {hold.Lock} was not {hold.Owner}'s any more when it was released");
                 question.Ok();
             }
 

@@ -40,11 +40,11 @@ internal static class QuietLease
 
             // The granularity of this loop, a commit, the timer's ticks; a leader counts from when it has applied what it took over.
             long allowed = (Seconds * Second) + without + (changes * (cluster.Options.Raft.ElectionTicks * TickMicros(cluster) + Second)) + Second;
-            cluster.Demand(cluster.Now - granted <= allowed, SimNet.Liveness, $"a lease of {Seconds} s is there after {cluster.Now - granted} us, {changes} changes of leader, {without} us without one");
+            cluster.Demand(cluster.Now - granted <= allowed, SimCheck.Liveness, $"a lease of {Seconds} s is there after {cluster.Now - granted} us, {changes} changes of leader, {without} us without one");
         }
 
         cluster.Demand(
-            cluster.Now - granted >= Seconds * Second, SimNet.Histories,
+            cluster.Now - granted >= Seconds * Second, SimCheck.Histories,
             $"a lease of {Seconds} s is gone after {cluster.Now - granted} us, {changes} changes of leader, {without} us without one");
         cluster.RunUntil(c => c.ReplicasAgree(), TimeSpan.FromSeconds(60));
     }

@@ -58,7 +58,7 @@ public sealed record RegisterWorkload : SimWorkload
     public override void Check()
     {
         Verdict verdict = Models.Register.Check(History, new());
-        if (!verdict.IsLegal) { throw new SimulationException(SimNet.Histories, verdict.Explanation); }
+        if (!verdict.IsLegal) { throw new SimulationException(SimCheck.Histories, verdict.Explanation); }
     }
 
     /// <summary>
@@ -108,7 +108,7 @@ public sealed record RegisterWorkload : SimWorkload
             // The answer comes while the node runs; what follows from it is an event of its own.
             Action<HistoryEventType, long, bool> finish = (type, seen, applied) =>
             {
-                cluster.Demand(!isDone, SimNet.Answers, $"answered twice: {operation.Invoke}");
+                cluster.Demand(!isDone, SimCheck.Answers, $"answered twice: {operation.Invoke}");
                 isDone = true;
                 node.HangUp(connection);
                 History.Complete(operation, type, cluster.Now, Json(seen), applied);
@@ -142,7 +142,7 @@ public sealed record RegisterWorkload : SimWorkload
                     {
                         using IReadView? next = core.OpenLocalView(shard);
                         cluster.Demand(
-                            next is null || Store.RevisionOf(next) >= revision, SimNet.Answers,
+                            next is null || Store.RevisionOf(next) >= revision, SimCheck.Answers,
                             $"node {node.Index + 1} tells of revision {revision} before a reader can see it");
                     },
                     Finish = (outcome, matched) => finish(

@@ -101,9 +101,9 @@ public sealed class KeyValueMachine(KeyCacheMemory memory) : IStateMachine, IClu
     }
 
     /// <inheritdoc/>
-    public void Foresee(ReadOnlySpan<byte> command, IStoreWriter store)
+    public void PrefetchFor(ReadOnlySpan<byte> command, IStoreWriter store)
     {
-        if (KvCommand.TryReadPut(KvCommand.Unwrap(command, out _), out KvCommand.PutFields put)) { _writer.Foresee(put, store); }
+        if (KvCommand.TryReadPut(KvCommand.Unwrap(command, out _), out KvCommand.PutFields put)) { _writer.PrefetchFor(put, store); }
     }
 
     /// <inheritdoc/>
@@ -213,7 +213,7 @@ public sealed class KeyValueMachine(KeyCacheMemory memory) : IStateMachine, IClu
 
     /// <inheritdoc/>
     /// <remarks>etcd's way to say that it does not know whom: the alarm of no member.</remarks>
-    public void Doubt(IStoreWriter store) => _alarms.Apply(new(Raise: true, Member: 0, KvAlarmType.Corrupt), store);
+    public void MarkDiverged(IStoreWriter store) => _alarms.Apply(new(Raise: true, Member: 0, KvAlarmType.Corrupt), store);
 
     /// <inheritdoc/>
     public IOldChecks OldChecks => _checks;
@@ -272,7 +272,7 @@ public sealed class KeyValueMachine(KeyCacheMemory memory) : IStateMachine, IClu
                 new KvReply.CheckNoted(Meta.Current).Encode(reply);
                 break;
             case KvCommand.CheckReport report:
-                if (_checks.Add(report, store)) { Doubt(store); }
+                if (_checks.Add(report, store)) { MarkDiverged(store); }
                 new KvReply.CheckNoted(Meta.Current).Encode(reply);
                 break;
             default:

@@ -93,7 +93,7 @@ internal sealed class KeyspaceBook
     {
         told = tell.Name == KeyspaceRules.DefaultName ? new(tell.Name, ShardId.First, Catalog.KeyValue.Id, [], QuotaBytes: 0) : List.Find(tell.Name);
         if (told is null) { return KvRefusal.KeyspaceNotFound; }
-        if (command.Level < FeatureLevel.ToldChanges || told.IsSpread || Catalog.Find(told.Machine) is not { HasChanges: true }) { return KvRefusal.KeyspaceKind; }
+        if (command.Level < FeatureLevel.ChangeTopics || told.IsSpread || Catalog.Find(told.Machine) is not { HasChanges: true }) { return KvRefusal.KeyspaceKind; }
         if (List.Told.Contains(tell.Name) == tell.IsTold) { return KvRefusal.None; }
         if (tell.IsTold) { store.Put(ToldKeyOf(tell.Name), [Format]); }
         else { store.Delete(ToldKeyOf(tell.Name)); }

@@ -90,7 +90,7 @@ public static class KvQueries
         Span<byte> first = place.Reserve(VersionKeys.MaxLength(key.Length));
         first = first[..(VersionKeys.WritePrefix(key, first) + VersionKeys.SuffixBytes)];
         VersionKeys.WriteSuffix(long.MaxValue, VersionKeys.LastSub, first[^VersionKeys.SuffixBytes..]);
-        view.Foresee(VersionKeys.Prefix(first), first);
+        view.PrefetchFor(VersionKeys.Prefix(first), first);
     }
 
     /// <summary>Reads the first part of a range, in order of key, and does not look at the rest.</summary>

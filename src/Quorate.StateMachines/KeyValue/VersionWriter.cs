@@ -115,12 +115,12 @@ internal sealed class VersionWriter(KeyCacheMemory memory)
     }
 
     /// <summary>Tells the store what <see cref="TryPut"/> will look up.</summary>
-    public void Foresee(scoped in KvCommand.PutFields put, IStoreWriter store)
+    public void PrefetchFor(scoped in KvCommand.PutFields put, IStoreWriter store)
     {
         Span<byte> key = KeyFor(put.Key);
         if (IsAtHand(put, key, out _, out _)) { return; }
         VersionKeys.WriteSuffix(long.MaxValue, VersionKeys.LastSub, key[^VersionKeys.SuffixBytes..]);
-        store.Foresee(VersionKeys.Prefix(key), key);
+        store.PrefetchFor(VersionKeys.Prefix(key), key);
     }
 
     /// <summary>Deletes the keys that hang on a lease, in order.</summary>

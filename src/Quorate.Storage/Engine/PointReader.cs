@@ -104,7 +104,7 @@ internal sealed class PointReader(EngineKeys keys)
     }
 
     // Lets the disk begin with the blocks that TryGetFirst will look into.
-    public unsafe void Foresee(ReadState state, ulong sequence, ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from)
+    public unsafe void PrefetchFor(ReadState state, ulong sequence, ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from)
     {
         ulong hash = BloomFilter.Hash(prefix);
         foreach (MemTable table in state.MemTables)

@@ -107,7 +107,7 @@ internal sealed class ReadView(PointReaders readers) : IReadView
 
     public ICursor OpenCursor(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) => new StoreCursor(State, _sequence, lower, upper);
 
-    public void Foresee(ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from) => Reader.Foresee(State, _sequence, prefix, from);
+    public void PrefetchFor(ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from) => Reader.PrefetchFor(State, _sequence, prefix, from);
 
     public void Prefetch(ReadOnlySpan<byte> key)
     {

@@ -46,7 +46,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     /// <summary>Last published position.</summary>
     public LogPosition Applied { get; private set; }
 
-    /// <summary>True while many blocks that are asked for are not in memory: then it is worth its time to <see cref="Foresee"/> what will be read.</summary>
+    /// <summary>True while many blocks that are asked for are not in memory: then it is worth its time to <see cref="PrefetchFor"/> what will be read.</summary>
     public bool ReadsDisk => _readers.ReadsDisk;
 
     /// <summary>Last position that is durable in files.</summary>
@@ -127,7 +127,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     }
 
     /// <inheritdoc/>
-    public void Foresee(ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from) => _reader.Foresee(_state, _sequence, prefix, from);
+    public void PrefetchFor(ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from) => _reader.PrefetchFor(_state, _sequence, prefix, from);
 
     /// <summary>Makes all writes since the last publish visible to new views, as of this position.</summary>
     /// <param name="applied">Not before the last one.</param>

@@ -40,7 +40,7 @@ internal static class VerbCalls
         {
             ExitCode.OutcomeUnknown => " (outcome unknown: the write may have happened, or may happen yet)",
             ExitCode.CannotConnect => " (nothing was sent)",
-            _ when isWrite && e.Message == FailureJudge.NoSpace => " (Quorate did not carry it out; an etcd may have: read to see)",
+            _ when isWrite && e.Message == FailureClassifier.NoSpace => " (Quorate did not carry it out; an etcd may have: read to see)",
             _ when e.Status == StatusCode.Unimplemented && e.Message.StartsWith("unknown ", StringComparison.Ordinal) =>
                 " (the server is of an older version, or no Quorate; nothing was done: ask another one with --endpoints)",
             _ => "",

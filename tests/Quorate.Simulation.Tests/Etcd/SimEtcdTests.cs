@@ -80,7 +80,7 @@ public sealed class SimEtcdTests
         var other = new Thread(() => strayed = Record.Exception(() => client.StatusOf(Shard)) as SimulationException);
         other.Start();
         other.Join();
-        Assert.Equal(SimNet.Invariants, strayed?.Net);
+        Assert.Equal(SimCheck.Invariants, strayed?.Net);
         Assert.Throws<SimulationException>(() => cluster.RunUntil(_ => false, TimeSpan.FromSeconds(1)));
     }
 

@@ -16,7 +16,7 @@ public sealed partial class ReliabilityFactsTests
         var facts = new ReliabilityFacts();
         Assert.True(facts.Add("swarm", Run(1, null, ("P1", 3), ("N1", 1)), Commit));
         facts = ReliabilityFacts.Parse(facts.ToJson());
-        Assert.True(facts.Add("swarm", Run(2, new(SimNet.Histories, "wrong"), ("P1", 5)), Commit));
+        Assert.True(facts.Add("swarm", Run(2, new(SimCheck.Histories, "wrong"), ("P1", 5)), Commit));
         Assert.False(facts.Add("swarm", Run(1, null, ("P1", 3)), Commit));
         Assert.True(facts.Add("other", Run(1, null), Commit));
         facts = ReliabilityFacts.Parse(facts.ToJson());
@@ -34,13 +34,13 @@ public sealed partial class ReliabilityFactsTests
     public void A_failed_run_is_named_and_explained()
     {
         var facts = new ReliabilityFacts();
-        Assert.True(facts.Add("swarm", Run(7, new(SimNet.Histories, "a read saw a|b\nlast changes")), Commit));
+        Assert.True(facts.Add("swarm", Run(7, new(SimCheck.Histories, "a read saw a|b\nlast changes")), Commit));
         facts = ReliabilityFacts.Parse(facts.ToJson());
         Assert.Contains($"\n| swarm | 7 | {Commit} | a read saw a\\|b | not known yet |\n", ReliabilityPage.Write(facts), StringComparison.Ordinal);
         facts.AddLine("""{"scenario":"swarm","seed":7,"cause":"a false alarm"}""");
         Assert.Contains($"\n| swarm | 7 | {Commit} | a read saw a\\|b | a false alarm |\n", ReliabilityPage.Write(facts), StringComparison.Ordinal);
         Assert.Throws<JsonException>(() => facts.AddLine("""{"scenario":"swarm","seed":8,"cause":"a false alarm"}"""));
-        Assert.False(facts.Add("swarm", Run(7, new(SimNet.States, "another state")), "fedcba9"));
+        Assert.False(facts.Add("swarm", Run(7, new(SimCheck.States, "another state")), "fedcba9"));
         Assert.Equal(1, facts.Simulated.Failures);
         Assert.Contains("\n| swarm | 7 | fedcba9 | again: another state | not known yet |\n", ReliabilityPage.Write(facts), StringComparison.Ordinal);
         var older = ReliabilityFacts.Parse("""{"simulated":{"runs":9,"failures":3}}""");

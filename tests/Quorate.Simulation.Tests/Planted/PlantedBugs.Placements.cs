@@ -8,14 +8,14 @@ internal static partial class PlantedBugs
     [
         new("replica-is-created-because-a-message-asks", 0,
         [
-            new("ReplicaKeeper.Asked", "if (node.Map.Places(shard) || Find(shard) is not { } keyspace || keyspace.Voters.Any(voter => voter.Node == node.Config.Node)) { return; }",
+            new("ReplicaReconciler.Asked", "if (node.Map.Places(shard) || Find(shard) is not { } keyspace || keyspace.Voters.Any(voter => voter.Node == node.Config.Node)) { return; }",
                 "if (Find(shard) is null) { return; }"),
-            new("ReplicaKeeper.IsWanted", "!node.Map.Places(shard) || node.Map.ReplicaOn(node.Config.Node, shard) == self;", "!self.IsNone;"),
+            new("ReplicaReconciler.IsWanted", "!node.Map.Places(shard) || node.Map.ReplicaOn(node.Config.Node, shard) == self;", "!self.IsNone;"),
         ]) { Scenario = "placements" },
         new("old-replica-id-is-used-again", 0, "PlacementBook.With", "new(Fresh(store), node, part)", "new(new ReplicaId((1UL << 33) + node.Value), node, part)") { Scenario = "placements" },
         new("voter-is-removed-without-being-a-learner-first", 0, "GroupChange.Next",
             ".. demoted.Select(static id => (MembershipStep.AddLearner, id))", ".. demoted.Select(static id => (MembershipStep.Remove, id))") { Scenario = "placements" },
-        new("files-go-before-the-map-is-flushed", 0, "ReplicaKeeper.IsOnDisk",
+        new("files-go-before-the-map-is-flushed", 0, "ReplicaReconciler.IsOnDisk",
             "entry.At <= (node.FindAny(entry.Keeper)?.Engine.Flushed.Index ?? LogIndex.Zero);", "entry.At >= LogIndex.Zero;") { Scenario = "placements" },
         new("a-copy-goes-before-the-next-one-votes", 0, "GroupChange.Next",
             "int spare = now.Voters.Length + promoted.Length - (isHeld ? now.Voters.Length : Math.Min(now.Voters.Length, voters.Length));", "int spare = isHeld ? promoted.Length : now.Voters.Length - 1;") { Scenario = "planner" },

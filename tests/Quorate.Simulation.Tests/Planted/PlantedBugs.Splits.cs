@@ -19,12 +19,12 @@ internal static partial class PlantedBugs
             "(wanted.Child.Shard, wanted.Child.Slots.First);", "(wanted.Child.Shard, wanted.Child.Slots.First + (_raft.Term.Value > 1 ? 1 : 0));") { Scenario = "splits" },
         new("a-new-group-is-made-anew-where-it-has-left", 0,
         [
-            new("ReplicaKeeper.Compare", "if (node.Map.ReplicaOn(node.Config.Node, shard) is { IsNone: false } self) { Want(shard, self); }",
+            new("ReplicaReconciler.Compare", "if (node.Map.ReplicaOn(node.Config.Node, shard) is { IsNone: false } self) { Want(shard, self); }",
                 """
                 if (node.Map.ReplicaOn(node.Config.Node, shard) is { IsNone: false } self) { Want(shard, self); }
                 else if (Find(shard)?.SplitInto(shard)?.Voters.FirstOrDefault(voter => voter.Node == node.Config.Node).Replica is { IsNone: false } first) { Want(shard, first); }
                 """),
-            new("ReplicaKeeper.WorkNext", "if (Find(shard) is { } keyspace && IsWanted(shard, self))", "if (Find(shard) is { } keyspace && (IsWanted(shard, self) || SplitFor(shard, self) is not null))"),
+            new("ReplicaReconciler.WorkNext", "if (Find(shard) is { } keyspace && IsWanted(shard, self))", "if (Find(shard) is { } keyspace && (IsWanted(shard, self) || SplitFor(shard, self) is not null))"),
         ]) { Scenario = "splits" },
 
         // The new group has no records of what the old one has applied, so only what that has refused may be asked of it.

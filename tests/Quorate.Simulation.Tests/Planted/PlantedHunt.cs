@@ -69,7 +69,7 @@ internal sealed class PlantedHunt
         if (!thread.Join(Longest))
         {
             if (!bug.Hangs) { return TimedOut(bug, $"seed {seed}"); }
-            caught = (nameof(SimNet.Liveness), $"seed {seed} does not end: it goes round in circles");
+            caught = (nameof(SimCheck.Liveness), $"seed {seed} does not end: it goes round in circles");
         }
 
         if (failure is not null) { return PlantedOutcome.Missed(bug, failure.ToString()); }

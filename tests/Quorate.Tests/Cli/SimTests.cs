@@ -299,6 +299,6 @@ public sealed class SimTests
             Count = 100;
         }
 
-        public override void Check() => throw new SimulationException(SimNet.Histories, "it is always wrong");
+        public override void Check() => throw new SimulationException(SimCheck.Histories, "it is always wrong");
     }
 }

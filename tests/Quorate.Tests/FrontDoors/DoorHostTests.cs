@@ -29,7 +29,7 @@ public sealed class DoorHostTests : IDisposable
         _authority.Issue("server", hosts: ["127.0.0.1"]);
         _authority.Issue("alice");
         var door = new TestDoor([Port("redis", "cache"), Port("rediss", "cache", isTls: true)], AnswerLinesAsync);
-        await using DoorHost host = await Start(door, new TlsKeeper(_authority.Options("server") with { NamesUsers = true }, "client", _log));
+        await using DoorHost host = await Start(door, new CertificateReloader(_authority.Options("server") with { NamesUsers = true }, "client", _log));
 
         using TcpClient plain = await Connect(host.Addresses[0]);
         Assert.Equal("hello, redis cache - True\n", await Ask(plain.GetStream(), "hello\n"));
@@ -48,7 +48,7 @@ public sealed class DoorHostTests : IDisposable
     {
         _authority.Issue("server", hosts: ["127.0.0.1"]);
         await using DoorHost host = await Start(
-            new TestDoor([Port("rediss", isTls: true)], AnswerLinesAsync), new TlsKeeper(_authority.Options("server"), "client", _log));
+            new TestDoor([Port("rediss", isTls: true)], AnswerLinesAsync), new CertificateReloader(_authority.Options("server"), "client", _log));
         using TcpClient client = await Connect(host.Addresses[0]);
         Assert.Equal("", await Ask(client.GetStream(), "PING\n"));
         Assert.Contains(_log.All, static line => line.Contains("which this port speaks (rediss://)", StringComparison.Ordinal));
@@ -115,7 +115,7 @@ public sealed class DoorHostTests : IDisposable
         Assert.All(["maxConnections", "firstBytesTimeout", "drainTimeout"], key => Assert.Contains($"doors.{key} is ", error.Message, StringComparison.Ordinal));
     }
 
-    private Task<DoorHost> Start(TestDoor door, TlsKeeper? tls = null, DoorHostOptions? options = null) =>
+    private Task<DoorHost> Start(TestDoor door, CertificateReloader? tls = null, DoorHostOptions? options = null) =>
         DoorHost.StartAsync((options ?? new DoorHostOptions()) with { Tls = tls }, _ => [door], _log);
 
     private static DoorPort Port(string scheme, string? keyspace = null, bool isTls = false) =>

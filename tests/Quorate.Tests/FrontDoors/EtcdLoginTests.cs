@@ -33,7 +33,7 @@ public class EtcdLoginTests
         using RpcClient client = Client(door, new UserLogin("root", "wrong"));
         RpcFailure refused = await Assert.ThrowsAsync<RpcFailure>(() => client.CallAsync(Rpcs.Put, Put("k"), Patience));
         Assert.Equal("etcdserver: authentication failed, invalid user ID or password", refused.Message);
-        Assert.Equal(FailureKind.Final, FailureJudge.Of(refused.Status, refused.Message, refused.WasSent));
+        Assert.Equal(FailureKind.Final, FailureClassifier.Of(refused.Status, refused.Message, refused.WasSent));
     }
 
     // Goal: a login without an answer leaves no write in doubt: the write was not sent.

@@ -20,9 +20,9 @@ public sealed class EtcdWordsTests
             static error => Assert.Equal(FailureKind.BadToken, KindOf(error)));
         Assert.Equal(FailureKind.Final, KindOf(EtcdErrors.Corrupt));
         Assert.Equal(FailureKind.FinalButUnknown, KindOf(EtcdErrors.NoSpace));
-        Assert.Equal(FailureJudge.AuthNotEnabled, EtcdErrors.AuthNotEnabled.Message);
+        Assert.Equal(FailureClassifier.AuthNotEnabled, EtcdErrors.AuthNotEnabled.Message);
         Assert.Equal((RpcClient.KeyspaceHeader, Freshness.Header, Freshness.AnswerHeader), (KeyspaceChoice.Header, ReadWish.Header, ReadWish.AnswerHeader));
     }
 
-    private static FailureKind KindOf(EtcdError error) => FailureJudge.Of((StatusCode)error.Status, error.Message, wasSent: true);
+    private static FailureKind KindOf(EtcdError error) => FailureClassifier.Of((StatusCode)error.Status, error.Message, wasSent: true);
 }

@@ -116,7 +116,7 @@ public sealed class RequestMemoryTests
     [Fact]
     public async Task Long_walks_take_turns()
     {
-        var turns = new WalkTurns();
+        var turns = new ScanScheduler();
         using IReadView view = (await new FakeNode().ReadAsync(FakeNode.Shard, ReadLevel.Local)).View!;
         int places = Math.Max(1, Environment.ProcessorCount / 2);
         int running = 0;

@@ -163,9 +163,9 @@ public sealed class DoorThreadTests
         if (failure is not null) { throw new InvalidOperationException("a thread failed", failure); }
     }
 
-    private sealed class Caller(Action<IReadView> foresee) : IBriefCaller
+    private sealed class Caller(Action<IReadView> foresee) : IInlineCaller
     {
-        public void Foresee(IReadView view) => foresee(view);
+        public void PrefetchFor(IReadView view) => foresee(view);
     }
 
     // Shows nothing.

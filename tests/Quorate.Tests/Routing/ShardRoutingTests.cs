@@ -28,7 +28,7 @@ public sealed class ShardRoutingTests
         Assert.Equal("$1 1", await Ask(asking, "GET a", changesNothing: true));
 
         var dump = new MemoryStream();
-        var question = new ShardQuestion(EtcdServer.DoorName, FakeNode.Shard, GroupDump.Ask(default), ChangesNothing: true)
+        var question = new ShardRequest(EtcdServer.DoorName, FakeNode.Shard, GroupDump.Ask(default), ChangesNothing: true)
         {
             Take = piece =>
             {

@@ -24,7 +24,7 @@ public sealed class TravellingCommandTests
     [InlineData(true, "", "Unknown")]
     public async Task What_may_have_happened_is_never_refused(bool wasSent, string answers, string told)
     {
-        var command = new TravellingCommand(new FakeNode(), new LeftCommand(FakeNode.Shard, new CommandIdentity(7, 1, new LogIndex(3)), wasSent, default));
+        var command = new TravellingCommand(new FakeNode(), new OrphanedProposal(FakeNode.Shard, new CommandIdentity(7, 1, new LogIndex(3)), wasSent, default));
         var end = SentCallEnd.Declined;
         foreach (string answer in answers.Split(' ', StringSplitOptions.RemoveEmptyEntries))
         {

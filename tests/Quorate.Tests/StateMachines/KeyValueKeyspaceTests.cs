@@ -177,7 +177,7 @@ public class KeyValueKeyspaceTests
     [Fact]
     public void Changes_are_told_once_all_members_know_of_it()
     {
-        _kv.Level = FeatureLevel.ToldChanges - 1;
+        _kv.Level = FeatureLevel.ChangeTopics - 1;
         Assert.Equal("KeyspaceKind@1", _kv.Do(new KvCommand.KeyspaceTell("default", IsTold: true)));
         Assert.Same(KeyspaceList.Empty, KeyspaceBook.ReadAll(_kv.Writer));
     }

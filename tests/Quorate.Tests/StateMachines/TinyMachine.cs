@@ -29,7 +29,7 @@ internal sealed class TinyMachine : IStateMachine
 
     public void ApplyTimer(LogIndex index, long due, IStoreWriter store) => _common.EndDue(due, store);
 
-    public void Doubt(IStoreWriter store) => _common.Doubt(store);
+    public void MarkDiverged(IStoreWriter store) => _common.MarkDiverged(store);
 
     public void Finish(IStoreWriter store)
     {

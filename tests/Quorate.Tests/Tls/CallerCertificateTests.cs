@@ -56,7 +56,7 @@ public sealed class CallerCertificateTests : IDisposable
     private PeerEnd End(ulong node)
     {
         ServerSettings settings = Member("caller");
-        TlsKeeper? keeper = ServerTls.Keep(ServerTls.ForPeers(settings), "peer", new RecordingLog());
+        CertificateReloader? keeper = ServerTls.Keep(ServerTls.ForPeers(settings), "peer", new RecordingLog());
         return new PeerEnd(node, o => o with { Streams = ServerHost.PeerOptions(settings, keeper).Streams });
     }
 

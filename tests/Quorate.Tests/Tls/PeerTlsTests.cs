@@ -54,7 +54,7 @@ public sealed class PeerTlsTests : IDisposable
         });
         using PeerEnd one = End(1, _ours.Options("a"));
         Acquaint(one, two);
-        var keeper = new TlsKeeper(_ours.Options(certificate), "peer", new RecordingLog());
+        var keeper = new CertificateReloader(_ours.Options(certificate), "peer", new RecordingLog());
         ReadOnlyMemory<byte> answer = PeerInquiry.Ask(
             PeerTls.Streams(keeper, listens: true), new PeerAddress(two.Node, "localhost", two.Port, IsTls: true),
             "?"u8.ToArray(), TimeSpan.FromSeconds(30));
@@ -239,7 +239,7 @@ public sealed class PeerTlsTests : IDisposable
         var log = new RecordingLog();
         return new PeerEnd(node, o =>
         {
-            PeerOptions options = tls is null ? o : o with { Streams = PeerTls.Streams(new TlsKeeper(tls, "peer", log), listens: true) };
+            PeerOptions options = tls is null ? o : o with { Streams = PeerTls.Streams(new CertificateReloader(tls, "peer", log), listens: true) };
             return change?.Invoke(options) ?? options;
         });
     }

@@ -209,7 +209,7 @@ public sealed class TlsDoorTests : IAsyncDisposable
     [InlineData(false, "-")]
     public async Task The_common_name_is_the_user(bool namesUsers, string expected)
     {
-        var keeper = new TlsKeeper(_ours.Options("server") with { NamesUsers = namesUsers }, "client", NoLog.Instance);
+        var keeper = new CertificateReloader(_ours.Options("server") with { NamesUsers = namesUsers }, "client", NoLog.Instance);
         DoorPort any = new("https", new IPEndPoint(IPAddress.Loopback, 0)) { IsTls = true };
         await using DoorHost host = await DoorHost.StartAsync(
             new DoorHostOptions { Tls = keeper },
@@ -242,7 +242,7 @@ public sealed class TlsDoorTests : IAsyncDisposable
                 Members = _ => new EtcdMember("one", ["http://peer:1"], ["http://client:2"]),
             },
             _log,
-            new DoorHostOptions { Tls = new TlsKeeper(change?.Invoke(tls) ?? tls, "client", _log), DrainTimeout = TimeSpan.FromSeconds(5) });
+            new DoorHostOptions { Tls = new CertificateReloader(change?.Invoke(tls) ?? tls, "client", _log), DrainTimeout = TimeSpan.FromSeconds(5) });
         Assert.Equal(2, _server.Addresses.Length);
         return (_server.Addresses[0], _server.Addresses[1]);
     }

@@ -39,7 +39,7 @@ internal sealed class AdministratorCheck(INodeClient node, EtcdAuthOptions optio
                     "logins to keyspaces on other members", FeatureLevel.AdministratorChecks, node.MemberLevels);
             }
 
-            var question = new ShardQuestion(
+            var question = new ShardRequest(
                 EtcdServer.DoorName, keyspace.Shard, bytes.WrittenMemory, ChangesNothing: true);
             answer = await others.AskAsync(question, call.Stop).ConfigureAwait(false);
         }

@@ -36,7 +36,7 @@ internal enum DirectForm : byte
 /// for it; a request that could not be begun here has had no effect.
 /// </remarks>
 [SuppressMessage("Reliability", "CA2012", Justification = "What is kept of a ValueTask is its awaiter, which GoOn consumes, once.")]
-internal sealed class DirectCall : CallSubject, IBriefCaller
+internal sealed class DirectCall : CallSubject, IInlineCaller
 {
     /// <summary>Requests beyond this go the general way: buffers are kept, and beside so many bytes a message is cheap.</summary>
     public const int MostBytes = 4096;
@@ -80,7 +80,7 @@ internal sealed class DirectCall : CallSubject, IBriefCaller
     }
 
     /// <inheritdoc/>
-    public void Foresee(IReadView view)
+    public void PrefetchFor(IReadView view)
     {
         try
         {

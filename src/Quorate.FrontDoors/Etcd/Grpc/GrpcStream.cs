@@ -92,7 +92,7 @@ internal sealed class GrpcStream : IEtcdStream
     public bool HasLeft { get; private set; }
 
     /// <inheritdoc/>
-    public void Leave(CarriedStream carried) => (_stream.Carried, HasLeft) = (carried, true);
+    public void Leave(ResumableStream carried) => (_stream.Carried, HasLeft) = (carried, true);
 
     /// <inheritdoc/>
     public async ValueTask YieldAsync() => await Task.Yield();

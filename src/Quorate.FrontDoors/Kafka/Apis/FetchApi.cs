@@ -45,7 +45,7 @@ internal static class FetchApi
         })));
 
         int begin = call.Answer.Bytes.Length;
-        TimeProvider clock = call.Session.Keyspace.Background;
+        TimeProvider clock = call.Session.Keyspace.Scheduler;
         long began = clock.GetTimestamp();
         var level = ReadLevel.Local;
         while (true)

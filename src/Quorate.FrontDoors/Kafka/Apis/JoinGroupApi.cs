@@ -47,7 +47,7 @@ internal static class JoinGroupApi
     // Nobody will ever say this id: the client is gone and has not heard it. The others need not wait until it was silent for long enough.
     private static async ValueTask LeaveAsync(KafkaCall call, string group, string member)
     {
-        using var limit = new CancellationTokenSource(Farewell, call.Session.Keyspace.Background);
+        using var limit = new CancellationTokenSource(Farewell, call.Session.Keyspace.Scheduler);
         var command = new ByteWriter();
         LeaveGroup.Write(command, group, [(member, null)]);
         await call.Session.Keyspace.ProposeAsync(command.WrittenMemory, limit.Token).ConfigureAwait(false);

@@ -41,7 +41,7 @@ internal sealed class RecordErrors(KafkaCall call)
     public async ValueTask FindAsync(ProposalBuffers buffers, List<int> places)
     {
         // The reply may have come on a thread of the node, which must not decompress.
-        if (call.Session.Keyspace.Background.HasThreads) { await default(PoolThread); }
+        if (call.Session.Keyspace.Scheduler.HasThreads) { await default(PoolThread); }
         var command = new ByteReader(buffers.Command.Written[1..]);
         var reply = new ByteReader(buffers.Reply.Written);
         foreach (int place in places)
@@ -92,7 +92,7 @@ internal sealed class RecordErrors(KafkaCall call)
             records = _decompressed.Written;
         }
 
-        long now = keyspace.Background.GetUtcNow().ToUnixTimeMilliseconds();
+        long now = keyspace.Scheduler.GetUtcNow().ToUnixTimeMilliseconds();
         var offenders = new List<(int, string)>();
         var scanner = new RecordScanner(records, header.FirstTime);
         for (int i = 0; _named < MaxRecords && scanner.Next(); i++)

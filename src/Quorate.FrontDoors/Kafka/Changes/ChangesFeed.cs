@@ -9,12 +9,12 @@ using Quorate.StateMachines.Streams.Partitions;
 namespace Quorate.FrontDoors.Kafka.Changes;
 
 /// <summary>A keyspace whose changes are told, as its consumers on this node share it.</summary>
-internal sealed class ChangesFeed(INodeClient node, ShardId shard, int machine, Background? background = null) : IDisposable
+internal sealed class ChangesFeed(INodeClient node, ShardId shard, int machine, DoorScheduler? scheduler = null) : IDisposable
 {
     private readonly ConcurrentDictionary<KafkaSession, StateReading> _readings = [];
 
     /// <summary>Who waits for changes.</summary>
-    public Arrivals Arrivals { get; } = new(node, background ?? Background.Pool, machine == Catalog.Redis.Id ? static (view, _) => RedisChanges.NextIn(view) : static (view, _) => KeyChanges.NextIn(view));
+    public Arrivals Arrivals { get; } = new(node, scheduler ?? DoorScheduler.Pool, machine == Catalog.Redis.Id ? static (view, _) => RedisChanges.NextIn(view) : static (view, _) => KeyChanges.NextIn(view));
 
     /// <summary>Its shard.</summary>
     public ShardId Shard => shard;

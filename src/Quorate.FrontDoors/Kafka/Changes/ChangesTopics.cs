@@ -9,7 +9,7 @@ using Quorate.StateMachines.Streams.Topics;
 namespace Quorate.FrontDoors.Kafka.Changes;
 
 /// <summary>Topics that are the changes of other keyspaces: those of which an operator has said that they are told.</summary>
-internal sealed class ChangesTopics(INodeClient node, Background? background = null) : IDisposable
+internal sealed class ChangesTopics(INodeClient node, DoorScheduler? scheduler = null) : IDisposable
 {
     private readonly ConcurrentDictionary<ShardId, ChangesFeed> _feeds = []; // A shard is never another keyspace's.
 
@@ -32,5 +32,5 @@ internal sealed class ChangesTopics(INodeClient node, Background? background = n
         foreach (ChangesFeed feed in _feeds.Values) { feed.Dispose(); }
     }
 
-    private ChangesFeed Feed(ShardId shard, int machine) => _feeds.GetOrAdd(shard, static (key, of) => new ChangesFeed(of.node, key, of.machine, of.background), (node, machine, background));
+    private ChangesFeed Feed(ShardId shard, int machine) => _feeds.GetOrAdd(shard, static (key, of) => new ChangesFeed(of.node, key, of.machine, of.scheduler), (node, machine, scheduler));
 }

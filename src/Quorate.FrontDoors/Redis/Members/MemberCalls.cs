@@ -65,9 +65,9 @@ internal sealed class MemberCalls(RedisKeyspace keyspace, INodeClient node)
     public async Task<ReadOnlyMemory<byte>?> AskAsync(NodeId member, ReadOnlyMemory<byte> question)
     {
         if (node.ShardCalls is not { } calls || !keyspace.TryFind(out ShardId shard, out _)) { return null; }
-        using var timeout = new CancellationTokenSource(Timeout, keyspace.Background);
-        long begun = keyspace.Background.GetTimestamp();
-        var call = new ShardQuestion(RedisServer.DoorName, shard, question, ChangesNothing: false);
+        using var timeout = new CancellationTokenSource(Timeout, keyspace.Scheduler);
+        long begun = keyspace.Scheduler.GetTimestamp();
+        var call = new ShardRequest(RedisServer.DoorName, shard, question, ChangesNothing: false);
         ProposeResult result = await calls.AskMemberAsync(member, call, timeout.Token).ConfigureAwait(false);
         if (result.Outcome == RequestOutcome.Done)
         {
@@ -75,7 +75,7 @@ internal sealed class MemberCalls(RedisKeyspace keyspace, INodeClient node)
             return result.Reply;
         }
 
-        if (keyspace.Background.GetElapsedTime(begun) > SilentTimeout) { _silent[member] = true; }
+        if (keyspace.Scheduler.GetElapsedTime(begun) > SilentTimeout) { _silent[member] = true; }
         return null;
     }
 
@@ -103,7 +103,7 @@ internal sealed class MemberCalls(RedisKeyspace keyspace, INodeClient node)
     private async Task<ReadOnlyMemory<byte>?> AskBrieflyAsync(NodeId member, ReadOnlyMemory<byte> question)
     {
         Task<ReadOnlyMemory<byte>?> call = AskAsync(member, question);
-        Task wait = call.WaitAsync(_silent.ContainsKey(member) ? SilentTimeout : Timeout, keyspace.Background);
+        Task wait = call.WaitAsync(_silent.ContainsKey(member) ? SilentTimeout : Timeout, keyspace.Scheduler);
         await wait.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (call.IsCompleted) { return await call.ConfigureAwait(false); }
         _silent[member] = true;

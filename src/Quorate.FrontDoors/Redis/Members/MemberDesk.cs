@@ -53,7 +53,7 @@ internal static class MemberDesk
             return new(RequestOutcome.NoShard, default);
         }
 
-        if (keyspace.Background.HasThreads) { await default(Sockets.PoolThread); }
+        if (keyspace.Scheduler.HasThreads) { await default(Sockets.PoolThread); }
         ReadOnlyMemory<byte> reply = kind == MemberQuestion.FindClient
             ? new[] { keyspace.Sessions.ContainsKey(request.ClientId) ? (byte)1 : (byte)0 }
             : await MemberParts.RunAsync(keyspace, request.Words, request.Member, request.ClientId)

@@ -29,7 +29,7 @@ internal sealed class MemberOutbox(RedisKeyspace keyspace, NodeId member, Action
             _isSending = true;
         }
 
-        keyspace.Background.Begin(() => _ = SendAsync());
+        keyspace.Scheduler.Begin(() => _ = SendAsync());
     }
 
     private async Task SendAsync()

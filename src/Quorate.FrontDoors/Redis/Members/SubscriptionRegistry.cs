@@ -52,7 +52,7 @@ internal sealed class SubscriptionRegistry(RedisKeyspace keyspace)
 
         ReadResult read = await keyspace.Node.ReadAsync(shard, ReadLevel.Linearizable).ConfigureAwait(false);
         if (read.View is not { } view) { return read.Outcome; }
-        if (keyspace.Background.HasThreads) { await default(Sockets.PoolThread); }
+        if (keyspace.Scheduler.HasThreads) { await default(Sockets.PoolThread); }
         try
         {
             using (view) { see(new SubscriberTable(view)); }

@@ -6,7 +6,7 @@ namespace Quorate.FrontDoors.Routing;
 /// <summary>An election that is observed: whoever is asked anew begins with the leader of that moment, whom the client may know.</summary>
 /// <param name="request">What was asked for; null: nothing yet.</param>
 /// <param name="told">What the client was told last.</param>
-internal sealed class CarriedObservation(IMessage? request = null, KeyValue? told = null) : CarriedStream
+internal sealed class CarriedObservation(IMessage? request = null, KeyValue? told = null) : ResumableStream
 {
     private volatile IMessage? _request = request;
     private KeyValue? _told = told;

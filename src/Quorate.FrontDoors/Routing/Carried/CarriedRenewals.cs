@@ -4,7 +4,7 @@ namespace Quorate.FrontDoors.Routing;
 
 /// <summary>Renewals of leases: each stands alone, and twice does no harm. They are answered in their order.</summary>
 /// <param name="unanswered">Those that another member has left open.</param>
-internal sealed class CarriedRenewals(params ReadOnlySpan<IMessage> unanswered) : CarriedStream
+internal sealed class CarriedRenewals(params ReadOnlySpan<IMessage> unanswered) : ResumableStream
 {
     private readonly Lock _gate = new();
     private readonly Queue<IMessage> _open = new(unanswered.ToArray());

@@ -8,7 +8,7 @@ namespace Quorate.FrontDoors.Routing;
 /// Watches, each with its id and the revision after the last one that its client was told of. That follows from the headers: a response of events tells all up to its header's revision,
 /// as a notice of progress does.
 /// </summary>
-internal sealed class CarriedWatches : CarriedStream
+internal sealed class CarriedWatches : ResumableStream
 {
     private readonly Lock _gate = new();
     private readonly SortedDictionary<long, WatchCreateRequest> _live = []; // As another member would be asked for them. The least first: 0 is the id that a member gives by itself.

@@ -121,7 +121,7 @@ public sealed record KafkaOffsetWorkload() : KafkaWorkload("register")
                 {
                     answer?.Int32();
                     StreamError error = answer is null ? StreamError.CoordinatorNotAvailable : SimTransactionalId.ReadFirst(answer);
-                    _cluster.Demand(error is StreamError.None or StreamError.CoordinatorNotAvailable, SimNet.Answers, $"an offset of {_group} is answered {error}");
+                    _cluster.Demand(error is StreamError.None or StreamError.CoordinatorNotAvailable, SimCheck.Answers, $"an offset of {_group} is answered {error}");
                     End(asked, error == StreamError.None ? HistoryEventType.Ok : HistoryEventType.Info);
                     Rest();
                 });

@@ -88,7 +88,7 @@ public sealed record KafkaOrderWorkload : KafkaWorkload
                     sending.Fail();
                     break;
                 default:
-                    cluster.Demand(false, SimNet.Answers, $"a batch without a producer id is answered {error}");
+                    cluster.Demand(false, SimCheck.Answers, $"a batch without a producer id is answered {error}");
                     break;
             }
         }

@@ -107,7 +107,7 @@ public abstract partial record KafkaWorkload : SimWorkload
     public override void Check()
     {
         Verdict verdict = Models.Find(History.Model!)!.Check(History, new());
-        if (!verdict.IsLegal) { throw new SimulationException(SimNet.Histories, $"{Name}: {verdict.Explanation}"); }
+        if (!verdict.IsLegal) { throw new SimulationException(SimCheck.Histories, $"{Name}: {verdict.Explanation}"); }
     }
 
     /// <summary>Starts a client.</summary>

@@ -31,7 +31,7 @@ public sealed record RedisPipelineWorkload() : RedisWorkload("log")
                 {
                     int[] there = [.. values.Where(sent.Contains)]; // Some may have been refused, which nobody heard.
                     cluster.Demand(
-                        there.SequenceEqual(sent.Where(there.Contains)), SimNet.Histories,
+                        there.SequenceEqual(sent.Where(there.Contains)), SimCheck.Histories,
                         $"a pipeline of appends ({string.Join(", ", sent)}) has left {string.Join(", ", there)}: each comes after those before it");
                 }
 
@@ -81,7 +81,7 @@ public sealed record RedisPipelineWorkload() : RedisWorkload("log")
             if (answers[i].Fate != Fate.Done) { continue; }
             long length = answers[i].Reply is object?[] all ? all.Length : (long)answers[i].Reply!;
             bool isBehind = commands[i][0] == "RPUSH" ? length > longest : length >= longest;
-            session.Cluster.Demand(isBehind, SimNet.Histories, $"command {i + 1} of a pipeline, {commands[i][0]} {list}, sees {length} values, one before it {longest}");
+            session.Cluster.Demand(isBehind, SimCheck.Histories, $"command {i + 1} of a pipeline, {commands[i][0]} {list}, sees {length} values, one before it {longest}");
             longest = length;
         }
     }

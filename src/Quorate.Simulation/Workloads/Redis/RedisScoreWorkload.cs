@@ -69,8 +69,8 @@ public sealed record RedisScoreWorkload() : RedisWorkload("set")
     {
         (int Score, string Member)[] seen = [.. ((object?[])reply!).Chunk(2).Select(static pair => (Number(pair[1]), (string)pair[0]!))];
         bool isOrdered = seen.SequenceEqual(seen.OrderBy(static one => one.Score).ThenBy(static one => one.Member, StringComparer.Ordinal));
-        cluster.Demand(isOrdered, SimNet.Histories, $"a sorted set is out of order: {string.Join(", ", seen)}");
-        cluster.Demand(seen.All(static one => one.Score == ScoreOf(Number(one.Member))), SimNet.Histories, $"a member has another's score: {string.Join(", ", seen)}");
+        cluster.Demand(isOrdered, SimCheck.Histories, $"a sorted set is out of order: {string.Join(", ", seen)}");
+        cluster.Demand(seen.All(static one => one.Score == ScoreOf(Number(one.Member))), SimCheck.Histories, $"a member has another's score: {string.Join(", ", seen)}");
         return new([.. seen.Select(static one => JsonValue.Create(Number(one.Member)))]);
     }
 }

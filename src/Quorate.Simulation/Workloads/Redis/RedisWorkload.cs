@@ -56,7 +56,7 @@ public abstract record RedisWorkload : SimWorkload
     public override void Check()
     {
         Verdict verdict = Models.Find(History.Model!)!.Check(History, new());
-        if (!verdict.IsLegal) { throw new SimulationException(SimNet.Histories, $"{Name}: {verdict.Explanation}"); }
+        if (!verdict.IsLegal) { throw new SimulationException(SimCheck.Histories, $"{Name}: {verdict.Explanation}"); }
     }
 
     /// <inheritdoc/>
@@ -199,7 +199,7 @@ public abstract record RedisWorkload : SimWorkload
             if (replies is null) { return new(Fate.Refused, null); }
             if (index >= replies.Count) { return new(Fate.Unknown, null); }
             if (replies[index] is not SimRedisError error) { return new(Fate.Done, replies[index]); }
-            Cluster.Demand(error.IsRefusal, SimNet.Answers, $"{string.Join(' ', command)} is answered {error.Text}");
+            Cluster.Demand(error.IsRefusal, SimCheck.Answers, $"{string.Join(' ', command)} is answered {error.Text}");
             return new(Fate.Refused, null);
         }
 

@@ -23,7 +23,7 @@ internal static partial class Refusals
     }
 
     private static bool MayHaveHappened(StatusCode status, string words, bool wasSent) =>
-        FailureJudge.Of(status, words, wasSent) == FailureKind.Unknown;
+        FailureClassifier.Of(status, words, wasSent) == FailureKind.Unknown;
 
     [GeneratedRegex("^Error: (?<words>.*)$", RegexOptions.Multiline | RegexOptions.RightToLeft)]
     private static partial Regex LastError();

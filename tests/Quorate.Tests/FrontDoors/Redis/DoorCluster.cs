@@ -69,10 +69,10 @@ internal sealed class DoorCluster
 
         private SpreadNode All => _cluster.Shards;
 
-        public async ValueTask<ProposeResult?> AskAsync(ShardQuestion question, CancellationToken cancellationToken) =>
+        public async ValueTask<ProposeResult?> AskAsync(ShardRequest question, CancellationToken cancellationToken) =>
             await AskMemberAsync(HoldersOf(question.Shard)[0], question, cancellationToken);
 
-        public ValueTask<ProposeResult> AskMemberAsync(NodeId member, ShardQuestion question, CancellationToken stop)
+        public ValueTask<ProposeResult> AskMemberAsync(NodeId member, ShardRequest question, CancellationToken stop)
         {
             _cluster.Calls++;
             Member other = _cluster.Members.Single(one => one.Node == member);

@@ -19,7 +19,7 @@ internal sealed class PartNode(SpreadNode all, RedisKeyspace other) : INodeClien
     public bool HasOthersDo { get; init; }
 
     /// <summary>Groups that others were asked about.</summary>
-    public List<ShardQuestion> Asked { get; } = [];
+    public List<ShardRequest> Asked { get; } = [];
 
     public IShardCalls? ShardCalls
     {
@@ -38,7 +38,7 @@ internal sealed class PartNode(SpreadNode all, RedisKeyspace other) : INodeClien
 
     public KeyspaceList Keyspaces => all.Keyspaces;
 
-    public async ValueTask<ProposeResult?> AskAsync(ShardQuestion question, CancellationToken cancellationToken = default)
+    public async ValueTask<ProposeResult?> AskAsync(ShardRequest question, CancellationToken cancellationToken = default)
     {
         lock (Asked) { Asked.Add(question); }
         return await other.AnswerAsync(question.Shard, question.Body, cancellationToken);

@@ -16,12 +16,12 @@ internal sealed class StreamsHarness
 
     public StreamsHarness()
     {
-        Machine = new StreamsMachine();
+        Machine = new KafkaMachine();
         Store = new CheckedStore(Machine);
         Machine.Open(Store);
     }
 
-    public StreamsMachine Machine { get; private set; }
+    public KafkaMachine Machine { get; private set; }
 
     public CheckedStore Store { get; }
 
@@ -57,7 +57,7 @@ internal sealed class StreamsHarness
     /// <summary>What a replica does that starts anew with this store.</summary>
     public void Restart()
     {
-        Machine = new StreamsMachine();
+        Machine = new KafkaMachine();
         Machine.Open(Store);
     }
 

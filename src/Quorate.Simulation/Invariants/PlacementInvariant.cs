@@ -7,7 +7,7 @@ namespace Quorate.Simulation;
 /// Holds replicas to what lets a node forget them: an id has one life, on one node, and nobody with a vote is removed from the group of a keyspace. Nor has such a group ever fewer
 /// voters than were wanted of it at some time, but for those whose node has left the cluster.
 /// </summary>
-internal sealed class PlacementWatch
+internal sealed class PlacementInvariant
 {
     private readonly SimCluster _cluster;
     private readonly Dictionary<(ShardId, string Replica), int> _created = [];
@@ -19,7 +19,7 @@ internal sealed class PlacementWatch
     private NodeId[] _members = []; // Of the cluster.
     private LogIndex _placedAt;
 
-    public PlacementWatch(SimCluster cluster, IEnumerable<ShardDescriptor> born)
+    public PlacementInvariant(SimCluster cluster, IEnumerable<ShardDescriptor> born)
     {
         _cluster = cluster;
         foreach (ShardDescriptor shard in born)
@@ -63,7 +63,7 @@ internal sealed class PlacementWatch
     {
         string replica = Field(change, "replica");
         int known = _created.GetValueOrDefault((change.Shard, replica), -1);
-        _cluster.Demand(known < 0, SimNet.Protocol, $"{change.Shard}: node {node + 1} creates replica {replica}, which node {known + 1} had before");
+        _cluster.Demand(known < 0, SimCheck.Protocol, $"{change.Shard}: node {node + 1} creates replica {replica}, which node {known + 1} had before");
         _created.Add((change.Shard, replica), node);
     }
 
@@ -75,9 +75,9 @@ internal sealed class PlacementWatch
         if (_groups.TryGetValue((node, change.Shard), out (int Life, string[] Voters) before) && before.Life == life)
         {
             string[] gone = [.. before.Voters.Except(voters)];
-            _cluster.Demand(gone.All(others.Contains), SimNet.Protocol, $"{change.Shard}: {string.Join(' ', gone.Except(others))} had a vote and is removed: {change.Detail}");
+            _cluster.Demand(gone.All(others.Contains), SimCheck.Protocol, $"{change.Shard}: {string.Join(' ', gone.Except(others))} had a vote and is removed: {change.Detail}");
             bool isWeaker = voters.Length < before.Voters.Length && voters.Length < _fewest.GetValueOrDefault(change.Shard) && !gone.Any(replica => _left.Contains(PlaceOf(change.Shard, replica)) || _inTheWay.Contains((change.Shard, replica)));
-            _cluster.Demand(!isWeaker, SimNet.Protocol, $"{change.Shard}: {before.Voters.Length} voters become {voters.Length}, and never were so few wanted: {change.Detail}");
+            _cluster.Demand(!isWeaker, SimCheck.Protocol, $"{change.Shard}: {before.Voters.Length} voters become {voters.Length}, and never were so few wanted: {change.Detail}");
         }
 
         _groups[(node, change.Shard)] = (life, voters);

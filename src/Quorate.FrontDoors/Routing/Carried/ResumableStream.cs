@@ -8,9 +8,9 @@ namespace Quorate.FrontDoors.Routing;
 /// cannot serve the stream any more, the next one is asked for the rest, and the client hears nothing of it.
 /// </summary>
 /// <remarks>Requests and responses come on two threads.</remarks>
-internal abstract class CarriedStream
+internal abstract class ResumableStream
 {
-    private static readonly FrozenDictionary<string, Func<CarriedStream>> ByPath = new Dictionary<string, Func<CarriedStream>>
+    private static readonly FrozenDictionary<string, Func<ResumableStream>> ByPath = new Dictionary<string, Func<ResumableStream>>
     {
         ["/etcdserverpb.Watch/Watch"] = static () => new CarriedWatches(),
         ["/etcdserverpb.Lease/LeaseKeepAlive"] = static () => new CarriedRenewals(),
@@ -18,7 +18,7 @@ internal abstract class CarriedStream
     }.ToFrozenDictionary();
 
     /// <summary>That of a new stream; null: its responses are of one state, so it ends with the member that has it.</summary>
-    public static CarriedStream? Of(string path) => ByPath.GetValueOrDefault(path)?.Invoke();
+    public static ResumableStream? Of(string path) => ByPath.GetValueOrDefault(path)?.Invoke();
 
     /// <summary>False while the client has a part of something, which nobody else can complete.</summary>
     public virtual bool CanGoOn => true;

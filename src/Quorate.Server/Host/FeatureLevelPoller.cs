@@ -13,7 +13,7 @@ namespace Quorate.Host;
 /// level. A member of the first release answers with nothing, and is asked again.
 /// </summary>
 /// <remarks>Question: u8 (0x4C) | u8 (1). Answer: the same | level varint.</remarks>
-internal sealed class LevelKeeper(PeerStreamFactory streams, INodeLog log) : IAsyncDisposable
+internal sealed class FeatureLevelPoller(PeerStreamFactory streams, INodeLog log) : IAsyncDisposable
 {
     private const byte Kind = 0x4C;
     private const byte Format = 1;

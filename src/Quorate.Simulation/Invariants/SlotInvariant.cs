@@ -9,7 +9,7 @@ namespace Quorate.Simulation;
 /// Holds groups of Redis keyspaces to having one owner for each slot: whoever has given it away changes no key there, by no later entry of its log, on no node. Nor does it forget those keys
 /// while one of the new group's first voters, which still has its vote, has had no replica.
 /// </summary>
-internal sealed class SlotWatch(SimCluster cluster)
+internal sealed class SlotInvariant(SimCluster cluster)
 {
     private readonly Dictionary<ShardId, List<(int Slot, ulong Entry)>> _given = [];
     private readonly Dictionary<ShardId, List<ReplicaPlace>> _lacking = []; // Of groups that splits have made: first voters of which nothing was heard yet.
@@ -52,7 +52,7 @@ internal sealed class SlotWatch(SimCluster cluster)
     {
         var child = new ShardId(ulong.Parse(Field(change, "child"), CultureInfo.InvariantCulture));
         List<ReplicaPlace> lacking = _lacking.GetValueOrDefault(child, []);
-        cluster.Demand(lacking.Count == 0, SimNet.Protocol, $"{change.Shard} forgets what it gave to {child}, whose voters on {string.Join(", ", lacking.Select(static voter => voter.Node))} do not have it");
+        cluster.Demand(lacking.Count == 0, SimCheck.Protocol, $"{change.Shard} forgets what it gave to {child}, whose voters on {string.Join(", ", lacking.Select(static voter => voter.Node))} do not have it");
     }
 
     private static string Field(NodeEvent change, string name) =>
@@ -65,11 +65,11 @@ internal sealed class SlotWatch(SimCluster cluster)
         string what = System.Text.Encoding.ASCII.GetString(name);
         foreach ((int first, ulong entry) in given)
         {
-            cluster.Demand(slot < first || _applying.Value <= entry, SimNet.Protocol, $"{shard} gave slot {slot} away at entry {entry}, and changes a key there at entry {_applying}: {what}");
+            cluster.Demand(slot < first || _applying.Value <= entry, SimCheck.Protocol, $"{shard} gave slot {slot} away at entry {entry}, and changes a key there at entry {_applying}: {what}");
         }
     }
 
-    private sealed class Listener(SlotWatch watch, ShardId shard, IChangeListener door) : IChangeListener
+    private sealed class Listener(SlotInvariant watch, ShardId shard, IChangeListener door) : IChangeListener
     {
         public bool IsListening => true;
 

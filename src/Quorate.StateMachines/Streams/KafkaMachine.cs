@@ -8,13 +8,13 @@ namespace Quorate.StateMachines.Streams;
 /// Event streams: topics whose partitions are sequences of batches, as Kafka's clients know them. A partition is rows, many of them in a group: what changes together is one
 /// entry of the log. Commands are lines of <see cref="StreamWorks"/>; what only reads is <see cref="StreamQueries"/>.
 /// </summary>
-public sealed class StreamsMachine : IStateMachine
+public sealed class KafkaMachine : IStateMachine
 {
     private readonly CommonState _common = new();
     private readonly StreamState _state;
 
     /// <summary>Makes it; to be opened.</summary>
-    public StreamsMachine() => _state = new StreamState(_common.Users);
+    public KafkaMachine() => _state = new StreamState(_common.Users);
 
     /// <inheritdoc/>
     public long? NextDeadline => _common.NextDeadline is { } common && _state.Agenda.Next is { } own ? Math.Min(common, own) : _common.NextDeadline ?? _state.Agenda.Next;
@@ -66,7 +66,7 @@ public sealed class StreamsMachine : IStateMachine
     public void Finish(IStoreWriter store) => _state.Finish(store);
 
     /// <inheritdoc/>
-    public void Doubt(IStoreWriter store) => _common.Doubt(store);
+    public void MarkDiverged(IStoreWriter store) => _common.MarkDiverged(store);
 
     /// <inheritdoc/>
     public int FilterPrefixLength(ReadOnlySpan<byte> key) => StreamRows.FilterPrefixLength(key);

@@ -10,7 +10,7 @@ namespace Quorate.Simulation;
 /// one leader in each term, one entry in each place, commit indexes that do not go back; and what was promised as durable is there
 /// after a restart.
 /// </summary>
-internal sealed class WireWatch(SimCluster cluster)
+internal sealed class WireInvariant(SimCluster cluster)
 {
     private readonly Dictionary<(ShardId, ReplicaId, ulong Directory, Term), ReplicaId> _votes = [];
     private readonly Dictionary<(ShardId, Term), ReplicaId> _leaders = [];
@@ -97,11 +97,11 @@ internal sealed class WireWatch(SimCluster cluster)
     {
         if (!_promises.TryGetValue((status.Shard, status.Replica, directory), out Promise promise)) { return; }
         cluster.Demand(
-            status.Term > promise.Term || (status.Term == promise.Term && status.LastIndex >= promise.Index), SimNet.Protocol,
+            status.Term > promise.Term || (status.Term == promise.Term && status.LastIndex >= promise.Index), SimCheck.Protocol,
             $"{status.Shard}: replica {status.Replica} starts in term {status.Term} with a log up to {status.LastIndex}; it had confirmed {promise}");
         if (!_votes.TryGetValue((status.Shard, status.Replica, directory, status.Term), out ReplicaId vote)) { return; }
         cluster.Demand(
-            status.Vote == vote, SimNet.Protocol,
+            status.Vote == vote, SimCheck.Protocol,
             $"{status.Shard}: replica {status.Replica} starts in term {status.Term} with a vote for {status.Vote}; it had told of one for {vote}");
     }
 
@@ -110,7 +110,7 @@ internal sealed class WireWatch(SimCluster cluster)
 
     private void Demand(bool fact, RaftMessage message, [InterpolatedStringHandlerArgument(nameof(fact))] ref DemandText problem)
     {
-        if (!fact) { cluster.Demand(false, SimNet.Protocol, $"{message}: {problem.ToStringAndClear()}"); }
+        if (!fact) { cluster.Demand(false, SimCheck.Protocol, $"{message}: {problem.ToStringAndClear()}"); }
     }
 
     /// <summary>What a replica said to be durable: that it is in this term, and in it follows the leader's log up to an index.</summary>

@@ -4,7 +4,7 @@ using Quorate.Replication;
 namespace Quorate.Node;
 
 /// <summary>Tells a member that need not have a shard from one that has yet to get it.</summary>
-public static class Whereabouts
+public static class ShardLocation
 {
     /// <summary>The shard that a member must show to say that a keyspace of which it knows nothing does not exist. While it catches up, one that nobody has.</summary>
     public static ShardId ShardOfUnknown(this INodeClient node)

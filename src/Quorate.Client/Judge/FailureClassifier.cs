@@ -23,7 +23,7 @@ internal enum FailureKind
 }
 
 /// <summary>Reads failures of etcd and Quorate. The words matter more than the code: "Unavailable" says both "I did nothing" and "I do not know".</summary>
-internal static class FailureJudge
+internal static class FailureClassifier
 {
     public const string Compacted = "etcdserver: mvcc: required revision has been compacted";
     public const string LeaseExists = "etcdserver: lease already exists";

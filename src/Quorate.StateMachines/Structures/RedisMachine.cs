@@ -11,7 +11,7 @@ namespace Quorate.StateMachines.Structures;
 /// </summary>
 /// <param name="memory">For what is known of keys that were written lately.</param>
 /// <param name="listener">Hears what is applied; null: nobody.</param>
-public sealed class StructuresMachine(KeyCacheMemory memory, IChangeListener? listener = null) : IStateMachine, ISplitMachine
+public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listener = null) : IStateMachine, ISplitMachine
 {
     private const int MostKeptBytes = 64 * 1024; // A larger command leaves no large buffer behind.
     private const long MostCost = 32 * 1024 * 1024; // Bytes that one command of the log looks at or writes, about, before the rest waits for the next.
@@ -77,7 +77,7 @@ public sealed class StructuresMachine(KeyCacheMemory memory, IChangeListener? li
             return;
         }
 
-        if (payload.Span is [ChangeJournal.Format, ..] && command.Level >= FeatureLevel.ToldChanges)
+        if (payload.Span is [ChangeJournal.Format, ..] && command.Level >= FeatureLevel.ChangeTopics)
         {
             data.Journal = ChangeJournal.Apply(payload.Span, data.Journal, command.Index, store);
             reply.U8(1);
@@ -229,7 +229,7 @@ public sealed class StructuresMachine(KeyCacheMemory memory, IChangeListener? li
     }
 
     /// <inheritdoc/>
-    public void Doubt(IStoreWriter store) => _common.Doubt(store);
+    public void MarkDiverged(IStoreWriter store) => _common.MarkDiverged(store);
 
     /// <inheritdoc/>
     public CommandUrgency UrgencyOf(ReadOnlySpan<byte> command) =>

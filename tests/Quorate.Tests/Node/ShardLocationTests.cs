@@ -8,7 +8,7 @@ using Xunit;
 namespace Quorate.Tests.Node;
 
 /// <summary>A member that need not have the keyspace default is ready without it; one that has yet to get it is not.</summary>
-public class WhereaboutsTests
+public class ShardLocationTests
 {
     private const ulong Self = 0xA1;
 

@@ -6,7 +6,7 @@ namespace Quorate.Replication;
 /// How much is written to each shard, as its holders have told. Who was restarted has forgotten it, and would look as if it had nothing to do: so for ten minutes a lower pace
 /// changes nothing.
 /// </summary>
-internal sealed class ToldPaces
+internal sealed class ReportedWriteRates
 {
     private const long KeptFor = 600_000; // Milliseconds: twice what WritePaces smooths over.
 

@@ -8,7 +8,7 @@ namespace Quorate.Replication;
 /// Makes the groups have the members that the <see cref="ShardMap"/> wants. Whoever leads one proposes the changes, and tells the map what has come of them. Placements.md says why
 /// this needs no version of its own, and why a node may believe the map.
 /// </summary>
-internal sealed class PlacementFollower(NodeCore node)
+internal sealed class PlacementReconciler(NodeCore node)
 {
     private const int MostAtOnce = 32; // After an upgrade all groups have something to report.
 

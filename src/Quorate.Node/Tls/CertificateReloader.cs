@@ -13,7 +13,7 @@ namespace Quorate.Node.Tls;
 /// Files that cannot be used (half of a pair was replaced, say) leave the old certificates in use, with one line per state of
 /// the files. Content is compared, not times: links that are switched over and copies with old times are noticed as well.
 /// </remarks>
-public sealed class TlsKeeper
+public sealed class CertificateReloader
 {
     private static readonly TimeSpan BetweenLooks = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan SoonExpired = TimeSpan.FromDays(7);
@@ -34,7 +34,7 @@ public sealed class TlsKeeper
     /// <param name="log">Told of every change, and of files that cannot be used.</param>
     /// <param name="clock">For tests.</param>
     /// <exception cref="TlsFileException">A file cannot be used.</exception>
-    public TlsKeeper(TlsIdentity options, string name, INodeLog log, TimeProvider? clock = null)
+    public CertificateReloader(TlsIdentity options, string name, INodeLog log, TimeProvider? clock = null)
     {
         Options = options;
         _name = name;

@@ -4,15 +4,15 @@ using Quorate.Core;
 namespace Quorate.Simulation;
 
 /// <summary>What all replicas of all shards have applied, entry by entry: the same everywhere, over the whole run and across crashes.</summary>
-internal sealed class ApplyWatch(SimCluster cluster)
+internal sealed class ApplyInvariant(SimCluster cluster)
 {
     private const ulong HashStart = 14695981039346656037;
 
     private SilentRecords Changes => cluster.Changes;
 
-    private PlacementWatch Placements => cluster.Placements;
+    private PlacementInvariant Placements => cluster.Placements;
 
-    private SlotWatch Slots => cluster.Slots;
+    private SlotInvariant Slots => cluster.Slots;
 
     private readonly Dictionary<(ShardId, LogIndex), (ulong Commands, LogIndex Before, int Node)> _applied = [];
 
@@ -30,12 +30,12 @@ internal sealed class ApplyWatch(SimCluster cluster)
 
         bool isSame = commands == known.Commands && (before == known.Before || before == LogIndex.Zero || known.Before == LogIndex.Zero);
         cluster.Demand(
-            isSame, SimNet.Logs,
+            isSame, SimCheck.Logs,
             $"{shard}: nodes {known.Node + 1} and {node + 1} applied different commands at entry {index} (after {known.Before} and {before})");
         if (known.Before == LogIndex.Zero) { _applied[(shard, index)] = (commands, before, node); }
     }
 
-    private sealed class Machine(ApplyWatch watch, IStateMachine machine, ShardId shard, int node) : IStateMachine, IClusterMachine, ISplitMachine
+    private sealed class Machine(ApplyInvariant watch, IStateMachine machine, ShardId shard, int node) : IStateMachine, IClusterMachine, ISplitMachine
     {
         private LogIndex _before; // 0 if not known.
         private LogIndex _index;
@@ -70,7 +70,7 @@ internal sealed class ApplyWatch(SimCluster cluster)
 
         public void Rest() => machine.Rest();
 
-        public void Foresee(ReadOnlySpan<byte> command, IStoreWriter store) => machine.Foresee(command, store);
+        public void PrefetchFor(ReadOnlySpan<byte> command, IStoreWriter store) => machine.PrefetchFor(command, store);
 
         public bool SortsNewestFirst => machine.SortsNewestFirst;
 
@@ -132,7 +132,7 @@ internal sealed class ApplyWatch(SimCluster cluster)
 
         public IStateHasher NewHasher() => machine.NewHasher();
 
-        public void Doubt(IStoreWriter store) => machine.Doubt(store);
+        public void MarkDiverged(IStoreWriter store) => machine.MarkDiverged(store);
 
         public IOldChecks? OldChecks => machine.OldChecks;
 

@@ -6,7 +6,7 @@ using Xunit;
 namespace Quorate.Tests.Routing;
 
 /// <summary>What the next member is asked for when a stream goes on there, and what its client hears of that.</summary>
-public sealed class CarriedStreamTests
+public sealed class ResumableStreamTests
 {
     // Goal: each watch goes on behind what its client was told, under its id; what was not answered is asked for again, what was is not; and the client hears no second "created".
     [Fact]

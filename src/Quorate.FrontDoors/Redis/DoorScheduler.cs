@@ -1,10 +1,10 @@
 namespace Quorate.FrontDoors.Redis;
 
 /// <summary>Where clients go on who must not hold up whoever has called them, and the clock by which they wait: the thread pool and the system's. A simulation has others.</summary>
-internal class Background : TimeProvider
+internal class DoorScheduler : TimeProvider
 {
     /// <summary>That of a real node.</summary>
-    public static Background Pool { get; } = new();
+    public static DoorScheduler Pool { get; } = new();
 
     /// <summary>False if the thread that calls is the only one, and may take its time.</summary>
     public virtual bool HasThreads => true;

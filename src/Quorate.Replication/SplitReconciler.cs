@@ -9,7 +9,7 @@ namespace Quorate.Replication;
 /// Brings splits to their end that the <see cref="ShardMap"/> speaks of: whoever leads the group that is to be split, or the new one, compares and does what is next. All that could be chosen
 /// was fixed when the split began, and a group does each step once; so an old map does no harm.
 /// </summary>
-internal sealed class SplitFollower(NodeCore node)
+internal sealed class SplitReconciler(NodeCore node)
 {
     private ShardMap? _seen;
     private ImmutableArray<GroupSplit> _splits = []; // Those under way: mostly none.

@@ -7,8 +7,8 @@ namespace Quorate.FrontDoors.Kafka;
 
 /// <summary>Looks at the state of this node, for those who wait for something there, soon after anything was published: once for all that came meanwhile, however many wait.</summary>
 /// <param name="node">The node.</param>
-/// <param name="background">Where it looks: never on the node's own thread.</param>
-internal abstract class Lookout(INodeClient node, Background background) : IDisposable
+/// <param name="scheduler">Where it looks: never on the node's own thread.</param>
+internal abstract class ShardObserver(INodeClient node, DoorScheduler scheduler) : IDisposable
 {
     private readonly Lock _gate = new();
     private IDisposable? _subscription;
@@ -55,7 +55,7 @@ internal abstract class Lookout(INodeClient node, Background background) : IDisp
 
     private void Published()
     {
-        if (Interlocked.Exchange(ref _isLooking, 1) == 0) { background.Begin(LookSoon); }
+        if (Interlocked.Exchange(ref _isLooking, 1) == 0) { scheduler.Begin(LookSoon); }
     }
 
     private void LookSoon()

@@ -12,7 +12,7 @@ internal readonly record struct NextStep(bool IsOver, TimeSpan Pause = default, 
 /// randomness and no transport: those are the caller's, so that simulated clients run this very code.
 /// </summary>
 /// <remarks>A write of unknown outcome is never sent again, since it could happen twice; what did certainly not happen is.</remarks>
-internal sealed class CallJudge(RetryRules rules, EndpointSet endpoints, Repeat repeat, bool hasUser)
+internal sealed class CallRetries(RetryRules rules, EndpointSet endpoints, Repeat repeat, bool hasUser)
 {
     // A new token may not have reached the member that is asked next, so a rejection may repeat; but not for ever.
     private const int MostRejections = 5;

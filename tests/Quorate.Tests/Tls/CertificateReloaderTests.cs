@@ -8,13 +8,13 @@ using Xunit;
 
 namespace Quorate.Tests.Tls;
 
-public sealed class TlsKeeperTests : IDisposable
+public sealed class CertificateReloaderTests : IDisposable
 {
     private readonly TestAuthority _authority = new();
     private readonly RecordingLog _log = new();
     private readonly ManualClock _clock = new();
 
-    public TlsKeeperTests() => _authority.Issue("a", hosts: ["localhost"]);
+    public CertificateReloaderTests() => _authority.Issue("a", hosts: ["localhost"]);
 
     public void Dispose() => _authority.Dispose();
 
@@ -22,7 +22,7 @@ public sealed class TlsKeeperTests : IDisposable
     [Fact]
     public void Changed_files_are_used_after_a_second()
     {
-        var keeper = new TlsKeeper(_authority.Options("a"), "client", _log, _clock);
+        var keeper = new CertificateReloader(_authority.Options("a"), "client", _log, _clock);
         string first = Shown(keeper);
         _authority.Issue("a", hosts: ["localhost"]);
         File.SetLastWriteTimeUtc(_authority.CertFile("a"), DateTime.UnixEpoch);
@@ -45,7 +45,7 @@ public sealed class TlsKeeperTests : IDisposable
     [InlineData("ca.crt", "nothing", "has no certificate in PEM")]
     public void Broken_files_keep_the_old_certificate(string file, string? content, string words)
     {
-        var keeper = new TlsKeeper(_authority.Options("a"), "client", _log, _clock);
+        var keeper = new CertificateReloader(_authority.Options("a"), "client", _log, _clock);
         string first = Shown(keeper);
         string path = Path.Combine(_authority.Where, file);
         string good = File.ReadAllText(path);
@@ -70,7 +70,7 @@ public sealed class TlsKeeperTests : IDisposable
     public void A_missing_file_is_named_at_the_start()
     {
         TlsFileException e = Assert.Throws<TlsFileException>(
-            () => new TlsKeeper(_authority.Options("a") with { KeyFile = "/nowhere/a.key" }, "client", _log));
+            () => new CertificateReloader(_authority.Options("a") with { KeyFile = "/nowhere/a.key" }, "client", _log));
         Assert.Equal(TlsFile.Key, e.File);
         Assert.Contains("/nowhere/a.key", e.Message, StringComparison.Ordinal);
     }
@@ -81,7 +81,7 @@ public sealed class TlsKeeperTests : IDisposable
     {
         _authority.Issue("old", hosts: ["localhost"], expired: true);
         var log = new Quorate.Tests.FrontDoors.EtcdDoor.Lines();
-        _ = new TlsKeeper(_authority.Options("old"), "client", log);
+        _ = new CertificateReloader(_authority.Options("old"), "client", log);
         Assert.StartsWith("Warning certificate-loaded", Assert.Single(log.All), StringComparison.Ordinal);
     }
 
@@ -137,7 +137,7 @@ public sealed class TlsKeeperTests : IDisposable
         Assert.Equal(before, File.ReadAllText(_authority.KeyFile("a")));
     }
 
-    private static string Shown(TlsKeeper keeper) =>
+    private static string Shown(CertificateReloader keeper) =>
         keeper.ForServer(static _ => { }).ServerCertificateContext!.TargetCertificate.Thumbprint;
 
     private sealed class ManualClock : TimeProvider

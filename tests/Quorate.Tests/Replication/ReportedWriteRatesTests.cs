@@ -5,7 +5,7 @@ using Xunit;
 namespace Quorate.Tests.Replication;
 
 /// <summary>How much is written to shards, as whoever plans remembers it.</summary>
-public sealed class ToldPacesTests
+public sealed class ReportedWriteRatesTests
 {
     private static readonly ShardId Shard = new(2);
 
@@ -13,7 +13,7 @@ public sealed class ToldPacesTests
     [Fact]
     public void Who_was_restarted_does_not_look_idle()
     {
-        var paces = new ToldPaces();
+        var paces = new ReportedWriteRates();
         Assert.Equal(8 << 20, Told(8 << 20, minute: 0));
         for (int minute = 1; minute < 10; minute++) { Assert.Equal(8 << 20, Told(0, minute)); }
         Assert.Equal(16 << 20, Told(16 << 20, minute: 9));

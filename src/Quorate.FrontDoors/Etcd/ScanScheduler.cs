@@ -8,7 +8,7 @@ namespace Quorate.FrontDoors.Etcd;
 /// them, and of several long ones none waits for the end of another. Any thread.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "A SemaphoreSlim whose wait handle nobody asks for holds nothing to release.")]
-public sealed class WalkTurns
+public sealed class ScanScheduler
 {
     // Some thousand small records, a millisecond if they are in memory. What ends within it asks for no turn.
     private const long StepBytes = 256 * 1024;

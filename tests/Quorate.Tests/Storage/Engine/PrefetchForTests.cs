@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Quorate.Tests.Storage.Engine;
 
-public sealed class ForeseeTests
+public sealed class PrefetchForTests
 {
     private static readonly EngineKeys Keys = new(static key => 4, static _ => null, SortsNewestFirst: true, WrittenAt: static key => 100ul - key[4]);
 
@@ -16,12 +16,12 @@ public sealed class ForeseeTests
     {
         var disk = new WatchedFiles(new SimDisk());
         using StorageEngine engine = Filled(disk);
-        engine.Foresee("k050"u8, "k050"u8);
+        engine.PrefetchFor("k050"u8, "k050"u8);
         Assert.True(engine.TryGetFirst("k050"u8, "k050"u8, out _, out _)); // Reads the index too, if that was not in the cache.
         Assert.Equal(disk.Foreseen, disk.Reads.TakeLast(1));
 
-        engine.Foresee("k050"u8, "k050"u8);
-        engine.Foresee("k999"u8, "k999"u8);
+        engine.PrefetchFor("k050"u8, "k050"u8);
+        engine.PrefetchFor("k999"u8, "k999"u8);
         Assert.Single(disk.Foreseen);
     }
 
@@ -33,7 +33,7 @@ public sealed class ForeseeTests
         using StorageEngine engine = Filled(disk);
         engine.Put("k0501"u8, "new"u8);
         int reads = disk.Reads.Count;
-        engine.Foresee("k050"u8, "k050"u8);
+        engine.PrefetchFor("k050"u8, "k050"u8);
         Assert.True(engine.TryGetFirst("k050"u8, "k050"u8, out ReadOnlySpan<byte> key, out _));
         Assert.Equal("k0501", Encoding.ASCII.GetString(key));
         Assert.Empty(disk.Foreseen);

@@ -10,10 +10,10 @@ namespace Quorate.FrontDoors.Redis;
 
 /// <summary>
 /// The node as the door sees it for a keyspace with several groups. It may hold some of them only: what is asked of another one is done by the door of a member that holds it
-/// (<see cref="GroupDesk"/>). The first group, which has users, settings and channels, is on each member that serves the keyspace.
+/// (<see cref="RedisShardHandler"/>). The first group, which has users, settings and channels, is on each member that serves the keyspace.
 /// </summary>
 /// <param name="node">The node.</param>
-internal sealed class GroupNode(INodeClient node) : INodeClient
+internal sealed class RoutedNodeClient(INodeClient node) : INodeClient
 {
     private const int MostSearches = 3; // A second each.
 

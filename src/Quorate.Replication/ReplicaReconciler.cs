@@ -8,7 +8,7 @@ namespace Quorate.Replication;
 /// and why a crash between any two of them does no harm.
 /// </summary>
 /// <remarks>Files are created and deleted by jobs, some shards at a time: a node that learns of many must not stand still for them.</remarks>
-internal sealed class ReplicaKeeper(NodeCore node)
+internal sealed class ReplicaReconciler(NodeCore node)
 {
     private const int MostJobs = 8; // What they do is mostly to wait for the disk.
 

@@ -31,7 +31,7 @@ internal enum GroupQuestion : byte
 }
 
 /// <summary>Answers questions about groups that this node has: to its own sessions, and to the doors of members that lack them.</summary>
-internal static class GroupDesk
+internal static class RedisShardHandler
 {
     private const int MostReplyBytes = 4 * 1024 * 1024; // The rest is asked for again.
 
@@ -74,8 +74,8 @@ internal static class GroupDesk
             var reply = new ByteWriter();
             using (view)
             {
-                long now = keyspace.Background.GetUtcNow().ToUnixTimeMilliseconds();
-                if (reads.TryRun(view, read.Clock, now, (ulong)keyspace.Background.GetTimestamp(), MostReplyBytes, reply)) { return new(RequestOutcome.Done, reply.WrittenMemory); }
+                long now = keyspace.Scheduler.GetUtcNow().ToUnixTimeMilliseconds();
+                if (reads.TryRun(view, read.Clock, now, (ulong)keyspace.Scheduler.GetTimestamp(), MostReplyBytes, reply)) { return new(RequestOutcome.Done, reply.WrittenMemory); }
             }
         }
 
@@ -89,7 +89,7 @@ internal static class GroupDesk
     {
         if (!TryReadWait(body, out long left, out int database, out int protocol, out Arguments words, out int length)) { return new(RequestOutcome.NoShard, default); }
         CommandSpec spec = CommandTable.Resolve(words)!;
-        long begun = keyspace.Background.GetTimestamp();
+        long begun = keyspace.Scheduler.GetTimestamp();
         using BlockedClients.Waiter waiter = keyspace.Blocked.Add(database, BlockedClients.KeysOf(spec, words), sharesAll: spec.Group == "stream");
         for (bool isFirst = true; ; isFirst = false)
         {
@@ -98,7 +98,7 @@ internal static class GroupDesk
             ReadOnlyMemory<byte> reply = result.Reply[1..];
             if (reply.Span[0] == (byte)'-') { waiter.PassOn(); }
             if (!isFirst && BlockedReply.InPlaceOf(reply.Span, spec, protocol) is { } other) { reply = other; }
-            long rest = left - (long)keyspace.Background.GetElapsedTime(begun).TotalMilliseconds;
+            long rest = left - (long)keyspace.Scheduler.GetElapsedTime(begun).TotalMilliseconds;
             if (!BlockedReply.IsEmpty(reply.Span) || rest <= 0) { return new(RequestOutcome.Done, (byte[])[result.Reply.Span[0], .. reply.Span]); }
 
             // The group has left, or is about to: nobody here would hear what comes. What the node is asked to do all the same others do, so its answers do not tell.
