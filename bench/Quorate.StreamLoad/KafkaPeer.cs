@@ -2,8 +2,8 @@ using System.Buffers.Binary;
 using System.Globalization;
 using System.Text;
 using Quorate.Core;
-using Quorate.StateMachines.Streams.Partitions;
-using Quorate.StateMachines.Streams.Records;
+using Quorate.Kafka.Machine.Partitions;
+using Quorate.Kafka.Machine.Records;
 
 namespace Quorate.StreamLoad;
 

@@ -1,6 +1,7 @@
 using Quorate.Core;
 using Quorate.Raft;
 using Quorate.Replication;
+using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.Simulation;

@@ -3,11 +3,11 @@ using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text;
 using Quorate.Core;
+using Quorate.Kafka.Simulation;
 using Quorate.Raft;
+using Quorate.Redis.Simulation;
 using Quorate.Replication;
 using Quorate.Simulation.Etcd;
-using Quorate.Simulation.Kafka;
-using Quorate.Simulation.Redis;
 using Quorate.StateMachines;
 
 namespace Quorate.Simulation;
@@ -423,7 +423,7 @@ public sealed partial class SimCluster : IDisposable
 
     private IStateMachine? CreateMachine(ShardId shard, int kind, NodeId node)
     {
-        Quorate.FrontDoors.Redis.ShardListeners doors = Nodes[(int)node.Value - 1].Listeners;
+        Quorate.Redis.Door.ShardListeners doors = Nodes[(int)node.Value - 1].Listeners;
         IStateMachine? machine = Catalog.Create(kind, shard, new() { Listeners = of => Slots.Beside(of, doors.Of(of)) });
         return machine is null || Options.DisksForget ? machine : _applied.Watched(machine, shard, (int)node.Value - 1);
     }

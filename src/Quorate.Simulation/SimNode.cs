@@ -1,5 +1,5 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Redis;
+using Quorate.Redis.Door;
 using Quorate.Replication;
 using Quorate.Simulation.Disk;
 using Quorate.Storage.Wal;

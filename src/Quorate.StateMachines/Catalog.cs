@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.Kafka.Machine;
+using Quorate.Redis.Machine;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
-using Quorate.StateMachines.Streams;
-using Quorate.StateMachines.Structures;
 
 namespace Quorate.StateMachines;
 

@@ -1,6 +1,6 @@
 using Quorate.Core;
-using Quorate.StateMachines.KeyValue;
-using Quorate.StateMachines.Structures;
+using Quorate.Redis.Machine;
+using Quorate.StateMachines.Common;
 
 namespace Quorate.StateMachines;
 

@@ -1,6 +1,7 @@
 using Quorate.Core;
 using Quorate.Replication;
 using Quorate.Simulation.Disk;
+using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
 

@@ -1,9 +1,9 @@
 using System.Text;
 using Quorate.Core;
+using Quorate.Redis.Machine;
 using Quorate.Replication;
 using Quorate.StateMachines;
 using Quorate.StateMachines.KeyValue;
-using Quorate.StateMachines.Structures;
 using Xunit;
 
 namespace Quorate.Simulation.Tests;

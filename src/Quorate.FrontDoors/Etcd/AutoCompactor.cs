@@ -5,6 +5,7 @@ using Quorate.Node.Logging;
 using Quorate.Raft;
 using Quorate.Replication;
 using Quorate.StateMachines;
+using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.FrontDoors.Etcd;

@@ -1,11 +1,14 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Host;
 using Quorate.Node;
+using Quorate.Redis.Machine;
 using Quorate.Replication;
 using Quorate.StateMachines;
+using Quorate.StateMachines.Cluster;
+using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
-using Quorate.StateMachines.Structures;
 
 namespace Quorate.FrontDoors.Etcd;
 

@@ -1,8 +1,10 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Dashboard.Reports;
 using Quorate.FrontDoors.Host;
 using Quorate.Node;
+using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.FrontDoors.Etcd;

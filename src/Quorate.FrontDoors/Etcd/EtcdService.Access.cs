@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Quorate.Core;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.FrontDoors.Etcd;

@@ -2,8 +2,10 @@ using System.Security.Cryptography;
 using System.Text;
 using Google.Protobuf;
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Replication;
+using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.FrontDoors.Etcd;

@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Redis;
 using Quorate.Node;
+using Quorate.Redis.Door;
 using Quorate.Replication;
 using Quorate.StateMachines;
+using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.FrontDoors.Etcd;

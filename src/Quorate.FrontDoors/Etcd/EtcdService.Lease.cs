@@ -4,6 +4,7 @@ using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.FrontDoors.Routing;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.FrontDoors.Etcd;

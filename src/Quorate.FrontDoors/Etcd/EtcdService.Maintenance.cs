@@ -5,6 +5,7 @@ using Quorate.FrontDoors.Host;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines;
+using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.FrontDoors.Etcd;

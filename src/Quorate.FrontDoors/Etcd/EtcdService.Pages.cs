@@ -1,6 +1,7 @@
 using Quorate.Core;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.FrontDoors.Etcd;

@@ -1,9 +1,9 @@
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
+using Quorate.Redis.Machine;
 using Quorate.Replication;
 using Quorate.StateMachines.KeyValue;
-using Quorate.StateMachines.Structures;
 
 namespace Quorate.FrontDoors.Etcd;
 

@@ -6,7 +6,7 @@ using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines;
-using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Common;
 
 namespace Quorate.FrontDoors.Etcd;
 

@@ -4,7 +4,7 @@ using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.FrontDoors.Routing;
 using Quorate.Node;
 using Quorate.Replication;
-using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Common;
 
 namespace Quorate.FrontDoors.Etcd;
 

@@ -3,10 +3,10 @@ using System.IO.Pipelines;
 using Quorate.Core;
 using Quorate.FrontDoors.Host;
 using Quorate.Node;
+using Quorate.Redis.Machine;
 using Quorate.Replication;
 using Quorate.StateMachines;
 using Quorate.StateMachines.KeyValue;
-using Quorate.StateMachines.Structures;
 using ReadResult = Quorate.Node.ReadResult;
 
 namespace Quorate.FrontDoors.Etcd;

@@ -1,6 +1,6 @@
 using Quorate.Core;
 using Quorate.Replication;
-using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.FrontDoors.Etcd;
 

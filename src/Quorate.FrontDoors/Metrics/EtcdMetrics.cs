@@ -5,7 +5,7 @@ using Quorate.Node;
 using Quorate.Node.Loop;
 using Quorate.Raft;
 using Quorate.Replication;
-using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.FrontDoors.Metrics;
 

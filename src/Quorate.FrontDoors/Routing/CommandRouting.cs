@@ -5,7 +5,7 @@ using Quorate.Core;
 using Quorate.FrontDoors.Http2;
 using Quorate.Node;
 using Quorate.Replication;
-using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Cluster;
 using ReadResult = System.IO.Pipelines.ReadResult;
 
 namespace Quorate.FrontDoors.Routing;

@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
+using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Dashboard.Reports;
-using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Redis;
 using Quorate.FrontDoors.Traces;
 using Quorate.Host;
 using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.Node.Tls;
+using Quorate.Redis.Door;
 using Quorate.Replication;
 using Quorate.Settings;
 

@@ -3,7 +3,7 @@ using Quorate.Core;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Host;
 using Quorate.Settings;
-using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Doors;
 

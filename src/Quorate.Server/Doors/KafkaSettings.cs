@@ -1,9 +1,9 @@
 using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Kafka;
 using Quorate.Host;
+using Quorate.Kafka.Door;
+using Quorate.Kafka.Machine.Brokers;
 using Quorate.Settings;
 using Quorate.StateMachines;
-using Quorate.StateMachines.Streams.Brokers;
 
 namespace Quorate.Doors;
 

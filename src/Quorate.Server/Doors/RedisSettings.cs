@@ -1,6 +1,6 @@
 using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Redis;
 using Quorate.Host;
+using Quorate.Redis.Door;
 using Quorate.Settings;
 using Quorate.StateMachines;
 

@@ -6,7 +6,7 @@ using Quorate.Node.Peers;
 using Quorate.Replication;
 using Quorate.Settings;
 using Quorate.StateMachines;
-using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Host;
 

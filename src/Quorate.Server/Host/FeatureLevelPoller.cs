@@ -4,7 +4,7 @@ using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.Node.Peers;
 using Quorate.Replication;
-using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Host;
 

@@ -1,6 +1,6 @@
 using Quorate.Core;
 using Quorate.Settings;
-using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Host;
 

@@ -5,7 +5,7 @@ using Quorate.Node.Logging;
 using Quorate.Node.Peers;
 using Quorate.Replication;
 using Quorate.Settings;
-using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Host;
 

@@ -3,6 +3,7 @@ using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.Replication;
 using Quorate.StateMachines;
+using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.Host;

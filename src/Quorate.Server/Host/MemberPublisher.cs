@@ -3,6 +3,8 @@ using Quorate.Core;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.Settings;
+using Quorate.StateMachines.Cluster;
+using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.Host;

@@ -1,13 +1,13 @@
 using System.Diagnostics;
 using Quorate.Core;
 using Quorate.Doors;
+using Quorate.Kafka.Machine;
 using Quorate.Node;
 using Quorate.Node.Logging;
+using Quorate.Redis.Machine;
 using Quorate.Replication;
 using Quorate.Settings;
 using Quorate.StateMachines;
-using Quorate.StateMachines.Streams;
-using Quorate.StateMachines.Structures;
 
 namespace Quorate.Host;
 

@@ -3,7 +3,7 @@ using Quorate.Core;
 using Quorate.Node.Peers;
 using Quorate.Replication;
 using Quorate.Settings;
-using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Host;
 

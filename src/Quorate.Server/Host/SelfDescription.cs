@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using Quorate.Settings;
-using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Host;
 

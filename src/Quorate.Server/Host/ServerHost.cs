@@ -3,17 +3,17 @@ using Quorate.Core;
 using Quorate.Doors;
 using Quorate.FrontDoors.Dashboard.Reports;
 using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Redis;
 using Quorate.FrontDoors.Traces;
 using Quorate.Node;
 using Quorate.Node.Files;
 using Quorate.Node.Logging;
 using Quorate.Node.Peers;
 using Quorate.Node.Tls;
+using Quorate.Redis.Door;
 using Quorate.Replication;
 using Quorate.Settings;
 using Quorate.StateMachines;
-using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Common;
 
 namespace Quorate.Host;
 

@@ -7,7 +7,7 @@ using Quorate.FrontDoors.Http2;
 using Quorate.FrontDoors.Routing;
 using Quorate.Node;
 using Quorate.Simulation.Disk;
-using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Simulation.Etcd;
 

@@ -7,6 +7,7 @@ using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Replication;
 using Quorate.Simulation.Disk;
 using Quorate.Simulation.Etcd;
+using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.Simulation;

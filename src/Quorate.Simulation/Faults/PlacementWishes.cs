@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.Replication;
+using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.Simulation;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.Redis.Simulation;
 
 namespace Quorate.Simulation;
 

@@ -1,3 +1,4 @@
+using Quorate.Kafka.Simulation;
 using Quorate.Simulation.Disk;
 using Quorate.StateMachines;
 

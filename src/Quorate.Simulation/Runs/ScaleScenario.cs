@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Redis.Simulation;
 using Quorate.StateMachines;
 
 namespace Quorate.Simulation;

@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using Quorate.Kafka.Simulation;
+using Quorate.Redis.Simulation;
 
 namespace Quorate.Simulation;
 

@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.Kafka.Machine.Topics;
+using Quorate.Kafka.Simulation;
 using Quorate.StateMachines;
 using Quorate.StateMachines.KeyValue;
-using Quorate.StateMachines.Streams.Topics;
 
 namespace Quorate.Simulation;
 

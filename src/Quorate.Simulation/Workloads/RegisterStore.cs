@@ -3,8 +3,8 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
 using Quorate.Core;
+using Quorate.Redis.Machine;
 using Quorate.StateMachines.KeyValue;
-using Quorate.StateMachines.Structures;
 
 namespace Quorate.Simulation;
 

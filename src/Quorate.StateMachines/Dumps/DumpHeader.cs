@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.StateMachines;
 
@@ -27,7 +28,7 @@ public sealed record DumpHeader(ulong Cluster, long Since, long Revision, long C
     /// <summary>The name of the keyspace; null if an earlier release did not record it.</summary>
     public string? Keyspace => Program.IndexOf(KeyspaceMark, StringComparison.Ordinal) is >= 0 and int at
         ? Program[(at + KeyspaceMark.Length)..].Replace('~', '_')
-        : Shard == ShardId.First ? KeyValue.KeyspaceRules.DefaultName : null;
+        : Shard == ShardId.First ? KeyspaceRules.DefaultName : null;
 
     /// <summary>Id of the keyspace's kind.</summary>
     public int Machine { get; init; } = Catalog.KeyValue.Id;

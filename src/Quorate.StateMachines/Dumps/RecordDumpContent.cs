@@ -1,6 +1,7 @@
 using Quorate.Core;
+using Quorate.Redis.Machine;
+using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
-using Quorate.StateMachines.Structures;
 
 namespace Quorate.StateMachines;
 

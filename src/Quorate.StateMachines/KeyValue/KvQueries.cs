@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.StateMachines.Common;
 
 namespace Quorate.StateMachines.KeyValue;
 

@@ -1,3 +1,5 @@
+using Quorate.StateMachines.Cluster;
+
 namespace Quorate.StateMachines.KeyValue;
 
 /// <summary>Why a request was refused. A refused request changed nothing. The numbers are part of the reply's format.</summary>

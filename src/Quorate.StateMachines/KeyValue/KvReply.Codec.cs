@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.InteropServices;
 using Quorate.Core;
+using Quorate.StateMachines.Common;
 
 namespace Quorate.StateMachines.KeyValue;
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Quorate.StateMachines.Common;
 
 namespace Quorate.StateMachines.KeyValue;
 

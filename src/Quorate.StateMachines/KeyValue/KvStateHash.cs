@@ -1,4 +1,6 @@
 using Quorate.Core;
+using Quorate.StateMachines.Cluster;
+using Quorate.StateMachines.Common;
 
 namespace Quorate.StateMachines.KeyValue;
 

@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.StateMachines.Common;
 
 namespace Quorate.StateMachines.KeyValue;
 

@@ -3,7 +3,7 @@ using System.Globalization;
 using Quorate.Cli;
 using Quorate.Core;
 using Quorate.StateMachines;
-using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Backup;
 

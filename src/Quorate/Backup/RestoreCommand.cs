@@ -4,7 +4,7 @@ using System.Globalization;
 using Quorate.Cli;
 using Quorate.Settings;
 using Quorate.StateMachines;
-using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Backup;
 

@@ -12,6 +12,7 @@ using Quorate.Doctor;
 using Quorate.Health;
 using Quorate.Host;
 using Quorate.Inspect;
+using Quorate.Kafka.Verbs;
 using Quorate.Keyspaces;
 using Quorate.Kv;
 using Quorate.Leases;
@@ -20,7 +21,6 @@ using Quorate.Members;
 using Quorate.Migrate;
 using Quorate.Placements;
 using Quorate.Sim;
-using Quorate.Streams;
 using StatusCode = Quorate.Client.StatusCode;
 
 namespace Quorate.Cli;

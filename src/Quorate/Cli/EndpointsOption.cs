@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Net.Security;
 using Quorate.Client.Calls;
 using Quorate.Node.Tls;
-using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Cli;
 

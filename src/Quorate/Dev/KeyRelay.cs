@@ -5,7 +5,7 @@ using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Quorate.FrontDoors.Dashboard;
 using Quorate.FrontDoors.Dashboard.Keys;
-using Quorate.FrontDoors.Dashboard.Streams;
+using Quorate.Kafka.Door;
 
 namespace Quorate.Dev;
 

@@ -6,7 +6,7 @@ using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Kv;
 using Quorate.Members;
-using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Keyspaces;
 

@@ -5,7 +5,7 @@ using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Kv;
 using Quorate.StateMachines;
-using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Keyspaces;
 
@@ -102,7 +102,7 @@ internal static class KeyspaceCommand
             + "Limit Redis with maxmemory, and Kafka with retention.bytes.");
     }
 
-    private static long BytesOf(string? text) => text is null ? 0 : StateMachines.Structures.Settings.TryBytes(text, out long bytes) && bytes > 0 ? bytes
+    private static long BytesOf(string? text) => text is null ? 0 : Redis.Machine.Settings.TryBytes(text, out long bytes) && bytes > 0 ? bytes
         : throw new CliException(ExitCode.Usage, $"--maxmemory is '{text}'; write a number of bytes, or one with kb, mb or gb: 100mb. Nothing was done.");
 
     // A server of the first release would pass over the kind, and make an etcd keyspace.

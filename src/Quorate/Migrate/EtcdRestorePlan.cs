@@ -2,6 +2,7 @@ using Quorate.Backup;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.StateMachines;
+using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.Migrate;

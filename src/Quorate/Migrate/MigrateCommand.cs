@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.Host;
+using Quorate.Redis.Verbs;
 using StatusCode = Quorate.Client.StatusCode;
 
 namespace Quorate.Migrate;

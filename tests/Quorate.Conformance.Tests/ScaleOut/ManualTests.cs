@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Quorate.Conformance.Tests.Redis;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.StateMachines.Structures;
+using Quorate.Redis.Machine;
 using Xunit;
 
 namespace Quorate.Conformance.Tests.ScaleOut;

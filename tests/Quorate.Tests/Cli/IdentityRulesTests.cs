@@ -1,6 +1,6 @@
 using Quorate.Core;
 using Quorate.Host;
-using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Cluster;
 using Xunit;
 
 namespace Quorate.Tests.Cli;

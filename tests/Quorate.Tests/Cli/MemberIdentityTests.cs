@@ -7,7 +7,7 @@ using Quorate.Node.Files;
 using Quorate.Node.Logging;
 using Quorate.Replication;
 using Quorate.Settings;
-using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Cluster;
 using Xunit;
 
 namespace Quorate.Tests.Cli;

@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.Host;
 using Quorate.Settings;
-using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Cluster;
 using Xunit;
 
 namespace Quorate.Tests.Cli;

@@ -4,7 +4,7 @@ using Quorate.Host;
 using Quorate.Raft;
 using Quorate.Replication;
 using Quorate.Simulation.Disk;
-using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Cluster;
 using Quorate.Storage.Engine;
 using Xunit;
 

@@ -3,6 +3,7 @@ using Quorate.Client.Calls;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Replication;
+using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
 using Quorate.Tests.Replication;
 using Xunit;

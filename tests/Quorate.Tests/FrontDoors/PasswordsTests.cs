@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
-using Quorate.FrontDoors.Etcd;
+using Quorate.FrontDoors.Common;
 using Xunit;
 
 namespace Quorate.Tests.FrontDoors;

@@ -2,6 +2,7 @@ using System.Net;
 using Google.Protobuf;
 using Quorate.Client.Calls;
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Replication;

@@ -2,6 +2,7 @@ using Quorate.Core;
 using Quorate.Replication;
 using Quorate.Simulation.Disk;
 using Quorate.StateMachines;
+using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
 using Quorate.Storage.Wal;
 using Xunit;

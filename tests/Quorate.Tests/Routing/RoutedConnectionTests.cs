@@ -3,10 +3,10 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Kafka;
-using Quorate.FrontDoors.Redis;
+using Quorate.Kafka.Door;
+using Quorate.Kafka.Machine.Brokers;
+using Quorate.Redis.Door;
 using Quorate.StateMachines;
-using Quorate.StateMachines.Streams.Brokers;
 using Quorate.Tests.FrontDoors;
 using Xunit;
 

@@ -3,13 +3,13 @@ using System.Text;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Host;
-using Quorate.FrontDoors.Redis;
 using Quorate.Node;
+using Quorate.Redis.Door;
+using Quorate.Redis.Machine;
 using Quorate.Replication;
 using Quorate.StateMachines;
-using Quorate.StateMachines.Structures;
 using Quorate.Tests.FrontDoors;
-using Quorate.Tests.FrontDoors.Redis;
+using Quorate.Tests.Redis;
 using Xunit;
 
 namespace Quorate.Tests.Routing;

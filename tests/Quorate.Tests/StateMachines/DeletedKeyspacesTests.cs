@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
 

@@ -1,6 +1,5 @@
 using Quorate.Core;
-using Quorate.StateMachines;
-using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Common;
 using Xunit;
 
 namespace Quorate.Tests.StateMachines;

@@ -1,5 +1,6 @@
 // Goal: what an alarm forbids and what it leaves, as in etcd; that it is state like any other.
 using Quorate.Core;
+using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
 using static Quorate.Tests.StateMachines.KeyValueHarness;

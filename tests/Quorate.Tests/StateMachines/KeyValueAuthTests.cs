@@ -1,5 +1,6 @@
 using System.Text;
 using Quorate.Core;
+using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
 using static Quorate.Tests.StateMachines.KeyValueHarness;

@@ -2,6 +2,8 @@
 // decides, and nobody is accused without one; and the hash covers all that replicas must agree on, however many steps it takes.
 using System.Text;
 using Quorate.Core;
+using Quorate.StateMachines.Cluster;
+using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
 using static Quorate.Tests.StateMachines.KeyValueHarness;

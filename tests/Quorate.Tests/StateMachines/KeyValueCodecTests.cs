@@ -1,4 +1,6 @@
 using Quorate.Core;
+using Quorate.StateMachines.Cluster;
+using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 using Quorate.Tests.House;
 using Xunit;

@@ -2,6 +2,7 @@
 // changed or cut off on the way is told, never taken.
 using Quorate.Core;
 using Quorate.StateMachines;
+using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
 using static Quorate.Tests.StateMachines.KeyValueHarness;

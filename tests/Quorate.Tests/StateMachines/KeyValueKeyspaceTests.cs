@@ -2,6 +2,7 @@
 using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.StateMachines;
+using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
 using static Quorate.Tests.StateMachines.KeyValueHarness;

@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.StateMachines.Cluster;
+using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
 

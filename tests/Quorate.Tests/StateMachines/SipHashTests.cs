@@ -1,4 +1,4 @@
-using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Common;
 using Xunit;
 
 namespace Quorate.Tests.StateMachines;

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Quorate.Core;
 using Quorate.StateMachines;
+using Quorate.StateMachines.Common;
 
 namespace Quorate.Tests.StateMachines;
 

@@ -1,5 +1,5 @@
 using Quorate.FrontDoors.Etcd;
-using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.FrontDoors.Dashboard.Keys;
 

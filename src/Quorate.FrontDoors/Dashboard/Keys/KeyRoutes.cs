@@ -6,8 +6,9 @@ using Quorate.Core;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Host;
 using Quorate.Node;
+using Quorate.Redis.Door;
 using Quorate.StateMachines;
-using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.FrontDoors.Dashboard.Keys;
 

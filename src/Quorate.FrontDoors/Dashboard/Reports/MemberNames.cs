@@ -2,7 +2,7 @@ using System.Globalization;
 using Quorate.Core;
 using Quorate.Node;
 using Quorate.Replication;
-using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.FrontDoors.Dashboard.Reports;
 

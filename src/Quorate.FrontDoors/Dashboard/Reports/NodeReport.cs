@@ -8,7 +8,7 @@ using Quorate.Node;
 using Quorate.Node.Peers;
 using Quorate.Replication;
 using Quorate.StateMachines;
-using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.FrontDoors.Dashboard.Reports;
 

@@ -1,5 +1,6 @@
 using Quorate.Core;
 using Quorate.StateMachines;
+using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.FrontDoors.Etcd;

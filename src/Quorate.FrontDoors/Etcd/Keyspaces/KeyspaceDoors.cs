@@ -7,7 +7,7 @@ using Quorate.FrontDoors.Metrics;
 using Quorate.FrontDoors.Routing;
 using Quorate.Node;
 using Quorate.Node.Logging;
-using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.FrontDoors.Etcd;
 

@@ -4,8 +4,8 @@ using Google.Protobuf;
 using Quorate.Client.Calls;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Redis.Machine;
 using Quorate.StateMachines;
-using Quorate.StateMachines.Structures;
 using Xunit;
 
 namespace Quorate.Tests.FrontDoors.Dashboard;

@@ -1,0 +1,41 @@
+using System.Security.Cryptography;
+using Quorate.FrontDoors.Common;
+using Quorate.Kafka.Machine.Access;
+
+namespace Quorate.Kafka.Door.Access;
+
+/// <summary>
+/// Passwords in keyspaces that Kafka's clients use: kept as SCRAM needs them, and for nothing else, as a slower hash beside it would make no guess dearer. Whoever sends the password
+/// itself is compared with the same.
+/// </summary>
+internal static class ScramPasswords
+{
+    private const int SaltBytes = 16;
+
+    /// <summary>How they are made and compared.</summary>
+    public static PasswordForm Form { get; } = new(static (password, _) => Make(password), static _ => OfNone(), IsOf);
+
+    private static byte[] Make(string password) => ScramSecret.WriteAll([.. Scram.All.Select(mechanism =>
+    {
+        byte[] salt = RandomNumberGenerator.GetBytes(SaltBytes);
+        return Scram.SecretOf(mechanism, Scram.Salt(mechanism, password, salt, Scram.MostIterations), salt, Scram.MostIterations);
+    })]);
+
+    private static byte[] OfNone() => ScramSecret.WriteAll([.. Scram.All.Select(static mechanism => Pretend(mechanism, RandomNumberGenerator.GetBytes(SaltBytes)))]);
+
+    /// <summary>A secret that no password has.</summary>
+    public static ScramSecret Pretend(ScramMechanism mechanism, ReadOnlySpan<byte> salt) => new(
+        mechanism, Scram.MostIterations, salt[..SaltBytes].ToArray(), RandomNumberGenerator.GetBytes(Scram.BytesOf(mechanism)), RandomNumberGenerator.GetBytes(Scram.BytesOf(mechanism)));
+
+    private static bool IsOf(ReadOnlyMemory<byte> stored, string password)
+    {
+        bool isRight = false;
+        foreach (ScramSecret secret in ScramSecret.ReadAll(stored.Span))
+        {
+            byte[] salted = Scram.Salt(secret.Mechanism, password, secret.Salt.Span, secret.Iterations);
+            isRight |= CryptographicOperations.FixedTimeEquals(Scram.Hash(secret.Mechanism, Scram.ClientKey(secret.Mechanism, salted)), secret.StoredKey.Span);
+        }
+
+        return isRight;
+    }
+}

@@ -1,0 +1,58 @@
+using Quorate.Core;
+using Quorate.Kafka.Door.Wire;
+using Quorate.Kafka.Machine;
+using Quorate.Kafka.Machine.Topics;
+
+namespace Quorate.Kafka.Door.Apis;
+
+/// <summary>What requests about topics have in common.</summary>
+internal static class Administration
+{
+    /// <summary>Proposes a change. That nothing came of it for now is told as <see cref="StreamError.NotController"/>: after that, clients of every kind try again.</summary>
+    public static async ValueTask<(StreamError Error, ReadOnlyMemory<byte> Reply)> ProposeAsync(KafkaCall call, Action<ByteWriter> write)
+    {
+        var command = new ByteWriter();
+        write(command);
+        (StreamError error, ReadOnlyMemory<byte> reply) = await call.Session.Keyspace.ProposeAsync(command.WrittenMemory, call.Session.Gone).ConfigureAwait(false);
+        return (error is StreamError.NotEnoughReplicas or StreamError.NotLeaderOrFollower ? StreamError.NotController : error, reply);
+    }
+
+    /// <summary>The same, for a change that is answered by an error alone.</summary>
+    public static async ValueTask<Objection> ChangeAsync(KafkaCall call, Action<ByteWriter> write)
+    {
+        (StreamError error, ReadOnlyMemory<byte> reply) = await ProposeAsync(call, write).ConfigureAwait(false);
+        return Objection.Of(error == StreamError.None ? CreateTopic.ReadReply(reply.Span) : error);
+    }
+
+    /// <summary>How many members have a copy of all topics.</summary>
+    public static int CopiesOf(KafkaKeyspace keyspace) => keyspace.Find() is { } shard && keyspace.Node.StatusOf(shard) is { } status ? status.Members.Length - status.Learners.Length : 1;
+}
+
+/// <summary>Why something is not done.</summary>
+/// <param name="Error">For programs.</param>
+/// <param name="Reason">For people.</param>
+internal readonly record struct Objection(StreamError Error, string? Reason)
+{
+    /// <summary>The words for an error.</summary>
+    public static Objection Of(StreamError error) => new(error, error switch
+    {
+        StreamError.None => null,
+        StreamError.UnknownTopicOrPartition => "There is no such topic.",
+        StreamError.RequestTimedOut => "There was no answer in time: it may be done, or may be done yet.",
+        StreamError.InvalidTopic => $"A name has 1 to {TopicNames.MostCharacters} letters, digits, '.', '_' and '-', and is none that Kafka keeps for itself.",
+        StreamError.TopicAlreadyExists => "There is a topic of that name.",
+        StreamError.InvalidPartitions => "A topic can only get more partitions than it has, and has at least one.",
+        StreamError.NotController => "No leader can be reached just now. Nothing was done.",
+        StreamError.PolicyViolation => $"There can be at most {CreateTopic.MostPartitions} partitions, of all topics together.",
+        StreamError.StorageError => "The disk is full.",
+        StreamError.TopicDeletionDisabled => $"{BrokerSettings.DeletesTopics} is false.",
+        _ => error.ToString(),
+    });
+
+    /// <summary>Writes both.</summary>
+    public void Write(KafkaCall call, WireWriter to)
+    {
+        call.WriteError(Error);
+        to.String(Reason);
+    }
+}

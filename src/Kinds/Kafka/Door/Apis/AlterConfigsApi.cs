@@ -1,0 +1,91 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.Kafka.Door.Wire;
+using Quorate.Kafka.Machine;
+using Quorate.Kafka.Machine.Access;
+using Quorate.Kafka.Machine.Topics;
+using Quorate.Replication;
+
+namespace Quorate.Kafka.Door.Apis;
+
+/// <summary>Changes what is set of topics and brokers: the older request says all at once, and what it does not name goes back to its default; the newer one says only what changes.</summary>
+internal static class AlterConfigsApi
+{
+    /// <summary>Serves the older one.</summary>
+    public static ValueTask ServeAsync(KafkaCall call) => ServeAsync(call, isIncremental: false);
+
+    /// <summary>Serves the newer one.</summary>
+    public static ValueTask ServeIncrementalAsync(KafkaCall call) => ServeAsync(call, isIncremental: true);
+
+    private static async ValueTask ServeAsync(KafkaCall call, bool isIncremental)
+    {
+        WireReader request = call.Request;
+        List<Alteration> all = request.List(from => new Alteration((SettingOwner)from.Int8(), from.String(), from.List(
+            setting => (setting.String(), isIncremental ? (SettingOperation)setting.Int8() : SettingOperation.Set, setting.NullableString()))));
+        bool isTrial = request.Bool();
+        var answers = new List<(Alteration Alteration, Objection Objection)>();
+        HashSet<(SettingOwner, string)> repeated = Repeated.Among(all.Select(static one => (one.Owner, one.Name)));
+        foreach (Alteration one in all)
+        {
+            Objection objection = repeated.Contains((one.Owner, one.Name)) ? Repeated.Refusal : ObjectionTo(one);
+            if (objection.Error == StreamError.None && one.Owner == SettingOwner.Broker)
+            {
+                objection = await CheckBrokerAsync(call, one.Name).ConfigureAwait(false);
+            }
+
+            if (objection.Error == StreamError.None) { objection = isTrial ? await TryAsync(call, one).ConfigureAwait(false) : await ChangeAsync(call, one, !isIncremental).ConfigureAwait(false); }
+            answers.Add((one, objection));
+        }
+
+        call.Answer.Int32(0);
+        call.Answer.List(answers, (to, answer) =>
+        {
+            answer.Objection.Write(call, to);
+            to.Int8((sbyte)answer.Alteration.Owner);
+            to.String(answer.Alteration.Name);
+        });
+    }
+
+    private static ValueTask<Objection> ChangeAsync(KafkaCall call, Alteration one, bool replacesAll) => Administration.ChangeAsync(call, to => ChangeSettings.Write(
+        to, one.Owner == SettingOwner.Topic ? one.Name : "", replacesAll, [.. one.Changes.Select(static change => new SettingChange(change.Name, change.How, change.Value ?? ""))]));
+
+    private static async ValueTask<Objection> CheckBrokerAsync(KafkaCall call, string name)
+    {
+        KafkaKeyspace keyspace = call.Session.Keyspace;
+        using IReadView? view =
+            await keyspace.ReadAsync(ReadLevel.Linearizable, call.Session.Gone).ConfigureAwait(false);
+        return view is null ? Objection.Of(StreamError.NotController)
+            : SettingRequests.ObjectionToName(view, SettingOwner.Broker, name);
+    }
+
+    private static async ValueTask<Objection> TryAsync(KafkaCall call, Alteration one)
+    {
+        using IReadView? view = await call.Session.Keyspace.ReadAsync(ReadLevel.Linearizable, call.Session.Gone).ConfigureAwait(false);
+        (AclResource what, string name) = one.Owner == SettingOwner.Topic ? (AclResource.Topic, one.Name) : (AclResource.Cluster, Acl.Cluster);
+        return Objection.Of(view is null ? StreamError.NotController
+            : !call.May(view, what, name) ? AccessBook.RefusalOf(what)
+            : SettingRequests.Find(view, call.Session.Keyspace, one.Owner, one.Name) is null ? StreamError.UnknownTopicOrPartition : StreamError.None);
+    }
+
+    private static Objection ObjectionTo(Alteration one)
+    {
+        if (one.Owner is not (SettingOwner.Topic or SettingOwner.Broker)) { return new(StreamError.InvalidRequest, "Only topics and brokers have settings."); }
+        if (one.Owner == SettingOwner.Topic && one.Name.Length == 0) { return Objection.Of(StreamError.InvalidTopic); } // Empty names the brokers in the log.
+        ImmutableSortedDictionary<string, Setting> all = one.Owner == SettingOwner.Topic ? TopicSettings.All : BrokerSettings.All;
+        foreach ((string name, SettingOperation how, string? value) in one.Changes)
+        {
+            bool changesList = how is SettingOperation.Append or SettingOperation.Subtract;
+            if (!changesList && how is not (SettingOperation.Set or SettingOperation.Delete)) { return new(StreamError.InvalidRequest, $"There is no operation {(int)how}."); }
+            if (SettingRequests.ObjectionTo(all, name, how == SettingOperation.Delete && all.TryGetValue(name, out Setting? known) ? known.Default : value) is { } reason)
+            {
+                return new(StreamError.InvalidConfig, reason);
+            }
+
+            if (changesList && all[name].Type != SettingType.List) { return new(StreamError.InvalidConfig, $"{name} is no list: nothing can be added to it, or taken off."); }
+        }
+
+        return one.Changes.DistinctBy(static change => change.Name).Count() == one.Changes.Count ? default : new(StreamError.InvalidRequest, "A setting is named twice.");
+    }
+
+    private sealed record Alteration(SettingOwner Owner, string Name, List<(string Name, SettingOperation How, string? Value)> Changes);
+}

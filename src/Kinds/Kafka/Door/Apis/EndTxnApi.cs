@@ -1,0 +1,25 @@
+using Quorate.Core;
+using Quorate.Kafka.Door.Wire;
+using Quorate.Kafka.Machine;
+using Quorate.Kafka.Machine.Access;
+using Quorate.Kafka.Machine.Transactions;
+
+namespace Quorate.Kafka.Door.Apis;
+
+/// <summary>Commits or aborts a transaction.</summary>
+internal static class EndTxnApi
+{
+    /// <summary>Serves it. Who has not heard of the transaction at this connection is told to ask again: then he is there, and not what is left of a request that he has given up.</summary>
+    public static async ValueTask ServeAsync(KafkaCall call)
+    {
+        WireReader request = call.Request;
+        string id = call.About(AclResource.TransactionalId, request.String());
+        long producer = request.Int64();
+        short epoch = request.Int16();
+        var command = new ByteWriter();
+        EndTransaction.Write(command, id, producer, epoch, call.Session.Heard.Of(producer), request.Bool());
+        StreamError[] errors = await TransactionCalls.AskAsync(call, producer, command).ConfigureAwait(false);
+        call.Answer.Int32(0);
+        call.WriteError(TransactionCalls.Worded(call, errors[0], fencedFrom: 2));
+    }
+}

@@ -1,0 +1,59 @@
+using System.Net;
+using Quorate.Core;
+using Quorate.Kafka.Machine;
+using Quorate.Kafka.Machine.Access;
+using Quorate.Kafka.Machine.Groups;
+using Quorate.Replication;
+
+namespace Quorate.Kafka.Door.Apis;
+
+/// <summary>What requests about groups have alike.</summary>
+internal static class GroupRequests
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+
+    /// <summary>Proposes a command. Whatever but a lack of rights keeps it from being done, the client is to look for the coordinator again: that is any node which has a leader.</summary>
+    public static async ValueTask<(StreamError Error, ReadOnlyMemory<byte> Reply)> ProposeAsync(KafkaCall call, ByteWriter command)
+    {
+        (StreamError error, ReadOnlyMemory<byte> reply) = await call.Session.Keyspace.ProposeAsync(command.WrittenMemory, call.Session.Gone).ConfigureAwait(false);
+        return (error == StreamError.None || AccessBook.IsRefusal(error) ? error : StreamError.CoordinatorNotAvailable, reply);
+    }
+
+    /// <summary>Waits until a view has the answer. What is asked by a command has its effect in the next local view.</summary>
+    /// <param name="call">The request. It is not hurried: there is no empty answer.</param>
+    /// <param name="group">The group whose news may bring the answer.</param>
+    /// <param name="find">Finds it in a view; null if it is not there yet.</param>
+    /// <returns>Null if this node cannot know any more, since it has no leader, or the keyspace is gone.</returns>
+    public static async ValueTask<T?> WaitAsync<T>(KafkaCall call, string group, Func<IReadView, T?> find)
+        where T : class
+    {
+        KafkaKeyspace keyspace = call.Session.Keyspace;
+        for (bool hasLeader = true; keyspace.Find() is { } shard;)
+        {
+            (uint, ulong) known;
+            using (IReadView? view = await keyspace.ReadAsync(ReadLevel.Local, call.Session.Gone).ConfigureAwait(false))
+            {
+                if (view is null) { return null; }
+                if (find(view) is { } answer) { return answer; }
+                known = GroupQueries.MarkOf(view, group);
+            }
+
+            using GroupNews.Waiter waiter = keyspace.GroupNews.Wait(shard, group, known);
+            using (IReadView? view = await keyspace.ReadAsync(ReadLevel.Local, call.Session.Gone).ConfigureAwait(false))
+            {
+                if (view is null || GroupQueries.MarkOf(view, group) != known) { continue; }
+            }
+
+            await call.Session.WaitAsync(waiter.Arrived, Patience).ConfigureAwait(false);
+            if (waiter.Arrived.IsCompleted) { continue; }
+            bool hadLeader = hasLeader;
+            hasLeader = keyspace.Node.StatusOf(shard) is { Leader.IsNone: false };
+            if (!hadLeader && !hasLeader) { return null; }
+        }
+
+        return null;
+    }
+
+    /// <summary>Where a client is, as Kafka's tools show it.</summary>
+    public static string HostOf(KafkaSession session) => $"/{(IPEndPoint.TryParse(session.Address, out IPEndPoint? place) ? place.Address : session.Address)}";
+}

@@ -1,0 +1,48 @@
+using Quorate.Core;
+using Quorate.Kafka.Door.Wire;
+using Quorate.Kafka.Machine;
+using Quorate.Kafka.Machine.Access;
+using Quorate.Kafka.Machine.Partitions;
+using Quorate.Kafka.Machine.Transactions;
+
+namespace Quorate.Kafka.Door.Apis;
+
+/// <summary>Gives a producer its id: with it, repeated batches are stored once. One with a transactional id shuts out whoever used that before.</summary>
+internal static class InitProducerIdApi
+{
+    /// <summary>Serves it.</summary>
+    public static async ValueTask ServeAsync(KafkaCall call)
+    {
+        WireReader request = call.Request;
+        string? id = request.NullableString();
+        if (id is not null) { call.About(AclResource.TransactionalId, id); }
+        int patience = request.Int32();
+        (long Producer, short Epoch) asker = call.Version >= 3 ? (request.Int64(), request.Int16()) : (-1, -1);
+        (StreamError error, long producer, short epoch) =
+            asker.Producer == -1 != (asker.Epoch == -1) ? (StreamError.InvalidRequest, -1, -1)
+            : id is null ? await NewAsync(call).ConfigureAwait(false)
+            : patience is <= 0 or > TakeTransactionalId.MostPatience ? (StreamError.InvalidTransactionTimeout, -1, -1)
+            : await TakeAsync(call, id, patience, asker).ConfigureAwait(false);
+        call.Answer.Int32(0);
+        call.WriteError(TransactionCalls.Worded(call, error, fencedFrom: 4));
+        call.Answer.Int64(producer);
+        call.Answer.Int16(epoch);
+        call.Answer.Tags();
+    }
+
+    private static async ValueTask<(StreamError, long, short)> NewAsync(KafkaCall call)
+    {
+        var command = new ByteWriter();
+        NewProducer.Write(command);
+        (StreamError error, ReadOnlyMemory<byte> reply) = await GroupRequests.ProposeAsync(call, command).ConfigureAwait(false);
+        return error == StreamError.None ? (error, NewProducer.ReadReply(reply.Span), (short)0) : (error, -1L, (short)-1);
+    }
+
+    private static async ValueTask<(StreamError, long, short)> TakeAsync(KafkaCall call, string id, int patience, (long Producer, short Epoch) asker)
+    {
+        var command = new ByteWriter();
+        TakeTransactionalId.Write(command, id, patience, asker.Producer, asker.Epoch);
+        (StreamError error, ReadOnlyMemory<byte> reply) = await GroupRequests.ProposeAsync(call, command).ConfigureAwait(false);
+        return error == StreamError.None ? TakeTransactionalId.ReadReply(reply.Span) : (error, -1, -1);
+    }
+}

@@ -1,0 +1,58 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using Quorate.Core;
+using Quorate.Kafka.Machine;
+using Quorate.Kafka.Machine.Topics;
+
+namespace Quorate.Kafka.Door.Apis;
+
+/// <summary>What clients may ask settings of, with the numbers of org.apache.kafka.common.config.ConfigResource.Type.</summary>
+internal enum SettingOwner : sbyte
+{
+    /// <summary>A topic, by its name.</summary>
+    Topic = 2,
+
+    /// <summary>A broker, by its number; without one, all. They have the same settings.</summary>
+    Broker = 4,
+}
+
+/// <summary>Settings as clients name them.</summary>
+internal static class SettingRequests
+{
+    // What the changes of another keyspace are like, in Kafka's words.
+    private static readonly ImmutableSortedDictionary<string, string> OfChanges =
+        ImmutableSortedDictionary<string, string>.Empty.Add("cleanup.policy", "compact").Add("retention.ms", "-1");
+
+    /// <summary>Why a setting cannot have a value; null if it can.</summary>
+    public static string? ObjectionTo(ImmutableSortedDictionary<string, Setting> all, string name, string? value) =>
+        !all.TryGetValue(name, out Setting? setting) ? $"There is no setting '{name}'."
+        : setting.IsFixed ? $"{name} cannot be changed. {setting.Meaning}"
+        : value is null ? $"{name} needs a value."
+        : setting.Objection(value);
+
+    /// <summary>Refuses an illegal topic name, or the id of no broker. An empty id means all brokers.</summary>
+    public static Objection ObjectionToName(IStoreReader view, SettingOwner owner, string name)
+    {
+        if (owner == SettingOwner.Topic)
+        {
+            return TopicNames.IsLegal(name) ? default : Objection.Of(StreamError.InvalidTopic);
+        }
+
+        bool isKnown = name.Length == 0
+            || (Setting.TryNumber(name, out long id) && StreamQueries.Brokers(view).Any(broker => broker.Number == id));
+        return isKnown ? default : new(StreamError.InvalidRequest, "There is no broker with this id.");
+    }
+
+    /// <summary>What was set of a topic or of the brokers, and what there is to set; null if there is no such topic.</summary>
+    public static (ImmutableSortedDictionary<string, Setting> All, ImmutableSortedDictionary<string, string> Set)? Find(IStoreReader view, KafkaKeyspace keyspace, SettingOwner owner, string name)
+    {
+        if (owner == SettingOwner.Topic)
+        {
+            ImmutableSortedDictionary<string, string>? set = StreamQueries.FindTopic(view, name)?.Settings ?? (keyspace.Changes.Find(name) is null ? null : OfChanges);
+            return set is null ? null : (TopicSettings.All, set);
+        }
+
+        Setting copies = BrokerSettings.All[BrokerSettings.Copies] with { Default = Administration.CopiesOf(keyspace).ToString(CultureInfo.InvariantCulture) };
+        return (BrokerSettings.All.SetItem(BrokerSettings.Copies, copies), BrokerSettings.Read(view));
+    }
+}

@@ -1,0 +1,63 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.Kafka.Machine;
+using Quorate.Kafka.Machine.Brokers;
+using Quorate.Replication;
+
+namespace Quorate.Kafka.Door;
+
+/// <summary>The nodes as a client at one port sees them.</summary>
+/// <param name="All">The numbers of the live brokers, and where that client reaches them.</param>
+/// <param name="Leader">
+/// The broker that is named as controller, coordinator and leader of all partitions: the Raft leader, or the first live
+/// broker if the client cannot reach the Raft leader. It is -1 if there is no Raft leader.
+/// </param>
+internal sealed record BrokerList(ImmutableArray<(int Number, BrokerPlace Place)> All, int Leader)
+{
+    /// <summary>The brokers that hold the keyspace, live or not.</summary>
+    public ImmutableArray<int> Replicas { get; private init; } = [];
+
+    /// <summary>The live brokers that vote, and so count towards the quorum of a write.</summary>
+    public ImmutableArray<int> InSync { get; private init; } = [];
+
+    /// <summary>The replicas that are not live.</summary>
+    public ImmutableArray<int> Offline { get; private init; } = [];
+
+    /// <summary>Whether a connection to the address of <see cref="Leader"/> may arrive at this node.</summary>
+    public bool IsLeaderHere { get; private init; }
+
+    /// <summary>The members of the keyspace's group that have told where they listen.</summary>
+    /// <param name="view">The state; null: nobody is known.</param>
+    /// <param name="keyspace">The keyspace.</param>
+    /// <param name="listener">The port's name. Who has no port of that name is left out: the client could not reach him.</param>
+    public static BrokerList Of(IReadView? view, KafkaKeyspace keyspace, string listener)
+    {
+        if (view is null || keyspace.Find() is not { } shard || keyspace.Node.StatusOf(shard) is not { } status) { return new([], -1); }
+        ImmutableArray<Broker> brokers = [.. StreamQueries.Brokers(view).Where(broker => status.Members.Any(member => member.Node == broker.Node) && broker.Places.ContainsKey(listener))];
+        NodeId[] members = LiveMembers(keyspace, status);
+        Broker[] live = [.. brokers.Where(broker => members.Contains(broker.Node))];
+        Broker[] inSync = [.. live.Where(broker => !status.Learners.Contains(broker.Node))];
+        Broker? leader = status.Leader.IsNone ? null
+            : live.FirstOrDefault(broker => broker.Node == status.LeaderNode)
+                ?? inSync.FirstOrDefault() ?? live.FirstOrDefault();
+        Broker? own = live.FirstOrDefault(broker => broker.Node == keyspace.Node.Node);
+        return new([.. live.Select(broker => (broker.Number, broker.Places[listener]))], leader?.Number ?? -1)
+        {
+            Replicas = [.. brokers.Select(static broker => broker.Number)],
+            InSync = [.. inSync.Select(static broker => broker.Number)],
+            Offline = [.. brokers.Except(live).Select(static broker => broker.Number)],
+            IsLeaderHere = leader is not null && leader.Places[listener] == own?.Places[listener],
+        };
+    }
+
+    /// <summary>
+    /// The members that this node is connected to. Without a quorum among them, this node may be the one that is cut
+    /// off. It then names all members, because clients forget the brokers that it leaves out and could not move on.
+    /// </summary>
+    public static NodeId[] LiveMembers(KafkaKeyspace keyspace, ShardStatus status)
+    {
+        NodeId[] all = [.. status.Members.Select(static member => member.Node)];
+        NodeId[] connected = [.. all.Where(keyspace.Node.IsConnectedTo)];
+        return 2 * connected.Except(status.Learners).Count() > all.Length - status.Learners.Length ? connected : all;
+    }
+}

@@ -1,0 +1,73 @@
+using System.Collections.Concurrent;
+using Quorate.Core;
+using Quorate.FrontDoors.Common;
+using Quorate.Kafka.Machine.Partitions;
+using Quorate.Node;
+using Quorate.Replication;
+using Quorate.StateMachines;
+
+namespace Quorate.Kafka.Door.Changes;
+
+/// <summary>A keyspace whose changes are told, as its consumers on this node share it.</summary>
+internal sealed class ChangesFeed(INodeClient node, ShardId shard, int machine, DoorScheduler? scheduler = null) : IDisposable
+{
+    private readonly ConcurrentDictionary<KafkaSession, StateReading> _readings = [];
+
+    /// <summary>Who waits for changes.</summary>
+    public Arrivals Arrivals { get; } = new(node, scheduler ?? DoorScheduler.Pool, machine == Catalog.Redis.Id ? static (view, _) => RedisChanges.NextIn(view) : static (view, _) => KeyChanges.NextIn(view));
+
+    /// <summary>Its shard.</summary>
+    public ShardId Shard => shard;
+
+    /// <summary>The topic as of now, to be disposed of; null if there is no view in time.</summary>
+    public async ValueTask<ChangesTopic?> OpenAsync(KafkaSession session, ReadLevel level)
+    {
+        ReadResult read = await node.ReadAsync(shard, level, session.Gone).ConfigureAwait(false);
+        if (read.View is not { } view) { return null; }
+        ChangesTopic topic =
+            machine == Catalog.Redis.Id ? new RedisChanges(this, view) : new KeyChanges(this, session, view);
+        try
+        {
+            topic.IsProtected = Catalog.Find(machine)!.IsProtected(view);
+            return topic;
+        }
+        catch
+        {
+            topic.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>How far the topic is, as this node knows it; nothing if it has no replica.</summary>
+    public PartitionExtent Look()
+    {
+        ValueTask<ReadResult> read = node.ReadAsync(shard, ReadLevel.Local); // It is there at once.
+        if (!read.IsCompletedSuccessfully || read.Result.View is not { } view) { return default; }
+        using (view) { return new(Start: 0, machine == Catalog.Redis.Id ? RedisChanges.NextIn(view) : KeyChanges.NextIn(view), Bytes: 0); }
+    }
+
+    /// <summary>What a consumer goes on with who began before the history that is kept; null if he has nothing of the kind.</summary>
+    public StateReading? ReadingOf(KafkaSession session) => _readings.GetValueOrDefault(session);
+
+    /// <summary>A consumer begins before the history that is kept.</summary>
+    /// <param name="session">The consumer.</param>
+    /// <param name="view">The reading's from now on.</param>
+    public StateReading Begin(KafkaSession session, IReadView view)
+    {
+        End(session);
+        return _readings[session] = new StateReading(view, others: _readings.Count, () => End(session));
+    }
+
+    /// <summary>A consumer has all of that, or is gone.</summary>
+    public void End(KafkaSession session)
+    {
+        if (_readings.TryRemove(session, out StateReading? reading)) { reading.Dispose(); }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        Arrivals.Dispose();
+        foreach (KafkaSession session in _readings.Keys) { End(session); }
+    }
+}

@@ -1,0 +1,77 @@
+using Quorate.Core;
+using Quorate.Kafka.Machine.Partitions;
+using Quorate.StateMachines.KeyValue;
+
+namespace Quorate.Kafka.Door.Changes;
+
+/// <summary>
+/// The changes of an etcd keyspace. They are made of its own index of changes when somebody reads them, so a key and its event are one commit. Who begins before the history that
+/// is kept gets the state instead (<see cref="StateReading"/>).
+/// </summary>
+internal sealed class KeyChanges(ChangesFeed feed, KafkaSession session, IReadView view) : ChangesTopic(feed)
+{
+    private readonly ChangesFeed _feed = feed;
+    private bool _isGivenAway;
+    private bool _isUnfinished;
+
+    /// <inheritdoc/>
+    protected override PartitionExtent Extent => new(Start: 0, NextIn(view), Bytes: 0);
+
+    /// <inheritdoc/>
+    protected override bool IsUnfinished => _isUnfinished;
+
+    /// <summary>The offset behind the last change: clients take it for the end when they have come there, so it must be the very next one.</summary>
+    public static long NextIn(IReadView view)
+    {
+        long current = KvQueries.CurrentRevision(view);
+        if (KvQueries.LastChange(view) is { } last && last.Revision == current) { return ChangeOffset.Of(current, Math.Min(last.Number, ChangeOffset.MostNumbers - 1)) + 1; }
+        return current <= 1 ? 0 : ChangeOffset.Of(current, number: 0); // Of a history that was brought from elsewhere nothing may be left at its last revision.
+    }
+
+    /// <summary>Adds changes, each with its revision and what the key was before; that is left out if it is compacted.</summary>
+    /// <param name="view">The state.</param>
+    /// <param name="offset">Not of a revision below <see cref="KvQueries.DroppedBelow"/>.</param>
+    /// <param name="to">Gets them.</param>
+    public static void Copy(IReadView view, long offset, ChangeBatches to)
+    {
+        long compacted = KvQueries.CompactedRevision(view);
+        using var changes = new KvChangeReader(view, ChangeOffset.RevisionOf(offset), ChangeOffset.NumberOf(offset));
+        bool hasRoom = true;
+        while (hasRoom && changes.MoveNext())
+        {
+            if (changes.Number >= ChangeOffset.MostNumbers) { continue; }
+            ReadOnlyMemory<byte>? value = changes.Read()?.Value;
+            (string, ReadOnlyMemory<byte>?) revision = ("revision", ChangeBatches.Digits(changes.Revision));
+            long at = ChangeOffset.Of(changes.Revision, changes.Number);
+            byte[] key = changes.Key.ToArray();
+            hasRoom = changes.Revision - 1 < compacted
+                ? to.TryAdd(at, time: null, key, value, revision)
+                : to.TryAdd(at, time: null, key, value, revision, ("previous", changes.ReadPrevious(compacted)?.Value));
+        }
+    }
+
+    /// <inheritdoc/>
+    public override void Dispose()
+    {
+        if (!_isGivenAway) { view.Dispose(); }
+    }
+
+    /// <inheritdoc/>
+    /// <remarks>The store knows no times.</remarks>
+    protected override (long Time, long Offset) FindTime(long time) => (-1, -1);
+
+    /// <inheritdoc/>
+    protected override void Copy(long offset, ChangeBatches to)
+    {
+        if (ChangeOffset.RevisionOf(offset) >= KvQueries.DroppedBelow(view))
+        {
+            _feed.End(session);
+            Copy(view, offset, to);
+        }
+        else if (_feed.ReadingOf(session)?.TryCopy(offset, to, out _isUnfinished) != true)
+        {
+            _isGivenAway = true;
+            _feed.Begin(session, view).TryCopy(offset, to, out _isUnfinished);
+        }
+    }
+}

@@ -1,0 +1,82 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.Kafka.Door.Changes;
+using Quorate.Kafka.Machine;
+using Quorate.Kafka.Machine.Groups;
+using Quorate.Kafka.Machine.Partitions;
+using Quorate.Kafka.Machine.Topics;
+using Quorate.Node;
+
+namespace Quorate.Kafka.Door.Figures;
+
+/// <summary>A topic, for people and metrics.</summary>
+/// <param name="Name">Its name.</param>
+/// <param name="Partitions">How far each is. Of another keyspace's changes the offsets are no numbers of records.</param>
+/// <param name="Settings">What was set of it.</param>
+internal sealed record TopicFigures(string Name, ImmutableArray<PartitionExtent> Partitions, ImmutableSortedDictionary<string, string> Settings)
+{
+    /// <summary>True for the changes of another keyspace.</summary>
+    public bool IsChanges => StreamFigures.IsChanges(Name);
+
+    /// <summary>Bytes that all of it takes, as it is sent.</summary>
+    public long Bytes => Partitions.Sum(static partition => partition.Bytes);
+
+    /// <summary>Offsets that it has given since it was made.</summary>
+    public long Appended => Partitions.Sum(static partition => partition.Next);
+
+    /// <summary>Those that are left.</summary>
+    public long Records => Partitions.Sum(static partition => partition.Next - partition.Start);
+}
+
+/// <summary>How far a group is in a partition.</summary>
+/// <param name="Topic">The topic.</param>
+/// <param name="Partition">The partition.</param>
+/// <param name="Offset">The next that it wants.</param>
+/// <param name="Lag">What it has not read yet: records, or of a keyspace's changes revisions.</param>
+internal sealed record GroupPlace(string Topic, int Partition, long Offset, long Lag);
+
+/// <summary>A group of consumers, for people and metrics.</summary>
+/// <param name="Name">Its name.</param>
+/// <param name="State">How far its members are with sharing the partitions.</param>
+/// <param name="Places">Where it has said that it is.</param>
+internal sealed record GroupFigures(string Name, GroupState State, ImmutableArray<GroupPlace> Places)
+{
+    /// <summary>Of all partitions together.</summary>
+    public long Lag => Places.Sum(static place => place.Lag);
+}
+
+/// <summary>What a keyspace of event streams holds, and how far those who read it are, as this node knows it.</summary>
+internal sealed record StreamFigures(ImmutableArray<TopicFigures> Topics, ImmutableArray<GroupFigures> Groups)
+{
+    /// <summary>Reads them.</summary>
+    /// <param name="node">The node.</param>
+    /// <param name="view">The keyspace.</param>
+    public static StreamFigures Read(INodeClient node, IReadView view)
+    {
+        using var changes = new ChangesTopics(node);
+        ImmutableArray<TopicFigures> topics =
+        [
+            .. StreamQueries.AllTopics(view).Select(topic => new TopicFigures(topic.Name, [.. topic.Topic.Partitions.Select(number => StreamQueries.Extent(view, number))], topic.Topic.Settings)),
+            .. changes.All.Select(name => new TopicFigures(name, [changes.Find(name)?.Look() ?? default], ImmutableSortedDictionary<string, string>.Empty)),
+        ];
+        Dictionary<string, TopicFigures> byName = topics.ToDictionary(static topic => topic.Name, StringComparer.Ordinal);
+        return new(topics, [.. GroupQueries.All(view).Select(group => new GroupFigures(group.Name, group.State, PlacesOf(view, group.State.Number, byName)))]);
+    }
+
+    /// <summary>True for the name of a topic that is the changes of another keyspace.</summary>
+    public static bool IsChanges(string topic) => topic.StartsWith(TopicNames.Changes, StringComparison.Ordinal);
+
+    private static ImmutableArray<GroupPlace> PlacesOf(IReadView view, uint number, Dictionary<string, TopicFigures> topics) =>
+    [
+        .. from told in GroupQueries.Offsets(view, number)
+           let topic = topics.GetValueOrDefault(told.Topic)
+           where topic is not null && told.Partition < topic.Partitions.Length && told.Offset.Offset >= 0
+           select new GroupPlace(told.Topic, told.Partition, told.Offset.Offset, LagOf(topic, topic.Partitions[told.Partition], told.Offset.Offset)),
+    ];
+
+    private static long LagOf(TopicFigures topic, PartitionExtent partition, long offset)
+    {
+        long read = Math.Max(offset, partition.Start); // What is gone cannot be read any more.
+        return Math.Max(0, topic.IsChanges ? ChangeOffset.RevisionOf(partition.Next) - ChangeOffset.RevisionOf(read) : partition.Next - read);
+    }
+}

@@ -1,0 +1,53 @@
+using Quorate.FrontDoors.Metrics;
+using Quorate.Node;
+using Quorate.Raft;
+using Quorate.Replication;
+
+namespace Quorate.Kafka.Door.Figures;
+
+/// <summary>Topics and groups on <c>/metrics</c>, told by the member that leads the keyspace alone: so sums over all members are right.</summary>
+internal static class StreamMetrics
+{
+    private const int MostTopics = 1000; // Whoever has more asks a consumer or the dashboard for the others.
+
+    /// <summary>Adds them to a page.</summary>
+    /// <param name="page">The page.</param>
+    /// <param name="keyspaces">Those that this node serves.</param>
+    public static void Write(MetricsText page, IEnumerable<KafkaKeyspace> keyspaces)
+    {
+        (string Name, StreamFigures Figures)[] all = [.. keyspaces.Select(static keyspace => (keyspace.Name, Read(keyspace))).Where(static one => one.Item2 is not null).Select(static one => (one.Name, one.Item2!))];
+        if (all.Length == 0) { return; }
+        TopicFigures[] Shown(StreamFigures figures) => [.. figures.Topics.Where(static topic => !topic.IsChanges).Take(MostTopics)];
+        page.Begin("quorate_stream_records_total", "counter", "Records that were appended to a topic since it was made.");
+        foreach ((string keyspace, StreamFigures figures) in all)
+        {
+            foreach (TopicFigures topic in Shown(figures)) { page.Sample("quorate_stream_records_total", topic.Appended, ("keyspace", keyspace), ("topic", topic.Name)); }
+        }
+
+        page.Begin("quorate_stream_size_bytes", "gauge", "What the records of a topic take, as they are sent.");
+        foreach ((string keyspace, StreamFigures figures) in all)
+        {
+            foreach (TopicFigures topic in Shown(figures)) { page.Sample("quorate_stream_size_bytes", topic.Bytes, ("keyspace", keyspace), ("topic", topic.Name)); }
+        }
+
+        page.Begin("quorate_stream_group_lag", "gauge", "Records of a topic that a group has not read yet; of the changes of a keyspace, revisions.");
+        foreach ((string keyspace, StreamFigures figures) in all)
+        {
+            foreach (GroupFigures group in figures.Groups)
+            {
+                foreach (IGrouping<string, GroupPlace> topic in group.Places.GroupBy(static place => place.Topic))
+                {
+                    page.Sample("quorate_stream_group_lag", topic.Sum(static place => place.Lag), ("keyspace", keyspace), ("group", group.Name), ("topic", topic.Key));
+                }
+            }
+        }
+    }
+
+    private static StreamFigures? Read(KafkaKeyspace keyspace)
+    {
+        if (keyspace.Node.Keyspaces.Find(keyspace.Name) is null || keyspace.Find() is not { } shard || keyspace.Node.StatusOf(shard)?.Role != Role.Leader) { return null; }
+        ValueTask<ReadResult> read = keyspace.Node.ReadAsync(shard, ReadLevel.Local); // It is there at once.
+        if (!read.IsCompletedSuccessfully || read.Result.View is not { } view) { return null; }
+        using (view) { return StreamFigures.Read(keyspace.Node, view); }
+    }
+}

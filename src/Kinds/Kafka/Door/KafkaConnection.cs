@@ -1,0 +1,271 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using System.IO.Pipelines;
+using Microsoft.AspNetCore.Connections;
+using Quorate.Core;
+using Quorate.FrontDoors.Host;
+using Quorate.FrontDoors.Sockets;
+using Quorate.Kafka.Door.Wire;
+using Quorate.Kafka.Machine.Access;
+using Quorate.Node;
+using ReadResult = System.IO.Pipelines.ReadResult;
+
+namespace Quorate.Kafka.Door;
+
+/// <summary>
+/// Reads a client's requests and answers them in their order. Batches that come together are brought to the node together; anything else waits for what came before it, as
+/// with Kafka's own servers, which work on one request of a connection at a time.
+/// </summary>
+internal sealed class KafkaConnection
+{
+    private const int FirstBytes = 4096;
+    private const int MostAhead = 1024 * 1024; // Room made for a request before it has come.
+    private const int MostOfStrangers = 64 * 1024; // Whoever has yet to log in gets little memory.
+    private const int MostBegunBytes = 8 * 1024 * 1024; // Then the client has to wait, before the node refuses: its own buffer is the place for that.
+
+    private const int MostPiece = 256 * 1024; // Of an answer.
+    private const int MostUnsent = 1024 * 1024; // Of answers to requests that came together: then the client has to take them before there are more.
+
+    private static readonly TimeSpan MaxTimeAfterClose = TimeSpan.FromSeconds(15); // For admission and replication.
+
+    private readonly KafkaSession _session;
+    private readonly PipeReader _input;
+    private readonly PipeWriter _output;
+    private readonly int _mostBytes;
+    private readonly Queue<(KafkaCall Call, Task Done, int Bytes)> _begun = [];
+    private int _begunBytes;
+    private long _unsent;
+    private byte[] _buffer = []; // None while the client is silent.
+    private int _start; // Of what is not served yet.
+    private int _end;
+    private Task<ReadResult>? _reading;
+    private bool _pipelines; // The client sends more before it has its answers.
+    private bool _isEnding;
+
+    private KafkaConnection(KafkaSession session, IDuplexPipe transport, int mostBytes) => (_session, _input, _output, _mostBytes) = (session, transport.Input, transport.Output, mostBytes);
+
+    /// <summary>Serves a connection until it ends, or goes on at another member.</summary>
+    /// <param name="connection">The connection, decrypted if it was TLS.</param>
+    /// <param name="keyspace">Its port's keyspace.</param>
+    /// <param name="listener">The port's name.</param>
+    /// <param name="mostBytes">Longest request.</param>
+    /// <param name="known">What the door of another member knew of the client; empty: he has just come.</param>
+    /// <param name="stops">Cancelled when the server stops.</param>
+    /// <returns>What the next door must know; null: the connection has ended.</returns>
+    public static async Task<ReadOnlyMemory<byte>?> ServeAsync(
+        ConnectionContext connection, KafkaKeyspace keyspace, string listener, int mostBytes, ReadOnlyMemory<byte> known, CancellationToken stops)
+    {
+        // A producer with acks=0 closes its connection while requests are unread, so the end of the input ends serving.
+        using var gone = new CancellationTokenSource(Timeout.InfiniteTimeSpan, keyspace.Scheduler);
+        using CancellationTokenRegistration stopping = stops.Register(gone.Cancel);
+        using CancellationTokenRegistration closing =
+            connection.ConnectionClosed.Register(() => gone.CancelAfter(MaxTimeAfterClose));
+        if (connection.Features.Get<IInlineSocket>() is { } socket)
+        {
+            // One thread receives, brings what has come to the node, and sends its answer.
+            socket.ReadsInline = true;
+            socket.SendsInline = true;
+        }
+
+        var session = new KafkaSession(keyspace, listener, connection.RemoteEndPoint, gone.Token, connection.LocalEndPoint);
+        if (connection.Features.Get<CertificateUser>() is { } user) { session.Caller = new StreamCaller(user.Name, StreamCaller.Certificate, session.Host); }
+        try
+        {
+            var served = new KafkaConnection(session, connection.Transport, mostBytes);
+            if (!known.IsEmpty) { served.Hold(session.GoOn(known)); }
+            return await served.RunAsync().ConfigureAwait(false);
+        }
+        catch (MalformedRequestException e)
+        {
+            keyspace.NoteMalformed(session.Address, e.Message);
+        }
+        catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException || (e is IOException && e is not (DiskException or CorruptFileException)))
+        {
+            // The client is gone, or the server stops: nobody waits for an answer.
+        }
+        finally
+        {
+            if (keyspace.Scheduler.HasThreads) { await default(PoolThread); }
+            Cancel(gone); // What was begun for the client and waits for others ends too.
+        }
+
+        return null;
+    }
+
+    // On this thread: CancelAsync would use the thread pool, which a simulation does not have.
+    private static void Cancel(CancellationTokenSource source) => source.Cancel();
+
+    // Returns what the next door must know, if there is one.
+    private async Task<ReadOnlyMemory<byte>?> RunAsync()
+    {
+        while (true)
+        {
+            bool mustMove = _end > _start && _session.MustMove; // Once what was begun here is answered.
+            while (!mustMove && _begunBytes < MostBegunBytes && TryTakeFrame(out ReadOnlyMemory<byte> frame))
+            {
+                await BeginAsync(frame).ConfigureAwait(false);
+                if (_isEnding) { return null; }
+            }
+
+            if (_begun.Count == 0)
+            {
+                await _output.FlushAsync(_session.Gone).ConfigureAwait(false);
+                if (_session.CannotKeepOrder) { return null; }
+                _session.NoteIdle();
+                if (mustMove) { return await LeaveAsync().ConfigureAwait(false); }
+                if (_start == _end) { ReplaceBuffer([]); }
+                if (!await ReceiveAsync().ConfigureAwait(false)) { return null; }
+                continue;
+            }
+
+            (KafkaCall call, Task done, _) = _begun.Peek();
+            if (mustMove) { call.Hurry(); }
+            else if (!done.IsCompleted)
+            {
+                await _output.FlushAsync(_session.Gone).ConfigureAwait(false);
+                if ((call.Api.Waits || _pipelines) && _begunBytes < MostBegunBytes)
+                {
+                    // What comes meanwhile is brought to the node too, or ends the wait.
+                    _reading ??= _input.ReadAsync(_session.Gone).AsTask();
+                    if (await Task.WhenAny(done, _reading).ConfigureAwait(false) != done)
+                    {
+                        if (await ReceiveAsync().ConfigureAwait(false)) { continue; }
+                        if (call.Api.Waits) { return null; }
+                    }
+                }
+            }
+
+            await AnswerFirstAsync().ConfigureAwait(false);
+            if (_isEnding) { return null; }
+            if (_reading is null && _input.TryRead(out ReadResult more))
+            {
+                if (!DoorThread.IsLent && _session.Keyspace.Scheduler.HasThreads) { await default(PoolThread); } // Who has sent more already must not hold up a thread of the node that has answered him.
+                _pipelines |= _begun.Count > 0;
+                Take(more); // If the input has ended, the requests that came before are still served.
+            }
+        }
+    }
+
+    private async ValueTask<ReadOnlyMemory<byte>> LeaveAsync()
+    {
+        if (_reading is not null)
+        {
+            _input.CancelPendingRead();
+            await ReceiveAsync().ConfigureAwait(false);
+        }
+
+        ReadOnlyMemory<byte> known = _session.TellNext(_buffer.AsSpan(_start, _end - _start));
+        ReplaceBuffer([]);
+        return known;
+    }
+
+    // What came to another member, and was not served there.
+    private void Hold(ReadOnlyMemory<byte> requests)
+    {
+        MakeRoom(Math.Max(FirstBytes, requests.Length));
+        requests.CopyTo(_buffer);
+        _end = requests.Length;
+    }
+
+    // False if nothing more comes.
+    private async ValueTask<bool> ReceiveAsync()
+    {
+        Task<ReadResult>? reading = _reading;
+        _reading = null;
+        return Take(reading is null ? await _input.ReadAsync(_session.Gone).ConfigureAwait(false) : await reading.ConfigureAwait(false));
+    }
+
+    private bool Take(in ReadResult read)
+    {
+        int length = checked((int)read.Buffer.Length);
+        int held = _end - _start;
+        if (held == 0) { (_start, _end) = (0, 0); }
+        if (_buffer.Length - _end < length) { MakeRoom(Math.Max(held + length, ExpectedBytes())); }
+
+        read.Buffer.CopyTo(_buffer.AsSpan(_end));
+        _end += length;
+        _input.AdvanceTo(read.Buffer.End);
+        return length > 0 || !read.IsCompleted;
+    }
+
+    // How much has to be held until the next request is whole; 0 if that is not known yet, or not to be had.
+    private int ExpectedBytes()
+    {
+        int length = _end - _start < 4 ? 0 : BinaryPrimitives.ReadInt32BigEndian(_buffer.AsSpan(_start));
+        return length > 0 && length <= _mostBytes ? Math.Min(4 + length, MostAhead) : 0;
+    }
+
+    // What was received goes to the beginning, of a larger buffer if it must be.
+    private void MakeRoom(int bytes)
+    {
+        int held = _end - _start;
+        byte[] room = _buffer.Length >= bytes && held <= _buffer.Length / 2 ? _buffer : ArrayPool<byte>.Shared.Rent(Math.Max(bytes, FirstBytes));
+        _buffer.AsSpan(_start, held).CopyTo(room);
+        (_start, _end) = (0, held);
+        if (room != _buffer) { ReplaceBuffer(room); }
+    }
+
+    private void ReplaceBuffer(byte[] by)
+    {
+        if (_buffer.Length > 0) { ArrayPool<byte>.Shared.Return(_buffer); }
+        _buffer = by;
+    }
+
+    private bool TryTakeFrame(out ReadOnlyMemory<byte> frame)
+    {
+        frame = default;
+        if (_end - _start < 4) { return false; }
+        int length = BinaryPrimitives.ReadInt32BigEndian(_buffer.AsSpan(_start));
+        int most = _session.IsStranger ? Math.Min(MostOfStrangers, _mostBytes) : _mostBytes;
+        if (length < 0 || length > most) { throw new MalformedRequestException($"a request of {(uint)length} bytes; the most is {most}"); }
+        if (_end - _start - 4 < length) { return false; }
+        frame = _buffer.AsMemory(_start + 4, length);
+        _start += 4 + length;
+        return true;
+    }
+
+    private async ValueTask BeginAsync(ReadOnlyMemory<byte> frame)
+    {
+        KafkaCall call = KafkaCalls.Read(_session, frame);
+        while (_begun.Count > 0 && !(call.Api.MayOverlap && _begun.Peek().Call.Api.MayOverlap))
+        {
+            _begun.Peek().Call.Hurry();
+            await AnswerFirstAsync().ConfigureAwait(false);
+            if (_isEnding) { return; }
+        }
+
+        if (!call.Api.MayOverlap && _session.Keyspace.Scheduler.HasThreads) { await default(PoolThread); } // It may read much.
+        _begun.Enqueue((call, KafkaCalls.ServeAsync(call), frame.Length));
+        _begunBytes += frame.Length;
+    }
+
+    // In few pieces: each is one of a list that the system walks.
+    private void Write(ReadOnlySpan<byte> answer)
+    {
+        while (!answer.IsEmpty)
+        {
+            int length = Math.Min(answer.Length, MostPiece);
+            answer[..length].CopyTo(_output.GetSpan(length));
+            _output.Advance(length);
+            answer = answer[length..];
+        }
+    }
+
+    private async ValueTask AnswerFirstAsync()
+    {
+        (KafkaCall call, Task done, int bytes) = _begun.Dequeue();
+        _begunBytes -= bytes;
+        await done.ConfigureAwait(false);
+        if (call.HasAnswer)
+        {
+            Write(call.Answer.Bytes.Written);
+            _unsent += call.Answer.Bytes.Length;
+        }
+
+        _session.GiveBack(call.Answer);
+        _isEnding = call.EndsConnection;
+        if (!_isEnding && _unsent < MostUnsent) { return; }
+        _unsent = 0;
+        await _output.FlushAsync(_session.Gone).ConfigureAwait(false);
+    }
+}

@@ -1,0 +1,194 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Dashboard.Reports;
+using Quorate.FrontDoors.Metrics;
+using Quorate.FrontDoors.Routing;
+using Quorate.Kafka.Door.Changes;
+using Quorate.Kafka.Door.Wire;
+using Quorate.Kafka.Machine;
+using Quorate.Kafka.Machine.Access;
+using Quorate.Node;
+using Quorate.Node.Logging;
+using Quorate.Replication;
+using Quorate.StateMachines;
+using AccessGate = Quorate.Kafka.Door.Access.AccessGate;
+using Passwords = Quorate.FrontDoors.Common.Passwords;
+
+namespace Quorate.Kafka.Door;
+
+/// <summary>A keyspace as its ports' clients share it on this node.</summary>
+/// <param name="node">The node.</param>
+/// <param name="name">The keyspace's name; it need not be there yet.</param>
+/// <param name="log">Gets, at most once a minute and kind, a line for what clients do wrong.</param>
+/// <param name="scheduler">Where requests go on that may take long, and their clock. Null: the thread pool and the system's.</param>
+internal sealed class KafkaKeyspace(INodeClient node, string name, INodeLog log, DoorScheduler? scheduler = null) : IDisposable
+{
+    private readonly LineLimiter _limiter = new(TimeSpan.FromMinutes(1));
+    private readonly ImmutableDictionary<short, CallMeter> _meters = KafkaApi.All.ToImmutableDictionary(static api => api.Key, static api => new CallMeter(api.Name, measures: true));
+
+    private KafkaSession? _session; // Whose requests come by this object; null: they are the node's own.
+
+    /// <summary>Its name.</summary>
+    public string Name { get; } = name;
+
+    /// <summary>The node.</summary>
+    public INodeClient Node { get; } = node;
+
+    /// <summary>Where requests go on that may take long, and their clock.</summary>
+    public DoorScheduler Scheduler { get; } = scheduler ?? DoorScheduler.Pool;
+
+    /// <summary>What clients call the cluster: some refuse to go from one to another.</summary>
+    public string ClusterId { get; } = $"{node.Cluster.Value:x16}-{name}";
+
+    /// <summary>Who waits for records.</summary>
+    public Arrivals Arrivals { get; } = new(node, scheduler ?? DoorScheduler.Pool, static (view, partition) => StreamQueries.Extent(view, partition).Next);
+
+    /// <summary>Who waits for committed records: they may come long after their offsets.</summary>
+    public Arrivals Commits { get; } = new(node, scheduler ?? DoorScheduler.Pool, static (view, partition) => StreamQueries.Extent(view, partition).Stable);
+
+    /// <summary>Topics that are the changes of other keyspaces.</summary>
+    public ChangesTopics Changes { get; } = new(node, scheduler);
+
+    /// <summary>Who waits for a group.</summary>
+    public GroupNews GroupNews { get; } = new(node, scheduler ?? DoorScheduler.Pool);
+
+    /// <summary>Judges what clients read.</summary>
+    public AccessGate Access { get; } = new();
+
+    /// <summary>Compares passwords.</summary>
+    public Passwords Passwords { get; } = new(PasswordForm.Of(Catalog.Kafka.Id));
+
+    /// <summary>Gets the requests that were slow, not served, or are traced.</summary>
+    public SlowRequests SlowRequests { get; init; } = new();
+
+    /// <summary>What was served so far.</summary>
+    public IEnumerable<CallMeter> Meters => _meters.Values;
+
+    /// <summary>That of one kind of request.</summary>
+    public CallMeter Meter(KafkaApi api) => _meters[api.Key];
+
+    /// <summary>True if other members show it, and this node does not (any more).</summary>
+    public bool IsElsewhere => ConnectionRouting.IsElsewhere(Node, Name);
+
+    /// <summary>The keyspace's shard; null if it is not there, or of another kind. The protocol has no words for that, so the log tells what helps.</summary>
+    public ShardId? Find()
+    {
+        Keyspace? keyspace = Node.Keyspaces.Find(Name);
+        if (keyspace?.Machine == Catalog.Kafka.Id) { return keyspace.Shard; }
+        if (_limiter.MayWrite("keyspace", out _))
+        {
+            log.Write(LogSeverity.Warning, "kafka-no-keyspace", new("keyspace", Name), new("reason", keyspace is null
+                ? $"there is none of that name yet: quorate keyspace create {Name} --kind kafka"
+                : $"it is of another kind: give the port one of its own with --keyspace-listen NAME=kafka://..., after quorate keyspace create NAME --kind kafka"));
+        }
+
+        return null;
+    }
+
+    /// <summary>The same keyspace as a client uses it: what comes by it is judged by who he is.</summary>
+    public KafkaKeyspace For(KafkaSession session)
+    {
+        var own = (KafkaKeyspace)MemberwiseClone();
+        own._session = session;
+        return own;
+    }
+
+    /// <summary>Proposes a command. As long as users are not asked for it goes as it is, else with its sender.</summary>
+    /// <returns>What a client is told if nothing came of it; None and the reply if it was applied.</returns>
+    /// <exception cref="MalformedRequestException">He has to log in first.</exception>
+    public async ValueTask<(StreamError Error, ReadOnlyMemory<byte> Reply)> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken stop)
+    {
+        if (Find() is not { } shard) { return (StreamError.NotLeaderOrFollower, default); }
+        if (Access.WasOff)
+        {
+            ProposeResult result = await Node.ProposeAsync(shard, command, stop).ConfigureAwait(false);
+            _session?.Note(result.Times);
+            if (result.Outcome != RequestOutcome.Done || result.Reply.Length > 0) { return (ErrorOf(result.Outcome), result.Reply); }
+
+            // Nothing was done: users are asked for by now.
+        }
+
+        (StreamError error, ReadOnlyMemory<byte> reply, RequestTimes? times) =
+            await ProposeSignedAsync(shard, command, order: null, stop).ConfigureAwait(false);
+        _session?.Note(times);
+        return (error, reply);
+    }
+
+    /// <summary>The same where users are asked for, and with where the time went.</summary>
+    public async ValueTask<(StreamError Error, ReadOnlyMemory<byte> Reply, RequestTimes? Times)> ProposeSignedAsync(
+        ShardId shard, ReadOnlyMemory<byte> command, ProposalOrder? order, CancellationToken stop)
+    {
+        var signed = new ProposalBuffers { Order = order };
+        SentCommand.Write(signed.Command, Caller, command.Span);
+        ProposeResult sent = await Node.ProposeAsync(shard, signed, stop).ConfigureAwait(false);
+        if (sent.Outcome != RequestOutcome.Done) { return (ErrorOf(sent.Outcome), default, sent.Times); }
+        (StreamError refusal, ReadOnlyMemory<byte> reply) = SentCommand.ReadReply(sent.Reply);
+        return refusal != StreamError.IllegalSaslState ? (refusal, reply, sent.Times) : throw NotLoggedIn();
+    }
+
+    /// <summary>Opens a view, to be disposed of; null if there is none in time.</summary>
+    /// <exception cref="MalformedRequestException">The client has to log in first.</exception>
+    public async ValueTask<IReadView?> ReadAsync(ReadLevel level, CancellationToken stop)
+    {
+        while (true)
+        {
+            if (Find() is not { } shard) { return null; }
+            ReadResult read = await Node.ReadAsync(shard, level, stop).ConfigureAwait(false);
+            _session?.Note(read.Times);
+            if (read.View is not { } view) { return null; }
+            if (Access.Knows(shard, view, Caller)) { return view; }
+            view.Dispose();
+            if (level == ReadLevel.Linearizable || Caller.User.Length == 0) { throw NotLoggedIn(); }
+            level = ReadLevel.Linearizable; // He may be newer than what this node knows.
+        }
+    }
+
+    /// <summary>True if the client may do that, by what is read for him.</summary>
+    public bool Allows(IReadView view, AclOperation operation, AclResource resource, string name) =>
+        Find() is { } shard && Access.Allows(shard, view, Caller, operation, resource, name);
+
+    /// <summary>Ends the connection of a client who is nobody, or not the one any more that he was: Kafka's own servers do so too, as most answers have no place for that.</summary>
+    public static MalformedRequestException NotLoggedIn() => new("users are asked for, and it has not logged in, or its user or password has changed");
+
+    /// <summary>Opens a view of what this node has applied, to be disposed of; null if it has none.</summary>
+    public IReadView? ReadNow()
+    {
+        if (Find() is not { } shard) { return null; }
+        ValueTask<ReadResult> read = Node.ReadAsync(shard, ReadLevel.Local); // It is there at once.
+        return read.IsCompletedSuccessfully ? read.Result.View : null;
+    }
+
+    /// <summary>A request has met damage: the node is told, so that it heals. Of whose files it is, each shard knows itself; topics may be the changes of another one.</summary>
+    public void NoteDamage(CorruptFileException damage)
+    {
+        foreach (ShardId shard in (IEnumerable<ShardId>)[ShardId.First, .. Node.Keyspaces.Shards]) { Node.Damaged(shard, damage); }
+    }
+
+    /// <summary>A client has sent what is no request, and was hung up on.</summary>
+    public void NoteMalformed(string client, string reason)
+    {
+        if (_limiter.MayWrite("malformed", out long suppressed)) { log.Write(LogSeverity.Warning, "kafka-malformed", new("client", client), new("reason", reason), new("suppressed", suppressed)); }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        Arrivals.Dispose();
+        Commits.Dispose();
+        GroupNews.Dispose();
+        Changes.Dispose();
+    }
+
+    /// <summary>What a client is told: from it librdkafka and Kafka's own client conclude whether a batch may have been stored.</summary>
+    public static StreamError ErrorOf(RequestOutcome outcome) => outcome switch
+    {
+        RequestOutcome.Done => StreamError.None,
+        RequestOutcome.Unknown => StreamError.RequestTimedOut,
+        RequestOutcome.NoSpace => StreamError.StorageError,
+        RequestOutcome.NoLeader or RequestOutcome.TooBusy => StreamError.NotEnoughReplicas,
+        _ => StreamError.NotLeaderOrFollower,
+    };
+
+    private StreamCaller Caller => _session?.Caller ?? StreamCaller.Node;
+}

@@ -1,0 +1,185 @@
+using System.Net;
+using Quorate.Core;
+using Quorate.Kafka.Door.Access;
+using Quorate.Kafka.Door.Wire;
+using Quorate.Kafka.Machine;
+using Quorate.Kafka.Machine.Access;
+using Quorate.Node;
+using Quorate.Replication;
+
+namespace Quorate.Kafka.Door;
+
+/// <summary>A client's connection, as those who serve its requests see it.</summary>
+/// <param name="keyspace">Its port's keyspace.</param>
+/// <param name="listener">The port's name among those of a node; see <see cref="BrokerPlaces"/>.</param>
+/// <param name="remote">Where the client is.</param>
+/// <param name="gone">Cancelled when the client is gone, or the server stops.</param>
+/// <param name="local">The address that it came to.</param>
+internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndPoint? remote, CancellationToken gone, EndPoint? local = null) : IInlineCaller
+{
+    private const int MostKeptBytes = 64 * 1024; // In a connection; what is larger is shared.
+    private const byte Format = 1; // Of what members tell each other.
+    private const int MostSharedBytes = 16 * 1024 * 1024; // A fetch may have 64 MiB, and these are never given back.
+
+    private static readonly Spares<WireWriter> Large = new();
+
+    private readonly Stack<WireWriter> _writers = [];
+    private KafkaKeyspace? _keyspace;
+    private SaslLogin? _login;
+    private RequestTimes? _times;
+    private ProposalOrder _order = new();
+    private bool _hadUnknownOutcome;
+
+    /// <summary>Its port's keyspace, as far as the client may use it.</summary>
+    public KafkaKeyspace Keyspace => _keyspace ??= keyspace.For(this);
+
+    /// <summary>How the client logs in.</summary>
+    public SaslLogin Login => _login ??= new(this, keyspace);
+
+    /// <summary>Who the client is.</summary>
+    public StreamCaller Caller { get; set; } = StreamCaller.Nobody;
+
+    /// <summary>True if the client has yet to log in, as far as this node knows.</summary>
+    public bool IsStranger => Caller.User.Length == 0 && keyspace.Access.WasOn;
+
+    /// <summary>The port's name among those of a node.</summary>
+    public string Listener { get; } = listener;
+
+    /// <summary>Where the client is.</summary>
+    public string Address { get; } = remote?.ToString() ?? "?:0";
+
+    /// <summary>The same without the port.</summary>
+    public string Host { get; } = remote is IPEndPoint { Address: var address } ? (address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address).ToString() : "?";
+
+    /// <summary>The address that it came to.</summary>
+    public string LocalAddress => local?.ToString() ?? "";
+
+    /// <summary>What the client calls itself.</summary>
+    public string ClientId { get; set; } = "";
+
+    /// <summary>Of which transactions the client has heard at this connection.</summary>
+    public HeardTransactions Heard { get; } = new();
+
+    /// <summary>Cancelled when the client is gone, or the server stops.</summary>
+    public CancellationToken Gone { get; } = gone;
+
+    /// <summary>True if the connection has to go on at another member, and can: not between the two halves of a login.</summary>
+    public bool MustMove => keyspace.IsElsewhere && _login is not { IsUnderWay: true };
+
+    /// <summary>What the door there must know. The rest of what a connection knows is only to save time.</summary>
+    /// <param name="rest">What has come and was not looked at.</param>
+    public ReadOnlyMemory<byte> TellNext(ReadOnlySpan<byte> rest)
+    {
+        var known = new ByteWriter(64 + rest.Length);
+        known.U8(Format);
+        known.Text(Caller.User);
+        known.VarInt(Caller.Password);
+        known.Raw(rest);
+        return known.WrittenMemory;
+    }
+
+    /// <summary>Takes over what another member's door has told.</summary>
+    /// <returns>The requests that nobody has served yet.</returns>
+    public ReadOnlyMemory<byte> GoOn(ReadOnlyMemory<byte> known)
+    {
+        var reader = new ByteReader(known.Span);
+        if (reader.U8() != Format) { throw new MalformedRequestException("another member sends its client on in a form that this build does not know"); }
+        (string user, long password) = (reader.Text(), reader.VarInt());
+        if (user.Length > 0) { Caller = new StreamCaller(user, password, Host); }
+        return known[reader.Offset..];
+    }
+
+    /// <summary>Waits for something, for so long at most. No timer is left behind: consumers wait thousands of times a second.</summary>
+    /// <exception cref="OperationCanceledException">The client is gone.</exception>
+    public async ValueTask WaitAsync(Task something, TimeSpan patience)
+    {
+        await something.WaitAsync(patience, keyspace.Scheduler, Gone).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Gone.ThrowIfCancellationRequested();
+    }
+
+    /// <summary>The node has told where the time of a request went that is alone under way: any but Produce.</summary>
+    public void Note(RequestTimes? times) => _times = times ?? _times;
+
+    /// <summary>What was noted since the last call.</summary>
+    public RequestTimes? TakeTimes()
+    {
+        RequestTimes? times = _times;
+        _times = null;
+        return times;
+    }
+
+    /// <summary>For an answer. Only who reads the connection asks.</summary>
+    /// <param name="isLarge">True if it may be long.</param>
+    public WireWriter TakeWriter(bool isLarge) => (isLarge ? Large.Take() : null) ?? (_writers.TryPop(out WireWriter? writer) ? writer : new WireWriter());
+
+    /// <summary>An answer was sent.</summary>
+    public void GiveBack(WireWriter writer)
+    {
+        if (writer.Bytes.Capacity <= MostKeptBytes) { _writers.Push(writer); }
+        else if (writer.Bytes.Capacity <= MostSharedBytes) { Large.Add(writer); }
+    }
+
+    /// <summary>
+    /// True if a produce request with an unknown outcome could still be stored behind a later one. Only this member can
+    /// prevent that, and only with a leader that keeps orders.
+    /// </summary>
+    public bool CannotKeepOrder =>
+        _hadUnknownOutcome && (MustMove || keyspace.Node.Level < FeatureLevel.OrderedForwarding);
+
+    /// <summary>All requests that have arrived are answered, so a failure among them affects no later one.</summary>
+    public void NoteIdle()
+    {
+        if (_order.IsBroken) { _order = new(); }
+    }
+
+    /// <summary>
+    /// Proposes batches, which take effect in the order of the calls. Once a call has failed, later ones fail too,
+    /// until <see cref="NoteIdle"/>. Any thread may write the answer.
+    /// </summary>
+    /// <returns>What a client is told if nothing came of it; None if it was applied: the reply is in the buffers. And where the time went.</returns>
+    public async ValueTask<(StreamError Error, RequestTimes? Times)> ProposeAsync(ProposalBuffers buffers)
+    {
+        ProposalOrder order = _order;
+        if (keyspace.Find() is not { } shard) { return Ended(order, StreamError.NotLeaderOrFollower, null); }
+        if (order.IsBroken) { return (StreamError.NotEnoughReplicas, null); }
+
+        // A user's commands are always signed: one that had to be proposed again with a signature would lose its place.
+        if (keyspace.Access.WasOff && Caller.User.Length == 0)
+        {
+            ValueTask<ProposeResult> proposal;
+            buffers.Order = order;
+            DoorThread.Caller = this;
+            try { proposal = keyspace.Node.ProposeAsync(shard, buffers, Gone); }
+            finally { DoorThread.Caller = null; }
+            ProposeResult result = await proposal.ConfigureAwait(false);
+            bool needsLogin = result.Outcome == RequestOutcome.Done && buffers.Reply.Length == 0;
+            if (needsLogin) { throw KafkaKeyspace.NotLoggedIn(); }
+            return Ended(order, KafkaKeyspace.ErrorOf(result.Outcome), result.Times);
+        }
+
+        (StreamError error, ReadOnlyMemory<byte> reply, RequestTimes? times) =
+            await Keyspace.ProposeSignedAsync(shard, buffers.Command.WrittenMemory, order, Gone).ConfigureAwait(false);
+        buffers.Reply.Clear();
+        buffers.Reply.Raw(reply.Span);
+        return Ended(order, error, times);
+    }
+
+    private (StreamError, RequestTimes?) Ended(ProposalOrder order, StreamError error, RequestTimes? times)
+    {
+        // What the state machine refuses, such as a user without permission, concerns that request alone.
+        if (error is StreamError.RequestTimedOut or StreamError.NotEnoughReplicas or StreamError.NotLeaderOrFollower
+            or StreamError.StorageError)
+        {
+            order.Break();
+        }
+
+        if (error == StreamError.RequestTimedOut) { _hadUnknownOutcome = true; }
+        return (error, times);
+    }
+
+    /// <inheritdoc/>
+    public void PrefetchFor(IReadView view)
+    {
+        // It reads none.
+    }
+}

@@ -1,0 +1,33 @@
+using Quorate.Core;
+using Quorate.Kafka.Machine.Partitions;
+using Quorate.Kafka.Machine.Transactions;
+
+namespace Quorate.Kafka.Door.Topics;
+
+/// <summary>A topic as of a moment, for who reads it: rows of this keyspace, or the changes of another one.</summary>
+internal interface ITopicView
+{
+    /// <summary>How many partitions it has.</summary>
+    int Partitions { get; }
+
+    /// <summary>Where to wait for more of a partition, once <see cref="CopyBatches"/> has found nothing from an offset on.</summary>
+    Arrivals.Place PlaceOf(int partition, long offset);
+
+    /// <summary>How far a partition is.</summary>
+    PartitionExtent ExtentOf(int partition);
+
+    /// <summary>The first record that is as late as that: its time and offset; -1 and -1 if there is none.</summary>
+    (long Time, long Offset) FindTime(int partition, long time);
+
+    /// <summary>Copies batches, from the one that holds an offset on, as they are sent to consumers.</summary>
+    /// <param name="partition">The partition.</param>
+    /// <param name="offset">Where to begin.</param>
+    /// <param name="mostBytes">Of all batches together.</param>
+    /// <param name="hasOneAtLeast">The first comes whole, however large it is: a consumer that gets nothing waits for ever.</param>
+    /// <param name="to">Gets them.</param>
+    /// <returns>How many bytes.</returns>
+    int CopyBatches(int partition, long offset, int mostBytes, bool hasOneAtLeast, ByteWriter to);
+
+    /// <summary>Aborted transactions with a record among these offsets: who reads what is committed drops their records.</summary>
+    List<AbortedTransaction> AbortedIn(int partition, long from, long until) => [];
+}

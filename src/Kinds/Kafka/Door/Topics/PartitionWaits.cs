@@ -1,0 +1,27 @@
+namespace Quorate.Kafka.Door.Topics;
+
+/// <summary>Waits until one of several partitions has more, wherever its records come from. To be disposed of.</summary>
+internal sealed class PartitionWaits : IDisposable
+{
+    private readonly Arrivals.Waiter[] _waiters;
+
+    /// <summary>Begins to wait.</summary>
+    public PartitionWaits(IEnumerable<Arrivals.Place> places) => _waiters =
+    [
+        .. places.GroupBy(static place => (place.Hub, place.Shard)).Select(static of => of.Key.Hub.Wait(of.Key.Shard, [.. of.Select(static place => (place.Partition, place.Offset))])),
+    ];
+
+    /// <summary>Ends when something has come; never if nothing is waited for.</summary>
+    public Task Arrived => _waiters.Length switch
+    {
+        0 => new TaskCompletionSource().Task,
+        1 => _waiters[0].Arrived,
+        _ => Task.WhenAny(_waiters.Select(static waiter => waiter.Arrived)),
+    };
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        foreach (Arrivals.Waiter waiter in _waiters) { waiter.Dispose(); }
+    }
+}

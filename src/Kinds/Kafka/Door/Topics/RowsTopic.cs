@@ -1,0 +1,43 @@
+using Quorate.Core;
+using Quorate.Kafka.Machine;
+using Quorate.Kafka.Machine.Partitions;
+using Quorate.Kafka.Machine.Topics;
+using Quorate.Kafka.Machine.Transactions;
+
+namespace Quorate.Kafka.Door.Topics;
+
+/// <summary>A topic that clients write to.</summary>
+/// <param name="keyspace">Its keyspace.</param>
+/// <param name="shard">The keyspace's shard.</param>
+/// <param name="view">The rows.</param>
+/// <param name="topic">The topic.</param>
+/// <param name="isCommitted">For a reader of committed records: batches end where a transaction is open.</param>
+internal sealed class RowsTopic(KafkaKeyspace keyspace, ShardId shard, IReadView view, Topic topic, bool isCommitted) : ITopicView
+{
+    /// <inheritdoc/>
+    public int Partitions => topic.Partitions.Length;
+
+    /// <inheritdoc/>
+    /// <remarks>What is there by now is no news, though it is behind the offset: a gap that a compaction has left, or a batch for which there was no room.</remarks>
+    public Arrivals.Place PlaceOf(int partition, long offset)
+    {
+        PartitionExtent extent = ExtentOf(partition);
+        return new(isCommitted ? keyspace.Commits : keyspace.Arrivals, shard, topic.Partitions[partition], Math.Max(offset, isCommitted ? extent.Stable : extent.Next));
+    }
+
+    /// <inheritdoc/>
+    public PartitionExtent ExtentOf(int partition) => StreamQueries.Extent(view, topic.Partitions[partition]);
+
+    /// <inheritdoc/>
+    public (long Time, long Offset) FindTime(int partition, long time) => StreamQueries.FindTime(view, topic.Partitions[partition], ExtentOf(partition), time);
+
+    /// <inheritdoc/>
+    public int CopyBatches(int partition, long offset, int mostBytes, bool hasOneAtLeast, ByteWriter to)
+    {
+        PartitionExtent extent = ExtentOf(partition);
+        return StreamQueries.CopyBatches(view, topic.Partitions[partition], offset, isCommitted ? extent.Stable : extent.Next, mostBytes, hasOneAtLeast, to);
+    }
+
+    /// <inheritdoc/>
+    public List<AbortedTransaction> AbortedIn(int partition, long from, long until) => TransactionQueries.AbortedIn(view, topic.Partitions[partition], from, until);
+}

@@ -1,0 +1,62 @@
+using Quorate.Core;
+using Quorate.Kafka.Door.Changes;
+using Quorate.Kafka.Machine;
+using Quorate.Kafka.Machine.Access;
+using Quorate.Kafka.Machine.Topics;
+using Quorate.Replication;
+
+namespace Quorate.Kafka.Door.Topics;
+
+/// <summary>The topics that a request names, as of now. To be disposed of.</summary>
+internal sealed class TopicViews : IDisposable
+{
+    private readonly KafkaKeyspace _keyspace;
+    private readonly ShardId _shard;
+    private readonly IReadView _rows;
+    private readonly Dictionary<string, ChangesTopic> _changes = [];
+    private readonly bool _isCommitted;
+
+    private TopicViews(KafkaKeyspace keyspace, ShardId shard, IReadView rows, bool isCommitted) => (_keyspace, _shard, _rows, _isCommitted) = (keyspace, shard, rows, isCommitted);
+
+    /// <summary>Opens them; null if there is no view in time.</summary>
+    /// <param name="session">Who asks.</param>
+    /// <param name="topics">Their names.</param>
+    /// <param name="level">How fresh.</param>
+    /// <param name="isCommitted">Whether it wants committed records only.</param>
+    public static async ValueTask<TopicViews?> OpenAsync(KafkaSession session, IEnumerable<string> topics, ReadLevel level, bool isCommitted = false)
+    {
+        if (session.Keyspace.Find() is not { } shard || await session.Keyspace.ReadAsync(level, session.Gone).ConfigureAwait(false) is not { } rows) { return null; }
+        var views = new TopicViews(session.Keyspace, shard, rows, isCommitted);
+        try
+        {
+            foreach (string name in topics)
+            {
+                if (!name.StartsWith(TopicNames.Changes, StringComparison.Ordinal) || views._changes.ContainsKey(name) || session.Keyspace.Changes.Find(name) is not { } feed) { continue; }
+                if (await feed.OpenAsync(session, level).ConfigureAwait(false) is { } changes) { views._changes[name] = changes; }
+            }
+        }
+        catch
+        {
+            views.Dispose();
+            throw;
+        }
+
+        return views;
+    }
+
+    /// <summary>True if a client may do to a topic what he asks for, as of the same moment.</summary>
+    /// <remarks>The changes of a keyspace that requires a login are served only where Kafka requires one too.</remarks>
+    public bool AreOpenTo(KafkaCall call, string topic) => call.May(_rows, AclResource.Topic, topic)
+        && (_changes.GetValueOrDefault(topic) is not { IsProtected: true } || AccessState.Read(_rows).IsOn);
+
+    /// <summary>A topic; null if there is none of that name.</summary>
+    public ITopicView? Find(string name) =>
+        _changes.TryGetValue(name, out ChangesTopic? changes) ? changes : StreamQueries.FindTopic(_rows, name) is { } topic ? new RowsTopic(_keyspace, _shard, _rows, topic, _isCommitted) : null;
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        _rows.Dispose();
+        foreach (ChangesTopic changes in _changes.Values) { changes.Dispose(); }
+    }
+}

@@ -1,0 +1,126 @@
+using System.Buffers.Binary;
+using System.Text;
+
+namespace Quorate.Kafka.Door.Wire;
+
+/// <summary>
+/// Reads a request by Kafka's protocol guide, "Protocol Primitive Types": big-endian, in the classic or the flexible form as the version has it. Counts are compared with the
+/// bytes that are left before anything is made.
+/// </summary>
+/// <param name="bytes">The request; it is read whole before the first await of who serves it, since the buffer is used again.</param>
+internal sealed class WireReader(ReadOnlyMemory<byte> bytes)
+{
+    private int _at;
+
+    /// <summary>Whether lengths are varints, and structures end with tags.</summary>
+    public bool IsFlexible { get; set; }
+
+    /// <summary>Bytes not read yet.</summary>
+    public int Remaining => bytes.Length - _at;
+
+    /// <summary>A signed byte.</summary>
+    public sbyte Int8() => unchecked((sbyte)Take(1)[0]);
+
+    /// <summary>0 is false.</summary>
+    public bool Bool() => Take(1)[0] != 0;
+
+    /// <summary>Two bytes.</summary>
+    public short Int16() => BinaryPrimitives.ReadInt16BigEndian(Take(2));
+
+    /// <summary>Four bytes.</summary>
+    public int Int32() => BinaryPrimitives.ReadInt32BigEndian(Take(4));
+
+    /// <summary>Eight bytes.</summary>
+    public long Int64() => BinaryPrimitives.ReadInt64BigEndian(Take(8));
+
+    /// <summary>Text that must be there.</summary>
+    public string String() => NullableString() ?? throw new MalformedRequestException("text is missing");
+
+    /// <summary>Text, or null.</summary>
+    public string? NullableString()
+    {
+        int length = IsFlexible ? Length() : Int16();
+        return length < 0 ? null : Encoding.UTF8.GetString(Take(length));
+    }
+
+    /// <summary>Text in the classic form, whatever the version has: the client's id is always so.</summary>
+    public string? ClassicString()
+    {
+        int length = Int16();
+        return length < 0 ? null : Encoding.UTF8.GetString(Take(length));
+    }
+
+    /// <summary>Text as it came, or null: a part of the request.</summary>
+    public ReadOnlyMemory<byte>? RawString() => Slice(IsFlexible ? Length() : Int16());
+
+    /// <summary>Bytes, or null: a part of the request.</summary>
+    public ReadOnlyMemory<byte>? Bytes() => Slice(IsFlexible ? Length() : Int32());
+
+    /// <summary>All that is left, as it came.</summary>
+    public ReadOnlyMemory<byte> Rest() => Slice(Remaining)!.Value;
+
+    /// <summary>How many elements a list has; -1 if there is none.</summary>
+    public int Count()
+    {
+        int count = IsFlexible ? Length() : Int32();
+        return count <= Remaining ? count : throw new MalformedRequestException($"a list of {count} does not fit into the {Remaining} bytes that are left");
+    }
+
+    /// <summary>A list of structures or plain values; empty if there is none.</summary>
+    public List<T> List<T>(Func<WireReader, T> read) => NullableList(read) ?? [];
+
+    /// <summary>The same; null if there is none.</summary>
+    public List<T>? NullableList<T>(Func<WireReader, T> read)
+    {
+        int count = Count();
+        if (count < 0) { return null; }
+        var list = new List<T>(Math.Min(count, 1024));
+        for (; count > 0; count--) { list.Add(read(this)); }
+        return list;
+    }
+
+    /// <summary>What ends a structure in the flexible form: what newer clients add is passed over. Nothing in the classic one.</summary>
+    public void Tags()
+    {
+        if (!IsFlexible) { return; }
+        for (ulong left = VarUInt(); left > 0; left--)
+        {
+            VarUInt();
+            Take(checked((int)Math.Min(int.MaxValue, VarUInt())));
+        }
+    }
+
+    private ReadOnlyMemory<byte>? Slice(int length)
+    {
+        if (length < 0) { return null; }
+        int begin = _at;
+        Take(length);
+        return bytes.Slice(begin, length);
+    }
+
+    private int Length() => (int)Math.Min(int.MaxValue, VarUInt()) - 1;
+
+    private ulong VarUInt()
+    {
+        ulong value = 0;
+        for (int shift = 0; shift < 35; shift += 7)
+        {
+            byte next = Take(1)[0];
+            value |= (ulong)(next & 0x7F) << shift;
+            if (next < 0x80) { return value; }
+        }
+
+        throw new MalformedRequestException("a number is too long");
+    }
+
+    private ReadOnlySpan<byte> Take(int count)
+    {
+        if (count < 0 || count > Remaining) { throw new MalformedRequestException($"{count} bytes are expected where {Remaining} are left"); }
+        ReadOnlySpan<byte> taken = bytes.Span.Slice(_at, count);
+        _at += count;
+        return taken;
+    }
+}
+
+/// <summary>What a client has sent is no request of the protocol: nothing but to hang up.</summary>
+internal sealed class MalformedRequestException(string message) : Exception(message);

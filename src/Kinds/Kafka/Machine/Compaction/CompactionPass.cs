@@ -1,0 +1,178 @@
+using System.Globalization;
+using Quorate.Core;
+using Quorate.Kafka.Machine.Partitions;
+using Quorate.Kafka.Machine.Records;
+using Quorate.Kafka.Machine.Retention;
+using Quorate.Kafka.Machine.Topics;
+using Quorate.Kafka.Machine.Transactions;
+using Quorate.StateMachines.Common;
+
+namespace Quorate.Kafka.Machine.Compaction;
+
+/// <summary>
+/// Leaves the last record of each key of a partition: first it learns which that is, of what is new, then it goes over all from the beginning. It only reads views, in steps, and
+/// says what to propose: so replicas need no codec to stay equal, and whoever gives up a pass loses nothing. What it cannot read it leaves alone.
+/// </summary>
+public sealed class CompactionPass
+{
+    /// <summary>Keys that a pass knows, in some 10 MiB; what is left is the next one's.</summary>
+    public const int MostKeys = 250_000;
+
+    private const int StepBytes = 4 * 1024 * 1024;
+    private const int CommandBytes = 512 * 1024;
+
+    private readonly Topic _topic;
+    private readonly uint _partition;
+    private readonly long _start;
+    private readonly int _mostKeys;
+    private readonly long _writtenBefore; // As of the last pass.
+    private readonly long _tombstonesEnd;
+    private readonly Dictionary<UInt128, long> _lastOf = []; // By the hash of a key.
+    private long _end;
+    private long _written;
+    private long _at;
+    private bool _knowsKeys;
+    private bool _isBlind;
+    private bool _hasTombstones;
+
+    private CompactionPass(Topic topic, Partition partition, long from, long end, long written, CompactionState before, bool dropsTombstones, int mostKeys)
+    {
+        (_topic, _partition, _start, _at, _end, _written) = (topic, partition.Number, partition.Extent.Start, from, end, written);
+        (_writtenBefore, _tombstonesEnd, _mostKeys) = (before.Written, dropsTombstones ? before.TombstonesEnd : 0, mostKeys);
+    }
+
+    /// <summary>Begins a pass; null if it is not worth it.</summary>
+    /// <param name="view">The state.</param>
+    /// <param name="topic">The topic.</param>
+    /// <param name="number">The partition's number.</param>
+    /// <param name="clock">The shard's clock.</param>
+    /// <param name="mostKeys">How many keys it may know.</param>
+    public static CompactionPass? Begin(IStoreReader view, Topic topic, uint number, long clock, int mostKeys = MostKeys)
+    {
+        TopicRules rules = topic.Rules;
+        if (!rules.Compacts) { return null; }
+        Partition partition = Partition.Read(view, number);
+        CompactionState state = CompactionState.Read(view, number);
+        bool hasOldTombstones = state.HasTombstones && clock - state.TombstonesSince >= rules.KeptTombstoneMilliseconds;
+        if (partition.Written == state.Written && !hasOldTombstones) { return null; }
+        long from = Math.Max(partition.Extent.Start, state.End);
+        (long end, long left) = EndOf(view, rules, partition, from, clock);
+        long added = partition.Written - left - state.Written;
+        double part = double.Parse(TopicSettings.Of(topic, "min.cleanable.dirty.ratio"), CultureInfo.InvariantCulture);
+        bool isDue = end > from && added > 0 &&
+            (added >= part * partition.Extent.Bytes || clock - (Segment.Find(view, number, from, out _) ?? partition.Segment).Begun >= rules.MostCompactionLag);
+        return isDue || hasOldTombstones ? new(topic, partition, from, Math.Max(from, end), partition.Written - left, state, hasOldTombstones, mostKeys) : null;
+    }
+
+    /// <summary>Goes on.</summary>
+    /// <param name="view">The state, never older than that of the step before.</param>
+    /// <param name="command">Gets what to propose; nothing, if nothing is. If it is not answered with <see cref="StreamError.None"/>, the pass is over.</param>
+    /// <returns>False if this was the last step.</returns>
+    public bool Step(IStoreReader view, ByteWriter command)
+    {
+        int read = 0;
+        using ICursor batches = view.OpenCursor(StreamRows.Batch(_partition, _at), StreamRows.Batch(_partition, _end));
+        for (bool isValid = batches.SeekFirst(); isValid; isValid = batches.Next())
+        {
+            if (read >= StepBytes || command.Length >= CommandBytes) { return true; }
+            ReadOnlySpan<byte> batch = batches.Value;
+            _at = StreamRows.LastOffsetIn(batches.Key) + 1;
+            read += batch.Length;
+            if (_knowsKeys) { Compact(view, batch, command); }
+            else { Learn(view, batch); }
+            if (!_knowsKeys && _lastOf.Count >= _mostKeys)
+            {
+                (_end, _written) = (_at, _writtenBefore); // The rest is still new to the next pass.
+                break;
+            }
+        }
+
+        if (command.Length > 0) { return true; }
+        if (!_knowsKeys)
+        {
+            (_knowsKeys, _at) = (true, _start);
+            return true;
+        }
+
+        EndPass.Write(command, _topic, _partition, _end, _written, _hasTombstones, hasDropped: _tombstonesEnd > 0);
+        return false;
+    }
+
+    // How far a pass may go, and how many bytes of the rest will have to be looked at again, about. The last batch is always left, see ReplaceBatches; so is what transactions may
+    // yet take back, and what is too young.
+    private static (long End, long Left) EndOf(IStoreReader view, TopicRules rules, Partition partition, long from, long clock)
+    {
+        using ICursor batches = view.OpenCursor(StreamRows.Batch(partition.Number, from), StreamRows.Batch(partition.Number, long.MaxValue));
+        if (!batches.SeekLast() || !BatchHeader.TryRead(batches.Value, out BatchHeader last)) { return (from, 0); }
+        long end = Math.Min(Math.Min(last.FirstOffset, partition.Extent.Stable), OldEnd(view, rules, partition, from, clock));
+        if (end == last.FirstOffset) { return (end, 0); }
+        long left = partition.Segment.Bytes;
+        for (long at = end; Segment.Find(view, partition.Number, at, out long segmentEnd) is { } segment; at = segmentEnd + 1) { left += segment.Bytes; }
+        return (end, left);
+    }
+
+    private static long OldEnd(IStoreReader view, TopicRules rules, Partition partition, long from, long clock)
+    {
+        if (clock - partition.Segment.Ended >= rules.LeastCompactionLag) { return partition.Extent.Next; }
+        long end = from;
+        while (Segment.Find(view, partition.Number, end, out long last) is { } segment && clock - segment.Ended >= rules.LeastCompactionLag) { end = last + 1; }
+        return end;
+    }
+
+    private void Learn(IStoreReader view, ReadOnlySpan<byte> batch)
+    {
+        if (!TryRead(batch, out BatchHeader header, out ReadOnlySpan<byte> records) || (header.Attributes & BatchAttributes.Control) != 0 || IsAborted(view, header)) { return; }
+        var walk = new RecordWalk(header, records);
+        while (walk.Next())
+        {
+            if (walk.HasKey) { _lastOf[SipHash.Compute(walk.Key, key: 0)] = walk.Offset; }
+        }
+    }
+
+    private void Compact(IStoreReader view, ReadOnlySpan<byte> batch, ByteWriter command)
+    {
+        if (!TryRead(batch, out BatchHeader header, out ReadOnlySpan<byte> records))
+        {
+            _isBlind = true;
+            return;
+        }
+
+        bool isMarker = (header.Attributes & BatchAttributes.Control) != 0;
+        bool isAborted = !isMarker && IsAborted(view, header);
+        var kept = new ByteWriter(records.Length);
+        (int count, long latest) = (0, long.MinValue);
+        var walk = new RecordWalk(header, records);
+        while (walk.Next())
+        {
+            // Where something before it could not be read, there may be an older record of a deleted key, which must not come back, or of an aborted transaction, whose marker is
+            // needed then. Nobody needs that of a commit.
+            bool isTombstone = isMarker || (walk.HasKey && !walk.HasValue);
+            bool goes = (isMarker ? EndMarker.Commits(walk.Key) : isAborted || (walk.HasKey && _lastOf.TryGetValue(SipHash.Compute(walk.Key, key: 0), out long last) && last > walk.Offset))
+                || (isTombstone && walk.Offset < _tombstonesEnd && !_isBlind);
+            if (goes) { continue; }
+            _hasTombstones |= isTombstone;
+            kept.Raw(walk.Record);
+            (count, latest) = (count + 1, Math.Max(latest, walk.Time));
+        }
+
+        if (count == header.Count) { return; }
+        if (command.Length == 0) { ReplaceBatches.Begin(command, _topic, _partition); }
+        byte[] packed = count == 0 ? [] : [.. new byte[BatchHeader.Bytes], .. RecordCodec.Pack(header.Attributes, kept.Written)];
+        if (count > 0) { BatchHeader.Write(packed, header with { Count = count, GreatestTime = latest }); }
+        ReplaceBatches.Add(command, _at - 1, header, packed);
+    }
+
+    // Of a batch that is before the last stable offset: its transaction has ended.
+    private bool IsAborted(IStoreReader view, BatchHeader header) => (header.Attributes & BatchAttributes.Transactional) != 0
+        && TransactionQueries.AbortedIn(view, _partition, header.FirstOffset, header.FirstOffset + 1).Exists(aborted => aborted.Producer == header.Producer);
+
+    // False for what is left as it is.
+    private static bool TryRead(ReadOnlySpan<byte> batch, out BatchHeader header, out ReadOnlySpan<byte> records)
+    {
+        records = default;
+        if (!BatchHeader.TryRead(batch, out header) || !RecordCodec.TryUnpack(header, batch, out records)) { return false; }
+        var walk = new RecordWalk(header, records);
+        while (walk.Next()) { }
+        return walk.IsWhole;
+    }
+}

@@ -1,0 +1,45 @@
+using Quorate.Core;
+
+namespace Quorate.Kafka.Machine.Groups;
+
+/// <summary>A group tells how far it has come. group | generation | id | instance | kept for varint | offsets until the end. Reply, for each: error u16.</summary>
+public static class CommitOffsets
+{
+    /// <summary>First byte of the command.</summary>
+    internal const byte Number = 0x24;
+
+    private const long MostKeptFor = 100L * 365 * 24 * 60 * 60 * 1000;
+
+    /// <summary>Writes the command.</summary>
+    /// <param name="to">Gets it.</param>
+    /// <param name="group">The group's name.</param>
+    /// <param name="who">Whom the client says to be.</param>
+    /// <param name="keptFor">Milliseconds; 0 or less: as long as all are.</param>
+    /// <param name="offsets">How far it is.</param>
+    public static void Write(ByteWriter to, string group, in MemberClaim who, long keptFor, IEnumerable<ToldOffset> offsets)
+    {
+        to.U8(Number);
+        to.Text(group);
+        who.Write(to);
+        to.VarInt(keptFor);
+        foreach (ToldOffset offset in offsets) { offset.Write(to); }
+    }
+
+    internal static void Apply(ref ByteReader command, StreamState state, ByteWriter reply)
+    {
+        string name = command.Text();
+        var who = MemberClaim.Read(ref command);
+        long keptFor = Math.Clamp(command.VarInt(), 0, MostKeptFor);
+        StreamError judged = OffsetBook.Judge(state, name, who, isTransactional: false);
+
+        // Who works has no need of a heartbeat.
+        if (judged == StreamError.None && state.Groups.Find(state.Store, name) is { } group && group.Find(who.Id) is { } member) { Rebalance.Renew(state, group, member); }
+        while (command.Remaining > 0)
+        {
+            var told = ToldOffset.Read(ref command);
+            StreamError error = judged != StreamError.None ? judged : OffsetBook.Check(state, told);
+            if (error == StreamError.None) { OffsetBook.Commit(state, name, told, keptFor); }
+            reply.U16((ushort)error);
+        }
+    }
+}

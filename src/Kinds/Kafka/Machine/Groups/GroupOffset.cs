@@ -1,0 +1,55 @@
+using Quorate.Core;
+
+namespace Quorate.Kafka.Machine.Groups;
+
+/// <summary>How far a group has come in a partition. Times are the shard's clock, in milliseconds.</summary>
+/// <param name="Topic">The topic's id, since another of the same name begins anew; 0 for the changes of a keyspace.</param>
+/// <param name="Offset">The next that it wants; -1 if it has told none yet.</param>
+/// <param name="Epoch">What the client has told with it; -1 if nothing.</param>
+/// <param name="Metadata">The same, in words.</param>
+/// <param name="ToldAt">When it was told.</param>
+/// <param name="KeptFor">How long it is kept from then on, if the client has said so; 0: as long as all are.</param>
+/// <param name="Pending">How many open transactions are about to change it.</param>
+public sealed record GroupOffset(uint Topic, long Offset, int Epoch, string Metadata, long ToldAt, long KeptFor, int Pending)
+{
+    /// <summary>Reads the row.</summary>
+    public static GroupOffset Read(ReadOnlySpan<byte> value)
+    {
+        var reader = new ByteReader(value);
+        return new((uint)reader.VarUInt(), reader.VarInt(), (int)reader.VarInt(), reader.Text(), (long)reader.VarUInt(), (long)reader.VarUInt(), (int)reader.VarUInt());
+    }
+
+    /// <summary>Writes the row.</summary>
+    public void Write(ByteWriter to)
+    {
+        to.VarUInt(Topic);
+        to.VarInt(Offset);
+        to.VarInt(Epoch);
+        to.Text(Metadata);
+        to.VarUInt((ulong)ToldAt);
+        to.VarUInt((ulong)KeptFor);
+        to.VarUInt((ulong)Pending);
+    }
+}
+
+/// <summary>An offset that is told.</summary>
+/// <param name="Topic">The topic's name.</param>
+/// <param name="Partition">The partition's place in it, from 0.</param>
+/// <param name="Offset">The next that the group wants.</param>
+/// <param name="Epoch">Given back as it came.</param>
+/// <param name="Metadata">Given back as it came.</param>
+public readonly record struct ToldOffset(string Topic, int Partition, long Offset, int Epoch, string Metadata)
+{
+    /// <summary>Reads it from a command.</summary>
+    public static ToldOffset Read(ref ByteReader reader) => new(reader.Text(), (int)reader.VarInt(), reader.VarInt(), (int)reader.VarInt(), reader.Text());
+
+    /// <summary>Writes it to a command.</summary>
+    public void Write(ByteWriter to)
+    {
+        to.Text(Topic);
+        to.VarInt(Partition);
+        to.VarInt(Offset);
+        to.VarInt(Epoch);
+        to.Text(Metadata);
+    }
+}

@@ -1,0 +1,141 @@
+using System.Text;
+using Quorate.Core;
+using Quorate.Kafka.Machine.Access;
+using Quorate.Kafka.Machine.Topics;
+
+namespace Quorate.Kafka.Machine.Groups;
+
+/// <summary>
+/// The offsets of groups. Transactions use it in two steps: <see cref="Judge"/>, <see cref="Check"/> and <see cref="Expect"/> when an offset is told, and <see cref="Expect"/> and
+/// <see cref="Commit"/> when the transaction ends.
+/// </summary>
+internal static class OffsetBook
+{
+    /// <summary>Longest text with an offset, in bytes: Kafka's offset.metadata.max.bytes.</summary>
+    public const int MostMetadataBytes = 4096;
+
+    private const long Day = 24 * 60 * 60 * 1000;
+    private const long Life = 7 * Day; // Kafka's offsets.retention.minutes.
+
+    /// <summary>Whether somebody may tell offsets of a group now. src: ClassicGroup.validateOffsetCommit.</summary>
+    /// <param name="state">The state.</param>
+    /// <param name="name">The group's name.</param>
+    /// <param name="who">Whom it says to be.</param>
+    /// <param name="isTransactional">The offsets are those of a transaction: older clients do not say who they are, and the transaction's own epoch protects the group.</param>
+    public static StreamError Judge(StreamState state, string name, in MemberClaim who, bool isTransactional)
+    {
+        if (name.Length > GroupBook.MostNameCharacters) { return StreamError.InvalidGroupId; }
+        Group? group = state.Groups.Find(state.Store, name);
+        if (group is null) { return who.Generation < 0 ? StreamError.None : StreamError.IllegalGeneration; }
+        if (who.Generation < 0 && !group.Members.Any()) { return StreamError.None; }
+        if (who.IsNone) { return isTransactional ? StreamError.None : StreamError.UnknownMemberId; }
+        StreamError error = MemberClaim.Judge(group, who, out _);
+        return error == StreamError.None && !isTransactional && group.State.Phase == GroupPhase.Syncing ? StreamError.RebalanceInProgress : error;
+    }
+
+    /// <summary>What is wrong with an offset.</summary>
+    public static StreamError Check(StreamState state, in ToldOffset told) =>
+        state.Access.Judge(AclOperation.Read, AclResource.Topic, told.Topic) is not StreamError.None and var refusal ? refusal
+        : TopicOf(state, told.Topic, told.Partition) is null ? StreamError.UnknownTopicOrPartition
+        : Encoding.UTF8.GetByteCount(told.Metadata) > MostMetadataBytes ? StreamError.OffsetMetadataTooLarge
+        : StreamError.None;
+
+    /// <summary>How far a group is in a partition; -1 if it has not said so.</summary>
+    public static long OffsetOf(StreamState state, string name, string topic, int partition) =>
+        TopicOf(state, topic, partition) is { } id && state.Groups.Find(state.Store, name) is { } group && Find(state.Store, group, topic, partition, id) is { } known ? known.Offset : -1;
+
+    /// <summary>Keeps an offset. The group is made if there is none. Nothing happens if the topic is gone.</summary>
+    /// <param name="state">The state.</param>
+    /// <param name="name">The group's name.</param>
+    /// <param name="told">One that <see cref="Check"/> has found good.</param>
+    /// <param name="keptFor">As <see cref="GroupOffset.KeptFor"/>.</param>
+    public static void Commit(StreamState state, string name, in ToldOffset told, long keptFor = 0)
+    {
+        if (TopicOf(state, told.Topic, told.Partition) is not { } topic) { return; }
+        Group group = state.Groups.Find(state.Store, name) ?? state.Groups.Create(state, name);
+        int pending = Find(state.Store, group, told.Topic, told.Partition, topic)?.Pending ?? 0;
+        Put(state, group, told.Topic, told.Partition, new GroupOffset(topic, told.Offset, told.Epoch, told.Metadata, state.Clock, keptFor, pending));
+    }
+
+    /// <summary>One more open transaction is about to change an offset, or one fewer: consumers can ask to wait for that.</summary>
+    /// <param name="state">The state.</param>
+    /// <param name="name">The group's name. It is made if there is none.</param>
+    /// <param name="topic">The topic's name.</param>
+    /// <param name="partition">The partition's place in it.</param>
+    /// <param name="more">1 when a transaction tells its first offset there, -1 when that transaction ends.</param>
+    public static void Expect(StreamState state, string name, string topic, int partition, int more)
+    {
+        if (TopicOf(state, topic, partition) is not { } id) { return; }
+        Group group = state.Groups.Find(state.Store, name) ?? state.Groups.Create(state, name);
+        GroupOffset offset = Find(state.Store, group, topic, partition, id) ?? new GroupOffset(id, -1, -1, "", state.Clock, 0, 0);
+        Put(state, group, topic, partition, offset with { Pending = Math.Max(0, offset.Pending + more) }); // A group that was deleted meanwhile expects nothing.
+    }
+
+    /// <summary>Forgets an offset.</summary>
+    public static StreamError Delete(StreamState state, Group group, string topic, int partition)
+    {
+        if (TopicOf(state, topic, partition) is null) { return StreamError.UnknownTopicOrPartition; }
+        state.Store.Delete(StreamRows.Offset(group.State.Number, topic, partition));
+        return StreamError.None;
+    }
+
+    /// <summary>Removes what has expired, and what belongs to topics that are gone; at last the group itself.</summary>
+    /// <returns>False if the group is gone.</returns>
+    public static bool Sweep(StreamState state, Group group)
+    {
+        SortedSet<string>? subscribed = group.State.Phase == GroupPhase.Stable ? Subscription.TopicsOf(group) : null;
+        long next = state.Clock + Day;
+        bool isAnyLeft = false;
+        var gone = new List<byte[]>();
+        (byte[] lower, byte[] upper) = StreamRows.OffsetsOf(group.State.Number);
+        using (ICursor rows = state.Store.OpenCursor(lower, upper))
+        {
+            for (bool isValid = rows.SeekFirst(); isValid; isValid = rows.Next())
+            {
+                (string topic, int partition) = StreamRows.OffsetIn(rows.Key);
+                var offset = GroupOffset.Read(rows.Value);
+                long ends = EndOf(group, subscribed, topic, offset);
+                if (TopicOf(state, topic, partition) != offset.Topic || ends <= state.Clock) { gone.Add(rows.Key.ToArray()); }
+                else { (isAnyLeft, next) = (true, Math.Min(next, ends)); }
+            }
+        }
+
+        foreach (byte[] row in gone) { state.Store.Delete(row); }
+        if (!isAnyLeft && group.All.Count == 0)
+        {
+            state.Groups.Remove(state.Store, group);
+            return false;
+        }
+
+        group.State = group.State with { SweepAt = next };
+        return true;
+    }
+
+    // Of a group that somebody reads with nothing ends, but for topics that its members read no more. src: ClassicGroup.offsetExpirationCondition.
+    private static long EndOf(Group group, SortedSet<string>? subscribed, string topic, GroupOffset offset)
+    {
+        if (offset.Pending > 0) { return long.MaxValue; }
+        long life = offset.KeptFor > 0 ? offset.KeptFor : Life;
+        if (group.State.ProtocolType.Length == 0 || (subscribed is not null && !subscribed.Contains(topic))) { return offset.ToldAt + life; }
+        return group.State.Phase == GroupPhase.Empty ? Math.Max(offset.ToldAt, group.State.Since) + life : long.MaxValue;
+    }
+
+    private static GroupOffset? Find(IStoreReader store, Group group, string topic, int partition, uint id) =>
+        store.TryGet(StreamRows.Offset(group.State.Number, topic, partition), out ReadOnlySpan<byte> value) && GroupOffset.Read(value) is { } offset && offset.Topic == id ? offset : null;
+
+    private static void Put(StreamState state, Group group, string topic, int partition, GroupOffset offset)
+    {
+        ByteWriter value = state.Groups.Buffer;
+        value.Clear();
+        offset.Write(value);
+        state.Store.Put(StreamRows.Offset(group.State.Number, topic, partition), value.Written);
+    }
+
+    // The id of the topic that has such a partition; null if there is none. Changes of keyspaces have no rows, and one partition.
+    private static uint? TopicOf(StreamState state, string name, int partition)
+    {
+        if (!TopicNames.IsLegal(name) || partition < 0) { return null; }
+        if (name.StartsWith(TopicNames.Changes, StringComparison.Ordinal)) { return partition == 0 ? 0 : null; }
+        return state.Topics.Find(state.Store, Encoding.ASCII.GetBytes(name)) is { } topic && partition < topic.Partitions.Length ? topic.Id : null;
+    }
+}

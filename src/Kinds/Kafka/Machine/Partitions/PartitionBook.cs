@@ -1,0 +1,78 @@
+using Quorate.Core;
+
+namespace Quorate.Kafka.Machine.Partitions;
+
+/// <summary>The partitions that were worked on, in memory; what has changed of them is written once for all commands that are published together.</summary>
+internal sealed class PartitionBook
+{
+    private const int MostKept = 100_000;
+    private const int MostProducersKept = 100; // Of each partition.
+
+    private readonly Dictionary<uint, Partition> _kept = [];
+    private readonly List<Partition> _changed = []; // In the order of their first change.
+    private readonly ByteWriter _value = new();
+
+    /// <summary>Forgets what is in memory.</summary>
+    public void Forget()
+    {
+        _kept.Clear();
+        _changed.Clear();
+    }
+
+    /// <summary>A partition by its number, which is that of one that is there.</summary>
+    public Partition Of(IStoreReader store, uint number)
+    {
+        if (_kept.TryGetValue(number, out Partition? partition)) { return partition; }
+        partition = Partition.Read(store, number);
+        _kept[number] = partition;
+        return partition;
+    }
+
+    /// <summary>It, or one of its producers, has changed.</summary>
+    public void Change(Partition partition)
+    {
+        if (partition.IsChanged) { return; }
+        partition.IsChanged = true;
+        _changed.Add(partition);
+    }
+
+    /// <summary>Removes all of some partitions, whose numbers are ascending. Those of a topic mostly follow on one another, and then they are few ranges.</summary>
+    public void Remove(IStoreWriter store, ReadOnlySpan<uint> numbers)
+    {
+        foreach (uint number in numbers)
+        {
+            if (_kept.Remove(number, out Partition? partition) && partition.IsChanged) { _changed.Remove(partition); }
+        }
+
+        for (int begin = 0, end; begin < numbers.Length; begin = end)
+        {
+            for (end = begin + 1; end < numbers.Length && numbers[end] == numbers[end - 1] + 1;) { end++; }
+            foreach ((byte[] lower, byte[] upper) in StreamRows.AllOf(numbers[begin], numbers[end - 1] + 1)) { store.DeleteRange(lower, upper); }
+        }
+    }
+
+    /// <summary>Writes what has changed.</summary>
+    public void Write(IStoreWriter store)
+    {
+        foreach (Partition partition in _changed)
+        {
+            _value.Clear();
+            partition.Write(_value);
+            store.Put(StreamRows.Partition(partition.Number), _value.Written);
+            foreach ((long id, ProducerState producer) in partition.Producers.OrderBy(static pair => pair.Key))
+            {
+                if (!producer.IsChanged) { continue; }
+                _value.Clear();
+                producer.Write(_value);
+                store.Put(StreamRows.Producer(partition.Number, id), _value.Written);
+                producer.IsChanged = false;
+            }
+
+            if (partition.Producers.Count > MostProducersKept) { partition.Producers.Clear(); }
+            partition.IsChanged = false;
+        }
+
+        _changed.Clear();
+        if (_kept.Count > MostKept) { _kept.Clear(); }
+    }
+}

@@ -1,0 +1,152 @@
+using Quorate.Core;
+using Quorate.Kafka.Machine.Access;
+using Quorate.Kafka.Machine.Records;
+using Quorate.Kafka.Machine.Retention;
+using Quorate.Kafka.Machine.Topics;
+
+namespace Quorate.Kafka.Machine.Partitions;
+
+/// <summary>
+/// Appends batches, at most one to a partition. Each: topic bytes | partition varuint | batch bytes, until the end. Reply, for each: error u16 | first offset varint | start of
+/// the partition varint | time of the append varint. What is refused of one touches no other.
+/// If bit 32 of the partition is set, a summary follows it: earliest time varint | has all keys bool.
+/// </summary>
+public static class Produce
+{
+    /// <summary>First byte of the command.</summary>
+    internal const byte Number = 0x10;
+
+    private const ulong HasSummary = 1UL << 32;
+
+    /// <summary>Begins the command.</summary>
+    public static void Begin(ByteWriter to) => to.U8(Number);
+
+    /// <summary>Adds a batch.</summary>
+    /// <param name="to">The command.</param>
+    /// <param name="topic">Its name, in UTF-8.</param>
+    /// <param name="partition">Its place in the topic, from 0.</param>
+    /// <param name="batch">One that <see cref="BatchHeader.Check"/> has found good.</param>
+    /// <param name="summary">Of its records. Must be null below <see cref="FeatureLevel.KafkaValidation"/>.</param>
+    public static void Add(
+        ByteWriter to, ReadOnlySpan<byte> topic, int partition, ReadOnlySpan<byte> batch, BatchSummary? summary = null)
+    {
+        to.Bytes(topic);
+        to.VarUInt((uint)partition | (summary is null ? 0 : HasSummary));
+        if (summary is { } known)
+        {
+            to.VarInt(known.EarliestTime);
+            to.Bool(known.HasAllKeys);
+        }
+
+        to.Bytes(batch);
+    }
+
+    /// <summary>Reads the next batch of a command.</summary>
+    public static ProducedBatch ReadBatch(scoped ref ByteReader command)
+    {
+        ReadOnlySpan<byte> topic = command.Bytes();
+        ulong partition = command.VarUInt();
+        BatchSummary? summary = (partition & HasSummary) == 0 ? null : new(command.VarInt(), command.Bool());
+        return new() { Topic = topic, Partition = partition & ~HasSummary, Summary = summary, Bytes = command.Bytes() };
+    }
+
+    /// <summary>Reads what became of the next batch.</summary>
+    public static AppendResult ReadReply(ref ByteReader reply) => new((StreamError)reply.U16(), reply.VarInt(), reply.VarInt(), reply.VarInt());
+
+    internal static void Apply(ref ByteReader command, StreamState state, ByteWriter reply)
+    {
+        while (command.Remaining > 0)
+        {
+            ProducedBatch batch = ReadBatch(ref command);
+            ReadOnlySpan<byte> name = batch.Topic;
+            ulong place = batch.Partition;
+            Topic? topic = command.Failed ? null : state.Topics.Find(state.Store, name);
+            StreamError refusal = state.Access.Judge(AclOperation.Write, AclResource.Topic, name);
+            AppendResult result = refusal != StreamError.None ? new(refusal, -1, -1)
+                : topic is not null && place < (ulong)topic.Partitions.Length ? Append(state, topic, state.Partitions.Of(state.Store, topic.Partitions[(int)place]), batch)
+                : new(name.StartsWith("changes."u8) ? StreamError.InvalidTopic : StreamError.UnknownTopicOrPartition, -1, -1); // As Kafka of topics that it writes itself.
+            reply.U16((ushort)result.Error);
+            reply.VarInt(result.Offset);
+            reply.VarInt(result.Start);
+            reply.VarInt(result.Time);
+        }
+    }
+
+    private static AppendResult Append(StreamState state, Topic topic, Partition partition, in ProducedBatch produced)
+    {
+        ReadOnlySpan<byte> batch = produced.Bytes;
+        PartitionExtent extent = partition.Extent;
+        if (!BatchHeader.TryRead(batch, out BatchHeader header)) { return new(StreamError.CorruptMessage, -1, extent.Start); }
+        ProducerState? producer = null;
+        if (header.Producer >= 0)
+        {
+            // A repetition is told from what is new before room and limits: else a client hears that what is stored was refused.
+            producer = ProducerState.Find(state.Store, partition, header.Producer);
+            StreamError judged = ProducerState.Judge(producer, header, state.Head, out long stored);
+            if (judged != StreamError.None || stored >= 0) { return new(judged, stored, extent.Start, TimeOf(state, topic, partition, stored)); }
+        }
+
+        if (state.IsFull) { return new(StreamError.StorageError, -1, extent.Start); }
+        StreamError objection = Objection(state, topic.Rules, header, batch, produced.Summary);
+        if (objection != StreamError.None) { return new(objection, -1, extent.Start); }
+        long first = extent.Next;
+        long last = first + header.LastDelta;
+        Span<byte> placed = state.Copy(batch);
+        BatchHeader.Place(placed, first);
+        long time = topic.Rules.UsesAppendTime ? state.Time : -1;
+        if (time >= 0) { BatchHeader.Stamp(placed, time); }
+        state.Store.Put(StreamRows.Batch(partition.Number, last), placed);
+        partition.Extent = extent with { Next = last + 1, Bytes = extent.Bytes + batch.Length };
+        state.Partitions.Change(partition);
+        Segment.Note(state, topic, partition, first, batch.Length, time >= 0 ? time : header.GreatestTime);
+        if (header.Producer < 0) { return new(StreamError.None, first, extent.Start, time); }
+        producer ??= ProducerState.FindOrAdd(state, partition, header.Producer);
+        bool isOpen = producer.FirstOpen is not null;
+        producer.Note(header, first, state.Clock);
+        if (!isOpen && producer.FirstOpen is not null)
+        {
+            state.Store.Put(StreamRows.Open(partition.Number, first), []);
+            partition.Extent = partition.Extent with { FirstOpen = partition.Extent.FirstOpen ?? first };
+        }
+
+        return new(StreamError.None, first, extent.Start, time);
+    }
+
+    // What a topic's settings have against a batch. Records that are compressed are looked at before the log: replicas must not depend on a codec.
+    private static StreamError Objection(
+        StreamState state, TopicRules rules, in BatchHeader header, ReadOnlySpan<byte> batch, BatchSummary? summary)
+    {
+        if (batch.Length > rules.MostBatchBytes) { return StreamError.MessageTooLarge; }
+        if (summary is { } known)
+        {
+            bool isInTime = rules.AllowsTime(known.EarliestTime, state.Time)
+                && rules.AllowsTime(header.GreatestTime, state.Time);
+            return !isInTime ? StreamError.InvalidTimestamp
+                : rules.Compacts && !known.HasAllKeys ? StreamError.InvalidRecord : StreamError.None;
+        }
+
+        if (!rules.UsesAppendTime && (Math.Max(0, header.GreatestTime) - state.Time > rules.MostAhead || state.Time - Math.Max(0, header.FirstTime) > rules.MostBehind))
+        {
+            return StreamError.InvalidTimestamp;
+        }
+
+        bool isReadable = rules.Compacts && (header.Attributes & BatchAttributes.Codec) == 0;
+        return !isReadable || RecordWalk.HasKeys(header, batch[BatchHeader.Bytes..]) ? StreamError.None : StreamError.InvalidRecord;
+    }
+
+    // The time that a batch got when it came before.
+    private static long TimeOf(StreamState state, Topic topic, Partition partition, long offset)
+    {
+        if (offset < 0 || !topic.Rules.UsesAppendTime) { return -1; }
+        byte[] from = StreamRows.Batch(partition.Number, offset);
+        bool isThere = state.Store.TryGetFirst(from.AsSpan(0, StreamRows.BatchPrefixBytes), from, out _, out ReadOnlySpan<byte> batch);
+        return isThere && BatchHeader.TryRead(batch, out BatchHeader header) ? header.GreatestTime : -1;
+    }
+}
+
+/// <summary>What became of a batch.</summary>
+/// <param name="Error">Why it was not appended; None if it was, now or before.</param>
+/// <param name="Offset">That of its first record; -1 if it was refused.</param>
+/// <param name="Start">The partition's first offset; -1 if there is no such partition.</param>
+/// <param name="Time">The time that its records got; -1 if they keep the producer's.</param>
+public readonly record struct AppendResult(StreamError Error, long Offset, long Start, long Time = -1);

@@ -1,0 +1,17 @@
+namespace Quorate.Kafka.Machine.Partitions;
+
+/// <summary>One batch of a <see cref="Produce"/> command.</summary>
+public readonly ref struct ProducedBatch
+{
+    /// <summary>The name of the topic, in UTF-8.</summary>
+    public ReadOnlySpan<byte> Topic { get; init; }
+
+    /// <summary>The index of the partition in the topic.</summary>
+    public ulong Partition { get; init; }
+
+    /// <summary>The batch.</summary>
+    public ReadOnlySpan<byte> Bytes { get; init; }
+
+    /// <summary>What its records contain; null in the commands of releases without summaries.</summary>
+    public BatchSummary? Summary { get; init; }
+}

@@ -1,0 +1,55 @@
+using System.Text;
+using Quorate.Core;
+using Quorate.Kafka.Machine.Partitions;
+using Quorate.Kafka.Machine.Topics;
+
+namespace Quorate.Kafka.Machine.Retention;
+
+/// <summary>Deletes the records of a partition before an offset. topic | partition varuint | offset varint. Reply: error u16 | start of the partition varint.</summary>
+public static class DeleteRecords
+{
+    /// <summary>First byte of the command.</summary>
+    internal const byte Number = 0x17;
+
+    /// <summary>As an offset: all that is there.</summary>
+    public const long All = -1;
+
+    /// <summary>Writes the command.</summary>
+    /// <param name="to">Gets it.</param>
+    /// <param name="topic">The topic.</param>
+    /// <param name="partition">The partition's place in it, from 0.</param>
+    /// <param name="offset">The first record that stays; <see cref="All"/>: none does.</param>
+    public static void Write(ByteWriter to, string topic, int partition, long offset)
+    {
+        to.U8(Number);
+        to.Text(topic);
+        to.VarUInt((ulong)partition);
+        to.VarInt(offset);
+    }
+
+    /// <summary>Reads the reply.</summary>
+    public static (StreamError Error, long Start) ReadReply(ReadOnlySpan<byte> reply)
+    {
+        var reader = new ByteReader(reply);
+        return ((StreamError)reader.U16(), reader.VarInt());
+    }
+
+    internal static void Apply(ref ByteReader command, StreamState state, ByteWriter reply)
+    {
+        Topic? topic = state.Topics.Find(state.Store, Encoding.UTF8.GetBytes(command.Text()));
+        int place = command.Count(int.MaxValue);
+        long offset = command.VarInt();
+        Partition? partition = topic is not null && place < topic.Partitions.Length ? state.Partitions.Of(state.Store, topic.Partitions[place]) : null;
+        StreamError error = partition is null ? StreamError.UnknownTopicOrPartition
+            : !topic!.Rules.Deletes ? StreamError.PolicyViolation // As in Kafka: who only compacts promises each key's last record.
+            : offset < All || offset > partition.Extent.Next ? StreamError.OffsetOutOfRange : StreamError.None;
+        if (error == StreamError.None)
+        {
+            Trimmer.Cut(state, partition!, offset == All ? partition!.Extent.Next : offset);
+            Trimmer.Trim(state, topic!, partition!);
+        }
+
+        reply.U16((ushort)error);
+        reply.VarInt(error == StreamError.None ? partition!.Extent.Start : -1);
+    }
+}

@@ -1,0 +1,88 @@
+using System.Buffers.Binary;
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.Kafka.Machine.Brokers;
+using Quorate.Kafka.Machine.Partitions;
+using Quorate.Kafka.Machine.Retention;
+using Quorate.Kafka.Machine.Topics;
+
+namespace Quorate.Kafka.Machine;
+
+/// <summary>Questions to a view of event streams. Any thread.</summary>
+public static class StreamQueries
+{
+    /// <summary>A topic; null if there is none of that name.</summary>
+    public static Topic? FindTopic(IStoreReader store, string name) =>
+        TopicNames.IsLegal(name) && store.TryGet(StreamRows.Topic(name), out ReadOnlySpan<byte> value) ? Topic.Read(name, value) : null;
+
+    /// <summary>Whether there is a topic of that name, in UTF-8, in which only the last record of each key need be kept: its records must have keys.</summary>
+    public static bool IsCompacted(IStoreReader store, ReadOnlySpan<byte> name) => store.TryGet([.. StreamRows.Topics, .. name], out ReadOnlySpan<byte> value) && Topic.IsCompacted(value);
+
+    /// <summary>All topics, in order of name.</summary>
+    public static List<(string Name, Topic Topic)> AllTopics(IStoreReader store)
+    {
+        var all = new List<(string, Topic)>();
+        using ICursor rows = store.OpenCursor(StreamRows.Topics, StreamRows.TopicsEnd);
+        for (bool isValid = rows.SeekFirst(); isValid; isValid = rows.Next())
+        {
+            string name = StreamRows.TopicIn(rows.Key);
+            all.Add((name, Topic.Read(name, rows.Value)));
+        }
+
+        return all;
+    }
+
+    /// <summary>Those in which only the last record of each key need be kept.</summary>
+    public static List<Topic> CompactedTopics(IStoreReader store)
+    {
+        var all = new List<Topic>();
+        using ICursor rows = store.OpenCursor(StreamRows.Topics, StreamRows.TopicsEnd);
+        for (bool isValid = rows.SeekFirst(); isValid; isValid = rows.Next())
+        {
+            if (Topic.IsCompacted(rows.Value)) { all.Add(Topic.Read(StreamRows.TopicIn(rows.Key), rows.Value)); }
+        }
+
+        return all;
+    }
+
+    /// <summary>All nodes that have told where they listen, in order of number.</summary>
+    public static ImmutableArray<Broker> Brokers(IStoreReader store)
+    {
+        var all = new List<Broker>();
+        using ICursor rows = store.OpenCursor(StreamRows.Brokers, StreamRows.BrokersEnd);
+        for (bool isValid = rows.SeekFirst(); isValid; isValid = rows.Next()) { all.Add(Broker.Read(new NodeId(BinaryPrimitives.ReadUInt64BigEndian(rows.Key[2..])), rows.Value)); }
+        return [.. all.OrderBy(static broker => broker.Number)];
+    }
+
+    /// <summary>How far a partition is.</summary>
+    public static PartitionExtent Extent(IStoreReader store, uint partition) =>
+        store.TryGet(StreamRows.Partition(partition), out ReadOnlySpan<byte> value) ? PartitionExtent.Read(value) : default;
+
+    /// <summary>The first record that is as late as a time: its time and its offset; -1 and -1 if there is none.</summary>
+    public static (long Time, long Offset) FindTime(IStoreReader store, uint partition, PartitionExtent extent, long time) => TimeSearch.Find(store, partition, extent, time);
+
+    /// <summary>Copies batches, from the one that holds an offset on, as they are sent to consumers.</summary>
+    /// <param name="store">The view.</param>
+    /// <param name="partition">The partition's number.</param>
+    /// <param name="offset">Where to begin.</param>
+    /// <param name="until">Batches that begin there or behind it are left out.</param>
+    /// <param name="mostBytes">Of all batches together.</param>
+    /// <param name="hasOneAtLeast">The first comes whole, however large it is: a consumer that gets nothing waits for ever.</param>
+    /// <param name="to">Gets them.</param>
+    /// <returns>How many bytes.</returns>
+    public static int CopyBatches(IStoreReader store, uint partition, long offset, long until, int mostBytes, bool hasOneAtLeast, ByteWriter to)
+    {
+        int copied = 0;
+        using ICursor rows = store.OpenCursor(StreamRows.Batch(partition, offset), StreamRows.Batch(partition, long.MaxValue));
+        for (bool isValid = rows.SeekFirst(); isValid; isValid = rows.Next())
+        {
+            ReadOnlySpan<byte> batch = rows.Value;
+            if (BinaryPrimitives.ReadInt64BigEndian(batch) >= until) { break; }
+            if (batch.Length > mostBytes - copied && !(hasOneAtLeast && copied == 0)) { break; }
+            to.Raw(batch);
+            copied += batch.Length;
+        }
+
+        return copied;
+    }
+}

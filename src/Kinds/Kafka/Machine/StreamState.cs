@@ -1,0 +1,92 @@
+using Quorate.Core;
+using Quorate.Kafka.Machine.Access;
+using Quorate.Kafka.Machine.Groups;
+using Quorate.Kafka.Machine.Partitions;
+using Quorate.Kafka.Machine.Topics;
+using Quorate.StateMachines.Common;
+
+namespace Quorate.Kafka.Machine;
+
+/// <summary>What a command works on: the store, the time, and what the machine keeps in memory of both.</summary>
+/// <param name="users">Those of the keyspace.</param>
+internal sealed class StreamState(AuthBook users)
+{
+    private const int MostKeptBytes = 1024 * 1024;
+
+    private readonly ByteWriter _copy = new();
+
+    /// <summary>Reads and writes.</summary>
+    public IStoreWriter Store { get; private set; } = null!;
+
+    /// <summary>The entry of the command.</summary>
+    public LogIndex Index { get; private set; }
+
+    /// <summary>The shard's clock, in milliseconds: for all that ends.</summary>
+    public long Clock { get; private set; }
+
+    /// <summary>The leader's wall clock, in milliseconds since 1970: for times that people read. 0 if what is done was due by itself: its entry tells none.</summary>
+    public long Time { get; private set; }
+
+    /// <summary>Numbers that are given once.</summary>
+    public StreamHead Head { get; private set; } = new();
+
+    /// <summary>Whether <see cref="Head"/> has to be written.</summary>
+    public bool IsHeadChanged { get; set; }
+
+    /// <summary>Why what takes more space is refused; see <see cref="CommonState.RefusalOfWrites"/>.</summary>
+    public bool IsFull { get; set; }
+
+    /// <summary>The <see cref="FeatureLevel"/> of the last command's entry.</summary>
+    public int Level { get; set; }
+
+    /// <summary>Who sends the command, and what he may do.</summary>
+    public CommandAccess Access { get; } = new(users);
+
+    /// <summary>The topics.</summary>
+    public TopicBook Topics { get; } = new();
+
+    /// <summary>Their partitions.</summary>
+    public PartitionBook Partitions { get; } = new();
+
+    /// <summary>Groups of consumers.</summary>
+    public GroupBook Groups { get; } = new();
+
+    /// <summary>What is to be done later.</summary>
+    public StreamAgenda Agenda { get; } = new();
+
+    /// <summary>Forgets all that is in memory, and reads what has to be there.</summary>
+    public void Open(IStoreReader store)
+    {
+        Head = StreamHead.Read(store);
+        IsHeadChanged = false;
+        Access.Forget();
+        Topics.Forget();
+        Partitions.Forget();
+        Groups.Forget();
+        Agenda.Open(store);
+    }
+
+    /// <summary>A command begins.</summary>
+    public void Begin(IStoreWriter store, LogIndex index, long clock, long time) => (Store, Index, Clock, Time) = (store, index, clock, time);
+
+    /// <summary>A copy of a part of the command, to be changed; valid until the next one.</summary>
+    public Span<byte> Copy(ReadOnlySpan<byte> bytes)
+    {
+        _copy.Clear(MostKeptBytes);
+        _copy.Raw(bytes);
+        return _copy.Patch(0, bytes.Length);
+    }
+
+    /// <summary>Something is to be looked at after some time.</summary>
+    public void Later(long milliseconds, byte kind, ReadOnlySpan<byte> rest) => Agenda.Add(Store, Clock + milliseconds, kind, rest);
+
+    /// <summary>Writes what was kept back.</summary>
+    public void Finish(IStoreWriter store)
+    {
+        Partitions.Write(store);
+        Groups.Write(store);
+        if (!IsHeadChanged) { return; }
+        Head.Write(store);
+        IsHeadChanged = false;
+    }
+}

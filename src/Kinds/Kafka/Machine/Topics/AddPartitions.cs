@@ -1,0 +1,49 @@
+using System.Collections.Immutable;
+using System.Text;
+using Quorate.Core;
+
+namespace Quorate.Kafka.Machine.Topics;
+
+/// <summary>Gives a topic more partitions. name | how many it has then varuint. Reply: error u16.</summary>
+public static class AddPartitions
+{
+    /// <summary>First byte of the command.</summary>
+    internal const byte Number = 0x16;
+
+    /// <summary>Writes the command.</summary>
+    public static void Write(ByteWriter to, string name, int partitions)
+    {
+        to.U8(Number);
+        to.Text(name);
+        to.VarUInt((ulong)partitions);
+    }
+
+    internal static void Apply(ref ByteReader command, StreamState state, ByteWriter reply)
+    {
+        Topic? topic = state.Topics.Find(state.Store, Encoding.UTF8.GetBytes(command.Text()));
+        int partitions = command.Count(int.MaxValue);
+        StreamError error = Objection(topic, partitions, state.Head.Partitions);
+        if (error == StreamError.None && state.IsFull) { error = StreamError.StorageError; }
+        reply.U16((ushort)error);
+        if (error != StreamError.None) { return; }
+        state.Topics.Put(state.Store, new Topic(topic!.Id, topic.Partitions.AddRange(NewNumbers(state, partitions - topic.Partitions.Length)), topic.Settings) { Name = topic.Name });
+    }
+
+    /// <summary>Why a topic cannot have so many, for those who only want to know.</summary>
+    public static StreamError Objection(IStoreReader store, string name, int partitions) => Objection(StreamQueries.FindTopic(store, name), partitions, StreamHead.Read(store).Partitions);
+
+    private static StreamError Objection(Topic? topic, int partitions, int there) =>
+        topic is null ? StreamError.UnknownTopicOrPartition
+        : partitions <= topic.Partitions.Length ? StreamError.InvalidPartitions
+        : partitions - topic.Partitions.Length > CreateTopic.MostPartitions - there ? StreamError.PolicyViolation : StreamError.None;
+
+    /// <summary>Numbers for new partitions.</summary>
+    internal static ImmutableArray<uint> NewNumbers(StreamState state, int count)
+    {
+        state.IsHeadChanged = true;
+        state.Head.Partitions += count;
+        var numbers = ImmutableArray.CreateBuilder<uint>(count);
+        while (numbers.Count < count) { numbers.Add(++state.Head.LastPartition); }
+        return numbers.MoveToImmutable();
+    }
+}

@@ -1,0 +1,57 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+
+namespace Quorate.Kafka.Machine.Topics;
+
+/// <summary>What can be set of the brokers, with Kafka's names and defaults. They share their settings, as they share all else: one row.</summary>
+public static class BrokerSettings
+{
+    /// <summary>Whether a topic is made when somebody asks for one that is not there.</summary>
+    public const string MakesTopics = "auto.create.topics.enable";
+
+    /// <summary>Whether topics can be deleted.</summary>
+    public const string DeletesTopics = "delete.topic.enable";
+
+    /// <summary>How many copies there are of a topic: the members of the group.</summary>
+    public const string Copies = "default.replication.factor";
+
+    /// <summary>Partitions of a topic whose maker did not say how many.</summary>
+    public const string Partitions = "num.partitions";
+
+    /// <summary>All, by name.</summary>
+    public static readonly ImmutableSortedDictionary<string, Setting> All = new Setting[]
+    {
+        new(MakesTopics, SettingType.Boolean, "true", "A topic is made when a client first asks for it."),
+        new(DeletesTopics, SettingType.Boolean, "true", "Topics can be deleted."),
+        new(Partitions, SettingType.Int, "1", "Partitions of a topic whose maker does not say how many.")
+            { Least = 1, Maximum = CreateTopic.MostPartitions },
+        new(Copies, SettingType.Int, "1", "Each member has a copy of all topics.") { IsFixed = true },
+        new("log.cleanup.policy", SettingType.List, "delete", "Set it of topics.") { IsFixed = true },
+        new("log.retention.bytes", SettingType.Long, "-1", "Set retention.bytes of topics.") { IsFixed = true },
+        new("log.retention.hours", SettingType.Int, "168", "Set retention.ms of topics.") { IsFixed = true },
+        new("message.max.bytes", SettingType.Int, "1048588", "Set max.message.bytes of topics.") { IsFixed = true },
+        new("offsets.retention.minutes", SettingType.Int, "10080", "How long the offsets of a group without members are kept.") { IsFixed = true },
+    }.ToImmutableSortedDictionary(static setting => setting.Name, static setting => setting, StringComparer.Ordinal);
+
+    /// <summary>What was set of them.</summary>
+    public static ImmutableSortedDictionary<string, string> Read(IStoreReader store)
+    {
+        if (!store.TryGet(StreamRows.BrokerSettings, out ReadOnlySpan<byte> value)) { return ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal); }
+        var reader = new ByteReader(value);
+        return Topic.ReadSettings(ref reader);
+    }
+
+    /// <summary>A setting as it holds.</summary>
+    public static string Of(IStoreReader store, string name) => Read(store).GetValueOrDefault(name) ?? All[name].Default;
+
+    /// <summary>The same, of one that is true or false.</summary>
+    public static bool IsTrue(IStoreReader store, string name) => bool.TryParse(Of(store, name), out bool value) && value;
+
+    /// <summary>Keeps what was set.</summary>
+    internal static void Write(IStoreWriter store, ImmutableSortedDictionary<string, string> settings)
+    {
+        var value = new ByteWriter();
+        Topic.WriteSettings(value, settings);
+        store.Put(StreamRows.BrokerSettings, value.Written);
+    }
+}

@@ -1,0 +1,33 @@
+using System.Text;
+using Quorate.Core;
+
+namespace Quorate.Kafka.Machine.Topics;
+
+/// <summary>Deletes a topic with all that is in it. name. Reply: error u16.</summary>
+public static class DeleteTopic
+{
+    /// <summary>First byte of the command.</summary>
+    internal const byte Number = 0x13;
+
+    /// <summary>Writes the command.</summary>
+    public static void Write(ByteWriter to, string name)
+    {
+        to.U8(Number);
+        to.Text(name);
+    }
+
+    internal static void Apply(ref ByteReader command, StreamState state, ByteWriter reply)
+    {
+        string name = command.Text();
+        Topic? topic = TopicNames.IsLegal(name) ? state.Topics.Find(state.Store, Encoding.ASCII.GetBytes(name)) : null;
+        StreamError error = topic is null ? StreamError.UnknownTopicOrPartition
+            : BrokerSettings.IsTrue(state.Store, BrokerSettings.DeletesTopics) ? StreamError.None : StreamError.TopicDeletionDisabled;
+        reply.U16((ushort)error);
+        if (error != StreamError.None) { return; }
+        state.Partitions.Remove(state.Store, topic!.Partitions.AsSpan());
+        state.Topics.Remove(state.Store, name);
+        state.Head.Partitions -= topic.Partitions.Length;
+        state.Head.LastForgottenProducer = state.Head.LastProducer; // Who goes on writing when the topic is made anew does not begin with 0.
+        state.IsHeadChanged = true;
+    }
+}

@@ -1,0 +1,75 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+
+namespace Quorate.Kafka.Machine.Topics;
+
+/// <summary>A topic.</summary>
+/// <param name="Id">Another topic of the same name has another one.</param>
+/// <param name="Partitions">The numbers of its partitions, in their order, which is ascending. A partition has its number for ever, and no other gets it.</param>
+/// <param name="Settings">What was said of it, by name; what was not has its default (<see cref="TopicSettings"/>).</param>
+public sealed record Topic(uint Id, ImmutableArray<uint> Partitions, ImmutableSortedDictionary<string, string> Settings)
+{
+    /// <summary>Its name.</summary>
+    public string Name { get; init; } = "";
+
+    /// <summary>As it was said. Other settings are another topic's, since <see cref="Rules"/> follow from them.</summary>
+    public ImmutableSortedDictionary<string, string> Settings { get; } = Settings;
+
+    /// <summary>What its settings come to.</summary>
+    internal TopicRules Rules { get; } = TopicRules.Of(Settings);
+
+    /// <summary>The error for a record that is appended at the time <paramref name="now"/>, or None.</summary>
+    public StreamError CheckRecord(bool hasKey, long time, long now) =>
+        Rules.Compacts && !hasKey ? StreamError.InvalidRecord
+        : Rules.AllowsTime(time, now) ? StreamError.None : StreamError.InvalidTimestamp;
+
+    /// <summary>Whether a partition, by its number, is one of it.</summary>
+    internal bool Has(uint partition) => Partitions.AsSpan().BinarySearch(partition) >= 0;
+
+    /// <summary>Reads a topic's row.</summary>
+    public static Topic Read(string name, ReadOnlySpan<byte> value)
+    {
+        var reader = new ByteReader(value);
+        uint id = (uint)reader.VarUInt();
+        ImmutableSortedDictionary<string, string> settings = ReadSettings(ref reader);
+        var partitions = ImmutableArray.CreateBuilder<uint>(reader.Count(reader.Remaining));
+        for (int left = partitions.Capacity; left > 0; left--) { partitions.Add((uint)reader.VarUInt()); }
+        return new Topic(id, partitions.MoveToImmutable(), settings) { Name = name };
+    }
+
+    /// <summary>Writes a topic's row.</summary>
+    public void Write(ByteWriter to)
+    {
+        to.VarUInt(Id);
+        WriteSettings(to, Settings);
+        to.VarUInt((ulong)Partitions.Length);
+        foreach (uint partition in Partitions) { to.VarUInt(partition); }
+    }
+
+    /// <summary>Whether a topic's row says that only the last record of each key need be kept. Reads no more of it than that.</summary>
+    internal static bool IsCompacted(ReadOnlySpan<byte> value)
+    {
+        var reader = new ByteReader(value);
+        reader.VarUInt();
+        return Setting.ElementsOf(TopicSettings.Of(ReadSettings(ref reader), "cleanup.policy")).Contains("compact");
+    }
+
+    /// <summary>Reads settings.</summary>
+    internal static ImmutableSortedDictionary<string, string> ReadSettings(ref ByteReader reader)
+    {
+        var settings = ImmutableSortedDictionary.CreateBuilder<string, string>(StringComparer.Ordinal);
+        for (int left = reader.Count(reader.Remaining); left > 0; left--) { settings[reader.Text()] = reader.Text(); }
+        return settings.ToImmutable();
+    }
+
+    /// <summary>Writes them.</summary>
+    internal static void WriteSettings(ByteWriter to, IReadOnlyDictionary<string, string> settings)
+    {
+        to.VarUInt((ulong)settings.Count);
+        foreach ((string name, string value) in settings)
+        {
+            to.Text(name);
+            to.Text(value);
+        }
+    }
+}

@@ -1,0 +1,48 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.Simulation;
+using Quorate.StateMachines;
+
+namespace Quorate.Kafka.Simulation;
+
+/// <summary>Keyspaces of the kind kafka under the sweep's faults.</summary>
+internal static class KafkaScenario
+{
+    /// <summary>Producers and consumers in one, transactions and offsets of groups in the other.</summary>
+    public static SimPlan Plan(ulong seed) => Plan(seed, new Prng(seed ^ 0xCAFCA), keyspaces: 2, static random =>
+    [
+        Sized(new KafkaProducerWorkload { Shard = new(2), Clients = 2 + random.Below(6), Keys = 1 + random.Below(3) }, random),
+        Sized(new KafkaTransactionWorkload { Shard = new(3), Clients = 2 + random.Below(6), Keys = 1 + random.Below(3) }, random),
+        Sized(new KafkaOffsetWorkload { Shard = new(3), Clients = 1 + random.Below(4), Keys = 2 }, random),
+    ]);
+
+    /// <summary>A consumer group whose members come and go; in half of the seeds they write too, exactly once.</summary>
+    public static SimPlan Groups(ulong seed)
+    {
+        var random = new Prng(seed ^ 0x62095);
+        SimPlan plan = Plan(seed, random, keyspaces: 1, static random =>
+        [
+            Sized((random.Chance(1, 2) ? new KafkaGroupWorkload() : (KafkaMemberWorkload)new KafkaPipelineWorkload()) with { Clients = 3 + random.Below(6), Keys = 1 + random.Below(4) }, random)
+                with { ThinkMillis = 10 + random.Below(50) },
+        ]);
+        return plan with
+        {
+            Span = TimeSpan.FromSeconds(random.Between(12, 19)), // A silent member is put out after six.
+            Faults = random.Chance(1, 2) ? plan.Faults : [.. plan.Faults.Take(2)], // Under many of them a group hardly gets to its work.
+        };
+    }
+
+    private static SimPlan Plan(ulong seed, Prng random, int keyspaces, Func<Prng, ImmutableArray<SimWorkload>> workloads)
+    {
+        SimPlan plan = SwarmScenario.Registers(seed);
+        return plan with
+        {
+            Options = plan.Options with { Shards = 1, Keyspaces = keyspaces, KeyspaceKind = Catalog.Kafka, Nodes = Math.Min(plan.Options.Nodes, 5) },
+            Workloads = workloads(random),
+            Faults = random.Chance(1, 2) ? [.. plan.Faults, new BrokenConnections { RequestPercent = random.Below(6), AnswerPercent = random.Below(10) }] : plan.Faults,
+        };
+    }
+
+    private static KafkaWorkload Sized(KafkaWorkload workload, Prng random) =>
+        workload with { ThinkMillis = 20 + random.Below(120), Patience = TimeSpan.FromMilliseconds(random.Between(500, 8_000)) };
+}

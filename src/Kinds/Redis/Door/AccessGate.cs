@@ -1,0 +1,62 @@
+using Quorate.Redis.Machine;
+
+namespace Quorate.Redis.Door;
+
+/// <summary>
+/// Whom a port lets in, and in whose name its clients speak. It knows the users as this node has applied them, soon after each change; what goes to the log or takes a linearizable
+/// view is judged there, by the users of that moment.
+/// </summary>
+internal sealed class AccessGate(RedisKeyspace keyspace)
+{
+    private readonly Lock _gate = new();
+    private AccessUser _default = AccessUser.Open; // Until more is known. Who comes in by it is a newcomer, whom the log asks again.
+
+    /// <summary>What was refused here lately.</summary>
+    public AccessLog Log { get; } = new();
+
+    /// <summary>Lets a client in who has said nothing yet, unless he has to show a password first. From then on he is to be among the keyspace's sessions.</summary>
+    public void Admit(RedisSession session)
+    {
+        lock (_gate) { session.User = _default.IsOpen ? _default : null; }
+    }
+
+    /// <summary>Lets a client in who has shown a password. False: the users have changed meanwhile, so it is to be looked at again.</summary>
+    public bool TryEnter(RedisSession session, AccessUser user)
+    {
+        lock (_gate)
+        {
+            if (user.Version < _default.Version) { return false; }
+            session.User = user;
+            return true;
+        }
+    }
+
+    /// <summary>Takes the users of a newer state: who was deleted is cut off, as is who listens to what he may not hear any more.</summary>
+    public void Renew(StructureReader state)
+    {
+        var ended = new List<RedisSession>();
+        lock (_gate)
+        {
+            if (state.UsersVersion <= _default.Version) { return; }
+            _default = state.FindUser(AccessUser.Default)!;
+            var users = new Dictionary<string, AccessUser?>(StringComparer.Ordinal) { [AccessUser.Default] = _default };
+            foreach (RedisSession session in keyspace.Sessions.Values)
+            {
+                if (session.User is not { } old || old.Version >= state.UsersVersion) { continue; }
+                if (!users.TryGetValue(old.Name, out AccessUser? user)) { users[old.Name] = user = state.FindUser(old.Name); }
+                if (user?.Made != old.Made) { ended.Add(session); }
+                else { session.User = session.IsNew && !user.IsOpen ? null : user; }
+            }
+        }
+
+        ended.AddRange(keyspace.Channels.Find(static (session, kind, name) => !session.MayHear(kind, name)));
+        foreach (RedisSession session in ended) { session.Cut(); }
+    }
+
+    /// <summary>The keyspace was replaced by another one of its name: nobody is anybody any more.</summary>
+    public void Forget()
+    {
+        lock (_gate) { _default = AccessUser.Open; }
+        foreach (RedisSession session in keyspace.Sessions.Values) { session.Cut(); }
+    }
+}

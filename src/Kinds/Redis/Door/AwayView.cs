@@ -1,0 +1,73 @@
+using Quorate.Core;
+using Quorate.FrontDoors.Common;
+
+namespace Quorate.Redis.Door;
+
+/// <summary>
+/// Stands for a view of a group that another member holds. It has nothing, not even the record of a group that was written to: for its commands that means that only the log can tell,
+/// and the way there leads to that member (<see cref="RoutedNodeClient"/>), which answers from a view of its own.
+/// </summary>
+internal sealed class AwayView : IReadView, ICursor
+{
+    public static readonly AwayView Instance = new();
+
+    private AwayView()
+    {
+    }
+
+    /// <inheritdoc/>
+    public LogIndex AppliedIndex => LogIndex.Zero;
+
+    /// <inheritdoc/>
+    public IStoreReader Flushed => this;
+
+    /// <inheritdoc/>
+    public bool IsValid => false;
+
+    /// <inheritdoc/>
+    public ReadOnlySpan<byte> Key => default;
+
+    /// <inheritdoc/>
+    public ReadOnlySpan<byte> Value => default;
+
+    /// <inheritdoc/>
+    public bool TryGet(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
+    {
+        value = default;
+        return false;
+    }
+
+    /// <inheritdoc/>
+    public bool TryGetFirst(ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from, out ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
+    {
+        key = default;
+        value = default;
+        return false;
+    }
+
+    /// <inheritdoc/>
+    public ICursor OpenCursor(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) => this;
+
+    /// <inheritdoc/>
+    public bool SeekFirst() => false;
+
+    /// <inheritdoc/>
+    public bool SeekLast() => false;
+
+    /// <inheritdoc/>
+    public bool Seek(ReadOnlySpan<byte> key) => false;
+
+    /// <inheritdoc/>
+    public bool SeekBefore(ReadOnlySpan<byte> key) => false;
+
+    /// <inheritdoc/>
+    public bool Next() => false;
+
+    /// <inheritdoc/>
+    public bool Previous() => false;
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+    }
+}

@@ -1,0 +1,32 @@
+namespace Quorate.Redis.Door;
+
+/// <summary>Limits the memory for requests that connections have read ahead (<see cref="RespInput"/>).</summary>
+/// <param name="mostBytes">The limit for all connections of a member together.</param>
+/// <param name="stallTimeout">How long a connection may stay at the limit before its client gets an error.</param>
+internal sealed class BacklogBudget(long mostBytes, TimeSpan stallTimeout)
+{
+    /// <summary>A connection may always hold this much, so that one client cannot use up the room of all.</summary>
+    public const int GuaranteedBytes = 1024 * 1024;
+
+    private const long DefaultBytes = 1024 * 1024 * 1024; // Redis' client-query-buffer-limit.
+
+    private long _used;
+
+    /// <summary>Makes the budget of a real member: 1 GiB, or a quarter of its memory if that is less.</summary>
+    public BacklogBudget()
+        : this(Math.Min(DefaultBytes, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4), TimeSpan.FromSeconds(5))
+    {
+    }
+
+    /// <summary>The limit for all connections together.</summary>
+    public long MostBytes => mostBytes;
+
+    /// <summary>How long a connection may stay at the limit before its client gets an error.</summary>
+    public TimeSpan StallTimeout => stallTimeout;
+
+    /// <summary>The bytes that connections hold now.</summary>
+    public long Used => Volatile.Read(ref _used);
+
+    /// <summary>Counts bytes that a connection has taken, or with a negative number released.</summary>
+    public void Add(long bytes) => Interlocked.Add(ref _used, bytes);
+}

@@ -1,0 +1,285 @@
+using System.Text;
+using Quorate.FrontDoors.Common;
+using Quorate.Redis.Machine;
+
+namespace Quorate.Redis.Door;
+
+/// <summary>
+/// Clients that wait for a key, in the order in which they came. Whenever something happens to the key the first of them tries again; who gets nothing keeps his place. One thread
+/// lets them try, one after the other, so their commands reach the log in that order.
+/// </summary>
+/// <param name="scheduler">Where they try, and their clock.</param>
+internal sealed class BlockedClients(DoorScheduler scheduler)
+{
+    private readonly DoorScheduler _scheduler = scheduler;
+    private readonly Lock _gate = new();
+    private readonly Dictionary<(int Database, string Key), LinkedList<Waiter>> _waiters = [];
+    private readonly Queue<Waiter> _woken = [];
+    private readonly HashSet<Waiter> _trying = [];
+    private readonly Dictionary<long, Waiter> _byClient = [];
+    private bool _isCalling;
+    private volatile int _count;
+    private volatile int _tryingCount;
+
+    /// <summary>The keys that a command waits for.</summary>
+    public static string[] KeysOf(CommandSpec spec, Arguments words)
+    {
+        var places = new List<int>();
+        foreach (KeyPlaces keys in spec.Keys) { keys.Find(words, places); }
+        return [.. places.Select(place => Encoding.Latin1.GetString(words[place]))];
+    }
+
+    /// <summary>True if anybody waits.</summary>
+    public bool HasAny => _count > 0;
+
+    /// <summary>Clients that wait.</summary>
+    public int Count => _count;
+
+    /// <summary>Takes a client in. To be done before it looks at the keys, so that no change is missed.</summary>
+    /// <param name="database">Its database.</param>
+    /// <param name="keys">What it waits for.</param>
+    /// <param name="sharesAll">True if others may have what it gets too, as the entries of a stream: then all are woken.</param>
+    public Waiter Add(int database, IEnumerable<string> keys, bool sharesAll)
+    {
+        var waiter = new Waiter(this, sharesAll);
+        lock (_gate)
+        {
+            foreach (string key in keys.Distinct(StringComparer.Ordinal))
+            {
+                if (!_waiters.TryGetValue((database, key), out LinkedList<Waiter>? queue)) { _waiters[(database, key)] = queue = []; }
+                waiter.Places.Add(((database, key), queue.AddLast(waiter)));
+            }
+
+            _count++;
+        }
+
+        return waiter;
+    }
+
+    /// <summary>Lets CLIENT UNBLOCK find a waiter by the id of its client, which may be another member's.</summary>
+    public void Name(Waiter waiter, long clientId)
+    {
+        lock (_gate) { _byClient[waiter.ClientId = clientId] = waiter; }
+    }
+
+    /// <summary>Ends the wait of a client, as CLIENT UNBLOCK does. Returns false if it does not wait here.</summary>
+    public bool TryUnblock(long clientId, bool isError)
+    {
+        Waiter? waiter;
+        lock (_gate) { _byClient.Remove(clientId, out waiter); }
+        waiter?.Unblock(isError ? "UNBLOCKED client unblocked via CLIENT UNBLOCK" : "");
+        return waiter is not null;
+    }
+
+    /// <summary>Something has happened to a key.</summary>
+    public void Wake(int database, string key)
+    {
+        lock (_gate) { WakeFirst((database, key)); }
+    }
+
+    /// <summary>Anything may have changed: all look again, or those who wait for certain keys.</summary>
+    public void WakeAll(Func<string, bool>? isMeant = null)
+    {
+        lock (_gate)
+        {
+            foreach (Waiter waiter in _waiters.Where(queue => isMeant?.Invoke(queue.Key.Key) != false).SelectMany(static queue => queue.Value).Where(static waiter => !waiter.IsWoken).ToArray())
+            {
+                if (!waiter.IsWoken) { Call(waiter); }
+            }
+        }
+    }
+
+    /// <summary>
+    /// Waits until those who try now have got something or not. Who has pushed an element does so before his next command: then that sees what they have left of it.
+    /// </summary>
+    public ValueTask SettleAsync()
+    {
+        const int MostRounds = 4; // What one gets may be for the next to wait for.
+        return _tryingCount == 0 ? default : SettleAsync(MostRounds);
+    }
+
+    private async ValueTask SettleAsync(int rounds)
+    {
+        for (int round = 0; round < rounds && _tryingCount > 0; round++)
+        {
+            Task[] attempts;
+            lock (_gate) { attempts = [.. _trying.Select(EndOfAttempt)]; }
+            foreach (Task attempt in attempts) { await attempt.ConfigureAwait(false); }
+        }
+    }
+
+    // A task for each who asks: of several who await one task, the runtime lets some go on elsewhere.
+    private Task EndOfAttempt(Waiter waiter)
+    {
+        var end = new TaskCompletionSource(_scheduler.HasThreads ? TaskCreationOptions.RunContinuationsAsynchronously : TaskCreationOptions.None);
+        waiter.Settling.Add(end);
+        return end.Task;
+    }
+
+    // One element is for one client, so only the first that is not called already is woken. Under the lock.
+    private void WakeFirst((int Database, string Key) place)
+    {
+        if (!_waiters.TryGetValue(place, out LinkedList<Waiter>? queue)) { return; }
+        foreach (Waiter waiter in queue)
+        {
+            if (waiter.IsWoken) { continue; }
+            Call(waiter);
+            if (!waiter.SharesAll) { return; }
+        }
+    }
+
+    private void Call(Waiter waiter)
+    {
+        waiter.IsWoken = true;
+        _woken.Enqueue(waiter);
+        if (_trying.Add(waiter)) { _tryingCount++; }
+        if (_isCalling) { return; }
+        _isCalling = true;
+        _scheduler.Begin(CallWoken);
+    }
+
+    private void CallWoken()
+    {
+        while (true)
+        {
+            Waiter? waiter;
+            lock (_gate)
+            {
+                _isCalling = _woken.TryDequeue(out waiter);
+                if (!_isCalling) { return; }
+            }
+
+            waiter!.End(isCalled: true); // It sends its command on this thread.
+        }
+    }
+
+    private void HasTried(Waiter waiter)
+    {
+        if (!_trying.Remove(waiter)) { return; }
+        _tryingCount--;
+        TaskCompletionSource[] settling = [.. waiter.Settling];
+        waiter.Settling.Clear();
+        foreach (TaskCompletionSource end in settling) { end.SetResult(); }
+    }
+
+    // Who cannot take what is there leaves it to those behind him.
+    private void PassOn(Waiter waiter)
+    {
+        lock (_gate)
+        {
+            foreach ((_, LinkedListNode<Waiter> place) in waiter.Places)
+            {
+                LinkedListNode<Waiter>? next = place.Next;
+                while (next is { Value.IsWoken: true }) { next = next.Next; }
+                if (next is not null) { Call(next.Value); }
+            }
+        }
+    }
+
+    private void Remove(Waiter waiter)
+    {
+        lock (_gate)
+        {
+            _count--;
+            if (_byClient.GetValueOrDefault(waiter.ClientId) == waiter) { _byClient.Remove(waiter.ClientId); }
+            foreach (((int Database, string Key) place, LinkedListNode<Waiter> node) in waiter.Places)
+            {
+                LinkedList<Waiter> queue = node.List!;
+                queue.Remove(node);
+                if (queue.Count == 0) { _waiters.Remove(place); }
+            }
+
+            HasTried(waiter);
+            if (!waiter.IsWoken) { return; }
+            foreach (((int Database, string Key) place, _) in waiter.Places) { WakeFirst(place); } // It leaves a call behind that may be another's.
+        }
+    }
+
+    /// <summary>A client that waits.</summary>
+    internal sealed class Waiter(BlockedClients owner, bool sharesAll) : IDisposable
+    {
+        private TaskCompletionSource<bool>? _call; // Whoever completes it runs what follows.
+        private bool _isRemoved;
+
+        /// <summary>Where it stands.</summary>
+        public List<((int Database, string Key) Place, LinkedListNode<Waiter> Node)> Places { get; } = [];
+
+        /// <summary>The id of its client; 0 until it is named. Under the owner's lock.</summary>
+        public long ClientId { get; set; }
+
+        /// <summary>True if all who wait with it may have the same.</summary>
+        public bool SharesAll => sharesAll;
+
+        /// <summary>True if it was called and has not looked yet. Under the owner's lock.</summary>
+        public bool IsWoken { get; set; }
+
+        /// <summary>Those who go on when it has looked. Under the owner's lock.</summary>
+        public List<TaskCompletionSource> Settling { get; } = [];
+
+        /// <summary>Why it is not to wait any longer: null as long as it may; else an error, or empty for the answer of a time-out.</summary>
+        public string? Reason { get; private set; }
+
+        /// <summary>Ends its waiting.</summary>
+        public void Unblock(string reason)
+        {
+            lock (owner._gate) { Reason ??= reason; }
+            End(isCalled: true);
+        }
+
+        /// <summary>It could not take what is there: the next in each of its queues looks.</summary>
+        public void PassOn() => owner.PassOn(this);
+
+        /// <summary>Waits until it is called. False: the time is over.</summary>
+        /// <exception cref="OperationCanceledException">The client is gone.</exception>
+        public async ValueTask<bool> WaitAsync(TimeSpan time, CancellationToken gone)
+        {
+            gone.ThrowIfCancellationRequested();
+            TaskCompletionSource<bool> call = new();
+            lock (owner._gate)
+            {
+                if (Reason is not null) { return true; }
+                if (IsWoken)
+                {
+                    IsWoken = false;
+                    return true;
+                }
+
+                owner.HasTried(this);
+                _call = call;
+            }
+
+            using ITimer clock = owner._scheduler.CreateTimer(static self => ((Waiter)self!).End(isCalled: false), this, time, Timeout.InfiniteTimeSpan);
+            using CancellationTokenRegistration registration = gone.UnsafeRegister(static self => ((Waiter)self!).Leave(), this);
+            return await call.Task.ConfigureAwait(false);
+        }
+
+        // The client is gone: whoever calls from now on calls another, as soon as this one is removed.
+        private void Leave()
+        {
+            TaskCompletionSource<bool>? call;
+            lock (owner._gate) { (call, _call) = (_call, null); }
+            call?.TrySetCanceled();
+        }
+
+        /// <summary>Lets it go on, if it waits.</summary>
+        public void End(bool isCalled)
+        {
+            TaskCompletionSource<bool>? call;
+            lock (owner._gate)
+            {
+                call = _call;
+                _call = null;
+                if (call is not null && isCalled && Reason is null) { IsWoken = false; } // Else the call is left to others: Remove.
+            }
+
+            call?.TrySetResult(isCalled);
+        }
+
+        /// <inheritdoc/>
+        public void Dispose()
+        {
+            if (!_isRemoved) { owner.Remove(this); }
+            _isRemoved = true;
+        }
+    }
+}

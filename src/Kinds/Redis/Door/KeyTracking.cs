@@ -1,0 +1,235 @@
+using System.Collections.Concurrent;
+using System.Text;
+using Quorate.Core;
+
+namespace Quorate.Redis.Door;
+
+/// <summary>What a client wants to be told, as CLIENT TRACKING has it.</summary>
+internal sealed class TrackingMode
+{
+    /// <summary>True to hear of all keys that begin with a prefix, read or not.</summary>
+    public bool IsBroadcast { get; init; }
+
+    /// <summary>True if only what follows CLIENT CACHING yes counts.</summary>
+    public bool IsOptIn { get; init; }
+
+    /// <summary>True if all but what follows CLIENT CACHING no counts.</summary>
+    public bool IsOptOut { get; init; }
+
+    /// <summary>A number that the client's writes carry, so that they are not told to him; 0: they are.</summary>
+    public ulong Origin { get; init; }
+
+    /// <summary>The client that gets the messages in his place; 0: he does.</summary>
+    public long RedirectTo { get; init; }
+
+    /// <summary>The member that serves that client, if it is another one.</summary>
+    public NodeId? RedirectMember { get; set; }
+
+    /// <summary>Set once that client is gone.</summary>
+    public bool IsBroken { get; set; }
+
+    /// <summary>Of a broadcast.</summary>
+    public HashSet<string> Prefixes { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>What CLIENT CACHING has said of the next command; null: nothing.</summary>
+    public bool? Caching { get; set; }
+
+    /// <summary>True if the keys of a command count.</summary>
+    public bool Counts(bool isFirst) => !IsBroadcast && (IsOptIn ? Caching == true && isFirst : !(IsOptOut && Caching == false && isFirst));
+}
+
+/// <summary>
+/// CLIENT TRACKING: clients that keep what they read in a cache of their own are told when it changes. A key is remembered before it is read, so no change is missed; one too many may
+/// be told.
+/// </summary>
+/// <param name="sessions">All clients of the keyspace, by their ids.</param>
+internal sealed class KeyTracking(ConcurrentDictionary<long, RedisSession> sessions)
+{
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, HashSet<RedisSession>> _readers = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, List<RedisSession>> _prefixes = new(StringComparer.Ordinal);
+    private readonly ConcurrentQueue<(string? Key, ulong Origin)> _changes = new();
+    private readonly Dictionary<RedisSession, HashSet<string>> _clients = []; // With the keys that each is to hear of.
+    private volatile int _count;
+    private int _most = 1_000_000;
+
+    /// <summary>True if anybody wants to know.</summary>
+    public bool HasAny => _count > 0;
+
+    /// <summary>For INFO: clients, keys that are remembered, for how many readers, prefixes.</summary>
+    public (int Clients, int Keys, int Readers, int Prefixes) Counts
+    {
+        get { lock (_gate) { return (_clients.Count, _readers.Count, _readers.Values.Sum(static readers => readers.Count), _prefixes.Count); } }
+    }
+
+    /// <summary>Takes the setting: beyond so many keys some are forgotten, as if they had changed.</summary>
+    public void Configure(int most)
+    {
+        _most = most <= 0 ? int.MaxValue : most;
+        List<(RedisSession, string)> forgotten;
+        lock (_gate) { forgotten = Shrink(); }
+        foreach ((RedisSession reader, string key) in forgotten) { reader.Invalidate([key]); }
+    }
+
+    /// <summary>A client begins, or changes his prefixes.</summary>
+    public void Add(RedisSession session, TrackingMode mode)
+    {
+        lock (_gate)
+        {
+            _clients.TryAdd(session, new HashSet<string>(StringComparer.Ordinal));
+            _count = _clients.Count;
+            foreach (string prefix in mode.Prefixes)
+            {
+                if (!_prefixes.TryGetValue(prefix, out List<RedisSession>? all)) { _prefixes[prefix] = all = []; }
+                if (!all.Contains(session)) { all.Add(session); }
+            }
+        }
+    }
+
+    /// <summary>A client does not want to know any more.</summary>
+    public void Remove(RedisSession session)
+    {
+        lock (_gate)
+        {
+            if (!_clients.Remove(session, out HashSet<string>? keys)) { return; }
+            _count = _clients.Count;
+            foreach ((string prefix, List<RedisSession> all) in _prefixes.ToArray())
+            {
+                if (all.Remove(session) && all.Count == 0) { _prefixes.Remove(prefix); }
+            }
+
+            foreach (string key in keys) { RemoveReader(session, key); }
+        }
+    }
+
+    /// <summary>A client has not read keys that he was about to.</summary>
+    public void Forget(RedisSession session, List<string> keys)
+    {
+        lock (_gate)
+        {
+            if (!_clients.TryGetValue(session, out HashSet<string>? known)) { return; }
+            foreach (string key in keys)
+            {
+                if (known.Remove(key)) { RemoveReader(session, key); }
+            }
+        }
+    }
+
+    /// <summary>A client is about to read keys.</summary>
+    /// <returns>True if one of them is new for him.</returns>
+    public bool Remember(RedisSession session, List<string> keys)
+    {
+        bool isNew = false;
+        List<(RedisSession, string)> forgotten;
+        lock (_gate)
+        {
+            if (!_clients.TryGetValue(session, out HashSet<string>? known)) { return false; }
+            foreach (string key in keys)
+            {
+                if (!known.Add(key)) { continue; }
+                if (!_readers.TryGetValue(key, out HashSet<RedisSession>? readers)) { _readers[key] = readers = []; }
+                readers.Add(session);
+                isNew = true;
+            }
+
+            forgotten = Shrink();
+        }
+
+        foreach ((RedisSession reader, string key) in forgotten) { reader.Invalidate([key]); }
+        return isNew;
+    }
+
+    /// <summary>Something has happened to a key; it is told with the next <see cref="Tell"/>.</summary>
+    public void Note(ReadOnlySpan<byte> key, ulong origin) => _changes.Enqueue((Encoding.Latin1.GetString(key), origin));
+
+    /// <summary>All keys may have changed.</summary>
+    public void NoteAll() => _changes.Enqueue((null, 0));
+
+    /// <summary>True if something is to be told.</summary>
+    public bool HasChanges => !_changes.IsEmpty;
+
+    /// <summary>Tells what was noted. One thread at a time.</summary>
+    public void Tell()
+    {
+        if (_changes.IsEmpty) { return; }
+        var told = new List<(RedisSession Session, List<string>? Keys)>();
+        var broadcast = new Dictionary<(RedisSession Session, string Prefix), HashSet<string>>();
+        lock (_gate)
+        {
+            while (_changes.TryPeek(out (string? Key, ulong Origin) change))
+            {
+                if (change.Key is null)
+                {
+                    _readers.Clear();
+                    foreach ((RedisSession client, HashSet<string> keys) in _clients)
+                    {
+                        keys.Clear();
+                        told.Add((client, null));
+                    }
+                }
+                else { Collect(change.Key, change.Origin, told, broadcast); }
+                _changes.TryDequeue(out _); // Only now: who finds none may be sure that all is told, or will be before the gate opens.
+            }
+        }
+
+        foreach ((RedisSession session, List<string>? keys) in told) { session.Invalidate(keys); }
+        foreach (((RedisSession session, _), HashSet<string> keys) in broadcast) { session.Invalidate([.. keys]); }
+    }
+
+    /// <summary>The client that gets another's messages; null if he is gone.</summary>
+    public RedisSession? Find(long id) => sessions.GetValueOrDefault(id);
+
+    // A reader hears of a key once, until he reads it again; of a prefix all keys come together.
+    private void Collect(string key, ulong origin, List<(RedisSession Session, List<string>? Keys)> told, Dictionary<(RedisSession Session, string Prefix), HashSet<string>> broadcast)
+    {
+        if (_readers.Remove(key, out HashSet<RedisSession>? readers))
+        {
+            foreach (RedisSession reader in readers)
+            {
+                if (IsOwn(reader, origin))
+                {
+                    _readers.TryAdd(key, [reader]); // He has the new value, and is to hear of the next.
+                    continue;
+                }
+
+                _clients[reader].Remove(key);
+                told.Add((reader, [key]));
+            }
+        }
+
+        foreach ((string prefix, List<RedisSession> listeners) in _prefixes)
+        {
+            if (!key.StartsWith(prefix, StringComparison.Ordinal)) { continue; }
+            foreach (RedisSession listener in listeners)
+            {
+                if (IsOwn(listener, origin)) { continue; }
+                if (!broadcast.TryGetValue((listener, prefix), out HashSet<string>? keys)) { broadcast[(listener, prefix)] = keys = new HashSet<string>(StringComparer.Ordinal); }
+                keys.Add(key);
+            }
+        }
+    }
+
+    private void RemoveReader(RedisSession session, string key)
+    {
+        if (_readers.TryGetValue(key, out HashSet<RedisSession>? readers) && readers.Remove(session) && readers.Count == 0) { _readers.Remove(key); }
+    }
+
+    private static bool IsOwn(RedisSession session, ulong origin) => origin != 0 && session.Tracking?.Origin == origin;
+
+    private List<(RedisSession, string)> Shrink()
+    {
+        var forgotten = new List<(RedisSession, string)>();
+        while (_readers.Count > _most)
+        {
+            (string key, HashSet<RedisSession> readers) = _readers.First();
+            _readers.Remove(key);
+            foreach (RedisSession reader in readers)
+            {
+                _clients[reader].Remove(key);
+                forgotten.Add((reader, key));
+            }
+        }
+
+        return forgotten;
+    }
+}

@@ -1,0 +1,216 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using System.Text;
+using Quorate.Core;
+using Quorate.Redis.Machine;
+
+namespace Quorate.Redis.Door;
+
+/// <summary>
+/// Carries to other members what their clients listen to and their own replicas do not show: commands for MONITOR,
+/// redirected invalidations, and the messages of shards that they do not hold. A member repeats its request for
+/// commands or messages every second, and a request that is not repeated expires.
+/// </summary>
+internal sealed class MemberFeeds(RedisKeyspace keyspace)
+{
+    private const int LeaseSeconds = 10;
+
+    private readonly ConcurrentDictionary<NodeId, MemberOutbox> _outboxes = new();
+    private ImmutableDictionary<NodeId, long> _monitors = []; // With the second at which each request expires.
+    private ImmutableDictionary<NodeId, (long Expiry, HashSet<ShardId> Shards)> _subscribers = [];
+    private long _seconds;
+
+    // What this member has asked for.
+    private readonly Lock _gate = new();
+    private HashSet<NodeId> _reachable = []; // The members that answered the last request for messages.
+    private Dictionary<ShardId, NodeId> _sources = [];
+    private Task? _subscribing;
+    private Task _monitoring = Task.CompletedTask;
+
+    private enum Item : byte
+    {
+        Command = 1, // line bytes
+        Message = 2, // shard varuint | sharded u8 | channel bytes | text bytes
+        Invalidation = 3, // client id varint | keys + 1 varuint, 0 for all keys | keys, bytes each
+    }
+
+    /// <summary>True if another member has a client in MONITOR.</summary>
+    public bool HasMonitors => !_monitors.IsEmpty;
+
+    /// <summary>True if another member has asked for messages.</summary>
+    public bool HasSubscribers => !_subscribers.IsEmpty;
+
+    /// <summary>Starts or continues to send this member's commands to another one.</summary>
+    public void AddMonitor(NodeId member) =>
+        ImmutableInterlocked.Update(ref _monitors, all => all.SetItem(member, _seconds + LeaseSeconds));
+
+    /// <summary>Takes a <see cref="MemberQuestion.Subscribe"/>, which replaces the member's previous one.</summary>
+    public void AddSubscriber(ReadOnlySpan<byte> request)
+    {
+        var reader = new ByteReader(request);
+        var member = new NodeId(reader.U64());
+        var shards = new HashSet<ShardId>();
+        while (reader.Remaining > 0) { shards.Add(new(reader.VarUInt())); }
+        ImmutableInterlocked.Update(
+            ref _subscribers,
+            all => shards.Count == 0 ? all.Remove(member) : all.SetItem(member, (_seconds + LeaseSeconds, shards)));
+    }
+
+    /// <summary>Sends a line of MONITOR to the members that have asked for commands.</summary>
+    public void Monitor(ReadOnlySpan<byte> line)
+    {
+        if (!HasMonitors) { return; }
+        ByteWriter item = Begin(Item.Command);
+        item.Bytes(line);
+        foreach (NodeId member in _monitors.Keys) { Send(member, item); }
+    }
+
+    /// <summary>Sends a message to the members that have asked for those of its shard.</summary>
+    public void Publish(ShardId shard, byte[] channel, byte[] text, bool isSharded)
+    {
+        if (!HasSubscribers) { return; }
+        ByteWriter? item = null;
+        foreach ((NodeId member, (_, HashSet<ShardId> shards)) in _subscribers)
+        {
+            if (!shards.Contains(shard)) { continue; }
+            if (item is null)
+            {
+                item = Begin(Item.Message);
+                item.VarUInt(shard.Value);
+                item.Bool(isSharded);
+                item.Bytes(channel);
+                item.Bytes(text);
+            }
+
+            Send(member, item);
+        }
+    }
+
+    /// <summary>Sends an invalidation to a client of another member. Null stands for all keys.</summary>
+    public void Invalidate(NodeId member, long clientId, List<string>? keys)
+    {
+        ByteWriter item = Begin(Item.Invalidation);
+        item.VarInt(clientId);
+        item.VarUInt((ulong)(keys?.Count + 1 ?? 0));
+        foreach (string key in keys ?? []) { item.Bytes(Encoding.Latin1.GetBytes(key)); }
+        Send(member, item);
+    }
+
+    /// <summary>Delivers the items of another member. Returns the ids of the clients that are gone.</summary>
+    public ReadOnlyMemory<byte> Receive(ReadOnlySpan<byte> items)
+    {
+        var gone = new ByteWriter();
+        var reader = new ByteReader(items);
+        while (reader.Remaining > 0)
+        {
+            var kind = (Item)reader.U8();
+            if (kind == Item.Command)
+            {
+                ReadOnlySpan<byte> line = reader.Bytes();
+                foreach (RedisSession monitor in keyspace.Monitors.ClusterWide) { monitor.Output.Push(line); }
+            }
+            else if (kind == Item.Message)
+            {
+                (var shard, bool isSharded) = (new ShardId(reader.VarUInt()), reader.Bool());
+                (byte[] channel, byte[] text) = (reader.Bytes().ToArray(), reader.Bytes().ToArray());
+                if (keyspace.IsAway(shard)) { keyspace.Enqueue(channel, text, isSharded); }
+            }
+            else if (kind == Item.Invalidation)
+            {
+                long clientId = reader.VarInt();
+                int count = reader.Count(int.MaxValue) - 1;
+                List<string>? keys = count < 0 ? null : [];
+                for (; count > 0 && !reader.Failed; count--) { keys!.Add(Encoding.Latin1.GetString(reader.Bytes())); }
+                if (keyspace.Tracking.Find(clientId) is { } client) { client.TakeRedirected(keys); }
+                else { gone.VarInt(clientId); }
+            }
+            else { break; }
+        }
+
+        return gone.WrittenMemory;
+    }
+
+    /// <summary>Completes once the messages of the shards that this member does not hold are sent to it.</summary>
+    public Task SubscribeAsync()
+    {
+        lock (_gate) { return keyspace.Channels.HasAny ? _subscribing ??= RequestMessagesAsync() : Task.CompletedTask; }
+    }
+
+    /// <summary>Repeats this member's requests and expires those of others. To be called once a second.</summary>
+    public void Renew()
+    {
+        long now = Interlocked.Increment(ref _seconds);
+        ImmutableInterlocked.Update(
+            ref _monitors, all => all.RemoveRange(all.Keys.Where(member => all[member] < now)));
+        ImmutableInterlocked.Update(
+            ref _subscribers, all => all.RemoveRange(all.Keys.Where(member => all[member].Expiry < now)));
+        if (_monitoring.IsCompleted && keyspace.Monitors.ClusterWide.FirstOrDefault() is { } monitor)
+        {
+            var words = new Arguments();
+            words.Set("monitor"u8.ToArray());
+            _monitoring = keyspace.Members.GatherAsync(monitor, words).AsTask();
+        }
+
+        lock (_gate)
+        {
+            if (_subscribing is { IsCompleted: false }) { return; }
+            _subscribing = keyspace.Channels.HasAny ? RequestMessagesAsync() : null;
+        }
+    }
+
+    private static ByteWriter Begin(Item kind)
+    {
+        var item = new ByteWriter();
+        item.U8((byte)kind);
+        return item;
+    }
+
+    // Each shard has one source, so that no message arrives twice. The first round finds the candidates.
+    private async Task RequestMessagesAsync()
+    {
+        ShardId[] away = keyspace.Members.AreOneRedis ? [.. keyspace.Shards.Where(keyspace.IsAway)] : [];
+        for (int round = 0; round < 2 && away.Length > 0; round++)
+        {
+            HashSet<NodeId> reachable = _reachable;
+            _sources = away.ToDictionary(static shard => shard, SourceOf);
+            ILookup<NodeId, ShardId> shards = away.ToLookup(shard => _sources[shard]);
+            var answers = await keyspace.Members.AskAllAsync(member =>
+            {
+                var request = new ByteWriter();
+                request.U8((byte)MemberQuestion.Subscribe);
+                request.U64(keyspace.Node.Node.Value);
+                foreach (ShardId shard in shards[member]) { request.VarUInt(shard.Value); }
+                return request.WrittenMemory;
+            }).ConfigureAwait(false);
+            _reachable = [.. answers.Select(static answer => answer.Member)];
+            if (_reachable.SetEquals(reachable)) { return; }
+        }
+    }
+
+    // A source is kept for as long as possible, since a change may lose or repeat messages.
+    private NodeId SourceOf(ShardId shard) => keyspace.Node.HoldersOf(shard).Where(_reachable.Contains)
+        .OrderBy(member => member != _sources.GetValueOrDefault(shard)).FirstOrDefault();
+
+    private void Send(NodeId member, ByteWriter item) =>
+        _outboxes.GetOrAdd(member, static (to, feeds) => feeds.NewOutbox(to), this).Add(item.WrittenMemory);
+
+    private MemberOutbox NewOutbox(NodeId member) => new(keyspace, member, reply => TakeReply(member, reply));
+
+    // A client whose invalidation may be lost would keep a stale value, so it is disconnected and drops its cache.
+    private void TakeReply(NodeId member, ReadOnlyMemory<byte>? reply)
+    {
+        if (reply is { IsEmpty: true }) { return; }
+        var gone = new HashSet<long>();
+        for (var reader = new ByteReader(reply.GetValueOrDefault().Span); reader.Remaining > 0;)
+        {
+            gone.Add(reader.VarInt());
+        }
+
+        foreach (RedisSession session in keyspace.Sessions.Values)
+        {
+            if (session.Tracking is not { IsBroken: false } mode || mode.RedirectMember != member) { continue; }
+            if (reply is null) { session.Cut(); }
+            else if (gone.Contains(mode.RedirectTo)) { session.BreakRedirect(); }
+        }
+    }
+}

@@ -1,0 +1,63 @@
+using Quorate.Core;
+
+namespace Quorate.Redis.Door;
+
+/// <summary>Sends feed items to one member, in order, with one call in flight at a time. Any thread.</summary>
+/// <param name="keyspace">The keyspace.</param>
+/// <param name="member">The member.</param>
+/// <param name="answered">Takes the member's reply, or null if items were lost.</param>
+internal sealed class MemberOutbox(RedisKeyspace keyspace, NodeId member, Action<ReadOnlyMemory<byte>?> answered)
+{
+    private const int FullCallBytes = 1024 * 1024;
+
+    private readonly Lock _gate = new();
+    private readonly Queue<ReadOnlyMemory<byte>> _items = new();
+    private long _bytes;
+    private bool _hasOverflowed;
+    private bool _isSending;
+
+    /// <summary>Queues an item. Never blocks: the thread that applies the log calls it.</summary>
+    public void Add(ReadOnlyMemory<byte> item)
+    {
+        lock (_gate)
+        {
+            _hasOverflowed |= _bytes > RespOutput.MostPushed;
+            if (_hasOverflowed) { return; }
+            _items.Enqueue(item);
+            _bytes += item.Length;
+            if (_isSending) { return; }
+            _isSending = true;
+        }
+
+        keyspace.Scheduler.Begin(() => _ = SendAsync());
+    }
+
+    private async Task SendAsync()
+    {
+        while (TakeCall(out bool hasOverflowed) is { } call)
+        {
+            ReadOnlyMemory<byte>? reply = await keyspace.Members.AskAsync(member, call.WrittenMemory)
+                .ConfigureAwait(false);
+            answered(hasOverflowed ? null : reply);
+        }
+    }
+
+    private ByteWriter? TakeCall(out bool hasOverflowed)
+    {
+        lock (_gate)
+        {
+            (hasOverflowed, _hasOverflowed) = (_hasOverflowed, false);
+            _isSending = _items.Count > 0;
+            if (!_isSending) { return null; }
+            var call = new ByteWriter();
+            call.U8((byte)MemberQuestion.Feed);
+            do
+            {
+                _bytes -= _items.Peek().Length;
+                call.Raw(_items.Dequeue().Span);
+            }
+            while (_items.Count > 0 && call.Length + _items.Peek().Length <= FullCallBytes);
+            return call;
+        }
+    }
+}

@@ -1,0 +1,127 @@
+using Quorate.Core;
+using Quorate.Node;
+using Quorate.Redis.Machine;
+using Quorate.Replication;
+
+namespace Quorate.Redis.Door;
+
+/// <summary>
+/// This member's rows in the <see cref="SubscriberTable"/> of one shard. One command is in flight at a time, and the
+/// next one carries all changes that were made meanwhile. Any thread.
+/// </summary>
+/// <param name="keyspace">The keyspace.</param>
+/// <param name="shard">The shard.</param>
+/// <param name="renewalSeconds">How often the lease is renewed.</param>
+internal sealed class SubscriptionLease(RedisKeyspace keyspace, ShardId shard, int renewalSeconds)
+{
+    private const int GraceSeconds = 4;
+
+    private readonly Lock _gate = new();
+    private readonly HashSet<(ChannelKind Kind, string Name)> _changed = [];
+    private ulong _sequence = (ulong)Random.Shared.NextInt64(); // Distinct from that of an earlier process.
+    private bool _isRegistered; // If not, the next command replaces all rows of this member.
+    private bool _isRenewalDue;
+    private int _seconds;
+    private ReadOnlyMemory<byte> _unconfirmed; // A command that has to be sent again, unchanged.
+    private TaskCompletionSource<bool>? _next; // Completes when the changes that are not sent yet are registered.
+    private bool _isSending;
+
+    /// <summary>The shard.</summary>
+    public ShardId Shard => shard;
+
+    /// <summary>Notes that the number of subscribers of a name has changed.</summary>
+    public void NoteChange(ChannelKind kind, string name)
+    {
+        lock (_gate) { _changed.Add((kind, name)); }
+    }
+
+    /// <summary>Renews the lease when that is due, and retries what has failed. To be called once a second.</summary>
+    public void Renew()
+    {
+        lock (_gate) { _isRenewalDue |= ++_seconds % renewalSeconds == 0 && keyspace.Channels.HasAny; }
+        _ = RegisterAsync();
+    }
+
+    /// <summary>Registers all changes so far. Returns false if the shard could not be reached.</summary>
+    public Task<bool> RegisterAsync()
+    {
+        Task<bool> registered;
+        lock (_gate)
+        {
+            registered = (_next ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+            if (_isSending) { return registered; }
+            _isSending = true;
+        }
+
+        _ = SendAsync();
+        return registered;
+    }
+
+    private async Task SendAsync()
+    {
+        while (true)
+        {
+            TaskCompletionSource<bool>? waiting;
+            lock (_gate)
+            {
+                (waiting, _next) = (_next, null);
+                _isSending = waiting is not null;
+            }
+
+            if (waiting is null) { return; }
+            waiting.SetResult(await SendChangesAsync().ConfigureAwait(false));
+        }
+    }
+
+    private async Task<bool> SendChangesAsync()
+    {
+        for (bool isLast = false; !isLast;)
+        {
+            if (_unconfirmed.IsEmpty && !TryPrepare(out isLast)) { break; }
+            ProposeResult result = await keyspace.Node.ProposeAsync(shard, _unconfirmed).ConfigureAwait(false);
+            if (result.Outcome != RequestOutcome.Done) { return false; }
+            _unconfirmed = default;
+            if (result.Reply.Span is [1]) { continue; }
+
+            // The lease has expired. Any other reply means that the leader does not use this feature level yet.
+            (_isRegistered, isLast) = (false, false);
+            if (result.Reply.Span is not [0]) { return false; }
+        }
+
+        return true;
+    }
+
+    private bool TryPrepare(out bool isLast)
+    {
+        lock (_gate)
+        {
+            isLast = true;
+            if (!_isRegistered)
+            {
+                // All names are sent, and only those that still have subscribers.
+                _changed.Clear();
+                foreach (ChannelKind kind in Enum.GetValues<ChannelKind>())
+                {
+                    _changed.UnionWith(keyspace.Channels.Names(kind).Select(name => (kind, name)));
+                }
+            }
+
+            if (_changed.Count == 0 && !(_isRenewalDue && _isRegistered)) { return false; }
+            var command = new ByteWriter();
+            var lease = TimeSpan.FromSeconds(renewalSeconds + GraceSeconds);
+            SubscriberTable.WriteCommand(command, keyspace.Node.Node, ++_sequence, replaces: !_isRegistered, lease);
+            int header = command.Length;
+            foreach ((ChannelKind kind, string name) in _changed)
+            {
+                bool isFull = command.Length + name.Length > SubscriberTable.FullCommandBytes;
+                if (isFull && command.Length > header) { break; }
+                SubscriberTable.WriteChange(command, kind, name, keyspace.Channels.CountSubscribers(kind, name));
+                _changed.Remove((kind, name));
+            }
+
+            (_unconfirmed, _isRegistered, _isRenewalDue) = (command.WrittenMemory, true, false);
+            isLast = _changed.Count == 0;
+            return true;
+        }
+    }
+}

@@ -1,0 +1,84 @@
+using Quorate.Core;
+using Quorate.FrontDoors.Sockets;
+using Quorate.Node;
+using Quorate.Redis.Machine;
+using Quorate.Replication;
+
+namespace Quorate.Redis.Door;
+
+/// <summary>
+/// Keeps this member's subscriptions in the <see cref="SubscriberTable"/> of each shard of the keyspace. Every shard
+/// needs them, since a script or a transaction publishes in the shard of its keys.
+/// </summary>
+internal sealed class SubscriptionRegistry(RedisKeyspace keyspace)
+{
+    /// <summary>How long to wait before <see cref="RegisterAsync"/> is tried again.</summary>
+    public static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
+
+    private const int ShardsPerSecond = 64; // A keyspace with more shards renews their leases less often.
+
+    private readonly Lock _gate = new();
+    private volatile SubscriptionLease[] _leases = []; // The first shard's comes first.
+
+    /// <summary>Notes that the number of subscribers of a name has changed on this member.</summary>
+    public void NoteChange(ChannelKind kind, string name)
+    {
+        foreach (SubscriptionLease lease in _leases) { lease.NoteChange(kind, name); }
+    }
+
+    /// <summary>Registers all changes so far.</summary>
+    /// <returns>False if the first shard, which answers PUBLISH and PUBSUB, could not be reached.</returns>
+    public async Task<bool> RegisterAsync()
+    {
+        Task<bool>[] shards = [.. Leases().Select(static lease => lease.RegisterAsync())];
+        await keyspace.Feeds.SubscribeAsync().ConfigureAwait(false);
+        return await Task.WhenAll(shards).ConfigureAwait(false) is [] or [true, ..];
+    }
+
+    /// <summary>Renews the leases and retries what has failed. To be called once a second.</summary>
+    public void Renew()
+    {
+        if (_leases.Length == 0 && !keyspace.Channels.HasAny) { return; }
+        foreach (SubscriptionLease lease in Leases()) { lease.Renew(); }
+    }
+
+    /// <summary>Shows the subscriptions that a client's port reports: those of the cluster or of this member.</summary>
+    public async ValueTask<RequestOutcome> ReadAsync(RedisSession session, Action<ISubscriptions> see)
+    {
+        if (!session.AnswersForCluster || !keyspace.TryFind(out ShardId shard, out _))
+        {
+            see(keyspace.Channels);
+            return RequestOutcome.Done;
+        }
+
+        ReadResult read = await keyspace.Node.ReadAsync(shard, ReadLevel.Linearizable).ConfigureAwait(false);
+        if (read.View is not { } view) { return read.Outcome; }
+        if (keyspace.Scheduler.HasThreads) { await default(PoolThread); }
+        try
+        {
+            using (view) { see(new SubscriberTable(view)); }
+            return RequestOutcome.Done;
+        }
+        catch (CorruptFileException damage)
+        {
+            keyspace.Node.Damaged(shard, damage);
+            throw new IOException("The replica is damaged, and a part of the reply may have been written.", damage);
+        }
+    }
+
+    // A split adds a shard, and a keyspace that is deleted and created again has new ones.
+    private SubscriptionLease[] Leases()
+    {
+        ShardId[] shards = keyspace.Members.AreOneRedis ? [.. keyspace.Shards] : [];
+        lock (_gate)
+        {
+            if (_leases.Select(static lease => lease.Shard).SequenceEqual(shards)) { return _leases; }
+            Dictionary<ShardId, SubscriptionLease> known = _leases.ToDictionary(static lease => lease.Shard);
+            return _leases =
+            [
+                .. shards.Select((shard, place) => known.GetValueOrDefault(shard) ??
+                    new SubscriptionLease(keyspace, shard, place == 0 ? 1 : 1 + (shards.Length / ShardsPerSecond))),
+            ];
+        }
+    }
+}

@@ -1,0 +1,84 @@
+using System.Globalization;
+using System.Text;
+using Quorate.Redis.Machine;
+
+namespace Quorate.Redis.Door;
+
+/// <summary>MONITOR: clients who see every command for the keyspace.</summary>
+/// <param name="feeds">Carries this member's commands to the monitors of other members.</param>
+internal sealed class Monitors(MemberFeeds feeds)
+{
+    private readonly Lock _gate = new();
+    private volatile RedisSession[] _all = [];
+
+    /// <summary>True if anybody looks.</summary>
+    public bool HasAny => _all.Length > 0 || feeds.HasMonitors;
+
+    /// <summary>The clients of this member that see the commands of all members.</summary>
+    public IEnumerable<RedisSession> ClusterWide => _all.Where(static session => session.AnswersForCluster);
+
+    /// <summary>True if a client looks.</summary>
+    public bool Has(RedisSession session) => _all.Contains(session);
+
+    /// <summary>A client begins to look.</summary>
+    public void Add(RedisSession session)
+    {
+        lock (_gate)
+        {
+            if (!_all.Contains(session)) { _all = [.. _all, session]; }
+        }
+    }
+
+    /// <summary>A client looks no more.</summary>
+    public void Remove(RedisSession session)
+    {
+        lock (_gate)
+        {
+            if (_all.Contains(session)) { _all = [.. _all.Where(other => other != session)]; }
+        }
+    }
+
+    /// <summary>Shows a command, but no password.</summary>
+    public void Tell(RedisSession from, CommandSpec spec, Arguments words)
+    {
+        if ((spec.Flags & CommandFlags.Admin) != 0 || ((spec.Flags & CommandFlags.SkipMonitor) != 0 && spec.Group != "scripting")) { return; }
+        Tell(string.Create(CultureInfo.InvariantCulture, $"{from.Database} {from.Address}"), Passwords.Hide(spec, words));
+    }
+
+    /// <summary>Shows a command, whoever runs it.</summary>
+    public void Tell(string from, Arguments words)
+    {
+        double seconds = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() / 1000.0;
+        var line = new StringBuilder().Append(CultureInfo.InvariantCulture, $"+{seconds:F6} [{from}]");
+        for (int i = 0; i < words.Count; i++)
+        {
+            line.Append(' ');
+            Quote(line, words[i]);
+        }
+
+        byte[] bytes = Encoding.Latin1.GetBytes(line.Append("\r\n").ToString());
+        foreach (RedisSession session in _all) { session.Output.Push(bytes); }
+        feeds.Monitor(bytes);
+    }
+
+    private static void Quote(StringBuilder to, ReadOnlySpan<byte> word)
+    {
+        to.Append('"');
+        foreach (byte b in word)
+        {
+            _ = b switch
+            {
+                (byte)'\\' or (byte)'"' => to.Append('\\').Append((char)b),
+                (byte)'\n' => to.Append("\\n"),
+                (byte)'\r' => to.Append("\\r"),
+                (byte)'\t' => to.Append("\\t"),
+                7 => to.Append("\\a"),
+                8 => to.Append("\\b"),
+                >= 32 and < 127 => to.Append((char)b),
+                _ => to.Append(CultureInfo.InvariantCulture, $"\\x{b:x2}"),
+            };
+        }
+
+        to.Append('"');
+    }
+}

@@ -1,0 +1,192 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using Microsoft.AspNetCore.Connections;
+using Quorate.Core;
+using Quorate.FrontDoors.Sockets;
+using Quorate.Node;
+using ReadResult = System.IO.Pipelines.ReadResult;
+
+namespace Quorate.Redis.Door;
+
+/// <summary>Reads a client's requests and hands them to its session; what has come together is answered together.</summary>
+internal static class RedisConnection
+{
+    private const int FirstBytes = 4096;
+    private const int MostKept = 64 * 1024; // A large request leaves no large buffer behind.
+
+    private static ReadOnlySpan<byte> OverflowError =>
+        "-ERR the pipeline is too large: this command and all later ones were not run. "u8 +
+        "Read replies while sending, or send smaller pipelines\r\n"u8;
+
+    /// <summary>Serves a connection until it ends, or goes on at another member.</summary>
+    /// <param name="connection">The connection, decrypted if it was TLS.</param>
+    /// <param name="keyspace">Its port's keyspace.</param>
+    /// <param name="isCluster">Whether its port is for clients of a cluster.</param>
+    /// <param name="limits">What the client may send.</param>
+    /// <param name="budget">Limits the requests that are read ahead.</param>
+    /// <param name="known">What the door of another member knew of the client; empty: he has just come.</param>
+    /// <param name="stops">Cancelled when the server stops.</param>
+    /// <returns>What the next door must know; null: the connection has ended.</returns>
+    public static async Task<ReadOnlyMemory<byte>?> ServeAsync(
+        ConnectionContext connection, RedisKeyspace keyspace, bool isCluster, RespLimits limits, BacklogBudget budget,
+        ReadOnlyMemory<byte> known, CancellationToken stops)
+    {
+        await keyspace.LookAsync().ConfigureAwait(false);
+        using var gone = CancellationTokenSource.CreateLinkedTokenSource(connection.ConnectionClosed, stops);
+        ByteWriter? next = null;
+        RedisSession? session = null;
+        var input = new RespInput(connection.Transport.Input, budget, keyspace.Scheduler)
+        {
+            IsTrusted = () => session!.LimitsOf(limits) != RespLimits.Unauthenticated,
+            Overflowed = () => EndWaits(gone),
+            Abort = () => session!.Kill(),
+        };
+        var output = new RespOutput(connection.Transport.Output, isTooSlow: () => session!.Cut()) { Input = input };
+        session = new RedisSession(keyspace, output, Text(connection.RemoteEndPoint), Text(connection.LocalEndPoint), gone.Token)
+        {
+            IsCluster = isCluster,
+            Kill = () => connection.Abort(new ConnectionAbortedException("the client is cut off")),
+        };
+        if (connection.Features.Get<IInlineSocket>() is { } socket)
+        {
+            // One thread receives, brings what has come to the node, and sends its answer: a connection has one batch under way, and no others whose answers could go with it.
+            socket.ReadsInline = true;
+            socket.SendsInline = true;
+        }
+
+        keyspace.Counters.CountConnection();
+        keyspace.Sessions[session.Id] = session;
+        keyspace.Access.Admit(session);
+        try
+        {
+            if ((known.IsEmpty ? known : await session.GoOnAsync(known).ConfigureAwait(false)) is { } come)
+            {
+                try
+                {
+                    next = await ReadAsync(connection.Transport.Input, input, come, session, limits, stops)
+                        .ConfigureAwait(false);
+                }
+                catch (OperationCanceledException) when (input.HasOverflowed)
+                {
+                    // The overflow has ended a blocking command, which gets the error.
+                }
+            }
+
+            await output.FlushAsync().ConfigureAwait(false);
+
+            // A session that closes may have a command with an unknown outcome. An error would pass for its refusal.
+            if (input.HasOverflowed && (!session.IsClosing || next is not null))
+            {
+                next = null;
+                output.Write(OverflowError);
+                await output.FlushAsync().ConfigureAwait(false);
+            }
+        }
+        catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException || (e is IOException && e is not (DiskException or CorruptFileException)))
+        {
+            // The client is gone, or the server stops: nobody waits for an answer.
+        }
+        finally
+        {
+            output.End();
+            session.End();
+            await input.StopAsync(next).ConfigureAwait(false);
+        }
+
+        return next?.WrittenMemory;
+    }
+
+    private static void EndWaits(CancellationTokenSource gone)
+    {
+        try
+        {
+            gone.Cancel();
+        }
+        catch (ObjectDisposedException)
+        {
+            // The connection has just ended.
+        }
+    }
+
+    // What has come already is served first. Returns what the next door must know, if there is one.
+    private static async Task<ByteWriter?> ReadAsync(
+        PipeReader input, RespInput ahead, ReadOnlyMemory<byte> come, RedisSession session, RespLimits limits,
+        CancellationToken stops)
+    {
+        var parser = new RespParser();
+        byte[] buffer = new byte[FirstBytes];
+        int start = 0; // Of what is not served yet.
+        int end = 0;
+        bool isLast = false;
+        Take(new(come), ref buffer, ref start, ref end);
+        while (!session.IsClosing)
+        {
+            if (come.IsEmpty && ahead.HasReadAhead && await ahead.TakeAsync(stops).ConfigureAwait(false) is { } chunk)
+            {
+                if (session.Keyspace.Scheduler.HasThreads) { await default(PoolThread); }
+                Take(new(chunk), ref buffer, ref start, ref end);
+            }
+            else if (ahead.HasOverflowed) { return null; }
+            else if (come.IsEmpty)
+            {
+                if (!input.TryRead(out ReadResult read)) { read = await input.ReadAsync(stops).ConfigureAwait(false); }
+                else if (!DoorThread.IsLent && session.Keyspace.Scheduler.HasThreads) { await default(PoolThread); } // Who has sent more already must not hold up a thread of the node that has answered him.
+
+                Take(read.Buffer, ref buffer, ref start, ref end);
+                input.AdvanceTo(read.Buffer.End);
+                isLast = read.IsCompleted;
+            }
+
+            come = default;
+            if (end > start && session.TryLeave()) { break; }
+            while (end - start >= parser.Needed && parser.TryRead(buffer.AsMemory(start, end - start), session.LimitsOf(limits), out int length))
+            {
+                start += length;
+                session.RequestBytes = length;
+                if (parser.Words.Count > 0) { await session.TakeAsync(parser.Words).ConfigureAwait(false); }
+                if (session.IsClosing) { return session.TellNext(buffer.AsSpan(start, end - start)); }
+            }
+
+            await session.FinishAsync().ConfigureAwait(false);
+            if (parser.Error is { } error)
+            {
+                if (!parser.IsHttp) { session.Output.Write(System.Text.Encoding.Latin1.GetBytes($"-{error}\r\n")); }
+                return null;
+            }
+
+            session.Output.Begin();
+            if (session.Output.Waiting > RedisSession.MostUnsent)
+            {
+                await session.Output.FlushAsync().ConfigureAwait(false);
+            }
+
+            if (isLast) { break; }
+        }
+
+        return session.TellNext(buffer.AsSpan(start, end - start));
+    }
+
+    private static void Take(in ReadOnlySequence<byte> bytes, ref byte[] buffer, ref int start, ref int end)
+    {
+        int length = checked((int)bytes.Length);
+        int held = end - start;
+        if (held == 0)
+        {
+            (start, end) = (0, 0);
+            if (buffer.Length > MostKept && length <= FirstBytes) { buffer = new byte[FirstBytes]; }
+        }
+
+        if (buffer.Length - end < length)
+        {
+            byte[] room = buffer.Length - held >= length && held <= buffer.Length / 2 ? buffer : new byte[Math.Max(buffer.Length * 2, held + length)];
+            buffer.AsSpan(start, held).CopyTo(room);
+            buffer = room;
+            (start, end) = (0, held);
+        }
+
+        bytes.CopyTo(buffer.AsSpan(end));
+        end += length;
+    }
+
+    private static string Text(System.Net.EndPoint? address) => address?.ToString() ?? "?:0";
+}

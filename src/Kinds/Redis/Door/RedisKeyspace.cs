@@ -1,0 +1,447 @@
+using System.Collections.Concurrent;
+using System.Text;
+using Quorate.Core;
+using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Dashboard.Reports;
+using Quorate.FrontDoors.Routing;
+using Quorate.Node;
+using Quorate.Redis.Machine;
+using Quorate.Replication;
+
+namespace Quorate.Redis.Door;
+
+/// <summary>A keyspace as its port's clients share it on this node: who is connected, who waits for a key, who listens to what.</summary>
+internal sealed class RedisKeyspace : IChangeListener
+{
+    private const int MostRefreshes = 60;
+    private static readonly TimeSpan BetweenRefreshes = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan BetweenLooks = TimeSpan.FromMilliseconds(20);
+
+    private readonly INodeClient _node;
+    private readonly RoutedNodeClient _groups;
+    private readonly ShardListeners _listeners;
+    private readonly int _kind;
+    private readonly Lock _attaching = new();
+    private readonly Lock _settingsGate = new();
+    private ShardId _attached;
+    private (ShardId Shard, ulong Index) _configured;
+    private volatile Keyspace? _known; // As the node's list has it.
+    private volatile Keyspace? _spread;
+    private readonly ConcurrentQueue<Message> _messages = new();
+    private readonly Lock _delivery = new();
+    private int _isScheduled;
+    private volatile EventChoice _events = new(EventKind.None, ByKey: false, ByEvent: false);
+    private long _lastSession;
+    private ShardId _applying;
+    private HashSet<ShardId> _away = []; // Groups, when it was looked last.
+    private volatile Task<PlacementReport?> _placements = Task.FromResult<PlacementReport?>(null);
+    private long _placementsAsked = -1000;
+    private ulong _origin; // Of what is applied.
+    private volatile bool _hasLooked;
+
+    /// <param name="node">The node.</param>
+    /// <param name="listeners">By which it hears what is applied.</param>
+    /// <param name="name">The keyspace's name; it need not be there yet.</param>
+    /// <param name="kind">The id of the machine that it must have.</param>
+    /// <param name="scheduler">Where its clients go on; null: on the thread pool.</param>
+    public RedisKeyspace(INodeClient node, ShardListeners listeners, string name, int kind, DoorScheduler? scheduler = null)
+    {
+        _node = node;
+        _groups = new RoutedNodeClient(node);
+        _listeners = listeners;
+        Name = name;
+        _kind = kind;
+        Scheduler = scheduler ?? DoorScheduler.Pool;
+        Blocked = new BlockedClients(Scheduler);
+        Tracking = new KeyTracking(Sessions);
+        Evictor = new CacheEvictor(this);
+        Access = new AccessGate(this);
+        Members = new MemberCalls(this, node);
+        Feeds = new MemberFeeds(this);
+        Monitors = new Monitors(Feeds);
+        Subscriptions = new SubscriptionRegistry(this);
+        Channels = new Channels(Subscriptions.NoteChange);
+    }
+
+    /// <summary>Its name.</summary>
+    public string Name { get; }
+
+    /// <summary>The node. If there are several groups, other members do what is asked of those that it does not hold.</summary>
+    public INodeClient Node => _spread is null ? _node : _groups;
+
+    /// <summary>Clients that are connected, by their ids.</summary>
+    public ConcurrentDictionary<long, RedisSession> Sessions { get; } = new();
+
+    /// <summary>Where its clients go on who must not hold up others.</summary>
+    public DoorScheduler Scheduler { get; }
+
+    /// <summary>Who waits for a key.</summary>
+    public BlockedClients Blocked { get; }
+
+    /// <summary>Who listens to what.</summary>
+    public Channels Channels { get; }
+
+    /// <summary>Registers <see cref="Channels"/> in the log, where all members count them.</summary>
+    public SubscriptionRegistry Subscriptions { get; }
+
+    /// <summary>Asks the other members that serve the keyspace.</summary>
+    public MemberCalls Members { get; }
+
+    /// <summary>Sends other members what their clients listen to.</summary>
+    public MemberFeeds Feeds { get; }
+
+    /// <summary>Client ids count up from here. Default: 0.</summary>
+    public long ClientIdBase { get; init; }
+
+    /// <summary>Who keeps what he reads in a cache of his own.</summary>
+    public KeyTracking Tracking { get; }
+
+    /// <summary>Use of keys, if this is a cache; else null.</summary>
+    public KeyUses? Uses { get; private set; }
+
+    /// <summary>Makes room, if this is a cache.</summary>
+    public CacheEvictor Evictor { get; }
+
+    /// <summary>What was served so far.</summary>
+    public RedisCounters Counters { get; } = new();
+
+    /// <summary>Requests of all doors that took long or were refused. Default: one of its own.</summary>
+    public SlowRequests SlowRequests { get; init; } = new();
+
+    /// <summary>Commands that took long.</summary>
+    public SlowLog SlowLog { get; } = new();
+
+    /// <summary>What took too long.</summary>
+    public LatencyLog Latency { get; } = new();
+
+    /// <summary>Who sees all commands.</summary>
+    public Monitors Monitors { get; }
+
+    /// <summary>Who may come in.</summary>
+    public AccessGate Access { get; }
+
+    /// <summary>While clients are to wait.</summary>
+    public ClientPause Pause { get; } = new();
+
+    /// <summary>How long a request waits until this node has heard that a group was split. Default: 2 s, some elections.</summary>
+    public TimeSpan SplitPatience { get; init; } = TimeSpan.FromSeconds(2);
+
+    /// <summary>True if other members show it, and this node does not (any more).</summary>
+    public bool IsElsewhere => ConnectionRouting.IsElsewhere(_node, Name);
+
+    /// <inheritdoc/>
+    public bool IsListening => Blocked.HasAny || HasSubscribers || Tracking.HasAny || Uses is not null;
+
+    /// <summary>
+    /// The keyspace, if its keys are spread over several groups; else null. As of the last <see cref="TryFind"/>, or further, if a group has told that it is split. Its first group has what is not
+    /// about keys.
+    /// </summary>
+    public Keyspace? Spread => _spread;
+
+    /// <summary>Its shards; none if it is not there.</summary>
+    public IEnumerable<ShardId> Shards => !TryFind(out ShardId shard, out _) ? [] : Spread?.Shards ?? [shard];
+
+    private bool HasSubscribers => Channels.HasAny || Feeds.HasSubscribers;
+
+    /// <summary>True of a group that others hold, and this node does not, or not yet.</summary>
+    public bool IsAway(ShardId group) => _spread is not null && _groups.IsAway(group);
+
+    /// <summary>Asks a group, wherever it is.</summary>
+    public async ValueTask<ProposeResult> AskAsync(GroupQuestion question, ShardId group, ReadOnlyMemory<byte> body, CancellationToken stop = default)
+    {
+        while (true)
+        {
+            if (!IsAway(group))
+            {
+                ProposeResult here = await RedisShardHandler.AnswerAsync(_node, this, question, group, body, stop).ConfigureAwait(false);
+                if (here.Outcome != RequestOutcome.NoShard || !IsAway(group)) { return here; }
+            }
+
+            if (await _groups.AskAsync(question, group, body, stop).ConfigureAwait(false) is { } there) { return there; }
+        }
+    }
+
+    /// <summary>Where copies are, as of the last second: every client who asks a wrong node wants to know.</summary>
+    public Task<PlacementReport?> PlacementsAsync()
+    {
+        long asked = Volatile.Read(ref _placementsAsked);
+        if (Environment.TickCount64 - asked >= 1000 && Interlocked.CompareExchange(ref _placementsAsked, Environment.TickCount64, asked) == asked) { _placements = _node.PlacementsAsync().AsTask(); }
+        return _placements;
+    }
+
+    /// <summary>Answers the door of another member about a group that this node has.</summary>
+    public ValueTask<ProposeResult> AnswerAsync(ShardId group, ReadOnlyMemory<byte> question, CancellationToken stop) =>
+        question.IsEmpty || !TryFind(out _, out _) ? new(new ProposeResult(RequestOutcome.NoShard, default))
+        : Enum.IsDefined((MemberQuestion)question.Span[0]) ? MemberDesk.AnswerAsync(this, question)
+        : RedisShardHandler.AnswerAsync(_node, this, (GroupQuestion)question.Span[0], group, question[1..], stop);
+
+    /// <summary>An id for a new client.</summary>
+    public long NextSession() => ClientIdBase + Interlocked.Increment(ref _lastSession);
+
+    /// <summary>Finds the keyspace's shard.</summary>
+    /// <param name="shard">The shard; of several, the first.</param>
+    /// <param name="objection">Why there is none, and what helps.</param>
+    public bool TryFind(out ShardId shard, out string objection)
+    {
+        Keyspace? keyspace = _node.Keyspaces.Find(Name);
+        shard = keyspace?.Shard ?? default;
+        objection = keyspace is null
+            ? $"ERR there is no keyspace '{Name}' yet: quorate keyspace create {Name} --kind redis"
+            : keyspace.Machine != _kind
+                ? $"ERR the keyspace '{Name}' is of another kind: give this port one of its own with --keyspace-listen NAME=redis://..., after quorate keyspace create NAME --kind redis"
+                : "";
+        if (objection.Length > 0) { return false; }
+        if (!ReferenceEquals(_known, keyspace))
+        {
+            Use(keyspace!);
+            _known = keyspace;
+        }
+
+        if (shard != _attached) { Attach(shard); }
+        return true;
+    }
+
+    /// <summary>
+    /// A group has other slots than it was believed to have: waits until requests can be parted anew. The group that is split knows that first, then all others hear it from the cluster's map.
+    /// </summary>
+    /// <param name="believed">Whose groups were asked.</param>
+    /// <param name="attempt">0, 1 and so on, for one request.</param>
+    /// <returns>False: it has waited long enough.</returns>
+    public async ValueTask<bool> WaitForSplitAsync(Keyspace? believed, int attempt)
+    {
+        if (!TryFind(out _, out _) || !ReferenceEquals(_spread, believed)) { return true; }
+        if (believed?.AfterSplit() is { } split && !ReferenceEquals(split, believed))
+        {
+            Use(split);
+            return true;
+        }
+
+        if (attempt * BetweenLooks >= SplitPatience) { return false; }
+        await Task.Delay(BetweenLooks, Scheduler).ConfigureAwait(false);
+        return true;
+    }
+
+    /// <summary>
+    /// Looks whether it has left this node: then who waits for a key goes on elsewhere, and who listens has to connect again, as he may have missed something. If a single group has,
+    /// nobody hears any more what becomes of its keys. To be called now and then, by one who waits for the end of the last call.
+    /// </summary>
+    public void LookForLeft()
+    {
+        // It may be deleted, and there may be another one of that name: who waits for a key hears of the one, and waits on in the other, though nobody else comes here. Nor does a command of
+        // him who only listens, by which this node would hear of new groups.
+        ShardId before = _attached;
+        if (!TryFind(out ShardId shard, out _) || shard != before) { Blocked.WakeAll(); }
+
+        if (IsElsewhere)
+        {
+            Blocked.WakeAll();
+            foreach (RedisSession session in Sessions.Values.Where(static session => session.Listens)) { session.Cut(); }
+            return;
+        }
+
+        if (_spread is not { } spread) { return; }
+        HashSet<ShardId> away = [.. spread.Shards.Where(_groups.IsAway)];
+        if (away.Count > 0 && Blocked.HasAny) { Blocked.WakeAll(key => away.Contains(spread.ShardOf(KeySlot.Of(Encoding.Latin1.GetBytes(key))))); }
+        bool hasLost = !away.IsSubsetOf(_away);
+        if (spread.Splitting is { } split && _node.HoldersOf(split.Child.Shard).Contains(_node.Node)) { away.Remove(split.Child.Shard); } // It may come and go between two looks.
+        _away = away;
+        if (hasLost) { ForgetAll(); }
+    }
+
+    // Whoever waits for a key must hear of a new group's before he looks there.
+    private void Use(Keyspace keyspace)
+    {
+        bool areOthers = _spread is { } before && before.Groups != keyspace.Groups;
+        foreach (ShardId shard in keyspace.AllShards) { _listeners.Attach(shard, this); }
+        _spread = keyspace.IsSpread ? keyspace : null;
+        if (areOthers) { ForgetAll(); } // Of keys that a new group has nothing was heard so far.
+    }
+
+    // After a deletion the name may be given to another shard.
+    private void Attach(ShardId shard)
+    {
+        lock (_attaching)
+        {
+            if (shard == _attached) { return; } // Another client was first.
+            if (_attached != default) { Access.Forget(); }
+            _attached = shard;
+        }
+
+        Configured();
+    }
+
+    /// <summary>Reads the settings and users again.</summary>
+    public async ValueTask RefreshAsync() => await TryRefreshAsync(ReadLevel.Linearizable).ConfigureAwait(false);
+
+    /// <summary>Has all members read them again, so that a confirmed change is in effect everywhere.</summary>
+    public async ValueTask RefreshEverywhereAsync()
+    {
+        Task others = Members.AskAllAsync(static _ => new[] { (byte)MemberQuestion.Refresh });
+        await RefreshAsync().ConfigureAwait(false);
+        await others.ConfigureAwait(false);
+    }
+
+    /// <summary>Renews this member's subscriptions and feeds. To be called once a second.</summary>
+    public void RenewLeases()
+    {
+        Subscriptions.Renew();
+        Feeds.Renew();
+    }
+
+    /// <summary>Reads them as this node has them, which takes no time, if they were never read before.</summary>
+    public async ValueTask LookAsync()
+    {
+        if (!_hasLooked && TryFind(out _, out _)) { _hasLooked = await TryRefreshAsync(ReadLevel.Local).ConfigureAwait(false); }
+    }
+
+    private async Task<bool> TryRefreshAsync(ReadLevel level)
+    {
+        if (!TryFind(out ShardId shard, out _)) { return true; }
+        ReadResult read = await _node.ReadAsync(shard, level).ConfigureAwait(false);
+        if (read.View is not { } view) { return false; }
+        using (view)
+        {
+            Configure(shard, view);
+            Access.Renew(new StructureReader(view, read.Clock, unixTime: 0, seed: 0));
+        }
+
+        return true;
+    }
+
+    // Refreshes run concurrently, and an older view must not overwrite the settings of a newer one.
+    private void Configure(ShardId shard, IReadView view)
+    {
+        lock (_settingsGate)
+        {
+            if (shard == _configured.Shard && view.AppliedIndex.Value < _configured.Index) { return; }
+            _configured = (shard, view.AppliedIndex.Value);
+            (EventKind kinds, bool byKey, bool byEvent) = Settings.ReadEvents(view);
+            _events = new EventChoice(kinds, byKey, byEvent);
+            Tracking.Configure((int)Math.Min(int.MaxValue, long.Parse(Settings.Read(view, Settings.TrackedKeys), System.Globalization.CultureInfo.InvariantCulture)));
+            Uses = MemoryLimit.Read(view) is null ? null : Uses ?? new KeyUses();
+            Latency.Configure(Settings.Read(view, Settings.LatencyThreshold));
+            SlowLog.Configure(Settings.Read(view, Settings.SlowerThan), Settings.Read(view, Settings.SlowLogLength));
+            Access.Log.Configure(Settings.Read(view, Settings.AccessLogLength));
+        }
+    }
+
+    /// <summary>Delivers what was published so far. Whoever writes a reply does it first, so that a message comes before the reply of a later command.</summary>
+    public void Deliver()
+    {
+        if (_messages.IsEmpty && !Tracking.HasChanges) { return; }
+        lock (_delivery)
+        {
+            Tracking.Tell();
+            while (_messages.TryPeek(out Message message))
+            {
+                Channels.Deliver(message.Channel, message.Text, message.IsSharded);
+                _messages.TryDequeue(out _); // Only now: who finds the queue empty may be sure that all is sent.
+            }
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Changed(int database, ReadOnlySpan<byte> key, EventKind kind, ReadOnlySpan<byte> name)
+    {
+        if (Blocked.HasAny) { Blocked.Wake(database, Encoding.Latin1.GetString(key)); }
+        if (kind == EventKind.Expired) { Counters.CountExpired(); }
+        if (kind == EventKind.Evicted) { Counters.CountEvicted(); }
+        else { Uses?.Note(database, key); }
+        if (Tracking.HasAny)
+        {
+            Tracking.Note(key, _origin);
+            Schedule();
+        }
+
+        EventChoice events = _events;
+        if (!HasSubscribers || (events.Kinds & kind) == 0) { return; }
+        if (events.ByKey) { Post([.. Encoding.ASCII.GetBytes($"__keyspace@{database}__:"), .. key], name.ToArray(), isSharded: false); }
+        if (events.ByEvent) { Post([.. Encoding.ASCII.GetBytes($"__keyevent@{database}__:"), .. name], key.ToArray(), isSharded: false); }
+    }
+
+    /// <inheritdoc/>
+    public void Flushed(int database)
+    {
+        if (Blocked.HasAny) { Blocked.WakeAll(); } // Who waits in a group whose stream is gone is to hear it.
+        ForgetAll();
+    }
+
+    /// <inheritdoc/>
+    public void Published(ReadOnlySpan<byte> channel, ReadOnlySpan<byte> message, bool isSharded)
+    {
+        if (HasSubscribers) { Post(channel.ToArray(), message.ToArray(), isSharded); }
+    }
+
+    /// <inheritdoc/>
+    public void Renewed()
+    {
+        if (Blocked.HasAny) { Blocked.WakeAll(); }
+        ForgetAll();
+        Configured();
+    }
+
+    /// <inheritdoc/>
+    public bool IsMonitoring => Monitors.HasAny;
+
+    /// <inheritdoc/>
+    public void Runs(int database, Arguments words) => Monitors.Tell($"{database} lua", words);
+
+    /// <inheritdoc/>
+    public void Fills() => Evictor.Begin();
+
+    /// <inheritdoc/>
+    public void Begins(ulong origin) => _origin = origin;
+
+    /// <inheritdoc/>
+    public void ComesFrom(ShardId shard) => _applying = shard;
+
+    /// <summary>Queues a message for the subscribers of this member.</summary>
+    public void Enqueue(byte[] channel, byte[] text, bool isSharded)
+    {
+        _messages.Enqueue(new Message(channel, text, isSharded));
+        Schedule();
+    }
+
+    /// <inheritdoc/>
+    public void Denied(string user, IReadOnlyList<AccessDenial> denials) => Access.Log.Hold(user, denials);
+
+    /// <inheritdoc/>
+    public void Configured() => Scheduler.Begin(() => _ = RefreshAsideAsync());
+
+    // A node that just started may have no leader to ask yet.
+    private async Task RefreshAsideAsync()
+    {
+        for (int attempt = 0; attempt < MostRefreshes && !await TryRefreshAsync(ReadLevel.Linearizable).ConfigureAwait(false); attempt++)
+        {
+            await Task.Delay(BetweenRefreshes, Scheduler).ConfigureAwait(false);
+        }
+    }
+
+    private void Post(byte[] channel, byte[] text, bool isSharded)
+    {
+        if (Channels.HasAny) { Enqueue(channel, text, isSharded); }
+        Feeds.Publish(_applying, channel, text, isSharded);
+    }
+
+    private void ForgetAll()
+    {
+        if (!Tracking.HasAny) { return; }
+        Tracking.NoteAll();
+        Schedule();
+    }
+
+    private void Schedule()
+    {
+        if (Interlocked.Exchange(ref _isScheduled, 1) == 0) { ThreadPool.UnsafeQueueUserWorkItem(static keyspace => keyspace.DeliverAside(), this, preferLocal: false); }
+    }
+
+    private void DeliverAside()
+    {
+        Interlocked.Exchange(ref _isScheduled, 0); // Before it looks: what comes from now on has a turn of its own.
+        Deliver();
+    }
+
+    private readonly record struct Message(byte[] Channel, byte[] Text, bool IsSharded);
+
+    private sealed record EventChoice(EventKind Kinds, bool ByKey, bool ByEvent);
+}

@@ -1,0 +1,93 @@
+using System.Text;
+using Quorate.Core;
+
+namespace Quorate.Redis.Machine;
+
+/// <summary>
+/// The users. Rows: <c>03 'a' | name</c>: the version that made him, varuint; his rules, as ACL LIST shows them. The group's record has a version that grows with each change
+/// of any of them, so what was read of them holds as long as it is the same; where it is 0 there is only the default user, who may do everything.
+/// </summary>
+internal static class AccessBook
+{
+    private const byte Kind = (byte)'a';
+
+    /// <summary>Reads a user; null if there is none of that name.</summary>
+    public static AccessUser? Find(IStoreReader store, StateHead head, string name)
+    {
+        if (store.TryGet(Row(name), out ReadOnlySpan<byte> value)) { return Read(name, value, head, hasAllChannels: false); }
+        return name == AccessUser.Default ? AccessUser.Read(name, default, head.UsersVersion, AccessUser.Open.Rules) : null;
+    }
+
+    /// <summary>Reads a user to be changed, or makes a new one.</summary>
+    public static AccessUser FindToChange(Dataset data, string name)
+    {
+        bool hasAllChannels = Settings.Read(data.Store, Settings.ChannelsByDefault) == "allchannels";
+        if (data.Store.TryGet(Row(name), out ReadOnlySpan<byte> value)) { return Read(name, value, data.Head, hasAllChannels); }
+        return name == AccessUser.Default ? AccessUser.Read(name, default, default, AccessUser.Open.Rules, hasAllChannels) : AccessUser.New(name, data.Head.UsersVersion + 1, hasAllChannels);
+    }
+
+    /// <summary>
+    /// The user in whose name a command comes, with the rights that he has now. Nobody if he was deleted, though another may have his name, or if a newcomer without a password is
+    /// to show one.
+    /// </summary>
+    /// <param name="store">The state.</param>
+    /// <param name="head">Its record.</param>
+    /// <param name="known">The user as he was read before; null if he was not.</param>
+    /// <param name="name">His name.</param>
+    /// <param name="made">The version that made him.</param>
+    /// <param name="isNew">True if he has shown no password, and no command of his was done.</param>
+    public static AccessUser Renew(IStoreReader store, StateHead head, AccessUser? known, string name, ulong made, bool isNew)
+    {
+        AccessUser? user = known?.Version == head.UsersVersion ? known : Find(store, head, name);
+        return user is null || user.Made != made || (isNew && !user.IsOpen) ? AccessUser.Nobody : user;
+    }
+
+    /// <summary>All users, in order of name.</summary>
+    public static List<AccessUser> All(Dataset data)
+    {
+        var all = new List<AccessUser>();
+        using (ICursor cursor = data.Store.OpenCursor([0x03, Kind], [0x03, Kind + 1]))
+        {
+            for (bool isValid = cursor.SeekFirst(); isValid; isValid = cursor.Next()) { all.Add(Read(Encoding.Latin1.GetString(cursor.Key[2..]), cursor.Value, data.Head, hasAllChannels: false)); }
+        }
+
+        if (!all.Exists(static user => user.Name == AccessUser.Default)) { all.Add(AccessUser.Open); }
+        all.Sort(static (left, right) => string.CompareOrdinal(left.Name, right.Name));
+        return all;
+    }
+
+    /// <summary>Keeps a user who is new or changed.</summary>
+    public static void Keep(Dataset data, AccessUser user)
+    {
+        var value = new ByteWriter();
+        value.VarUInt(user.Made);
+        value.Raw(Encoding.Latin1.GetBytes(user.Rules));
+        data.Writer.Put(Row(user.Name), value.Written);
+        HaveChanged(data);
+    }
+
+    /// <summary>Removes a user; false if there is none of that name.</summary>
+    public static bool Remove(Dataset data, string name)
+    {
+        if (!data.Store.TryGet(Row(name), out _)) { return false; }
+        data.Writer.Delete(Row(name));
+        HaveChanged(data);
+        return true;
+    }
+
+    private static void HaveChanged(Dataset data)
+    {
+        data.Head.UsersVersion++;
+        data.IsHeadChanged = true;
+        data.Listener?.Configured();
+    }
+
+    private static AccessUser Read(string name, ReadOnlySpan<byte> value, StateHead head, bool hasAllChannels)
+    {
+        var reader = new ByteReader(value);
+        ulong made = reader.VarUInt();
+        return AccessUser.Read(name, made, head.UsersVersion, Encoding.Latin1.GetString(value[reader.Offset..]), hasAllChannels);
+    }
+
+    private static byte[] Row(string name) => [0x03, Kind, .. Encoding.Latin1.GetBytes(name)];
+}

@@ -1,0 +1,177 @@
+using System.Text;
+
+namespace Quorate.Redis.Machine;
+
+/// <summary>Rights to commands, keys and channels that hold together: of a user's selectors one has to allow all that a command does.</summary>
+internal sealed class AccessSelector
+{
+    private const string Syntax = "Syntax error";
+
+    private readonly CommandRights _commands = new();
+    private readonly List<KeyPattern> _keys = [];
+    private readonly List<byte[]> _channels = [];
+    private bool _hasAllKeys;
+    private bool _hasAllChannels;
+
+    /// <param name="hasAllChannels">True if it begins with the right to all channels: the setting acl-pubsub-default.</param>
+    public AccessSelector(bool hasAllChannels) => _hasAllChannels = hasAllChannels;
+
+    /// <summary>True if it allows everything.</summary>
+    public bool IsUnlimited => _commands.AreAll && _hasAllKeys && _hasAllChannels;
+
+    /// <summary>True if it allows every command on every key, whatever it says about channels.</summary>
+    public bool HasAllCommandsAndKeys => _commands.AreAll && _hasAllKeys;
+
+    /// <summary>The rules about commands.</summary>
+    public string Commands => _commands.ToString();
+
+    /// <summary>The rules about keys.</summary>
+    public string Keys => _hasAllKeys ? "~*" : string.Join(' ', _keys);
+
+    /// <summary>The rules about channels.</summary>
+    public string Channels => _hasAllChannels ? "&*" : string.Join(' ', _channels.Select(static channel => "&" + Encoding.Latin1.GetString(channel)));
+
+    /// <summary>All of them.</summary>
+    public override string ToString() => string.Join(' ', new[] { Keys, _hasAllChannels ? "" : "resetchannels", Channels, Commands }.Where(static rules => rules.Length > 0));
+
+    /// <summary>Takes a rule such as <c>+get</c> or <c>~user:*</c>; else says what is wrong with it.</summary>
+    public string? Apply(string rule)
+    {
+        switch (rule.ToLowerInvariant())
+        {
+            case "allkeys" or "~*" or "%rw~*" or "%wr~*":
+                ResetKeys(toAll: true);
+                return null;
+            case "resetkeys":
+                ResetKeys(toAll: false);
+                return null;
+            case "allchannels" or "&*":
+                ResetChannels(toAll: true);
+                return null;
+            case "resetchannels":
+                ResetChannels(toAll: false);
+                return null;
+            case "allcommands":
+                return _commands.Apply("@all", allows: true);
+            case "nocommands":
+                return _commands.Apply("@all", allows: false);
+        }
+
+        return rule[0] switch
+        {
+            '+' or '-' => _commands.Apply(rule[1..], rule[0] == '+'),
+            '~' => AddKeys(rule[1..], isRead: true, isWritten: true),
+            '%' => AddKeys(rule),
+            '&' => AddChannel(rule[1..]),
+            _ => Syntax,
+        };
+    }
+
+    /// <summary>What it lacks for a command; null if it allows all of it.</summary>
+    public AccessDenial? Judge(CommandSpec spec, Arguments words)
+    {
+        if (!_commands.Allow(spec, words)) { return new(AccessReason.Command, spec.Name); }
+        if (!_hasAllKeys)
+        {
+            foreach ((int place, KeyPlaces keys) in CommandKeys.Of(spec, words))
+            {
+                if (!AllowsKey(words[place], keys.IsRead, keys.IsWritten)) { return new(AccessReason.Key, Encoding.Latin1.GetString(words[place]), place); }
+            }
+        }
+
+        if (_hasAllChannels || spec.Group != "pubsub") { return null; }
+        (int count, bool isPattern) = spec.Name switch
+        {
+            "publish" or "spublish" => (1, false),
+            "subscribe" or "ssubscribe" => (words.Count - 1, false),
+            "psubscribe" => (words.Count - 1, true),
+            _ => (0, false),
+        };
+        for (int i = 1; i <= count; i++)
+        {
+            if (!AllowsChannel(words[i], isPattern)) { return new(AccessReason.Channel, Encoding.Latin1.GetString(words[i]), i); }
+        }
+
+        return null;
+    }
+
+    /// <summary>True if it allows to read every key.</summary>
+    public bool AllowsReadingAll => _hasAllKeys || _keys.Exists(static pattern => pattern.IsRead && pattern.Text is [(byte)'*']);
+
+    /// <summary>True if it allows a channel, or a pattern of channels: that has to be named by the very rule.</summary>
+    public bool AllowsChannel(ReadOnlySpan<byte> channel, bool isPattern)
+    {
+        if (_hasAllChannels) { return true; }
+        foreach (byte[] allowed in _channels)
+        {
+            if (isPattern ? channel.SequenceEqual(allowed) : Glob.Matches(allowed, channel)) { return true; }
+        }
+
+        return false;
+    }
+
+    private bool AllowsKey(ReadOnlySpan<byte> key, bool isRead, bool isWritten)
+    {
+        foreach (KeyPattern pattern in _keys)
+        {
+            if ((pattern.IsRead || !isRead) && (pattern.IsWritten || !isWritten) && Glob.Matches(pattern.Text, key)) { return true; }
+        }
+
+        return false;
+    }
+
+    private void ResetKeys(bool toAll)
+    {
+        _hasAllKeys = toAll;
+        _keys.Clear();
+    }
+
+    private void ResetChannels(bool toAll)
+    {
+        _hasAllChannels = toAll;
+        _channels.Clear();
+    }
+
+    // Such as %R~news:*.
+    private string? AddKeys(string rule)
+    {
+        int end = rule.IndexOf('~', StringComparison.Ordinal);
+        string letters = end < 0 ? "" : rule[1..end].ToLowerInvariant();
+        return letters is "r" or "w" or "rw" or "wr" ? AddKeys(rule[(end + 1)..], letters.Contains('r', StringComparison.Ordinal), letters.Contains('w', StringComparison.Ordinal)) : Syntax;
+    }
+
+    private string? AddKeys(string pattern, bool isRead, bool isWritten)
+    {
+        if (_hasAllKeys)
+        {
+            return "Adding a pattern after the * pattern (or the 'allkeys' flag) is not valid and does not have any effect. Try 'resetkeys' to start with an empty list of patterns";
+        }
+
+        if (AccessUser.IsParted(pattern)) { return Syntax; }
+        byte[] text = Encoding.Latin1.GetBytes(pattern);
+        int known = _keys.FindIndex(other => other.Text.AsSpan().SequenceEqual(text));
+        KeyPattern now = known < 0 ? new(text, isRead, isWritten) : new(text, isRead || _keys[known].IsRead, isWritten || _keys[known].IsWritten);
+        if (now is { Text: [(byte)'*'], IsRead: true, IsWritten: true }) { ResetKeys(toAll: true); }
+        else if (known < 0) { _keys.Add(now); }
+        else { _keys[known] = now; }
+        return null;
+    }
+
+    private string? AddChannel(string pattern)
+    {
+        if (_hasAllChannels)
+        {
+            return "Adding a pattern after the * pattern (or the 'allchannels' flag) is not valid and does not have any effect. Try 'resetchannels' to start with an empty list of channels";
+        }
+
+        if (AccessUser.IsParted(pattern)) { return Syntax; }
+        byte[] text = Encoding.Latin1.GetBytes(pattern);
+        if (!_channels.Exists(other => other.AsSpan().SequenceEqual(text))) { _channels.Add(text); }
+        return null;
+    }
+
+    private readonly record struct KeyPattern(byte[] Text, bool IsRead, bool IsWritten)
+    {
+        public override string ToString() => (IsRead && IsWritten ? "~" : IsRead ? "%R~" : "%W~") + Encoding.Latin1.GetString(Text);
+    }
+}

@@ -1,0 +1,20 @@
+using System.Text;
+using Quorate.Core;
+using Quorate.StateMachines;
+
+namespace Quorate.Redis.Machine;
+
+/// <summary>The users of <c>requirepass</c> and <c>ACL SETUSER</c>, as routes outside Redis see them.</summary>
+internal sealed class RedisUsers : IProtocolUsers
+{
+    /// <inheritdoc/>
+    public bool RequireLogin(IReadView view) =>
+        Find(view, AccessUser.Default) is not { IsOpen: true, HasAllCommandsAndKeys: true };
+
+    /// <inheritdoc/>
+    public bool IsAdministrator(IReadView view, ReadOnlySpan<byte> name, ReadOnlySpan<byte> password) =>
+        Find(view, Encoding.Latin1.GetString(name)) is { HasAllCommandsAndKeys: true } user && user.Takes(password);
+
+    private static AccessUser? Find(IReadView view, string name) =>
+        new StructureReader(view, clock: 0, unixTime: 0, seed: 0).FindUser(name);
+}

@@ -1,0 +1,194 @@
+using System.Text;
+using Quorate.Core;
+
+namespace Quorate.Redis.Machine;
+
+/// <summary>
+/// Commands of one connection as one command of the log: done in order, with nobody's between them. Format u8 (20) | flags u8 | database u8 | origin varuint if a flag says so |
+/// likewise, <see cref="LastSlot"/> varuint | if others do, the user: name bytes, <see cref="AccessUser.Made"/> varuint; and his rules, bytes | n varuint, n watched keys: database u8, key bytes, changed varuint | commands to the end: words,
+/// see <see cref="Arguments.Write"/>. The reply: database u8 | the replies in RESP.
+/// </summary>
+public sealed class CommandBatch
+{
+    internal const byte Format = 0x20; // What begins with 1 is common to all kinds of keyspaces.
+    /// <summary>A bit of the reply's first byte: what was done has no whole reply, so nobody can be told what became of it.</summary>
+    public const int Cut = 0x80;
+
+    /// <summary>
+    /// A bit of the reply's first byte: the first commands were enough work for one command of the log. Its last four bytes are how many; the others are to be sent again. If it was none, the
+    /// group has other slots than <see cref="LastSlot"/> says: they are for whoever has them.
+    /// </summary>
+    public const int Part = 0x40;
+
+    /// <summary>A bit of the reply's first byte: a script has read keys.</summary>
+    public const int HasRead = 0x20;
+
+    /// <summary>A bit of the reply's first byte: the client may do nothing, since a newcomer has to show a password, or his user is no more.</summary>
+    public const int IsNobody = 0x10;
+
+    /// <summary>The bits of the reply's first byte that are the database.</summary>
+    public const int DatabaseBits = 0x0F;
+
+    internal const int Resp3 = 1;
+    internal const int Transaction = 2;
+    internal const int Named = 4; // Its user is not the default one.
+    internal const int Newcomer = 8; // He has shown no password, and nothing was done for him yet.
+    internal const int HasOrigin = 16;
+    internal const int Own = 32; // The nodes' own: no user's rights count.
+    internal const int Told = 64; // The user's rules come along, since the group does not know them.
+    internal const int HasLast = 128;
+
+    private readonly ByteWriter _watched = new(16);
+    private readonly ByteWriter _commands = new();
+    private int _watchedCount;
+
+    /// <summary>How many commands it has.</summary>
+    public int Count { get; private set; }
+
+    /// <summary>True if a key is watched.</summary>
+    public bool HasWatched => _watchedCount > 0;
+
+    /// <summary>A number by which a client tells its own writes from those of others, where changes are told (<see cref="IChangeListener.Begins"/>); 0: none.</summary>
+    public ulong Origin { get; set; }
+
+    /// <summary>True if it is for a group that does not know the keyspace's users, as all but the first of several: then it tells what its own may do.</summary>
+    public bool TellsUser { get; set; }
+
+    /// <summary>
+    /// The last of the slots that its group has, as far as is known: a split takes the last ones away, so it tells one state of a group's slots from another. Null: it is not said, and does not
+    /// matter.
+    /// </summary>
+    public int? LastSlot { get; set; }
+
+    /// <summary>Bytes that it has about.</summary>
+    public int Length => _commands.Length + _watched.Length;
+
+    internal ReadOnlyMemory<byte> Commands => _commands.WrittenMemory;
+
+    /// <summary>Forgets all of it.</summary>
+    public void Clear()
+    {
+        _watched.Clear();
+        _watchedCount = 0;
+        _commands.Clear(mostKept: 64 * 1024);
+        Count = 0;
+        LastSlot = null;
+    }
+
+    /// <summary>Adds a command.</summary>
+    public void Add(Arguments words)
+    {
+        words.Write(_commands);
+        Count++;
+    }
+
+    /// <summary>Removes the first commands, which are done.</summary>
+    public void Skip(int count)
+    {
+        var words = new Arguments();
+        var reader = new ByteReader(_commands.Written);
+        for (int i = 0; i < count; i++) { words.TryRead(_commands.WrittenMemory, ref reader); }
+        Skip(count, reader.Offset);
+    }
+
+    /// <summary>Removes the first commands, which are done.</summary>
+    /// <param name="count">How many.</param>
+    /// <param name="length">Their bytes.</param>
+    internal void Skip(int count, int length)
+    {
+        Count -= count;
+        byte[] rest = _commands.Written[length..].ToArray();
+        _commands.Clear();
+        _commands.Raw(rest);
+    }
+
+    /// <summary>Adds a key that must not have been changed since it was looked at, or nothing is done.</summary>
+    /// <param name="database">Its database.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="changed">What <see cref="StructureReader.ChangeOf"/> said.</param>
+    public void Watch(int database, ReadOnlySpan<byte> key, LogIndex changed)
+    {
+        _watched.U8((byte)database);
+        _watched.Bytes(key);
+        _watched.VarUInt(changed.Value);
+        _watchedCount++;
+    }
+
+    /// <summary>Shows each command. The words are valid during the call.</summary>
+    public void ForEach(Action<Arguments> see)
+    {
+        var words = new Arguments();
+        var reader = new ByteReader(_commands.Written);
+        while (words.TryRead(_commands.WrittenMemory, ref reader)) { see(words); }
+    }
+
+    /// <summary>Writes the command for the log.</summary>
+    /// <param name="to">Gets it.</param>
+    /// <param name="database">The connection's.</param>
+    /// <param name="protocol">2 or 3.</param>
+    /// <param name="isTransaction">True for EXEC: one reply with all others in it, null if a watched key was changed.</param>
+    /// <param name="user">In whose name; null: the node's own, which may do everything.</param>
+    /// <param name="isNew">True if he has shown no password, and no command of this connection was done yet: the default user may need one by now.</param>
+    public void Write(ByteWriter to, int database, int protocol, bool isTransaction, AccessUser? user = null, bool isNew = false)
+    {
+        bool isTold = TellsUser && user is { IsUnlimited: false };
+        bool isNamed = isTold || user is { Name: not AccessUser.Default };
+        bool isOwn = user is null || (TellsUser && !isTold);
+        to.U8(Format);
+        to.U8((byte)((protocol == 3 ? Resp3 : 0) | (isTransaction ? Transaction : 0) | (isNamed ? Named : 0) | (isOwn ? Own : 0) | (isNew ? Newcomer : 0) | (Origin != 0 ? HasOrigin : 0) | (isTold ? Told : 0) | (LastSlot is null ? 0 : HasLast)));
+        to.U8((byte)database);
+        if (Origin != 0) { to.VarUInt(Origin); }
+        if (LastSlot is { } last) { to.VarUInt((ulong)last); }
+        if (isNamed)
+        {
+            to.Bytes(Encoding.Latin1.GetBytes(user!.Name));
+            to.VarUInt(user.Made);
+        }
+
+        if (isTold) { to.Bytes(Encoding.Latin1.GetBytes(user!.Rights)); }
+
+        to.VarUInt((ulong)_watchedCount);
+        to.Raw(_watched.Written);
+        to.Raw(_commands.Written);
+    }
+
+    /// <summary>False if a command of the log only removes, or takes next to nothing.</summary>
+    internal static bool TakesSpace(ReadOnlySpan<byte> command)
+    {
+        var reader = new ByteReader(command);
+        if (reader.U8() != Format) { return true; }
+        int flags = reader.U8();
+        reader.U8();
+        if ((flags & HasOrigin) != 0) { reader.VarUInt(); }
+        if ((flags & HasLast) != 0) { reader.VarUInt(); }
+        if ((flags & Named) != 0)
+        {
+            reader.Bytes();
+            reader.VarUInt();
+        }
+
+        if ((flags & Told) != 0) { reader.Bytes(); }
+        for (int left = reader.Count(reader.Remaining); left > 0 && !reader.Failed; left--)
+        {
+            reader.U8();
+            reader.Bytes();
+            reader.VarUInt();
+        }
+
+        while (reader.Remaining > 0)
+        {
+            int words = reader.Count(reader.Remaining);
+            CommandSpec? spec = CommandTable.Find(reader.Bytes());
+            ReadOnlySpan<byte> second = words > 1 ? reader.Bytes() : default;
+            for (int i = 2; i < words && !reader.Failed; i++) { reader.Bytes(); }
+            if (spec is { Subcommands.Count: > 0 }) { spec = spec.Subcommands.GetValueOrDefault(Encoding.Latin1.GetString(second).ToLowerInvariant()); }
+            if (spec is null || spec.Group == "scripting" || (spec.Flags & (CommandFlags.DenyOom | CommandFlags.PubSub)) != 0) { return true; }
+
+            // These write a value anew, however large it is.
+            bool isRemoval = spec.IsReadOnly || spec.Name is "del" or "unlink";
+            if (spec.Name == "getex" || (spec.Group == "generic" && !isRemoval)) { return true; }
+        }
+
+        return reader.Failed;
+    }
+}

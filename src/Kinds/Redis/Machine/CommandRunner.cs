@@ -1,0 +1,169 @@
+using Quorate.Core;
+
+namespace Quorate.Redis.Machine;
+
+/// <summary>Runs commands one after the other over the same data. The log's turn, a view and a script do it alike.</summary>
+/// <param name="data">What they read and write.</param>
+/// <param name="seed">For choices of chance: of an entry the same on every replica.</param>
+/// <param name="scripts">Runs scripts; null where none come.</param>
+internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? scripts = null)
+{
+    private const int MostLoggedBytes = 128 * 1024 * 1024;
+    private const string ReplyTooLarge = "ERR the reply is too large: ask for a part of it";
+    private const int MostDenials = 128; // As many as ACL LOG keeps.
+
+    private Prng? _random;
+    private int _slot = CommandSlot.None; // In a spread keyspace: of the keys of the last command that is no script's. A script has to keep to it.
+
+    /// <summary>What the commands read and write.</summary>
+    public Dataset Data => data;
+
+    /// <summary>Random numbers for all commands of this runner.</summary>
+    public Prng Random => _random ??= new Prng(seed);
+
+    /// <summary>Begins anew over data that were opened anew.</summary>
+    public void Renew(ulong newSeed, AccessUser? user)
+    {
+        User = user;
+        Denials.Clear();
+        seed = newSeed;
+        _random = null;
+    }
+
+    /// <summary>Instructions that all scripts of this runner may still execute.</summary>
+    public long ScriptSteps { get; set; } = 100_000_000;
+
+    /// <summary>True if the rules of <see cref="FeatureLevel.AtomicRedis"/> apply. False over a view.</summary>
+    public bool IsAtomic { get; init; }
+
+    /// <summary>The scope that the commands run in; null outside of one.</summary>
+    public AtomicScope? Scope { get; set; }
+
+    /// <summary>The bytes of the replies for the client so far. Every replica counts the same number.</summary>
+    public long ReplySize { get; private set; }
+
+    /// <summary>Where the commands stand.</summary>
+    public CommandContext Context { get; set; }
+
+    /// <summary>True within a transaction or a script.</summary>
+    public bool IsNested => Context != CommandContext.Single;
+
+    /// <summary>The user whose rights count; null if he may do everything.</summary>
+    public AccessUser? User { get; set; }
+
+    /// <summary>What he was refused, for ACL LOG.</summary>
+    public List<AccessDenial> Denials { get; } = [];
+
+    /// <summary>False if nobody on this node waits for the replies: then none is made that is longer than what is remembered of it.</summary>
+    public bool IsAwaited { get; set; } = true;
+
+    /// <summary>True since a command that writes was done, and its reply had no room: no error may say so, since it would be taken for a refusal.</summary>
+    public bool HasCut { get; private set; }
+
+    /// <summary>Hears of the commands of scripts; null: nobody.</summary>
+    public IChangeListener? Monitor { get; init; }
+
+    /// <summary>True since a script has read keys.</summary>
+    public bool HasRead { get; set; }
+
+    /// <summary>Up to which length the replies may grow.</summary>
+    public long MostReplyBytes { get; init; } = MostLoggedBytes;
+
+    /// <summary>Runs scripts.</summary>
+    public ScriptHost Scripts => scripts ?? throw new InvariantException("a script has come where none can run");
+
+    /// <summary>Runs a command and writes its reply, or why it is refused.</summary>
+    public void Run(Arguments words, ReplyWriter reply)
+    {
+        if (CommandTable.Find(words, reply) is { } spec) { Run(words, spec, reply); }
+    }
+
+    /// <summary>False if the keyspace is a cache that is full, and nothing in it may go.</summary>
+    public bool HasRoom() => Scope?.HasRoom() ??
+        (data.Limit is not { IsExceeded: true } limit || !data.CanWrite || Eviction.TryMakeRoom(data, limit, Random));
+
+    /// <summary>Runs a command whose line is known.</summary>
+    public void Run(Arguments words, CommandSpec spec, ReplyWriter reply)
+    {
+        if (spec.Handler is null)
+        {
+            reply.Error($"ERR '{spec.Name}' is answered by the connection, not here");
+            return;
+        }
+
+        if (User?.Judge(spec, words) is { } denial)
+        {
+            denial = denial with { Context = Context };
+            if (Denials.Count < MostDenials) { Denials.Add(denial); }
+            reply.Error(denial.Error);
+            return;
+        }
+
+        if (data.Head.IsSpread && SlotObjection(words, spec) is { } objection)
+        {
+            reply.Error(objection);
+            return;
+        }
+
+        if ((spec.Flags & CommandFlags.DenyOom) != 0 && !HasRoom())
+        {
+            reply.Error(Errors.OutOfMemory);
+            return;
+        }
+
+        reply.IsLegacy = data.IsLegacy;
+        if (IsAtomic && Scope is null && words.Count >= spec.ScopeFromWords) { ExecuteInScope(words, spec, reply); }
+        else { Execute(words, spec, reply); }
+    }
+
+    private void ExecuteInScope(Arguments words, CommandSpec spec, ReplyWriter reply)
+    {
+        int begin = reply.Bytes.Length;
+        var scope = new AtomicScope(this, isFull: !HasRoom());
+        try
+        {
+            Execute(words, spec, reply);
+        }
+        catch (LimitReachedException limit)
+        {
+            scope.Abort();
+            reply.Replace(begin, $"{limit.Message}; nothing of it has happened");
+            return;
+        }
+
+        scope.Commit();
+    }
+
+    private void Execute(Arguments words, CommandSpec spec, ReplyWriter reply)
+    {
+        data.Begin();
+        if ((spec.Flags & CommandFlags.Write) != 0) { Scope?.NoteWrite(); }
+        int begin = reply.Bytes.Length;
+
+        // The replies of a transaction share the limit. Size decides, so the writer must not overflow before that does.
+        long room = MostReplyBytes - (Context == CommandContext.Transaction ? ReplySize : 0);
+        long end = IsAtomic ? begin + room + ReplyWriter.MostHeadBytes : MostReplyBytes;
+        reply.Allow(IsAwaited ? end : begin + CommittedCommand.ShortReplyBytes);
+        spec.Handler!(new Call(data, reply) { Words = words, Spec = spec, Runner = this });
+        long size = reply.Size;
+        if (Context != CommandContext.Script) { ReplySize += size; }
+        if (Scope is not null && size > room) { throw new LimitReachedException(ReplyTooLarge); }
+        HasCut |= reply.IsOverfull && !(spec.IsReadOnly && IsAwaited);
+        if (reply.IsOverfull) { reply.Replace(begin, ReplyTooLarge); }
+        else { reply.Allow(long.MaxValue); }
+    }
+
+    // A door may have an old idea of who has which keys. Here, in the log's turn, there is but one.
+    private string? SlotObjection(Arguments words, CommandSpec spec)
+    {
+        int slot = CommandSlot.Of(spec, words);
+        if (slot == CommandSlot.None && IsNested && spec.Spread != SpreadForm.Whole) { return CommandSlot.AboutAll(spec); }
+        if (Context == CommandContext.Script)
+        {
+            return slot == CommandSlot.None || slot == _slot ? null : throw new LimitReachedException($"CROSSSLOT {Errors.ScriptCrossed}");
+        }
+
+        _slot = slot;
+        return slot == CommandSlot.Several ? CommandSlot.Crossed : slot == CommandSlot.None || data.Head.Slots.Contains(slot) ? null : CommandSlot.Elsewhere;
+    }
+}

@@ -1,0 +1,131 @@
+using System.Collections.Immutable;
+using System.Text;
+
+namespace Quorate.Redis.Machine;
+
+/// <summary>Sets of which only about how many elements they have is kept.</summary>
+internal static class HyperLogLogCommands
+{
+    private const string NotOne = "WRONGTYPE Key is not a valid HyperLogLog string value.";
+    private const string Corrupt = "INVALIDOBJ Corrupted HLL object detected";
+
+    public static readonly ImmutableArray<CommandSpec> Table =
+    [
+        new("pfadd", -2, "Fmw", "1,1,1", "@1:0/1 RW insert", "2.8.9", "write hyperloglog fast", Add),
+        new("pfcount", -2, "r", "1,-1,1", "@1:-1/1 RW access", "2.8.9", "read hyperloglog slow", Count),
+        new("pfdebug", 3, "amw", "2,2,1", "@2:0/1 RW access", "2.8.9", "write hyperloglog admin slow dangerous", Debug),
+        new("pfmerge", -2, "mw", "1,-1,1", "@1:0/1 RW access insert; @2:-1/1 RO", "2.8.9", "write hyperloglog slow", Merge),
+    ];
+
+    private static bool TryOpen(Call call, int index, out Entry entry) =>
+        call.TryOpen(index, KeyType.String, out entry) && (!entry.IsThere || HyperLogLog.IsOne(entry.Body) || call.Refuse(NotOne));
+
+    private static void Add(Call call)
+    {
+        if (!TryOpen(call, 1, out Entry entry)) { return; }
+        Span<byte> registers = stackalloc byte[HyperLogLog.Registers];
+        registers.Clear();
+        bool isChanged = !entry.IsThere;
+        bool isSparse = isChanged || HyperLogLog.IsSparse(entry.Body);
+        if (entry.IsThere && !HyperLogLog.TryMerge(entry.Body, registers))
+        {
+            call.Refuse(Corrupt);
+            return;
+        }
+
+        for (int i = 2; i < call.Count; i++) { isChanged |= HyperLogLog.Add(call[i], registers); }
+        if (isChanged) { Store(call, entry, registers, isSparse); }
+        call.Reply.Integer(isChanged);
+    }
+
+    private static void Store(Call call, Entry entry, ReadOnlySpan<byte> registers, bool isSparse)
+    {
+        StringCommands.Store(call, entry, HyperLogLog.Encode(registers, isSparse), keepsExpiry: true);
+        call.Notify(EventKind.String, "pfadd"u8, entry);
+    }
+
+    // Redis keeps the result in the value. Here a read writes nothing: on any member it costs some microseconds, and a write would have to go through the log.
+    private static void Count(Call call)
+    {
+        if (call.Count == 2)
+        {
+            if (!TryOpen(call, 1, out Entry entry)) { return; }
+            long last = 0;
+            if (!entry.IsThere || HyperLogLog.TryLastCount(entry.Body, out last))
+            {
+                call.Reply.Integer(last);
+                return;
+            }
+        }
+
+        Span<byte> registers = stackalloc byte[HyperLogLog.Registers];
+        registers.Clear();
+        if (TryMerge(call, registers, out _)) { call.Reply.Integer(HyperLogLog.Count(registers)); }
+    }
+
+    // The registers of all keys together.
+    private static bool TryMerge(Call call, Span<byte> registers, out bool isSparse)
+    {
+        isSparse = true;
+        for (int i = 1; i < call.Count; i++)
+        {
+            call.Data.Begin();
+            if (!TryOpen(call, i, out Entry entry)) { return false; }
+            if (!entry.IsThere) { continue; }
+            isSparse &= HyperLogLog.IsSparse(entry.Body);
+            if (!HyperLogLog.TryMerge(entry.Body, registers)) { return call.Refuse(Corrupt); }
+        }
+
+        return true;
+    }
+
+    private static void Merge(Call call)
+    {
+        Span<byte> registers = stackalloc byte[HyperLogLog.Registers];
+        registers.Clear();
+        if (!TryMerge(call, registers, out bool isSparse)) { return; }
+        Store(call, call.Open(1), registers, isSparse);
+        call.Reply.Ok();
+    }
+
+    private static void Debug(Call call)
+    {
+        if (!TryOpen(call, 2, out Entry entry)) { return; }
+        if (!entry.IsThere)
+        {
+            call.Refuse("ERR The specified key does not exist");
+            return;
+        }
+
+        if (call.Is(1, "ENCODING"u8))
+        {
+            call.Reply.Simple(HyperLogLog.IsSparse(entry.Body) ? "sparse"u8 : "dense"u8);
+            return;
+        }
+
+        bool isDense = call.Is(1, "TODENSE"u8);
+        if (!isDense && !call.Is(1, "GETREG"u8))
+        {
+            call.Refuse($"ERR Unknown PFDEBUG subcommand '{Encoding.Latin1.GetString(call[1])}'");
+            return;
+        }
+
+        byte[] registers = new byte[HyperLogLog.Registers];
+        if (!HyperLogLog.TryMerge(entry.Body, registers))
+        {
+            call.Refuse(Corrupt);
+            return;
+        }
+
+        if (isDense)
+        {
+            bool wasSparse = HyperLogLog.IsSparse(entry.Body);
+            if (wasSparse) { StringCommands.Store(call, entry, HyperLogLog.Encode(registers, isSparse: false), keepsExpiry: true); }
+            call.Reply.Integer(wasSparse);
+            return;
+        }
+
+        call.Reply.Array(registers.Length);
+        foreach (byte register in registers) { call.Reply.Integer(register); }
+    }
+}

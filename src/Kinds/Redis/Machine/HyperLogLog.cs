@@ -1,0 +1,218 @@
+using System.Buffers.Binary;
+using System.Numerics;
+
+namespace Quorate.Redis.Machine;
+
+/// <summary>
+/// A set of which only about how many elements it has can be told: 16,384 registers, stored in Redis' own bytes. Format "HYLL" | encoding u8 | 3 bytes 0 | the last count u64,
+/// its highest bit set if it holds no more | registers.
+/// </summary>
+/// <remarks>
+/// <code>
+/// dense  (0)   6 bits a register, lowest first
+/// sparse (1)   runs: 00nnnnnn n + 1 zeros | 01nnnnnn nnnnnnnn n + 1 zeros | 1vvvvvnn n + 1 times v + 1
+/// </code>
+/// The estimate is that of O. Ertl, "New cardinality estimation algorithms for HyperLogLog sketches", algorithm 6.
+/// </remarks>
+internal static class HyperLogLog
+{
+    /// <summary>How many registers there are: a byte each in memory.</summary>
+    public const int Registers = 1 << IndexBits;
+
+    private const int IndexBits = 14;
+    private const int HashBits = 64 - IndexBits;
+    private const int HeaderBytes = 16;
+    private const int DenseBytes = HeaderBytes + (Registers * 6 / 8);
+    private const int MostSparseBytes = 3000; // Redis' default for hll-sparse-max-bytes.
+    private const int MostSparseValue = 32;
+    private const int LongestRun = 4; // Of a value.
+    private const int LongestShortGap = 64;
+    private const byte Sparse = 1;
+    private const ulong Stale = 1UL << 63;
+
+    /// <summary>True if a string begins as these values do.</summary>
+    public static bool IsOne(ReadOnlySpan<byte> value) =>
+        value.Length >= HeaderBytes && value.StartsWith("HYLL"u8) && value[4] <= Sparse && (value[4] == Sparse || value.Length == DenseBytes);
+
+    /// <summary>True if only runs of registers are stored.</summary>
+    public static bool IsSparse(ReadOnlySpan<byte> value) => value[4] == Sparse;
+
+    /// <summary>What was counted, if nothing has changed since.</summary>
+    public static bool TryLastCount(ReadOnlySpan<byte> value, out long count)
+    {
+        ulong stored = BinaryPrimitives.ReadUInt64LittleEndian(value[8..]);
+        count = unchecked((long)stored);
+        return (stored & Stale) == 0;
+    }
+
+    /// <summary>Raises registers to those of a value: they then stand for the elements of both.</summary>
+    /// <returns>False if it is corrupt.</returns>
+    public static bool TryMerge(ReadOnlySpan<byte> value, Span<byte> registers)
+    {
+        ReadOnlySpan<byte> stored = value[HeaderBytes..];
+        if (IsSparse(value)) { return TryMergeRuns(stored, registers); }
+        for (int i = 0; i < Registers; i += 4)
+        {
+            int four = stored[0] | (stored[1] << 8) | (stored[2] << 16);
+            for (int j = i; j < i + 4; j++, four >>= 6) { registers[j] = Math.Max(registers[j], (byte)(four & 63)); }
+            stored = stored[3..];
+        }
+
+        return true;
+    }
+
+    /// <summary>Adds an element.</summary>
+    /// <returns>True if a register was raised.</returns>
+    public static bool Add(ReadOnlySpan<byte> element, Span<byte> registers)
+    {
+        ulong hash = Hash(element);
+        ref byte register = ref registers[(int)(hash & (Registers - 1))];
+        int zeros = BitOperations.TrailingZeroCount((hash >> IndexBits) | (1UL << HashBits));
+        if (register > zeros) { return false; }
+        register = (byte)(zeros + 1);
+        return true;
+    }
+
+    /// <summary>What is to be stored.</summary>
+    /// <param name="registers">All.</param>
+    /// <param name="isSparse">True to store only runs, if they are few.</param>
+    public static ReadOnlySpan<byte> Encode(ReadOnlySpan<byte> registers, bool isSparse)
+    {
+        byte[] value = new byte[DenseBytes];
+        "HYLL"u8.CopyTo(value);
+        BinaryPrimitives.WriteUInt64LittleEndian(value.AsSpan(8), Stale);
+        if (isSparse && TryWriteRuns(registers, value.AsSpan(HeaderBytes, MostSparseBytes - HeaderBytes), out int length))
+        {
+            value[4] = Sparse;
+            return value.AsSpan(0, HeaderBytes + length);
+        }
+
+        Span<byte> stored = value.AsSpan(HeaderBytes);
+        for (int i = 0; i < Registers; i += 4)
+        {
+            int four = registers[i] | (registers[i + 1] << 6) | (registers[i + 2] << 12) | (registers[i + 3] << 18);
+            stored[0] = (byte)(four & 0xFF);
+            stored[1] = (byte)((four >> 8) & 0xFF);
+            stored[2] = (byte)(four >> 16);
+            stored = stored[3..];
+        }
+
+        return value;
+    }
+
+    /// <summary>About how many elements registers stand for.</summary>
+    public static long Count(ReadOnlySpan<byte> registers)
+    {
+        Span<int> having = stackalloc int[64];
+        having.Clear();
+        foreach (byte register in registers) { having[register]++; }
+        const double Alpha = 0.721347520444481703680; // 1 / (2 ln 2)
+        double sum = Registers * Tau((Registers - having[HashBits + 1]) / (double)Registers);
+        for (int i = HashBits; i >= 1; i--) { sum = (sum + having[i]) * 0.5; }
+        sum += Registers * Sigma(having[0] / (double)Registers);
+        return unchecked((long)Math.Round(Alpha * Registers * Registers / sum, MidpointRounding.AwayFromZero)); // Infinite for registers that no hash can give.
+    }
+
+    private static bool TryMergeRuns(ReadOnlySpan<byte> stored, Span<byte> registers)
+    {
+        int register = 0;
+        for (int at = 0; at < stored.Length; at++)
+        {
+            int run = stored[at];
+            int value = run >= 0x80 ? ((run >> 2) & 31) + 1 : 0;
+            int length = run >= 0x80 ? (run & 3) + 1 : run + 1;
+            if (run is >= 0x40 and < 0x80)
+            {
+                if (++at == stored.Length) { return false; }
+                length = ((run & 0x3F) << 8) + stored[at] + 1;
+            }
+
+            if (length > Registers - register) { return false; }
+            for (int end = register + length; value > 0 && register < end; register++, length--) { registers[register] = Math.Max(registers[register], (byte)value); }
+            register += length;
+        }
+
+        return register == Registers;
+    }
+
+    private static bool TryWriteRuns(ReadOnlySpan<byte> registers, Span<byte> to, out int length)
+    {
+        length = 0;
+        while (!registers.IsEmpty)
+        {
+            byte value = registers[0];
+            int run = registers[..(value == 0 ? registers.Length : Math.Min(LongestRun, registers.Length))].IndexOfAnyExcept(value);
+            if (run < 0) { run = value == 0 ? registers.Length : Math.Min(LongestRun, registers.Length); }
+            if (value > MostSparseValue || length + 2 > to.Length) { return false; }
+            if (value > 0) { to[length++] = (byte)(0x80 | ((value - 1) << 2) | (run - 1)); }
+            else if (run <= LongestShortGap) { to[length++] = (byte)(run - 1); }
+            else
+            {
+                BinaryPrimitives.WriteUInt16BigEndian(to[length..], (ushort)(0x4000 | (run - 1)));
+                length += 2;
+            }
+
+            registers = registers[run..];
+        }
+
+        return true;
+    }
+
+    private static double Sigma(double x)
+    {
+        if (x == 1) { return double.PositiveInfinity; }
+        double sum = x;
+        double before;
+        double weight = 1;
+        do
+        {
+            x *= x;
+            before = sum;
+            sum += x * weight;
+            weight += weight;
+        }
+        while (sum != before);
+        return sum;
+    }
+
+    private static double Tau(double x)
+    {
+        if (x is 0 or 1) { return 0; }
+        double sum = 1 - x;
+        double before;
+        double weight = 1;
+        do
+        {
+            x = Math.Sqrt(x);
+            before = sum;
+            weight *= 0.5;
+            sum -= (1 - x) * (1 - x) * weight;
+        }
+        while (sum != before);
+        return sum / 3;
+    }
+
+    // MurmurHash64A by Austin Appleby (public domain), with Redis' seed: by another hash the values of both could not be merged.
+    private static ulong Hash(ReadOnlySpan<byte> bytes)
+    {
+        unchecked
+        {
+            const ulong Factor = 0xC6A4A7935BD1E995;
+            ulong hash = 0xADC83B19 ^ ((ulong)bytes.Length * Factor);
+            for (; bytes.Length >= 8; bytes = bytes[8..])
+            {
+                ulong word = BinaryPrimitives.ReadUInt64LittleEndian(bytes) * Factor;
+                hash = (hash ^ ((word ^ (word >> 47)) * Factor)) * Factor;
+            }
+
+            if (!bytes.IsEmpty)
+            {
+                for (int i = 0; i < bytes.Length; i++) { hash ^= (ulong)bytes[i] << (8 * i); }
+                hash *= Factor;
+            }
+
+            hash = (hash ^ (hash >> 47)) * Factor;
+            return hash ^ (hash >> 47);
+        }
+    }
+}

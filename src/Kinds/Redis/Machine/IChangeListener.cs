@@ -1,0 +1,104 @@
+using Quorate.Core;
+
+namespace Quorate.Redis.Machine;
+
+/// <summary>Hears what a machine applies on this node: for keyspace events, blocked clients, published messages. No state depends on it.</summary>
+/// <remarks>Called by the thread that applies, before the change can be seen: what hears it waits until the node has published. Must be quick and must not throw.</remarks>
+public interface IChangeListener
+{
+    /// <summary>False if nobody wants to know; then nothing is told but of keys that have ended or had to make room, which are counted.</summary>
+    bool IsListening { get; }
+
+    /// <summary>What follows is the work of a client that wants to know his own (<see cref="CommandBatch.Origin"/>); 0: of anybody.</summary>
+    void Begins(ulong origin)
+    {
+    }
+
+    /// <summary>The change or message that follows comes from this shard.</summary>
+    void ComesFrom(ShardId shard)
+    {
+    }
+
+    /// <summary>Something has happened to a key.</summary>
+    /// <param name="database">From 0 to 15.</param>
+    /// <param name="key">The key; valid during the call.</param>
+    /// <param name="kind">The class of the event.</param>
+    /// <param name="name">Redis' name for it, such as <c>lpush</c>.</param>
+    void Changed(int database, ReadOnlySpan<byte> key, EventKind kind, ReadOnlySpan<byte> name);
+
+    /// <summary>A database has lost all its keys.</summary>
+    void Flushed(int database);
+
+    /// <summary>A message was published.</summary>
+    /// <param name="channel">The channel.</param>
+    /// <param name="message">The message.</param>
+    /// <param name="isSharded">True for SPUBLISH.</param>
+    void Published(ReadOnlySpan<byte> channel, ReadOnlySpan<byte> message, bool isSharded);
+
+    /// <summary>True if somebody looks at every command: then those of scripts are told too.</summary>
+    bool IsMonitoring => false;
+
+    /// <summary>A script is about to run a command.</summary>
+    void Runs(int database, Arguments words)
+    {
+    }
+
+    /// <summary>The keyspace is a cache, and nearly full: some keys have to go soon.</summary>
+    void Fills()
+    {
+    }
+
+    /// <summary>Anything may have changed: databases have changed places, or all of the state was replaced.</summary>
+    void Renewed();
+
+    /// <summary>A setting, a user, a script or a function was changed.</summary>
+    void Configured();
+
+    /// <summary>Commands that this node had sent were refused, since their user lacks a right. Told also if nobody listens.</summary>
+    /// <param name="user">His name.</param>
+    /// <param name="denials">What he was refused.</param>
+    void Denied(string user, IReadOnlyList<AccessDenial> denials)
+    {
+    }
+}
+
+/// <summary>Classes of events, as the setting notify-keyspace-events names them.</summary>
+[Flags]
+public enum EventKind
+{
+    /// <summary>None.</summary>
+    None = 0,
+
+    /// <summary>g: what all types have in common, such as <c>del</c>.</summary>
+    Generic = 1,
+
+    /// <summary>$.</summary>
+    String = 2,
+
+    /// <summary>l.</summary>
+    List = 4,
+
+    /// <summary>s.</summary>
+    Set = 8,
+
+    /// <summary>h.</summary>
+    Hash = 16,
+
+    /// <summary>z.</summary>
+    SortedSet = 32,
+
+    /// <summary>t.</summary>
+    Stream = 64,
+
+    /// <summary>x: a key has come to its end.</summary>
+    Expired = 128,
+
+    /// <summary>e: a key had to make room.</summary>
+    Evicted = 256,
+
+    /// <summary>n: a key is new.</summary>
+    New = 512,
+
+    /// <summary>m: a key was looked for and is not there.</summary>
+    Miss = 1024,
+}

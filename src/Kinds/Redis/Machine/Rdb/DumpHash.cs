@@ -1,0 +1,84 @@
+using Quorate.Core;
+
+namespace Quorate.Redis.Machine;
+
+/// <summary>Tells whether two servers have the same value, though each serializes it in a way of its own: by a hash of what DUMP stands for.</summary>
+/// <remarks>
+/// Left out is what a replica does not learn exactly: when consumers were served, and those for which nothing is pending; when entries were delivered; a stream's counters.
+/// </remarks>
+public static class DumpHash
+{
+    /// <summary>The hash of a value; null if it cannot be read.</summary>
+    /// <param name="dump">What DUMP gave.</param>
+    public static ulong? Of(ReadOnlyMemory<byte> dump) => Of(new RdbInput(dump));
+
+    /// <summary>The same of a value of any size.</summary>
+    /// <param name="source">Gives its bytes.</param>
+    public static ulong? Of(RdbSource source) => Of(new RdbInput(source));
+
+    private static ulong? Of(RdbInput input)
+    {
+        var type = (RdbType)input.U8();
+        KeyType keyType = RdbValue.KeyTypeOf(type);
+        bool isOrdered = keyType is KeyType.List or KeyType.Stream;
+        var hash = new StateHash();
+        hash.Add((ulong)keyType);
+        ulong sum = 0; // The same in whatever order.
+        byte[] consumer = [];
+        foreach (RdbPart part in RdbValue.Read(type, input))
+        {
+            if (part.Kind == RdbPartKind.Consumer)
+            {
+                consumer = part.Name.ToArray();
+                continue;
+            }
+
+            ulong one = Of(part, consumer);
+            if (isOrdered) { hash.Add(one); }
+            else { sum = unchecked(sum + one); }
+        }
+
+        hash.Add(sum);
+        return input.Failed ? null : hash.Value;
+    }
+
+    private static ulong Of(RdbPart part, byte[] consumer)
+    {
+        var hash = new StateHash();
+        hash.Add((ulong)part.Kind);
+        switch (part.Kind)
+        {
+            case RdbPartKind.Text when HyperLogLog.IsOne(part.Name.Written):
+                // Its bytes tell of the last count, too.
+                byte[] registers = new byte[HyperLogLog.Registers];
+                hash.Add(HyperLogLog.TryMerge(part.Name.Written, registers) ? registers : part.Name.Written);
+                break;
+            case RdbPartKind.Field:
+                hash.Add(part.Name.Written);
+                hash.Add(part.Value.Written);
+                hash.Add((ulong)part.Time);
+                break;
+            case RdbPartKind.Scored:
+                hash.Add(part.Name.Written);
+                hash.Add(BitConverter.DoubleToUInt64Bits(part.Score + 0.0)); // There is only one zero.
+                break;
+            case RdbPartKind.Entry or RdbPartKind.Log or RdbPartKind.Group or RdbPartKind.Pending:
+                hash.Add((ulong)(part.Id >> 64));
+                hash.Add(unchecked((ulong)part.Id));
+                if (part.Kind == RdbPartKind.Group) { hash.Add(part.Name.Written); }
+                if (part.Kind == RdbPartKind.Pending)
+                {
+                    hash.Add(consumer);
+                    hash.Add((ulong)part.Count);
+                }
+
+                for (int i = 0; part.Kind == RdbPartKind.Entry && i < part.Words.Count; i++) { hash.Add(part.Words.Words[i]); }
+                break;
+            default:
+                hash.Add(part.Name.Written);
+                break;
+        }
+
+        return hash.Value;
+    }
+}

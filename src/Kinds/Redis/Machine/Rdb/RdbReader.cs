@@ -1,0 +1,285 @@
+using System.Buffers.Binary;
+using System.Globalization;
+using System.Text;
+using Quorate.Core;
+
+namespace Quorate.Redis.Machine;
+
+/// <summary>
+/// Goes through an RDB file of any length, or the same as a replica gets it, and tells by which commands what is in it can be made again. A small value comes as one RESTORE,
+/// a large one in pieces, so that memory is bounded: by some MiB, and what is pending in one group of a stream.
+/// </summary>
+/// <remarks>The file's marks are those of the public readers that <see cref="RdbValue"/> names.</remarks>
+public sealed class RdbReader
+{
+    private const int FirstWithChecksum = 5;
+    private const int MostExpanded = 16 * 1024 * 1024; // Of a value that comes as one RESTORE.
+
+    private readonly RdbInput _input;
+    private readonly IEnumerator<Arguments> _commands;
+    private readonly ByteWriter _key = new();
+    private readonly ByteWriter _text = new();
+    private readonly ByteWriter _dump = new();
+    private readonly WordList _words = new();
+    private long? _expiresAt;
+
+    /// <summary>Reads a file.</summary>
+    /// <param name="source">Gives its bytes. What it throws passes through.</param>
+    public RdbReader(RdbSource source)
+    {
+        _input = new RdbInput(source);
+        _commands = ReadFile().GetEnumerator();
+    }
+
+    private RdbReader(RdbSource dump, ReadOnlySpan<byte> key, long? expiresAt)
+    {
+        _input = new RdbInput(dump);
+        _key.Raw(key);
+        _expiresAt = expiresAt;
+        _commands = ReadDump().GetEnumerator();
+    }
+
+    // Bytes that stand where a value's type could be.
+    private enum Mark : byte
+    {
+        Slot = 244,
+        Function = 245,
+        ModuleData = 247,
+        IdleTime = 248,
+        Frequency = 249,
+        Fact = 250,
+        Sizes = 251,
+        EndMilliseconds = 252,
+        EndSeconds = 253,
+        Database = 254,
+        End = 255,
+    }
+
+    /// <summary>Milliseconds that are added to the end of each key.</summary>
+    public long EndsLaterBy { get; init; }
+
+    /// <summary>Bytes of a value that comes as one RESTORE.</summary>
+    internal int MostWholeBytes { get; init; } = 1024 * 1024;
+
+    /// <summary>The database that the command is for.</summary>
+    public int Database { get; private set; }
+
+    /// <summary>The command: all that belongs to a key follow each other. Valid until the next one is asked for.</summary>
+    public Arguments Command { get; private set; } = new();
+
+    /// <summary>The key that it is about; empty for a function or a script.</summary>
+    public ReadOnlySpan<byte> Key => _key.Written;
+
+    /// <summary>How many keys were begun.</summary>
+    public long Keys { get; private set; }
+
+    /// <summary>Why the key cannot be taken along; else null. The command then removes what was made of it.</summary>
+    public string? Loss { get; private set; }
+
+    /// <summary>What is wrong with the file, once there is no next command; null: it was read to its end, and its checksum is right.</summary>
+    public string? Problem { get; private set; }
+
+    /// <summary>Reads what DUMP gave of a key, but for its last ten bytes.</summary>
+    /// <param name="source">Gives the bytes.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="expiresAt">When it ends, in milliseconds of Unix time; null: never.</param>
+    public static RdbReader OfDump(RdbSource source, ReadOnlySpan<byte> key, long? expiresAt) => new(source, key, expiresAt);
+
+    /// <summary>Moves to the next command. False at the end, and where the file makes no sense.</summary>
+    public bool Next()
+    {
+        Loss = null;
+        if (Problem is null && _commands.MoveNext())
+        {
+            Command = _commands.Current;
+            return true;
+        }
+
+        if (_input.Failed) { Problem ??= $"it is damaged or cut short at about byte {_input.Position}"; }
+        return false;
+    }
+
+    private IEnumerable<Arguments> ReadDump()
+    {
+        foreach (Arguments command in ReadValue((RdbType)_input.U8())) { yield return command; }
+    }
+
+    private IEnumerable<Arguments> ReadFile()
+    {
+        if (!TryReadVersion(out int version)) { yield break; }
+        while (!_input.Failed)
+        {
+            byte first = _input.U8();
+            switch ((Mark)first)
+            {
+                case Mark.End:
+                    ReadChecksum(version);
+                    yield break;
+                case Mark.Database:
+                    Database = (int)Math.Min(int.MaxValue, _input.Length());
+                    break;
+                case Mark.EndSeconds:
+                    _expiresAt = (_input.Raw(4) is { Length: 4 } seconds ? BinaryPrimitives.ReadInt32LittleEndian(seconds) : 0) * 1000L;
+                    break;
+                case Mark.EndMilliseconds:
+                    _expiresAt = unchecked((long)_input.U64());
+                    break;
+                case Mark.Fact:
+                    _key.Clear();
+                    _input.String(_dump);
+                    _input.String(_text);
+                    if (_dump.Written.SequenceEqual("lua"u8)) { yield return Say("SCRIPT"u8, "LOAD"u8, _text.Written); } // Before 7.0, scripts are kept.
+                    break;
+                case Mark.Function:
+                    _key.Clear();
+                    _input.String(_text);
+                    if (!_input.Failed) { yield return Say("FUNCTION"u8, "LOAD"u8, "REPLACE"u8, _text.Written); }
+                    break;
+                case Mark.ModuleData:
+                    SkipModule();
+                    break;
+                case Mark.Frequency:
+                    _input.U8();
+                    break;
+                case Mark.IdleTime or Mark.Sizes or Mark.Slot:
+                    for (int numbers = (Mark)first == Mark.IdleTime ? 1 : (Mark)first == Mark.Sizes ? 2 : 3; numbers > 0; numbers--) { _input.Length(); }
+                    break;
+                default:
+                    _input.String(_key);
+                    foreach (Arguments command in ReadValue((RdbType)first)) { yield return command; }
+                    _expiresAt = null;
+                    break;
+            }
+        }
+    }
+
+    private bool TryReadVersion(out int version)
+    {
+        string header = Encoding.Latin1.GetString(_input.Raw(9));
+        version = 0;
+        if (!header.StartsWith("REDIS", StringComparison.Ordinal) || !int.TryParse(header[5..], NumberStyles.None, CultureInfo.InvariantCulture, out version))
+        {
+            Problem = "it is no RDB file";
+        }
+        else if (version is < 1 or > RdbValue.MostVersion) { Problem = $"it has version {version} of the format; known are those up to {RdbValue.MostVersion}"; }
+        return Problem is null;
+    }
+
+    private void ReadChecksum(int version)
+    {
+        ulong computed = _input.Checksum;
+        ulong told = version >= FirstWithChecksum ? _input.U64() : 0; // 0: whoever wrote it was told not to compute one.
+        if (!_input.Failed && told != 0 && told != computed) { Problem = "its checksum is wrong"; }
+    }
+
+    // Numbers and strings that say themselves what they are, up to a 0.
+    private void SkipModule()
+    {
+        _input.Length(); // Which module.
+        while (!_input.Failed)
+        {
+            switch (_input.Length())
+            {
+                case 0: return;
+                case 1 or 2:
+                    _input.Length();
+                    break;
+                case 3:
+                    _input.Raw(4);
+                    break;
+                case 4:
+                    _input.Raw(8);
+                    break;
+                case 5:
+                    _input.String(_text);
+                    break;
+                default:
+                    _input.Fail();
+                    break;
+            }
+        }
+    }
+
+    private IEnumerable<Arguments> ReadValue(RdbType type)
+    {
+        if (_input.Failed) { yield break; }
+        Keys++;
+        _input.HasSkipped = false;
+        if (type == RdbType.Module)
+        {
+            SkipModule();
+            yield return Lose("it is a module's");
+            yield break;
+        }
+
+        if (RdbValue.KeyTypeOf(type) == KeyType.None)
+        {
+            Problem = $"a value of unknown type {(int)type} stands before byte {_input.Position}";
+            yield break;
+        }
+
+        if (IsSmall(type))
+        {
+            if (!_input.Failed && !_input.HasSkipped) { yield return Restore(type); }
+        }
+        else
+        {
+            _input.Rewind();
+            yield return Say("UNLINK"u8, Key);
+            foreach (Arguments command in RdbPieces.Read(type, _input, _key.ToArray())) { yield return command; }
+            if (!_input.Failed && _expiresAt is not null) { yield return Say("PEXPIREAT"u8, Key, Encoding.ASCII.GetBytes(End.ToString(CultureInfo.InvariantCulture))); }
+        }
+
+        if (!_input.Failed && _input.HasSkipped) { yield return Lose($"it has a string of more than {StringCommands.MostBytes} bytes"); }
+    }
+
+    // Reads a value as far as it is small; then it is marked.
+    private bool IsSmall(RdbType type)
+    {
+        long expanded = _input.Expanded;
+        _input.Mark();
+        foreach (RdbPart _ in RdbValue.Read(type, _input))
+        {
+            if (_input.Failed) { return true; }
+            if (_input.HasMark && (_input.Marked.Length > MostWholeBytes || _input.Expanded - expanded > MostExpanded)) { return false; }
+        }
+
+        return true;
+    }
+
+    // 0 would be none.
+    private long End => _expiresAt is { } end ? Math.Max(1, end + Math.Min(EndsLaterBy, long.MaxValue - Math.Max(0, end))) : 0;
+
+    private Arguments Restore(RdbType type)
+    {
+        _dump.Clear(mostKept: 2 * MostWholeBytes);
+        _dump.U8((byte)type);
+        _dump.Raw(_input.Marked);
+        RdbOutput.Seal(_dump, 0, RdbValue.VersionOf(type));
+        _input.Unmark();
+        _words.Clear();
+        _words.Add("RESTORE"u8);
+        _words.Add(Key);
+        _words.Add(End);
+        _words.Add(_dump.Written);
+        _words.Add("REPLACE"u8);
+        _words.Add("ABSTTL"u8);
+        return _words.Words;
+    }
+
+    private Arguments Lose(string why)
+    {
+        Loss = why;
+        return Say("UNLINK"u8, Key);
+    }
+
+    private Arguments Say(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, ReadOnlySpan<byte> third = default, ReadOnlySpan<byte> fourth = default)
+    {
+        _words.Clear();
+        _words.Add(first);
+        _words.Add(second);
+        if (!third.IsEmpty) { _words.Add(third); }
+        if (!fourth.IsEmpty) { _words.Add(fourth); }
+        return _words.Words;
+    }
+}

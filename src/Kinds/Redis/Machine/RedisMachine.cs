@@ -1,0 +1,447 @@
+using System.Collections.Immutable;
+using System.Text;
+using Quorate.Core;
+using Quorate.StateMachines.Common;
+
+namespace Quorate.Redis.Machine;
+
+/// <summary>
+/// Redis' data structures: strings, lists, sets, hashes, sorted sets, streams in 16 databases. Its commands are <see cref="CommandBatch"/>; what only reads runs over a
+/// view (<see cref="StructureReader"/>) by the same code.
+/// </summary>
+/// <param name="memory">For what is known of keys that were written lately.</param>
+/// <param name="listener">Hears what is applied; null: nobody.</param>
+public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listener = null) : IStateMachine, ISplitMachine
+{
+    private const int MostKeptBytes = 64 * 1024; // A larger command leaves no large buffer behind.
+    private const long MostCost = 32 * 1024 * 1024; // Bytes that one command of the log looks at or writes, about, before the rest waits for the next.
+    private const long MostTransactionCost = 512 * 1024 * 1024; // That cannot be parted.
+    private const long MostBatchReplyBytes = 32 * 1024 * 1024; // Then the rest of a pipeline waits for the next entry.
+    private const int MostUsers = 1000; // In memory.
+    private const int MostEnded = 1000; // Keys, in one step of the log.
+    private const int MostScriptBytes = 1024 * 1024; // Of those that were sent once; who asks for another one sends it again.
+
+    private readonly ByteWriter _payload = new();
+    private readonly CommonState _common = new();
+    private readonly KeyCache _cache = new(memory);
+    private readonly Dictionary<string, AccessUser> _users = new(StringComparer.Ordinal); // As read last, each as of its version.
+    private readonly Dictionary<string, AccessUser> _told = new(StringComparer.Ordinal); // By names and rules.
+    private ScriptHost? _scripts; // Most keyspaces have none.
+    private Dataset? _data;
+    private IStoreWriter? _store;
+    private StateHead? _head;
+    private SlotRange _slots;
+    private bool _hasCut; // Of the last command.
+    private bool _hasRead; // A script of it.
+    private int _part;
+    private long? _due; // Of keys.
+    private long? _subscribersDue;
+
+    /// <inheritdoc/>
+    public long? NextDeadline => Earlier(_common.NextDeadline, Earlier(_due, _subscribersDue));
+
+    /// <inheritdoc/>
+    public void Hold(SlotRange slots) => _slots = slots;
+
+    /// <inheritdoc/>
+    public void Open(IStoreReader store)
+    {
+        _common.Open(store);
+        _cache.Clear();
+        listener?.Renewed();
+        _subscribersDue = new SubscriberTable(store).NextExpiry;
+        _head = StateHead.Read(store);
+        _data = null;
+        _store = null;
+        if (_head is null)
+        {
+            _due = null;
+            return;
+        }
+
+        Invariant.Holds(_head.Slots.First == _slots.First && _head.Slots.Last <= _slots.Last, $"the state has keys of {_head.Slots}, its shard was made for {_slots}");
+        var data = new Dataset(store, _head);
+        data.ReadAgenda();
+        _due = data.NextDeadline;
+    }
+
+    /// <inheritdoc/>
+    public void Apply(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
+    {
+        if (_common.TryApply(command, store, reply)) { return; }
+        ReadOnlyMemory<byte> payload = Kept(command.Payload);
+        Dataset data = Begin(command, store);
+        if (payload.Span is [ServingNodes.Format, ..])
+        {
+            reply.U8((byte)(ServingNodes.TryApply(payload.Span, store) ? 1 : 0));
+            return;
+        }
+
+        if (payload.Span is [ChangeJournal.Format, ..] && command.Level >= FeatureLevel.ChangeTopics)
+        {
+            data.Journal = ChangeJournal.Apply(payload.Span, data.Journal, command.Index, store);
+            reply.U8(1);
+            return;
+        }
+
+        if (payload.Span is [SubscriberTable.Format, ..] && command.Level >= FeatureLevel.OneRedis)
+        {
+            var subscribers = new SubscriberTable(store);
+            reply.Bool(subscribers.TryApply(payload.Span, command.Clock, store));
+            _subscribersDue = subscribers.NextExpiry;
+            return;
+        }
+
+        if (payload.Span is [Eviction.Format, ..])
+        {
+            Eviction.Apply(payload, data);
+            data.Journal?.Write(store, data.Index, data.Clock, data.UnixTime);
+            reply.U8(1);
+            _due = data.NextDeadline;
+            return;
+        }
+
+        var reader = new ByteReader(payload.Span);
+        byte format = reader.U8();
+        byte flags = reader.U8();
+        data.Database = reader.U8();
+        ulong origin = (flags & CommandBatch.HasOrigin) != 0 ? reader.VarUInt() : 0;
+        int last = (flags & CommandBatch.HasLast) != 0 ? reader.Count(SlotRange.Count) : data.Head.Slots.Last;
+        AccessUser? user = UserOf(data, payload, flags, ref reader);
+        if (reader.Failed || format != CommandBatch.Format || data.Database >= StateHead.Databases)
+        {
+            reply.U8(0);
+            new ReplyWriter(reply).Error("ERR this member cannot read the command");
+            return;
+        }
+
+        if (last != data.Head.Slots.Last)
+        {
+            reply.U8((byte)(data.Database | CommandBatch.Part));
+            reply.U32(0);
+            return;
+        }
+
+        int databaseAt = reply.Length;
+        reply.U8(0);
+        var replies = new ReplyWriter(reply) { Protocol = (flags & CommandBatch.Resp3) != 0 ? 3 : 2 };
+        bool isTransaction = (flags & CommandBatch.Transaction) != 0;
+        (_hasCut, _hasRead, _part) = (false, false, 0);
+        if (origin != 0) { listener?.Begins(origin); }
+        if (isTransaction && data.Head.IsSpread && SlotObjection(data, payload, reader) is { } objection) { replies.Error(objection); }
+        else { Run(data, payload, ref reader, isTransaction, user, command, replies); }
+        if (origin != 0) { listener?.Begins(0); }
+        reply.Patch(databaseAt, 1)[0] = (byte)data.Database;
+        if (user == AccessUser.Nobody) { reply.Patch(databaseAt, 1)[0] |= CommandBatch.IsNobody; }
+        if (_hasCut) { reply.Patch(databaseAt, 1)[0] |= CommandBatch.Cut; }
+        if (_hasRead) { reply.Patch(databaseAt, 1)[0] |= CommandBatch.HasRead; }
+        if (_part > 0)
+        {
+            reply.Patch(databaseAt, 1)[0] |= CommandBatch.Part;
+            reply.U32((uint)_part);
+        }
+
+        data.Journal?.Write(store, data.Index, data.Clock, data.UnixTime);
+        if (!command.IsAwaited && reply.Length > CommittedCommand.ShortReplyBytes) { reply.Clear(mostKept: MostKeptBytes); }
+        _due = data.NextDeadline;
+    }
+
+    /// <inheritdoc/>
+    public void ApplyTimer(LogIndex index, long due, IStoreWriter store)
+    {
+        _common.EndDue(due, store);
+        if (_subscribersDue <= due)
+        {
+            var subscribers = new SubscriberTable(store);
+            subscribers.Expire(due, store);
+            _subscribersDue = subscribers.NextExpiry;
+        }
+
+        if (_head is null) { return; }
+        Dataset data = DataOf(store);
+        data.Index = index;
+        data.Clock = due;
+        data.EndDue(MostEnded);
+        data.Journal?.Write(store, index, due, time: 0);
+        _due = data.NextDeadline;
+    }
+
+    /// <inheritdoc/>
+    public void Finish(IStoreWriter store)
+    {
+        if (_data is not { } data) { return; }
+        if (data.Limit is { IsChanged: true } limit)
+        {
+            limit.Write(store);
+            if (limit.IsNearlyFull) { listener?.Fills(); }
+        }
+
+        if (data.Journal is { IsChanged: true } journal) { journal.WriteHead(store); }
+        if (!data.IsHeadChanged) { return; }
+        data.Head.Write(store);
+        data.IsHeadChanged = false;
+    }
+
+    /// <inheritdoc/>
+    public void Rest() => _cache.Clear();
+
+    /// <inheritdoc/>
+    public ReadOnlyMemory<byte> RowsOf(int slot)
+    {
+        var row = new ByteWriter(8);
+        StoreRows.Slot(row, slot);
+        return row.WrittenMemory;
+    }
+
+    /// <inheritdoc/>
+    public void PrepareSplit(int slot, in CommittedCommand command, IStoreWriter store)
+    {
+        Dataset data = Begin(command, store);
+        if (IsPreparing(slot) || slot <= data.Head.Slots.First || slot > data.Head.Slots.Last) { return; }
+        data.BeginToCount(slot);
+        _due = data.NextDeadline;
+    }
+
+    /// <inheritdoc/>
+    public bool IsPreparing(int slot) => _head?.SplitAt == slot;
+
+    /// <inheritdoc/>
+    public bool CanSplit(int slot) => _head is { IsCounting: false } head && head.SplitAt == slot;
+
+    /// <inheritdoc/>
+    /// <remarks>A cache knows how many bytes it has, and not in which slots.</remarks>
+    public bool MaySplit(IStoreReader store) => MemoryLimit.Read(store) is not { IsSet: true };
+
+    /// <inheritdoc/>
+    public ImmutableArray<(byte[] Key, byte[] Value)> Split(int slot, IStoreWriter store)
+    {
+        Invariant.Holds(CanSplit(slot), $"a split before slot {slot} was not prepared");
+        (StateHead below, StateHead above) = _head!.Split();
+        below.Write(store);
+        MemoryLimit.Remove(store);
+        return
+        [
+            (StoreRows.Head.ToArray(), above.Encode()),
+            .. FunctionBook.Rows(store),
+            .. ScriptBook.Rows(store, MostScriptBytes),
+            .. WatchBook.RowsFrom(store, slot),
+        ];
+    }
+
+    /// <inheritdoc/>
+    public void MarkDiverged(IStoreWriter store) => _common.MarkDiverged(store);
+
+    /// <inheritdoc/>
+    public CommandUrgency UrgencyOf(ReadOnlySpan<byte> command) =>
+        command is [SubscriberTable.Format, ..] && command.Length < 2 * SubscriberTable.FullCommandBytes
+            ? CommandUrgency.MovesDeadline :
+        command is [Eviction.Format, ..] || !CommandBatch.TakesSpace(command) ? CommandUrgency.FreesSpace : CommandUrgency.Ordinary;
+
+    /// <inheritdoc/>
+    public int FilterPrefixLength(ReadOnlySpan<byte> key) => StoreRows.FilterPrefixLength(key);
+
+    /// <inheritdoc/>
+    public ICompactionFilter? CreateCompactionFilter(IStoreReader store) => null;
+
+    private static long? Earlier(long? one, long? other) => other is null || one < other ? one : other;
+
+    private void Run(
+        Dataset data, ReadOnlyMemory<byte> payload, ref ByteReader reader, bool isTransaction, AccessUser? user, in CommittedCommand command, ReplyWriter replies)
+    {
+        if (_scripts?.IsLegacy != data.IsLegacy) { _scripts = new ScriptHost(data.IsLegacy); }
+        var runner = new CommandRunner(data, unchecked((command.Index.Value * 0x9E3779B97F4A7C15) ^ command.StampedAt.Value), _scripts)
+        {
+            Context = isTransaction ? CommandContext.Transaction : CommandContext.Single,
+            IsAwaited = command.IsAwaited,
+            Monitor = command.IsAwaited && listener is { IsMonitoring: true } ? listener : null,
+            User = user,
+            IsAtomic = command.Level >= FeatureLevel.AtomicRedis,
+        };
+
+        // Evictions come before the check of watched keys, since they may remove one.
+        bool isUndoable = isTransaction && runner.IsAtomic;
+        bool isFull = isUndoable && !runner.HasRoom();
+        if (!AreUnchanged(data, payload, ref reader, runner.IsAtomic))
+        {
+            replies.NullArray();
+            return;
+        }
+
+        int begin = replies.Bytes.Length;
+        AtomicScope? scope = isUndoable ? new AtomicScope(runner, isFull) : null;
+        try
+        {
+            RunEach(runner, payload, ref reader, isTransaction, replies);
+            scope?.Commit();
+            _hasCut = runner.HasCut;
+        }
+        catch (LimitReachedException limit) when (scope is not null)
+        {
+            scope.Abort();
+            replies.Replace(begin, $"EXECABORT Transaction discarded because of: {limit.Message}");
+        }
+
+        _hasRead = runner.HasRead;
+        if (command.IsAwaited && runner.Denials.Count > 0) { listener?.Denied(user!.Name, runner.Denials); }
+    }
+
+    private void RunEach(
+        CommandRunner runner, ReadOnlyMemory<byte> payload, ref ByteReader reader, bool isTransaction,
+        ReplyWriter replies)
+    {
+        Dataset data = runner.Data;
+        var words = new Arguments();
+        int begin = replies.BeginArray();
+        int count = 0;
+        long costBefore = data.Cost;
+        while (reader.Remaining > 0)
+        {
+            long cost = data.Cost - costBefore;
+            if (!isTransaction && (cost > MostCost || HasUsedItsShare(runner)))
+            {
+                _part = count;
+                break;
+            }
+
+            if (cost > MostTransactionCost && runner.IsAtomic)
+            {
+                throw new LimitReachedException("ERR the transaction reads or writes too much: split it");
+            }
+
+            bool isWhole = words.TryRead(payload, ref reader);
+            if (!isWhole) { replies.Error("ERR this member cannot read the command"); }
+            else if (cost > MostTransactionCost) { replies.Error("ERR the transaction does more than it may; what comes before this was done"); }
+            else { runner.Run(words, replies); }
+            count++;
+        }
+
+        if (isTransaction) { replies.EndArray(begin, count); }
+    }
+
+    // No command of a pipeline may reach a limit because of the commands before it.
+    private static bool HasUsedItsShare(CommandRunner runner) =>
+        runner.IsAtomic && (runner.ReplySize > MostBatchReplyBytes || runner.ScriptSteps < ScriptHost.MostSteps);
+
+    // In whose name a command comes, with the rights that he has now. Null: he may do everything.
+    private AccessUser? UserOf(Dataset data, ReadOnlyMemory<byte> payload, int flags, ref ByteReader reader)
+    {
+        string name = AccessUser.Default;
+        ulong made = 0;
+        if ((flags & CommandBatch.Named) != 0)
+        {
+            int length = reader.Count(reader.Remaining);
+            name = Encoding.Latin1.GetString(payload.Span.Slice(reader.Offset, length));
+            reader.Raw(length);
+            made = reader.VarUInt();
+        }
+
+        if ((flags & CommandBatch.Told) != 0)
+        {
+            int length = reader.Count(reader.Remaining);
+            string rules = Encoding.Latin1.GetString(payload.Span.Slice(reader.Offset, length));
+            reader.Raw(length);
+            return ToldUser(name, rules);
+        }
+
+        if ((flags & CommandBatch.Own) != 0 || (data.Head.UsersVersion == 0 && name == AccessUser.Default)) { return null; }
+        AccessUser user = AccessBook.Renew(data.Store, data.Head, _users.GetValueOrDefault(name), name, made, (flags & CommandBatch.Newcomer) != 0);
+        if (user == AccessUser.Nobody) { return user; }
+        if (_users.Count >= MostUsers) { _users.Clear(); }
+        _users[name] = user;
+        return user.IsUnlimited ? null : user;
+    }
+
+    // Of a spread keyspace one group knows the users: whoever sends to another one says what his user may do.
+    private AccessUser ToldUser(string name, string rules)
+    {
+        string key = $"{name} {rules}";
+        if (_told.TryGetValue(key, out AccessUser? known)) { return known; }
+        if (_told.Count >= MostUsers) { _told.Clear(); }
+        return _told[key] = AccessUser.Read(name, made: 0, version: 0, rules);
+    }
+
+    // A transaction is done as a whole or not at all, so its keys are looked at before.
+    private static string? SlotObjection(Dataset data, ReadOnlyMemory<byte> payload, ByteReader reader)
+    {
+        int slot = CommandSlot.None;
+        for (int left = reader.Count(reader.Remaining); left > 0; left--)
+        {
+            reader.U8();
+            slot = CommandSlot.Join(slot, KeySlot.Of(reader.Bytes()));
+            reader.VarUInt();
+        }
+
+        var words = new Arguments();
+        while (reader.Remaining > 0 && words.TryRead(payload, ref reader))
+        {
+            if (CommandTable.Resolve(words) is { } spec) { slot = CommandSlot.Join(slot, CommandSlot.Of(spec, words)); }
+        }
+
+        return slot == CommandSlot.Several ? CommandSlot.Crossed : slot == CommandSlot.None || data.Head.Slots.Contains(slot) ? null : CommandSlot.Elsewhere;
+    }
+
+    private static bool AreUnchanged(Dataset data, ReadOnlyMemory<byte> payload, ref ByteReader reader, bool hasMarkers)
+    {
+        bool isUnchanged = true;
+        for (int left = reader.Count(reader.Remaining); left > 0; left--)
+        {
+            int database = reader.U8();
+            int length = reader.Count(reader.Remaining);
+            ReadOnlyMemory<byte> key = payload.Slice(reader.Offset, length);
+            reader.Raw(length);
+            ulong watched = reader.VarUInt();
+            if (reader.Failed || database >= StateHead.Databases) { return false; }
+            data.Begin();
+            ulong version = WatchBook.VersionOf(data.Store, data.Open(database, key));
+            isUnchanged &= version == watched && (version != 0 || !hasMarkers);
+        }
+
+        return isUnchanged;
+    }
+
+    private Dataset Begin(in CommittedCommand command, IStoreWriter store)
+    {
+        if (_head is null)
+        {
+            // Nobody who writes keys can tell the leader's clock to the microsecond as of the first command of all.
+            _head = StateHead.New(SipHash.Compute(command.Payload, new UInt128(command.StampedAt.Value, command.Index.Value)), _slots);
+            DataOf(store).IsHeadChanged = true;
+        }
+
+        Dataset data = DataOf(store);
+        data.Index = command.Index;
+        data.Level = command.Level;
+        data.Clock = command.Clock;
+        data.UnixTime = command.StampedAt.UnixMilliseconds;
+        return data;
+    }
+
+    private Dataset DataOf(IStoreWriter store)
+    {
+        if (_data is not null && ReferenceEquals(_store, store)) { return _data; }
+        bool isHeadChanged = _data is { IsHeadChanged: true };
+        _store = store;
+        MemoryLimit? limit = _data?.Limit ?? MemoryLimit.Read(store);
+        ChangeJournal? journal = _data is null ? ChangeJournal.Read(store) : _data.Journal;
+        _data = new Dataset(store, _head!)
+        {
+            Limit = limit,
+            Journal = journal,
+            Cache = _cache,
+            Listener = listener,
+            IsHeadChanged = isHeadChanged,
+            Watches = new WatchBook(store),
+        };
+
+        _data.ReadAgenda();
+        return _data;
+    }
+
+    private ReadOnlyMemory<byte> Kept(ReadOnlySpan<byte> payload)
+    {
+        if (payload.Length > MostKeptBytes) { return payload.ToArray(); }
+        _payload.Clear();
+        _payload.Raw(payload);
+        return _payload.WrittenMemory;
+    }
+}

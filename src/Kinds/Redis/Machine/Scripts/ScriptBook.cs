@@ -1,0 +1,108 @@
+using System.Security.Cryptography;
+using System.Text;
+using Quorate.Core;
+
+namespace Quorate.Redis.Machine;
+
+/// <summary>
+/// The scripts that were sent once: state like any other, so EVALSHA works on every member and after every change of leader. Rows: <c>03 's' | hash, 40 digits</c>: the
+/// script; <c>03 'u' | hash</c>: the entry that used it last, about, as varuint.
+/// </summary>
+internal static class ScriptBook
+{
+    private const int Most = 10_000; // Then the one that was not used for longest goes.
+    private const int KeptBetween = 10_000; // Entries: a use is written down only so often.
+    private const byte Kind = (byte)'s';
+    private const byte UseKind = (byte)'u';
+
+    /// <summary>The name of a script: the SHA-1 of its bytes.</summary>
+    public static string HashOf(ReadOnlySpan<byte> script)
+    {
+#pragma warning disable CA5350 // Redis' own choice of a name; nothing is secured by it.
+        return Convert.ToHexStringLower(SHA1.HashData(script));
+#pragma warning restore CA5350
+    }
+
+    /// <summary>A script by its name; null if nobody has sent it, or not for long.</summary>
+    public static byte[]? Find(Dataset data, string hash) => data.Store.TryGet(Row(Kind, hash), out ReadOnlySpan<byte> script) ? script.ToArray() : null;
+
+    /// <summary>How many there are.</summary>
+    public static int Count(IStoreReader store)
+    {
+        int count = 0;
+        using ICursor cursor = store.OpenCursor([0x03, Kind], [0x03, Kind + 1]);
+        for (bool isValid = cursor.SeekFirst(); isValid; isValid = cursor.Next()) { count++; }
+        return count;
+    }
+
+    /// <summary>Keeps a script, and notes that it is used.</summary>
+    public static void Keep(Dataset data, string hash, ReadOnlySpan<byte> script)
+    {
+        byte[] row = Row(Kind, hash);
+        if (!data.Store.TryGet(row, out _))
+        {
+            MakeRoom(data);
+            data.Writer.Put(row, script);
+        }
+
+        Use(data, hash);
+    }
+
+    /// <summary>Notes that a script is used.</summary>
+    public static void Use(Dataset data, string hash)
+    {
+        byte[] row = Row(UseKind, hash);
+        ulong last = data.Store.TryGet(row, out ReadOnlySpan<byte> value) ? new ByteReader(value).VarUInt() : 0;
+        if (last != 0 && data.Index.Value < last + KeptBetween) { return; }
+        var now = new ByteWriter(16);
+        now.VarUInt(data.Index.Value);
+        data.Writer.Put(row, now.Written);
+    }
+
+    /// <summary>Forgets all.</summary>
+    public static void Clear(Dataset data)
+    {
+        data.Writer.DeleteRange([0x03, Kind], [0x03, Kind + 1]);
+        data.Writer.DeleteRange([0x03, UseKind], [0x03, UseKind + 1]);
+    }
+
+    /// <summary>The rows of as many as there is room for.</summary>
+    public static List<(byte[] Key, byte[] Value)> Rows(IStoreReader store, int mostBytes)
+    {
+        var rows = new List<(byte[], byte[])>();
+        using (ICursor cursor = store.OpenCursor([0x03, Kind], [0x03, Kind + 1]))
+        {
+            for (bool isValid = cursor.SeekFirst(); isValid && (mostBytes -= cursor.Value.Length) >= 0; isValid = cursor.Next()) { rows.Add((cursor.Key.ToArray(), cursor.Value.ToArray())); }
+        }
+
+        foreach ((byte[] key, _) in rows.ToArray())
+        {
+            byte[] use = [key[0], UseKind, .. key.AsSpan(2)];
+            if (store.TryGet(use, out ReadOnlySpan<byte> entry)) { rows.Add((use, entry.ToArray())); }
+        }
+
+        return rows;
+    }
+
+    private static void MakeRoom(Dataset data)
+    {
+        int count = 0;
+        ulong oldest = ulong.MaxValue;
+        byte[] gone = [];
+        using (ICursor cursor = data.Store.OpenCursor([0x03, UseKind], [0x03, UseKind + 1]))
+        {
+            for (bool isValid = cursor.SeekFirst(); isValid; isValid = cursor.Next(), count++)
+            {
+                ulong used = new ByteReader(cursor.Value).VarUInt();
+                if (used < oldest) { (oldest, gone) = (used, cursor.Key.ToArray()); }
+            }
+        }
+
+        if (count < Most) { return; }
+        data.Writer.Delete(gone);
+        gone[1] = Kind;
+        data.Writer.Delete(gone);
+    }
+
+    private static byte[] Row(byte kind, string hash) => [0x03, kind, .. Encoding.ASCII.GetBytes(hash)];
+}

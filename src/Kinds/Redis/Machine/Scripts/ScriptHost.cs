@@ -1,0 +1,458 @@
+using System.Globalization;
+using System.Text;
+using Quorate.Redis.Machine.Lua;
+using ByteWriter = Quorate.Core.ByteWriter;
+
+namespace Quorate.Redis.Machine;
+
+/// <summary>
+/// Runs scripts for a machine. Every replica runs them, so no clock ends one: what it may do is counted, alike everywhere. One that wants more is undone, and told which limit it
+/// has met.
+/// </summary>
+internal sealed class ScriptHost
+{
+    private const int MostKept = 1000; // Compiled scripts in memory.
+    private const long MostKeptBytes = 16 * 1024 * 1024; // Of their sources.
+    private const long StepsOfCall = 200; // What a command costs at least, in instructions of Lua.
+
+    // Some tenths of a second, so that other clients need never be told to wait.
+    private static readonly LuaLimits Limits = new(Steps: 30_000_000, Bytes: 128L * 1024 * 1024);
+
+    private readonly LuaRuntime _runtime;
+    private readonly Dictionary<string, (LuaChunk Chunk, ScriptFlags Flags)> _chunks = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, (List<LibraryFunction> Functions, long Steps)> _described = new(StringComparer.Ordinal); // By the library's hash.
+    private readonly Arguments _words = new();
+    private readonly ByteWriter _wordBytes = new();
+    private readonly ByteWriter _replyBytes = new();
+    private readonly ReplyWriter _reply;
+    private CommandRunner? _runner; // Of the script that runs.
+    private bool _isReadOnly;
+    private long _keptBytes;
+    private Action<LibraryFunction, LuaValue>? _register; // While a library runs.
+    private LuaValue _function; // Of it the one that is called.
+    private LuaTable? _libraryGlobals; // What its code sees before a function is called.
+
+    public ScriptHost(bool isLegacy)
+    {
+        _reply = new ReplyWriter(_replyBytes) { IsLegacy = isLegacy };
+        _runtime = new LuaRuntime(AddLibrary, isLegacy);
+    }
+
+    /// <inheritdoc cref="Dataset.IsLegacy"/>
+    public bool IsLegacy => _runtime.IsLegacy;
+
+    /// <summary>The number of instructions that one script may execute.</summary>
+    public static long MostSteps => Limits.Steps;
+
+    /// <summary>Compiles a script, or finds it compiled.</summary>
+    /// <returns>False if it does not compile, with the reason.</returns>
+    public bool TryCompile(string hash, ReadOnlyMemory<byte> script, out LuaChunk? chunk, out ScriptFlags flags, out string error)
+    {
+        error = "";
+        if (_chunks.TryGetValue(hash, out (LuaChunk Chunk, ScriptFlags Flags) known))
+        {
+            (chunk, flags) = known;
+            return true;
+        }
+
+        chunk = null;
+        if (!ScriptHeader.TryRead(script, out ReadOnlyMemory<byte> body, out flags, out error)) { return false; }
+        chunk = LuaChunk.Compile(body, "@user_script", out string? wrong);
+        if (chunk is null)
+        {
+            error = $"ERR Error compiling script (new function): {wrong}";
+            return false;
+        }
+
+        Keep(hash, chunk, flags, script.Length);
+        return true;
+    }
+
+    /// <summary>Runs a script within a command, and writes its reply.</summary>
+    /// <param name="call">The command.</param>
+    /// <param name="chunk">The script.</param>
+    /// <param name="name">What errors call it: its hash, or a function's name.</param>
+    /// <param name="isReadOnly">True if it may not write.</param>
+    /// <param name="keys">The range of words that are keys; what is behind them are the arguments.</param>
+    public void Run(Call call, LuaChunk chunk, string name, bool isReadOnly, Range keys) => Run(call, chunk, name, isReadOnly, keys, globals: null);
+
+    private void Run(Call call, LuaChunk chunk, string name, bool isReadOnly, Range keys, LuaTable? globals)
+    {
+        (int start, int count) = keys.GetOffsetAndLength(call.Count);
+        LuaValue[] keyValues = [.. Enumerable.Range(start, count).Select(i => new LuaValue(call[i]))];
+        LuaValue[] arguments = [.. Enumerable.Range(start + count, call.Count - start - count).Select(i => new LuaValue(call[i]))];
+        (CommandRunner? before, bool wasReadOnly, int database, CommandContext context, bool isAwaited) = (_runner, _isReadOnly, call.Data.Database, call.Runner.Context, call.Runner.IsAwaited);
+        (_runner, _isReadOnly) = (call.Runner, isReadOnly);
+        call.Runner.Context = CommandContext.Script;
+        call.Runner.IsAwaited = true; // The script waits, on every member alike.
+        _reply.Protocol = 2;
+        bool ownsUndo = call.Runner.Scope is null; // Only in entries below FeatureLevel.AtomicRedis.
+        if (ownsUndo) { call.Data.BeginUndo(); }
+        call.Data.Undo!.BeginScript();
+        bool isKept = false;
+        try
+        {
+            long most = Math.Min(Limits.Steps, call.Runner.ScriptSteps);
+            LuaResult result = _runtime.Run(chunk, keyValues, arguments, Limits with { Steps = most }, call.Random.Next(), globals);
+            call.Runner.ScriptSteps -= _runtime.UsedSteps;
+            isKept = result.End != LuaEnd.Exhausted;
+            if (!isKept && !ownsUndo) { throw new LimitReachedException($"ERR {result.Value}"); }
+            Write(call, result, name);
+        }
+        catch (LimitReachedException) when (!ownsUndo)
+        {
+            call.Runner.ScriptSteps = 0; // The rest of a pipeline waits for another entry.
+            throw;
+        }
+        catch (LimitReachedException stopped)
+        {
+            if (call.Data.Head.IsSpread) { call.Runner.ScriptSteps -= _runtime.UsedSteps; } // Of others, older members do not count them.
+            call.Reply.Error($"{stopped.Message}; nothing of it has happened");
+        }
+        finally
+        {
+            call.Data.Undo!.EndScript();
+            if (ownsUndo) { call.Data.EndUndo(isKept); }
+            call.Data.Database = database;
+            (call.Runner.Context, call.Runner.IsAwaited) = (context, isAwaited);
+            (_runner, _isReadOnly) = (before, wasReadOnly);
+        }
+    }
+
+    /// <summary>Runs a function of a library.</summary>
+    public void RunFunction(Call call, ReadOnlyMemory<byte> library, string name, bool isReadOnly, Range keys)
+    {
+        if (ChunkOf(library) is not { } chunk)
+        {
+            call.RefuseAtLimit("ERR the library of this function is too complex to be called");
+            return;
+        }
+
+        _register = (function, body) =>
+        {
+            if (!function.Name.Equals(name, StringComparison.OrdinalIgnoreCase)) { return; }
+            _function = body;
+            _isReadOnly |= (function.Flags & ScriptFlags.NoWrites) != 0;
+        };
+        try
+        {
+            Run(call, chunk, name, isReadOnly, keys, _libraryGlobals);
+        }
+        finally
+        {
+            _register = null;
+            _function = default;
+        }
+    }
+
+    /// <summary>Runs a library's code to learn which functions it has.</summary>
+    /// <param name="library">The code.</param>
+    /// <param name="data">Bears the cost, which is the same whether this member has done it before or not; null: nobody does.</param>
+    /// <param name="functions">What it registers.</param>
+    /// <param name="error">What is wrong with it.</param>
+    public bool TryDescribe(ReadOnlyMemory<byte> library, Dataset? data, out List<LibraryFunction> functions, out string error)
+    {
+        error = "";
+        string hash = ScriptBook.HashOf(library.Span);
+        if (_described.TryGetValue(hash, out (List<LibraryFunction> Functions, long Steps) known))
+        {
+            functions = known.Functions;
+            if (data is not null) { data.Cost += known.Steps; }
+            return true;
+        }
+
+        var found = functions = [];
+        LuaChunk? chunk = LuaChunk.Compile(library[library.Span.IndexOf((byte)'\n')..], "@user_function", out string? wrong);
+        if (chunk is null)
+        {
+            error = $"ERR Error compiling function: {wrong}";
+            return false;
+        }
+
+        _register = (function, _) => found.Add(function);
+        LuaResult result = _runtime.Run(chunk, [], [], Limits, seed: 0, _libraryGlobals);
+        _register = null;
+        long steps = _runtime.UsedSteps;
+        if (data is not null) { data.Cost += steps; }
+        if (result.End == LuaEnd.Exhausted)
+        {
+            error = $"ERR FUNCTION LOAD timeout: {result.Value}";
+            return data?.Undo is null ? false : throw new LimitReachedException(error);
+        }
+
+        if (result.End != LuaEnd.Returned)
+        {
+            string reason = !IsLegacy ? ScriptFunctions.ErrorText(result.Value)
+                : (result.Value.Table is { } table ? table["err"] : result.Value).ToString();
+            error = $"ERR Error registering functions: {reason}";
+            return false;
+        }
+
+        string? twice = found.GroupBy(static function => function.Name).FirstOrDefault(static group => group.Count() > 1)?.Key;
+        string failed = IsLegacy ? "ERR Error registering functions:" : "ERR Error registering functions: ERR";
+        error = found.Count == 0 ? "ERR No functions registered"
+            : twice is not null ? $"{failed} Function already exists in the library"
+            : found.Any(static function => !LibraryHeader.IsName(function.Name))
+                ? $"{failed} Library names can only contain letters, numbers, or underscores(_) and must be at least one character long"
+                : "";
+        if (error.Length > 0) { return false; }
+        if (_described.Count >= MostKept) { _described.Clear(); }
+        _described[hash] = (found, steps);
+        return true;
+    }
+
+    // A library with a last line that calls the function which is wanted.
+    private LuaChunk? ChunkOf(ReadOnlyMemory<byte> library)
+    {
+        string hash = "function " + ScriptBook.HashOf(library.Span);
+        if (_chunks.TryGetValue(hash, out (LuaChunk Chunk, ScriptFlags Flags) known)) { return known.Chunk; }
+        ReadOnlyMemory<byte> body = library[library.Span.IndexOf((byte)'\n')..];
+        LuaChunk? chunk = LuaChunk.Compile((byte[])[.. body.Span, .. "\nreturn redis.called_function()(KEYS, ARGV)"u8], "@user_function", out _)
+            ?? LuaChunk.Compile( // Nothing may stand behind a return.
+                (byte[])[.. "(function(...)"u8, .. body.Span, .. "\nend)(...)\nreturn redis.called_function()(KEYS, ARGV)"u8], "@user_function", out _);
+        if (chunk is not null) { Keep(hash, chunk, ScriptFlags.None, library.Length); }
+        return chunk;
+    }
+
+    // What is not kept is compiled anew when it is used: no state depends on it.
+    private void Keep(string hash, LuaChunk chunk, ScriptFlags flags, int length)
+    {
+        _keptBytes += length;
+        if (_chunks.Count >= MostKept || _keptBytes > MostKeptBytes)
+        {
+            _chunks.Clear();
+            _keptBytes = length;
+        }
+
+        _chunks[hash] = (chunk, flags);
+    }
+
+    private void Write(Call call, in LuaResult result, string name)
+    {
+        if (result.End == LuaEnd.Returned)
+        {
+            ScriptValues.Write(call.Reply, result.Value, IsLegacy ? call.Reply.Protocol : _reply.Protocol);
+            return;
+        }
+
+        if (result.End == LuaEnd.Exhausted)
+        {
+            call.Reply.Error($"ERR {result.Value}; nothing of it has happened");
+            return;
+        }
+
+        string text = !IsLegacy ? ScriptFunctions.ErrorText(result.Value)
+            : result.Value.Table is { } table && table["err"] is { Type: LuaType.Text } error ? error.ToString()
+            : "ERR " + result.Value;
+        call.Reply.Error(Encoding.Latin1.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{text} script: {name}, on {result.Source}:{result.Line}.")));
+    }
+
+    private void AddLibrary(LuaRuntime runtime)
+    {
+        LuaTable redis = runtime.NewTable();
+        redis["call"] = runtime.NewFunction(call => Execute(call, isProtected: false));
+        redis["pcall"] = runtime.NewFunction(call => Execute(call, isProtected: true));
+        redis["error_reply"] = runtime.NewFunction(static call => Single(call, "err"));
+        redis["status_reply"] = runtime.NewFunction(static call => Single(call, "ok"));
+        redis["sha1hex"] = runtime.NewFunction(Hash);
+        redis["setresp"] = runtime.NewFunction(SetProtocol);
+        redis["log"] = runtime.NewFunction(static call => call.Count < 2 ? throw Fail(call, "ERR redis.log() requires two arguments or more.")
+            : call.Number(0) is < 0 or > 3 ? throw Fail(call, "ERR Invalid debug level.") : LuaCall.Nothing);
+        redis["replicate_commands"] = runtime.NewFunction(static call => call.Return(true));
+        redis["set_repl"] = runtime.NewFunction(static _ => LuaCall.Nothing);
+        redis["breakpoint"] = runtime.NewFunction(static call => call.Return(false));
+        redis["debug"] = runtime.NewFunction(static _ => LuaCall.Nothing);
+        redis["acl_check_cmd"] = runtime.NewFunction(MayRun);
+        foreach ((string name, int value) in ((string, int)[])[("REPL_NONE", 0), ("REPL_AOF", 1), ("REPL_SLAVE", 2), ("REPL_REPLICA", 2), ("REPL_ALL", 3)]) { redis[name] = new LuaValue(value); }
+
+        if (!runtime.IsLegacy) { ScriptFunctions.AddTo(runtime, redis); }
+
+        // A library's code sees next to nothing; its functions see what scripts do.
+        LuaTable library = runtime.NewGlobals();
+        library["register_function"] = runtime.NewFunction(Register);
+        library["called_function"] = runtime.NewFunction(call =>
+        {
+            call.Runtime.ShowAllGlobals();
+            return call.Return(_function);
+        });
+        library["log"] = redis["log"];
+        foreach (LuaTable table in (ReadOnlySpan<LuaTable>)[redis, library])
+        {
+            table["REDIS_VERSION"] = new LuaValue("7.2.4");
+            table["REDIS_VERSION_NUM"] = new LuaValue(0x00070204);
+            foreach ((string name, int value) in ((string, int)[])[("LOG_DEBUG", 0), ("LOG_VERBOSE", 1), ("LOG_NOTICE", 2), ("LOG_WARNING", 3)]) { table[name] = new LuaValue(value); }
+        }
+
+        runtime.SetGlobal("redis", new LuaValue(redis));
+        _libraryGlobals = runtime.NewGlobals();
+        _libraryGlobals["redis"] = new LuaValue(library);
+        _libraryGlobals.Protect();
+    }
+
+    private int MayRun(LuaCall call)
+    {
+        if (_runner is null) { throw Fail(call, "ERR redis.acl_check_cmd can only be called inside a script invocation"); }
+        if (ReadWords(call) is { } objection) { throw Fail(call, objection); }
+        CommandSpec spec = CommandTable.Resolve(_words) ?? throw Fail(call, "ERR Invalid command passed to redis.acl_check_cmd()");
+        if (!IsLegacy && !spec.Takes(_words.Count))
+        {
+            throw Fail(call, "ERR Wrong number of args for redis.acl_check_cmd()");
+        }
+
+        return call.Return(_runner.User?.Judge(spec, _words) is null);
+    }
+
+    private int Execute(LuaCall call, bool isProtected)
+    {
+        if (_runner is null) { throw Fail(call, "ERR redis.call can only be called inside a script invocation"); }
+        if (ReadWords(call) is { } malformed) { return Refuse(call, Table(call, "err", malformed), isProtected); }
+        if (CommandTable.FindForScript(_words, _isReadOnly, _runner.Data.Level, out CommandSpec? spec) is { } objection)
+        {
+            return Refuse(call, Counted(Table(call, "err", objection)), isProtected);
+        }
+
+        _replyBytes.Clear(mostKept: 64 * 1024);
+        call.Runtime.TakeSteps(StepsOfCall + (_wordBytes.Length / 16));
+        long cost = _runner.Data.Cost;
+        _runner.Monitor?.Runs(_runner.Data.Database, _words);
+        _runner.HasRead |= spec!.IsReadOnly;
+        _runner.Run(_words, spec, _reply);
+        call.Runtime.TakeSteps((_runner.Data.Cost - cost) / 16);
+        call.Runtime.TakeSteps(_replyBytes.Length / 16);
+        int at = 0;
+        LuaValue value = ScriptValues.Read(call.Runtime, _replyBytes.Written, ref at);
+        return _replyBytes.Written[0] == (byte)'-' ? Refuse(call, Counted(value), isProtected) : call.Return(value);
+    }
+
+    // Redis marks the error of a command as one that its statistics have counted, and scripts see the mark.
+    private LuaValue Counted(in LuaValue error)
+    {
+        if (!IsLegacy) { error.Table!["ignore_error_stats_update"] = new LuaValue(true); }
+        return error;
+    }
+
+    private string? ReadWords(LuaCall call)
+    {
+        if (call.Count == 0) { return "ERR Please specify at least one argument for this redis lib call"; }
+        long size = 0;
+        for (int i = 0; i < call.Count; i++) { size += call[i].Bytes.Length; }
+        if (size > StringCommands.MostBytes)
+        {
+            const string TooLarge = "ERR the command is too large";
+            return _runner?.Scope is null ? TooLarge : throw new LimitReachedException(TooLarge);
+        }
+
+        _wordBytes.Clear(mostKept: 64 * 1024);
+        Span<byte> digits = stackalloc byte[Numbers.MostDigits];
+        Span<(int Start, int Length)> places = call.Count <= 64 ? stackalloc (int, int)[call.Count] : new (int, int)[call.Count];
+        for (int i = 0; i < call.Count; i++)
+        {
+            int start = _wordBytes.Length;
+            if (call[i].IsNumber)
+            {
+                double number = !IsLegacy && call[i].Number == 0 ? 0 : call[i].Number; // An argument is never -0.
+                _wordBytes.Raw(digits[..FloatText.Write(number, IsLegacy, digits)]);
+            }
+            else if (call[i].Type == LuaType.Text) { _wordBytes.Raw(call[i].Bytes.Span); }
+            else { return "ERR Lua redis lib command arguments must be strings or integers"; }
+            places[i] = (start, _wordBytes.Length - start);
+        }
+
+        _words.Clear(_wordBytes.WrittenMemory);
+        foreach ((int start, int length) in places) { _words.Add(start, length); }
+        return null;
+    }
+
+    private static int Refuse(LuaCall call, in LuaValue error, bool isProtected) =>
+        isProtected ? call.Return(error) : throw call.Error(error);
+
+    internal static LuaErrorException Fail(LuaCall call, string error) => call.Error(Table(call, "err", error));
+
+    internal static LuaValue Table(LuaCall call, string name, string value)
+    {
+        LuaTable table = call.Runtime.NewTable(0, 1);
+        table[name] = call.Runtime.NewString(Encoding.Latin1.GetBytes(value));
+        return new LuaValue(table);
+    }
+
+    private static int Single(LuaCall call, string name)
+    {
+        if (call.Count != 1 || call[0].Type != LuaType.Text) { return call.Return(Table(call, "err", "ERR wrong number or type of arguments")); }
+        string text = call[0].ToString();
+        bool needsWord = name == "err" && !text.Contains(' ', StringComparison.Ordinal);
+        return call.Return(Table(call, name, needsWord ? "ERR " + text.TrimStart('-') : name == "err" ? text.TrimStart('-') : text));
+    }
+
+    private static int Hash(LuaCall call)
+    {
+        if (call.Count != 1) { throw Fail(call, "ERR wrong number of arguments"); }
+        byte[] text = call.Runtime.IsLegacy ? call.Text(0) : LuaArithmetic.TextOf(call[0]) ?? [];
+        call.Runtime.TakeSteps(text.Length / 16);
+        return call.Return(new LuaValue(ScriptBook.HashOf(text)));
+    }
+
+    private int SetProtocol(LuaCall call)
+    {
+        if (call.Count != 1) { throw Fail(call, "ERR redis.setresp() requires one argument."); }
+        double protocol = IsLegacy ? call.Number(0) : ScriptFunctions.IntegerOrZero(call, 0);
+        if (protocol is not (2 or 3)) { throw Fail(call, "ERR RESP version must be 2 or 3."); }
+        _reply.Protocol = (int)protocol;
+        return LuaCall.Nothing;
+    }
+
+    private int Register(LuaCall call)
+    {
+        if (_register is not { } register) { throw Fail(call, "ERR redis.register_function can only be called on FUNCTION LOAD command"); }
+        if (call.Count is < 1 or > 2) { throw Fail(call, "ERR wrong number of arguments to redis.register_function"); }
+        LuaTable? named = call.Count == 1 ? call[0].Table : null;
+        if (call.Count == 1 && named is null) { throw Fail(call, "ERR calling redis.register_function with a single argument is only applicable to Lua table (representing named arguments)."); }
+        (LibraryFunction function, LuaValue body) = named is null ? ReadTwo(call) : ReadNamed(call, named);
+        register(function, body);
+        return LuaCall.Nothing;
+    }
+
+    private static bool IsText(LuaCall call, in LuaValue value) =>
+        value.Type == LuaType.Text || (value.IsNumber && !call.Runtime.IsLegacy);
+
+    private static (LibraryFunction Function, LuaValue Body) ReadTwo(LuaCall call)
+    {
+        if (!IsText(call, call[0])) { throw Fail(call, "ERR first argument to redis.register_function must be a string"); }
+        if (call[1].Type != LuaType.Function) { throw Fail(call, "ERR second argument to redis.register_function must be a function"); }
+        return (new LibraryFunction(call[0].ToString(), ScriptFlags.None, Description: null), call[1]);
+    }
+
+    private static (LibraryFunction Function, LuaValue Body) ReadNamed(LuaCall call, LuaTable named)
+    {
+        (string? name, string? description, LuaValue body, ScriptFlags flags) = (null, null, default, ScriptFlags.None);
+        LuaValue key = default;
+        while (named.TryNext(ref key, out LuaValue value) && !key.IsNil)
+        {
+            string argument = IsText(call, key) ? key.ToString() : throw Fail(call, "ERR named argument key given to redis.register_function is not a string");
+            switch (call.Runtime.IsLegacy ? argument : argument.ToLowerInvariant())
+            {
+                case "function_name":
+                    name = IsText(call, value) ? value.ToString() : throw Fail(call, "ERR function_name argument given to redis.register_function must be a string");
+                    break;
+                case "description":
+                    description = IsText(call, value) ? value.ToString() : throw Fail(call, "ERR description argument given to redis.register_function must be a string");
+                    break;
+                case "callback":
+                    body = value.Type == LuaType.Function ? value : throw Fail(call, "ERR callback argument given to redis.register_function must be a function");
+                    break;
+                case "flags":
+                    LuaTable list = value.Table ?? throw Fail(call, "ERR flags argument to redis.register_function must be a table representing function flags");
+                    for (int i = 1; !list[i].IsNil; i++)
+                    {
+                        if (!ScriptHeader.TryFlag(list[i].ToString(), ref flags)) { throw Fail(call, "ERR unknown flag given"); }
+                    }
+
+                    break;
+                default:
+                    throw Fail(call, "ERR unknown argument given to redis.register_function");
+            }
+        }
+
+        if (name is null) { throw Fail(call, "ERR redis.register_function must get a function name argument"); }
+        return body.IsNil ? throw Fail(call, "ERR redis.register_function must get a callback argument") : (new LibraryFunction(name, flags, description), body);
+    }
+}

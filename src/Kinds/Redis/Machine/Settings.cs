@@ -1,0 +1,248 @@
+using System.Collections.Frozen;
+using System.Globalization;
+using System.Text;
+using Quorate.Core;
+
+namespace Quorate.Redis.Machine;
+
+/// <summary>
+/// What CONFIG GET and CONFIG SET speak of. All members have the same: a change is a command of the log. Some settings mean something here; the others are what tools and
+/// libraries ask for, and are kept as they are set. Rows: <c>03 'c' | name</c>; value.
+/// </summary>
+public static class Settings
+{
+    /// <summary>Which events of keys are published.</summary>
+    public const string KeyspaceEvents = "notify-keyspace-events";
+
+    /// <summary>Microseconds from which on a command is in the slow log.</summary>
+    public const string SlowerThan = "slowlog-log-slower-than";
+
+    /// <summary>Commands that the slow log holds.</summary>
+    public const string SlowLogLength = "slowlog-max-len";
+
+    /// <summary>Bytes that a cache may hold; 0: it is none.</summary>
+    public const string MaxMemory = "maxmemory";
+
+    /// <summary>Which keys of a cache have to make room.</summary>
+    public const string MaxMemoryPolicy = "maxmemory-policy";
+
+    /// <summary>Keys that are remembered for clients with caches.</summary>
+    public const string TrackedKeys = "tracking-table-max-keys";
+
+    /// <summary>Milliseconds from which on LATENCY notes an event; 0: never.</summary>
+    public const string LatencyThreshold = "latency-monitor-threshold";
+
+    /// <summary>The default user's password.</summary>
+    public const string Password = "requirepass";
+
+    /// <summary>Whether new users begin with all channels.</summary>
+    public const string ChannelsByDefault = "acl-pubsub-default";
+
+    /// <summary>Refusals that ACL LOG holds.</summary>
+    public const string AccessLogLength = "acllog-max-len";
+
+    private const byte Kind = (byte)'c';
+    private const int MostCounted = 100_000; // Rows, when a keyspace becomes a cache: members must not stand still for it.
+
+    // Letters of events, in the order in which they are told.
+    private const string EventLetters = "g$lshzxetdnm";
+
+    private static readonly (EventKind Kind, char Letter)[] Events =
+    [
+        (EventKind.Generic, 'g'), (EventKind.String, '$'), (EventKind.List, 'l'), (EventKind.Set, 's'), (EventKind.Hash, 'h'), (EventKind.SortedSet, 'z'),
+        (EventKind.Expired, 'x'), (EventKind.Evicted, 'e'), (EventKind.Stream, 't'), (EventKind.New, 'n'), (EventKind.Miss, 'm'),
+    ];
+
+    private static readonly FrozenDictionary<string, Setting> Known = new Setting[]
+    {
+        new(KeyspaceEvents, "", Shape.Events), new(SlowerThan, "10000", Shape.Number), new(SlowLogLength, "128", Shape.Number), new(LatencyThreshold, "0", Shape.Number),
+        new("busy-reply-threshold", "5000", Shape.Number), new("lua-time-limit", "5000", Shape.Number), new("timeout", "0", Shape.Number), new("tcp-keepalive", "300", Shape.Number),
+        new("maxclients", "10000", Shape.Number), new("proto-max-bulk-len", "16777216", Shape.Bytes), new("client-query-buffer-limit", "1073741824", Shape.Bytes),
+        new("client-output-buffer-limit", "normal 0 0 0 slave 268435456 67108864 60 pubsub 33554432 8388608 60", Shape.Text), new(TrackedKeys, "1000000", Shape.Number),
+        new("list-max-listpack-size", "-2", Shape.Number), new("list-max-ziplist-size", "-2", Shape.Number), new("list-compress-depth", "0", Shape.Number),
+        new("hash-max-listpack-entries", "128", Shape.Number), new("hash-max-ziplist-entries", "128", Shape.Number), new("hash-max-listpack-value", "64", Shape.Bytes), new("hash-max-ziplist-value", "64", Shape.Bytes),
+        new("zset-max-listpack-entries", "128", Shape.Number), new("zset-max-ziplist-entries", "128", Shape.Number), new("zset-max-listpack-value", "64", Shape.Bytes), new("zset-max-ziplist-value", "64", Shape.Bytes),
+        new("set-max-intset-entries", "512", Shape.Number), new("set-max-listpack-entries", "128", Shape.Number), new("set-max-listpack-value", "64", Shape.Bytes),
+        new("stream-node-max-bytes", "4096", Shape.Bytes), new("stream-node-max-entries", "100", Shape.Number), new("hll-sparse-max-bytes", "3000", Shape.Bytes),
+        new("activerehashing", "yes", Shape.YesNo), new("lazyfree-lazy-user-del", "yes", Shape.YesNo), new("lazyfree-lazy-user-flush", "yes", Shape.YesNo), new("lazyfree-lazy-expire", "yes", Shape.YesNo),
+        new("lazyfree-lazy-server-del", "yes", Shape.YesNo), new("lazyfree-lazy-eviction", "yes", Shape.YesNo), new("loglevel", "notice", Shape.Text), new("hz", "10", Shape.Number), new("dynamic-hz", "yes", Shape.YesNo),
+        new("latency-tracking", "yes", Shape.YesNo), new("latency-tracking-info-percentiles", "50 99 99.9", Shape.Text), new(AccessLogLength, "128", Shape.Number), new(ChannelsByDefault, "resetchannels", Shape.Channels), new(Password, "", Shape.Text),
+        new("replica-read-only", "no", Shape.YesNo), new("slave-read-only", "no", Shape.YesNo), new("min-replicas-to-write", "0", Shape.Number), new("min-replicas-max-lag", "10", Shape.Number), new("replica-serve-stale-data", "yes", Shape.YesNo),
+        new("repl-backlog-size", "1048576", Shape.Bytes), new("maxmemory-clients", "0", Shape.Bytes), new("replicaof", "", Shape.Fixed), new("slaveof", "", Shape.Fixed), new("port", "6379", Shape.Fixed), new("daemonize", "no", Shape.Fixed),
+        new("save", "", Shape.Text), new("appendonly", "yes", Shape.Fixed), new("appendfsync", "always", Shape.Fixed), new("databases", "16", Shape.Fixed), new("cluster-enabled", "no", Shape.Fixed),
+        new(MaxMemory, "0", Shape.Bytes), new(MaxMemoryPolicy, "noeviction", Shape.Policy), new("maxmemory-samples", "5", Shape.Number), new("enable-debug-command", "no", Shape.Fixed),
+    }.ToFrozenDictionary(static setting => setting.Name, StringComparer.OrdinalIgnoreCase);
+
+    private enum Shape
+    {
+        Text,
+        Number,
+        Bytes,
+        YesNo,
+        Events,
+        Policy,
+        Channels,
+        Fixed,
+    }
+
+    /// <summary>The value of a setting, as it was set or by default.</summary>
+    public static string Read(IStoreReader store, string name) => name switch
+    {
+        MaxMemory => (MemoryLimit.Read(store)?.Bytes ?? 0).ToString(CultureInfo.InvariantCulture),
+        MaxMemoryPolicy => MemoryLimit.NameOf(MemoryLimit.Read(store)?.Policy ?? EvictionPolicy.NoEviction),
+        _ => store.TryGet(Row(name), out ReadOnlySpan<byte> value) ? Encoding.Latin1.GetString(value) : Known[name].Default,
+    };
+
+    /// <summary>Which events are published, and under which of the two names for each.</summary>
+    public static (EventKind Kinds, bool ByKey, bool ByEvent) ReadEvents(IStoreReader store)
+    {
+        string letters = Read(store, KeyspaceEvents);
+        EventKind kinds = EventKind.None;
+        foreach ((EventKind kind, char letter) in Events)
+        {
+            if (letters.Contains(letter, StringComparison.Ordinal) || (letters.Contains('A', StringComparison.Ordinal) && kind is not (EventKind.New or EventKind.Miss))) { kinds |= kind; }
+        }
+
+        return (kinds, letters.Contains('K', StringComparison.Ordinal), letters.Contains('E', StringComparison.Ordinal));
+    }
+
+    internal static void Get(Call call)
+    {
+        int begin = call.Reply.BeginArray();
+        int count = 0;
+        foreach (Setting setting in Known.Values.OrderBy(static setting => setting.Name, StringComparer.Ordinal))
+        {
+            byte[] name = Encoding.ASCII.GetBytes(setting.Name);
+            bool isAsked = false;
+            for (int i = 2; i < call.Count && !isAsked; i++) { isAsked = Glob.Matches(Encoding.Latin1.GetBytes(Encoding.Latin1.GetString(call[i]).ToLowerInvariant()), name); }
+            if (!isAsked) { continue; }
+            call.Reply.Bulk(name);
+            call.Reply.Bulk(Encoding.Latin1.GetBytes(setting.Name == Password ? AccessCommands.ReadPassword(call.Data) : Read(call.Data.Store, setting.Name)));
+            count++;
+        }
+
+        call.Reply.EndMap(begin, count);
+    }
+
+    internal static void Set(Call call)
+    {
+        if (call.Count % 2 != 0)
+        {
+            call.Refuse(Errors.Arity("config|set"));
+            return;
+        }
+
+        var changes = new SortedDictionary<string, string>(StringComparer.Ordinal);
+        for (int i = 2; i < call.Count; i += 2)
+        {
+            string asked = Encoding.Latin1.GetString(call[i]);
+            if (!Known.TryGetValue(asked, out Setting? setting))
+            {
+                call.Refuse($"ERR Unknown option or number of arguments for CONFIG SET - '{asked}'");
+                return;
+            }
+
+            (string? value, string? objection) = Judge(setting, Encoding.Latin1.GetString(call[i + 1]), Read(call.Data.Store, setting.Name));
+            if (call.Data.Level >= FeatureLevel.OneRedis) { objection ??= RangeError(setting, value!); }
+            if (objection is null && !changes.TryAdd(setting.Name, value!)) { objection = "duplicate parameter"; }
+            if (objection is not null)
+            {
+                call.Refuse($"ERR CONFIG SET failed (possibly related to argument '{asked}') - {objection}");
+                return;
+            }
+        }
+
+        if ((changes.Remove(MaxMemory, out string? most) | changes.Remove(MaxMemoryPolicy, out string? policy)) && !TryLimit(call, most, policy)) { return; }
+        if (call.Data.Head.Slots.First > 0) { changes.Clear(); } // Of several groups the first has the settings, and the users.
+        foreach ((string name, string value) in changes)
+        {
+            if (name == Password) { AccessCommands.SetPassword(call.Data, value); }
+            else { call.Data.Writer.Put(Row(name), Encoding.Latin1.GetBytes(value)); }
+        }
+
+        call.Data.Listener?.Configured();
+        call.Reply.Ok();
+    }
+
+    // A keyspace becomes a cache, or its limit another one.
+    private static bool TryLimit(Call call, string? most, string? policy)
+    {
+        MemoryLimit? limit = call.Data.Limit;
+        if (limit is null)
+        {
+            limit = new MemoryLimit { Slots = call.Data.Head.Slots };
+            if (!limit.TryCount(call.Data.Writer, MostCounted))
+            {
+                return call.RefuseAtLimit("ERR CONFIG SET failed (possibly related to argument 'maxmemory') - this keyspace holds too much to become a cache: create one with quorate keyspace create NAME --kind redis --maxmemory BYTES");
+            }
+
+            call.Data.Limit = limit;
+        }
+
+        limit.Bytes = most is null ? limit.Bytes : long.Parse(most, CultureInfo.InvariantCulture);
+        limit.Policy = policy is null ? limit.Policy : MemoryLimit.Find(policy)!.Value;
+        limit.Write(call.Data.Writer); // Who asks behind this command is to see it.
+        return true;
+    }
+
+    private static (string? Value, string? Objection) Judge(Setting setting, string value, string now) => setting.Shape switch
+    {
+        Shape.Number => long.TryParse(value, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out _) ? (value, null) : (null, "argument couldn't be parsed into an integer"),
+        Shape.Bytes => TryBytes(value, out long bytes) ? (bytes.ToString(CultureInfo.InvariantCulture), null) : (null, "argument must be a memory value"),
+        Shape.YesNo => value is "yes" or "no" ? (value, null) : (null, "argument must be 'yes' or 'no'"),
+        Shape.Events => Normalized(value) is { } events ? (events, null) : (null, "Invalid event class character. Use 'Ag$lshzxeKEtmdn'."),
+        Shape.Policy => MemoryLimit.Find(value) is null ? (null, "argument must be one of the following: volatile-lru, volatile-lfu, volatile-random, volatile-ttl, allkeys-lru, allkeys-lfu, allkeys-random, noeviction") : (value, null),
+        Shape.Channels => value is "allchannels" or "resetchannels" ? (value, null) : (null, "argument(s) must be one of the following: allchannels, resetchannels"),
+        Shape.Fixed when !string.Equals(value, now, StringComparison.OrdinalIgnoreCase) => (null, "can't set immutable config"),
+        _ => (value, null),
+    };
+
+    // A negative length or threshold would be accepted and then treated as another value.
+    private static string? RangeError(Setting setting, string value)
+    {
+        long? minimum = setting.Name switch
+        {
+            SlowerThan => -1,
+            SlowLogLength or LatencyThreshold or TrackedKeys or AccessLogLength => 0,
+            _ => null,
+        };
+        return minimum is not null && long.Parse(value, CultureInfo.InvariantCulture) < minimum
+            ? FormattableString.Invariant($"argument must be between {minimum} and {long.MaxValue} inclusive")
+            : null;
+    }
+
+    // KEA becomes AKE: classes, then K and E, then what A does not cover.
+    private static string? Normalized(string letters)
+    {
+        if (letters.Any(static letter => letter is not ('A' or 'K' or 'E') && !EventLetters.Contains(letter, StringComparison.Ordinal))) { return null; }
+        string classes = "g$lshzxetd";
+        bool isAll = letters.Contains('A', StringComparison.Ordinal) || classes.All(letter => letters.Contains(letter, StringComparison.Ordinal));
+        return (isAll ? "A" : string.Concat(classes.Where(letter => letters.Contains(letter, StringComparison.Ordinal))))
+            + string.Concat("KEmn".Where(letter => letters.Contains(letter, StringComparison.Ordinal)));
+    }
+
+    /// <summary>Reads a number of bytes as Redis' settings have it: 100, 100k, 100mb.</summary>
+    public static bool TryBytes(string text, out long bytes)
+    {
+        string unit = text.TrimStart("0123456789".ToCharArray()).ToLowerInvariant();
+        long factor = unit switch
+        {
+            "" or "b" => 1,
+            "k" => 1000,
+            "kb" => 1024,
+            "m" => 1_000_000,
+            "mb" => 1024 * 1024,
+            "g" => 1_000_000_000,
+            "gb" => 1024 * 1024 * 1024,
+            _ => 0,
+        };
+        bool isNumber = long.TryParse(text[..^unit.Length], NumberStyles.None, CultureInfo.InvariantCulture, out bytes);
+        if (!isNumber || factor == 0 || bytes > long.MaxValue / factor) { return false; }
+        bytes *= factor;
+        return true;
+    }
+
+    private static byte[] Row(string name) => [0x03, Kind, .. Encoding.ASCII.GetBytes(name)];
+
+    private sealed record Setting(string Name, string Default, Shape Shape);
+}

@@ -1,0 +1,623 @@
+using Quorate.Core;
+using Quorate.StateMachines.Common;
+
+namespace Quorate.Redis.Machine;
+
+/// <summary>
+/// The databases as a command sees them: keys that are past their deadline are not there, and what is written keeps counts, agenda and the place of the last change in step.
+/// Over a store that can be written to in the log's turn, or over a view.
+/// </summary>
+/// <param name="store">The store or view.</param>
+/// <param name="head">The group's record as of it.</param>
+internal sealed class Dataset(IStoreReader store, StateHead head)
+{
+    /// <summary>The cost of looking at a key, including a body that is kept.</summary>
+    public const int CostOfLook = 256;
+
+    private readonly IStoreWriter? _writer = store as IStoreWriter;
+    private const int MostSpare = 64;
+    private const int CountedAtOnce = 10_000; // Keys: some milliseconds.
+    private const int BytesOfCounted = 1024; // A longer row counts as several keys: it is read as a whole.
+
+    private readonly ByteWriter _row = new();
+    private readonly ByteWriter _otherRow = new();
+    private readonly ByteWriter _record = new();
+    private readonly Stack<Entry> _spare = [];
+    private UndoLog? _undo;
+    private SizedWriter? _sized;
+    private (MemoryLimit? Limit, long Bytes, EvictionPolicy Policy, long Used) _limitBefore;
+    private int _madeBefore;
+    private StateHead? _headBefore;
+    private bool _wasHeadChanged;
+    private IChangeListener? _listener;
+    private readonly List<Entry> _used = [];
+    private long[] _ends = []; // When the first key of each slot ends, or earlier: never later. For who writes.
+    private (uint Database, int Slot)? _emptying; // Up to where one that was flushed is empty by now.
+
+    /// <summary>The store, for rows of a type's own.</summary>
+    public IStoreReader Store => store;
+
+    /// <summary>The same, for a command that changes something.</summary>
+    public IStoreWriter Writer => Limit is null ? PlainWriter : _sized?.Store == PlainWriter ? _sized : _sized = new SizedWriter(PlainWriter, Limit);
+
+    private IStoreWriter PlainWriter => _undo ?? _writer ?? throw new InvariantException("a command that only reads has written");
+
+    /// <summary>How much may be held; null: the keyspace is no cache.</summary>
+    public MemoryLimit? Limit { get; set; }
+
+    /// <summary>True if this is the log's turn, not a view.</summary>
+    public bool CanWrite => _writer is not null;
+
+    /// <summary>The group's record.</summary>
+    public StateHead Head => head;
+
+    /// <summary>The database that commands are about.</summary>
+    public int Database { get; set; }
+
+    /// <summary>Milliseconds of the shard's clock. Of a view: an estimate.</summary>
+    public long Clock { get; set; }
+
+    /// <summary>Unix time in milliseconds: the entry's stamp. Never decides whether something has ended.</summary>
+    public long UnixTime { get; set; }
+
+    /// <summary>The feature level of the entry that is applied.</summary>
+    public int Level { get; set; } = FeatureLevel.Newest;
+
+    /// <summary>
+    /// True if the entry is below <see cref="FeatureLevel.Redis8Replies"/>. A script can store any reply that it sees,
+    /// so commands and scripts in such an entry must reply exactly as the release that wrote it did.
+    /// </summary>
+    public bool IsLegacy => Level < FeatureLevel.Redis8Replies;
+
+    /// <summary>The entry that is applied.</summary>
+    public LogIndex Index { get; set; }
+
+    /// <summary>
+    /// True if a view has a key that is past its deadline by the estimate. Whether it is gone is the log's to say: the command has to go there, so that what one client has
+    /// seen end never comes back for another.
+    /// </summary>
+    public bool HasMetExpired { get; set; }
+
+    /// <summary>Keys that were looked for and are there.</summary>
+    public int Found { get; private set; }
+
+    /// <summary>Keys that were looked for in vain.</summary>
+    public int Missed { get; private set; }
+
+    /// <summary>Bytes that commands have looked at or written so far, about: a measure of their work that is the same on every replica.</summary>
+    public long Cost { get; set; }
+
+    /// <summary>Strings without an end that were written lately, so that they need not be looked up to be written again; null: none is known. It changes no answer.</summary>
+    public KeyCache? Cache { get; init; }
+
+    /// <summary>Hears what changes; null if nobody wants to know.</summary>
+    public IChangeListener? Listener { get; set; }
+
+    /// <summary>Keeps what changes; null if that is not told.</summary>
+    public ChangeJournal? Journal { get; set; }
+
+    /// <summary>The markers of absent keys that clients watch; null over a view.</summary>
+    public WatchBook? Watches { get; init; }
+
+    /// <summary>True since the group's record was changed.</summary>
+    public bool IsHeadChanged { get; set; }
+
+    /// <summary>When the machine has to look at the agenda again; never too late.</summary>
+    public long? NextDeadline { get; private set; }
+
+    /// <summary>A time of the shard's clock as Unix time, as people and other servers read it.</summary>
+    public long ToUnixTime(long time) => Math.Max(0, UnixTime - Math.Max(0, Clock - time));
+
+    /// <summary>A Unix time that is past, by the shard's clock. One that makes no sense is now.</summary>
+    public long ToClock(long unixTime) => unixTime < 0 || unixTime > UnixTime ? Clock : Clock - (UnixTime - unixTime);
+
+    /// <summary>Goes on over another view.</summary>
+    public void Reopen(IReadView view, StateHead headThen)
+    {
+        (store, head, HasMetExpired) = (view, headThen, false);
+        (Found, Missed) = (0, 0);
+        Begin();
+    }
+
+    /// <summary>From here on all can be undone, and nobody hears of it yet.</summary>
+    public void BeginUndo()
+    {
+        store = _undo = new UndoLog(_writer!, head.Secret);
+        (_headBefore, _wasHeadChanged, _listener, _madeBefore) =
+            (head.Clone(), IsHeadChanged, Listener, Journal?.Made ?? 0);
+        _limitBefore = Limit is { } limit ? (limit, limit.Bytes, limit.Policy, limit.Used) : default;
+        Listener = Listener is null ? null : new HeldChanges(Listener);
+    }
+
+    /// <summary>Ends it.</summary>
+    /// <param name="isKept">False: nothing has happened.</param>
+    public void EndUndo(bool isKept)
+    {
+        UndoLog undo = _undo!;
+        (_undo, store) = (null, _writer!);
+        var held = Listener as HeldChanges;
+        Listener = _listener;
+        if (isKept)
+        {
+            undo.Keep();
+            held?.Release();
+            return;
+        }
+
+        undo.Undo();
+        Journal?.Undo(_madeBefore);
+        Cache?.Clear();
+        head.Restore(_headBefore!);
+        IsHeadChanged = _wasHeadChanged;
+        Limit = _limitBefore.Limit; // A transaction may have set it.
+        if (Limit is null) { return; }
+        (Limit.Bytes, Limit.Policy) = (_limitBefore.Bytes, _limitBefore.Policy);
+        Limit.Add(_limitBefore.Used - Limit.Used);
+    }
+
+    /// <summary>The log of changes since <see cref="BeginUndo"/>; null if nothing can be undone.</summary>
+    public UndoLog? Undo => _undo;
+
+    /// <summary>A script says something to others, which waits until it is done. Counted whoever listens, alike on every member.</summary>
+    public void NoteHeld(long bytes) => _undo?.NoteHeld(bytes);
+
+    /// <summary>Removes a piece of what was flushed. False if there is none, or a script is under way.</summary>
+    public bool TryRemoveEmptied(int most)
+    {
+        if (_undo is not null || head.Emptied.Count == 0) { return false; }
+        RemoveEmptied(most);
+        return true;
+    }
+
+    /// <summary>Keys of which something ends, slot by slot, and in each those that do it first.</summary>
+    public List<(int Database, byte[] Key)> FirstToEnd(int most)
+    {
+        var found = new List<(int, byte[])>();
+        IEnumerable<int> slots = Enumerable.Range(0, head.Slots.Last - head.Slots.First + 1);
+        if (_ends.Length > 0) { slots = slots.Where(slot => _ends[slot] < long.MaxValue); } // Not in their order: they differ between replicas, and what goes must not.
+        foreach (int slot in slots)
+        {
+            StoreRows.Agenda(_row, head.Slots.First + slot, _ends.Length > 0 ? _ends[slot] : 0, 0, 0, default);
+            StoreRows.AgendaEnd(_otherRow, head.Slots.First + slot);
+            using ICursor cursor = store.OpenCursor(_row.Written, _otherRow.Written);
+            for (bool isValid = cursor.SeekFirst(); isValid && found.Count < most; isValid = cursor.Next())
+            {
+                StoreRows.ReadAgenda(cursor.Key, out uint number, out ReadOnlySpan<byte> key);
+                if (IndexOf(number) is >= 0 and int database) { found.Add((database, key.ToArray())); }
+            }
+
+            if (found.Count >= most) { break; }
+        }
+
+        return found;
+    }
+
+    /// <summary>Forgets the entries of the last command.</summary>
+    public void Begin()
+    {
+        foreach (Entry entry in _used)
+        {
+            if (_spare.Count < MostSpare) { _spare.Push(entry); }
+        }
+
+        _used.Clear();
+    }
+
+    /// <summary>Looks a key up in the current database.</summary>
+    /// <param name="key">Unchanged until the command is done.</param>
+    public Entry Open(ReadOnlyMemory<byte> key) => Open(Database, key);
+
+    /// <summary>Looks a key up.</summary>
+    public Entry Open(int database, ReadOnlyMemory<byte> key)
+    {
+        Entry entry = Find(database, key);
+        if (entry.IsThere) { Found++; }
+        else { Missed++; }
+        if (!IsDue(entry.Head.Deadline) && !IsDue(entry.Head.FieldDeadline)) { return entry; }
+        if (CanWrite) { EndDue(entry, int.MaxValue); }
+        else
+        {
+            HasMetExpired = true;
+            entry.Clear();
+        }
+
+        return entry;
+    }
+
+    /// <summary>A key of the current database will be looked up after a few others.</summary>
+    public void Prefetch(ReadOnlySpan<byte> key)
+    {
+        StoreRows.Key(_row, head.SlotOf(key), head[Database].Number, StoreRows.HashOf(key, head.Secret), key);
+        store.Prefetch(_row.Written);
+    }
+
+    /// <summary>Writes a key's record. A collection without elements is removed, unless it is a stream.</summary>
+    /// <param name="entry">With its new head.</param>
+    /// <param name="body">What is behind the head; may be memory of the store.</param>
+    public void Save(Entry entry, ReadOnlySpan<byte> body)
+    {
+        if (entry.Head.IsCollection && entry.Head.Type != KeyType.Stream && entry.Head.Count == 0)
+        {
+            Delete(entry);
+            return;
+        }
+
+        KeyHead old = entry.Stored;
+        entry.Head = entry.Head with { Changed = Index };
+        _record.Clear(mostKept: 64 * 1024);
+        entry.Head.Write(_record);
+        int offset = _record.Length;
+        _record.Raw(body);
+        KeyOf(entry);
+        Writer.Put(_row.Written, _record.Written);
+        Cost += _record.Length;
+        if (entry.Head == new KeyHead { Type = KeyType.String, Changed = Index }) { Cache?.Set(_row.Written, (long)Index.Value, version: 1, lease: 0); }
+        else { Cache?.Forget(_row.Written); }
+        if (old.Rows != 0 && old.Rows != entry.Head.Rows) { DeleteRows(old.Rows); }
+        Plan(entry, old, entry.Head);
+        Count(entry, old, entry.Head);
+        entry.IsThere = true;
+        entry.Stored = entry.Head;
+        entry.KeepBody(_record.Written[offset..]);
+        if (old.Type == KeyType.None) { Watches?.NoteCreated(this, entry); }
+    }
+
+    /// <summary>Writes a head alone: a deadline, a count.</summary>
+    public void Save(Entry entry) => Save(entry, entry.Body);
+
+    /// <summary>Removes a key with all that it holds, however much that is.</summary>
+    /// <returns>True if it was there.</returns>
+    public bool Delete(Entry entry)
+    {
+        KeyHead old = entry.Stored;
+        if (old.Type == KeyType.None)
+        {
+            entry.Clear();
+            return false;
+        }
+
+        if (old.Rows != 0) { DeleteRows(old.Rows); }
+        Forget(entry, old);
+        return true;
+    }
+
+    /// <summary>Gives a key's content another name, in place of what that held. Nothing is copied but the record itself.</summary>
+    public void Move(Entry from, Entry to)
+    {
+        Delete(to);
+        KeyHead old = from.Stored;
+        to.Head = from.Head;
+        Save(to, from.Body);
+        Forget(from, old);
+    }
+
+    /// <summary>Tells who listens that something has happened to a key.</summary>
+    /// <param name="kind">As notify-keyspace-events has it.</param>
+    /// <param name="name">The event's name.</param>
+    /// <param name="entry">The key.</param>
+    public void Notify(EventKind kind, ReadOnlySpan<byte> name, Entry entry)
+    {
+        if (Listener is { } listener && (kind is EventKind.Expired or EventKind.Evicted || listener.IsListening)) { listener.Changed(entry.Database, entry.Key, kind, name); }
+        Keep(entry.Database, name, entry);
+    }
+
+    /// <summary>Keeps what has happened to a key, or to a database as a whole, if somebody wants that.</summary>
+    public void Keep(int database, ReadOnlySpan<byte> name, Entry? entry = null) => Cost += Journal?.Add(database, name, entry) ?? 0;
+
+    /// <summary>Removes all keys of a database; clients see none at once, and the space comes back in pieces.</summary>
+    public void Flush(int database)
+    {
+        if (head[database].Keys > 0) { Keep(database, "flushdb"u8); }
+        bool isAll = _undo is null; // A script's flush can be undone: the keys go later.
+        for (int i = 0; i < StateHead.Databases; i++) { isAll &= i == database || head[i].Keys == 0; }
+        if (isAll)
+        {
+            StoreRows.Slot(_row, head.Slots.First); // Others may lie there that a new group is still to get.
+            StoreRows.Slot(_otherRow, head.Slots.Last + 1);
+            PlainWriter.DeleteRange(_row.Written, _otherRow.Written);
+            Limit?.Add(-Limit.Used);
+            Cache?.Clear();
+            head.Emptied.Clear();
+            head[database] = new StateHead.Database { Number = head[database].Number };
+        }
+        else
+        {
+            head.Empty(database);
+            NextDeadline = 0;
+        }
+
+        IsHeadChanged = true;
+        if (Listener is { IsListening: true } listener) { listener.Flushed(database); }
+    }
+
+    /// <summary>Finds out what is the next on the agenda.</summary>
+    public void ReadAgenda()
+    {
+        _ends = new long[head.Slots.Last - head.Slots.First + 1];
+        Array.Fill(_ends, long.MaxValue);
+        StoreRows.Agenda(_row, head.Slots.First, 0, 0, 0, default);
+        StoreRows.AgendaEnd(_otherRow, head.Slots.Last);
+        using (ICursor cursor = store.OpenCursor(_row.Written, _otherRow.Written))
+        {
+            for (bool isValid = cursor.SeekFirst(); isValid; isValid = cursor.Seek(_row.Written))
+            {
+                int slot = StoreRows.SlotIn(cursor.Key);
+                if (StoreRows.IsAgenda(cursor.Key)) { _ends[slot - head.Slots.First] = StoreRows.ReadAgenda(cursor.Key, out _, out _); }
+                if (slot == head.Slots.Last) { break; }
+                StoreRows.Slot(_row, slot + 1);
+            }
+        }
+
+        FindNextDeadline();
+    }
+
+    private void FindNextDeadline()
+    {
+        long first = head.Emptied.Count > 0 || head.IsCounting ? 0 : _ends.Min();
+        NextDeadline = first == long.MaxValue ? null : first;
+    }
+
+    /// <summary>Does what is due: ends keys and fields, and removes a piece of what was flushed.</summary>
+    /// <param name="most">About how many rows to remove.</param>
+    public void EndDue(int most)
+    {
+        var due = new List<(byte[] Row, int Database, byte[] Key)>();
+        var looked = new List<int>();
+        for (int slot = head.Slots.First; slot <= head.Slots.Last && due.Count < most; slot++)
+        {
+            if (_ends[slot - head.Slots.First] > Clock) { continue; }
+            looked.Add(slot);
+            ReadDue(slot, most, due);
+        }
+
+        int left = most;
+        foreach ((byte[] row, int database, byte[] key) in due)
+        {
+            if (left <= 0) { break; }
+            Begin();
+            int ended = database < 0 ? 0 : EndDue(Find(database, key), left);
+            if (ended == 0) { Writer.Delete(row); } // Its database is no more: keys that are there take their rows away themselves.
+            left -= Math.Max(1, ended);
+        }
+
+        if (left > 0) { RemoveEmptied(left); }
+        if (head.IsCounting) { CountAbove(); }
+        foreach (int slot in looked)
+        {
+            ref long end = ref _ends[slot - head.Slots.First];
+            StoreRows.Agenda(_row, slot, end, 0, 0, default);
+            StoreRows.AgendaEnd(_otherRow, slot);
+            using ICursor cursor = store.OpenCursor(_row.Written, _otherRow.Written);
+            end = cursor.SeekFirst() ? StoreRows.ReadAgenda(cursor.Key, out _, out _) : long.MaxValue;
+        }
+
+        FindNextDeadline();
+    }
+
+    /// <summary>Begins to count the keys from a slot on, by timers: another group will get them, and each has to know how many it has.</summary>
+    public void BeginToCount(int slot)
+    {
+        head.BeginToCount(slot);
+        IsHeadChanged = true;
+        NextDeadline = 0;
+    }
+
+    // Counts some more. What changes in rows that are counted already is counted by Count.
+    private void CountAbove()
+    {
+        int left = CountedAtOnce;
+        int slot = StoreRows.SlotIn(head.CountedTo);
+        for (; slot <= head.Slots.Last && left > 0; slot = SlotBehind(slot))
+        {
+            StoreRows.Keys(_row, slot);
+            StoreRows.KeysEnd(_otherRow, slot);
+            byte[] from = head.CountedTo.AsSpan().SequenceCompareTo(_row.Written) > 0 ? head.CountedTo : _row.ToArray();
+            using ICursor cursor = store.OpenCursor(from, _otherRow.Written);
+            for (bool isValid = cursor.SeekFirst(); isValid; isValid = cursor.Next())
+            {
+                if (left <= 0)
+                {
+                    head.CountedTo = cursor.Key.ToArray();
+                    IsHeadChanged = true;
+                    return;
+                }
+
+                ReadOnlySpan<byte> row = cursor.Value;
+                left -= 1 + (row.Length / BytesOfCounted);
+                if (IndexOf(StoreRows.DatabaseIn(cursor.Key)) is not (>= 0 and int database)) { continue; } // It was flushed.
+                head[database].KeysAbove++;
+                if (KeyHead.Read(row, out _).Deadline != 0) { head[database].ExpiringAbove++; }
+            }
+        }
+
+        StoreRows.Slot(_row, slot);
+        head.CountedTo = slot > head.Slots.Last ? StoreRows.Upper.ToArray() : _row.ToArray();
+        IsHeadChanged = true;
+    }
+
+    // From the first on: those from before have ended, and would have to be stepped over as long as files have them.
+    private void ReadDue(int slot, int most, List<(byte[] Row, int Database, byte[] Key)> due)
+    {
+        StoreRows.Agenda(_row, slot, _ends[slot - head.Slots.First], 0, 0, default);
+        StoreRows.Agenda(_otherRow, slot, Clock + 1, 0, 0, default);
+        using ICursor cursor = store.OpenCursor(_row.Written, _otherRow.Written);
+        for (bool isValid = cursor.SeekFirst(); isValid && due.Count < most; isValid = cursor.Next())
+        {
+            StoreRows.ReadAgenda(cursor.Key, out uint number, out ReadOnlySpan<byte> key);
+            due.Add((cursor.Key.ToArray(), IndexOf(number), key.ToArray()));
+        }
+    }
+
+    // Which of the databases that clients can choose has a number; -1: none any more.
+    private int IndexOf(uint number)
+    {
+        for (int i = 0; i < StateHead.Databases; i++)
+        {
+            if (head[i].Number == number) { return i; }
+        }
+
+        return -1;
+    }
+
+    // Ends the key, or those of its fields that are due: about so many, others may be left.
+    private int EndDue(Entry entry, int most)
+    {
+        if (!IsDue(entry.Head.Deadline)) { return IsDue(entry.Head.FieldDeadline) ? HashFields.EndDue(this, entry, most) : 0; }
+        Delete(entry);
+        Notify(EventKind.Expired, "expired"u8, entry);
+        return 1;
+    }
+
+    private bool IsDue(long deadline) => deadline != 0 && deadline <= Clock;
+
+    private Entry Find(int database, ReadOnlyMemory<byte> key)
+    {
+        Entry entry = _spare.Count > 0 ? _spare.Pop() : new Entry(this);
+        _used.Add(entry);
+        entry.Begin(database, key, head.SlotOf(key.Span), StoreRows.HashOf(key.Span, head.Secret));
+        KeyOf(entry);
+        Cost += CostOfLook;
+        if (Cache is { } cache && cache.TryGet(_row.Written, out long changed, out _)) { entry.SetPlain(new LogIndex((ulong)changed)); }
+        else if (store.TryGet(_row.Written, out ReadOnlySpan<byte> record)) { entry.Set(record); }
+        return entry;
+    }
+
+    private void RemoveEmptied(int most)
+    {
+        if (head.Emptied.Count == 0) { return; }
+        uint number = head.Emptied[0];
+        int slot = _emptying?.Database == number ? _emptying.Value.Slot : head.Slots.First;
+        for (int left = most; slot <= head.Slots.Last; slot = SlotBehind(slot))
+        {
+            left -= RemoveEmptied(number, slot, left);
+            if (left <= 0) { break; }
+        }
+
+        _emptying = (number, slot);
+        if (slot <= head.Slots.Last) { return; }
+        head.Emptied.RemoveAt(0);
+        IsHeadChanged = true;
+    }
+
+    // The next one that has any rows; if there is none, the one behind the last.
+    private int SlotBehind(int slot)
+    {
+        if (slot == head.Slots.Last) { return slot + 1; }
+        StoreRows.Slot(_row, slot + 1);
+        StoreRows.Slot(_otherRow, head.Slots.Last + 1);
+        using ICursor cursor = store.OpenCursor(_row.Written, _otherRow.Written);
+        return cursor.SeekFirst() ? StoreRows.SlotIn(cursor.Key) : head.Slots.Last + 1;
+    }
+
+    private int RemoveEmptied(uint number, int slot, int most)
+    {
+        StoreRows.Key(_row, slot, number, 0, default);
+        StoreRows.Key(_otherRow, slot, number + 1, 0, default);
+        byte[] end = _otherRow.ToArray();
+        var rows = new List<ulong>();
+        var planned = new List<byte[]>();
+        byte[]? last = null;
+        int seen = 0;
+        using (ICursor cursor = store.OpenCursor(_row.Written, end))
+        {
+            for (bool isValid = cursor.SeekFirst(); isValid && seen < most; isValid = cursor.Next(), seen++)
+            {
+                KeyHead old = KeyHead.Read(cursor.Value, out _);
+                if (old.Rows != 0) { rows.Add(old.Rows); }
+                foreach (long time in (ReadOnlySpan<long>)[old.Deadline, old.FieldDeadline])
+                {
+                    if (time == 0) { continue; }
+                    StoreRows.Agenda(_otherRow, slot, time, number, StoreRows.HashIn(cursor.Key), StoreRows.KeyIn(cursor.Key));
+                    planned.Add(_otherRow.ToArray());
+                }
+
+                last = [.. cursor.Key, 0];
+            }
+        }
+
+        if (last is not null)
+        {
+            byte[] begin = _row.ToArray();
+            foreach (ulong gone in rows) { DeleteRows(gone); }
+            foreach (byte[] row in planned) { Writer.Delete(row); }
+            Writer.DeleteRange(begin, last);
+        }
+
+        return seen;
+    }
+
+    private void KeyOf(Entry entry) => StoreRows.Key(_row, entry.Slot, head[entry.Database].Number, entry.Hash, entry.Key);
+
+    /// <summary>What is behind a key's head, from the store. Valid until that is written to.</summary>
+    public ReadOnlySpan<byte> ReadBody(Entry entry)
+    {
+        KeyOf(entry);
+        bool isThere = store.TryGet(_row.Written, out ReadOnlySpan<byte> record);
+        Invariant.Holds(isThere, $"a key of {entry.Key.Length} bytes was there a moment ago");
+        KeyHead.Read(record, out int offset);
+        ReadOnlySpan<byte> body = record[offset..];
+        if (body.Length > Entry.MostKept) { Cost += body.Length; } // Others were counted with the look at the key, whether they had to be read again or not.
+        return body;
+    }
+
+    private void Forget(Entry entry, in KeyHead old)
+    {
+        KeyOf(entry);
+        Writer.Delete(_row.Written);
+        Cache?.Forget(_row.Written);
+        Plan(entry, old, default);
+        Count(entry, old, default);
+        entry.Clear();
+    }
+
+    private void DeleteRows(ulong rows)
+    {
+        Limit?.NoteGone(Store, rows);
+        StoreRows.Elements(_otherRow, rows, 0);
+        byte[] from = _otherRow.ToArray();
+        StoreRows.Elements(_otherRow, rows + 1, 0);
+        if (_undo is not null) { _undo.DeleteLater(from, _otherRow.ToArray()); } // Nobody asks for that number again.
+        else { PlainWriter.DeleteRange(from, _otherRow.Written); }
+    }
+
+    private void Plan(Entry entry, in KeyHead old, in KeyHead now)
+    {
+        Unplan(entry, old.Deadline, now);
+        if (old.FieldDeadline != old.Deadline) { Unplan(entry, old.FieldDeadline, now); }
+        Plan(entry, now.Deadline, old);
+        if (now.FieldDeadline != now.Deadline) { Plan(entry, now.FieldDeadline, old); }
+    }
+
+    private void Unplan(Entry entry, long time, in KeyHead now)
+    {
+        if (time == 0 || time == now.Deadline || time == now.FieldDeadline) { return; }
+        StoreRows.Agenda(_otherRow, entry.Slot, time, head[entry.Database].Number, entry.Hash, entry.Key);
+        Writer.Delete(_otherRow.Written);
+    }
+
+    private void Plan(Entry entry, long time, in KeyHead old)
+    {
+        if (time == 0 || time == old.Deadline || time == old.FieldDeadline) { return; }
+        StoreRows.Agenda(_otherRow, entry.Slot, time, head[entry.Database].Number, entry.Hash, entry.Key);
+        Writer.Put(_otherRow.Written, default);
+        ref long first = ref _ends[entry.Slot - head.Slots.First];
+        first = Math.Min(first, time);
+        if (NextDeadline is not { } next || time < next) { NextDeadline = time; }
+    }
+
+    private void Count(Entry entry, in KeyHead old, in KeyHead now)
+    {
+        int keys = (now.Type != KeyType.None ? 1 : 0) - (old.Type != KeyType.None ? 1 : 0);
+        int expiring = (now.Deadline != 0 ? 1 : 0) - (old.Deadline != 0 ? 1 : 0);
+        if (keys == 0 && expiring == 0) { return; }
+        ref StateHead.Database database = ref head[entry.Database];
+        database.Keys += keys;
+        database.Expiring += expiring;
+        IsHeadChanged = true;
+        if (head.SplitAt == 0 || entry.Slot < head.SplitAt) { return; }
+        KeyOf(entry);
+        if (_row.Written.SequenceCompareTo(head.CountedTo) >= 0) { return; } // It is counted when its turn comes.
+        database.KeysAbove += keys;
+        database.ExpiringAbove += expiring;
+    }
+}

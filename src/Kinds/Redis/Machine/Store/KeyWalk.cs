@@ -1,0 +1,90 @@
+using Quorate.Core;
+
+namespace Quorate.Redis.Machine;
+
+/// <summary>
+/// Goes through the keys of the current database in order of their places: the slot, and then the hash. Those past their deadline are not there. Nothing may be written meanwhile.
+/// </summary>
+internal sealed class KeyWalk : IDisposable
+{
+    private readonly Dataset _data;
+    private readonly uint _database;
+    private readonly int _last; // Slot.
+    private readonly ByteWriter _next = new(32);
+    private readonly ICursor _cursor;
+    private bool _isBegun;
+    private KeyHead _head;
+
+    /// <param name="data">The databases.</param>
+    /// <param name="from">The least place.</param>
+    public KeyWalk(Dataset data, ulong from)
+        : this(data, from, data.Head.Slots.Last)
+    {
+    }
+
+    private KeyWalk(Dataset data, ulong from, int last)
+    {
+        _data = data;
+        _database = data.Head[data.Database].Number;
+        _last = last;
+        const ulong End = 1UL << StoreRows.HashBits;
+        var slot = (long)(from >> StoreRows.HashBits);
+        int first = data.Head.Slots.First;
+        StoreRows.Key(_next, (int)Math.Clamp(slot, first, last), _database, slot < first ? 0 : slot > last ? End : from & (End - 1), default);
+        var upper = new ByteWriter(32);
+        StoreRows.Key(upper, last, _database, End, default);
+        _cursor = data.Store.OpenCursor(_next.Written, upper.Written);
+    }
+
+    /// <summary>The key it stands on.</summary>
+    public ReadOnlySpan<byte> Key => StoreRows.KeyIn(_cursor.Key);
+
+    /// <summary>Its place in the order: below 2^53, which clients may keep in a double.</summary>
+    public ulong Place => ((ulong)StoreRows.SlotIn(_cursor.Key) << StoreRows.HashBits) | StoreRows.HashIn(_cursor.Key);
+
+    /// <summary>What is known of it.</summary>
+    public KeyHead Head => _head;
+
+    /// <summary>A place of chance where there may be keys.</summary>
+    public static ulong AnyPlace(Dataset data, Prng random)
+    {
+        SlotRange slots = data.Head.Slots;
+        ulong hash = random.Next() >> (64 - StoreRows.HashBits);
+        return slots == default ? hash : hash | ((ulong)(slots.First + random.Below(slots.Last - slots.First + 1)) << StoreRows.HashBits);
+    }
+
+    /// <summary>Goes through those that a slot may have, and maybe others.</summary>
+    public static KeyWalk OfSlot(Dataset data, int slot) => data.Head.IsSpread ? new(data, (ulong)slot << StoreRows.HashBits, Math.Clamp(slot, data.Head.Slots.First, data.Head.Slots.Last)) : new(data, from: 0);
+
+    /// <summary>Moves to the next one. False at the end.</summary>
+    public bool Next()
+    {
+        while (_isBegun ? _cursor.Next() : _cursor.SeekFirst())
+        {
+            _isBegun = true;
+            if (_data.Head.IsSpread && !SkipOthers()) { return false; }
+            _head = KeyHead.Read(_cursor.Value, out _);
+            _data.Cost += _cursor.Key.Length + _cursor.Value.Length;
+            if (_head.Deadline == 0 || _head.Deadline > _data.Clock) { return true; }
+        }
+
+        return false;
+    }
+
+    // Between the keys of one slot and those of the next are other rows, and other databases. False: there are no more keys.
+    private bool SkipOthers()
+    {
+        while (StoreRows.CompareToKeys(_cursor.Key, _database) is var order && order != 0)
+        {
+            int slot = StoreRows.SlotIn(_cursor.Key) + (order > 0 ? 1 : 0);
+            if (slot > _last) { return false; }
+            StoreRows.Key(_next, slot, _database, 0, default);
+            if (!_cursor.Seek(_next.Written)) { return false; }
+        }
+
+        return true;
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => _cursor.Dispose();
+}

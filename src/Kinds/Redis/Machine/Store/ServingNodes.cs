@@ -1,0 +1,53 @@
+using Quorate.Core;
+
+namespace Quorate.Redis.Machine;
+
+/// <summary>
+/// Where each node serves the keyspace to cluster clients, which want to know all of them: each node tells its own place, by a command of the log. Format u8 (21) | node u64 | host
+/// bytes | port varuint; the same without format and node is the value of a row 03 'n' node.
+/// </summary>
+public static class ServingNodes
+{
+    internal const byte Format = 0x21;
+
+    private const byte Kind = (byte)'n';
+    private const int MostHostBytes = 255;
+
+    /// <summary>Writes the command by which a node tells its place.</summary>
+    public static void Write(ByteWriter to, NodeId node, string host, int port)
+    {
+        to.U8(Format);
+        to.U64(node.Value);
+        to.Bytes(System.Text.Encoding.ASCII.GetBytes(host));
+        to.VarUInt((ulong)port);
+    }
+
+    /// <summary>The place of a node; null if it has told none.</summary>
+    public static (string Host, int Port)? Find(IStoreReader store, NodeId node)
+    {
+        if (!store.TryGet(Row(node.Value), out ReadOnlySpan<byte> value)) { return null; }
+        var reader = new ByteReader(value);
+        return (System.Text.Encoding.ASCII.GetString(reader.Bytes()), (int)reader.VarUInt());
+    }
+
+    /// <summary>Does the command. False if it cannot be read.</summary>
+    internal static bool TryApply(ReadOnlySpan<byte> payload, IStoreWriter store)
+    {
+        var reader = new ByteReader(payload);
+        reader.U8();
+        ulong node = reader.U64();
+        int begin = reader.Offset;
+        bool isPlace = reader.Bytes().Length is > 0 and <= MostHostBytes && reader.VarUInt() is > 0 and <= ushort.MaxValue;
+        if (!isPlace || !reader.AtEnd) { return false; }
+        store.Put(Row(node), payload[begin..]);
+        return true;
+    }
+
+    private static byte[] Row(ulong node)
+    {
+        byte[] row = new byte[10];
+        (row[0], row[1]) = (0x03, Kind);
+        System.Buffers.Binary.BinaryPrimitives.WriteUInt64BigEndian(row.AsSpan(2), node);
+        return row;
+    }
+}

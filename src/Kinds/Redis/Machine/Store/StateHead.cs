@@ -1,0 +1,214 @@
+using System.Buffers.Binary;
+using Quorate.Core;
+
+namespace Quorate.Redis.Machine;
+
+/// <summary>
+/// The group's own record: format u8 (1, or 2 with the group's slots behind all else: first varuint, last varuint) | secret, 16 bytes | next rows varuint | next database varuint | n varuint, n databases: number varuint, keys varuint, keys
+/// that expire varuint | m varuint, m databases that are being emptied: number varuint | the version of users, varuint. Format 3, of a group that is about to be split, ends with the slot
+/// varuint | the row up to which keys from there on were counted, bytes | for each database such keys varuint, and those that expire varuint.
+/// </summary>
+internal sealed class StateHead
+{
+    /// <summary>Databases that clients can choose.</summary>
+    public const int Databases = 16;
+
+    private const byte Format = 1;
+    private const byte SpreadFormat = 2;
+    private const byte CountingFormat = 3;
+    private const int SlotBits = 48; // From here on a number of rows has the slot of their key.
+
+    private readonly Database[] _databases = new Database[Databases];
+
+    private StateHead(UInt128 secret) => Secret = secret;
+
+    private StateHead(StateHead other, SlotRange slots)
+        : this(other.Secret)
+    {
+        Slots = slots;
+        Restore(other);
+    }
+
+    /// <summary>Orders keys and fields, so that nobody can choose two that lie at one place.</summary>
+    public UInt128 Secret { get; }
+
+    /// <summary>The slots of its keys. Slot 0 alone: it is the keyspace's only group, and no key has another slot.</summary>
+    public SlotRange Slots { get; private init; }
+
+    /// <summary>The slot before which the group is about to be split; 0 if it is not.</summary>
+    public int SplitAt { get; private set; }
+
+    /// <summary>Of the keys that the other group will get, those in rows before this one are counted. All are, where the slots end.</summary>
+    public byte[] CountedTo { get; set; } = [];
+
+    /// <summary>True while some are not counted yet.</summary>
+    public bool IsCounting => SplitAt > 0 && !CountedTo.AsSpan().SequenceEqual(StoreRows.Upper);
+
+    /// <summary>True if the keyspace has other groups for other keys.</summary>
+    public bool IsSpread => Slots != default;
+
+    /// <summary>The number that the next collection with rows of its own gets.</summary>
+    public ulong NextRows { get; private set; } = 1;
+
+    /// <summary>Databases that clients cannot reach any more, whose keys go in pieces.</summary>
+    public List<uint> Emptied { get; } = [];
+
+    /// <summary>Grows with each change of a user; 0 if nobody has said anything about them.</summary>
+    public ulong UsersVersion { get; set; }
+
+    private uint NextDatabase { get; set; } = Databases;
+
+    /// <summary>One that clients can choose.</summary>
+    public ref Database this[int index] => ref _databases[index];
+
+    /// <summary>The state of a new group.</summary>
+    /// <param name="secret">Nobody who writes keys should be able to tell it.</param>
+    /// <param name="slots">The slots of its keys.</param>
+    public static StateHead New(UInt128 secret, SlotRange slots = default)
+    {
+        var head = new StateHead(secret) { Slots = slots };
+        for (int i = 0; i < Databases; i++) { head[i].Number = (uint)i; }
+        return head;
+    }
+
+    /// <summary>Reads it; null if the group has none yet.</summary>
+    public static StateHead? Read(IStoreReader store)
+    {
+        if (!store.TryGet(StoreRows.Head, out ReadOnlySpan<byte> record)) { return null; }
+        var reader = new ByteReader(record);
+        byte format = reader.U8();
+        Invariant.Holds(format is >= Format and <= CountingFormat && reader.Remaining > 16, $"the state's record has format {format}; this build knows {Format} to {CountingFormat}");
+        var head = new StateHead(BinaryPrimitives.ReadUInt128LittleEndian(reader.Raw(16))) { NextRows = reader.VarUInt(), NextDatabase = (uint)reader.VarUInt() };
+        int count = reader.Count(Databases);
+        for (int i = 0; i < count; i++)
+        {
+            head[i] = new Database { Number = (uint)reader.VarUInt(), Keys = (long)reader.VarUInt(), Expiring = (long)reader.VarUInt() };
+        }
+
+        for (int left = reader.Count(int.MaxValue); left > 0 && !reader.Failed; left--) { head.Emptied.Add((uint)reader.VarUInt()); }
+        head.UsersVersion = reader.VarUInt();
+        if (format != Format) { head = new(head, new(reader.Count(SlotRange.Count), reader.Count(SlotRange.Count))); }
+        if (format == CountingFormat)
+        {
+            (head.SplitAt, head.CountedTo) = (reader.Count(SlotRange.Count), reader.Bytes().ToArray());
+            for (int i = 0; i < count; i++) { (head[i].KeysAbove, head[i].ExpiringAbove) = ((long)reader.VarUInt(), (long)reader.VarUInt()); }
+        }
+
+        Invariant.Holds(reader.AtEnd && count == Databases, $"the state's record has {record.Length} bytes and {count} databases");
+        return head;
+    }
+
+    /// <summary>Writes it.</summary>
+    public void Write(IStoreWriter store) => store.Put(StoreRows.Head, Encode());
+
+    /// <summary>Its record.</summary>
+    public byte[] Encode()
+    {
+        var record = new ByteWriter(128);
+        record.U8(SplitAt > 0 ? CountingFormat : IsSpread ? SpreadFormat : Format);
+        BinaryPrimitives.WriteUInt128LittleEndian(record.Reserve(16), Secret);
+        record.VarUInt(NextRows);
+        record.VarUInt(NextDatabase);
+        record.VarUInt(Databases);
+        foreach (Database database in _databases)
+        {
+            record.VarUInt(database.Number);
+            record.VarUInt((ulong)database.Keys);
+            record.VarUInt((ulong)database.Expiring);
+        }
+
+        record.VarUInt((ulong)Emptied.Count);
+        foreach (uint number in Emptied) { record.VarUInt(number); }
+        record.VarUInt(UsersVersion);
+        if (IsSpread)
+        {
+            record.VarUInt((ulong)Slots.First);
+            record.VarUInt((ulong)Slots.Last);
+        }
+
+        if (SplitAt > 0)
+        {
+            record.VarUInt((ulong)SplitAt);
+            record.Bytes(CountedTo);
+            foreach (Database database in _databases)
+            {
+                record.VarUInt((ulong)database.KeysAbove);
+                record.VarUInt((ulong)database.ExpiringAbove);
+            }
+        }
+
+        return record.ToArray();
+    }
+
+    /// <summary>From now on keys from a slot on are counted, since another group will get them.</summary>
+    public void BeginToCount(int slot)
+    {
+        var row = new ByteWriter(8);
+        StoreRows.Slot(row, slot);
+        (SplitAt, CountedTo) = (slot, row.ToArray());
+        foreach (ref Database database in _databases.AsSpan()) { (database.KeysAbove, database.ExpiringAbove) = (0, 0); }
+    }
+
+    /// <summary>The records of the two groups that this one becomes, once all is counted.</summary>
+    public (StateHead Below, StateHead Above) Split()
+    {
+        var below = new StateHead(this, Slots with { Last = SplitAt - 1 });
+        var above = new StateHead(this, Slots with { First = SplitAt }) { UsersVersion = 0 }; // Only the first group knows them.
+        for (int i = 0; i < Databases; i++)
+        {
+            ref Database whole = ref _databases[i];
+            below[i] = new Database { Number = whole.Number, Keys = whole.Keys - whole.KeysAbove, Expiring = whole.Expiring - whole.ExpiringAbove };
+            above[i] = new Database { Number = whole.Number, Keys = whole.KeysAbove, Expiring = whole.ExpiringAbove };
+        }
+
+        return (below, above);
+    }
+
+    /// <summary>A copy, to go back to.</summary>
+    public StateHead Clone() => new(this, Slots);
+
+    /// <summary>Takes what a copy has.</summary>
+    public void Restore(StateHead copy)
+    {
+        copy._databases.CopyTo(_databases, 0);
+        (NextRows, NextDatabase, UsersVersion) = (copy.NextRows, copy.NextDatabase, copy.UsersVersion);
+        Emptied.Clear();
+        Emptied.AddRange(copy.Emptied);
+    }
+
+    /// <summary>The slot of a key.</summary>
+    public int SlotOf(ReadOnlySpan<byte> key) => IsSpread ? KeySlot.Of(key) : 0;
+
+    /// <summary>A number for the rows of a collection, never given again. It tells the slot of its key, among whose rows they lie.</summary>
+    public ulong TakeRows(int slot) => ((ulong)slot << SlotBits) | NextRows++;
+
+    /// <summary>The slot in such a number.</summary>
+    public static int SlotOfRows(ulong rows) => (int)(rows >> SlotBits);
+
+    /// <summary>Gives clients an empty database in place of one.</summary>
+    public void Empty(int index)
+    {
+        if (this[index].Keys == 0) { return; }
+        Emptied.Add(this[index].Number);
+        this[index] = new Database { Number = NextDatabase++ };
+    }
+
+    /// <summary>A database.</summary>
+    public struct Database
+    {
+        /// <summary>What its keys begin with.</summary>
+        public uint Number;
+
+        /// <summary>How many keys it has, with those that have expired and are not cleaned up yet.</summary>
+        public long Keys;
+
+        /// <summary>How many of them have a deadline.</summary>
+        public long Expiring;
+
+        /// <summary>Of the keys, those that another group will get, as far as they are counted.</summary>
+        public long KeysAbove;
+
+        /// <summary>How many of these have a deadline.</summary>
+        public long ExpiringAbove;
+    }
+}

@@ -1,0 +1,181 @@
+using Quorate.Core;
+
+namespace Quorate.Redis.Machine;
+
+/// <summary>Runs commands that only read over views, outside the log. One after the other: who has many keeps it.</summary>
+public sealed class StructureReader
+{
+    private const long MostReplyBytes = 256L * 1024 * 1024; // On this node alone.
+
+    private readonly ByteWriter _headRecord = new();
+    private readonly Dataset _data;
+    private readonly CommandRunner _runner;
+    private readonly Arguments _words = new();
+    private StateHead? _head;
+    private bool _isBlank; // Nothing was written yet.
+    private GroupKind _group;
+    private int? _lastSlot;
+
+    /// <param name="view">As fresh as the client demands.</param>
+    /// <param name="clock">What the shard's clock shows, as far as is known.</param>
+    /// <param name="unixTime">Milliseconds, for who asks for the time.</param>
+    /// <param name="seed">For choices of chance.</param>
+    /// <param name="user">In whose name; null: the node's own, which may do everything.</param>
+    /// <param name="isNew">As of <see cref="CommandBatch.Write"/>.</param>
+    /// <param name="group">Which group of the keyspace the view is of.</param>
+    /// <param name="lastSlot">As <see cref="CommandBatch.LastSlot"/>.</param>
+    public StructureReader(IReadView view, long clock, long unixTime, ulong seed, AccessUser? user = null, bool isNew = false, GroupKind group = GroupKind.Only, int? lastSlot = null)
+    {
+        (_group, _lastSlot) = (group, lastSlot);
+        _data = new Dataset(view, HeadOf(view)) { Clock = clock, UnixTime = unixTime };
+        _runner = new CommandRunner(_data, seed) { MostReplyBytes = MostReplyBytes, User = UserOf(view, user, isNew) };
+    }
+
+    /// <summary>Goes on with another view, and never looks at the last one again.</summary>
+    public void Reopen(IReadView view, long clock, long unixTime, ulong seed, AccessUser? user = null, bool isNew = false, GroupKind group = GroupKind.Only, int? lastSlot = null)
+    {
+        (_group, _lastSlot) = (group, lastSlot);
+        _data.Reopen(view, HeadOf(view));
+        (_data.Clock, _data.UnixTime) = (clock, unixTime);
+        _runner.Renew(seed, UserOf(view, user, isNew));
+    }
+
+    /// <summary>
+    /// True if the commands have to go through the log, and the replies are not to be used: a key was met that is past its deadline by this clock, and whether it is gone is the log's to
+    /// say; or nothing was written to one of several groups yet, so that only the machine knows which keys it has.
+    /// </summary>
+    public bool NeedsLog => _data.HasMetExpired || (_isBlank && _group != GroupKind.Only);
+
+    /// <summary>The slots of which a group has the keys, by its own state; null: nothing was written to it yet.</summary>
+    public static SlotRange? SlotsOf(IStoreReader group) => StateHead.Read(group)?.Slots;
+
+    /// <summary>True if the group has other slots than it was believed to have: nothing is answered here.</summary>
+    public bool IsElsewhere => _lastSlot is { } last && !_isBlank && last != _data.Head.Slots.Last;
+
+    /// <summary>Keys that were looked for in this view: found, and not.</summary>
+    public (int Found, int Missed) Looks => (_data.Found, _data.Missed);
+
+    /// <summary>True if the client may do nothing (<see cref="CommandBatch.IsNobody"/>).</summary>
+    public bool IsNobody => _runner.User == AccessUser.Nobody;
+
+    /// <summary>True while databases that were flushed still take room.</summary>
+    public bool IsFlushing => _data.Head.Emptied.Count > 0;
+
+    /// <summary>What the user was refused, for ACL LOG.</summary>
+    public IReadOnlyList<AccessDenial> Denials => _runner.Denials;
+
+    /// <summary>Grows with each change of a user; 0 if nobody has said anything about them.</summary>
+    public ulong UsersVersion => _data.Head.UsersVersion;
+
+    /// <summary>A user; null if there is none of that name.</summary>
+    public AccessUser? FindUser(string name) => AccessBook.Find(_data.Store, _data.Head, name);
+
+    /// <summary>The state, for what is asked of it beside commands.</summary>
+    public IStoreReader Store => _data.Store;
+
+    /// <summary>Keys of a database, those with a deadline among them.</summary>
+    public (long Keys, long Expiring) CountOf(int database) => (_data.Head[database].Keys, _data.Head[database].Expiring);
+
+    /// <summary>Some keys of chance, for who chooses what has to go.</summary>
+    public List<EvictionCandidate> Sample(int count, bool needsEnd) => Eviction.Sample(_data, _runner.Random, count, needsEnd);
+
+    /// <summary>Scripts that EVALSHA knows.</summary>
+    public int Scripts => ScriptBook.Count(_data.Store);
+
+    /// <summary>False if a script or a function says of itself that it only reads.</summary>
+    public bool MayWrite(CommandSpec spec, Arguments words) => ScriptHeader.MayWrite(_data, spec.Name, words);
+
+    /// <summary>Runs commands that only read, one after the other, until there is much to be sent.</summary>
+    /// <param name="batch">The commands. If some are left, those that are done are taken out.</param>
+    /// <param name="specs">Their lines in the table.</param>
+    /// <param name="database">The connection's.</param>
+    /// <param name="reply">Gets the replies.</param>
+    /// <param name="enough">Bytes of replies after which the others wait.</param>
+    /// <param name="isDone">True if none is left.</param>
+    /// <returns>The connection's database after them.</returns>
+    public int Run(CommandBatch batch, ReadOnlySpan<CommandSpec> specs, int database, ReplyWriter reply, int enough, out bool isDone)
+    {
+        _data.Database = database;
+        isDone = false;
+        if (IsElsewhere || NeedsLog) { return database; }
+        ReadOnlyMemory<byte> commands = batch.Commands;
+        if (batch.Count > 1) { Prefetch(commands, specs); }
+        var reader = new ByteReader(commands.Span);
+        (int count, int done) = (0, 0);
+        while (reader.Remaining > 0 && reply.Bytes.Length < enough)
+        {
+            int begin = reply.Bytes.Length;
+            bool isWhole = _words.TryRead(commands, ref reader);
+            Invariant.Holds(isWhole, $"a batch of {batch.Count} commands cannot be read");
+            _runner.Run(_words, specs[count], reply);
+            if (NeedsLog)
+            {
+                reply.Bytes.Truncate(begin);
+                break;
+            }
+
+            (count, done) = (count + 1, reader.Offset);
+        }
+
+        isDone = count == batch.Count;
+        if (!isDone) { batch.Skip(count, done); }
+        return _data.Database;
+    }
+
+    // All keys of a pipeline at once: in a large store each is several misses of the processor's cache, which need not wait for each other.
+    private void Prefetch(ReadOnlyMemory<byte> commands, ReadOnlySpan<CommandSpec> specs)
+    {
+        var reader = new ByteReader(commands.Span);
+        for (int i = 0; i < specs.Length && _words.TryRead(commands, ref reader); i++)
+        {
+            if (specs[i].FirstKey is > 0 and int key && key < _words.Count) { _data.Prefetch(_words[key]); }
+        }
+    }
+
+    /// <summary>The databases as of the view.</summary>
+    internal Dataset Data => _data;
+
+    /// <summary>Runs a command that only reads.</summary>
+    public void Run(int database, Arguments words, ReplyWriter reply)
+    {
+        _data.Database = database;
+        _runner.Run(words, reply);
+    }
+
+    /// <summary>Returns true if WATCH must go through the log first, to mark that a key is absent.</summary>
+    public bool NeedsMarker(int database, ReadOnlyMemory<byte> key)
+    {
+        _data.Begin();
+        return WatchBook.NeedsMarker(_data.Store, _data.Open(database, key));
+    }
+
+    /// <summary>Returns the version of a key for WATCH, or none if the key is absent and has no marker.</summary>
+    public LogIndex ChangeOf(int database, ReadOnlyMemory<byte> key)
+    {
+        _data.Begin();
+        return new LogIndex(WatchBook.VersionOf(_data.Store, _data.Open(database, key)));
+    }
+
+    // Null: he may do everything.
+    private AccessUser? UserOf(IReadView view, AccessUser? user, bool isNew)
+    {
+        if (user is null) { return null; }
+        if (_group != GroupKind.Other) { user = AccessBook.Renew(view, _data.Head, user, user.Name, user.Made, isNew); }
+        return user.IsUnlimited ? null : user;
+    }
+
+    // It changes only with new keys, and is long: mostly it is the one that is known.
+    private StateHead HeadOf(IReadView view)
+    {
+        _isBlank = !view.TryGet(StoreRows.Head, out ReadOnlySpan<byte> record);
+        if (_isBlank) { return StateHead.New(0); }
+        if (_head is null || !record.SequenceEqual(_headRecord.Written))
+        {
+            _headRecord.Clear();
+            _headRecord.Raw(record);
+            _head = StateHead.Read(view)!;
+        }
+
+        return _head;
+    }
+}

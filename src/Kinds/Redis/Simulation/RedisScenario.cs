@@ -1,0 +1,106 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.Simulation;
+using Quorate.StateMachines;
+
+namespace Quorate.Redis.Simulation;
+
+/// <summary>
+/// Keyspaces of the kind redis under the sweep's faults: registers in one, in the other up to three kinds of clients of the Redis door, each with keys and a model of its own.
+/// </summary>
+internal static class RedisScenario
+{
+    private const int Kinds = 6;
+
+    public static SimPlan Plan(ulong seed)
+    {
+        SimPlan plan = SwarmScenario.Registers(seed);
+        var random = new Prng(seed ^ 0x4ED15);
+        int fastest = LeaseWorkload.FastestOf(plan.Faults);
+        int first = random.Below(Kinds);
+        ImmutableArray<SimWorkload> clients = [.. Enumerable.Range(0, 1 + random.Below(3)).Select(i => Create((first + (i * 2)) % Kinds, random) with { Shard = new(3), FastestPercent = fastest })];
+        return plan with
+        {
+            Options = plan.Options with { Shards = 1, Keyspaces = 2, KeyspaceKind = Catalog.Redis, Nodes = Math.Min(plan.Options.Nodes, 5) },
+            Workloads = [SimKinds.Of(Catalog.Redis.Id).Workload(new(2), random), .. clients],
+            Faults = random.Chance(1, 2) ? [.. plan.Faults, new BrokenConnections { RequestPercent = random.Below(6), AnswerPercent = random.Below(10) }] : plan.Faults,
+        };
+    }
+
+    /// <summary>
+    /// The same clients in a keyspace with several groups, now and then through a door with an old idea of who has which slots. With one seed in three the cluster places the groups, each
+    /// on a few nodes: any node is asked for any key, while copies move.
+    /// </summary>
+    public static SimPlan Spread(ulong seed) => seed % 3 == 2 ? Placed(seed) : SpreadEverywhere(seed);
+
+    private static SimPlan Placed(ulong seed)
+    {
+        SimPlan plan = NarrowScenarios.Planner(seed);
+        var random = new Prng(seed ^ 0x91ACED);
+        int fastest = LeaseWorkload.FastestOf(plan.Faults);
+        int first = random.Below(Kinds);
+        return plan with
+        {
+            Options = plan.Options with { Keyspaces = 1, KeyspaceKind = Catalog.Redis, KeyspaceGroups = 2 + random.Below(3) },
+            Workloads = [.. Enumerable.Range(0, 1 + random.Below(2)).Select(i => InOneSlot(Create((first + (i * 2)) % Kinds, random)) with { Clients = 5 + random.Below(4), FastestPercent = fastest })],
+            FewestPerMinute = 1, // A group with one copy stands still while its node is away.
+        };
+    }
+
+    /// <summary>Clients of any kind, for a keyspace with several groups.</summary>
+    public static RedisWorkload AnyClients(Prng random) => InOneSlot(Create(random.Below(Kinds), random));
+
+    private static RedisWorkload InOneSlot(RedisWorkload workload) => workload is RedisTransactionWorkload lists ? lists with { Prefix = "{t}" } : workload;
+
+    private static SimPlan SpreadEverywhere(ulong seed)
+    {
+        SimPlan plan = Plan(seed);
+        var random = new Prng(seed ^ 0x510757);
+        return plan with
+        {
+            Options = plan.Options with { Keyspaces = 1, KeyspaceGroups = 2 + random.Below(4), OldMapPercent = random.Chance(1, 2) ? 30 : 0 },
+            Workloads =
+            [
+                .. plan.Workloads.OfType<RedisWorkload>().Select(static workload => InOneSlot(workload) with { Shard = new(2), Clients = workload.Clients + 3 }),
+            ],
+            FewestPerMinute = 1, // Nobody else has registers here.
+        };
+    }
+
+    /// <summary>The same while an operator splits the groups, under whatever faults there are: between any two steps, with nodes that lag, with those that get snapshots instead of the log, and while copies move.</summary>
+    public static SimPlan Splits(ulong seed)
+    {
+        SimPlan plan = Spread(seed);
+        var random = new Prng(seed ^ 0x59117);
+        return plan with
+        {
+            Options = plan.Options with { ClusterGroup = true, KeyspaceGroups = 2 + random.Below(2), OldMapPercent = 0, DoorsAsk = true }, // Maps grow old by themselves.
+            Faults =
+            [
+                .. plan.Faults.Where(fault => fault is not MembershipChanges || random.Chance(1, 4)), // A group whose members change is not split.
+                new GroupSplits { Interval = TimeSpan.FromMilliseconds(random.Between(200, 1_500)) },
+            ],
+            Span = plan.Span + TimeSpan.FromSeconds(10),
+        };
+    }
+
+    private static RedisWorkload Create(int kind, Prng random)
+    {
+        RedisWorkload workload = kind switch
+        {
+            0 => new RedisQueueWorkload(),
+            1 => new RedisTransactionWorkload { ListSize = 20 + random.Below(40) },
+            2 => new RedisLockWorkload(),
+            3 => new RedisPipelineWorkload { ListSize = 40 + random.Below(100) },
+            4 => new RedisExpiryWorkload(),
+            _ => new RedisScoreWorkload { SetSize = 20 + random.Below(60) },
+        };
+        return workload with
+        {
+            Clients = 2 + random.Below(6),
+            Keys = 1 + random.Below(4),
+            ThinkMillis = 20 + random.Below(120),
+            Patience = TimeSpan.FromMilliseconds(random.Between(500, 8_000)),
+        };
+    }
+}

@@ -1,0 +1,61 @@
+using Quorate.Simulation;
+using Quorate.Simulation.Checkers;
+
+namespace Quorate.Redis.Simulation;
+
+/// <summary>
+/// Keys that end, and clients on all nodes who look: none ends early, and what one of them has seen end never comes back for another. To the model, a key's end is a write of nothing
+/// that nobody answers for, from the moment on at which it may end.
+/// </summary>
+public sealed record RedisExpiryWorkload() : RedisWorkload("register")
+{
+    private readonly Dictionary<int, int> _sets = []; // By slot: keys so far.
+
+    /// <inheritdoc/>
+    public override string Name => "redis-expiry";
+
+    /// <inheritdoc/>
+    public override void Finish(SimCluster cluster)
+    {
+        // A view does not know the time: whether a key is over by then is for those who ask through the door.
+    }
+
+    private protected override void Ask(Session session)
+    {
+        int slot = session.Random.Below(Keys);
+        if (session.Random.Chance(1, 8) || !_sets.TryGetValue(slot, out int sets)) { Set(session, slot); }
+        else { Look(session, $"e{slot}.{Math.Max(1, sets - session.Random.Below(2))}"); }
+    }
+
+    private void Set(Session session, int slot)
+    {
+        int number = _sets[slot] = _sets.GetValueOrDefault(slot) + 1;
+        string key = $"e{slot}.{number}";
+        long millis = session.Random.Between(50, 2_000);
+        HistoryOperation set = session.Begin("write", key, number);
+        NoteUnanswered("write", key, session.Cluster.Now + (millis * 1000 * 100 / FastestPercent));
+        session.Send(
+            answers =>
+            {
+                if (answers[0].Fate == Fate.Done) { session.Ok(set); }
+                else { session.NotDone(set, answers[0].Fate); }
+                session.Idle();
+            },
+            ["SET", key, Text(number), "PX", Text(millis)]);
+    }
+
+    // From a view, or with a write around it from the log.
+    private static void Look(Session session, string key)
+    {
+        HistoryOperation look = session.Begin("read", key);
+        string[] get = ["GET", key];
+        session.Send(
+            answers =>
+            {
+                if (answers[^1].Fate == Fate.Done) { session.Ok(look, answers[^1].Reply is { } value ? Number(value) : null); }
+                else { session.Refused(look); }
+                session.Idle();
+            },
+            session.Random.Chance(2, 3) ? [get] : [["INCR", "looks"], get]);
+    }
+}

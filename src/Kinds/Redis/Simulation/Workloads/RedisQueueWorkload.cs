@@ -1,0 +1,100 @@
+using Quorate.Core;
+using Quorate.Simulation;
+using Quorate.Simulation.Checkers;
+
+namespace Quorate.Redis.Simulation;
+
+/// <summary>
+/// Lists as queues: some clients push at the end, others pop at the front, at once or waiting for something to come. When all is healed, whoever waits on any node must be served.
+/// </summary>
+public sealed record RedisQueueWorkload() : RedisWorkload("queue")
+{
+    private const long WaitMicros = 1_000_000;
+
+    private static readonly TimeSpan ServedWithin = TimeSpan.FromSeconds(20);
+
+    private int _elements;
+
+    /// <inheritdoc/>
+    public override string Name => "redis-queue";
+
+    /// <inheritdoc/>
+    public override void Settle(SimCluster cluster)
+    {
+        var random = new Prng(cluster.Seed).Split(Shard.Value);
+        SimNode[] members = [.. MembersOf(cluster)];
+        int left = 0;
+        foreach (SimNode node in members) { Serve(node.Index); }
+        cluster.RunUntil(_ => left == 0, ServedWithin);
+
+        // One waits on this node, and another pushes through some other one a moment later.
+        void Serve(int place)
+        {
+            string key = $"wake{place}";
+            left += 2;
+            var waiter = new SimRedisClient(cluster.RedisOf(Shard), random.Split((ulong)cluster.Now), place);
+            waiter.Send([["BLPOP", key, "0"]], (long)ServedWithin.TotalMicroseconds, replies =>
+            {
+                left--;
+                if (replies is not [object?[]]) { Serve(place); }
+            });
+            var pusher = new SimRedisClient(cluster.RedisOf(Shard), random.Split(~(ulong)cluster.Now), members[random.Below(members.Length)].Index);
+            cluster.After(WaitMicros, Push);
+
+            void Push() => pusher.Send([["RPUSH", key, "x"]], WaitMicros, replies =>
+            {
+                if (replies is [long]) { left--; }
+                else { cluster.After(WaitMicros, Push); }
+            });
+        }
+    }
+
+    /// <inheritdoc/>
+    public override void Finish(SimCluster cluster)
+    {
+        for (int i = 0; i < Keys; i++)
+        {
+            string queue = $"q{i}";
+            ReadEverywhere(cluster, ["LRANGE", queue, "0", "-1"], rest => NoteRead(cluster, "rest", queue, null, Numbers(rest)));
+        }
+    }
+
+    private protected override void Ask(Session session)
+    {
+        string queue = $"q{session.Random.Below(Keys)}";
+        switch (session.Random.Below(4))
+        {
+            case < 2: Push(session, queue); break;
+            case 2: Pop(session, queue, "LPOP", queue); break;
+            default: Pop(session, queue, "BLPOP", queue, session.Random.Chance(1, 2) ? "0.1" : "2"); break;
+        }
+    }
+
+    private void Push(Session session, string queue)
+    {
+        int element = ++_elements;
+        HistoryOperation push = session.Begin("push", queue, element);
+        session.Send(
+            answers =>
+            {
+                if (answers[0].Fate == Fate.Done) { session.Ok(push); }
+                else { session.NotDone(push, answers[0].Fate); }
+                session.Idle();
+            },
+            ["RPUSH", queue, Text(element)]);
+    }
+
+    private static void Pop(Session session, string queue, params string[] command)
+    {
+        HistoryOperation pop = session.Begin("pop", queue);
+        session.Send(
+            answers =>
+            {
+                object? reply = answers[0].Reply is object?[] pair ? pair[1] : answers[0].Reply; // BLPOP names the list.
+                if (answers[0].Fate == Fate.Done) { session.Ok(pop, reply is null ? null : Number(reply)); }
+                else { session.NotDone(pop, answers[0].Fate); }
+                session.Idle();
+            },
+            command);
+    }
+}

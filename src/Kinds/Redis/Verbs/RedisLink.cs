@@ -1,0 +1,151 @@
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using System.Text;
+using Quorate.Cli;
+using Quorate.Core;
+using Quorate.Redis.Machine;
+
+namespace Quorate.Redis.Verbs;
+
+/// <summary>A connection to a Redis, logged in.</summary>
+internal sealed class RedisLink : IDisposable
+{
+    private const int PatienceMilliseconds = 60_000; // A master says something every ten seconds.
+
+    private readonly TcpClient _connection = new() { NoDelay = true };
+    private readonly Stream _stream;
+    private readonly ByteWriter _request = new();
+
+    /// <summary>Connects.</summary>
+    /// <exception cref="IOException">It cannot be reached, or the connection has ended.</exception>
+    /// <exception cref="CliException">It refuses us.</exception>
+    public RedisLink(RedisServer server)
+    {
+        Server = server;
+        try
+        {
+            _connection.Connect(server.Host, server.Port);
+            _stream = _connection.GetStream();
+            (_stream.ReadTimeout, _stream.WriteTimeout) = (PatienceMilliseconds, PatienceMilliseconds);
+            if (server.Tls is { } tls)
+            {
+                var secure = new SslStream(_stream);
+                _stream = secure;
+                tls.TargetHost = server.Host;
+                secure.AuthenticateAsClient(tls);
+            }
+        }
+        catch (Exception e) when (e is SocketException or AuthenticationException)
+        {
+            _connection.Dispose();
+            throw new IOException($"{server}: {e.Message}", e);
+        }
+
+        Reader = new RespReader(to => _stream.Read(to));
+        string[] login = server.Password is not { } password ? [] : server.User is { } user ? ["AUTH", user, password] : ["AUTH", password];
+        if (login.Length > 0) { Demand(login); }
+    }
+
+    /// <summary>Where it leads.</summary>
+    public RedisServer Server { get; }
+
+    /// <summary>Reads what comes.</summary>
+    public RespReader Reader { get; }
+
+    /// <summary>Sends a command and reads its reply.</summary>
+    public RedisReply Do(params ReadOnlySpan<string> words)
+    {
+        Add(words);
+        Send();
+        return Reader.Read();
+    }
+
+    /// <summary>The same, of a command that must not be refused.</summary>
+    /// <exception cref="IOException">It may work later.</exception>
+    /// <exception cref="CliException">It is refused for good.</exception>
+    public RedisReply Demand(params ReadOnlySpan<string> words)
+    {
+        RedisReply reply = Do(words);
+        if (!reply.IsError) { return reply; }
+        string message = $"{Server} refuses {words[0]}: {reply}";
+        bool isTemporary = reply.ToString().Split(' ')[0] is "LOADING" or "NOREPLICAS" or "TRYAGAIN" or "CLUSTERDOWN" or "MASTERDOWN" or "READONLY" or "BUSY" or "OOM";
+        throw isTemporary ? new IOException(message) : new CliException(ExitCode.Failed, message);
+    }
+
+    /// <summary>Adds a command to those that are sent next.</summary>
+    public void Add(params ReadOnlySpan<string> words)
+    {
+        Begin(_request, words.Length);
+        foreach (string word in words) { Add(_request, Encoding.UTF8.GetBytes(word)); }
+    }
+
+    /// <summary>The same about a key.</summary>
+    public void Add(string name, ReadOnlySpan<byte> key, string? argument = null)
+    {
+        Begin(_request, argument is null ? 2 : 3);
+        Add(_request, Encoding.ASCII.GetBytes(name));
+        Add(_request, key);
+        if (argument is not null) { Add(_request, Encoding.ASCII.GetBytes(argument)); }
+    }
+
+    /// <summary>The next keys of the selected database, and where to go on; "0" is the end.</summary>
+    public (string Next, byte[][] Keys) Scan(string cursor)
+    {
+        RedisReply page = Demand("SCAN", cursor, "COUNT", "200");
+        return (page.Items[0].ToString(), [.. page.Items[1].Items.Select(static key => key.Text!)]);
+    }
+
+    /// <summary>Sends what was added.</summary>
+    public void Send()
+    {
+        Send(_request.Written);
+        _request.Clear(mostKept: 1024 * 1024);
+    }
+
+    /// <summary>Sends commands.</summary>
+    public void Send(ReadOnlySpan<byte> commands)
+    {
+        _stream.Write(commands);
+        _stream.Flush();
+    }
+
+    /// <summary>Writes a command as it is sent.</summary>
+    public static void Write(ByteWriter to, Arguments command)
+    {
+        Begin(to, command.Count);
+        for (int i = 0; i < command.Count; i++) { Add(to, command[i]); }
+    }
+
+    /// <summary>Writes a command of plain words.</summary>
+    public static void Write(ByteWriter to, params ReadOnlySpan<string> words)
+    {
+        Begin(to, words.Length);
+        foreach (string word in words) { Add(to, Encoding.UTF8.GetBytes(word)); }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        _stream.Dispose();
+        _connection.Dispose();
+    }
+
+    private static void Begin(ByteWriter to, int words) => Number(to, '*', words);
+
+    private static void Add(ByteWriter to, ReadOnlySpan<byte> word)
+    {
+        Number(to, '$', word.Length);
+        to.Raw(word);
+        to.Raw("\r\n"u8);
+    }
+
+    private static void Number(ByteWriter to, char kind, int number)
+    {
+        Span<byte> digits = stackalloc byte[16];
+        number.TryFormat(digits, out int length, default, System.Globalization.CultureInfo.InvariantCulture);
+        to.U8((byte)kind);
+        to.Raw(digits[..length]);
+        to.Raw("\r\n"u8);
+    }
+}

@@ -1,0 +1,38 @@
+using System.Globalization;
+using System.Net.Security;
+using Quorate.Cli;
+
+namespace Quorate.Redis.Verbs;
+
+/// <summary>Where a Redis is, and who we are there.</summary>
+/// <param name="Host">Its name or address.</param>
+/// <param name="Port">Its port.</param>
+/// <param name="User">Null: the default one.</param>
+/// <param name="Password">Null: it asks for none.</param>
+/// <param name="Database">The only one that is meant; null: all.</param>
+/// <param name="Tls">Null: without TLS.</param>
+internal sealed record RedisServer(string Host, int Port, string? User, string? Password, int? Database, SslClientAuthenticationOptions? Tls)
+{
+    private const int UsualPort = 6379;
+
+    /// <summary>Reads <c>redis://[[user]:password@]host[:port][/database]</c>, or <c>rediss://</c> for TLS.</summary>
+    /// <exception cref="CliException">It is no such URL.</exception>
+    public static RedisServer Parse(string option, string text, SslClientAuthenticationOptions? tls)
+    {
+        int database = 0;
+        bool isUrl = Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && url.Scheme is "redis" or "rediss" && url.Host.Length > 0;
+        string path = isUrl ? url!.AbsolutePath.Trim('/') : "";
+        if (!isUrl || (path.Length > 0 && !int.TryParse(path, NumberStyles.None, CultureInfo.InvariantCulture, out database)))
+        {
+            throw new CliException(ExitCode.Usage, $"{option} is '{text}'; it must be like redis://127.0.0.1:6379, or rediss://user:password@host:6379 with TLS.");
+        }
+
+        string[] login = url!.UserInfo.Split(':', 2);
+        return new RedisServer(
+            url.Host, url.IsDefaultPort || url.Port < 0 ? UsualPort : url.Port, login[0].Length == 0 ? null : Uri.UnescapeDataString(login[0]),
+            login.Length < 2 ? null : Uri.UnescapeDataString(login[1]), path.Length == 0 ? null : database, url.Scheme == "rediss" ? tls ?? new SslClientAuthenticationOptions() : null);
+    }
+
+    /// <inheritdoc/>
+    public override string ToString() => $"{Host}:{Port}";
+}

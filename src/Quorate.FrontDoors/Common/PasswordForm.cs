@@ -1,0 +1,18 @@
+using Quorate.FrontDoors.Etcd;
+using Quorate.Kafka.Door.Access;
+using Quorate.StateMachines;
+
+namespace Quorate.FrontDoors.Common;
+
+/// <summary>What is stored of passwords in a kind of keyspace.</summary>
+/// <param name="Make">Makes it of a password; the number is <see cref="EtcdAuthOptions.PasswordCost"/>.</param>
+/// <param name="OfNone">One that no password has. To compare with it takes as long.</param>
+/// <param name="IsOf">True if it was made of that password.</param>
+internal sealed record PasswordForm(Func<string, int, byte[]> Make, Func<int, byte[]> OfNone, Func<ReadOnlyMemory<byte>, string, bool> IsOf)
+{
+    /// <summary>A hash that takes long.</summary>
+    public static PasswordForm Hash { get; } = new(PasswordHash.Make, PasswordHash.OfNone, static (hash, password) => PasswordHash.IsOf(hash.Span, password));
+
+    /// <summary>That of a kind of keyspace, by its machine.</summary>
+    public static PasswordForm Of(int machine) => machine == Catalog.Kafka.Id ? ScramPasswords.Form : Hash;
+}

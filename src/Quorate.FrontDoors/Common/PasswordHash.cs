@@ -1,0 +1,56 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using System.Text;
+using Quorate.FrontDoors.Etcd;
+
+namespace Quorate.FrontDoors.Common;
+
+/// <summary>
+/// What is stored of a password: kind u8 (1: PBKDF2 with HMAC-SHA-256) | iterations u32 little-endian | salt, 16 bytes | derived key, 32 bytes.
+/// Each has its own iterations, so those made with another cost stay good.
+/// </summary>
+/// <remarks>Not bcrypt: members of the first release could not check it, and a login at cost 10 takes the same 70 ms with BCrypt.Net-Next 4.2.0.</remarks>
+internal static class PasswordHash
+{
+    /// <summary>Longest password in bytes, as bcrypt's, so that a cluster of etcd can take it too.</summary>
+    public const int MaxPasswordBytes = 72;
+
+    private const byte Kind = 1;
+    private const int SaltBytes = 16;
+    private const int Bytes = 1 + 4 + SaltBytes + Pbkdf2.KeyBytes;
+
+    // Cost 10 so has the 600,000 iterations that OWASP's "Password Storage Cheat Sheet" asks for.
+    private const int IterationsAtCostZero = 600;
+
+    /// <param name="password">The password.</param>
+    /// <param name="cost">At most <see cref="EtcdAuthOptions.MaxPasswordCost"/>.</param>
+    public static byte[] Make(string password, int cost)
+    {
+        byte[] hash = OfNone(cost);
+        Derive(password, hash, hash.AsSpan(5 + SaltBytes));
+        return hash;
+    }
+
+    /// <summary>A hash that no password has. To compare one with it takes as long as with a user's.</summary>
+    /// <param name="cost">As <see cref="Make"/>'s.</param>
+    public static byte[] OfNone(int cost)
+    {
+        byte[] hash = new byte[Bytes];
+        hash[0] = Kind;
+        BinaryPrimitives.WriteInt32LittleEndian(hash.AsSpan(1), IterationsAtCostZero << cost);
+        RandomNumberGenerator.Fill(hash.AsSpan(5));
+        return hash;
+    }
+
+    /// <summary>True if the hash was made of that password. Takes as long for a wrong one.</summary>
+    public static bool IsOf(ReadOnlySpan<byte> hash, string password)
+    {
+        if (hash.Length != Bytes || hash[0] != Kind) { return false; }
+        Span<byte> key = stackalloc byte[Pbkdf2.KeyBytes];
+        Derive(password, hash, key);
+        return CryptographicOperations.FixedTimeEquals(key, hash[(5 + SaltBytes)..]);
+    }
+
+    private static void Derive(string password, ReadOnlySpan<byte> hash, Span<byte> key) =>
+        Pbkdf2.Derive(Encoding.UTF8.GetBytes(password), hash.Slice(5, SaltBytes), BinaryPrimitives.ReadInt32LittleEndian(hash[1..]), key);
+}

@@ -1,0 +1,110 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using System.Text;
+using Quorate.Node;
+
+namespace Quorate.FrontDoors.Common;
+
+/// <summary>
+/// Hashes passwords and compares them with hashes, as many at a time as there are processors, but for very many. Remembers for a short time that one was right, for
+/// etcd's clients log in for each command. Any thread.
+/// </summary>
+/// <remarks>
+/// It remembers a keyed hash of the stored hash and the password. That the one was made of the other stays true, so there is nothing to forget when users
+/// change: a new password has another stored hash, as has a user who was deleted and added again. What is not remembered costs a whole comparison,
+/// a wrong password each time.
+/// </remarks>
+internal sealed class Passwords
+{
+    /// <summary>How long a login spares the next ones the work: as long as etcd's tokens are good.</summary>
+    public const long RememberedMilliseconds = 300_000;
+
+    // The processors are the process's, whichever keyspace is logged in to.
+    private static readonly SemaphoreSlim Turns = new(ServerThreads.Cores);
+
+    private readonly Lock _gate = new();
+    private readonly byte[] _secret = RandomNumberGenerator.GetBytes(32);
+    private readonly Dictionary<UInt128, long> _right = [];
+    private readonly PasswordForm _form;
+    private readonly Func<long> _milliseconds;
+
+    /// <param name="form">What is stored of them.</param>
+    public Passwords(PasswordForm form)
+    {
+        _form = form;
+        _milliseconds = static () => Environment.TickCount64;
+    }
+
+    /// <param name="compare">True if the hash was made of the password.</param>
+    /// <param name="milliseconds">A clock.</param>
+    internal Passwords(Func<ReadOnlyMemory<byte>, string, bool> compare, Func<long> milliseconds)
+    {
+        _form = PasswordForm.Hash with { IsOf = compare };
+        _milliseconds = milliseconds;
+    }
+
+    /// <summary>What is to be stored of a password.</summary>
+    public Task<byte[]> Hash(string password, int cost, CancellationToken stop) => Work(() => _form.Make(password, cost), stop);
+
+    /// <summary>True if the hash was made of the password.</summary>
+    /// <param name="hash">Empty for who has none, or is not there: no password is right, and the time that takes does not tell.</param>
+    /// <param name="password">The password.</param>
+    /// <param name="cost">Of hashes that are made now.</param>
+    /// <param name="stop">Ends the wait for a processor.</param>
+    public async ValueTask<bool> IsRight(ReadOnlyMemory<byte> hash, string password, int cost, CancellationToken stop)
+    {
+        if (hash.IsEmpty) { hash = _form.OfNone(cost); }
+        UInt128 proof = ProofOf(hash.Span, password);
+        return IsRemembered(proof) || await Work(() => Compare(hash, password, proof), stop).ConfigureAwait(false);
+    }
+
+    private bool Compare(ReadOnlyMemory<byte> hash, string password, UInt128 proof)
+    {
+        // Of equal logins that waited together one does the work.
+        if (IsRemembered(proof)) { return true; }
+        if (!_form.IsOf(hash, password)) { return false; }
+        long now = _milliseconds();
+        lock (_gate)
+        {
+            foreach ((UInt128 old, long end) in _right)
+            {
+                if (end <= now) { _right.Remove(old); }
+            }
+
+            _right[proof] = now + RememberedMilliseconds;
+        }
+
+        return true;
+    }
+
+    private bool IsRemembered(UInt128 proof)
+    {
+        lock (_gate) { return _right.TryGetValue(proof, out long end) && _milliseconds() < end; }
+    }
+
+    // Half of a keyed hash is as good as the whole.
+    private UInt128 ProofOf(ReadOnlySpan<byte> hash, string password)
+    {
+        Span<byte> proof = stackalloc byte[HMACSHA256.HashSizeInBytes];
+        HMACSHA256.HashData(_secret, [.. hash, .. Encoding.UTF8.GetBytes(password)], proof);
+        return BinaryPrimitives.ReadUInt128LittleEndian(proof);
+    }
+
+    // On a thread of its own: the thread pool has no more threads than processors at first, and all other requests need them.
+    private static async Task<T> Work<T>(Func<T> work, CancellationToken stop)
+    {
+        await Turns.WaitAsync(stop).ConfigureAwait(false);
+        try
+        {
+            return await Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default).ConfigureAwait(false);
+        }
+        catch (TaskSchedulerException)
+        {
+            return await Task.Run(work, CancellationToken.None).ConfigureAwait(false); // The system allows no more threads.
+        }
+        finally
+        {
+            Turns.Release();
+        }
+    }
+}

@@ -1,0 +1,38 @@
+using Quorate.FrontDoors.Etcd;
+using Quorate.StateMachines.KeyValue;
+
+namespace Quorate.FrontDoors.Common;
+
+/// <summary>What one request has taken of the <see cref="RequestMemory"/>. One thread at a time, but for the end.</summary>
+internal sealed class RequestShare(RequestMemory memory) : IReadMemory, IDisposable
+{
+    // Taken in advance, so that not every record is a matter of all. Nobody is asked for the first page.
+    private const long StepBytes = EtcdService.PageBytes;
+
+    private long _taken;
+    private long _mayUse = EtcdService.PageBytes;
+
+    /// <summary>What the request has asked for.</summary>
+    public long Used { get; private set; }
+
+    /// <inheritdoc/>
+    /// <remarks>Who has much leaves a quarter to those who need little: small answers go on beside large ones.</remarks>
+    public bool TryTake(long bytes)
+    {
+        if (Used + bytes > _mayUse)
+        {
+            long more = Math.Max(Used + bytes - _mayUse, StepBytes);
+            bool hasMuch = _taken + more > memory.Bytes / 64;
+            if (hasMuch && memory.Taken + more > memory.Bytes / 4 * 3) { return false; }
+            if (!memory.TryTake(more)) { return false; }
+            _taken += more;
+            _mayUse += more;
+        }
+
+        Used += bytes;
+        return true;
+    }
+
+    /// <summary>Gives all back; a second time, nothing.</summary>
+    public void Dispose() => memory.Give(Interlocked.Exchange(ref _taken, 0));
+}

@@ -1,0 +1,114 @@
+using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
+using Quorate.Core;
+using Quorate.Node;
+using Quorate.Node.Peers;
+using Quorate.Redis.Door;
+using Quorate.Redis.Machine;
+using Quorate.Replication;
+
+namespace Quorate.FrontDoors.Common;
+
+/// <summary>
+/// The node as the door sees it for a keyspace with several groups. It may hold some of them only: what is asked of another one is done by the door of a member that holds it
+/// (<see cref="RedisShardHandler"/>). The first group, which has users, settings and channels, is on each member that serves the keyspace.
+/// </summary>
+/// <param name="node">The node.</param>
+internal sealed class RoutedNodeClient(INodeClient node) : INodeClient
+{
+    private const int MostSearches = 3; // A second each.
+
+    /// <inheritdoc/>
+    public ClusterId Cluster => node.Cluster;
+
+    /// <inheritdoc/>
+    public NodeId Node => node.Node;
+
+    /// <inheritdoc/>
+    public KeyspaceList Keyspaces => node.Keyspaces;
+
+    /// <inheritdoc/>
+    public int Level => node.Level;
+
+    /// <inheritdoc/>
+    public ImmutableArray<MemberLevel> MemberLevels => node.MemberLevels;
+
+    /// <inheritdoc/>
+    public ICallConnections? Calls => node.Calls;
+
+    /// <summary>True of a group that others hold, and this node does not, or not yet.</summary>
+    public bool IsAway(ShardId group) => !node.Shows(group) && node.ShardCalls is not null && node.Keyspaces.Find(group) is { } keyspace && keyspace.Shard != group;
+
+    /// <inheritdoc/>
+    public ValueTask<ProposeResult> ProposeAsync(ShardId shard, ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>
+        ProposeAsync(shard, command, buffers: null, cancellationToken);
+
+    /// <inheritdoc/>
+    public ValueTask<ProposeResult> ProposeAsync(ShardId shard, ProposalBuffers buffers, CancellationToken cancellationToken = default) =>
+        ProposeAsync(shard, buffers.Command.WrittenMemory, buffers, cancellationToken);
+
+    /// <inheritdoc/>
+    /// <remarks>Of a group that is not here: <see cref="AwayView"/>.</remarks>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public async ValueTask<ReadResult> ReadAsync(ShardId shard, ReadLevel level, CancellationToken cancellationToken = default)
+    {
+        if (level == ReadLevel.Linearizable && IsAway(shard)) { return new(RequestOutcome.Done, AwayView.Instance); }
+        ReadResult read = await node.ReadAsync(shard, level, cancellationToken).ConfigureAwait(false);
+        return level == ReadLevel.Linearizable && read.Outcome == RequestOutcome.NoShard && IsAway(shard) ? new(RequestOutcome.Done, AwayView.Instance) : read;
+    }
+
+    /// <summary>Has a member that shows the group answer a question; null: this node does by now. Everybody waits for one that a split is making.</summary>
+    public async ValueTask<ProposeResult?> AskAsync(GroupQuestion question, ShardId group, ReadOnlyMemory<byte> body, CancellationToken stop)
+    {
+        var bytes = new ByteWriter(1 + body.Length);
+        bytes.U8((byte)question);
+        bytes.Raw(body.Span);
+        bool changesNothing = question == GroupQuestion.Run ? ViewBatch.Of(body) is not null
+            : question is not (GroupQuestion.Wait or GroupQuestion.WaitAsClient);
+        for (int search = 1; ; search++)
+        {
+            ProposeResult? answer = await node.ShardCalls!.AskAsync(new(RedisServer.DoorName, group, bytes.WrittenMemory, changesNothing), stop).ConfigureAwait(false);
+            bool isBeingMade = answer is { Outcome: RequestOutcome.NoShard } && node.Keyspaces.Find(group)?.Splitting?.Child.Shard == group;
+            if (!isBeingMade || search == MostSearches) { return answer; }
+        }
+    }
+
+    /// <inheritdoc/>
+    public IDisposable Subscribe(ShardId shard, Action published) => node.Subscribe(shard, published);
+
+    /// <inheritdoc/>
+    public void Reclaim(ShardId shard) => node.Reclaim(shard);
+
+    /// <inheritdoc/>
+    public void Damaged(ShardId shard, CorruptFileException damage) => node.Damaged(shard, damage);
+
+    /// <inheritdoc/>
+    public bool Shows(ShardId shard) => node.Shows(shard);
+
+    /// <inheritdoc/>
+    public IReadOnlyList<NodeId> HoldersOf(ShardId shard) => node.HoldersOf(shard);
+
+    /// <inheritdoc/>
+    public ValueTask<PlacementReport?> PlacementsAsync() => node.PlacementsAsync();
+
+    /// <inheritdoc/>
+    public ShardStatus? StatusOf(ShardId shard) => node.StatusOf(shard);
+
+    /// <inheritdoc/>
+    public ValueTask<bool> HandOverAsync(ShardId shard, NodeId to) => node.HandOverAsync(shard, to);
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    private async ValueTask<ProposeResult> ProposeAsync(ShardId shard, ReadOnlyMemory<byte> command, ProposalBuffers? buffers, CancellationToken stop)
+    {
+        while (true)
+        {
+            if (!IsAway(shard))
+            {
+                ProposeResult result = buffers is null ? await node.ProposeAsync(shard, command, stop).ConfigureAwait(false) : await node.ProposeAsync(shard, buffers, stop).ConfigureAwait(false);
+                if (result.Outcome != RequestOutcome.NoShard || !IsAway(shard)) { return result; }
+            }
+
+            if (await AskAsync(GroupQuestion.Run, shard, command, stop).ConfigureAwait(false) is { } answer) { return answer; }
+        }
+    }
+}

@@ -1,0 +1,70 @@
+using Quorate.Core;
+using Quorate.StateMachines.KeyValue;
+
+namespace Quorate.StateMachines.Cluster;
+
+/// <summary>The records of members and keyspaces, and the commands about them: for the machine of the first shard, and for the cluster's own.</summary>
+internal sealed class ClusterBooks
+{
+    private readonly KeyspaceBook _keyspaces = new();
+
+    /// <summary>As <see cref="IClusterMachine.Keyspaces"/>.</summary>
+    public KeyspaceList Keyspaces => _keyspaces.List;
+
+    /// <summary>As <see cref="IClusterMachine.ClusterRecords"/>.</summary>
+    public static (ReadOnlyMemory<byte> Lower, ReadOnlyMemory<byte> Upper) Records => (MemberStore.Lower.ToArray(), KeyspaceBook.Upper.ToArray());
+
+    /// <summary>Reads what it keeps in memory.</summary>
+    public void Open(IStoreReader store) => _keyspaces.Open(store);
+
+    /// <summary>As <see cref="IClusterMachine.IsAboutCluster"/>.</summary>
+    public static bool IsAbout(ReadOnlySpan<byte> command) => KvCommand.KindOf(command) is >= KvCommand.Kind.MemberAdd and < (KvCommand.Kind)100;
+
+    /// <summary>As <see cref="IClusterMachine.ChangesMembers"/>.</summary>
+    public static bool ChangesMembers(ReadOnlySpan<byte> command) =>
+        KvCommand.KindOf(command) is KvCommand.Kind.MemberAdd or KvCommand.Kind.MemberPromote or KvCommand.Kind.MemberRemove;
+
+    /// <summary>Begins a split; see <see cref="KeyspaceBook.Split"/>.</summary>
+    public KvRefusal Split(KvCommand.ShardSplit split, System.Collections.Immutable.ImmutableArray<ReplicaPlace> voters, IStoreWriter store, out GroupSplit? begun) => _keyspaces.Split(split, voters, store, out begun);
+
+    /// <summary>A group tells how far its split has come.</summary>
+    public void HeardOfSplit(PlacementChange.Split told, IStoreWriter store) => _keyspaces.HeardOfSplit(told, store);
+
+    /// <summary>Applies a command that is about members or keyspaces, and answers it. False: it is not.</summary>
+    public bool TryApply(KvCommand decoded, in CommittedCommand command, IStoreWriter store, long revision, ByteWriter reply)
+    {
+        KvRefusal refusal;
+        Keyspace? keyspace;
+        switch (decoded)
+        {
+            case KvCommand.KeyspaceCreate create:
+                refusal = _keyspaces.Create(create, command, store, out keyspace);
+                break;
+            case KvCommand.KeyspaceUpdate update:
+                refusal = _keyspaces.Update(update, store, out keyspace);
+                break;
+            case KvCommand.KeyspaceTell tell:
+                refusal = _keyspaces.Tell(tell, command, store, out keyspace);
+                break;
+            case KvCommand.KeyspaceDelete gone:
+                refusal = _keyspaces.Delete(gone, command.Level, store, out keyspace);
+                break;
+            case KvCommand.MemberAdd or KvCommand.MemberPromote or KvCommand.MemberRemove or KvCommand.MemberUpdate
+                or KvCommand.MemberPublish or KvCommand.MemberSeed:
+                (refusal, ulong member) = MemberBook.Apply(decoded, store);
+                if (refusal == KvRefusal.None) { new KvReply.Member(revision, member).Encode(reply); }
+                else { KvReply.EncodeRefused(reply, revision, refusal); }
+                return true;
+            case KvCommand.KeyspaceCopies or KvCommand.ShardSplit or KvCommand.MemberSetMode:
+                // There is no map yet; the cluster's own group will have one.
+                KvReply.EncodeRefused(reply, revision, KvRefusal.KeptElsewhere);
+                return true;
+            default:
+                return false;
+        }
+
+        if (refusal == KvRefusal.None) { new KvReply.Keyspace(revision, keyspace!.Shard.Value, keyspace.QuotaBytes).Encode(reply); }
+        else { KvReply.EncodeRefused(reply, revision, refusal); }
+        return true;
+    }
+}

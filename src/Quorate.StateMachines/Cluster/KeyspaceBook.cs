@@ -1,0 +1,268 @@
+using System.Collections.Immutable;
+using System.Text;
+using Quorate.Core;
+using Quorate.StateMachines.KeyValue;
+
+namespace Quorate.StateMachines.Cluster;
+
+/// <summary>
+/// Which keyspaces the cluster has beside the first. Counter: kind u8 (0F); format u8 (1) | next shard varuint. Keyspace: kind
+/// u8 (10) | name; format u8 (1) | shard varuint | machine varuint | quota varuint | n varuint, n voters: replica u64, node u64. Of one that is spread over several groups the
+/// format is 2, and behind that: n varuint, n groups: shard varuint, first slot varuint, last slot varuint. Of one whose groups were split the format is 3, and behind that: n varuint,
+/// n splits: parent varuint, child varuint, its first and last slot varuint, stage u8, n varuint, n voters.
+/// Told, of a keyspace whose changes are: kind u8 (0F) | name; format u8 (1).
+/// </summary>
+/// <remarks>Only the machine that keeps the cluster's records is ever asked for any of this.</remarks>
+internal sealed class KeyspaceBook
+{
+    private const byte CounterKind = 0x0F;
+    private const byte RecordKind = 0x10;
+    private const byte Format = 1;
+    private const byte SpreadFormat = 2;
+    private const byte SplitFormat = 3;
+
+    /// <summary>All records about keyspaces lie from here...</summary>
+    public static ReadOnlySpan<byte> Lower => [CounterKind];
+
+    /// <summary>...to before here.</summary>
+    public static ReadOnlySpan<byte> Upper => [RecordKind + 1];
+
+    /// <summary>The keyspaces; another object after each change.</summary>
+    public KeyspaceList List { get; private set; } = KeyspaceList.Empty;
+
+    /// <summary>Reads what it keeps in memory.</summary>
+    public void Open(IStoreReader store) => List = ReadAll(store);
+
+    /// <summary>The keyspaces of a store.</summary>
+    public static KeyspaceList ReadAll(IStoreReader store)
+    {
+        ImmutableSortedSet<string> told = ReadTold(store);
+        if (!store.TryGet([CounterKind], out ReadOnlySpan<byte> counter)) { return told.IsEmpty ? KeyspaceList.Empty : new(KeyspaceList.Empty.Next, []) { Told = told }; }
+        var reader = new ByteReader(counter);
+        byte format = reader.U8();
+        var next = new ShardId(reader.VarUInt());
+        Invariant.Holds(reader.AtEnd && format == Format, $"a counter of {counter.Length} bytes, format {format}");
+        var keyspaces = new List<Keyspace>();
+        using ICursor cursor = store.OpenCursor([RecordKind], [RecordKind + 1]);
+        for (bool isValid = cursor.SeekFirst(); isValid; isValid = cursor.Next()) { keyspaces.Add(Read(cursor.Key, cursor.Value)); }
+        return new KeyspaceList(next, keyspaces) { Told = told };
+    }
+
+    /// <summary>Writes the keyspaces of a new cluster.</summary>
+    public static void WriteAll(IStoreWriter store, IReadOnlyCollection<Keyspace> keyspaces)
+    {
+        if (keyspaces.Count == 0) { return; }
+        WriteCounter(store, new(keyspaces.SelectMany(static keyspace => keyspace.Shards).Max().Value + 1));
+        foreach (Keyspace keyspace in keyspaces) { Write(store, keyspace); }
+    }
+
+    /// <summary>Creates a keyspace; its group begins with the voters of this one.</summary>
+    /// <param name="create">What is asked for.</param>
+    /// <param name="command">The command that it came in.</param>
+    /// <param name="store">The store.</param>
+    /// <param name="created">The keyspace, unless refused.</param>
+    public KvRefusal Create(KvCommand.KeyspaceCreate create, in CommittedCommand command, IStoreWriter store, out Keyspace? created)
+    {
+        created = null;
+        if (Check(create.Name, create.QuotaBytes) is var refusal && refusal != KvRefusal.None) { return refusal; }
+        if (create.Name == KeyspaceRules.DefaultName || List.Find(create.Name) is not null) { return KvRefusal.KeyspaceExists; }
+        int most = command.Level >= FeatureLevel.ManyKeyspaces ? KeyspaceRules.MaxKeyspaces : KeyspaceRules.MaxKeyspacesBefore;
+        if (List.ShardCount + Math.Max(1L, create.Groups) > most) { return KvRefusal.TooManyKeyspaces; }
+        if (Catalog.Find(create.Machine) is not { } kind || command.Level < kind.Level) { return KvRefusal.KeyspaceKind; }
+        if (create.Groups > 1 && (kind.WhyOneGroup is not null || command.Level < FeatureLevel.SpreadKeyspaces)) { return KvRefusal.KeyspaceKind; }
+        created = new Keyspace(create.Name, List.Next, kind.Id, command.Voters, create.QuotaBytes) { Groups = GroupsOf(create.Groups) };
+        List = List.With(created);
+        WriteCounter(store, List.Next);
+        Write(store, created);
+        return KvRefusal.None;
+    }
+
+    /// <summary>Changes a keyspace's options.</summary>
+    public KvRefusal Update(KvCommand.KeyspaceUpdate update, IStoreWriter store, out Keyspace? updated)
+    {
+        KvRefusal refusal = Find(update.Name, update.QuotaBytes, out updated);
+        if (refusal != KvRefusal.None) { return refusal; }
+        Keyspace changed = updated! with { QuotaBytes = update.QuotaBytes };
+        updated = changed;
+        Write(store, changed);
+        List = List.With(changed);
+        return KvRefusal.None;
+    }
+
+    /// <summary>Begins or ends to tell a keyspace's changes. It has a record of its own, since the first shard has no other, and members of older builds read those.</summary>
+    public KvRefusal Tell(KvCommand.KeyspaceTell tell, in CommittedCommand command, IStoreWriter store, out Keyspace? told)
+    {
+        told = tell.Name == KeyspaceRules.DefaultName ? new(tell.Name, ShardId.First, Catalog.KeyValue.Id, [], QuotaBytes: 0) : List.Find(tell.Name);
+        if (told is null) { return KvRefusal.KeyspaceNotFound; }
+        if (command.Level < FeatureLevel.ChangeTopics || told.IsSpread || Catalog.Find(told.Machine) is not { HasChanges: true }) { return KvRefusal.KeyspaceKind; }
+        if (List.Told.Contains(tell.Name) == tell.IsTold) { return KvRefusal.None; }
+        if (tell.IsTold) { store.Put(ToldKeyOf(tell.Name), [Format]); }
+        else { store.Delete(ToldKeyOf(tell.Name)); }
+        List = List.WithTold(tell.IsTold ? List.Told.Add(tell.Name) : List.Told.Remove(tell.Name));
+        return KvRefusal.None;
+    }
+
+    /// <summary>Deletes a keyspace. Its shard's number stays used up.</summary>
+    public KvRefusal Delete(KvCommand.KeyspaceDelete delete, int level, IStoreWriter store, out Keyspace? deleted)
+    {
+        KvRefusal refusal = Find(delete.Name, quotaBytes: 0, out deleted);
+        if (refusal != KvRefusal.None) { return refusal; }
+        store.Delete(KeyOf(delete.Name));
+        if (List.Told.Contains(delete.Name)) { store.Delete(ToldKeyOf(delete.Name)); } // A later one of that name begins closed.
+        DeletedKeyspaces.Note(store, delete.Name, level);
+        List = List.Without(deleted!);
+        return KvRefusal.None;
+    }
+
+    /// <summary>Begins to split a group. The new shard's number, its slots and its first voters are fixed here, once.</summary>
+    /// <param name="split">What is asked for.</param>
+    /// <param name="voters">Fresh ids on the nodes of the group's voters; none if its members are changing.</param>
+    /// <param name="store">The store.</param>
+    /// <param name="begun">The split, unless refused.</param>
+    public KvRefusal Split(KvCommand.ShardSplit split, ImmutableArray<ReplicaPlace> voters, IStoreWriter store, out GroupSplit? begun)
+    {
+        begun = null;
+        var parent = new ShardId(split.Shard);
+        if (List.Find(parent) is not { IsSpread: true } keyspace) { return KvRefusal.ShardNotFound; }
+        SlotRange slots = keyspace.SlotsOf(parent);
+        int slot = split.Slot > 0 ? split.Slot : (slots.First + slots.Last + 1) / 2;
+        if (keyspace.Splitting is not null || voters.IsEmpty) { return KvRefusal.ShardBusy; }
+        if (slot <= Math.Max(1, slots.First) || slot > slots.Last) { return KvRefusal.ShardSlot; } // Slot 0 alone is what groups have that are no part of several.
+        if (List.ShardCount >= KeyspaceRules.MaxKeyspaces) { return KvRefusal.TooManyKeyspaces; }
+        begun = new(parent, new(List.Next, slots with { First = slot }), voters);
+        Change(keyspace with { Splits = keyspace.Splits.Add(begun) }, store);
+        WriteCounter(store, List.Next);
+        return KvRefusal.None;
+    }
+
+    /// <summary>A group tells how far its split has come. Whoever is late says nothing new.</summary>
+    public void HeardOfSplit(PlacementChange.Split told, IStoreWriter store)
+    {
+        if (List.Find(told.Child) is not { Splitting: { } last } keyspace || last.Child.Shard != told.Child) { return; }
+        Keyspace? changed = (last.Stage, told.Stage) switch
+        {
+            (SplitStage.Begun, SplitStage.Refused) => keyspace with { Splits = keyspace.Splits.Remove(last) },
+            (SplitStage.Begun, SplitStage.Made) => keyspace.AfterSplit(),
+            (SplitStage.Made, SplitStage.Held) => keyspace with { Splits = keyspace.Splits.Replace(last, last with { Stage = SplitStage.Held, Voters = [] }) },
+            (SplitStage.Held, SplitStage.Done) => keyspace with { Splits = keyspace.Splits.Replace(last, last with { Stage = SplitStage.Done }) },
+            _ => null,
+        };
+        if (changed is not null) { Change(changed, store); }
+    }
+
+    private void Change(Keyspace keyspace, IStoreWriter store)
+    {
+        List = List.With(keyspace);
+        Write(store, keyspace);
+    }
+
+    private ImmutableArray<KeyspaceGroup> GroupsOf(int count) =>
+        count <= 1 ? [] : [.. Enumerable.Range(0, count).Select(i => new KeyspaceGroup(new(List.Next.Value + (ulong)i), SlotRange.Part(i, count)))];
+
+    private KvRefusal Find(string name, long quotaBytes, out Keyspace? found)
+    {
+        found = null;
+        if (Check(name, quotaBytes) is var refusal && refusal != KvRefusal.None) { return refusal; }
+        if (name == KeyspaceRules.DefaultName) { return KvRefusal.KeyspaceIsDefault; }
+        found = List.Find(name);
+        return found is null ? KvRefusal.KeyspaceNotFound : KvRefusal.None;
+    }
+
+    private static KvRefusal Check(string name, long quotaBytes) =>
+        !KeyspaceRules.IsName(name) ? KvRefusal.KeyspaceName
+        : quotaBytes < 0 ? KvRefusal.KeyspaceQuota
+        : KvRefusal.None;
+
+    // A name is ASCII: Check has seen to it.
+    private static byte[] KeyOf(string name) => [RecordKind, .. Encoding.ASCII.GetBytes(name)];
+
+    private static byte[] ToldKeyOf(string name) => [CounterKind, .. Encoding.ASCII.GetBytes(name)];
+
+    private static ImmutableSortedSet<string> ReadTold(IStoreReader store)
+    {
+        ImmutableSortedSet<string> told = KeyspaceList.Empty.Told;
+        using ICursor cursor = store.OpenCursor([CounterKind, 0], DeletedKeyspaces.Lower);
+        for (bool isValid = cursor.SeekFirst(); isValid; isValid = cursor.Next()) { told = told.Add(Encoding.ASCII.GetString(cursor.Key[1..])); }
+        return told;
+    }
+
+    private static void WriteCounter(IStoreWriter store, ShardId next)
+    {
+        var value = new ByteWriter(16);
+        value.U8(Format);
+        value.VarUInt(next.Value);
+        store.Put([CounterKind], value.Written);
+    }
+
+    private static void Write(IStoreWriter store, Keyspace keyspace)
+    {
+        var value = new ByteWriter(64);
+        value.U8(!keyspace.Splits.IsEmpty ? SplitFormat : keyspace.IsSpread ? SpreadFormat : Format);
+        value.VarUInt(keyspace.Shard.Value);
+        value.VarUInt((ulong)keyspace.Machine);
+        value.VarUInt((ulong)keyspace.QuotaBytes);
+        WriteVoters(value, keyspace.Voters);
+        if (keyspace.IsSpread) { value.VarUInt((ulong)keyspace.Groups.Length); }
+        foreach ((ShardId shard, SlotRange slots) in keyspace.Groups)
+        {
+            value.VarUInt(shard.Value);
+            value.VarUInt((ulong)slots.First);
+            value.VarUInt((ulong)slots.Last);
+        }
+
+        if (!keyspace.Splits.IsEmpty) { value.VarUInt((ulong)keyspace.Splits.Length); }
+        foreach (GroupSplit split in keyspace.Splits)
+        {
+            value.VarUInt(split.Parent.Value);
+            value.VarUInt(split.Child.Shard.Value);
+            value.VarUInt((ulong)split.Child.Slots.First);
+            value.VarUInt((ulong)split.Child.Slots.Last);
+            value.U8((byte)split.Stage);
+            WriteVoters(value, split.Voters);
+        }
+
+        store.Put(KeyOf(keyspace.Name), value.Written);
+    }
+
+    private static void WriteVoters(ByteWriter value, ImmutableArray<ReplicaPlace> voters)
+    {
+        value.VarUInt((ulong)voters.Length);
+        foreach ((ReplicaId replica, NodeId node) in voters)
+        {
+            value.U64(replica.Value);
+            value.U64(node.Value);
+        }
+    }
+
+    private static ImmutableArray<ReplicaPlace> ReadVoters(ref ByteReader reader)
+    {
+        ImmutableArray<ReplicaPlace>.Builder voters = ImmutableArray.CreateBuilder<ReplicaPlace>(reader.Count(reader.Remaining / 16));
+        while (voters.Count < voters.Capacity) { voters.Add(new(new(reader.U64()), new(reader.U64()))); }
+        return voters.MoveToImmutable();
+    }
+
+    private static Keyspace Read(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    {
+        var reader = new ByteReader(value);
+        byte format = reader.U8();
+        var shard = new ShardId(reader.VarUInt());
+        int machine = reader.Count(int.MaxValue);
+        long quota = (long)reader.VarUInt();
+        ImmutableArray<ReplicaPlace> voters = ReadVoters(ref reader);
+        int groupCount = format is SpreadFormat or SplitFormat ? reader.Count(reader.Remaining / 3) : 0;
+        ImmutableArray<KeyspaceGroup>.Builder groups = ImmutableArray.CreateBuilder<KeyspaceGroup>(groupCount);
+        for (int i = 0; i < groupCount; i++) { groups.Add(new(new(reader.VarUInt()), new(reader.Count(SlotRange.Count), reader.Count(SlotRange.Count)))); }
+        int splitCount = format == SplitFormat ? reader.Count(reader.Remaining / 6) : 0;
+        ImmutableArray<GroupSplit>.Builder splits = ImmutableArray.CreateBuilder<GroupSplit>(splitCount);
+        for (int i = 0; i < splitCount; i++)
+        {
+            var parent = new ShardId(reader.VarUInt());
+            var child = new KeyspaceGroup(new(reader.VarUInt()), new(reader.Count(SlotRange.Count), reader.Count(SlotRange.Count)));
+            var stage = (SplitStage)reader.U8();
+            splits.Add(new(parent, child, ReadVoters(ref reader)) { Stage = stage });
+        }
+
+        Invariant.Holds(reader.AtEnd && format is Format or SpreadFormat or SplitFormat, $"a keyspace of {value.Length} bytes, format {format}");
+        return new Keyspace(Encoding.ASCII.GetString(key[1..]), shard, machine, voters, quota) { Groups = groups.MoveToImmutable(), Splits = splits.MoveToImmutable() };
+    }
+}

@@ -1,0 +1,45 @@
+using System.Security.Cryptography;
+using System.Text;
+using Xunit;
+
+namespace Quorate.Redis.Tests;
+
+public sealed class HyperLogLogTests
+{
+    private readonly StructuresHarness _redis = new();
+
+    [Theory]
+    [InlineData("PFADD h => :1", "PFADD h => :0", "PFCOUNT h => :0", "PFADD h a b c => :1", "PFADD h a b c => :0", "PFCOUNT h => :3", "TYPE h => +string", "PFCOUNT none => :0", "PFCOUNT none h => :3")]
+    [InlineData("PFADD a 1 2 3 => :1", "PFADD b 3 4 5 => :1", "PFCOUNT a b => :5", "PFMERGE c a b => +OK", "PFCOUNT c => :5", "PFMERGE a => +OK", "PFCOUNT a => :3", "PFMERGE new => +OK", "PFCOUNT new => :0")]
+    [InlineData("SET s foo => +OK", "PFADD s 1 => -WRONGTYPE Key is not a valid HyperLogLog string value.", "PFCOUNT none s => -WRONGTYPE Key is not a valid HyperLogLog string value.", "PFMERGE s none => -WRONGTYPE Key is not a valid HyperLogLog string value.")]
+    [InlineData("PFADD h a => :1", "APPEND h x => :22", "PFCOUNT h => -INVALIDOBJ Corrupted HLL object detected", "PFADD h b => -INVALIDOBJ Corrupted HLL object detected", "PFMERGE c h => -INVALIDOBJ Corrupted HLL object detected")]
+    [InlineData("PFADD h a => :1", "PFDEBUG ENCODING h => +sparse", "PFDEBUG TODENSE h => :1", "PFDEBUG TODENSE h => :0", "PFDEBUG ENCODING h => +dense", "STRLEN h => :12304", "PFCOUNT h => :1", "PFADD h a => :0", "PFDEBUG FOO h => -ERR Unknown PFDEBUG subcommand 'FOO'")]
+    public void Commands_answer_as_redis_does(params string[] steps) => Steps.Run(_redis, steps);
+
+    // Length, estimate and digest of the registers that redis-server 7.0.15 has after the same elements.
+    [Theory]
+    [InlineData(1_000, 1897, 997, "a997aa82a94eec671e0ed75561526346d5d673a4")]
+    [InlineData(100_000, 12304, 100_039, "4202c4ac74587d21b9bdf91b60bad36b93b06422")]
+    public void Values_and_estimates_are_those_of_redis(int count, int length, int estimate, string digest)
+    {
+        for (int i = 0; i < count; i += 1000) { _redis.Do(["PFADD", "h", .. Enumerable.Range(i, 1000).Select(static n => $"element:{n}")]); }
+        Assert.Equal($":{estimate}", _redis.Do("PFCOUNT h"));
+        string value = _redis.Do("GET h");
+        Assert.StartsWith($"${length} HYLL", value);
+        byte[] registers = Encoding.Latin1.GetBytes(value[^(length - 16)..]);
+#pragma warning disable CA5350 // The value was taken from a real server as its SHA-1.
+        Assert.Equal(digest, Convert.ToHexStringLower(SHA1.HashData(registers)));
+#pragma warning restore CA5350
+    }
+
+    // What Redis counted last stands in its values; here it is used until an element is added, and never written.
+    [Fact]
+    public void A_count_that_came_with_a_value_is_taken_until_the_value_changes()
+    {
+        _redis.Do("PFADD h a b c");
+        _redis.Do("SETRANGE", "h", "8", "\u0007\0\0\0\0\0\0\0");
+        Assert.Equal(":7", _redis.Do("PFCOUNT h"));
+        _redis.Do("PFADD h d");
+        Assert.Equal(":4", _redis.Do("PFCOUNT h"));
+    }
+}

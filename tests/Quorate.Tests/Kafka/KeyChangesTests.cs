@@ -1,0 +1,174 @@
+using System.Text;
+using Quorate.Core;
+using Quorate.Kafka.Door;
+using Quorate.Kafka.Door.Changes;
+using Quorate.Kafka.Machine.Partitions;
+using Quorate.Kafka.Machine.Records;
+using Quorate.Node;
+using Quorate.Node.Logging;
+using Quorate.Replication;
+using Quorate.StateMachines;
+using Quorate.StateMachines.KeyValue;
+using Quorate.Tests.FrontDoors;
+using Quorate.Tests.StateMachines;
+using Xunit;
+
+namespace Quorate.Tests.Kafka;
+
+/// <summary>The changes of an etcd keyspace, as a consumer gets them.</summary>
+public sealed class KeyChangesTests : IDisposable
+{
+    private readonly FakeNode _node = new();
+    private readonly KafkaKeyspace _keyspace;
+    private readonly ChangesFeed _feed;
+    private readonly KafkaSession _session;
+
+    public KeyChangesTests()
+    {
+        _keyspace = new KafkaKeyspace(_node, "kafka", NoLog.Instance);
+        _feed = new ChangesFeed(_node, FakeNode.Shard, Catalog.KeyValue.Id);
+        _session = new KafkaSession(_keyspace, "kafka", remote: null, CancellationToken.None);
+    }
+
+    public void Dispose()
+    {
+        _feed.Dispose();
+        _keyspace.Dispose();
+        Assert.Equal(0, _node.OpenViews);
+    }
+
+    [Fact]
+    public async Task Every_change_comes_with_its_revision_and_what_was_before()
+    {
+        await Do(KeyValueHarness.Put("a", "1"));
+        await Do(KeyValueHarness.Put("a", "2"));
+        await Do(KeyValueHarness.All(KeyValueHarness.Put("b", "3"), KeyValueHarness.Delete("a")));
+        Assert.Equal(["a=1 revision=2 previous=", "a=2 revision=3 previous=1", "b=3 revision=4 previous=", "a deleted revision=4 previous=2"], (await ReadAll(0)).Select(Text));
+        Assert.Equal([2L << 24, 3L << 24, 4L << 24, (4L << 24) + 1], (await ReadAll(0)).Select(static record => record.Offset));
+        Assert.Equal(["a deleted revision=4 previous=2"], (await ReadAll((4L << 24) + 1)).Select(Text));
+    }
+
+    [Fact]
+    public async Task The_end_is_behind_the_last_change()
+    {
+        Assert.Equal(0, await Next());
+        await Do(KeyValueHarness.Put("a"));
+        Assert.Equal((2L << 24) + 1, await Next());
+        Assert.Empty(await ReadAll(await Next()));
+    }
+
+    [Fact]
+    public async Task Who_begins_before_a_compaction_gets_the_state_and_then_the_changes()
+    {
+        foreach (string key in new[] { "c", "b", "a", "b", "gone" }) { await Do(KeyValueHarness.Put(key, "old")); } // Revisions 2 to 6.
+        await Do(KeyValueHarness.Delete("gone"));
+        await Do(KeyValueHarness.Put("a", "new"));
+        await Do(new KvCommand.Compact(8, Physical: true));
+        _node.CompactAll();
+        await Do(KeyValueHarness.Delete("c"));
+        Assert.Equal(["c=old revision=2", "b=old revision=5", "a=new revision=8", "c deleted revision=9 previous=old"], (await ReadAll(0)).Select(Text));
+    }
+
+    // Goal: a consumer that applies what it reads ends with the keyspace's state, in pieces of any size, though what it has got already is deleted and that compacted while it reads. Method:
+    // random commands between its fetches; a compaction drops all that it may, but no history since the consumer began, or since where it is.
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    [InlineData(4)]
+    public async Task A_reader_ends_with_the_state_though_history_goes_while_it_reads(ulong seed)
+    {
+        var random = new Prng(seed);
+        for (int i = 0; i < 100; i++) { await DoAny(random); }
+        await Compact(50);
+        long begun = await Current();
+        await DoAny(random);
+        var copy = new SortedDictionary<string, string>(StringComparer.Ordinal);
+        long offset = 0;
+        for (int fetch = 0; fetch < 2000; fetch++)
+        {
+            int most = random.Below(2000);
+            if (fetch < 200)
+            {
+                await DoAny(random);
+                if (random.Below(20) == 0) { await Compact(Math.Max(begun, ChangeOffset.RevisionOf(offset))); }
+            }
+
+            List<StreamRecord> records = await Read(offset, most);
+            foreach (StreamRecord record in records)
+            {
+                Assert.True(record.Offset >= offset, $"{record.Offset} comes behind {offset}");
+                offset = record.Offset + 1;
+                string key = Encoding.UTF8.GetString(record.Key!.Value.Span);
+                if (record.Value is { } value) { copy[key] = Encoding.UTF8.GetString(value.Span); }
+                else { copy.Remove(key); }
+            }
+
+            if (fetch >= 200 && offset == await Next()) { break; }
+        }
+
+        ReadResult read = await _node.ReadAsync(FakeNode.Shard, ReadLevel.Linearizable);
+        using (IReadView view = read.View!)
+        {
+            RangeResult all = KvQueries.Range(view, new RangeQuery { Key = new byte[] { 0 }, RangeEnd = new byte[] { 0 } });
+            Assert.Equal(all.Records.Select(static record => $"{Encoding.UTF8.GetString(record.Key.Span)}={Encoding.UTF8.GetString(record.Value.Span)}"), copy.Select(static pair => $"{pair.Key}={pair.Value}"));
+        }
+    }
+
+    private async Task<long> Current()
+    {
+        using IReadView view = (await _node.ReadAsync(FakeNode.Shard, ReadLevel.Local)).View!;
+        return KvQueries.CurrentRevision(view);
+    }
+
+    private async Task Compact(long revision)
+    {
+        await Do(new KvCommand.Compact(revision, Physical: true));
+        _node.CompactAll();
+    }
+
+    private Task DoAny(Prng random)
+    {
+        string key = $"key{random.Below(30)}";
+        return Do(random.Below(3) == 0 ? KeyValueHarness.Delete(key) : KeyValueHarness.Put(key, $"{random.Below(1000)}"));
+    }
+
+    private async Task Do(KvCommand command)
+    {
+        var payload = new ByteWriter();
+        command.Encode(payload);
+        Assert.Equal(RequestOutcome.Done, (await _node.ProposeAsync(FakeNode.Shard, payload.ToArray())).Outcome);
+    }
+
+    private async Task<long> Next()
+    {
+        using ChangesTopic topic = (await _feed.OpenAsync(_session, ReadLevel.Local))!;
+        return topic.ExtentOf(0).Next;
+    }
+
+    private async Task<List<StreamRecord>> ReadAll(long offset) => await Read(offset, int.MaxValue);
+
+    private async Task<List<StreamRecord>> Read(long offset, int mostBytes)
+    {
+        using ChangesTopic topic = (await _feed.OpenAsync(_session, ReadLevel.Local))!;
+        var batches = new ByteWriter();
+        int copied = topic.CopyBatches(0, offset, mostBytes, hasOneAtLeast: true, batches);
+        Assert.Equal(batches.Length, copied);
+        var records = new List<StreamRecord>();
+        for (ReadOnlySpan<byte> rest = batches.Written; BatchHeader.TryRead(rest, out BatchHeader header); rest = rest[header.Length..])
+        {
+            Assert.Equal(header.Checksum, Crc32C.Compute(rest[BatchHeader.CheckedFrom..header.Length]));
+            List<StreamRecord> found = RecordBatch.Read(header, rest[BatchHeader.Bytes..header.Length])!;
+            Assert.Equal(header.FirstOffset + header.LastDelta, found[^1].Offset);
+            records.AddRange(found);
+        }
+
+        return records;
+    }
+
+    private static string Text(StreamRecord record)
+    {
+        static string Of(ReadOnlyMemory<byte>? bytes) => bytes is { } there ? Encoding.UTF8.GetString(there.Span) : "";
+        return $"{Of(record.Key)}{(record.Value is null ? " deleted" : "=" + Of(record.Value))}{string.Concat(record.Headers.Select(static header => $" {header.Name}={Of(header.Value)}"))}";
+    }
+}

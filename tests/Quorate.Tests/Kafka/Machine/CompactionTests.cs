@@ -1,0 +1,283 @@
+using System.Text;
+using Quorate.Core;
+using Quorate.Kafka.Machine;
+using Quorate.Kafka.Machine.Compaction;
+using Quorate.Kafka.Machine.Partitions;
+using Quorate.Kafka.Machine.Records;
+using Quorate.Kafka.Machine.Topics;
+using Quorate.Kafka.Machine.Transactions;
+using Xunit;
+
+namespace Quorate.Tests.Kafka.Machine;
+
+/// <summary>Compacted topics: the last record of each key stays.</summary>
+public sealed class CompactionTests
+{
+    private const long Day = 24 * 60 * 60 * 1000;
+
+    private readonly StreamsHarness _streams = new();
+    private int _mostKeys = CompactionPass.MostKeys;
+
+    public static IEnumerable<TheoryDataRow<ulong>> Seeds => Enumerable.Range(1, 8).Select(static i => new TheoryDataRow<ulong>((ulong)i));
+
+    // Property: who reads a compacted topic from its beginning ends with the last committed value of each key, however much was written, committed, aborted, compacted or given up
+    // meanwhile, if he is done in a day. What is there is as it was written. Once all is compacted there is one record of each key, but for the last batch.
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void Readers_end_with_the_last_value_of_each_key(ulong seed)
+    {
+        var prng = new Prng(seed);
+        _streams.Create("t", 1, ("cleanup.policy", "compact"), ("min.cleanable.dirty.ratio", prng.Chance(1, 2) ? "0" : "0.3"));
+        var history = new History(_streams);
+        var reader = new Reader(_streams);
+        int done = 0;
+        if (prng.Chance(1, 2)) { _mostKeys = 7; } // Of twenty: so some passes stop half-way.
+        for (int step = 0; step < 300; step++)
+        {
+            switch (prng.Below(14))
+            {
+                case 0 or 1:
+                    done += Compact(mostSteps: prng.Chance(1, 3) ? prng.Below(4) : int.MaxValue) ? 1 : 0;
+                    break;
+                case 2:
+                    _streams.Clock += prng.Between(1, Day / 40);
+                    break;
+                case 3 or 4:
+                    reader.Read(bytes: prng.Below(3000));
+                    if (!reader.IsDone) { break; }
+                    Assert.True(_streams.Clock - reader.Begun >= Day || history.ValuesOf(reader.Seen).SequenceEqual(history.Values), $"step {step}: a reader has other values");
+                    reader = new Reader(_streams);
+                    break;
+                case 5 when history.IsOpen:
+                    history.End(commits: prng.Chance(1, 2));
+                    break;
+                default:
+                    StreamRecord[] records = [.. Enumerable.Range(0, 1 + prng.Below(5)).Select(i => new StreamRecord(
+                        Bytes($"key{prng.Below(20)}"), Bytes(prng.Chance(1, 4) ? null : $"{step}.{i} {new string('x', prng.Below(100))}"))
+                    {
+                        Time = step,
+                    })];
+                    history.Append(prng.Below(5), records, isTransactional: prng.Chance(1, 3));
+                    break;
+            }
+
+            if (step % 20 != 0) { continue; }
+            List<StreamRecord> left = _streams.Read("t");
+            Assert.Equal(history.Values, history.ValuesOf(left));
+            Assert.All(left.Where(record => history.Written.ContainsKey(record.Offset)), record => Assert.Equal(Told(history.Written[record.Offset]), Told(record)));
+        }
+
+        Assert.True(done > 5, "too little was compacted to prove anything");
+        if (history.IsOpen) { history.End(commits: true); }
+        history.Append(0, [Record("last", "v")], isTransactional: false);
+        _streams.Set("t", ("cleanup.policy", "compact"), ("min.cleanable.dirty.ratio", "0"));
+        for (int day = 0; day < 3; day++)
+        {
+            while (Compact()) { }
+            _streams.Clock += Day;
+        }
+
+        List<StreamRecord> end = _streams.Read("t");
+        Assert.Equal(history.Values, history.ValuesOf(end));
+        string[] keys = [.. end.Where(record => history.Written.ContainsKey(record.Offset)).Select(static record => Key(record))];
+        Assert.Equal(history.Values.Select(static value => value.Key), keys.Order(StringComparer.Ordinal));
+        Assert.Empty(TransactionQueries.AbortedIn(_streams.Store, _streams.PartitionOf("t"), 0, long.MaxValue));
+    }
+
+    // Goal: whoever is among the records of an aborted transaction when they go has a day to come to its marker; then nothing of it is left.
+    [Fact]
+    public void The_marker_of_an_abort_goes_a_day_after_its_records()
+    {
+        _streams.Create("t", 1, ("cleanup.policy", "compact"));
+        var history = new History(_streams);
+        history.Append(0, [Record("k", "1"), Record("k", "2")], isTransactional: true);
+        history.End(commits: false);
+        Append("k", "3");
+        Append("other", "v");
+        Assert.True(Compact());
+        Assert.Equal([2L, 3L, 4L], _streams.Read("t").Select(static record => record.Offset));
+        Assert.Single(TransactionQueries.AbortedIn(_streams.Store, _streams.PartitionOf("t"), 0, 5));
+        Assert.False(Compact());
+        _streams.Clock += Day;
+        Assert.True(Compact());
+        Assert.Equal([3L, 4L], _streams.Read("t").Select(static record => record.Offset));
+        Assert.Empty(TransactionQueries.AbortedIn(_streams.Store, _streams.PartitionOf("t"), 0, 5));
+    }
+
+    [Fact]
+    public void The_record_that_deletes_a_key_goes_a_day_after_the_others()
+    {
+        _streams.Create("t", 1, ("cleanup.policy", "compact"));
+        Append("k", "v");
+        Append("k", null);
+        Append("other", "v");
+        Assert.True(Compact());
+        Assert.Equal([1L, 2L], _streams.Read("t").Select(static record => record.Offset));
+        Assert.False(Compact());
+        _streams.Clock += Day;
+        Assert.True(Compact());
+        Assert.Equal([2L], _streams.Read("t").Select(static record => record.Offset));
+        Assert.Equal(new PartitionExtent(0, 3, StreamsHarness.Batch(0, Record("other", "v")).Length), _streams.ExtentOf("t"));
+        _streams.Clock += Day;
+        Assert.False(Compact());
+    }
+
+    [Fact]
+    public void A_record_is_not_compacted_before_its_time()
+    {
+        _streams.Create("t", 1, ("cleanup.policy", "compact"), ("min.compaction.lag.ms", "60000"));
+        Append("k", "1");
+        Append("k", "2");
+        Append("k", "3");
+        Assert.False(Compact());
+        _streams.Clock += 60_000;
+        Assert.True(Compact());
+        Assert.Equal([1L, 2L], _streams.Read("t").Select(static record => record.Offset)); // The last batch is never looked at.
+    }
+
+    [Fact]
+    public void A_stale_plan_changes_nothing()
+    {
+        _streams.Create("t", 1, ("cleanup.policy", "compact"));
+        for (int i = 0; i < 5; i++) { Append("k", "v"); }
+        var stale = new ByteWriter();
+        CompactionPass late = Begin()!;
+        while (stale.Length == 0) { Assert.True(late.Step(_streams.Store, stale)); }
+        Assert.True(Compact());
+        List<StreamRecord> before = _streams.Read("t");
+        Assert.Equal(StreamError.InvalidRequest, CreateTopic.ReadReply(_streams.Do(to => to.Raw(stale.Written))));
+        Assert.Equal(before.Select(Told), _streams.Read("t").Select(Told));
+    }
+
+    [Fact]
+    public void What_cannot_be_read_is_left_and_so_is_what_deletes_keys_behind_it()
+    {
+        _streams.Create("t", 1, ("cleanup.policy", "compact"));
+        byte[] batch = StreamsHarness.Batch(0, Record("k", "v"));
+        Assert.True(BatchHeader.TryRead(batch, out BatchHeader header));
+        BatchHeader.Write(batch, header with { Attributes = (BatchAttributes)1 }); // It says gzip, and is not.
+        _streams.Append("t", 0, batch);
+        Append("k", "2");
+        Append("k", null);
+        Append("other", "v");
+        Compact();
+        _streams.Clock += 2 * Day;
+        Compact();
+        Assert.Equal([2L, 3L], _streams.Read("t", offset: 1).Select(static record => record.Offset));
+        Assert.True(_streams.Store.TryGet(StreamRows.Batch(_streams.PartitionOf("t"), 0), out _));
+    }
+
+    [Theory]
+    [InlineData("k", 0, StreamError.None)]
+    [InlineData("k", 1, StreamError.None)]
+    [InlineData(null, 0, StreamError.InvalidRecord)]
+    [InlineData(null, 1, StreamError.None)] // The door has looked into it.
+    public void Compacted_topics_take_no_records_without_keys(string? key, int codec, StreamError expected)
+    {
+        _streams.Create("t", 1, ("cleanup.policy", "delete,compact"));
+        Assert.Equal(expected, _streams.Append("t", 0, StreamsHarness.Batch(codec, Record("first", "v"), Record(key, "v"))).Error);
+    }
+
+    private static StreamRecord Record(string? key, string? value) => new(Bytes(key), Bytes(value)) { Time = 1000 };
+
+    private static ReadOnlyMemory<byte>? Bytes(string? text) => text is null ? default(ReadOnlyMemory<byte>?) : Encoding.UTF8.GetBytes(text);
+
+    private static string Key(StreamRecord record) => Encoding.UTF8.GetString(record.Key!.Value.Span);
+
+    private static string Told(StreamRecord record) => $"{record.Offset} {record.Time} {Key(record)}={(record.Value is { } value ? Encoding.UTF8.GetString(value.Span) : null)}";
+
+    private void Append(string key, string? value) => _streams.Append("t", 0, StreamsHarness.Batch(0, Record(key, value)));
+
+    private CompactionPass? Begin() => CompactionPass.Begin(_streams.Store, StreamQueries.FindTopic(_streams.Store, "t")!, _streams.PartitionOf("t"), _streams.Clock, _mostKeys);
+
+    // As a node does it. False if there was nothing to do; a pass may be given up after some steps.
+    private bool Compact(int mostSteps = int.MaxValue)
+    {
+        if (Begin() is not { } pass) { return false; }
+        for (bool hasMore = true; hasMore && mostSteps-- > 0;)
+        {
+            var command = new ByteWriter();
+            hasMore = pass.Step(_streams.Store, command);
+            if (command.Length > 0) { Assert.Equal(StreamError.None, CreateTopic.ReadReply(_streams.Do(to => to.Raw(command.Written)))); }
+        }
+
+        return true;
+    }
+
+    // All that was ever written, by a producer without transactions and by one with.
+    private sealed class History(StreamsHarness streams)
+    {
+        private readonly (StreamError Error, long Producer, short Epoch) _id = TakeTransactionalId.ReadReply(streams.Do(static to => TakeTransactionalId.Write(to, "id", 60_000)));
+        private readonly SortedSet<long> _committed = [];
+        private readonly List<long> _open = [];
+        private int _sequence;
+        private long _turn;
+
+        /// <summary>By offset.</summary>
+        public Dictionary<long, StreamRecord> Written { get; } = [];
+
+        public bool IsOpen => _open.Count > 0;
+
+        public IEnumerable<KeyValuePair<string, string>> Values => ValuesOf(_committed.Select(offset => Written[offset]));
+
+        public void Append(int codec, StreamRecord[] records, bool isTransactional)
+        {
+            byte[] batch = StreamsHarness.Batch(codec, records);
+            if (isTransactional)
+            {
+                if (!IsOpen) { _turn = TransactionReply.Read(streams.Do(to => EnlistPartitions.Write(to, "id", _id.Producer, _id.Epoch, [("t", 0)]))).Turn; }
+                Assert.True(BatchHeader.TryRead(batch, out BatchHeader header));
+                BatchHeader.Write(batch, header with { Attributes = header.Attributes | BatchAttributes.Transactional, Producer = _id.Producer, Epoch = _id.Epoch, FirstSequence = _sequence });
+                _sequence += records.Length;
+            }
+
+            AppendResult result = streams.Append("t", 0, batch);
+            Assert.Equal(StreamError.None, result.Error);
+            for (int i = 0; i < records.Length; i++)
+            {
+                Written[result.Offset + i] = records[i] with { Offset = result.Offset + i };
+                if (isTransactional) { _open.Add(result.Offset + i); }
+                else { _committed.Add(result.Offset + i); }
+            }
+        }
+
+        public void End(bool commits)
+        {
+            Assert.Equal(StreamError.None, TransactionReply.Read(streams.Do(to => EndTransaction.Write(to, "id", _id.Producer, _id.Epoch, _turn, commits))).Errors[0]);
+            if (commits) { _committed.UnionWith(_open); }
+            _open.Clear();
+        }
+
+        /// <summary>The last value of each key, without those that were deleted, for who has read these records and drops what is not committed.</summary>
+        public IEnumerable<KeyValuePair<string, string>> ValuesOf(IEnumerable<StreamRecord> records)
+        {
+            var values = new SortedDictionary<string, string>(StringComparer.Ordinal);
+            foreach (StreamRecord record in records.Where(record => _committed.Contains(record.Offset)))
+            {
+                if (record.Value is { } value) { values[Key(record)] = Encoding.UTF8.GetString(value.Span); }
+                else { values.Remove(Key(record)); }
+            }
+
+            return values;
+        }
+    }
+
+    // Reads from the beginning, a part now and then.
+    private sealed class Reader(StreamsHarness streams)
+    {
+        private long _next;
+
+        public long Begun { get; } = streams.Clock;
+
+        public bool IsDone => _next == streams.ExtentOf("t").Next;
+
+        public List<StreamRecord> Seen { get; } = [];
+
+        public void Read(int bytes)
+        {
+            List<StreamRecord> read = streams.Read("t", offset: _next, mostBytes: bytes);
+            Seen.AddRange(read);
+            if (read.Count > 0) { _next = read[^1].Offset + 1; }
+        }
+    }
+}

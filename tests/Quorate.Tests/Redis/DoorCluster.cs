@@ -1,0 +1,109 @@
+using Quorate.Core;
+using Quorate.Node;
+using Quorate.Redis.Door;
+using Quorate.Replication;
+using Quorate.StateMachines;
+
+namespace Quorate.Tests.Redis;
+
+/// <summary>The Redis doors of three members. They share the real machines of a keyspace with two shards.</summary>
+internal sealed class DoorCluster
+{
+    public DoorCluster() => Members = [new(this, 1), new(this, 2), new(this, 3)];
+
+    public SpreadNode Shards { get; } = new(2);
+
+    public IReadOnlyList<Member> Members { get; }
+
+    public int Level { get; set; } = FeatureLevel.Newest;
+
+    /// <summary>How many calls the members have made to each other.</summary>
+    public int Calls { get; private set; }
+
+    public DoorClient Connect(int member, bool isCluster = false) => new(Members[member].Door, isCluster);
+
+    /// <summary>Lets time pass. The members that are alive renew their leases every second.</summary>
+    public void Pass(int seconds)
+    {
+        for (int second = 0; second < seconds; second++)
+        {
+            foreach (Member member in Members.Where(static member => !member.IsDead)) { member.Door.RenewLeases(); }
+            Shards[0].Pass(1000);
+            Shards[1].Pass(1000);
+        }
+    }
+
+    internal sealed class Member : INodeClient, IShardCalls
+    {
+        private readonly DoorCluster _cluster;
+
+        public Member(DoorCluster cluster, int number)
+        {
+            (_cluster, Node) = (cluster, new((ulong)number));
+            Door = new(this, Listeners, "cache", Catalog.Redis.Id) { ClientIdBase = 1000 * number };
+        }
+
+        public RedisKeyspace Door { get; }
+
+        /// <summary>What the member's replicas report. The shared machines report nothing by themselves.</summary>
+        public ShardListeners Listeners { get; } = new();
+
+        public bool IsDead { get; set; }
+
+        /// <summary>True if it has no replica of the second shard.</summary>
+        public bool LacksSecondShard { get; set; }
+
+        public NodeId Node { get; }
+
+        public ClusterId Cluster => All.Cluster;
+
+        public KeyspaceList Keyspaces => All.Keyspaces;
+
+        public int Level => _cluster.Level;
+
+        public IShardCalls? ShardCalls
+        {
+            get => this;
+            set { }
+        }
+
+        private SpreadNode All => _cluster.Shards;
+
+        public async ValueTask<ProposeResult?> AskAsync(ShardRequest question, CancellationToken cancellationToken) =>
+            await AskMemberAsync(HoldersOf(question.Shard)[0], question, cancellationToken);
+
+        public ValueTask<ProposeResult> AskMemberAsync(NodeId member, ShardRequest question, CancellationToken stop)
+        {
+            _cluster.Calls++;
+            Member other = _cluster.Members.Single(one => one.Node == member);
+            return other.IsDead
+                ? new(new ProposeResult(RequestOutcome.NoShard, default))
+                : other.Door.AnswerAsync(question.Shard, question.Body, stop);
+        }
+
+        public bool Shows(ShardId shard) => !LacksSecondShard || shard == Keyspaces.Find("cache")!.Shard;
+
+        public IReadOnlyList<NodeId> HoldersOf(ShardId shard) =>
+            [.. _cluster.Members.Where(member => member.Shows(shard)).Select(static member => member.Node)];
+
+        public ShardStatus? StatusOf(ShardId shard) => All.StatusOf(shard)! with
+        {
+            Members = [.. HoldersOf(shard).Select(static node => new ReplicaPlace(new(node.Value), node))],
+        };
+
+        public ValueTask<ProposeResult> ProposeAsync(
+            ShardId shard, ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
+            All.ProposeAsync(shard, command, cancellationToken);
+
+        public ValueTask<ReadResult> ReadAsync(ShardId shard, ReadLevel level, CancellationToken cancellationToken) =>
+            All.ReadAsync(shard, level, cancellationToken);
+
+        public IDisposable Subscribe(ShardId shard, Action published) => All.Subscribe(shard, published);
+
+        public void Reclaim(ShardId shard) => All.Reclaim(shard);
+
+        public void Damaged(ShardId shard, CorruptFileException damage) => All.Damaged(shard, damage);
+
+        public ValueTask<bool> HandOverAsync(ShardId shard, NodeId to) => All.HandOverAsync(shard, to);
+    }
+}

@@ -1,0 +1,76 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.Node;
+using Quorate.Node.Peers;
+using Quorate.Redis.Door;
+using Quorate.Replication;
+
+namespace Quorate.Tests.Redis;
+
+/// <summary>A node that lacks some groups of a keyspace. What its door asks about them is answered by the door of one that has all.</summary>
+/// <param name="all">The other node.</param>
+/// <param name="other">The keyspace there.</param>
+internal sealed class PartNode(SpreadNode all, RedisKeyspace other) : INodeClient, IShardCalls
+{
+    /// <summary>The groups that it lacks.</summary>
+    public HashSet<ShardId> Away { get; } = [];
+
+    /// <summary>Others do what it is asked to do for groups that have left it, as a node has them do for a while.</summary>
+    public bool HasOthersDo { get; init; }
+
+    /// <summary>Groups that others were asked about.</summary>
+    public List<ShardRequest> Asked { get; } = [];
+
+    public IShardCalls? ShardCalls
+    {
+        get => this;
+        set { }
+    }
+
+    /// <summary>Its clients go on at another member once it lacks the first group.</summary>
+    public bool SendsClientsOn { get; set; }
+
+    public ICallConnections? Calls => SendsClientsOn ? new NoConnections() : null;
+
+    public ClusterId Cluster => all.Cluster;
+
+    public NodeId Node => new(0xB2);
+
+    public KeyspaceList Keyspaces => all.Keyspaces;
+
+    public async ValueTask<ProposeResult?> AskAsync(ShardRequest question, CancellationToken cancellationToken = default)
+    {
+        lock (Asked) { Asked.Add(question); }
+        return await other.AnswerAsync(question.Shard, question.Body, cancellationToken);
+    }
+
+    public bool Shows(ShardId shard) => !Away.Contains(shard);
+
+    public ValueTask<ProposeResult> ProposeAsync(ShardId shard, ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>
+        Shows(shard) || HasOthersDo ? all.ProposeAsync(shard, command, cancellationToken) : new(new ProposeResult(RequestOutcome.NoShard, default));
+
+    public ValueTask<ReadResult> ReadAsync(ShardId shard, ReadLevel level, CancellationToken cancellationToken = default) =>
+        Shows(shard) ? all.ReadAsync(shard, level, cancellationToken) : new(new ReadResult(RequestOutcome.NoShard, null));
+
+    public IDisposable Subscribe(ShardId shard, Action published) => all.Subscribe(shard, published);
+
+    public void Reclaim(ShardId shard) => all.Reclaim(shard);
+
+    public void Damaged(ShardId shard, CorruptFileException damage) => all.Damaged(shard, damage);
+
+    public ShardStatus? StatusOf(ShardId shard) => Shows(shard) ? all.StatusOf(shard) : null;
+
+    public ValueTask<bool> HandOverAsync(ShardId shard, NodeId to) => all.HandOverAsync(shard, to);
+
+    private sealed class NoConnections : ICallConnections
+    {
+        public ImmutableArray<NodeId> Peers => [];
+
+        public Action<CallConnection>? Taker
+        {
+            set { }
+        }
+
+        public CallConnection? Connect(NodeId peer) => null;
+    }
+}

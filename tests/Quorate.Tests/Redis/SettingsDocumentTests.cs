@@ -1,0 +1,125 @@
+using System.Text.RegularExpressions;
+using Quorate.Redis.Door;
+using Quorate.Redis.Machine;
+using Quorate.StateMachines;
+using Quorate.Tests.FrontDoors;
+using Quorate.Tests.House;
+using Xunit;
+
+namespace Quorate.Tests.Redis;
+
+/// <summary>Every setting takes effect, is refused, or is listed in the guide as having no meaning.</summary>
+public sealed class SettingsDocumentTests
+{
+    private const string Effective = "Settings that take effect";
+    private const string Fixed = "Settings that cannot be changed";
+    private const string Meaningless = "Settings that have no meaning here";
+
+    // For each setting: a value, and a check that is true only with that value.
+    private static readonly Dictionary<string, (string Value, Func<DoorClient, Task<bool>> IsInEffect)> Probes = new()
+    {
+        ["requirepass"] = ("secret", Shows("AUTH secret", "+OK")),
+        ["acl-pubsub-default"] = ("allchannels", Shows("ACL SETUSER u;ACL GETUSER u", "&*")),
+        ["acllog-max-len"] = ("0", Shows("AUTH u wrong;ACL LOG", "*0")),
+        ["maxmemory"] = ("4000", Shows("SETRANGE a 5000 x;SET b 2", ":5001 -OOM")),
+        ["maxmemory-policy"] =
+            ("allkeys-random", Shows("CONFIG SET maxmemory 4000;SETRANGE a 5000 x;SET b 2", ":5001 +OK")),
+        ["slowlog-log-slower-than"] = ("0", Shows("ECHO word;SLOWLOG GET", "$4 ECHO")),
+        ["slowlog-max-len"] = ("0", Shows("CONFIG SET slowlog-log-slower-than 0;PING;SLOWLOG LEN", ":0")),
+        ["tracking-table-max-keys"] = ("1", Shows("HELLO 3;CLIENT TRACKING ON;MGET a b", "invalidate")),
+        ["latency-monitor-threshold"] = ("1", NotesLatencyAsync),
+        ["notify-keyspace-events"] = ("Eg", PublishesEventsAsync),
+    };
+
+    public static TheoryData<string> EffectiveSettings => [.. Listed(Effective)];
+
+    [Fact]
+    public async Task The_guide_lists_each_setting_once()
+    {
+        string[] reply = Regex.Split(await Connect().Do("CONFIG GET *") + " ", @" \$\d+ ");
+        Assert.Equal(
+            reply.Where(static (_, place) => place % 2 == 1).Order(StringComparer.Ordinal),
+            new[] { Effective, Fixed, Meaningless }.SelectMany(Listed).Order(StringComparer.Ordinal));
+    }
+
+    [Theory]
+    [MemberData(nameof(EffectiveSettings))]
+    public async Task A_setting_that_the_guide_calls_effective_changes_the_behavior(string name)
+    {
+        (string value, Func<DoorClient, Task<bool>> isInEffect) = Probes[name];
+        Assert.False(await isInEffect(await ConnectWithoutSlowLogAsync()));
+        DoorClient client = await ConnectWithoutSlowLogAsync();
+        Assert.Equal("+OK", await client.Do($"CONFIG SET {name} {value}"));
+        Assert.True(await isInEffect(client));
+    }
+
+    [Fact]
+    public async Task Fixed_and_unknown_settings_are_refused_and_meaningless_ones_are_accepted()
+    {
+        DoorClient client = Connect();
+        foreach (string name in Listed(Fixed)) { Assert.EndsWith("immutable config", await SetAsync(name, "7")); }
+        foreach (string name in Listed(Meaningless))
+        {
+            Assert.Contains("+OK", new[] { await SetAsync(name, "7"), await SetAsync(name, "no") });
+        }
+
+        Assert.StartsWith("-ERR Unknown option", await SetAsync("io-threads", "7"));
+        Assert.Contains("argument must be between 0 and", await SetAsync("slowlog-max-len", "-1"));
+
+        Task<string> SetAsync(string name, string value) => client.Do($"CONFIG SET {name} {value}");
+    }
+
+    [Fact]
+    public void The_guide_says_what_each_subcommand_of_client_does() => Assert.Equal(
+        CommandTable.Find("client"u8)!.Subcommands.Keys.Select(static name => name.ToUpperInvariant()),
+        Listed("CLIENT subcommands").Order(StringComparer.Ordinal));
+
+    [Fact]
+    public async Task Reads_of_a_no_touch_client_do_not_protect_a_key_from_eviction()
+    {
+        DoorClient client = Connect();
+        await client.Do("CONFIG SET maxmemory 1gb");
+        KeyUses uses = client.Session.Keyspace.Uses!;
+        long untouched = Worth();
+        await client.DoTogether("CLIENT NO-TOUCH ON", "GET a");
+        Assert.Equal(untouched, Worth());
+        await client.DoTogether("CLIENT NO-TOUCH OFF", "GET a");
+        Assert.NotEqual(untouched, Worth());
+
+        long Worth() => uses.WorthOf(new(0, "a"u8.ToArray(), default, 0), EvictionPolicy.AllKeysLru);
+    }
+
+    private static DoorClient Connect() => new(new(new FakeNode(Catalog.Redis), new(), "cache", Catalog.Redis.Id));
+
+    // Otherwise a command that happens to be slow would pass for the effect of a setting.
+    private static async Task<DoorClient> ConnectWithoutSlowLogAsync()
+    {
+        DoorClient client = Connect();
+        await client.Do("CONFIG SET slowlog-log-slower-than -1");
+        return client;
+    }
+
+    private static Func<DoorClient, Task<bool>> Shows(string commands, string text) => async client =>
+        (await client.DoTogether(commands.Split(';'))).Contains(text, StringComparison.Ordinal);
+
+    private static Task<bool> NotesLatencyAsync(DoorClient client)
+    {
+        client.Session.Keyspace.Latency.Note(CommandTable.Find("get"u8)!, microseconds: 5000);
+        return Shows("LATENCY LATEST", "fast-command")(client);
+    }
+
+    private static async Task<bool> PublishesEventsAsync(DoorClient client)
+    {
+        await client.Do("SUBSCRIBE __keyevent@0__:del");
+        client.Session.Keyspace.Changed(0, "a"u8, EventKind.Generic, "del"u8);
+        return await Shows("PING", "message")(client);
+    }
+
+    // The names in the first column of the table under a heading.
+    private static IEnumerable<string> Listed(string heading) =>
+        File.ReadLines(Path.Combine(Repository.Root, "docs", "redis.md"))
+            .SkipWhile(line => line != "### " + heading).Skip(1).TakeWhile(static line => !line.StartsWith('#'))
+            .Where(static line => line.StartsWith('|'))
+            .SelectMany(static row => Regex.Matches(row.Split('|')[1], "`([^`]+)`"))
+            .Select(static name => name.Groups[1].Value);
+}

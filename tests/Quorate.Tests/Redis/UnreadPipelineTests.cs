@@ -1,0 +1,134 @@
+using System.IO.Pipelines;
+using System.Text;
+using Microsoft.AspNetCore.Connections;
+using Quorate.Redis.Door;
+using Quorate.StateMachines;
+using Quorate.Tests.FrontDoors;
+using Xunit;
+
+namespace Quorate.Tests.Redis;
+
+/// <summary>Clients that send a whole pipeline before they read, over pipes that hold as little as a socket.</summary>
+public sealed class UnreadPipelineTests
+{
+    private const int MiB = 1024 * 1024;
+
+    private static readonly string Value = new('v', 10_000);
+
+    private readonly RedisKeyspace _keyspace =
+        new(new FakeNode(Catalog.Redis), new ShardListeners(), "cache", Catalog.Redis.Id);
+
+    private readonly Pipe _requests = new();
+    private readonly Pipe _replies = new();
+
+    private static CancellationToken Stop => TestContext.Current.CancellationToken;
+
+    [Fact(Timeout = 120_000)]
+    public async Task Every_command_is_answered_in_order()
+    {
+        var budget = new BacklogBudget(64 * MiB, TimeSpan.Zero);
+        Task served = ServeAsync(budget);
+        await SendAsync(2_000);
+        await _requests.Writer.CompleteAsync();
+        Assert.Equal(RepliesTo(2_000), await ReadAsync());
+        await served;
+        Assert.Equal(0, budget.Used);
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task A_pipeline_behind_a_blocking_command_is_read_while_that_waits()
+    {
+        Task served = ServeAsync(new BacklogBudget(64 * MiB, TimeSpan.Zero));
+        await SendAsync("BLPOP list 0\r\n");
+        await SendAsync(500);
+        await _requests.Writer.CompleteAsync();
+        Assert.True(_keyspace.Blocked.TryUnblock(Assert.Single(_keyspace.Sessions.Values).Id, isError: false));
+        Assert.Equal("*-1\r\n" + RepliesTo(500), await ReadAsync());
+        await served;
+    }
+
+    [Theory(Timeout = 120_000)]
+    [InlineData("", 3_000)]
+    [InlineData("BLPOP list 0\r\n", 2_500)]
+    public async Task At_the_limit_the_client_gets_every_reply_and_then_an_error(string first, int rounds)
+    {
+        var budget = new BacklogBudget(16 * MiB, TimeSpan.Zero);
+        Task served = ServeAsync(budget);
+        await SendAsync(first);
+        await SendAsync(rounds);
+        string replies = await ReadAsync();
+        await served;
+
+        int error = replies.IndexOf("-ERR the pipeline is too large", StringComparison.Ordinal);
+        Assert.StartsWith(replies[..error], RepliesTo(rounds), StringComparison.Ordinal);
+        int increments = replies[..error].Count(static c => c == ':');
+        Assert.Equal($":{increments}", await new DoorClient(_keyspace).Do("INCRBY count 0"));
+        Assert.Equal(0, budget.Used);
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task A_client_that_never_stops_sending_is_disconnected()
+    {
+        var budget = new BacklogBudget(2 * MiB, TimeSpan.Zero);
+        Task served = ServeAsync(budget);
+        await SendAsync(3_000);
+        await served; // Although the client has neither read a reply nor closed the connection.
+        Assert.Equal(0, budget.Used);
+    }
+
+    [Fact]
+    public async Task A_large_reply_does_not_count_against_the_limit_of_pushed_messages()
+    {
+        bool isCut = false;
+        var output = new RespOutput(_replies.Writer, () => isCut = true);
+        output.Write(new byte[RespOutput.MostPushed]);
+        output.Push("message"u8);
+        Assert.False(isCut);
+        Assert.Equal(RespOutput.MostPushed + 7, (await _replies.Reader.ReadAsync(Stop)).Buffer.Length);
+    }
+
+    private static string RepliesTo(int rounds) =>
+        string.Concat(Enumerable.Range(1, rounds).Select(static i => $":{i}\r\n${Value.Length}\r\n{Value}\r\n"));
+
+    private async Task ServeAsync(BacklogBudget budget)
+    {
+        await using var connection = new Connection(_requests, _replies);
+        var limits = new RespLimits(MiB, MiB, MiB);
+        await RedisConnection.ServeAsync(connection, _keyspace, isCluster: false, limits, budget, known: default, Stop);
+        await _requests.Reader.CompleteAsync();
+        await _replies.Writer.CompleteAsync();
+    }
+
+    private async Task SendAsync(int rounds)
+    {
+        for (int i = 0; i < rounds; i++) { await SendAsync($"INCR count\r\nECHO {Value}\r\n"); }
+    }
+
+    private async Task SendAsync(string requests) =>
+        await _requests.Writer.WriteAsync(Encoding.ASCII.GetBytes(requests), Stop);
+
+    private async Task<string> ReadAsync()
+    {
+        using var reader = new StreamReader(_replies.Reader.AsStream());
+        return await reader.ReadToEndAsync(Stop);
+    }
+
+    private sealed class Connection : DefaultConnectionContext, IDuplexPipe
+    {
+        private readonly Pipe _requests;
+        private readonly Pipe _replies;
+
+        public Connection(Pipe requests, Pipe replies)
+        {
+            (_requests, _replies) = (requests, replies);
+            Transport = this;
+        }
+
+        public PipeReader Input => _requests.Reader;
+
+        public PipeWriter Output => _replies.Writer;
+
+        // As with a socket that is reset, nothing more can be sent.
+        public override void Abort(ConnectionAbortedException abortReason) => _replies.Reader.Complete();
+    }
+}
