@@ -3,9 +3,7 @@ using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text;
 using Quorate.Core;
-using Quorate.Kafka.Simulation;
 using Quorate.Raft;
-using Quorate.Redis.Simulation;
 using Quorate.Replication;
 using Quorate.Simulation.Etcd;
 using Quorate.StateMachines;
@@ -26,8 +24,7 @@ public sealed partial class SimCluster : IDisposable
     private readonly List<Buggify> _buggified = [];
     private bool _isHealed;
     private readonly SortedDictionary<ShardId, SimEtcdDoor> _etcd = [];
-    private readonly SortedDictionary<ShardId, SimRedisDoor> _redis = [];
-    private readonly SortedDictionary<ShardId, SimKafkaDoor> _kafka = [];
+    private readonly Dictionary<(Type, ShardId), object> _doors = [];
     private readonly int _thread = Environment.CurrentManagedThreadId;
     private volatile string? _strayed; // How it got to another thread.
     private readonly SortedDictionary<(ShardId Shard, LogIndex Applied), (ulong Hash, int Node)> _states = [];
@@ -55,12 +52,12 @@ public sealed partial class SimCluster : IDisposable
         _shards = [.. Enumerable.Range(1, options.Shards).Select(i => new ShardDescriptor(new((ulong)i), Catalog.KeyValue.Id, places))];
         Wire = new(this);
         Changes = new(this);
-        Slots = new(this);
+        Invariants = [.. SimKinds.All.Select(kind => kind.Invariant?.Invoke(this)).OfType<IKindInvariant>()];
         _applied = new(this);
         Nodes = [.. Enumerable.Range(0, options.Nodes + options.Spares).Select(i => new SimNode(this, i, random.Split(100 + (ulong)i)))];
         Placements = new(this, _shards);
         Changed += Placements.Heard;
-        Changed += Slots.Heard;
+        foreach (IKindInvariant invariant in Invariants) { Changed += invariant.Heard; }
     }
 
     /// <summary>Where all its randomness comes from.</summary>
@@ -84,8 +81,8 @@ public sealed partial class SimCluster : IDisposable
     /// <summary>Follows replicas from node to node.</summary>
     internal PlacementInvariant Placements { get; }
 
-    /// <summary>Follows the slots of spread keyspaces from group to group.</summary>
-    internal SlotInvariant Slots { get; }
+    /// <summary>The invariant checks that kinds add.</summary>
+    internal ImmutableArray<IKindInvariant> Invariants { get; }
 
     /// <summary>What changes under machines without their doing.</summary>
     internal SilentRecords Changes { get; }
@@ -373,18 +370,12 @@ public sealed partial class SimCluster : IDisposable
         return door;
     }
 
-    /// <summary>The Redis door of a keyspace, on all nodes.</summary>
-    internal SimRedisDoor RedisOf(ShardId shard)
+    /// <summary>A kind's door of a keyspace, on all nodes. It is created when a client first needs it.</summary>
+    internal T DoorOf<T>(ShardId shard, Func<T> create)
+        where T : class
     {
-        if (!_redis.TryGetValue(shard, out SimRedisDoor? door)) { _redis.Add(shard, door = new SimRedisDoor(this, shard)); }
-        return door;
-    }
-
-    /// <summary>The Kafka door of a keyspace, on all nodes.</summary>
-    internal SimKafkaDoor KafkaOf(ShardId shard)
-    {
-        if (!_kafka.TryGetValue(shard, out SimKafkaDoor? door)) { _kafka.Add(shard, door = new SimKafkaDoor(this, shard)); }
-        return door;
+        if (!_doors.TryGetValue((typeof(T), shard), out object? door)) { _doors[(typeof(T), shard)] = door = create(); }
+        return (T)door;
     }
 
     /// <summary>Fails the run if it has reached another thread: then it is no function of its seed any more.</summary>
@@ -423,8 +414,9 @@ public sealed partial class SimCluster : IDisposable
 
     private IStateMachine? CreateMachine(ShardId shard, int kind, NodeId node)
     {
-        Quorate.Redis.Door.ShardListeners doors = Nodes[(int)node.Value - 1].Listeners;
-        IStateMachine? machine = Catalog.Create(kind, shard, new() { Listeners = of => Slots.Beside(of, doors.Of(of)) });
+        MachineKind? own = SimKinds.All.FirstOrDefault(known => known.Kind.Id == kind)
+            ?.OnNode?.Invoke(this, Nodes[(int)node.Value - 1]);
+        IStateMachine? machine = own?.Create(shard) ?? SimKinds.Catalog.Create(kind, shard);
         return machine is null || Options.DisksForget ? machine : _applied.Watched(machine, shard, (int)node.Value - 1);
     }
 

@@ -1,5 +1,4 @@
 using Quorate.Core;
-using Quorate.Redis.Door;
 using Quorate.Replication;
 using Quorate.Simulation.Disk;
 using Quorate.Storage.Wal;
@@ -21,6 +20,7 @@ public sealed partial class SimNode : INodeHost
     private readonly List<Action> _threads = [];
     private readonly List<Action<ShardId>> _publishListeners = [];
     private readonly SortedDictionary<long, Action> _onCrash = [];
+    private readonly Dictionary<Type, object> _shared = [];
     private NodeCore? _core;
     private WriteAheadLog? _log;
     private int _life;
@@ -51,9 +51,6 @@ public sealed partial class SimNode : INodeHost
 
     /// <summary>The running node, or null while it is down.</summary>
     public NodeCore? Core => _core;
-
-    /// <summary>By which its doors hear what its machines apply, in this life.</summary>
-    internal ShardListeners Listeners { get; private set; } = new();
 
     /// <summary>Times it was started or died.</summary>
     public int Lives => _life;
@@ -106,13 +103,21 @@ public sealed partial class SimNode : INodeHost
 
     internal static NodeId IdOf(int index) => new((ulong)index + 1);
 
+    /// <summary>What a kind's machines share with its door, until the node is started again.</summary>
+    internal T Shared<T>()
+        where T : class, new()
+    {
+        if (!_shared.TryGetValue(typeof(T), out object? shared)) { _shared[typeof(T)] = shared = new T(); }
+        return (T)shared;
+    }
+
     /// <summary>Starts it on what its disk holds.</summary>
     public void Start()
     {
         if (_core is not null || IsLost) { return; }
         _life++;
         _refusals = Disk.Refusals;
-        Listeners = new();
+        _shared.Clear();
         Tell("start");
         Guarded(() =>
         {

@@ -1,45 +1,45 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.Kafka.Machine;
-using Quorate.Redis.Machine;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.StateMachines;
 
-/// <summary>All kinds of state machine. To add one: a folder, a line here. Ids for ever: 1 etcd, 2 the cluster's own, 3 redis, 4 kafka.</summary>
-public static class Catalog
+/// <summary>
+/// The kinds of state machine that a server or a simulation knows. Their ids never change: 1 is etcd, 2 is the
+/// cluster's own machine, and each folder of src/Kinds has another.
+/// </summary>
+/// <param name="others">The kinds of keyspace beside etcd's, in the order of their ids.</param>
+public sealed class Catalog(params IEnumerable<MachineKind> others)
 {
     /// <summary>The etcd key-value store.</summary>
-    public static readonly MachineKind KeyValue =
-        new(1, "etcd", FeatureLevel.First, static (_, shared) => new KeyValueMachine(shared.KeyCache)) { Dumps = new KvDumpContent(), HasChanges = true, WhyOneGroup = "its revisions count the changes of all keys" };
-
-    /// <summary>Redis' data structures.</summary>
-    public static readonly MachineKind Redis =
-        new(3, "redis", FeatureLevel.RedisKeyspaces, static (shard, shared) => new RedisMachine(shared.KeyCache, shared.Listeners(shard)))
-        {
-            LimitMemory = MemoryLimit.Command,
-            WhyOneGroup = null,
-            HasChanges = true,
-            KeepChanges = ChangeJournal.Command,
-            ProtocolUsers = new RedisUsers(),
-        };
-
-    /// <summary>Kafka's event streams.</summary>
-    public static readonly MachineKind Kafka = new(4, "kafka", FeatureLevel.KafkaKeyspaces, static (_, _) => new KafkaMachine()) { WhyOneGroup = "transactions and the offsets of groups cannot span several yet" };
+    public static readonly MachineKind KeyValue = new(
+        1, "etcd", FeatureLevel.First, static (_, shared) => new KeyValueMachine(shared.KeyCache, shared.Catalog))
+    {
+        Dumps = new KvDumpContent(),
+        WhyOneGroup = "its revisions count the changes of all keys",
+    };
 
     /// <summary>The cluster's own, of which there is one: no keyspace is of this kind.</summary>
-    public static readonly MachineKind Cluster = new(2, "cluster", FeatureLevel.ClusterGroup, static (_, _) => new ClusterMachine());
+    public static readonly MachineKind Cluster =
+        new(2, "cluster", FeatureLevel.ClusterGroup, static (_, shared) => new ClusterMachine(shared.Catalog));
 
-    /// <summary>Every kind of keyspace, by id. Tests add their own before anything runs.</summary>
-    public static ImmutableArray<MachineKind> All { get; internal set; } = [KeyValue, Redis, Kafka];
+    /// <summary>A catalog that knows only etcd keyspaces.</summary>
+    public static Catalog Base { get; } = new();
+
+    /// <summary>Every kind of keyspace.</summary>
+    public ImmutableArray<MachineKind> All { get; } = [KeyValue, .. others];
 
     /// <summary>The kind with an id; null if this version does not know it.</summary>
-    public static MachineKind? Find(int id) => All.FirstOrDefault(kind => kind.Id == id);
-
-    /// <summary>Makes the machine of a replica; null if this version does not know its kind.</summary>
-    public static IStateMachine? Create(int id, ShardId shard, MachineResources shared) => (id == Cluster.Id ? Cluster : Find(id))?.Create(shard, shared);
+    public MachineKind? Find(int id) => All.FirstOrDefault(kind => kind.Id == id);
 
     /// <summary>The kind with a name; null if this version does not know it.</summary>
-    public static MachineKind? Find(string name) => All.FirstOrDefault(kind => kind.Name == name);
+    public MachineKind? Find(string name) => All.FirstOrDefault(kind => kind.Name == name);
+
+    /// <summary>The name of a kind, also of one that this version does not know.</summary>
+    public string NameOf(int id) => Find(id)?.Name ?? $"unknown-{id}";
+
+    /// <summary>Makes the machine of a replica; null if this version does not know its kind.</summary>
+    public IStateMachine? Create(int id, ShardId shard = default, MachineResources? shared = null) =>
+        (id == Cluster.Id ? Cluster : Find(id))?.Create(shard, (shared ?? new()) with { Catalog = this });
 }

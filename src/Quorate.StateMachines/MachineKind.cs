@@ -1,5 +1,5 @@
+using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.Redis.Machine;
 using Quorate.StateMachines.Common;
 
 namespace Quorate.StateMachines;
@@ -14,19 +14,28 @@ namespace Quorate.StateMachines;
 public sealed record MachineKind(int Id, string Name, int Level, Func<ShardId, MachineResources, IStateMachine> Factory)
 {
     /// <summary>What is in its dumps. Default: all records.</summary>
-    public DumpContent Dumps { get; init; } = RecordDumpContent.Instance;
+    public DumpContent Dumps { get; init; } = new RecordDumpContent(slots: null);
 
-    /// <summary>Writes the command that makes an empty keyspace a cache of so many bytes, with a policy; null if there is no such policy. Default: null, the kind has no caches.</summary>
+    /// <summary>
+    /// Writes the command that makes an empty keyspace a cache of so many bytes, with an eviction policy; null if there
+    /// is no such policy. Default: null, the kind has no caches.
+    /// </summary>
     public Func<long, string, byte[]?>? LimitMemory { get; init; }
 
-    /// <summary>True if its changes can be told as a topic of event streams. Default: false.</summary>
-    public bool HasChanges { get; init; }
+    /// <summary>The names of its eviction policies.</summary>
+    public ImmutableArray<string> EvictionPolicies { get; init; } = [];
 
-    /// <summary>Writes the command by which it begins or ends to keep its changes for that. Default: null, it has them anyway.</summary>
-    public Func<bool, byte[]>? KeepChanges { get; init; }
+    /// <summary>Records and reads its changes for a change topic. Default: null, it has no journal.</summary>
+    public IChangeJournal? Journal { get; init; }
 
-    /// <summary>Why a keyspace of this kind has one group, for who wants several. Null: its keys can be spread. Default: they have no slots.</summary>
-    public string? WhyOneGroup { get; init; } = "its keys have no slots";
+    /// <summary>True if its changes can be a topic. The etcd store needs no journal: it keeps its history.</summary>
+    public bool HasChanges => Journal is not null || Id == Catalog.KeyValue.Id;
+
+    /// <summary>How its keys are spread over the shards of a keyspace. Default: null, a keyspace has one shard.</summary>
+    public ISlotLayout? Slots { get; init; }
+
+    /// <summary>Why a keyspace has only one shard, if the kind has no <see cref="Slots"/>.</summary>
+    public string WhyOneGroup { get; init; } = "its keys have no slots";
 
     /// <summary>The users that its own protocol manages. Default: null, it has only those of every kind.</summary>
     public IProtocolUsers? ProtocolUsers { get; init; }
@@ -42,13 +51,13 @@ public sealed record MachineKind(int Id, string Name, int Level, Func<ShardId, M
 }
 
 /// <summary>What the machines of a node share.</summary>
-public sealed class MachineResources
+public sealed record MachineResources
 {
     private const long AloneBytes = 1024 * 1024;
 
     /// <summary>For the age of keys. Default: a little, for a machine alone, and whoever writes keys is trusted.</summary>
     public KeyCacheMemory KeyCache { get; init; } = new(AloneBytes, secret: default);
 
-    /// <summary>Who hears what the machine of a shard applies. Default: nobody.</summary>
-    public Func<ShardId, IChangeListener?> Listeners { get; init; } = static _ => null;
+    /// <summary>The kinds of keyspace that can be created. Default: etcd alone.</summary>
+    public Catalog Catalog { get; init; } = Catalog.Base;
 }

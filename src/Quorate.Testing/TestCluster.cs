@@ -3,6 +3,7 @@ using System.Diagnostics;
 using Quorate.Client;
 using Quorate.Core;
 using Quorate.Doors;
+using Quorate.FrontDoors.Host;
 using Quorate.Raft;
 using Quorate.Settings;
 
@@ -192,8 +193,11 @@ public sealed class TestCluster : IAsyncDisposable
     // What a node serves beside etcd's clients.
     private IEnumerable<(string Keyspace, UrlScheme Scheme, DoorPlace Place)> OthersOf(NodePlace place)
     {
-        if (_options.Redis) { yield return (RedisSettings.Keyspace, UrlScheme.Redis, place.Redis); }
-        if (_options.Kafka) { yield return (KafkaSettings.Keyspace, UrlScheme.Kafka, place.Kafka); }
+        if (_options.Redis) { yield return Served("redis", place.Redis); }
+        if (_options.Kafka) { yield return Served("kafka", place.Kafka); }
+
+        static (string, UrlScheme, DoorPlace) Served(string name, DoorPlace door) =>
+            (name, DoorTable.Kinds.All.Single(kind => kind.Name == name).Schemes[0], door);
     }
 
     private ServerSettings Settings(int node)

@@ -155,7 +155,7 @@ public sealed class SplitTests
     private static StructuresHarness Restored(StructuresHarness group, DumpGroup place)
     {
         var restored = new StructuresHarness(place.Slots);
-        using IDumpRecords records = Catalog.Redis.Dumps.Records(group.OpenView(), new DumpHeader(Cluster: 1, Since: 0, Revision: 1, Compacted: 1, "test") { Machine = Catalog.Redis.Id, Group = place });
+        using IDumpRecords records = RedisKind.Machine.Dumps.Records(group.OpenView(), new DumpHeader(Cluster: 1, Since: 0, Revision: 1, Compacted: 1, "test") { Machine = RedisKind.Machine.Id, Group = place });
         while (records.MoveNext()) { restored.Store.Put(records.Key, records.Value); }
         restored.Restart();
         return restored;

@@ -1,8 +1,9 @@
 using Quorate.Core;
+using Quorate.Kafka.Machine;
 using Quorate.Raft;
+using Quorate.Redis.Machine;
 using Quorate.Replication;
 using Quorate.Simulation.Disk;
-using Quorate.StateMachines;
 using Quorate.StateMachines.KeyValue;
 using Quorate.Storage.Wal;
 using Xunit;
@@ -24,8 +25,8 @@ public sealed class FullDiskStartTests
     public void Members_serve_after_every_restart_on_full_disks(int nodes, string end)
     {
         using var cluster = SimCluster.Start(1, new SimOptions { Nodes = nodes, Wal = Growing });
-        Do(cluster, new KvCommand.KeyspaceCreate("redis", 0) { Machine = Catalog.Redis.Id });
-        Do(cluster, new KvCommand.KeyspaceCreate("kafka", 0) { Machine = Catalog.Kafka.Id });
+        Do(cluster, new KvCommand.KeyspaceCreate("redis", 0) { Machine = RedisKind.Machine.Id });
+        Do(cluster, new KvCommand.KeyspaceCreate("kafka", 0) { Machine = KafkaKind.Machine.Id });
         for (byte key = 0; key < 100; key++) { Do(cluster, new KvCommand.Put(new[] { key }, new byte[2000])); }
         cluster.RunUntil(AllShardsHaveLeaders, Limit);
         for (byte round = 0; round < 4; round++)

@@ -1,8 +1,8 @@
 using System.Text;
 using Quorate.Core;
 using Quorate.Redis.Machine;
+using Quorate.Redis.Simulation;
 using Quorate.Replication;
-using Quorate.StateMachines;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
 
@@ -24,7 +24,7 @@ public sealed class SplitTests
         bool wasCut = true;
         for (long change = 1; wasCut; change += 3)
         {
-            using var cluster = SimCluster.Start((ulong)change, new SimOptions { ClusterGroup = true, Keyspaces = 1, KeyspaceKind = Catalog.Redis, KeyspaceGroups = 2, FlushEntries = 20 });
+            using var cluster = SimCluster.Start((ulong)change, new SimOptions { ClusterGroup = true, Keyspaces = 1, KeyspaceKind = RedisKind.Machine, KeyspaceGroups = 2, FlushEntries = 20 });
             cluster.RunUntil(static c => c.Nodes.All(static node => node.Core?.Map.Placements is not null), TimeSpan.FromSeconds(30));
             cluster.CreateKeyspaces(TimeSpan.FromSeconds(30));
             for (int key = 0; key < Keys; key++) { Set(cluster, key, "before"); }

@@ -1,6 +1,4 @@
 using Quorate.FrontDoors.Etcd;
-using Quorate.Kafka.Door.Access;
-using Quorate.StateMachines;
 
 namespace Quorate.FrontDoors.Common;
 
@@ -12,7 +10,4 @@ internal sealed record PasswordForm(Func<string, int, byte[]> Make, Func<int, by
 {
     /// <summary>A hash that takes long.</summary>
     public static PasswordForm Hash { get; } = new(PasswordHash.Make, PasswordHash.OfNone, static (hash, password) => PasswordHash.IsOf(hash.Span, password));
-
-    /// <summary>That of a kind of keyspace, by its machine.</summary>
-    public static PasswordForm Of(int machine) => machine == Catalog.Kafka.Id ? ScramPasswords.Form : Hash;
 }

@@ -1,21 +1,24 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using Quorate.Core;
+using Quorate.FrontDoors.Host;
 using Quorate.Node;
 using Quorate.Node.Peers;
-using Quorate.Redis.Door;
-using Quorate.Redis.Machine;
 using Quorate.Replication;
 
 namespace Quorate.FrontDoors.Common;
 
 /// <summary>
-/// The node as the door sees it for a keyspace with several groups. It may hold some of them only: what is asked of another one is done by the door of a member that holds it
-/// (<see cref="RedisShardHandler"/>). The first group, which has users, settings and channels, is on each member that serves the keyspace.
+/// The node as a door sees it for a keyspace with several shards. If the node does not hold a shard, the same door of
+/// a member that holds it proposes the command. The first shard is on each member that serves the keyspace.
 /// </summary>
 /// <param name="node">The node.</param>
-internal sealed class RoutedNodeClient(INodeClient node) : INodeClient
+/// <param name="door">The name of the door that answers on other members (<see cref="IShardDoor"/>).</param>
+internal class RoutedNodeClient(INodeClient node, string door) : INodeClient
 {
+    /// <summary>The first byte of the request to propose a command, in every door. The command follows.</summary>
+    public const byte Propose = 1;
+
     private const int MostSearches = 3; // A second each.
 
     /// <inheritdoc/>
@@ -48,26 +51,20 @@ internal sealed class RoutedNodeClient(INodeClient node) : INodeClient
         ProposeAsync(shard, buffers.Command.WrittenMemory, buffers, cancellationToken);
 
     /// <inheritdoc/>
-    /// <remarks>Of a group that is not here: <see cref="AwayView"/>.</remarks>
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    public async ValueTask<ReadResult> ReadAsync(ShardId shard, ReadLevel level, CancellationToken cancellationToken = default)
-    {
-        if (level == ReadLevel.Linearizable && IsAway(shard)) { return new(RequestOutcome.Done, AwayView.Instance); }
-        ReadResult read = await node.ReadAsync(shard, level, cancellationToken).ConfigureAwait(false);
-        return level == ReadLevel.Linearizable && read.Outcome == RequestOutcome.NoShard && IsAway(shard) ? new(RequestOutcome.Done, AwayView.Instance) : read;
-    }
+    public virtual ValueTask<ReadResult> ReadAsync(
+        ShardId shard, ReadLevel level, CancellationToken cancellationToken = default) =>
+        node.ReadAsync(shard, level, cancellationToken);
 
     /// <summary>Has a member that shows the group answer a question; null: this node does by now. Everybody waits for one that a split is making.</summary>
-    public async ValueTask<ProposeResult?> AskAsync(GroupQuestion question, ShardId group, ReadOnlyMemory<byte> body, CancellationToken stop)
+    public async ValueTask<ProposeResult?> AskAsync(byte question, ShardId group, ReadOnlyMemory<byte> body, CancellationToken stop)
     {
         var bytes = new ByteWriter(1 + body.Length);
-        bytes.U8((byte)question);
+        bytes.U8(question);
         bytes.Raw(body.Span);
-        bool changesNothing = question == GroupQuestion.Run ? ViewBatch.Of(body) is not null
-            : question is not (GroupQuestion.Wait or GroupQuestion.WaitAsClient);
+        bool changesNothing = ChangesNothing(question, body);
         for (int search = 1; ; search++)
         {
-            ProposeResult? answer = await node.ShardCalls!.AskAsync(new(RedisServer.DoorName, group, bytes.WrittenMemory, changesNothing), stop).ConfigureAwait(false);
+            ProposeResult? answer = await node.ShardCalls!.AskAsync(new(door, group, bytes.WrittenMemory, changesNothing), stop).ConfigureAwait(false);
             bool isBeingMade = answer is { Outcome: RequestOutcome.NoShard } && node.Keyspaces.Find(group)?.Splitting?.Child.Shard == group;
             if (!isBeingMade || search == MostSearches) { return answer; }
         }
@@ -97,6 +94,9 @@ internal sealed class RoutedNodeClient(INodeClient node) : INodeClient
     /// <inheritdoc/>
     public ValueTask<bool> HandOverAsync(ShardId shard, NodeId to) => node.HandOverAsync(shard, to);
 
+    /// <summary>True if a request may be sent again after its outcome has become unknown.</summary>
+    protected virtual bool ChangesNothing(byte question, ReadOnlyMemory<byte> body) => false;
+
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<ProposeResult> ProposeAsync(ShardId shard, ReadOnlyMemory<byte> command, ProposalBuffers? buffers, CancellationToken stop)
     {
@@ -108,7 +108,7 @@ internal sealed class RoutedNodeClient(INodeClient node) : INodeClient
                 if (result.Outcome != RequestOutcome.NoShard || !IsAway(shard)) { return result; }
             }
 
-            if (await AskAsync(GroupQuestion.Run, shard, command, stop).ConfigureAwait(false) is { } answer) { return answer; }
+            if (await AskAsync(Propose, shard, command, stop).ConfigureAwait(false) is { } answer) { return answer; }
         }
     }
 }

@@ -2,6 +2,7 @@ using System.Collections.Frozen;
 using System.IO.Compression;
 using System.Reflection;
 using System.Security.Cryptography;
+using System.Text;
 using Microsoft.AspNetCore.Http;
 
 namespace Quorate.FrontDoors.Dashboard;
@@ -37,13 +38,28 @@ internal static class WebFiles
     private static FrozenDictionary<string, WebFile> Read()
     {
         Assembly assembly = typeof(WebFiles).Assembly;
-        return assembly.GetManifestResourceNames().Where(static name => name.StartsWith(Prefix, StringComparison.Ordinal)).Select(name =>
+        WebFile[] files = assembly.GetManifestResourceNames().Where(static name => name.StartsWith(Prefix, StringComparison.Ordinal)).Select(name =>
         {
             using Stream stream = assembly.GetManifestResourceStream(name)!;
             byte[] bytes = new byte[stream.Length];
             stream.ReadExactly(bytes);
             return new WebFile("/" + name[Prefix.Length..], bytes);
-        }).ToFrozenDictionary(static file => file.Path, StringComparer.Ordinal);
+        }).ToArray();
+        return files.Append(ListKindPages(files)).ToFrozenDictionary(static file => file.Path, StringComparer.Ordinal);
+    }
+
+    // The module by which pages.js finds the pages that kinds supply.
+    private static WebFile ListKindPages(WebFile[] files)
+    {
+        string[] paths =
+        [
+            .. files.Select(static file => file.Path)
+                .Where(static path => path.StartsWith("/kinds/", StringComparison.Ordinal))
+                .Order(StringComparer.Ordinal),
+        ];
+        string imports = string.Concat(paths.Select(static (path, i) => $"import {{ page as p{i} }} from \".{path}\";\n"));
+        string pages = string.Join(", ", paths.Select(static (_, i) => $"p{i}"));
+        return new("/kinds.js", Encoding.UTF8.GetBytes($"{imports}export const kindPages = [{pages}];\n"));
     }
 }
 

@@ -3,7 +3,6 @@ using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Host;
 using Quorate.Node;
-using Quorate.Redis.Machine;
 using Quorate.Replication;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
@@ -172,8 +171,8 @@ internal static class EtcdErrors
         Of(GrpcStatus.Unavailable, "members and keyspaces are moving to a group of their own, which takes a moment; nothing was done, try again");
 
     /// <summary>No build that this one knows of has such a kind.</summary>
-    public static EtcdError UnknownKind(string name) =>
-        Invalid($"no kind of keyspace is called \"{name}\"; there are: {string.Join(", ", Catalog.All.Select(static kind => kind.Name))}");
+    public static EtcdError UnknownKind(string name, Catalog catalog) =>
+        Invalid($"no kind of keyspace is called \"{name}\"; there are: {string.Join(", ", catalog.All.Select(static kind => kind.Name))}");
 
     /// <summary>Something that a member does not know: it would stop at the first entry that speaks of it.</summary>
     /// <param name="what">Such as redis keyspaces.</param>
@@ -209,11 +208,11 @@ internal static class EtcdErrors
     public static EtcdError NoCache(MachineKind kind, string policy) => Invalid(
         kind.LimitMemory is null
             ? $"{kind.Name} keyspaces have no limit of memory; they have a quota, --quota-bytes"
-            : $"a cache has a limit of memory, --maxmemory, and one of these policies: {string.Join(", ", Enum.GetValues<EvictionPolicy>().Select(MemoryLimit.NameOf))}; not \"{policy}\"");
+            : $"a cache has a limit of memory, --maxmemory, and one of these policies: {string.Join(", ", kind.EvictionPolicies)}; not \"{policy}\"");
 
     /// <summary>A keyspace that cannot be spread over several groups.</summary>
-    public static EtcdError OneGroup(MachineKind kind) => Invalid(
-        $"{(kind.Name[0] is 'a' or 'e' or 'i' or 'o' ? "an" : "a")} {kind.Name} keyspace has one group: {kind.WhyOneGroup}; several are for the kind {string.Join(", ", Catalog.All.Where(static known => known.WhyOneGroup is null).Select(static known => known.Name))}");
+    public static EtcdError OneGroup(MachineKind kind, Catalog catalog) => Invalid(
+        $"{(kind.Name[0] is 'a' or 'e' or 'i' or 'o' ? "an" : "a")} {kind.Name} keyspace has one group: {kind.WhyOneGroup}; several are for the kind {string.Join(", ", catalog.All.Where(static known => known.Slots is not null).Select(static known => known.Name))}");
 
     /// <summary>The changes of a keyspace with several groups were asked for.</summary>
     public static readonly EtcdError NoOrderedChanges =
@@ -223,7 +222,12 @@ internal static class EtcdErrors
         GrpcStatus.Unavailable, $"the keyspace {keyspace} is there, but has no limit yet: set it with CONFIG SET maxmemory before there are keys");
 
     /// <summary>The changes of such a keyspace cannot be told.</summary>
-    public static EtcdError NoChanges(string keyspace, string kind) => Invalid($"{keyspace} is a {kind} keyspace: only the changes of etcd and redis keyspaces can be a topic");
+    public static EtcdError NoChanges(string keyspace, string kind, Catalog catalog)
+    {
+        IEnumerable<string> names = catalog.All.Where(static one => one.HasChanges).Select(static one => one.Name);
+        string others = string.Join(" and ", names);
+        return Invalid($"{keyspace} is a {kind} keyspace: only the changes of {others} keyspaces can be a topic");
+    }
 
     public static EtcdError ChangesNotKeptYet(string keyspace) => new(GrpcStatus.Unavailable, $"the topic changes.{keyspace} is there, but the keyspace does not fill it yet; try again");
 

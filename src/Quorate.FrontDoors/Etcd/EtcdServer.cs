@@ -9,6 +9,7 @@ using Quorate.FrontDoors.Metrics;
 using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.Node.Peers;
+using Quorate.StateMachines;
 
 namespace Quorate.FrontDoors.Etcd;
 
@@ -22,6 +23,7 @@ public sealed class EtcdServer : IShardDoor
     private readonly ICallConnections? _members;
     private readonly INodeClient _node;
     private readonly DoorHost _host;
+    private readonly Catalog _catalog;
     private readonly AdministratorCheck _administrators;
 
     /// <summary>Creates it.</summary>
@@ -59,7 +61,8 @@ public sealed class EtcdServer : IShardDoor
         _host = host;
         _members = options.Node.Calls;
         _node = options.Node;
-        _administrators = new(options.Node, options.Auth);
+        _catalog = options.Kinds.Catalog;
+        _administrators = new(options.Node, options.Auth, _catalog);
         host.Elsewhere = _doors.Connections;
         host.ServeMember = connection => new Http2Connection(connection, _doors, OfMembers(limits)).RunAsync();
     }
@@ -95,7 +98,7 @@ public sealed class EtcdServer : IShardDoor
         ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop) =>
         AdministratorCheck.IsQuestion(question.Span)
             ? _administrators.AnswerAsync(shard, question, stop)
-            : GroupDump.AnswerAsync(_node, shard, question, stop);
+            : GroupDump.AnswerAsync(_node, _catalog, shard, question, stop);
 
     /// <summary>The API of a keyspace, for what this process serves itself; null: there is none of that name now.</summary>
     /// <param name="keyspace">Its name; null: the one that every cluster has.</param>

@@ -24,6 +24,9 @@ public record EtcdServiceOptions
     /// <summary>The node asked.</summary>
     public required INodeClient Node { get; init; }
 
+    /// <summary>The other kinds of keyspace that the server knows. Default: none.</summary>
+    internal DoorKinds Kinds { get; init; } = DoorKinds.None;
+
     /// <summary>The shard that holds the keyspace.</summary>
     public required ShardId Shard { get; init; }
 

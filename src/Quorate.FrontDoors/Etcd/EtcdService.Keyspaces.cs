@@ -64,7 +64,7 @@ internal sealed partial class EtcdService
 
     private KeyspaceInfo Describe(Keyspace keyspace, Dictionary<ShardId, (NodeId Leader, long Bytes)> held)
     {
-        var info = new KeyspaceInfo { Name = keyspace.Name, Shard = keyspace.Shard.Value, QuotaBytes = keyspace.QuotaBytes, Kind = NameOf(keyspace.Machine) };
+        var info = new KeyspaceInfo { Name = keyspace.Name, Shard = keyspace.Shard.Value, QuotaBytes = keyspace.QuotaBytes, Kind = Kinds.NameOf(keyspace.Machine) };
         if (_node.StatusOf(keyspace.Shard) is { } status)
         {
             info.IsHere = true;

@@ -3,7 +3,6 @@ using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
-using Quorate.Redis.Door;
 using Quorate.Replication;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
@@ -16,11 +15,13 @@ internal sealed partial class EtcdService
 {
     private readonly int _machine;
 
+    private Catalog Kinds => _options.Kinds.Catalog;
+
     private bool IsEtcd => _machine == Catalog.KeyValue.Id;
 
     /// <summary>Why an RPC is not served for this keyspace, whoever asks; null if it is.</summary>
     public EtcdError? ObjectionTo(string path) =>
-        !IsEtcd && EtcdRpcs.IsAboutKeys(path) ? EtcdErrors.OtherKind(_options.Keyspace, NameOf(_machine)) : null;
+        !IsEtcd && EtcdRpcs.IsAboutKeys(path) ? EtcdErrors.OtherKind(_options.Keyspace, Kinds.NameOf(_machine)) : null;
 
     private const string UsualPolicy = "allkeys-lru";
     private static readonly TimeSpan BetweenAttempts = TimeSpan.FromMilliseconds(50);
@@ -28,8 +29,8 @@ internal sealed partial class EtcdService
     public async ValueTask<EtcdResult> KeyspaceCreate(KeyspaceCreateRequest request, EtcdCall call)
     {
         // Clients of the first release say none.
-        MachineKind? kind = request.Kind.Length == 0 ? Catalog.KeyValue : Catalog.Find(request.Kind);
-        if (kind is null) { return EtcdErrors.UnknownKind(request.Kind); }
+        MachineKind? kind = request.Kind.Length == 0 ? Catalog.KeyValue : Kinds.Find(request.Kind);
+        if (kind is null) { return EtcdErrors.UnknownKind(request.Kind, Kinds); }
         bool needsLevel = kind.Level > FeatureLevel.First || request.Groups > 1 || request.Copies > 0;
         if (needsLevel) { await ClusterSetUp.WaitForLevelAsync(_node, call.Stop).ConfigureAwait(false); }
         if (_node.Level < kind.Level) { return EtcdErrors.NotEverywhere($"{kind.Name} keyspaces", kind.Level, _node.MemberLevels); }
@@ -39,7 +40,7 @@ internal sealed partial class EtcdService
         if (request.Groups < 0) { return EtcdErrors.KeyspaceGroups; }
         if (request.Groups > 1)
         {
-            if (kind.WhyOneGroup is not null) { return EtcdErrors.OneGroup(kind); }
+            if (kind.Slots is null) { return EtcdErrors.OneGroup(kind, Kinds); }
             if (_node.Level < FeatureLevel.SpreadKeyspaces) { return EtcdErrors.NotEverywhere("keyspaces with several groups", FeatureLevel.SpreadKeyspaces, _node.MemberLevels); }
         }
 
@@ -51,7 +52,7 @@ internal sealed partial class EtcdService
         if (limit is null || result.Error is not null) { return result; }
 
         // It is there, empty, and as soon as it is served its first command makes a cache of it.
-        return await TellKeyspace(request.Name, limit, call).ConfigureAwait(false) ? result : EtcdErrors.NoLimitYet(request.Name);
+        return await TellKeyspace(request.Name, kind, limit, call).ConfigureAwait(false) ? result : EtcdErrors.NoLimitYet(request.Name);
     }
 
     public async ValueTask<EtcdResult> KeyspaceChanges(KeyspaceChangesRequest request, EtcdCall call)
@@ -63,26 +64,26 @@ internal sealed partial class EtcdService
         map.View.Dispose(); // This member knows the keyspace now, if it exists.
         Keyspace? keyspace = _node.Keyspaces.Find(request.Name);
         if (keyspace is { IsSpread: true }) { return EtcdErrors.NoOrderedChanges; }
-        MachineKind? kind = keyspace is null ? Catalog.KeyValue : Catalog.Find(keyspace.Machine);
-        if (kind is not { HasChanges: true }) { return EtcdErrors.NoChanges(request.Name, kind?.Name ?? "unknown"); }
+        MachineKind? kind = keyspace is null ? Catalog.KeyValue : Kinds.Find(keyspace.Machine);
+        if (kind is not { HasChanges: true }) { return EtcdErrors.NoChanges(request.Name, kind?.Name ?? "unknown", Kinds); }
         if (request.On && request.Name != KeyspaceRules.DefaultName)
         {
             if (keyspace is null) { return EtcdErrors.KeyspaceNotFound; }
-            var check = new AdministratorCheck(_node, _options.Auth);
+            var check = new AdministratorCheck(_node, _options.Auth, Kinds);
             EtcdError? objection =
                 await check.ObjectionAsync(keyspace, call with { Token = request.KeyspaceToken }).ConfigureAwait(false);
             if (objection is not null) { return objection; }
         }
 
         EtcdResult result = await ProposeKeyspace(new KvCommand.KeyspaceTell(request.Name, request.On), call).ConfigureAwait(false);
-        if (result.Error is not null || kind.KeepChanges is not { } keep) { return result; }
-        return await TellKeyspace(request.Name, keep(request.On), call).ConfigureAwait(false) ? result : EtcdErrors.ChangesNotKeptYet(request.Name);
+        if (result.Error is not null || kind.Journal is not { } journal) { return result; }
+        return await TellKeyspace(request.Name, kind, journal.Command(request.On), call).ConfigureAwait(false) ? result : EtcdErrors.ChangesNotKeptYet(request.Name);
     }
 
     // Until each of its groups has done a command; false if the caller has no more time.
-    private async ValueTask<bool> TellKeyspace(string name, byte[] command, EtcdCall call)
+    private async ValueTask<bool> TellKeyspace(string name, MachineKind kind, byte[] command, EtcdCall call)
     {
-        var node = new RoutedNodeClient(_node);
+        var node = new RoutedNodeClient(_node, kind.Name);
         HashSet<ShardId> told = [];
         while (!call.Stop.IsCancellationRequested)
         {
@@ -92,7 +93,7 @@ internal sealed partial class EtcdService
                 // With a replication factor, even the first group may be on other members only.
                 ProposeResult? result = _node.ShardCalls is null || _node.Shows(group)
                     ? await node.ProposeAsync(group, command, call.Stop).ConfigureAwait(false)
-                    : await node.AskAsync(GroupQuestion.Run, group, command, call.Stop).ConfigureAwait(false);
+                    : await node.AskAsync(RoutedNodeClient.Propose, group, command, call.Stop).ConfigureAwait(false);
                 if (result?.Outcome == RequestOutcome.Done) { told.Add(group); }
             }
 
@@ -102,8 +103,6 @@ internal sealed partial class EtcdService
 
         return false;
     }
-
-    private static string NameOf(int machine) => Catalog.Find(machine)?.Name ?? $"unknown-{machine}";
 
     // Other kinds have no revisions: the entry of the log tells as well which of two answers is the newer one.
     private long RevisionOf(IReadView view) => IsEtcd ? KvQueries.CurrentRevision(view) : (long)view.AppliedIndex.Value;

@@ -4,7 +4,6 @@ using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.FrontDoors.Host;
 using Quorate.Node;
 using Quorate.Replication;
-using Quorate.StateMachines;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
@@ -96,7 +95,7 @@ internal sealed partial class EtcdService
         if (view is null) { return error!; }
         using (view)
         {
-            IStateHasher hash = Catalog.Find(_machine)!.Create().NewHasher();
+            IStateHasher hash = Kinds.Find(_machine)!.Create().NewHasher();
             await _options.Memory.Turns.RunAsync(view, hash.Step, call.Stop).ConfigureAwait(false);
             return EtcdResult.Of(new HashResponse
             {

@@ -1,7 +1,6 @@
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
-using Quorate.Redis.Machine;
 using Quorate.Replication;
 using Quorate.StateMachines.KeyValue;
 
@@ -24,7 +23,7 @@ internal sealed partial class EtcdService
         if (_node.Keyspaces.Find(shard) is not { IsSpread: true } keyspace || !_node.Shows(keyspace.Shard)) { return false; }
         ReadResult read = await _node.ReadAsync(keyspace.Shard, ReadLevel.Linearizable, call.Stop).ConfigureAwait(false);
         if (read.View is not { } view) { return false; }
-        using (view) { return MemoryLimit.Read(view) is { IsSet: true }; }
+        using (view) { return Kinds.Find(keyspace.Machine)?.Slots?.MaySplit(view) == false; }
     }
 
     // What is not here is known from what members tell each other.

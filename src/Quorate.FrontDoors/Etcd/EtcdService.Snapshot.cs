@@ -76,10 +76,10 @@ internal sealed partial class EtcdService
 
     private async ValueTask<EtcdError?> Send(IEtcdStream stream, IReadView view, ShardId shard, DumpGroup group, long since, IncrementalHash sha, EtcdCall call)
     {
-        (DumpHeader header, EtcdError? error) = GroupDump.Describe(_node, view, shard, _machine, group, since);
+        (DumpHeader header, EtcdError? error) = GroupDump.Describe(_node, view, shard, Kinds.Find(_machine)!, group, since);
         if (error is not null) { return error; }
         long left = await Measure(view, header, call.Stop).ConfigureAwait(false);
-        using var writer = new DumpWriter(view, header);
+        using var writer = new DumpWriter(view, header, Kinds.Find(_machine)!);
         var frame = new ByteWriter(128 * 1024);
         while (writer.MoveNext(frame))
         {
@@ -101,7 +101,7 @@ internal sealed partial class EtcdService
 
     private async ValueTask<long> Measure(IReadView view, DumpHeader header, CancellationToken stop)
     {
-        using var measured = new DumpWriter(view, header);
+        using var measured = new DumpWriter(view, header, Kinds.Find(_machine)!);
         var frame = new ByteWriter(128 * 1024);
         long all = 0;
         await _options.Memory.Turns.RunAsync(view, Step, stop).ConfigureAwait(false);

@@ -36,7 +36,7 @@ internal sealed partial class EtcdService
         _node = options.Node;
         _shard = options.Shard;
         _machine = options.Node.Keyspaces.Find(options.Shard)?.Machine ?? Catalog.KeyValue.Id;
-        _passwords = new Passwords(PasswordForm.Of(_machine));
+        _passwords = new Passwords(options.Kinds.Find(_machine)?.PasswordForm ?? PasswordForm.Hash);
         _reportBug = reportBug;
         _newSignal = newSignal ?? (static () => new WakeSignal());
         Watches = new WatchHub(OpenLocal);
@@ -44,7 +44,7 @@ internal sealed partial class EtcdService
         _auth = new AuthGate(
             _tokenUses, RenewToken, options.Auth.SignedTokens is { } signed ? token => signed.Verify(_shard, token, DateTimeOffset.UtcNow) : null)
         {
-            ProtocolUsers = Catalog.Find(_machine)?.ProtocolUsers,
+            ProtocolUsers = Kinds.Find(_machine)?.ProtocolUsers,
         };
     }
 

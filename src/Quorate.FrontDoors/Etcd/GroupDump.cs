@@ -3,7 +3,6 @@ using System.IO.Pipelines;
 using Quorate.Core;
 using Quorate.FrontDoors.Host;
 using Quorate.Node;
-using Quorate.Redis.Machine;
 using Quorate.Replication;
 using Quorate.StateMachines;
 using Quorate.StateMachines.KeyValue;
@@ -18,23 +17,23 @@ internal static class GroupDump
     /// <param name="node">The node.</param>
     /// <param name="view">The state.</param>
     /// <param name="shard">Of this shard.</param>
-    /// <param name="machine">Id of its kind.</param>
+    /// <param name="kind">Its kind.</param>
     /// <param name="group">Which group it is.</param>
     /// <param name="since">0: everything. Else the changes after this revision.</param>
-    public static (DumpHeader Header, EtcdError? Error) Describe(INodeClient node, IReadView view, ShardId shard, int machine, DumpGroup group, long since)
+    public static (DumpHeader Header, EtcdError? Error) Describe(INodeClient node, IReadView view, ShardId shard, MachineKind kind, DumpGroup group, long since)
     {
         var header = new DumpHeader(node.Cluster.Value, since, Revision: 0, Compacted: 0, $"quorate {EtcdVersion.Server}")
         {
-            Machine = machine,
+            Machine = kind.Id,
             Shard = shard,
-            Clock = machine == Catalog.KeyValue.Id ? 0 : ShardClock.Read(view),
+            Clock = kind.Id == Catalog.KeyValue.Id ? 0 : ShardClock.Read(view),
             Group = group,
         };
         if (shard != ShardId.First && node.Keyspaces.Find(shard) is { } own) { header = header.Named(own.Name); }
 
         // Keys that went to another group meanwhile would be in neither.
-        if (group != default && StructureReader.SlotsOf(view) is { } slots && slots != group.Slots) { return (header, EtcdErrors.KeyspaceGroupsChange); }
-        KvRefusal refusal = Catalog.Find(machine)!.Dumps.Describe(view, ref header);
+        if (group != default && kind.Slots?.SlotsOf(view) is { } slots && slots != group.Slots) { return (header, EtcdErrors.KeyspaceGroupsChange); }
+        KvRefusal refusal = kind.Dumps.Describe(view, ref header);
         return (header, refusal == KvRefusal.None ? null : EtcdErrors.Of(refusal));
     }
 
@@ -47,12 +46,14 @@ internal static class GroupDump
     }
 
     /// <summary>Answers that. Without a byte: the group has other keys by now.</summary>
-    public static async ValueTask<ShardAnswer> AnswerAsync(INodeClient node, ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop)
+    public static async ValueTask<ShardAnswer> AnswerAsync(
+        INodeClient node, Catalog catalog, ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop)
     {
         ReadResult read = await node.ReadAsync(shard, ReadLevel.Linearizable, stop).ConfigureAwait(false);
         if (read.View is not { } view) { return new(read.Outcome, default); }
-        (DumpHeader header, EtcdError? error) = Describe(node, view, shard, node.Keyspaces.Find(shard)?.Machine ?? Catalog.KeyValue.Id, Read(question.Span), since: 0);
-        if (error is null) { return new(RequestOutcome.Done, default) { Rest = to => SendAsync(node, view, header, to, stop) }; }
+        MachineKind kind = catalog.Find(node.Keyspaces.Find(shard)?.Machine ?? Catalog.KeyValue.Id)!;
+        (DumpHeader header, EtcdError? error) = Describe(node, view, shard, kind, Read(question.Span), since: 0);
+        if (error is null) { return new(RequestOutcome.Done, default) { Rest = to => SendAsync(node, view, header, kind, to, stop) }; }
         view.Dispose();
         return new(RequestOutcome.Done, default);
     }
@@ -63,13 +64,14 @@ internal static class GroupDump
         return new(reader.Count(int.MaxValue), reader.Count(int.MaxValue), new(reader.Count(int.MaxValue), reader.Count(int.MaxValue)));
     }
 
-    private static async Task SendAsync(INodeClient node, IReadView view, DumpHeader header, PipeWriter to, CancellationToken stop)
+    private static async Task SendAsync(
+        INodeClient node, IReadView view, DumpHeader header, MachineKind kind, PipeWriter to, CancellationToken stop)
     {
         using (view)
         {
             try
             {
-                using var writer = new DumpWriter(view, header);
+                using var writer = new DumpWriter(view, header, kind);
                 var frame = new ByteWriter(128 * 1024);
                 while (writer.MoveNext(frame))
                 {

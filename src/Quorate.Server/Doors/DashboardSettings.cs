@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography;
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Dashboard;
 using Quorate.FrontDoors.Dashboard.Keys;
 using Quorate.FrontDoors.Host;
-using Quorate.Kafka.Door;
 using Quorate.Node;
 using Quorate.Node.Files;
 using Quorate.Node.Logging;
@@ -40,7 +40,7 @@ internal static class DashboardSettings
             {
                 Ports = [.. door.ListenAdminUrls.DistinctBy(static listen => (listen.BindAddress, listen.IsTls)).Select(static listen => DoorTable.Port(listen))],
                 Source = start.Dashboard,
-                Routes = Routes(start.Host, start.Node),
+                Routes = Routes(start.Host, start.Node, start.Kinds),
                 Hosts = Names(start.Settings),
                 Token = () => ReadToken(file),
                 WhereIsTheLink = $"On the server's machine this prints it: echo \"{url}/login?t=$(cat DATA-DIR/{TokenFile})\"; its log says which directory that is.",
@@ -50,8 +50,16 @@ internal static class DashboardSettings
     }
 
     /// <summary>All routes of a server's dashboard.</summary>
-    public static ImmutableArray<DashboardRoute> Routes(DoorHost host, INodeClient node) =>
-        [.. KeyRoutes.Of(host, node), .. StreamRoutes.Of(host, node), .. MaintenanceRoutes.Of(host)];
+    public static ImmutableArray<DashboardRoute> Routes(DoorHost host, INodeClient node, DoorKinds kinds) =>
+    [
+        .. KeyRoutes.Of(host, node, kinds),
+        .. kinds.All.SelectMany(static kind => kind.Routes).Select(route =>
+            new DashboardRoute(route.Path, request => route.Serve(host, node, kinds.Catalog, request))
+            {
+                OnlyAsks = true,
+            }),
+        .. MaintenanceRoutes.Of(host),
+    ];
 
     // By which the operator himself calls this machine.
     private static ImmutableArray<string> Names(ServerSettings settings) =>

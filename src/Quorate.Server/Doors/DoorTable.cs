@@ -4,6 +4,7 @@ using Quorate.FrontDoors.Dashboard.Reports;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Traces;
 using Quorate.Host;
+using Quorate.Kafka.Door;
 using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.Node.Tls;
@@ -17,45 +18,38 @@ namespace Quorate.Doors;
 /// <param name="Settings">Without problems.</param>
 /// <param name="Cluster">Who this member is.</param>
 /// <param name="Node">It runs.</param>
-/// <param name="Listeners">Lets a door hear what the machine of a shard applies.</param>
+/// <param name="Kinds">The kinds whose machines the node runs.</param>
 /// <param name="Dashboard">Knows this node and the others, for whoever shows them.</param>
-/// <param name="Ports">For single keyspaces, by this door's protocol.</param>
 /// <param name="Memory">What the answers of all doors may take together.</param>
 /// <param name="Host">Will listen for the door.</param>
 /// <param name="Log">For the door's own lines.</param>
 internal sealed record DoorStart(
-    ServerSettings Settings, ClusterStart Cluster, NodeRuntime Node, ShardListeners Listeners, NodeSource Dashboard, ImmutableArray<DoorPort> Ports, RequestMemory Memory, DoorHost Host, INodeLog Log);
+    ServerSettings Settings, ClusterStart Cluster, NodeRuntime Node, DoorKinds Kinds, NodeSource Dashboard,
+    RequestMemory Memory, DoorHost Host, INodeLog Log);
 
-/// <summary>One protocol that this server can speak.</summary>
-/// <param name="Name">What metrics and the log call it.</param>
-/// <param name="Schemes">Of the URLs that open a port for it with <c>--keyspace-listen</c>.</param>
-/// <param name="Make">Makes the door; null if the settings want none.</param>
-internal sealed record DoorKind(string Name, ImmutableArray<UrlScheme> Schemes, Func<DoorStart, IFrontDoor?> Make);
-
-/// <summary>The protocols that this server speaks. To add one: a line in <see cref="All"/>.</summary>
+/// <summary>The protocols that this server speaks. To add one, add its kind to <see cref="NewKinds"/>.</summary>
 internal static class DoorTable
 {
-    /// <summary>In the order in which their ports are opened.</summary>
-    public static readonly ImmutableArray<DoorKind> All =
-    [
-        new("etcd", [UrlScheme.Http], EtcdSettings.Make),
-        new("redis", [UrlScheme.Redis, UrlScheme.RedisCluster], RedisSettings.Make),
-        new("kafka", [UrlScheme.Kafka], KafkaSettings.Make),
-        new("admin", [], DashboardSettings.Make),
-    ];
+    /// <summary>The kinds, for settings and commands. A running server has its own instances.</summary>
+    public static DoorKinds Kinds { get; } = NewKinds();
 
     /// <summary>Of all URLs that open a port for a keyspace.</summary>
-    public static ImmutableArray<UrlScheme> Schemes { get; } = [.. All.SelectMany(static kind => kind.Schemes)];
+    public static ImmutableArray<UrlScheme> Schemes { get; } =
+        [UrlScheme.Http, .. Kinds.All.SelectMany(static kind => kind.Schemes)];
+
+    /// <summary>Makes the kinds of one server.</summary>
+    public static DoorKinds NewKinds() => new(new RedisDoorKind(), new KafkaDoorKind());
 
     /// <summary>Opens the doors that the settings want.</summary>
     /// <exception cref="IOException">An address cannot be listened on.</exception>
-    public static Task<DoorHost> OpenAsync(ServerSettings settings, ClusterStart cluster, NodeRuntime node, ShardListeners listeners, NodeSource dashboard, RequestTraces? traces, CertificateReloader? tls, INodeLog log)
+    public static Task<DoorHost> OpenAsync(
+        ServerSettings settings, ClusterStart cluster, NodeRuntime node, DoorKinds kinds, NodeSource dashboard,
+        RequestTraces? traces, CertificateReloader? tls, INodeLog log)
     {
         var memory = new RequestMemory(settings.RequestMemoryBytes);
         return DoorHost.StartAsync(
             new DoorHostOptions { Tls = tls, Traces = traces },
-            host => All.Select(kind => kind.Make(new DoorStart(settings, cluster, node, listeners, dashboard, Ports(kind, settings), memory, host, log))).OfType<IFrontDoor>(),
-            log);
+            host => Doors(new DoorStart(settings, cluster, node, kinds, dashboard, memory, host, log)), log);
     }
 
     /// <summary>A port as the operator wrote it.</summary>
@@ -71,6 +65,30 @@ internal static class DoorTable
         return (own.Url.IsWildcard ? settings.AdvertiseClientUrls[0].Host : own.Url.Host, own.Url.Port);
     }
 
-    private static ImmutableArray<DoorPort> Ports(DoorKind kind, ServerSettings settings) =>
-        [.. settings.KeyspaceListens.Where(listen => kind.Schemes.Contains(listen.Url.Scheme)).Select(static listen => Port(listen.Url, listen.Keyspace))];
+    /// <summary>The ports for single keyspaces that have one of these schemes.</summary>
+    public static ImmutableArray<DoorPort> Ports(ServerSettings settings, params ImmutableArray<UrlScheme> schemes) =>
+    [
+        .. settings.KeyspaceListens.Where(listen => schemes.Contains(listen.Url.Scheme))
+            .Select(static listen => Port(listen.Url, listen.Keyspace)),
+    ];
+
+    private static IEnumerable<IFrontDoor> Doors(DoorStart start)
+    {
+        yield return EtcdSettings.Make(start);
+        foreach (DoorKind kind in start.Kinds.All) { yield return kind.Open(ContextOf(kind, start)); }
+        if (DashboardSettings.Make(start) is { } dashboard) { yield return dashboard; }
+    }
+
+    private static DoorContext ContextOf(DoorKind kind, DoorStart start)
+    {
+        string[] promised =
+        [
+            .. start.Settings.KeyspaceListens.Where(listen => listen.IsMade && listen.Url.Scheme == kind.Schemes[0])
+                .Select(static listen => listen.Keyspace),
+        ];
+        return new(
+            start.Node, start.Kinds.Catalog, start.Host, Ports(start.Settings, kind.Schemes), start.Memory, start.Log,
+            port => PlaceOf(start.Settings, port),
+            stop => KeyspaceMaker.MakeAsync(start.Node, promised, kind.Machine, start.Log, stop));
+    }
 }

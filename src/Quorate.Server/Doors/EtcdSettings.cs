@@ -25,6 +25,7 @@ internal static class EtcdSettings
         return new EtcdServerOptions
         {
             Node = start.Node,
+            Kinds = start.Kinds,
             Shard = ShardId.First,
             Members = Member,
             ElectionTimeout = TimeSpan.FromMilliseconds(settings.ElectionMilliseconds),
@@ -53,7 +54,7 @@ internal static class EtcdSettings
             [
                 .. Ports(settings.ListenClientUrls, PortRole.Clients),
                 .. settings.ReadListens.Select(static listen => DoorTable.Port(listen.Url, level: listen.Level)),
-                .. start.Ports,
+                .. DoorTable.Ports(settings, UrlScheme.Http),
                 .. Ports(settings.Door.ListenClientHttpUrls, PortRole.Http),
                 .. Ports(settings.Door.ListenMetricsUrls, PortRole.Pages),
             ],

@@ -1,10 +1,8 @@
 using System.Diagnostics;
 using Quorate.Core;
 using Quorate.Doors;
-using Quorate.Kafka.Machine;
 using Quorate.Node;
 using Quorate.Node.Logging;
-using Quorate.Redis.Machine;
 using Quorate.Replication;
 using Quorate.Settings;
 using Quorate.StateMachines;
@@ -64,7 +62,7 @@ internal sealed class Readiness(ServerSettings settings, NodeRuntime node, Featu
         string what = $"keyspace {listen.Keyspace}";
         if (listen.IsMade && node.Keyspaces.Find(listen.Keyspace) is null)
         {
-            MachineKind kind = listen.Url.Scheme == UrlScheme.Kafka ? Catalog.Kafka : Catalog.Redis;
+            MachineKind kind = DoorTable.Kinds.Find(listen.Url.Scheme)!.Machine;
             if (node.Level < kind.Level)
             {
                 log.Write(
@@ -103,7 +101,7 @@ internal sealed class Readiness(ServerSettings settings, NodeRuntime node, Featu
         return view is not null && (shard != keyspace.Shard || IsAdvertised(listen, keyspace, view));
     }
 
-    // Clients of Kafka and of Redis Cluster connect to the addresses that the keyspace has on record.
+    // Clients of some protocols connect to the addresses that the keyspace has on record.
     private bool IsAdvertised(KeyspaceListen listen, Keyspace keyspace, IReadView view)
     {
         (string Host, int Port)[] places =
@@ -111,14 +109,8 @@ internal sealed class Readiness(ServerSettings settings, NodeRuntime node, Featu
             .. settings.KeyspaceListens.Where(listen.IsLike)
                 .Select(one => DoorTable.PlaceOf(settings, DoorTable.Port(one.Url, one.Keyspace))),
         ];
-        if (listen.Url.Scheme == UrlScheme.Kafka && keyspace.Machine == Catalog.Kafka.Id)
-        {
-            return StreamQueries.Brokers(view).Any(broker => broker.Node == node.Node
-                && places.All(place => broker.Places.ContainsValue(new(place.Host, place.Port))));
-        }
-
-        return listen.Url.Scheme != UrlScheme.RedisCluster || keyspace.Machine != Catalog.Redis.Id
-            || places.Any(place => ServingNodes.Find(view, node.Node) == place);
+        return DoorTable.Kinds.Find(listen.Url.Scheme) is not { } kind || kind.Machine.Id != keyspace.Machine
+            || kind.IsAdvertised(listen.Url.Scheme, view, node.Node, places);
     }
 
     private Task<bool> UntilAsync(string what, Func<bool> isDone, CancellationToken stop) =>

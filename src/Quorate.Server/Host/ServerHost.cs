@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using Quorate.Core;
 using Quorate.Doors;
+using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Dashboard.Reports;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Traces;
@@ -9,7 +10,6 @@ using Quorate.Node.Files;
 using Quorate.Node.Logging;
 using Quorate.Node.Peers;
 using Quorate.Node.Tls;
-using Quorate.Redis.Door;
 using Quorate.Replication;
 using Quorate.Settings;
 using Quorate.StateMachines;
@@ -38,7 +38,7 @@ internal static class ServerHost
         NodeReport? report = null;
         var events = new EventLog(log);
         log = events;
-        var listeners = new ShardListeners();
+        DoorKinds kinds = DoorTable.NewKinds();
         DataDirectoryLock? held = null;
         try
         {
@@ -73,8 +73,13 @@ internal static class ServerHost
                 AnswerMember = question => report?.Answer(question.Span),
             };
             node = NodeRuntime.Start(
-                NodeOptions(settings, start, listeners, answering), log, surroundings.Machine, held);
-            report = new NodeReport(node, node.Counters, events, BuildInfo.Version) { Details = node.DetailsAsync, Moments = node.MomentsAsync };
+                NodeOptions(settings, start, kinds.Catalog, answering), log, surroundings.Machine, held);
+            report = new NodeReport(node, node.Counters, events, BuildInfo.Version)
+            {
+                Kinds = kinds.Catalog,
+                Details = node.DetailsAsync,
+                Moments = node.MomentsAsync,
+            };
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
@@ -102,13 +107,13 @@ internal static class ServerHost
             using OtlpExporter? exporter = ServerTraces.Exporter(settings, log);
             await using RequestTraces? traces = ServerTraces.Start(settings, node, report, peer.Streams, exporter);
             return await ServeAsync(
-                settings, start, node, listeners, table, levels, identity.Doubt, source, traces, clientTls,
+                settings, start, node, kinds, table, levels, identity.Doubt, source, traces, clientTls,
                 log, surroundings, stop);
         }
     }
 
     /// <summary>What the runtime needs, from what the operator said.</summary>
-    public static NodeRuntimeOptions NodeOptions(ServerSettings settings, ClusterStart start, ShardListeners listeners, PeerOptions peer) => new()
+    public static NodeRuntimeOptions NodeOptions(ServerSettings settings, ClusterStart start, Catalog catalog, PeerOptions peer) => new()
     {
         DataDirectory = Path.GetFullPath(settings.DataDir),
         Node = new NodeConfig
@@ -116,10 +121,9 @@ internal static class ServerHost
             Cluster = start.Cluster,
             Node = start.Node,
             Bootstrap = [start.Shard],
-            Machines = MachinesWith(new()
+            Machines = MachinesWith(catalog, new()
             {
                 KeyCache = new(settings.KeyCacheBytes, secret: BitConverter.ToUInt128(RandomNumberGenerator.GetBytes(16))),
-                Listeners = listeners.Of,
             }),
             ClusterMachine = Catalog.Cluster.Id,
             Raft = settings.Raft,
@@ -153,8 +157,8 @@ internal static class ServerHost
         Peers = start.Peers,
     };
 
-    private static Func<ShardId, int, IStateMachine?> MachinesWith(MachineResources shared) =>
-        (shard, id) => Catalog.Create(id, shard, shared);
+    private static Func<ShardId, int, IStateMachine?> MachinesWith(Catalog catalog, MachineResources shared) =>
+        (shard, id) => catalog.Create(id, shard, shared);
 
     private static long Ticks(ServerSettings settings, TimeSpan time) => (long)(time.TotalMilliseconds / settings.TickMilliseconds);
 
@@ -176,7 +180,7 @@ internal static class ServerHost
     };
 
     private static async Task<ExitCode> ServeAsync(
-        ServerSettings settings, ClusterStart start, NodeRuntime node, ShardListeners listeners, PeerTable table,
+        ServerSettings settings, ClusterStart start, NodeRuntime node, DoorKinds kinds, PeerTable table,
         FeatureLevelPoller levels, Task<string> doubt, NodeSource source, RequestTraces? traces, CertificateReloader? tls, INodeLog log,
         ServerSurroundings surroundings, CancellationToken stop)
     {
@@ -187,7 +191,7 @@ internal static class ServerHost
         DoorHost doors;
         try
         {
-            doors = await DoorTable.OpenAsync(settings, start, node, listeners, source, traces, tls, log);
+            doors = await DoorTable.OpenAsync(settings, start, node, kinds, source, traces, tls, log);
             source.Report.Host = doors;
         }
         catch (Exception e) when (CodeOf(e) is not null)

@@ -1,3 +1,5 @@
+using Quorate.FrontDoors.Host;
+
 namespace Quorate.Settings;
 
 /// <summary>Finds settings that have no effect, because of their value or of other settings.</summary>

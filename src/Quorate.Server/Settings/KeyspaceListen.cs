@@ -1,3 +1,4 @@
+using Quorate.FrontDoors.Host;
 using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Settings;

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using Quorate.FrontDoors.Host;
 
 namespace Quorate.Settings;
 

@@ -1,3 +1,6 @@
+using System.Collections.Immutable;
+using Quorate.Doors;
+
 namespace Quorate.Settings;
 
 /// <summary>One setting of a server: the flag, the environment variable and the JSON key are the same words.</summary>
@@ -62,11 +65,13 @@ internal static class SettingKeys
         IsRepeatable = true,
     };
 
-    public static readonly SettingKey RedisListen = new(
-        "redis-listen", "host:port", "Where Redis clients connect: 127.0.0.1:6379. They get the keyspace redis, which is created at the first start.");
-
-    public static readonly SettingKey KafkaListen = new(
-        "kafka-listen", "host:port", "Where Kafka clients connect: 127.0.0.1:9092. They get the keyspace kafka, which is created at the first start.");
+    /// <summary>The flag <c>--NAME-listen</c> of each kind, by its name.</summary>
+    public static readonly ImmutableDictionary<string, SettingKey> KindListens = DoorTable.Kinds.All.ToImmutableDictionary(
+        static kind => kind.Name,
+        static kind => new SettingKey(
+            $"{kind.Name}-listen", "host:port",
+            $"Where {kind.Title} clients connect: 127.0.0.1:{kind.Schemes[0].UsualPort}. "
+            + $"They get the keyspace {kind.Name}, which is created at the first start."));
 
     public static readonly SettingKey ListenPeerUrls = new(
         "listen-peer-urls", "urls", "Where the other members connect, separated by commas. Default: http://localhost:2380.");
@@ -333,7 +338,9 @@ internal static class SettingKeys
     /// <summary>In the order of help.</summary>
     public static readonly SettingKey[] All =
     [
-        Name, DataDir, ListenClientUrls, AdvertiseClientUrls, ReadListen, KeyspaceListen, KeyspaceAdvertise, RedisListen, KafkaListen, ListenPeerUrls, AdvertisePeerUrls, InitialCluster,
+        Name, DataDir, ListenClientUrls, AdvertiseClientUrls, ReadListen, KeyspaceListen, KeyspaceAdvertise,
+        .. DoorTable.Kinds.All.Select(static kind => KindListens[kind.Name]),
+        ListenPeerUrls, AdvertisePeerUrls, InitialCluster,
         InitialClusterToken, InitialClusterState, Join, ConfirmIdentity, Zone, MemberWeight, ReplaceAfter, MoveBytesPerSecond, HeartbeatInterval, ElectionTimeout, WatchProgressInterval, QuotaBackendBytes, SnapshotCount, MemTableBytes,
         BlockCacheBytes, KeyCacheBytes, RequestMemoryBytes, ScrubBytesPerSecond, SlowedWriteBytes, MergeSyncTarget, WalSegmentBytes, .. Checks, AllowPlaintext, .. Tls, .. Door, .. Traces, .. Dashboard,
     ];

@@ -2,6 +2,8 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Quorate.Core;
 using Quorate.Doors;
+using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Host;
 
 namespace Quorate.Settings;
 
@@ -289,12 +291,13 @@ internal sealed class SettingsBuilder
     private ImmutableArray<KeyspaceListen> KeyspacePorts()
     {
         ImmutableArray<KeyspaceListen>.Builder listens = ImmutableArray.CreateBuilder<KeyspaceListen>();
-        foreach ((SettingKey key, UrlScheme scheme, string keyspace) in new[] { (SettingKeys.RedisListen, UrlScheme.Redis, RedisSettings.Keyspace), (SettingKeys.KafkaListen, UrlScheme.Kafka, KafkaSettings.Keyspace) })
+        foreach (DoorKind kind in DoorTable.Kinds.All)
         {
-            if (!_raw.TryGetValue(key.Flag, out RawSetting own)) { continue; }
+            if (!_raw.TryGetValue(SettingKeys.KindListens[kind.Name].Flag, out RawSetting own)) { continue; }
+            UrlScheme scheme = kind.Schemes[0];
             string url = own.Value.Contains("://", StringComparison.Ordinal) ? own.Value : $"{scheme.Clear}://{own.Value}";
             if (ServerUrl.TryParseOwn(url, [scheme], out ServerUrl? listen) is { } problem) { _problems.Add($"{own.WrittenAs} {problem}."); }
-            else { listens.Add(new KeyspaceListen(keyspace, listen!) { IsMade = true }); }
+            else { listens.Add(new KeyspaceListen(kind.Name, listen!) { IsMade = true }); }
         }
 
         return [.. listens, .. OfKeyspaces(SettingKeys.KeyspaceListen)];

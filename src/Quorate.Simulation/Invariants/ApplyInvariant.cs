@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.Redis.Simulation;
 
 namespace Quorate.Simulation;
 
@@ -13,7 +12,7 @@ internal sealed class ApplyInvariant(SimCluster cluster)
 
     private PlacementInvariant Placements => cluster.Placements;
 
-    private SlotInvariant Slots => cluster.Slots;
+    private ImmutableArray<IKindInvariant> Kinds => cluster.Invariants;
 
     private readonly Dictionary<(ShardId, LogIndex), (ulong Commands, LogIndex Before, int Node)> _applied = [];
 
@@ -139,7 +138,7 @@ internal sealed class ApplyInvariant(SimCluster cluster)
 
         private void Add(LogIndex index, ulong hash)
         {
-            watch.Slots.Applies(index);
+            foreach (IKindInvariant invariant in watch.Kinds) { invariant.Applies(index); }
             if (index != _index)
             {
                 EndEntry();

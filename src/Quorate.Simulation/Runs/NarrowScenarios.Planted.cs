@@ -1,6 +1,4 @@
-using Quorate.Kafka.Simulation;
 using Quorate.Simulation.Disk;
-using Quorate.StateMachines;
 
 namespace Quorate.Simulation;
 
@@ -22,20 +20,6 @@ internal static partial class NarrowScenarios
             new CrashNodes { Interval = Millis(2_500), Down = Millis(1_500) })) with
     {
         Workloads = [new EtcdWorkload { Clients = 5, Keys = 4, ThinkMillis = 15, PaddingBytes = 60 }],
-    };
-
-    /// <summary>Requests to the Kafka door that arrive long after their clients have given them up, asked again on another connection, and gone on.</summary>
-    public static SimPlan LateRequests(ulong seed) => Plan(
-        seed, 0x1A7E,
-        static _ => new() { Keyspaces = 1, KeyspaceKind = Catalog.Kafka },
-        static random => [new LateRequests(), .. Some(random, new Transfers { Interval = Millis(2_000) }, new LeaderIsolation { Interval = Millis(2_500), For = Millis(1_500) })]) with
-    {
-        Workloads =
-        [
-            new KafkaOffsetWorkload { Clients = 8, Keys = 2, ThinkMillis = 15, Patience = Millis(400) },
-            new KafkaTransactionWorkload { Clients = 4, Keys = 2, ThinkMillis = 30, Patience = Millis(400) },
-        ],
-        Span = TimeSpan.FromSeconds(20),
     };
 
     /// <summary>Power cuts of nodes that campaign, on disks whose syncs are slow.</summary>

@@ -162,7 +162,7 @@ internal static partial class NarrowScenarios
         return plan with { Workloads = [new UserWorkload { Clients = 5, ThinkMillis = 30, Patience = Millis(3_000) }] };
     }
 
-    private static SimPlan Plan(ulong seed, ulong stream, Func<Prng, SimOptions> options, Func<Prng, SimFault[]> faults)
+    internal static SimPlan Plan(ulong seed, ulong stream, Func<Prng, SimOptions> options, Func<Prng, SimFault[]> faults)
     {
         var random = new Prng(seed ^ stream);
         return new()
@@ -187,7 +187,7 @@ internal static partial class NarrowScenarios
         };
     }
 
-    private static SimFault[] Some(Prng random, params SimFault[] faults) => [.. faults.Where(_ => random.Chance(2, 3))];
+    internal static SimFault[] Some(Prng random, params SimFault[] faults) => [.. faults.Where(_ => random.Chance(2, 3))];
 
     private static TimeSpan Millis(long millis) => TimeSpan.FromMilliseconds(millis);
 }

@@ -1,6 +1,4 @@
 using System.Collections.Immutable;
-using Quorate.Kafka.Simulation;
-using Quorate.Redis.Simulation;
 
 namespace Quorate.Simulation;
 
@@ -27,15 +25,7 @@ public static class Scenarios
     [
         Swarm,
         Etcd,
-        new("redis", "Clients of the Redis door under the sweep's faults: registers, queues, transactions, sorted sets, locks, keys that end, pipelines.", RedisScenario.Plan),
-        new("slots", "Clients of the Redis door under the sweep's faults, in a keyspace whose keys are spread over several groups.", RedisScenario.Spread),
-        new("splits", "The same clients while groups of their keyspace are split, again and again.", RedisScenario.Splits),
-        new("kafka", "Clients of the Kafka door under the sweep's faults: idempotent producers, consumers, transactions, offsets of groups.", KafkaScenario.Plan),
-        new("groups", "Members of a consumer group come and go under the sweep's faults; every record is read, and with transactions worked on exactly once.", KafkaScenario.Groups),
-        new(
-            "order",
-            "Kafka producers without idempotence pipeline requests of mixed sizes while leaders change: none may swap.",
-            OrderScenario.Plan),
+        .. SimKinds.All.SelectMany(static kind => kind.Scenarios),
         new("keyspaces", "Three keyspaces with clients each, while others come and go, under the sweep's faults.", KeyspaceScenario.Plan),
         new("levels", "Reads of each level while nodes are cut off, stand still or are gone: none may be older than it says.", LevelScenario.Plan),
         new("routing", "Clients of the etcd service ask nodes that hold none of the data, under the sweep's faults.", static seed =>
@@ -65,12 +55,10 @@ public static class Scenarios
         new("operators", "Members are added, promoted and removed over the etcd API.", NarrowScenarios.Operators),
         new("placements", "Keyspaces leave nodes and come back, while members come and go and nodes die.", NarrowScenarios.Placements),
         new("planner", "A cluster with fewer copies than nodes places them itself, while members come, leave, are emptied, get lost and return.", NarrowScenarios.Planner),
-        new("scale", "All of scale-out at once: groups on 5 to 9 nodes move and are split, members join, leave and are lost for good, nodes die between any two steps.", ScaleScenario.Plan),
         new("hundred", "A cluster grows to a hundred nodes; copies spread over them, and a zone is lost, while members are emptied and nodes die.", HundredScenario.Plan),
         new("users", "Permissions are given and taken away while their users write and read.", NarrowScenarios.Users),
         new("candidates", "Power cuts of nodes that campaign, on slow disks.", NarrowScenarios.Candidates),
         new("store", "All of etcd's KV service on few keys, with flushes and compactions all the time.", NarrowScenarios.Store),
-        new("late-requests", "Requests to the Kafka door arrive long after their clients have given them up and gone on.", NarrowScenarios.LateRequests),
         new("refusals", "A disk that refuses a sync, a write or a read every second.", NarrowScenarios.Refusals),
     ];
 }

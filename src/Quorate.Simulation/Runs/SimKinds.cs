@@ -1,46 +1,60 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.Kafka.Machine.Topics;
 using Quorate.Kafka.Simulation;
+using Quorate.Redis.Simulation;
+using Quorate.Replication;
 using Quorate.StateMachines;
 using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.Simulation;
 
-/// <summary>What runs need of a kind of machine beside the machine.</summary>
+/// <summary>Describes a kind of keyspace to the simulator.</summary>
 /// <param name="Kind">The kind.</param>
 /// <param name="Idle">A command that changes nothing, since the histories of the clients must explain all that is in the store.</param>
 /// <param name="Workload">Clients of a keyspace of this kind, and the model that judges them; a new object each time.</param>
-internal sealed record SimKind(MachineKind Kind, ReadOnlyMemory<byte> Idle, Func<ShardId, Prng, SimWorkload> Workload);
+internal sealed record SimKind(MachineKind Kind, ReadOnlyMemory<byte> Idle, Func<ShardId, Prng, SimWorkload> Workload)
+{
+    /// <summary>The scenarios that run its door.</summary>
+    public ImmutableArray<Scenario> Scenarios { get; init; } = [];
 
-/// <summary>All kinds that can be simulated. To add one: a workload, and a line here.</summary>
+    /// <summary>Makes its own invariant check for a cluster. Default: null, it has none.</summary>
+    public Func<SimCluster, IKindInvariant>? Invariant { get; init; }
+
+    /// <summary>The kind as one node runs it, with its machines connected to its door. Default: null, as it is.</summary>
+    public Func<SimCluster, SimNode, MachineKind>? OnNode { get; init; }
+}
+
+/// <summary>An invariant check that a kind adds to every run.</summary>
+internal interface IKindInvariant
+{
+    /// <summary>A machine of any node is about to apply an entry.</summary>
+    void Applies(LogIndex index);
+
+    /// <summary>A node reports a change of its state.</summary>
+    void Heard(int node, NodeEvent change);
+}
+
+/// <summary>All kinds that can be simulated. To add one, add it to <see cref="All"/>.</summary>
 internal static class SimKinds
 {
-    public static readonly ImmutableArray<SimKind> All =
-    [
-        new(Catalog.KeyValue, Encoded(new KvCommand.Txn([], [], [])), static (shard, random) => new EtcdWorkload
-        {
-            Shard = shard, Clients = 2 + random.Below(3), Keys = 1 + random.Below(6), PaddingBytes = random.Below(500),
-        }),
-        new(Catalog.Redis, RedisRegisters.Command("PING"), static (shard, random) => new RegisterWorkload
-        {
-            Shard = shard, Store = new RedisRegisters(), Clients = 2 + random.Below(6), Keys = 1 + random.Below(4), PaddingBytes = random.Below(500),
-        }),
-        new(Catalog.Kafka, Written(static to => DeleteTopic.Write(to, "none")), static (shard, random) => new KafkaProducerWorkload
-        {
-            Shard = shard, Clients = 2 + random.Below(6), Keys = 1 + random.Below(3),
-        }),
-    ];
+    public static readonly ImmutableArray<SimKind> All = [Etcd(), RedisSimKind.Kind, KafkaSimKind.Kind];
+
+    /// <summary>Their state machines.</summary>
+    public static readonly Catalog Catalog = new(All[1..].Select(static known => known.Kind));
 
     /// <summary>The line of a kind.</summary>
     public static SimKind Of(int machine) => All.Single(known => known.Kind.Id == machine);
 
-    private static byte[] Encoded(KvCommand command) => Written(command.Encode);
-
-    private static byte[] Written(Action<ByteWriter> write)
+    private static SimKind Etcd()
     {
-        var writer = new ByteWriter();
-        write(writer);
-        return writer.ToArray();
+        var idle = new ByteWriter();
+        new KvCommand.Txn([], [], []).Encode(idle);
+        return new(Catalog.KeyValue, idle.ToArray(), static (shard, random) => new EtcdWorkload
+        {
+            Shard = shard,
+            Clients = 2 + random.Below(3),
+            Keys = 1 + random.Below(6),
+            PaddingBytes = random.Below(500),
+        });
     }
 }

@@ -4,9 +4,9 @@ using Quorate.StateMachines.KeyValue;
 namespace Quorate.StateMachines.Cluster;
 
 /// <summary>The records of members and keyspaces, and the commands about them: for the machine of the first shard, and for the cluster's own.</summary>
-internal sealed class ClusterBooks
+internal sealed class ClusterBooks(Catalog catalog)
 {
-    private readonly KeyspaceBook _keyspaces = new();
+    private readonly KeyspaceBook _keyspaces = new(catalog);
 
     /// <summary>As <see cref="IClusterMachine.Keyspaces"/>.</summary>
     public KeyspaceList Keyspaces => _keyspaces.List;

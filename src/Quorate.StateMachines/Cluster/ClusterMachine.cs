@@ -9,9 +9,10 @@ namespace Quorate.StateMachines.Cluster;
 /// shard, record by record, so commands, replies and records are those of <see cref="ClusterBooks"/>.
 /// </summary>
 /// <remarks>Users are the keyspace default's: who may ask is judged before a command comes here.</remarks>
-public sealed class ClusterMachine : IStateMachine, IClusterMachine
+/// <param name="catalog">The kinds of keyspace that can be created. Default: etcd alone.</param>
+public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, IClusterMachine
 {
-    private readonly ClusterBooks _books = new();
+    private readonly ClusterBooks _books = new(catalog ?? Catalog.Base);
     private readonly PlacementBook _placements = new();
 
     /// <inheritdoc/>

@@ -21,10 +21,10 @@ public static class DeletedKeyspaces
         return store.TryGet(KeyOf(name), out _);
     }
 
-    /// <summary>Records a deletion, if the name and the entry's feature level call for that.</summary>
+    /// <summary>Records a deletion, if the entry's feature level calls for that.</summary>
     internal static void Note(IStoreWriter store, string name, int level)
     {
-        if (level >= FeatureLevel.DeletedKeyspaces && Catalog.Find(name) is not null) { store.Put(KeyOf(name), [1]); }
+        if (level >= FeatureLevel.DeletedKeyspaces) { store.Put(KeyOf(name), [1]); }
     }
 
     private static byte[] KeyOf(string name) => [.. Lower, .. Encoding.ASCII.GetBytes(name)];

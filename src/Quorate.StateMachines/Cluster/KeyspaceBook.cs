@@ -13,7 +13,7 @@ namespace Quorate.StateMachines.Cluster;
 /// Told, of a keyspace whose changes are: kind u8 (0F) | name; format u8 (1).
 /// </summary>
 /// <remarks>Only the machine that keeps the cluster's records is ever asked for any of this.</remarks>
-internal sealed class KeyspaceBook
+internal sealed class KeyspaceBook(Catalog catalog)
 {
     private const byte CounterKind = 0x0F;
     private const byte RecordKind = 0x10;
@@ -68,7 +68,7 @@ internal sealed class KeyspaceBook
         if (create.Name == KeyspaceRules.DefaultName || List.Find(create.Name) is not null) { return KvRefusal.KeyspaceExists; }
         int most = command.Level >= FeatureLevel.ManyKeyspaces ? KeyspaceRules.MaxKeyspaces : KeyspaceRules.MaxKeyspacesBefore;
         if (List.ShardCount + Math.Max(1L, create.Groups) > most) { return KvRefusal.TooManyKeyspaces; }
-        if (Catalog.Find(create.Machine) is not { } kind || command.Level < kind.Level) { return KvRefusal.KeyspaceKind; }
+        if (catalog.Find(create.Machine) is not { } kind || command.Level < kind.Level) { return KvRefusal.KeyspaceKind; }
         if (create.Groups > 1 && (kind.WhyOneGroup is not null || command.Level < FeatureLevel.SpreadKeyspaces)) { return KvRefusal.KeyspaceKind; }
         created = new Keyspace(create.Name, List.Next, kind.Id, command.Voters, create.QuotaBytes) { Groups = GroupsOf(create.Groups) };
         List = List.With(created);
@@ -94,7 +94,7 @@ internal sealed class KeyspaceBook
     {
         told = tell.Name == KeyspaceRules.DefaultName ? new(tell.Name, ShardId.First, Catalog.KeyValue.Id, [], QuotaBytes: 0) : List.Find(tell.Name);
         if (told is null) { return KvRefusal.KeyspaceNotFound; }
-        if (command.Level < FeatureLevel.ChangeTopics || told.IsSpread || Catalog.Find(told.Machine) is not { HasChanges: true }) { return KvRefusal.KeyspaceKind; }
+        if (command.Level < FeatureLevel.ChangeTopics || told.IsSpread || catalog.Find(told.Machine) is not { HasChanges: true }) { return KvRefusal.KeyspaceKind; }
         if (List.Told.Contains(tell.Name) == tell.IsTold) { return KvRefusal.None; }
         if (tell.IsTold) { store.Put(ToldKeyOf(tell.Name), [Format]); }
         else { store.Delete(ToldKeyOf(tell.Name)); }
@@ -109,7 +109,7 @@ internal sealed class KeyspaceBook
         if (refusal != KvRefusal.None) { return refusal; }
         store.Delete(KeyOf(delete.Name));
         if (List.Told.Contains(delete.Name)) { store.Delete(ToldKeyOf(delete.Name)); } // A later one of that name begins closed.
-        DeletedKeyspaces.Note(store, delete.Name, level);
+        if (catalog.Find(delete.Name) is not null) { DeletedKeyspaces.Note(store, delete.Name, level); }
         List = List.Without(deleted!);
         return KvRefusal.None;
     }

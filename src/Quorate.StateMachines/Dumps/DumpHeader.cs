@@ -33,9 +33,6 @@ public sealed record DumpHeader(ulong Cluster, long Since, long Revision, long C
     /// <summary>Id of the keyspace's kind.</summary>
     public int Machine { get; init; } = Catalog.KeyValue.Id;
 
-    /// <summary>The kind, for people.</summary>
-    public string Kind => Catalog.Find(Machine)?.Name ?? $"unknown-{Machine}";
-
     /// <summary>The keyspace's shard: dumps of two keyspaces do not continue each other. (The first release did not tell it.)</summary>
     public ShardId Shard { get; init; } = ShardId.First;
 

@@ -17,10 +17,11 @@ public sealed class DumpWriter : IDisposable
     /// <summary>Begins a dump.</summary>
     /// <param name="view">The state. Kept until this is disposed.</param>
     /// <param name="header">As the kind's <see cref="DumpContent"/> has described it.</param>
-    public DumpWriter(IReadView view, DumpHeader header)
+    /// <param name="kind">The kind of the keyspace.</param>
+    public DumpWriter(IReadView view, DumpHeader header, MachineKind kind)
     {
         Header = header;
-        _records = Catalog.Find(header.Machine)!.Dumps.Records(view, header);
+        _records = kind.Dumps.Records(view, header);
     }
 
     private enum Stage

@@ -1,5 +1,4 @@
 using Quorate.Core;
-using Quorate.Redis.Machine;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
@@ -9,10 +8,9 @@ namespace Quorate.StateMachines;
 /// Dumps of a keyspace whose kind says nothing else: its records as they are, always all of them, but for what belongs to the cluster (tokens, alarms). Its revision is the
 /// entry of the log. Deadlines are by the shard's clock, so that is restored too.
 /// </summary>
-internal sealed class RecordDumpContent : DumpContent
+/// <param name="slots">The kind's layout, if it has slots.</param>
+internal sealed class RecordDumpContent(ISlotLayout? slots) : DumpContent
 {
-    public static readonly RecordDumpContent Instance = new();
-
     /// <inheritdoc/>
     public override KvRefusal Describe(IReadView view, ref DumpHeader header)
     {
@@ -22,12 +20,12 @@ internal sealed class RecordDumpContent : DumpContent
     }
 
     /// <inheritdoc/>
-    public override IDumpRecords Records(IReadView view, DumpHeader header) => new Source(view.OpenCursor([1], default), header.Group);
+    public override IDumpRecords Records(IReadView view, DumpHeader header) => new Source(view.OpenCursor([1], default), header.Group, slots);
 
     /// <inheritdoc/>
     public override KeyspaceImport Import(IStoreWriter store, long last) => new Importing(store);
 
-    private sealed class Source(ICursor records, DumpGroup group) : IDumpRecords
+    private sealed class Source(ICursor records, DumpGroup group, ISlotLayout? slots) : IDumpRecords
     {
         private bool _hasBegun;
 
@@ -39,12 +37,12 @@ internal sealed class RecordDumpContent : DumpContent
         {
             bool isThere = _hasBegun ? records.Next() : records.SeekFirst();
             _hasBegun = true;
-            while (isThere && (CommonState.IsOfCluster(records.Key) || WasGivenAway(records.Key))) { isThere = WasGivenAway(records.Key) ? records.Seek(StoreRows.Upper) : records.Next(); }
+            while (isThere && (CommonState.IsOfCluster(records.Key) || WasGivenAway(records.Key))) { isThere = WasGivenAway(records.Key) ? records.Seek(slots!.EndOfSlots) : records.Next(); }
             return isThere;
         }
 
         // A group that was split keeps what belongs to the new one for a while: that is in the other's dump.
-        private bool WasGivenAway(ReadOnlySpan<byte> key) => group != default && key[0] == StoreRows.Lower[0] && StoreRows.SlotIn(key) > group.Slots.Last;
+        private bool WasGivenAway(ReadOnlySpan<byte> key) => group != default && slots?.SlotOf(key) > group.Slots.Last;
 
         public void Dispose() => records.Dispose();
     }

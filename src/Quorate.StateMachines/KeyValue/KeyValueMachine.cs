@@ -11,7 +11,8 @@ namespace Quorate.StateMachines.KeyValue;
 /// </summary>
 /// <remarks>All state is in the store; in memory it keeps the two revisions, buffers, and the age of keys. Formats.md has the layout.</remarks>
 /// <param name="memory">For the age of keys.</param>
-public sealed class KeyValueMachine(KeyCacheMemory memory) : IStateMachine, IClusterMachine
+/// <param name="catalog">The kinds of keyspace that can be created. Default: etcd alone.</param>
+public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = null) : IStateMachine, IClusterMachine
 {
     private const int MostKeptBytes = 64 * 1024; // A larger command leaves no large buffer behind.
 
@@ -20,7 +21,7 @@ public sealed class KeyValueMachine(KeyCacheMemory memory) : IStateMachine, IClu
     private readonly AuthBook _auth = new();
     private readonly AlarmBook _alarms = new();
     private readonly CheckBook _checks = new();
-    private readonly ClusterBooks _cluster = new();
+    private readonly ClusterBooks _cluster = new(catalog ?? Catalog.Base);
     private readonly RemovalSteps _removal = new();
     private readonly ByteWriter _command = new();
     private KvMeta? _meta;

@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.Core;
+using Quorate.Doors;
 using Quorate.Settings;
 using Quorate.StateMachines;
 
@@ -132,7 +133,7 @@ internal static class BackupCommand
         DumpHeader header = entry.Header;
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"{entry.Name}  {(header.IsIncrement ? $"revisions {header.Since + 1} to {header.Revision}" : $"everything as of {(header.Machine == Catalog.KeyValue.Id ? "revision" : $"{header.Kind} entry")} {header.Revision}")}{(header.Group == default ? "" : $" in {header.Group.Count} groups")}, "
+            $"{entry.Name}  {(header.IsIncrement ? $"revisions {header.Since + 1} to {header.Revision}" : $"everything as of {(header.Machine == Catalog.KeyValue.Id ? "revision" : $"{DoorTable.Kinds.Catalog.NameOf(header.Machine)} entry")} {header.Revision}")}{(header.Group == default ? "" : $" in {header.Group.Count} groups")}, "
             + $"{entry.Bytes} bytes, {entry.Taken:u}, of {BackupOrigin.Describe(header)}");
     }
 
@@ -141,7 +142,7 @@ internal static class BackupCommand
         ["file"] = entry.Name,
         ["keyspace"] = entry.Header.Keyspace,
         ["shard"] = entry.Header.Shard.Value,
-        ["kind"] = entry.Header.Kind,
+        ["kind"] = DoorTable.Kinds.Catalog.NameOf(entry.Header.Machine),
         ["since"] = entry.Header.Since,
         ["revision"] = entry.Header.Revision,
         ["compacted"] = entry.Header.Compacted,

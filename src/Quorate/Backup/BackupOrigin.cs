@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Quorate.Cli;
 using Quorate.Core;
+using Quorate.Doors;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
 
@@ -22,7 +23,7 @@ internal readonly record struct BackupOrigin(ulong Cluster, ShardId Shard, int M
     /// <summary>The origin of a dump, for people.</summary>
     public static string Describe(DumpHeader header) => string.Create(
         CultureInfo.InvariantCulture,
-        $"the {header.Kind} keyspace {(header.Keyspace is { } name ? name + " " : "")}"
+        $"the {DoorTable.Kinds.Catalog.NameOf(header.Machine)} keyspace {(header.Keyspace is { } name ? name + " " : "")}"
         + $"(shard {header.Shard.Value}) of cluster {header.Cluster:x16}");
 
     /// <summary>

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Quorate.Cli;
 using Quorate.Core;
+using Quorate.Doors;
 using Quorate.Migrate;
 using Quorate.StateMachines;
 
@@ -129,7 +130,7 @@ internal abstract record RestorePlan(long Revision, long Compacted)
             ExitCode.Precondition, $"no backup in {path} has revision {revision}; 'quorate backup list {path}' shows those that are there.");
     }
 
-    private static MachineKind KindOf(string path, DumpHeader header) => Catalog.Find(header.Machine)
+    private static MachineKind KindOf(string path, DumpHeader header) => DoorTable.Kinds.Catalog.Find(header.Machine)
         ?? throw new CliException(ExitCode.Precondition, $"{path} has a keyspace of kind {header.Machine}, which this version does not know; use a newer one.");
 
     private static bool Has(DumpHeader first, long last, long revision) => revision >= First(first) && revision <= last;

@@ -3,9 +3,9 @@ using System.Globalization;
 using System.Security.Cryptography;
 using Quorate.Cli;
 using Quorate.Core;
+using Quorate.Doors;
 using Quorate.Host;
 using Quorate.Node.Files;
-using Quorate.Redis.Door;
 using Quorate.Replication;
 using Quorate.Settings;
 using Quorate.StateMachines;
@@ -32,7 +32,7 @@ internal sealed class RestoreRun(ServerSettings settings, long skipped, bool giv
             throw new CliException(ExitCode.Precondition, $"data-dir \"{settings.DataDir}\" not empty or could not be read");
         }
 
-        NodeConfig config = ServerHost.NodeOptions(settings, ClusterStart.Founding(settings), new ShardListeners(), ServerHost.PeerOptions(settings, tls: null)).Node;
+        NodeConfig config = ServerHost.NodeOptions(settings, ClusterStart.Founding(settings), DoorTable.Kinds.Catalog, ServerHost.PeerOptions(settings, tls: null)).Node;
         ShardDescriptor first = config.Bootstrap[0];
         ImmutableArray<Keyspace> keyspaces = Number(others, first.Voters);
         var lines = new List<string>();

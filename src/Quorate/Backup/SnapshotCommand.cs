@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Quorate.Cli;
 using Quorate.Client.Calls;
+using Quorate.Doors;
 using Quorate.Node.Files;
 using Quorate.StateMachines;
 
@@ -67,7 +68,7 @@ internal static class SnapshotCommand
                 {
                     ["cluster"] = cluster,
                     ["keyspace"] = header.Keyspace,
-                    ["kind"] = header.Kind,
+                    ["kind"] = DoorTable.Kinds.Catalog.NameOf(header.Machine),
                     ["since"] = header.Since,
                     ["revision"] = header.Revision,
                     ["compacted"] = header.Compacted,
@@ -80,7 +81,7 @@ internal static class SnapshotCommand
 
             output.WriteLine($"cluster    {cluster}");
             output.WriteLine($"keyspace   {header.Keyspace ?? $"of shard {header.Shard.Value}"}");
-            output.WriteLine($"kind       {header.Kind}");
+            output.WriteLine($"kind       {DoorTable.Kinds.Catalog.NameOf(header.Machine)}");
             output.WriteLine(header.IsIncrement ? $"revisions  {header.Since + 1} to {header.Revision}" : $"revision   {header.Revision}");
             output.WriteLine($"compacted  {header.Compacted}");
             output.WriteLine($"records    {records}");

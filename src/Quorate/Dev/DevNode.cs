@@ -4,6 +4,7 @@ using System.Runtime.InteropServices;
 using Quorate.Client.Calls;
 using Quorate.Core;
 using Quorate.Doors;
+using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Host;
 using Quorate.Lab.Processes;
@@ -37,11 +38,10 @@ internal sealed partial class DevNode : IDisposable
         Name = name;
         ClientUrl = $"http://127.0.0.1:{ports.Client}";
         PeerUrl = PeerUrlOf(ports);
-        RedisPort = ports.Redis;
-        KafkaPort = ports.Kafka;
+        KindPorts = [.. DoorTable.Kinds.All.Zip(ports.Kinds)];
         Id = ClusterIdentity.MemberId([PeerUrl], Token);
         (HeldPort peer, HeldPort admin) = (new(isDirect ? ports.Peer : 0), new()); // Nobody but us has to know them.
-        _ports = [new(ports.Client), new(ports.Redis), new(ports.Kafka), peer, admin];
+        _ports = [new(ports.Client), .. ports.Kinds.Select(static port => new HeldPort(port)), peer, admin];
         PeerPort = peer.Number;
         AdminUrl = string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{admin.Number}");
         _logPath = Path.Combine(directory, name + ".log");
@@ -53,7 +53,7 @@ internal sealed partial class DevNode : IDisposable
         [
             "start", "--stop-with-stdin", "--lab", "--name", name, "--data-dir", Path.Combine(directory, name),
             "--listen-client-urls", ClientUrl, "--initial-advertise-peer-urls", PeerUrl,
-            "--redis-listen", $"127.0.0.1:{ports.Redis}", "--kafka-listen", $"127.0.0.1:{ports.Kafka}",
+            .. KindPorts.SelectMany(static one => new[] { $"--{one.Kind.Name}-listen", $"127.0.0.1:{one.Port}" }),
             "--listen-peer-urls", string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{PeerPort}"), "--listen-admin-urls", AdminUrl, "--admin-actions",
             "--initial-cluster", initialCluster, "--initial-cluster-token", Token,
             // Pages of other sites could write keys into a server without users, which etcd's defaults let them.
@@ -82,11 +82,8 @@ internal sealed partial class DevNode : IDisposable
     /// <summary>Where it listens for them: there, or behind the relay that has that port, where nobody else has to know it.</summary>
     public int PeerPort { get; }
 
-    /// <summary>For Redis clients.</summary>
-    public int RedisPort { get; }
-
-    /// <summary>For Kafka clients.</summary>
-    public int KafkaPort { get; }
+    /// <summary>Where the clients of each kind connect.</summary>
+    public IReadOnlyList<(DoorKind Kind, int Port)> KindPorts { get; }
 
     /// <summary>Its own dashboard, for <see cref="KeyRelay"/>.</summary>
     public string AdminUrl { get; }

@@ -1,8 +1,11 @@
+using System.Collections.Immutable;
 using System.Globalization;
 using System.Net;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Quorate.Cli;
+using Quorate.Doors;
+using Quorate.FrontDoors.Common;
 using Quorate.Settings;
 
 namespace Quorate.Dev;
@@ -10,9 +13,8 @@ namespace Quorate.Dev;
 /// <summary>Ports of one node on this machine.</summary>
 /// <param name="Client">For clients.</param>
 /// <param name="Peer">For the other nodes.</param>
-/// <param name="Redis">For Redis clients.</param>
-/// <param name="Kafka">For Kafka clients.</param>
-internal readonly record struct NodePorts(int Client, int Peer, int Redis, int Kafka);
+/// <param name="Kinds">For the clients of each kind, in the order of <see cref="DoorTable.Kinds"/>; 0 if it has none yet.</param>
+internal readonly record struct NodePorts(int Client, int Peer, ImmutableArray<int> Kinds);
 
 /// <summary>Chooses ports: the usual ones of etcd's examples, or free ones where those are taken.</summary>
 internal static class DevPorts
@@ -61,11 +63,7 @@ internal static class DevPorts
             }
 
             // The ids of the members do not come from this one, and the first release wrote none.
-            kept = [.. kept.Select((p, i) => p with
-            {
-                Redis = FreeOr(p.Redis > 0 ? p.Redis : 6379 + Offset(i), used, remarks),
-                Kafka = FreeOr(p.Kafka > 0 ? p.Kafka : 9092 + Offset(i), used, remarks),
-            })];
+            kept = [.. kept.Select((p, i) => p with { Kinds = KindPorts(i, p.Kinds, used, remarks) })];
             int[] taken = [.. kept.SelectMany(p => new[] { p.Client, p.Peer }).Where(p => !IsFree(p))];
             return taken.Length == 0 ? kept : throw new CliException(
                 ExitCode.Precondition,
@@ -75,7 +73,9 @@ internal static class DevPorts
         NodePorts[] ports = [.. Enumerable.Range(0, nodes).Select(i =>
         {
             int offset = Offset(i);
-            return new NodePorts(FreeOr(2379 + offset, used, remarks), FreeOr(2380 + offset, used, remarks), FreeOr(6379 + offset, used, remarks), FreeOr(9092 + offset, used, remarks));
+            return new NodePorts(
+                FreeOr(2379 + offset, used, remarks), FreeOr(2380 + offset, used, remarks),
+                KindPorts(i, kept: [], used, remarks));
         })];
         if (directory is not null) { Keep(directory, ports); }
         return ports;
@@ -86,6 +86,13 @@ internal static class DevPorts
 
     // 2379, 22379, 32379, ... as in etcd's Procfile.
     private static int Offset(int node) => node == 0 ? 0 : (node + 1) * 10_000;
+
+    private static ImmutableArray<int> KindPorts(
+        int node, ImmutableArray<int> kept, HashSet<int> used, List<string> remarks) =>
+    [
+        .. DoorTable.Kinds.All.Select((kind, i) =>
+            FreeOr(kept.ElementAtOrDefault(i) > 0 ? kept[i] : kind.Schemes[0].UsualPort + Offset(node), used, remarks)),
+    ];
 
     private static int FreeOr(int usual, HashSet<int> used, List<string> remarks)
     {
@@ -109,7 +116,9 @@ internal static class DevPorts
         try
         {
             return [.. JsonNode.Parse(File.ReadAllText(path))!.AsArray()
-                .Select(p => new NodePorts(p!["client"]!.GetValue<int>(), p["peer"]!.GetValue<int>(), p["redis"]?.GetValue<int>() ?? 0, p["kafka"]?.GetValue<int>() ?? 0))];
+                .Select(p => new NodePorts(
+                    p!["client"]!.GetValue<int>(), p["peer"]!.GetValue<int>(),
+                    [.. DoorTable.Kinds.All.Select(kind => p[kind.Name]?.GetValue<int>() ?? 0)]))];
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException or NullReferenceException or FormatException)
         {
@@ -119,5 +128,12 @@ internal static class DevPorts
 
     private static void Keep(string directory, NodePorts[] ports) => File.WriteAllText(
         Path.Combine(directory, FileName),
-        new JsonArray([.. ports.Select(p => new JsonObject { ["client"] = p.Client, ["peer"] = p.Peer, ["redis"] = p.Redis, ["kafka"] = p.Kafka })]).ToJsonString());
+        new JsonArray([.. ports.Select(ToJson)]).ToJsonString());
+
+    private static JsonObject ToJson(NodePorts ports)
+    {
+        var json = new JsonObject { ["client"] = ports.Client, ["peer"] = ports.Peer };
+        foreach ((DoorKind kind, int port) in DoorTable.Kinds.All.Zip(ports.Kinds)) { json[kind.Name] = port; }
+        return json;
+    }
 }

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using Quorate.FrontDoors.Common;
 
 namespace Quorate.Dev;
 
@@ -58,8 +59,7 @@ internal sealed class DevScreen
         Line($"  export ETCDCTL_API=3 QUORATE_ENDPOINTS={cluster.Endpoints}");
         Line($"  etcdctl --endpoints {first} put greeting hello");
         Line($"  etcdctl --endpoints {cluster.Endpoints} endpoint status -w table");
-        Line($"  redis-cli -p {cluster.Nodes[0].RedisPort} set greeting hello");
-        Line($"  echo hello | kcat -P -b 127.0.0.1:{cluster.Nodes[0].KafkaPort} -t greetings");
+        foreach ((DoorKind kind, int port) in cluster.Nodes[0].KindPorts) { Line($"  {kind.Example(port)}"); }
         Line($"  quorate kv get greeting --endpoints {cluster.Nodes[^1].ClientUrl}");
         Line($"  quorate status --endpoints {cluster.Endpoints}");
         Line($"  quorate bench put --clients 64 --endpoints {cluster.Endpoints}");

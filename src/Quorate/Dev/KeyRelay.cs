@@ -3,9 +3,9 @@ using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
+using Quorate.Doors;
 using Quorate.FrontDoors.Dashboard;
 using Quorate.FrontDoors.Dashboard.Keys;
-using Quorate.Kafka.Door;
 
 namespace Quorate.Dev;
 
@@ -19,7 +19,12 @@ internal sealed class KeyRelay : IDisposable
     public KeyRelay(DevCluster cluster)
     {
         _cluster = cluster;
-        Routes = [.. KeyRoutes.All(AskAsync), .. StreamRoutes.All(AskAsync)];
+        Routes =
+        [
+            .. KeyRoutes.All(AskAsync),
+            .. DoorTable.Kinds.All.SelectMany(static kind => kind.Routes).Select(route =>
+                new DashboardRoute(route.Path, request => AskAsync(route.Path, request)) { OnlyAsks = true }),
+        ];
     }
 
     /// <summary>What the page can ask for.</summary>

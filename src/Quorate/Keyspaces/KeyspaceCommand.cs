@@ -2,10 +2,12 @@ using System.CommandLine;
 using System.Diagnostics;
 using Quorate.Cli;
 using Quorate.Client.Calls;
+using Quorate.Doors;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Kv;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
+using Quorate.StateMachines.Common;
 
 namespace Quorate.Keyspaces;
 
@@ -29,7 +31,7 @@ internal static class KeyspaceCommand
         Option<long> quota = Quota();
         var kind = new Option<string>("--kind")
         {
-            Description = $"What its clients speak: {string.Join(", ", Catalog.All.Select(static known => known.Name))}.",
+            Description = $"What its clients speak: {string.Join(", ", DoorTable.Kinds.Catalog.All.Select(static known => known.Name))}.",
             HelpName = "kind",
             DefaultValueFactory = _ => Catalog.KeyValue.Name,
         };
@@ -102,7 +104,7 @@ internal static class KeyspaceCommand
             + "Limit Redis with maxmemory, and Kafka with retention.bytes.");
     }
 
-    private static long BytesOf(string? text) => text is null ? 0 : Redis.Machine.Settings.TryBytes(text, out long bytes) && bytes > 0 ? bytes
+    private static long BytesOf(string? text) => text is null ? 0 : ByteSize.TryParse(text, out long bytes) && bytes > 0 ? bytes
         : throw new CliException(ExitCode.Usage, $"--maxmemory is '{text}'; write a number of bytes, or one with kb, mb or gb: 100mb. Nothing was done.");
 
     // A server of the first release would pass over the kind, and make an etcd keyspace.

@@ -25,7 +25,7 @@ public sealed partial class DataRouteTests(ProtectedServer server) : IClassFixtu
     {
         Assert.Equal(Served.Select(rpc => NameOf(rpc.Path)).Order(), DataRoutes.Rpcs.Keys.Order());
         Assert.Equal(
-            DashboardSettings.Routes(null!, null!).Select(route => route.Path).Order(),
+            DashboardSettings.Routes(null!, null!, DoorTable.Kinds).Select(route => route.Path).Order(),
             DataRoutes.Dashboard.Keys.Order());
     }
 

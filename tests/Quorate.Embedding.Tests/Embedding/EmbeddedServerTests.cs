@@ -4,12 +4,12 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using Quorate.Client;
+using Quorate.Doors;
 using Quorate.Host;
 using Quorate.Node;
 using Quorate.Node.Files;
 using Quorate.Node.Logging;
 using Quorate.Node.Peers;
-using Quorate.Redis.Door;
 using Quorate.Replication;
 using Quorate.Server;
 using Quorate.Settings;
@@ -114,7 +114,7 @@ public sealed class EmbeddedServerTests : IDisposable
             settings = await ClusterJoin.EnterAsync(settings, log, Stop);
             PeerOptions elsewhere = ServerHost.PeerOptions(settings, tls: null) with { Listen = new(IPAddress.Loopback, 0) };
             ClusterStart start = ClusterStart.Decide(settings, new RealFileSystem(settings.DataDir), elsewhere.Streams, log, Stop) with { Peers = [] };
-            await using (NodeRuntime.Start(ServerHost.NodeOptions(settings, start, new ShardListeners(), elsewhere), log))
+            await using (NodeRuntime.Start(ServerHost.NodeOptions(settings, start, DoorTable.Kinds.Catalog, elsewhere), log))
             {
                 // It knows nobody, and nobody finds it.
             }

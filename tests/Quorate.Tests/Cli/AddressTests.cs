@@ -1,6 +1,7 @@
 using System.Net;
 using Quorate.Doors;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.FrontDoors.Host;
 using Quorate.Health;
 using Quorate.Replication;
 using Quorate.Settings;

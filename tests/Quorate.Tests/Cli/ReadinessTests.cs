@@ -17,8 +17,8 @@ public sealed class ReadinessTests : IAsyncDisposable
     {
         (SettingKey, string)[] ports =
         [
-            (SettingKeys.RedisListen, $"127.0.0.1:{_servers.Port("redis")}"),
-            (SettingKeys.KafkaListen, $"127.0.0.1:{_servers.Port("kafka")}"),
+            (SettingKeys.KindListens["redis"], $"127.0.0.1:{_servers.Port("redis")}"),
+            (SettingKeys.KindListens["kafka"], $"127.0.0.1:{_servers.Port("kafka")}"),
             (SettingKeys.KeyspaceListen, $"later={_servers.ClientUrl("later")}"),
         ];
         HostedServer server = await _servers.Start("a", ports).ReadyAsync();
@@ -41,7 +41,7 @@ public sealed class ReadinessTests : IAsyncDisposable
     {
         string[] names = ["a", "b"];
         await Task.WhenAll(names.Select(name =>
-            _servers.Start(name, (SettingKeys.KafkaListen, $"127.0.0.1:{_servers.Port($"{name} kafka")}"))
+            _servers.Start(name, (SettingKeys.KindListens["kafka"], $"127.0.0.1:{_servers.Port($"{name} kafka")}"))
                 .ReadyAsync()));
         string etcd = string.Join(',', names.Select(_servers.ClientUrl));
         string kafka = string.Join(',', names.Select(name => $"127.0.0.1:{_servers.Port($"{name} kafka")}"));

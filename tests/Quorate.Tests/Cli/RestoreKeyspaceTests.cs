@@ -64,7 +64,7 @@ public sealed class RestoreKeyspaceTests : IDisposable
     public async Task A_keyspace_with_several_groups_comes_back_with_all_of_them()
     {
         var spread = new SpreadNode(4);
-        var client = new DoorClient(new RedisKeyspace(spread, new ShardListeners(), "cache", Catalog.Redis.Id));
+        var client = new DoorClient(new RedisKeyspace(spread, new ShardListeners(), "cache", RedisKind.Machine.Id));
         Assert.Equal("+OK", await client.Do("MSET a 1 b 2 d 4")); // Each in a group of its own: c's stays empty.
         string dump = await SaveAsync(spread, new(2), "cache.db");
         DumpSummary found = DumpFile.Verify(dump);
@@ -123,7 +123,7 @@ public sealed class RestoreKeyspaceTests : IDisposable
         {
             var header = new DumpHeader(0xC1, 0, 0, 0, "test") { Machine = TinyMachine.Kind.Id, Shard = new(2), Clock = 5_000 };
             TinyMachine.Kind.Dumps.Describe(view, ref header);
-            using var writer = new DumpWriter(view, header);
+            using var writer = new DumpWriter(view, header, TestKinds.Catalog.Find(header.Machine)!);
             while (writer.MoveNext(dump)) { }
         }
 
@@ -202,7 +202,7 @@ public sealed class RestoreKeyspaceTests : IDisposable
     {
         var files = new RealFileSystem(data);
         DirectoryOwner owner = NodeCore.OwnerOf(files)!;
-        var config = new NodeConfig { Cluster = owner.Cluster, Node = owner.Node, Bootstrap = [], Machines = static (shard, id) => Catalog.Find(id)?.Create(shard) };
+        var config = new NodeConfig { Cluster = owner.Cluster, Node = owner.Node, Bootstrap = [], Machines = static (shard, id) => TestKinds.Catalog.Create(id, shard) };
         NodeCore node = NodeCore.Open(files, config, new NoSurroundings(), session: 5, new Prng(1), out WriteAheadLog log);
         log.Dispose();
         return node;

@@ -6,8 +6,8 @@ using Quorate.FrontDoors.Dashboard.Reports;
 using Quorate.FrontDoors.Host;
 using Quorate.Node.Logging;
 using Quorate.Redis.Door;
+using Quorate.Redis.Machine;
 using Quorate.Replication;
-using Quorate.StateMachines;
 using Quorate.Tests.FrontDoors;
 using Xunit;
 
@@ -34,7 +34,7 @@ public sealed class SlowRequestsTests
     [Fact]
     public async Task What_the_Redis_door_refuses_is_listed_too()
     {
-        var node = new FakeNode(Catalog.Redis);
+        var node = new FakeNode(RedisKind.Machine);
         var port = new DoorPort("redis", new IPEndPoint(IPAddress.Loopback, 0)) { Keyspace = "cache" };
         await using DoorHost host = await DoorHost.StartAsync(
             new DoorHostOptions(), owner => [new RedisServer(new RedisServerOptions { Node = node, Listeners = new ShardListeners(), Ports = [port], Slow = owner.Slow })], NoLog.Instance);

@@ -48,6 +48,7 @@ internal sealed class EtcdDoor : IAsyncDisposable
         var log = new Lines();
         var options = new EtcdServerOptions
         {
+            Kinds = TestKinds.Doors,
             Node = node,
             Shard = FakeNode.Shard,
             Ports = [new DoorPort("http", new IPEndPoint(IPAddress.Loopback, 0))],

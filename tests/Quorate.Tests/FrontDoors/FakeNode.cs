@@ -28,7 +28,7 @@ internal sealed class FakeNode : INodeClient
     public FakeNode(MachineKind? kind = null, SlotRange slots = default)
     {
         _kind = kind ?? Catalog.KeyValue;
-        _machine = _kind.Create();
+        _machine = _kind.Create(shared: new() { Catalog = TestKinds.Catalog });
         _machine.Hold(slots);
         _store = new CheckedStore(_machine);
         _machine.Open(_store);

@@ -23,7 +23,7 @@ public class OtherKindTests
         Assert.Equal("FailedPrecondition: " + Words, await door.ErrorOf(Rpcs.Put, new PutRequest { Key = ByteString.CopyFromUtf8("a") }));
         Assert.Contains(Words, await door.Post("/v3/kv/range", """{"key":"YQ=="}"""), StringComparison.Ordinal);
 
-        var service = new EtcdService(new EtcdServiceOptions { Node = new FakeNode(TinyMachine.Kind), Shard = FakeNode.Shard, Members = _ => null }, static (_, _) => { });
+        var service = new EtcdService(new EtcdServiceOptions { Kinds = TestKinds.Doors, Node = new FakeNode(TinyMachine.Kind), Shard = FakeNode.Shard, Members = _ => null }, static (_, _) => { });
         string[] served = [.. EtcdRpcs.All.Select(static rpc => rpc.Path).Concat(EtcdRpcs.Streams.Select(static rpc => rpc.Path)).Where(path => service.ObjectionTo(path) is null)];
         Assert.Equal(
             ["Auth", "Cluster", "Health", "Keyspaces", "Maintenance", "Placements"], served.Select(static path => path.Split('/')[1].Split('.')[^1]).Distinct().Order(StringComparer.Ordinal));

@@ -6,6 +6,8 @@ namespace Quorate.Tests.House;
 /// <summary>Which project may know which. An arrow that is not here needs a reason in ARCHITECTURE.md.</summary>
 public sealed class ArrowTests
 {
+    private const string AllKinds = "*"; // The wildcard for the projects of all kinds.
+
     private static readonly SortedDictionary<string, string[]> Allowed = new(StringComparer.Ordinal)
     {
         ["Quorate.AspNetCore"] = ["Quorate.Client"],
@@ -20,13 +22,23 @@ public sealed class ArrowTests
         ["Quorate.FrontDoors"] = ["Quorate.Core", "Quorate.Node", "Quorate.Protos", "Quorate.StateMachines"],
         ["Quorate.ServiceDiscovery"] = ["Quorate.Client"],
         ["Quorate.Simulation"] =
-            ["Quorate.Client", "Quorate.Core", "Quorate.FrontDoors", "Quorate.Node", "Quorate.Replication", "Quorate.StateMachines"],
+            [AllKinds, "Quorate.Client", "Quorate.Core", "Quorate.FrontDoors", "Quorate.Node", "Quorate.Replication", "Quorate.StateMachines"],
         ["Quorate.Workflows"] = ["Quorate.Client"],
-        ["Quorate.Server"] = ["Quorate.Client", "Quorate.FrontDoors", "Quorate.Node", "Quorate.StateMachines"],
+        ["Quorate.Server"] = [AllKinds, "Quorate.Client", "Quorate.FrontDoors", "Quorate.Node", "Quorate.StateMachines"],
         ["Quorate.Templates"] = [],
         ["Quorate.Testing"] = ["Quorate.Client", "Quorate.Node", "Quorate.Server"],
-        ["Quorate"] = ["Quorate.Client", "Quorate.FrontDoors", "Quorate.Node", "Quorate.Server", "Quorate.Simulation", "Quorate.StateMachines"],
+        ["Quorate"] = [AllKinds, "Quorate.Client", "Quorate.FrontDoors", "Quorate.Node", "Quorate.Server", "Quorate.Simulation", "Quorate.StateMachines"],
     };
+
+    // A machine knows no effects, and a kind knows no other kind.
+    static ArrowTests()
+    {
+        foreach (string kind in Repository.Kinds)
+        {
+            Allowed[$"Quorate.{kind}.Machine"] = ["Quorate.Core", "Quorate.StateMachines"];
+            Allowed[$"Quorate.{kind}.Door"] = ["Quorate.FrontDoors", $"Quorate.{kind}.Machine"];
+        }
+    }
 
     [Fact]
     public void Every_project_refers_to_exactly_what_the_design_allows()
@@ -41,7 +53,7 @@ public sealed class ArrowTests
         }
 
         Assert.Equal(
-            Allowed.Select(pair => $"{pair.Key} -> {string.Join(' ', pair.Value)}"),
+            Allowed.Select(pair => $"{pair.Key} -> {string.Join(' ', pair.Value.Order(StringComparer.Ordinal))}"),
             found.Select(pair => $"{pair.Key} -> {pair.Value}"));
     }
 
@@ -66,10 +78,11 @@ public sealed class ArrowTests
     public void Every_project_is_named_in_ARCHITECTURE_and_has_its_DESIGN()
     {
         string architecture = File.ReadAllText(Repository.Path("ARCHITECTURE.md"));
-        foreach (string project in Allowed.Keys)
+        foreach (string project in Projects("src"))
         {
-            Assert.Contains($"`{project}`", architecture, StringComparison.Ordinal);
-            Assert.NotEmpty(Directory.EnumerateFiles(Repository.Path("src", project), "DESIGN.md", SearchOption.AllDirectories));
+            Assert.Contains($"`{Path.GetFileNameWithoutExtension(project)}`", architecture, StringComparison.Ordinal);
+            string folder = Path.GetDirectoryName(project)!;
+            Assert.NotEmpty(Directory.EnumerateFiles(folder, "DESIGN.md", SearchOption.AllDirectories));
         }
     }
 }

@@ -36,7 +36,11 @@ public sealed class DeterminismTests
         ("Quorate.Storage", "System.Threading.Lock"),
     ];
 
-    public static TheoryData<string> Deterministic => ["Quorate.Core", "Quorate.Raft", "Quorate.Storage", "Quorate.StateMachines", "Quorate.Replication"];
+    public static TheoryData<string> Deterministic =>
+    [
+        "Quorate.Core", "Quorate.Raft", "Quorate.Storage", "Quorate.StateMachines", "Quorate.Replication",
+        .. Repository.Kinds.Select(static kind => $"Quorate.{kind}.Machine"),
+    ];
 
     private const string IteratorThread = "System.Environment.get_CurrentManagedThreadId";
 

@@ -5,6 +5,10 @@ namespace Quorate.Tests.House;
 /// <summary>Where the source tree is that these tests were built from.</summary>
 internal static class Repository
 {
+    /// <summary>The folders of src/Kinds.</summary>
+    public static IEnumerable<string> Kinds =>
+        new DirectoryInfo(Path("src", "Kinds")).EnumerateDirectories().Select(static folder => folder.Name).Order();
+
     public static string Root { get; } = Find();
 
     public static string Path(params string[] parts) => System.IO.Path.Combine([Root, .. parts]);

@@ -8,8 +8,8 @@ using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Traces;
 using Quorate.Kafka.Door;
 using Quorate.Kafka.Door.Wire;
+using Quorate.Kafka.Machine;
 using Quorate.Node;
-using Quorate.StateMachines;
 using Quorate.Tests.FrontDoors;
 using Xunit;
 using ReadResult = System.IO.Pipelines.ReadResult;
@@ -24,7 +24,7 @@ internal sealed class KafkaDoor : IDisposable
     /// <param name="traces">Gets the requests that are traced.</param>
     public KafkaDoor(RequestTraces? traces = null)
     {
-        Node = new FakeNode(Catalog.Kafka) { Times = traces is null ? null : new RequestTimes(default, 0, 0, 0, 0, 0, 0) };
+        Node = new FakeNode(KafkaKind.Machine) { Times = traces is null ? null : new RequestTimes(default, 0, 0, 0, 0, 0, 0) };
         _keyspace = new KafkaKeyspace(Node, Node.Keyspaces.Find(FakeNode.Shard)!.Name, Log) { SlowRequests = Slow = new SlowRequests { Traces = traces } };
     }
 

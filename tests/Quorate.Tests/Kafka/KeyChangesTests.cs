@@ -26,7 +26,7 @@ public sealed class KeyChangesTests : IDisposable
     public KeyChangesTests()
     {
         _keyspace = new KafkaKeyspace(_node, "kafka", NoLog.Instance);
-        _feed = new ChangesFeed(_node, FakeNode.Shard, Catalog.KeyValue.Id);
+        _feed = new ChangesFeed(_node, FakeNode.Shard, Catalog.KeyValue);
         _session = new KafkaSession(_keyspace, "kafka", remote: null, CancellationToken.None);
     }
 

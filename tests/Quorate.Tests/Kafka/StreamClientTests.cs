@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using Quorate.Cli;
+using Quorate.Kafka.Door;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Verbs;
 using Quorate.Settings;
@@ -74,7 +75,7 @@ public sealed class StreamClientTests : IDisposable
 
     private StreamClient Client(TimeSpan patience)
     {
-        Assert.Null(ServerUrl.TryParseOwn($"kafka://{_listener.LocalEndpoint}", [UrlScheme.Kafka], out ServerUrl? url));
+        Assert.Null(ServerUrl.TryParseOwn($"kafka://{_listener.LocalEndpoint}", [KafkaDoorKind.Scheme], out ServerUrl? url));
         return new StreamClient([url!], new SslClientAuthenticationOptions(), user: null, patience);
     }
 

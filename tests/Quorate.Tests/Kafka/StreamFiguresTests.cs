@@ -8,12 +8,12 @@ using Quorate.FrontDoors.Dashboard;
 using Quorate.FrontDoors.Metrics;
 using Quorate.Kafka.Door;
 using Quorate.Kafka.Door.Figures;
+using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Groups;
 using Quorate.Kafka.Machine.Partitions;
 using Quorate.Kafka.Machine.Topics;
 using Quorate.Node.Logging;
 using Quorate.Replication;
-using Quorate.StateMachines;
 using Quorate.Tests.FrontDoors;
 using Quorate.Tests.Kafka.Machine;
 using Xunit;
@@ -23,7 +23,7 @@ namespace Quorate.Tests.Kafka;
 /// <summary>Topics and groups as people and Prometheus see them.</summary>
 public sealed class StreamFiguresTests : IAsyncLifetime
 {
-    private readonly FakeNode _node = new(Catalog.Kafka);
+    private readonly FakeNode _node = new(KafkaKind.Machine);
 
     public async ValueTask InitializeAsync()
     {
@@ -84,7 +84,7 @@ public sealed class StreamFiguresTests : IAsyncLifetime
     {
         using var body = JsonDocument.Parse(question);
         var request = new DashboardRequest(new DashboardSession("", "") { IsRoot = isRoot }, new QueryCollection(), body.RootElement, CancellationToken.None);
-        return JsonNode.Parse(Encoding.UTF8.GetString((await StreamRoutes.Of(host: null, _node)[0].Serve(request)).Body.Span))!;
+        return JsonNode.Parse(Encoding.UTF8.GetString((await StreamRoutes.ServeAsync(host: null, _node, TestKinds.Catalog, request)).Body.Span))!;
     }
 
     private async Task Do(Action<ByteWriter> write)

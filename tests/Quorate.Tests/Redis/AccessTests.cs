@@ -1,7 +1,6 @@
 using System.Text;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
-using Quorate.StateMachines;
 using Quorate.Tests.FrontDoors;
 using Xunit;
 
@@ -17,9 +16,9 @@ public sealed class AccessTests
 
     public AccessTests()
     {
-        var node = new FakeNode(Catalog.Redis);
-        _first = new RedisKeyspace(node, new ShardListeners(), "cache", Catalog.Redis.Id);
-        _second = new RedisKeyspace(node, new ShardListeners(), "cache", Catalog.Redis.Id);
+        var node = new FakeNode(RedisKind.Machine);
+        _first = new RedisKeyspace(node, new ShardListeners(), "cache", RedisKind.Machine.Id);
+        _second = new RedisKeyspace(node, new ShardListeners(), "cache", RedisKind.Machine.Id);
     }
 
     [Fact]

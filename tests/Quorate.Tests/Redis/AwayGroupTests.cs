@@ -4,7 +4,6 @@ using Quorate.Node;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
-using Quorate.StateMachines;
 using Xunit;
 
 namespace Quorate.Tests.Redis;
@@ -19,9 +18,9 @@ public sealed class AwayGroupTests
 
     public AwayGroupTests()
     {
-        _other = new(_all, new ShardListeners(), "cache", Catalog.Redis.Id);
+        _other = new(_all, new ShardListeners(), "cache", RedisKind.Machine.Id);
         _node = new(_all, _other) { Away = { new(3), new(5) } };
-        _keyspace = new(_node, new ShardListeners(), "cache", Catalog.Redis.Id);
+        _keyspace = new(_node, new ShardListeners(), "cache", RedisKind.Machine.Id);
     }
 
     // Goal: whoever holds the keys, clients are answered the same. Method: the same commands with groups here and elsewhere.
@@ -35,7 +34,7 @@ public sealed class AwayGroupTests
             ["MULTI", "SET a 5", "INCR a", "EXEC"], ["EVAL return(redis.call('get',KEYS[1])) 1 a"], ["SELECT 1", "SET a 7", "GET a", "SELECT 0", "GET a"],
             ["XADD {a}s 1-1 f v", "XREAD STREAMS {a}s 0", "XREAD BLOCK 10 STREAMS {a}s $"], ["HSET {c}h f v", "HGETALL {c}h", "GET {c}h"], ["WATCH a", "UNWATCH"], ["INFO keyspace"],
         ];
-        var there = new DoorClient(new RedisKeyspace(new SpreadNode(4), new ShardListeners(), "cache", Catalog.Redis.Id));
+        var there = new DoorClient(new RedisKeyspace(new SpreadNode(4), new ShardListeners(), "cache", RedisKind.Machine.Id));
         var here = new DoorClient(_keyspace);
         foreach (string[] line in lines) { Assert.Equal((line[0], await there.DoTogether(line)), (line[0], await here.DoTogether(line))); }
         Assert.Equal<ulong>([3, 5], _node.Asked.Select(static question => question.Shard.Value).Distinct().Order());
@@ -176,9 +175,9 @@ public sealed class AwayGroupTests
     public async Task A_group_leaves_the_member_where_others_let_their_clients_wait()
     {
         var holder = new PartNode(_all, _other) { HasOthersDo = true };
-        var held = new RedisKeyspace(holder, new ShardListeners(), "cache", Catalog.Redis.Id);
+        var held = new RedisKeyspace(holder, new ShardListeners(), "cache", RedisKind.Machine.Id);
         var asking = new PartNode(_all, held) { Away = { new(5) } };
-        Task<string> popped = new DoorClient(new RedisKeyspace(asking, new ShardListeners(), "cache", Catalog.Redis.Id)).Do("BLPOP a 0");
+        Task<string> popped = new DoorClient(new RedisKeyspace(asking, new ShardListeners(), "cache", RedisKind.Machine.Id)).Do("BLPOP a 0");
         await Eventually.TrueAsync(() => held.Blocked.HasAny);
         held.LookForLeft();
         holder.Away.Add(new(5));

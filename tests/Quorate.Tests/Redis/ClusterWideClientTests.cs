@@ -2,7 +2,6 @@ using System.IO.Pipelines;
 using System.Text.RegularExpressions;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
-using Quorate.StateMachines;
 using Xunit;
 
 namespace Quorate.Tests.Redis;
@@ -196,5 +195,5 @@ public sealed class ClusterWideClientTests
         Assert.Equal([1], other.Sessions.Keys);
     }
 
-    private static int Kind => Catalog.Redis.Id;
+    private static int Kind => RedisKind.Machine.Id;
 }

@@ -1,8 +1,8 @@
 using Quorate.Core;
 using Quorate.Node;
 using Quorate.Redis.Door;
+using Quorate.Redis.Machine;
 using Quorate.Replication;
-using Quorate.StateMachines;
 
 namespace Quorate.Tests.Redis;
 
@@ -40,7 +40,7 @@ internal sealed class DoorCluster
         public Member(DoorCluster cluster, int number)
         {
             (_cluster, Node) = (cluster, new((ulong)number));
-            Door = new(this, Listeners, "cache", Catalog.Redis.Id) { ClientIdBase = 1000 * number };
+            Door = new(this, Listeners, "cache", RedisKind.Machine.Id) { ClientIdBase = 1000 * number };
         }
 
         public RedisKeyspace Door { get; }

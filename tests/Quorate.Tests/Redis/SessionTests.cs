@@ -1,7 +1,6 @@
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
-using Quorate.StateMachines;
 using Quorate.Tests.FrontDoors;
 using Xunit;
 
@@ -10,7 +9,7 @@ namespace Quorate.Tests.Redis;
 /// <summary>Connections as their commands see them.</summary>
 public sealed class SessionTests
 {
-    private readonly RedisKeyspace _keyspace = new(new FakeNode(Catalog.Redis), new ShardListeners(), "cache", Catalog.Redis.Id);
+    private readonly RedisKeyspace _keyspace = new(new FakeNode(RedisKind.Machine), new ShardListeners(), "cache", RedisKind.Machine.Id);
 
     // Goal: the words and the consequences of Redis 7.0.15, seen there.
     [Fact]
@@ -66,8 +65,8 @@ public sealed class SessionTests
     [Fact]
     public async Task Readonly_makes_a_session_of_the_connection()
     {
-        var node = new FakeNode(Catalog.Redis);
-        var client = new DoorClient(new RedisKeyspace(node, new ShardListeners(), "cache", Catalog.Redis.Id));
+        var node = new FakeNode(RedisKind.Machine);
+        var client = new DoorClient(new RedisKeyspace(node, new ShardListeners(), "cache", RedisKind.Machine.Id));
         (string Line, ReadKind Level)[] steps =
         [
             ("GET a", ReadKind.Linearizable), ("READONLY", ReadKind.Linearizable), ("GET a", ReadKind.Session),

@@ -1,7 +1,6 @@
 using System.Text.RegularExpressions;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
-using Quorate.StateMachines;
 using Quorate.Tests.FrontDoors;
 using Quorate.Tests.House;
 using Xunit;
@@ -89,7 +88,7 @@ public sealed class SettingsDocumentTests
         long Worth() => uses.WorthOf(new(0, "a"u8.ToArray(), default, 0), EvictionPolicy.AllKeysLru);
     }
 
-    private static DoorClient Connect() => new(new(new FakeNode(Catalog.Redis), new(), "cache", Catalog.Redis.Id));
+    private static DoorClient Connect() => new(new(new FakeNode(RedisKind.Machine), new(), "cache", RedisKind.Machine.Id));
 
     // Otherwise a command that happens to be slow would pass for the effect of a setting.
     private static async Task<DoorClient> ConnectWithoutSlowLogAsync()

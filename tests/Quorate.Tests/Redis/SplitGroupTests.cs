@@ -1,5 +1,5 @@
 using Quorate.Redis.Door;
-using Quorate.StateMachines;
+using Quorate.Redis.Machine;
 using Xunit;
 
 namespace Quorate.Tests.Redis;
@@ -21,12 +21,12 @@ public sealed class SplitGroupTests
             ["BLPOP {c}none 0.01"], ["XADD {c}s 1-1 f v"], ["XREAD BLOCK 10 STREAMS {c}s $"], ["XREAD BLOCK 10 STREAMS {c}s 0"], ["SCRIPT LOAD return(1)"], ["DEL a b c d"],
         ];
         var all = new SpreadNode(4) { IsSplitting = true };
-        var node = new PartNode(all, new RedisKeyspace(all, new ShardListeners(), "cache", Catalog.Redis.Id));
+        var node = new PartNode(all, new RedisKeyspace(all, new ShardListeners(), "cache", RedisKind.Machine.Id));
         if (isAway) { node.Away.Add(new(3)); }
-        var whole = new DoorClient(new RedisKeyspace(new SpreadNode(4), new ShardListeners(), "cache", Catalog.Redis.Id));
+        var whole = new DoorClient(new RedisKeyspace(new SpreadNode(4), new ShardListeners(), "cache", RedisKind.Machine.Id));
         foreach (string[] line in lines)
         {
-            var client = new DoorClient(new RedisKeyspace(node, new ShardListeners(), "cache", Catalog.Redis.Id));
+            var client = new DoorClient(new RedisKeyspace(node, new ShardListeners(), "cache", RedisKind.Machine.Id));
             Assert.Equal((line[0], await whole.DoTogether(line)), (line[0], await client.DoTogether(line)));
         }
 
@@ -38,9 +38,9 @@ public sealed class SplitGroupTests
     public async Task A_split_empties_no_caches_while_it_goes_on()
     {
         var all = new SpreadNode(4) { IsSplitting = true };
-        var node = new PartNode(all, new RedisKeyspace(all, new ShardListeners(), "cache", Catalog.Redis.Id));
+        var node = new PartNode(all, new RedisKeyspace(all, new ShardListeners(), "cache", RedisKind.Machine.Id));
         node.Away.Add(new(3)); // The new group is nowhere yet.
-        var keyspace = new RedisKeyspace(node, new ShardListeners(), "cache", Catalog.Redis.Id);
+        var keyspace = new RedisKeyspace(node, new ShardListeners(), "cache", RedisKind.Machine.Id);
         var client = new DoorClient(keyspace);
         await client.Do("SET a 1");
         client.Session.Protocol = 3;

@@ -1,7 +1,7 @@
 using Quorate.Core;
 using Quorate.Node;
+using Quorate.Redis.Machine;
 using Quorate.Replication;
-using Quorate.StateMachines;
 using Quorate.Tests.FrontDoors;
 
 namespace Quorate.Tests.Redis;
@@ -15,10 +15,10 @@ internal sealed class SpreadNode : INodeClient
 
     public SpreadNode(int groups)
     {
-        _groups = [.. Enumerable.Range(0, groups).Select(i => new FakeNode(Catalog.Redis, SlotRange.Part(i, groups)))];
+        _groups = [.. Enumerable.Range(0, groups).Select(i => new FakeNode(RedisKind.Machine, SlotRange.Part(i, groups)))];
         Keyspaces = new(new(First + (ulong)groups),
         [
-            new Keyspace("cache", new(First), Catalog.Redis.Id, [], QuotaBytes: 0) { Groups = [.. Enumerable.Range(0, groups).Select(i => new KeyspaceGroup(new(First + (ulong)i), SlotRange.Part(i, groups)))] },
+            new Keyspace("cache", new(First), RedisKind.Machine.Id, [], QuotaBytes: 0) { Groups = [.. Enumerable.Range(0, groups).Select(i => new KeyspaceGroup(new(First + (ulong)i), SlotRange.Part(i, groups)))] },
         ]);
     }
 

@@ -2,7 +2,6 @@ using Quorate.Core;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
-using Quorate.StateMachines;
 using Quorate.Tests.FrontDoors;
 using Xunit;
 
@@ -16,7 +15,7 @@ public sealed class SpreadTests
     private readonly SpreadNode _node = new(4);
     private readonly RedisKeyspace _keyspace;
 
-    public SpreadTests() => _keyspace = new(_node, new ShardListeners(), "cache", Catalog.Redis.Id) { SplitPatience = TimeSpan.Zero };
+    public SpreadTests() => _keyspace = new(_node, new ShardListeners(), "cache", RedisKind.Machine.Id) { SplitPatience = TimeSpan.Zero };
 
     // Goal: what can be parted without losing its meaning works as with one group; all else is refused, and nothing of it is done. (a: 15495, b: 3300, c: 7365, d: 11298: a group each.)
     [Fact]

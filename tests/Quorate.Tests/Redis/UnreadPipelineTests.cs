@@ -2,7 +2,7 @@ using System.IO.Pipelines;
 using System.Text;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Redis.Door;
-using Quorate.StateMachines;
+using Quorate.Redis.Machine;
 using Quorate.Tests.FrontDoors;
 using Xunit;
 
@@ -16,7 +16,7 @@ public sealed class UnreadPipelineTests
     private static readonly string Value = new('v', 10_000);
 
     private readonly RedisKeyspace _keyspace =
-        new(new FakeNode(Catalog.Redis), new ShardListeners(), "cache", Catalog.Redis.Id);
+        new(new FakeNode(RedisKind.Machine), new ShardListeners(), "cache", RedisKind.Machine.Id);
 
     private readonly Pipe _requests = new();
     private readonly Pipe _replies = new();

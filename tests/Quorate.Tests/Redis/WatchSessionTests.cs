@@ -1,6 +1,6 @@
 using Quorate.Redis.Door;
+using Quorate.Redis.Machine;
 using Quorate.Replication;
-using Quorate.StateMachines;
 using Quorate.Tests.FrontDoors;
 using Xunit;
 
@@ -9,13 +9,13 @@ namespace Quorate.Tests.Redis;
 /// <summary>WATCH as a client sees it.</summary>
 public sealed class WatchSessionTests
 {
-    private readonly FakeNode _node = new(Catalog.Redis);
+    private readonly FakeNode _node = new(RedisKind.Machine);
     private readonly DoorClient _client;
     private readonly DoorClient _other;
 
     public WatchSessionTests()
     {
-        var keyspace = new RedisKeyspace(_node, new ShardListeners(), "cache", Catalog.Redis.Id);
+        var keyspace = new RedisKeyspace(_node, new ShardListeners(), "cache", RedisKind.Machine.Id);
         (_client, _other) = (new(keyspace), new(keyspace));
     }
 

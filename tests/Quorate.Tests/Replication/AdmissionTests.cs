@@ -166,7 +166,7 @@ public sealed class AdmissionTests
             Cluster = new(9),
             Node = Self,
             Bootstrap = [new(Shard, Catalog.KeyValue.Id, [new(new(1), Self)])],
-            Machines = static (shard, id) => Catalog.Find(id)?.Create(shard),
+            Machines = static (shard, id) => TestKinds.Catalog.Create(id, shard),
             Engine = new() { MemTableBytes = memTableBytes },
             SlowedWriteBytes = SlowedBytes,
             MaxEntryBytes = 1,

@@ -54,7 +54,7 @@ public sealed class MemberCommandTests
             Cluster = new(9),
             Node = Self,
             Bootstrap = [new(Shard, Catalog.KeyValue.Id, [new(new(1), Self)])],
-            Machines = static (shard, id) => Catalog.Find(id)?.Create(shard),
+            Machines = static (shard, id) => TestKinds.Catalog.Create(id, shard),
         };
         NodeCore core = NodeCore.Open(new SimDisk(), config, host, session: 5, new Prng(1), out WriteAheadLog log);
         log.Dispose(); // What is durable is said by the test.

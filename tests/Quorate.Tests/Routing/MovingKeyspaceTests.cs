@@ -94,7 +94,7 @@ public sealed class MovingKeyspaceTests : IDisposable
                     // A thread that stands still for a while costs no leader: what is on its way to one that goes is not known to have come to pass, and clients do notice that.
                     Raft = options.Node.Raft with { ElectionTicks = 200 },
                     RequestTicks = 5000,
-                    Machines = static (shard, id) => Catalog.Create(id, shard, new()),
+                    Machines = static (shard, id) => TestKinds.Catalog.Create(id, shard),
                     ClusterMachine = Catalog.Cluster.Id,
                     Bootstrap = [.. options.Node.Bootstrap.Select(static shard => shard with { Machine = Catalog.KeyValue.Id })],
                 },
@@ -103,6 +103,7 @@ public sealed class MovingKeyspaceTests : IDisposable
             _doors.Add(await EtcdServer.StartAsync(
                 new EtcdServerOptions
                 {
+                    Kinds = TestKinds.Doors,
                     Node = node,
                     Shard = ShardId.First,
                     Ports = [new DoorPort("http", new IPEndPoint(IPAddress.Loopback, 0)), new DoorPort("http", new IPEndPoint(IPAddress.Loopback, 0)) { Keyspace = Keyspace }],

@@ -4,9 +4,10 @@ using System.Net.Sockets;
 using System.Text;
 using Quorate.FrontDoors.Host;
 using Quorate.Kafka.Door;
+using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Brokers;
 using Quorate.Redis.Door;
-using Quorate.StateMachines;
+using Quorate.Redis.Machine;
 using Quorate.Tests.FrontDoors;
 using Xunit;
 
@@ -180,7 +181,7 @@ public sealed class RoutedConnectionTests
     [Fact]
     public async Task A_kafka_client_is_served_wherever_the_keyspace_is()
     {
-        await using MemberDoors members = await MemberDoors.Open(2, kind: Catalog.Kafka, beside: static node => new KafkaServer(new KafkaServerOptions
+        await using MemberDoors members = await MemberDoors.Open(2, kind: KafkaKind.Machine, beside: static node => new KafkaServer(new KafkaServerOptions
         {
             Node = node,
             Log = new EtcdDoor.Lines(),
@@ -207,7 +208,7 @@ public sealed class RoutedConnectionTests
         }
     }
 
-    private static Task<MemberDoors> OpenRedis(int count) => MemberDoors.Open(count, kind: Catalog.Redis, beside: static node => new RedisServer(new RedisServerOptions
+    private static Task<MemberDoors> OpenRedis(int count) => MemberDoors.Open(count, kind: RedisKind.Machine, beside: static node => new RedisServer(new RedisServerOptions
     {
         Node = node,
         Listeners = new ShardListeners(),

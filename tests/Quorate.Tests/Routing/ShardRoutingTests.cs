@@ -41,7 +41,7 @@ public sealed class ShardRoutingTests
         dump.Position = 0;
         var reader = new DumpReader(dump, "dump");
         while (reader.MoveNext()) { }
-        Assert.Equal((Catalog.Redis.Id, 2UL), (reader.Header.Machine, reader.Records)); // The group's own record, and the key's.
+        Assert.Equal((RedisKind.Machine.Id, 2UL), (reader.Header.Machine, reader.Records)); // The group's own record, and the key's.
 
         members[2].Node.IsAbsent = true;
         Assert.Equal("NoShard", await Ask(asking, "GET a", changesNothing: true));
@@ -65,7 +65,7 @@ public sealed class ShardRoutingTests
         await stopped;
     }
 
-    private static Task<MemberDoors> Open(int count) => MemberDoors.Open(count, kind: Catalog.Redis, beside: static node => new RedisServer(new RedisServerOptions
+    private static Task<MemberDoors> Open(int count) => MemberDoors.Open(count, kind: RedisKind.Machine, beside: static node => new RedisServer(new RedisServerOptions
     {
         Node = node,
         Listeners = new ShardListeners(),

@@ -198,7 +198,7 @@ public class KeyValueDumpTests
             return null;
         }
 
-        using var writer = new DumpWriter(view, header);
+        using var writer = new DumpWriter(view, header, Catalog.KeyValue);
         var all = new ByteWriter();
         while (writer.MoveNext(all)) { }
         return all.ToArray();

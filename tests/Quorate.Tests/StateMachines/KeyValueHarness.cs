@@ -14,7 +14,7 @@ internal sealed class KeyValueHarness
 
     public KeyValueHarness()
     {
-        Machine = Catalog.KeyValue.Create();
+        Machine = TestKinds.Catalog.Create(Catalog.KeyValue.Id)!;
         Writer = new CheckedStore(Machine);
         Machine.Open(Writer);
     }

@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Doors;
 using Quorate.StateMachines;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
@@ -204,7 +205,7 @@ public class KeyValueMachineTests
     public void A_machine_that_is_opened_again_goes_on_where_the_store_is()
     {
         _kv.Do(Put("a", "1"));
-        IStateMachine machine = Catalog.Find(Catalog.KeyValue.Id)!.Create();
+        IStateMachine machine = Catalog.Base.Create(Catalog.KeyValue.Id)!;
         machine.Open(_kv.Store);
         var payload = new ByteWriter();
         var reply = new ByteWriter();
@@ -291,7 +292,7 @@ public class KeyValueMachineTests
     [Fact]
     public void The_catalog_keeps_its_ids()
     {
-        Assert.Equal([(1, "etcd"), (3, "redis"), (4, "kafka")], Catalog.All.Remove(TinyMachine.Kind).Select(static k => (k.Id, k.Name)));
-        Assert.Null(Catalog.Find(0));
+        Assert.Equal([(1, "etcd"), (3, "redis"), (4, "kafka")], DoorTable.Kinds.Catalog.All.Select(static k => (k.Id, k.Name)));
+        Assert.Null(DoorTable.Kinds.Catalog.Find(0));
     }
 }

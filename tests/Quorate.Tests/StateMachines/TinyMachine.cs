@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Quorate.Core;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Common;
@@ -13,9 +12,6 @@ internal sealed class TinyMachine : IStateMachine
     private readonly CommonState _common = new();
 
     public long? NextDeadline => _common.NextDeadline;
-
-    [ModuleInitializer]
-    internal static void AddToCatalog() => Catalog.All = [.. Catalog.All, Kind];
 
     public void Open(IStoreReader store) => _common.Open(store);
 

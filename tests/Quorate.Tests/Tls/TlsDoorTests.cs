@@ -236,6 +236,7 @@ public sealed class TlsDoorTests : IAsyncDisposable
         _server = await EtcdServer.StartAsync(
             new EtcdServerOptions
             {
+                Kinds = TestKinds.Doors,
                 Node = new FakeNode(),
                 Shard = FakeNode.Shard,
                 Ports = [new DoorPort("http", new IPEndPoint(IPAddress.Loopback, 0)), new DoorPort("https", new IPEndPoint(IPAddress.Loopback, 0)) { IsTls = true }],

@@ -6,8 +6,8 @@ using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Traces;
 using Quorate.Node;
 using Quorate.Redis.Door;
+using Quorate.Redis.Machine;
 using Quorate.Replication;
-using Quorate.StateMachines;
 using Quorate.Tests.FrontDoors;
 using Quorate.Tests.Kafka;
 using Quorate.Tests.Kafka.Machine;
@@ -77,8 +77,8 @@ public sealed class TracedDoorsTests : IAsyncDisposable
     [Fact]
     public async Task Commands_of_redis_begin_traces()
     {
-        var node = new FakeNode(Catalog.Redis) { Times = new RequestTimes(default, 0, 0, 0, 0, 0, 0) };
-        var keyspace = new RedisKeyspace(node, new ShardListeners(), "cache", Catalog.Redis.Id) { SlowRequests = new SlowRequests { Traces = Traces(rate: 1_000_000) } };
+        var node = new FakeNode(RedisKind.Machine) { Times = new RequestTimes(default, 0, 0, 0, 0, 0, 0) };
+        var keyspace = new RedisKeyspace(node, new ShardListeners(), "cache", RedisKind.Machine.Id) { SlowRequests = new SlowRequests { Traces = Traces(rate: 1_000_000) } };
         var client = new DoorClient(keyspace);
         await client.Do("set a 1");
         await client.DoTogether("set a 2", "set b 3");

@@ -4,6 +4,7 @@ using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Dashboard.Reports;
 using Quorate.FrontDoors.Metrics;
 using Quorate.FrontDoors.Routing;
+using Quorate.Kafka.Door.Access;
 using Quorate.Kafka.Door.Changes;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
@@ -22,7 +23,9 @@ namespace Quorate.Kafka.Door;
 /// <param name="name">The keyspace's name; it need not be there yet.</param>
 /// <param name="log">Gets, at most once a minute and kind, a line for what clients do wrong.</param>
 /// <param name="scheduler">Where requests go on that may take long, and their clock. Null: the thread pool and the system's.</param>
-internal sealed class KafkaKeyspace(INodeClient node, string name, INodeLog log, DoorScheduler? scheduler = null) : IDisposable
+/// <param name="catalog">The kinds whose changes can be topics. Null: etcd alone.</param>
+internal sealed class KafkaKeyspace(
+    INodeClient node, string name, INodeLog log, DoorScheduler? scheduler = null, Catalog? catalog = null) : IDisposable
 {
     private readonly LineLimiter _limiter = new(TimeSpan.FromMinutes(1));
     private readonly ImmutableDictionary<short, CallMeter> _meters = KafkaApi.All.ToImmutableDictionary(static api => api.Key, static api => new CallMeter(api.Name, measures: true));
@@ -47,8 +50,11 @@ internal sealed class KafkaKeyspace(INodeClient node, string name, INodeLog log,
     /// <summary>Who waits for committed records: they may come long after their offsets.</summary>
     public Arrivals Commits { get; } = new(node, scheduler ?? DoorScheduler.Pool, static (view, partition) => StreamQueries.Extent(view, partition).Stable);
 
+    /// <summary>The kinds whose changes can be topics.</summary>
+    public Catalog Catalog { get; } = catalog ?? Catalog.Base;
+
     /// <summary>Topics that are the changes of other keyspaces.</summary>
-    public ChangesTopics Changes { get; } = new(node, scheduler);
+    public ChangesTopics Changes { get; } = new(node, catalog ?? Catalog.Base, scheduler);
 
     /// <summary>Who waits for a group.</summary>
     public GroupNews GroupNews { get; } = new(node, scheduler ?? DoorScheduler.Pool);
@@ -57,7 +63,7 @@ internal sealed class KafkaKeyspace(INodeClient node, string name, INodeLog log,
     public AccessGate Access { get; } = new();
 
     /// <summary>Compares passwords.</summary>
-    public Passwords Passwords { get; } = new(PasswordForm.Of(Catalog.Kafka.Id));
+    public Passwords Passwords { get; } = new(ScramPasswords.Form);
 
     /// <summary>Gets the requests that were slow, not served, or are traced.</summary>
     public SlowRequests SlowRequests { get; init; } = new();
@@ -75,7 +81,7 @@ internal sealed class KafkaKeyspace(INodeClient node, string name, INodeLog log,
     public ShardId? Find()
     {
         Keyspace? keyspace = Node.Keyspaces.Find(Name);
-        if (keyspace?.Machine == Catalog.Kafka.Id) { return keyspace.Shard; }
+        if (keyspace?.Machine == KafkaKind.Machine.Id) { return keyspace.Shard; }
         if (_limiter.MayWrite("keyspace", out _))
         {
             log.Write(LogSeverity.Warning, "kafka-no-keyspace", new("keyspace", Name), new("reason", keyspace is null

@@ -8,6 +8,7 @@ using Quorate.Kafka.Door.Figures;
 using Quorate.Kafka.Machine.Brokers;
 using Quorate.Node;
 using Quorate.Node.Logging;
+using Quorate.StateMachines;
 
 namespace Quorate.Kafka.Door;
 
@@ -16,6 +17,9 @@ public sealed record KafkaServerOptions
 {
     /// <summary>The node.</summary>
     public required INodeClient Node { get; init; }
+
+    /// <summary>The kinds whose changes can be topics. Default: etcd alone.</summary>
+    public Catalog Catalog { get; init; } = Catalog.Base;
 
     /// <summary>Where it listens; each port is for a keyspace.</summary>
     public required ImmutableArray<DoorPort> Ports { get; init; }
@@ -88,7 +92,7 @@ public sealed class KafkaServer : IMovingDoor
         _stops.Dispose();
     }
 
-    private KafkaKeyspace KeyspaceOf(string name) => _keyspaces.GetOrAdd(name, static (key, options) => new KafkaKeyspace(options.Node, key, options.Log) { SlowRequests = options.Slow }, _options);
+    private KafkaKeyspace KeyspaceOf(string name) => _keyspaces.GetOrAdd(name, static (key, options) => new KafkaKeyspace(options.Node, key, options.Log, catalog: options.Catalog) { SlowRequests = options.Slow }, _options);
 
     // What is done for a keyspace whether anybody asks or not.
     private IEnumerable<Task> Keep(KafkaKeyspace keyspace, DoorPort[] ports) =>

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.Kafka.Machine;
 using Quorate.Simulation;
-using Quorate.StateMachines;
 
 namespace Quorate.Kafka.Simulation;
 
@@ -32,12 +32,33 @@ internal static class KafkaScenario
         };
     }
 
+    /// <summary>Requests to the Kafka door that arrive long after their clients have given them up, asked again on another connection, and gone on.</summary>
+    public static SimPlan LateRequests(ulong seed) => NarrowScenarios.Plan(
+        seed, 0x1A7E,
+        static _ => new() { Keyspaces = 1, KeyspaceKind = KafkaKind.Machine },
+        static random =>
+        [
+            new LateRequests(),
+            .. NarrowScenarios.Some(
+                random,
+                new Transfers { Interval = TimeSpan.FromSeconds(2) },
+                new LeaderIsolation { Interval = TimeSpan.FromSeconds(2.5), For = TimeSpan.FromSeconds(1.5) }),
+        ]) with
+    {
+        Workloads =
+        [
+            new KafkaOffsetWorkload { Clients = 8, Keys = 2, ThinkMillis = 15, Patience = TimeSpan.FromSeconds(0.4) },
+            new KafkaTransactionWorkload { Clients = 4, Keys = 2, ThinkMillis = 30, Patience = TimeSpan.FromSeconds(0.4) },
+        ],
+        Span = TimeSpan.FromSeconds(20),
+    };
+
     private static SimPlan Plan(ulong seed, Prng random, int keyspaces, Func<Prng, ImmutableArray<SimWorkload>> workloads)
     {
         SimPlan plan = SwarmScenario.Registers(seed);
         return plan with
         {
-            Options = plan.Options with { Shards = 1, Keyspaces = keyspaces, KeyspaceKind = Catalog.Kafka, Nodes = Math.Min(plan.Options.Nodes, 5) },
+            Options = plan.Options with { Shards = 1, Keyspaces = keyspaces, KeyspaceKind = KafkaKind.Machine, Nodes = Math.Min(plan.Options.Nodes, 5) },
             Workloads = workloads(random),
             Faults = random.Chance(1, 2) ? [.. plan.Faults, new BrokenConnections { RequestPercent = random.Below(6), AnswerPercent = random.Below(10) }] : plan.Faults,
         };

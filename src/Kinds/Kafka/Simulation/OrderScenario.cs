@@ -1,6 +1,6 @@
 using Quorate.Core;
+using Quorate.Kafka.Machine;
 using Quorate.Simulation;
-using Quorate.StateMachines;
 
 namespace Quorate.Kafka.Simulation;
 
@@ -28,7 +28,7 @@ internal static class OrderScenario
             {
                 Nodes = random.Chance(1, 6) ? 1 : 3,
                 Keyspaces = 1,
-                KeyspaceKind = Catalog.Kafka,
+                KeyspaceKind = KafkaKind.Machine,
                 Level = random.Chance(1, 5) ? FeatureLevel.OrderedForwarding - 1 : FeatureLevel.Newest,
                 Streams = random.Chance(1, 2),
                 Buggify = random.Chance(1, 3),

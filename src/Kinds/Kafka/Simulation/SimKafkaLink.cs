@@ -2,7 +2,6 @@ using System.Buffers.Binary;
 using Quorate.Core;
 using Quorate.Kafka.Door;
 using Quorate.Kafka.Door.Wire;
-using Quorate.Redis.Simulation;
 using Quorate.Simulation;
 using Quorate.Simulation.Etcd;
 
@@ -22,7 +21,7 @@ internal sealed class SimKafkaLink
     private readonly long _connection;
     private readonly Queue<(int Correlation, bool IsFlexible, Action<WireReader?> Done)> _awaited = [];
     private readonly List<byte> _came = [];
-    private SimRedisSocket? _socket;
+    private SimSocket? _socket;
     private int _requests;
     private long _lastThere;
     private long _lastHere;

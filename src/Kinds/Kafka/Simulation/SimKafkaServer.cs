@@ -3,7 +3,6 @@ using System.Diagnostics.CodeAnalysis;
 using Quorate.Core;
 using Quorate.Kafka.Door;
 using Quorate.Node.Logging;
-using Quorate.Redis.Simulation;
 using Quorate.Simulation;
 
 namespace Quorate.Kafka.Simulation;
@@ -41,7 +40,7 @@ internal sealed class SimKafkaServer(SimCluster cluster, SimNode node, ShardId s
     /// <param name="send">Takes the bytes of answers.</param>
     /// <param name="ended">Hears that the server has closed it.</param>
     /// <returns>Null if the node knows of no such keyspace yet: then nobody listens.</returns>
-    public SimRedisSocket? Accept(Action<byte[]> send, Action ended)
+    public SimSocket? Accept(Action<byte[]> send, Action ended)
     {
         // Each life of the node is a process of its own, and knows nothing of the clients of the one before.
         if (_door is null || _life != node.Lives)
@@ -52,7 +51,7 @@ internal sealed class SimKafkaServer(SimCluster cluster, SimNode node, ShardId s
             _keyspace = new KafkaKeyspace(_door, keyspace.Name, NoLog.Instance, _door);
         }
 
-        var socket = new SimRedisSocket(_door, send);
+        var socket = new SimSocket(_door, send);
         SimDoorNode door = _door;
         KafkaKeyspace served = _keyspace!;
         door.Step(() => _ = ServeAsync(door, served, socket, ended));
@@ -60,7 +59,7 @@ internal sealed class SimKafkaServer(SimCluster cluster, SimNode node, ShardId s
     }
 
     // As the transport of a real node: whatever comes out of the door ends the connection. What it may be is a fault's doing; any other exception is a bug.
-    private static async Task ServeAsync(SimDoorNode door, KafkaKeyspace keyspace, SimRedisSocket socket, Action ended)
+    private static async Task ServeAsync(SimDoorNode door, KafkaKeyspace keyspace, SimSocket socket, Action ended)
     {
         try
         {

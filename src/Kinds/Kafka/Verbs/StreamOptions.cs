@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Quorate.Cli;
+using Quorate.Kafka.Door;
 using Quorate.Settings;
 
 namespace Quorate.Kafka.Verbs;
@@ -40,14 +41,14 @@ internal sealed class StreamOptions
     {
         string[] urls = parsed.GetValue(_endpoints)!.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
         if (urls.Length == 0) { throw new CliException(ExitCode.Usage, "--endpoints is empty; name at least one URL."); }
-        string scheme = _endpoints.HasTls(parsed) ? UrlScheme.Kafka.Tls : UrlScheme.Kafka.Clear;
+        string scheme = _endpoints.HasTls(parsed) ? KafkaDoorKind.Scheme.Tls : KafkaDoorKind.Scheme.Clear;
         return new StreamClient([.. urls.Select(url => Read(url, scheme))], _endpoints.Tls(parsed) ?? new(), _endpoints.User(parsed), Common.TimeoutOf(parsed, _timeout));
     }
 
     private static ServerUrl Read(string text, string scheme)
     {
         string url = text.Contains("://", StringComparison.Ordinal) ? text : $"{scheme}://{text}";
-        string? problem = ServerUrl.TryParseOwn(url, [UrlScheme.Kafka], out ServerUrl? parsed);
+        string? problem = ServerUrl.TryParseOwn(url, [KafkaDoorKind.Scheme], out ServerUrl? parsed);
         return problem is not null ? throw new CliException(ExitCode.Usage, $"--endpoints {problem}.")
             : parsed!.Port > 0 ? parsed : throw new CliException(ExitCode.Usage, $"--endpoints has '{text}'; the port must be 1 to 65535.");
     }

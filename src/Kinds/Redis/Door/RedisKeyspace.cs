@@ -18,7 +18,7 @@ internal sealed class RedisKeyspace : IChangeListener
     private static readonly TimeSpan BetweenLooks = TimeSpan.FromMilliseconds(20);
 
     private readonly INodeClient _node;
-    private readonly RoutedNodeClient _groups;
+    private readonly RedisNodeClient _groups;
     private readonly ShardListeners _listeners;
     private readonly int _kind;
     private readonly Lock _attaching = new();
@@ -47,7 +47,7 @@ internal sealed class RedisKeyspace : IChangeListener
     public RedisKeyspace(INodeClient node, ShardListeners listeners, string name, int kind, DoorScheduler? scheduler = null)
     {
         _node = node;
-        _groups = new RoutedNodeClient(node);
+        _groups = new RedisNodeClient(node);
         _listeners = listeners;
         Name = name;
         _kind = kind;

@@ -6,8 +6,8 @@ using Quorate.FrontDoors.Dashboard.Reports;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Metrics;
 using Quorate.Node;
+using Quorate.Redis.Machine;
 using Quorate.Replication;
-using Quorate.StateMachines;
 
 namespace Quorate.Redis.Door;
 
@@ -122,7 +122,7 @@ public sealed class RedisServer : IMovingDoor, IShardDoor
     private RedisKeyspace KeyspaceOf(DoorPort port) => KeyspaceOf(port.Keyspace!);
 
     private RedisKeyspace KeyspaceOf(string keyspace) => _keyspaces.GetOrAdd(keyspace, name =>
-        new RedisKeyspace(_options.Node, _options.Listeners, name, Catalog.Redis.Id)
+        new RedisKeyspace(_options.Node, _options.Listeners, name, RedisKind.Machine.Id)
         {
             SlowRequests = _options.Slow,
 

@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
 using Quorate.Node;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
@@ -9,7 +10,7 @@ namespace Quorate.Redis.Door;
 internal enum GroupQuestion : byte
 {
     /// <summary>To do a command of the log. Gets the machine's reply.</summary>
-    Run = 1,
+    Run = RoutedNodeClient.Propose,
 
     /// <summary>The same, of one command that waits for keys: milliseconds that are left varuint | database u8 | protocol u8 | words | command of the log.</summary>
     Wait = 2,

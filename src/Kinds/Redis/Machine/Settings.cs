@@ -2,6 +2,7 @@ using System.Collections.Frozen;
 using System.Globalization;
 using System.Text;
 using Quorate.Core;
+using Quorate.StateMachines.Common;
 
 namespace Quorate.Redis.Machine;
 
@@ -188,7 +189,7 @@ public static class Settings
     private static (string? Value, string? Objection) Judge(Setting setting, string value, string now) => setting.Shape switch
     {
         Shape.Number => long.TryParse(value, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out _) ? (value, null) : (null, "argument couldn't be parsed into an integer"),
-        Shape.Bytes => TryBytes(value, out long bytes) ? (bytes.ToString(CultureInfo.InvariantCulture), null) : (null, "argument must be a memory value"),
+        Shape.Bytes => ByteSize.TryParse(value, out long bytes) ? (bytes.ToString(CultureInfo.InvariantCulture), null) : (null, "argument must be a memory value"),
         Shape.YesNo => value is "yes" or "no" ? (value, null) : (null, "argument must be 'yes' or 'no'"),
         Shape.Events => Normalized(value) is { } events ? (events, null) : (null, "Invalid event class character. Use 'Ag$lshzxeKEtmdn'."),
         Shape.Policy => MemoryLimit.Find(value) is null ? (null, "argument must be one of the following: volatile-lru, volatile-lfu, volatile-random, volatile-ttl, allkeys-lru, allkeys-lfu, allkeys-random, noeviction") : (value, null),
@@ -219,27 +220,6 @@ public static class Settings
         bool isAll = letters.Contains('A', StringComparison.Ordinal) || classes.All(letter => letters.Contains(letter, StringComparison.Ordinal));
         return (isAll ? "A" : string.Concat(classes.Where(letter => letters.Contains(letter, StringComparison.Ordinal))))
             + string.Concat("KEmn".Where(letter => letters.Contains(letter, StringComparison.Ordinal)));
-    }
-
-    /// <summary>Reads a number of bytes as Redis' settings have it: 100, 100k, 100mb.</summary>
-    public static bool TryBytes(string text, out long bytes)
-    {
-        string unit = text.TrimStart("0123456789".ToCharArray()).ToLowerInvariant();
-        long factor = unit switch
-        {
-            "" or "b" => 1,
-            "k" => 1000,
-            "kb" => 1024,
-            "m" => 1_000_000,
-            "mb" => 1024 * 1024,
-            "g" => 1_000_000_000,
-            "gb" => 1024 * 1024 * 1024,
-            _ => 0,
-        };
-        bool isNumber = long.TryParse(text[..^unit.Length], NumberStyles.None, CultureInfo.InvariantCulture, out bytes);
-        if (!isNumber || factor == 0 || bytes > long.MaxValue / factor) { return false; }
-        bytes *= factor;
-        return true;
     }
 
     private static byte[] Row(string name) => [0x03, Kind, .. Encoding.ASCII.GetBytes(name)];

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.Redis.Machine;
 using Quorate.Simulation;
-using Quorate.StateMachines;
 
 namespace Quorate.Redis.Simulation;
 
@@ -21,8 +21,8 @@ internal static class RedisScenario
         ImmutableArray<SimWorkload> clients = [.. Enumerable.Range(0, 1 + random.Below(3)).Select(i => Create((first + (i * 2)) % Kinds, random) with { Shard = new(3), FastestPercent = fastest })];
         return plan with
         {
-            Options = plan.Options with { Shards = 1, Keyspaces = 2, KeyspaceKind = Catalog.Redis, Nodes = Math.Min(plan.Options.Nodes, 5) },
-            Workloads = [SimKinds.Of(Catalog.Redis.Id).Workload(new(2), random), .. clients],
+            Options = plan.Options with { Shards = 1, Keyspaces = 2, KeyspaceKind = RedisKind.Machine, Nodes = Math.Min(plan.Options.Nodes, 5) },
+            Workloads = [SimKinds.Of(RedisKind.Machine.Id).Workload(new(2), random), .. clients],
             Faults = random.Chance(1, 2) ? [.. plan.Faults, new BrokenConnections { RequestPercent = random.Below(6), AnswerPercent = random.Below(10) }] : plan.Faults,
         };
     }
@@ -41,7 +41,7 @@ internal static class RedisScenario
         int first = random.Below(Kinds);
         return plan with
         {
-            Options = plan.Options with { Keyspaces = 1, KeyspaceKind = Catalog.Redis, KeyspaceGroups = 2 + random.Below(3) },
+            Options = plan.Options with { Keyspaces = 1, KeyspaceKind = RedisKind.Machine, KeyspaceGroups = 2 + random.Below(3) },
             Workloads = [.. Enumerable.Range(0, 1 + random.Below(2)).Select(i => InOneSlot(Create((first + (i * 2)) % Kinds, random)) with { Clients = 5 + random.Below(4), FastestPercent = fastest })],
             FewestPerMinute = 1, // A group with one copy stands still while its node is away.
         };

@@ -53,7 +53,7 @@ internal sealed class SimRedisClient(SimRedisDoor door, Prng random, int? endpoi
         private readonly long _connection;
         private readonly List<byte> _came = [];
         private readonly List<object?> _replies = [];
-        private SimRedisSocket? _socket;
+        private SimSocket? _socket;
         private Action<IReadOnlyList<object?>?>? _done;
         private int _awaited;
         private int _calls;

@@ -1,13 +1,10 @@
-using System.Buffers;
 using System.Collections.Immutable;
-using System.IO.Pipelines;
-using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
 using Quorate.Node;
 using Quorate.Redis.Door;
+using Quorate.Redis.Machine;
 using Quorate.Replication;
 using Quorate.Simulation;
-using Quorate.StateMachines;
 
 namespace Quorate.Redis.Simulation;
 
@@ -45,10 +42,10 @@ internal sealed class SimRedisServer(SimRedisDoor doors, SimNode node, ShardId s
     /// <param name="send">Takes the bytes of replies.</param>
     /// <param name="ended">Hears that the server has closed it.</param>
     /// <returns>Null if the node knows of no such keyspace yet: then nobody listens.</returns>
-    public SimRedisSocket? Accept(Action<byte[]> send, Action ended)
+    public SimSocket? Accept(Action<byte[]> send, Action ended)
     {
         if (!TryOpen() || (_door!.ShardCalls is not null && !_door.Shows(shard))) { return null; }
-        var socket = new SimRedisSocket(_door, send);
+        var socket = new SimSocket(_door, send);
         SimDoorNode door = _door;
         RedisKeyspace served = _keyspace!;
         door.Step(() => _ = ServeAsync(door, served, socket, ended));
@@ -87,7 +84,7 @@ internal sealed class SimRedisServer(SimRedisDoor doors, SimNode node, ShardId s
         _life = node.Lives;
         Prng life = random.Split((ulong)_life);
         _door = new SimDoorNode(doors.Cluster, node, life) { HasOldMap = options.OldMapPercent > 0 && life.Below(100) < options.OldMapPercent };
-        _keyspace = new RedisKeyspace(_door, node.Listeners, keyspace.Name, Catalog.Redis.Id, _door);
+        _keyspace = new RedisKeyspace(_door, node.Shared<ShardListeners>(), keyspace.Name, RedisKind.Machine.Id, _door);
         if (!options.PlacesCopies && !options.DoorsAsk) { return true; }
         _door.ShardCalls = new SimShardCalls(doors.Cluster, node, _door, doors, life.Split(1));
         KeepLooking(_door, _keyspace);
@@ -116,7 +113,7 @@ internal sealed class SimRedisServer(SimRedisDoor doors, SimNode node, ShardId s
     }
 
     // As the transport of a real node: whatever comes out of the door ends the connection. What it may be is a fault's doing; any other exception is a bug.
-    private static async Task ServeAsync(SimDoorNode door, RedisKeyspace keyspace, SimRedisSocket socket, Action ended)
+    private static async Task ServeAsync(SimDoorNode door, RedisKeyspace keyspace, SimSocket socket, Action ended)
     {
         try
         {
@@ -130,73 +127,5 @@ internal sealed class SimRedisServer(SimRedisDoor doors, SimNode node, ShardId s
         }
 
         ended();
-    }
-}
-
-/// <summary>A node's end of a connection.</summary>
-internal sealed class SimRedisSocket : IDuplexPipe, IDisposable
-{
-    private readonly SimDoorNode _door;
-    private readonly Pipe _input = new(new PipeOptions(
-        readerScheduler: PipeScheduler.Inline, writerScheduler: PipeScheduler.Inline, pauseWriterThreshold: 0, useSynchronizationContext: false));
-    private readonly CancellationTokenSource _closed = new();
-
-    public SimRedisSocket(SimDoorNode door, Action<byte[]> send)
-    {
-        _door = door;
-        Output = new Sender(send);
-        Context = new DefaultConnectionContext("simulated") { Transport = this, ConnectionClosed = _closed.Token };
-    }
-
-    /// <summary>As the door sees it.</summary>
-    public ConnectionContext Context { get; }
-
-    /// <inheritdoc/>
-    public PipeReader Input => _input.Reader;
-
-    /// <inheritdoc/>
-    public PipeWriter Output { get; }
-
-    /// <summary>Bytes of the client have arrived. Within <see cref="SimNode.Do"/> only.</summary>
-    public void Receive(byte[] bytes) => _door.Step(() =>
-    {
-        _input.Writer.Write(bytes);
-        _ = _input.Writer.FlushAsync().AsTask(); // At once: there is no limit.
-    });
-
-    /// <summary>The client has hung up. Within <see cref="SimNode.Do"/> only.</summary>
-    public void Close() => _door.Step(() =>
-    {
-        _closed.Cancel();
-        _input.Writer.Complete();
-    });
-
-    /// <inheritdoc/>
-    public void Dispose() => _closed.Dispose();
-
-    private sealed class Sender(Action<byte[]> send) : PipeWriter
-    {
-        private readonly ArrayBufferWriter<byte> _bytes = new();
-
-        public override void Advance(int bytes) => _bytes.Advance(bytes);
-
-        public override Memory<byte> GetMemory(int sizeHint = 0) => _bytes.GetMemory(sizeHint);
-
-        public override Span<byte> GetSpan(int sizeHint = 0) => _bytes.GetSpan(sizeHint);
-
-        public override ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken = default)
-        {
-            if (_bytes.WrittenCount > 0) { send(_bytes.WrittenSpan.ToArray()); }
-            _bytes.Clear();
-            return default;
-        }
-
-        public override void CancelPendingFlush()
-        {
-        }
-
-        public override void Complete(Exception? exception = null)
-        {
-        }
     }
 }

@@ -10,7 +10,7 @@ namespace Quorate.Redis.Simulation;
 /// Holds groups of Redis keyspaces to having one owner for each slot: whoever has given it away changes no key there, by no later entry of its log, on no node. Nor does it forget those keys
 /// while one of the new group's first voters, which still has its vote, has had no replica.
 /// </summary>
-internal sealed class SlotInvariant(SimCluster cluster)
+internal sealed class SlotInvariant(SimCluster cluster) : IKindInvariant
 {
     private readonly Dictionary<ShardId, List<(int Slot, ulong Entry)>> _given = [];
     private readonly Dictionary<ShardId, List<ReplicaPlace>> _lacking = []; // Of groups that splits have made: first voters of which nothing was heard yet.

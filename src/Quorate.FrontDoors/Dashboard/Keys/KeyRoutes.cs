@@ -3,10 +3,10 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Host;
 using Quorate.Node;
-using Quorate.Redis.Door;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
 
@@ -36,7 +36,9 @@ public static class KeyRoutes
     /// <summary>The calls, served by a node.</summary>
     /// <param name="host">Has its etcd door.</param>
     /// <param name="node">The node.</param>
-    public static ImmutableArray<DashboardRoute> Of(DoorHost host, INodeClient node) => All((path, request) => ServeAsync(host, node, path, request));
+    /// <param name="kinds">The other kinds of keyspace.</param>
+    internal static ImmutableArray<DashboardRoute> Of(DoorHost host, INodeClient node, DoorKinds kinds) =>
+        All((path, request) => ServeAsync(host, node, kinds, path, request));
 
     /// <summary>A key as a sentence has it: not long, and without what could be taken for something else.</summary>
     internal static string NameOf(ReadOnlySpan<byte> key)
@@ -54,13 +56,14 @@ public static class KeyRoutes
     }) with
     { Status = StatusCodes.Status403Forbidden, Outcome = reason ?? "no user" };
 
-    private static async ValueTask<DashboardAnswer> ServeAsync(DoorHost host, INodeClient node, string path, DashboardRequest request)
+    private static async ValueTask<DashboardAnswer> ServeAsync(
+        DoorHost host, INodeClient node, DoorKinds kinds, string path, DashboardRequest request)
     {
-        if (path == "keys/keyspaces") { return DashboardAnswer.Json(Keyspaces(node)); }
+        if (path == "keys/keyspaces") { return DashboardAnswer.Json(Keyspaces(node, kinds.Catalog)); }
         (KeyQuestion? question, DashboardAnswer? refusal) = KeyQuestion.Read(request.Body);
         if (question is null) { return refusal!; }
         Keyspace? keyspace = node.Keyspaces.Find(question.Keyspace);
-        if (Find(host, node, keyspace, question.Keyspace) is not { } keys) { return DashboardAnswer.Refuse(StatusCodes.Status404NotFound, $"There is no keyspace '{question.Keyspace}' whose keys can be shown."); }
+        if (Find(host, node, kinds, keyspace, question.Keyspace) is not { } keys) { return DashboardAnswer.Refuse(StatusCodes.Status404NotFound, $"There is no keyspace '{question.Keyspace}' whose keys can be shown."); }
         if (question.Key.Length == 0 && path != "keys/list") { return DashboardAnswer.Refuse(StatusCodes.Status400BadRequest, "'key64' is missing: it names the key."); }
         try
         {
@@ -81,14 +84,18 @@ public static class KeyRoutes
         }
     }
 
-    private static JsonArray Keyspaces(INodeClient node) =>
-        new([Describe(KeyspaceRules.DefaultName, Catalog.KeyValue.Id), .. node.Keyspaces.All.Select(static keyspace => Describe(keyspace.Name, keyspace.Machine))]);
+    private static JsonArray Keyspaces(INodeClient node, Catalog catalog) => new(
+    [
+        Describe(KeyspaceRules.DefaultName, Catalog.KeyValue),
+        .. node.Keyspaces.All.Select(keyspace => Describe(keyspace.Name, catalog.Find(keyspace.Machine))),
+    ]);
 
-    private static JsonObject Describe(string name, int machine) => new JsonObject { ["name"] = name, ["kind"] = Catalog.Find(machine)?.Name ?? "unknown" };
+    private static JsonObject Describe(string name, MachineKind? kind) =>
+        new() { ["name"] = name, ["kind"] = kind?.Name ?? "unknown" };
 
-    private static IKeyBrowser? Find(DoorHost host, INodeClient node, Keyspace? keyspace, string name)
+    private static IKeyBrowser? Find(DoorHost host, INodeClient node, DoorKinds kinds, Keyspace? keyspace, string name)
     {
-        if (keyspace?.Machine == Catalog.Redis.Id) { return new RedisKeys(node, keyspace); }
+        if (keyspace is not null && kinds.Find(keyspace.Machine) is { } kind) { return kind.KeysOf(node, keyspace); }
         bool isEtcd = keyspace is null ? name == KeyspaceRules.DefaultName : keyspace.Machine == Catalog.KeyValue.Id;
         return isEtcd && host.Doors.OfType<EtcdServer>().FirstOrDefault()?.ServiceOf(name) is { } service ? new EtcdKeys(service, name) : null;
     }

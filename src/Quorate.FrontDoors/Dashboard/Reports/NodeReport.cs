@@ -35,6 +35,9 @@ public sealed class NodeReport(INodeClient node, Func<NodeCounters> counters, Ev
     /// <summary>What clients connect to, as soon as there is something.</summary>
     public DoorHost? Host { get; set; }
 
+    /// <summary>The kinds of keyspace that the node knows. Default: etcd alone.</summary>
+    public Catalog Kinds { get; init; } = Catalog.Base;
+
     /// <summary>Asks the node what it knows of shards beside their status. Default: nobody does.</summary>
     public Func<ImmutableArray<ShardId>, int, Task<ImmutableArray<ShardDetail?>>>? Details { get; init; }
 
@@ -129,7 +132,7 @@ public sealed class NodeReport(INodeClient node, Func<NodeCounters> counters, Ev
         var about = new JsonObject
         {
             ["keyspace"] = keyspace?.Name ?? KeyspaceRules.DefaultName,
-            ["kind"] = (keyspace is null ? Catalog.KeyValue : Catalog.Find(keyspace.Machine))?.Name ?? "?",
+            ["kind"] = (keyspace is null ? Catalog.KeyValue : Kinds.Find(keyspace.Machine))?.Name ?? "?",
             ["members"] = Texts(group.Members.Where(member => !group.Learners.Contains(member.Node)).Select(member => names[member.Node])),
             ["learners"] = Texts(group.Learners.Select(learner => names[learner])),
             ["bytes"] = Brief.Rough(group.DiskBytes),

@@ -1,5 +1,6 @@
 // All pages, in the order of the menu. To add one: a module in pages/, a line here, and an icon of its name in parts/icons.js.
 // A page gets { state, route }; route has the rest of the address (route.js).
+import { kindPages } from "./kinds.js";
 import { Events } from "./pages/events.js";
 import { Keys } from "./pages/keys.js";
 import { Keyspaces } from "./pages/keyspaces.js";
@@ -8,7 +9,6 @@ import { Lessons } from "./pages/lessons.js";
 import { Nodes } from "./pages/nodes.js";
 import { Overview } from "./pages/overview.js";
 import { Slow } from "./pages/slow.js";
-import { Streams } from "./pages/streams.js";
 import { Traces } from "./pages/traces.js";
 
 export const pages = [
@@ -17,7 +17,7 @@ export const pages = [
   { path: "nodes", title: "Nodes", key: "n", view: Nodes },
   { path: "keyspaces", title: "Keyspaces", short: "Spaces", key: "s", view: Keyspaces },
   { path: "keys", title: "Keys", key: "k", view: Keys },
-  { path: "streams", title: "Streams", key: "m", view: Streams, when: (state) => Object.values(state.groups ?? {}).some((group) => group.kind === "kafka") },
+  ...kindPages, // The server lists the modules in kinds/; each exports its `page`.
   { path: "slow", title: "Slow and failed", short: "Slow", key: "f", view: Slow, when: (state) => state.slow },
   { path: "traces", title: "Traces", key: "r", view: Traces, when: (state) => state.traces },
   { path: "events", title: "Events", key: "e", view: Events, when: (state) => state.events },

@@ -14,7 +14,8 @@ namespace Quorate.FrontDoors.Etcd;
 /// </summary>
 /// <param name="node">This member.</param>
 /// <param name="options">How tokens are verified.</param>
-internal sealed class AdministratorCheck(INodeClient node, EtcdAuthOptions options)
+/// <param name="catalog">The kinds of keyspace.</param>
+internal sealed class AdministratorCheck(INodeClient node, EtcdAuthOptions options, Catalog catalog)
 {
     // No question of GroupDump begins so: it would ask for a group whose number is above int.MaxValue.
     private static ReadOnlySpan<byte> Mark => [0xFF, 0xFF, 0xFF, 0xFF, 0x0F];
@@ -84,7 +85,7 @@ internal sealed class AdministratorCheck(INodeClient node, EtcdAuthOptions optio
             : null;
         return new(new TokenUses(options.TokenLife), renew: static _ => { }, verify)
         {
-            ProtocolUsers = Catalog.Find(keyspace.Machine)?.ProtocolUsers,
+            ProtocolUsers = catalog.Find(keyspace.Machine)?.ProtocolUsers,
         };
     }
 }

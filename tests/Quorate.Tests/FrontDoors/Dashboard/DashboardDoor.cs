@@ -63,12 +63,12 @@ internal sealed class DashboardDoor : IAsyncDisposable
                 {
                     Ports = [Local()],
                     Source = new Source(),
-                    Routes = [touch, .. KeyRoutes.Of(owner, node), .. MaintenanceRoutes.Of(owner)],
+                    Routes = [touch, .. KeyRoutes.Of(owner, node, TestKinds.Doors), .. MaintenanceRoutes.Of(owner)],
                     Token = () => door!.Token,
                 };
                 return
                 [
-                    new EtcdServer(new EtcdServerOptions { Node = node, Shard = FakeNode.Shard, Ports = [Local()], Members = _ => null, Auth = new EtcdAuthOptions { PasswordCost = 4 } }, owner, log),
+                    new EtcdServer(new EtcdServerOptions { Kinds = TestKinds.Doors, Node = node, Shard = FakeNode.Shard, Ports = [Local()], Members = _ => null, Auth = new EtcdAuthOptions { PasswordCost = 4 } }, owner, log),
                     new DashboardServer(change?.Invoke(options) ?? options, owner, log),
                 ];
             },

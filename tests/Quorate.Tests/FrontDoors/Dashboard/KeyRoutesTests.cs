@@ -5,7 +5,6 @@ using Quorate.Client.Calls;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Redis.Machine;
-using Quorate.StateMachines;
 using Xunit;
 
 namespace Quorate.Tests.FrontDoors.Dashboard;
@@ -100,7 +99,7 @@ public sealed class KeyRoutesTests
     [Fact]
     public async Task Redis_keys_show_their_elements()
     {
-        await using DashboardDoor door = await DashboardDoor.Open(Catalog.Redis);
+        await using DashboardDoor door = await DashboardDoor.Open(RedisKind.Machine);
         string cookie = await door.OpenLink();
         await Run(door, "SET text hello EX 100", "RPUSH list a b", "HSET hash f v", "SADD set m", "ZADD zset 1.5 m", "XADD stream 1-1 f v", "SET [a*] 1", "SET [ab] 1");
         await Run(door, [.. Enumerable.Range(0, 250).Select(static i => $"RPUSH long {i}")]);
@@ -127,7 +126,7 @@ public sealed class KeyRoutesTests
     [Fact]
     public async Task A_redis_keyspace_with_a_password_asks_for_it()
     {
-        await using DashboardDoor door = await DashboardDoor.Open(Catalog.Redis);
+        await using DashboardDoor door = await DashboardDoor.Open(RedisKind.Machine);
         string cookie = await door.OpenLink();
         await Run(door, "SET a 1", "ACL SETUSER reader on nopass ~b* +@all", "ACL SETUSER default resetpass #" + AccessUser.HashOf("secret"u8));
         (int status, JsonNode asked) = await door.Ask("keys/list", cookie, Redis(""));

@@ -9,12 +9,12 @@ using Quorate.StateMachines;
 namespace Quorate.Kafka.Door.Changes;
 
 /// <summary>A keyspace whose changes are told, as its consumers on this node share it.</summary>
-internal sealed class ChangesFeed(INodeClient node, ShardId shard, int machine, DoorScheduler? scheduler = null) : IDisposable
+internal sealed class ChangesFeed(INodeClient node, ShardId shard, MachineKind kind, DoorScheduler? scheduler = null) : IDisposable
 {
     private readonly ConcurrentDictionary<KafkaSession, StateReading> _readings = [];
 
     /// <summary>Who waits for changes.</summary>
-    public Arrivals Arrivals { get; } = new(node, scheduler ?? DoorScheduler.Pool, machine == Catalog.Redis.Id ? static (view, _) => RedisChanges.NextIn(view) : static (view, _) => KeyChanges.NextIn(view));
+    public Arrivals Arrivals { get; } = new(node, scheduler ?? DoorScheduler.Pool, (view, _) => NextIn(kind, view));
 
     /// <summary>Its shard.</summary>
     public ShardId Shard => shard;
@@ -25,10 +25,10 @@ internal sealed class ChangesFeed(INodeClient node, ShardId shard, int machine, 
         ReadResult read = await node.ReadAsync(shard, level, session.Gone).ConfigureAwait(false);
         if (read.View is not { } view) { return null; }
         ChangesTopic topic =
-            machine == Catalog.Redis.Id ? new RedisChanges(this, view) : new KeyChanges(this, session, view);
+            kind.Journal is { } journal ? new JournalChanges(this, journal, view) : new KeyChanges(this, session, view);
         try
         {
-            topic.IsProtected = Catalog.Find(machine)!.IsProtected(view);
+            topic.IsProtected = kind.IsProtected(view);
             return topic;
         }
         catch
@@ -43,7 +43,7 @@ internal sealed class ChangesFeed(INodeClient node, ShardId shard, int machine, 
     {
         ValueTask<ReadResult> read = node.ReadAsync(shard, ReadLevel.Local); // It is there at once.
         if (!read.IsCompletedSuccessfully || read.Result.View is not { } view) { return default; }
-        using (view) { return new(Start: 0, machine == Catalog.Redis.Id ? RedisChanges.NextIn(view) : KeyChanges.NextIn(view), Bytes: 0); }
+        using (view) { return new(Start: 0, NextIn(kind, view), Bytes: 0); }
     }
 
     /// <summary>What a consumer goes on with who began before the history that is kept; null if he has nothing of the kind.</summary>
@@ -70,4 +70,7 @@ internal sealed class ChangesFeed(INodeClient node, ShardId shard, int machine, 
         Arrivals.Dispose();
         foreach (KafkaSession session in _readings.Keys) { End(session); }
     }
+
+    private static long NextIn(MachineKind kind, IReadView view) =>
+        kind.Journal is { } journal ? JournalChanges.NextIn(journal, view) : KeyChanges.NextIn(view);
 }

@@ -9,7 +9,7 @@ using Quorate.StateMachines.Cluster;
 namespace Quorate.Kafka.Door.Changes;
 
 /// <summary>Topics that are the changes of other keyspaces: those of which an operator has said that they are told.</summary>
-internal sealed class ChangesTopics(INodeClient node, DoorScheduler? scheduler = null) : IDisposable
+internal sealed class ChangesTopics(INodeClient node, Catalog catalog, DoorScheduler? scheduler = null) : IDisposable
 {
     private readonly ConcurrentDictionary<ShardId, ChangesFeed> _feeds = []; // A shard is never another keyspace's.
 
@@ -32,5 +32,7 @@ internal sealed class ChangesTopics(INodeClient node, DoorScheduler? scheduler =
         foreach (ChangesFeed feed in _feeds.Values) { feed.Dispose(); }
     }
 
-    private ChangesFeed Feed(ShardId shard, int machine) => _feeds.GetOrAdd(shard, static (key, of) => new ChangesFeed(of.node, key, of.machine, of.scheduler), (node, machine, scheduler));
+    private ChangesFeed Feed(ShardId shard, int machine) => _feeds.GetOrAdd(
+        shard, static (key, of) => new ChangesFeed(of.node, key, of.catalog.Find(of.machine)!, of.scheduler),
+        (node, catalog, machine, scheduler));
 }

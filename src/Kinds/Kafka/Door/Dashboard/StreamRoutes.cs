@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Quorate.Core;
@@ -7,6 +6,7 @@ using Quorate.FrontDoors.Dashboard.Keys;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Host;
 using Quorate.Kafka.Door.Figures;
+using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Groups;
 using Quorate.Kafka.Machine.Partitions;
 using Quorate.Node;
@@ -18,18 +18,10 @@ namespace Quorate.Kafka.Door;
 /// <summary>
 /// What the page of streams asks a node for, every other second: topics and groups whose names have what is looked for, and all of the one topic or group that is opened.
 /// </summary>
-public static class StreamRoutes
+internal static class StreamRoutes
 {
     private const int MostRows = 200;
     private const int MostDetails = 1000;
-
-    /// <summary>The calls, for a table.</summary>
-    /// <param name="serve">Serves each of them.</param>
-    public static ImmutableArray<DashboardRoute> All(Func<string, DashboardRequest, ValueTask<DashboardAnswer>> serve) => [new("streams", request => serve("streams", request)) { OnlyAsks = true }];
-
-    /// <summary>The calls, served by a node.</summary>
-    public static ImmutableArray<DashboardRoute> Of(DoorHost? host, INodeClient node) =>
-        All((_, request) => ServeAsync(host, node, request));
 
     // The page shows all topics and groups, so it takes the role root of the keyspace's own users.
     private static async ValueTask<DashboardAnswer?> ObjectionAsync(
@@ -47,11 +39,12 @@ public static class StreamRoutes
             : KeyRoutes.AskForLogin(keyspace, $"Only users of {keyspace} with the role root see its topics here."));
     }
 
-    private static async ValueTask<DashboardAnswer> ServeAsync(
-        DoorHost? host, INodeClient node, DashboardRequest request)
+    /// <summary>Answers the page.</summary>
+    public static async ValueTask<DashboardAnswer> ServeAsync(
+        DoorHost? host, INodeClient node, Catalog catalog, DashboardRequest request)
     {
         if (!request.Session.IsRoot) { return DashboardAnswer.Refuse(StatusCodes.Status403Forbidden, "Topics and groups are shown to users with the role root."); }
-        Keyspace[] all = [.. node.Keyspaces.All.Where(static keyspace => keyspace.Machine == Catalog.Kafka.Id)];
+        Keyspace[] all = [.. node.Keyspaces.All.Where(static keyspace => keyspace.Machine == KafkaKind.Machine.Id)];
         string? name = RequestBody.Text(request.Body, "keyspace");
         if (all.FirstOrDefault(keyspace => name is null or "" || keyspace.Name == name) is not { } keyspace)
         {
@@ -62,13 +55,13 @@ public static class StreamRoutes
         if (read.View is not { } view) { return DashboardAnswer.Refuse(StatusCodes.Status503ServiceUnavailable, $"This node does not hold {keyspace.Name}, or not yet."); }
         using (view)
         {
-            if (Catalog.Kafka.IsProtected(view)
+            if (KafkaKind.Machine.IsProtected(view)
                 && await ObjectionAsync(host, keyspace.Name, request).ConfigureAwait(false) is { } refusal)
             {
                 return refusal;
             }
 
-            var figures = StreamFigures.Read(node, view);
+            var figures = StreamFigures.Read(node, catalog, view);
             string find = RequestBody.Text(request.Body, "find") ?? "";
             TopicFigures[] topics = [.. figures.Topics.Where(topic => topic.Name.Contains(find, StringComparison.OrdinalIgnoreCase))];
             GroupFigures[] groups = [.. figures.Groups.Where(group => group.Name.Contains(find, StringComparison.OrdinalIgnoreCase)).OrderByDescending(static group => group.Lag)];

@@ -6,6 +6,7 @@ using Quorate.Kafka.Machine.Groups;
 using Quorate.Kafka.Machine.Partitions;
 using Quorate.Kafka.Machine.Topics;
 using Quorate.Node;
+using Quorate.StateMachines;
 
 namespace Quorate.Kafka.Door.Figures;
 
@@ -50,10 +51,11 @@ internal sealed record StreamFigures(ImmutableArray<TopicFigures> Topics, Immuta
 {
     /// <summary>Reads them.</summary>
     /// <param name="node">The node.</param>
+    /// <param name="catalog">The kinds whose changes can be topics.</param>
     /// <param name="view">The keyspace.</param>
-    public static StreamFigures Read(INodeClient node, IReadView view)
+    public static StreamFigures Read(INodeClient node, Catalog catalog, IReadView view)
     {
-        using var changes = new ChangesTopics(node);
+        using var changes = new ChangesTopics(node, catalog);
         ImmutableArray<TopicFigures> topics =
         [
             .. StreamQueries.AllTopics(view).Select(topic => new TopicFigures(topic.Name, [.. topic.Topic.Partitions.Select(number => StreamQueries.Extent(view, number))], topic.Topic.Settings)),

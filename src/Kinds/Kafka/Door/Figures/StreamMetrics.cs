@@ -48,6 +48,6 @@ internal static class StreamMetrics
         if (keyspace.Node.Keyspaces.Find(keyspace.Name) is null || keyspace.Find() is not { } shard || keyspace.Node.StatusOf(shard)?.Role != Role.Leader) { return null; }
         ValueTask<ReadResult> read = keyspace.Node.ReadAsync(shard, ReadLevel.Local); // It is there at once.
         if (!read.IsCompletedSuccessfully || read.Result.View is not { } view) { return null; }
-        using (view) { return StreamFigures.Read(keyspace.Node, view); }
+        using (view) { return StreamFigures.Read(keyspace.Node, keyspace.Catalog, view); }
     }
 }

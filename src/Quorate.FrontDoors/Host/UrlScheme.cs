@@ -1,4 +1,4 @@
-namespace Quorate.Settings;
+namespace Quorate.FrontDoors.Host;
 
 /// <summary>How the URLs of a protocol begin. The scheme of a port's URL says what is spoken there.</summary>
 /// <param name="Clear">Without encryption: <c>http</c>.</param>
@@ -8,15 +8,6 @@ internal sealed record UrlScheme(string Clear, string Tls, int UsualPort)
 {
     /// <summary>Of etcd's API, and between members.</summary>
     public static readonly UrlScheme Http = new("http", "https", 2379);
-
-    /// <summary>Of Redis' protocol.</summary>
-    public static readonly UrlScheme Redis = new("redis", "rediss", 6379);
-
-    /// <summary>Of Redis' protocol, for clients of a cluster.</summary>
-    public static readonly UrlScheme RedisCluster = new("redis+cluster", "rediss+cluster", 7000);
-
-    /// <summary>Of Kafka's protocol.</summary>
-    public static readonly UrlScheme Kafka = new("kafka", "kafkas", 9092);
 
     /// <summary>Finds what a URL begins with; null if it is none of these.</summary>
     /// <param name="word">What stands before <c>://</c>, in any case.</param>

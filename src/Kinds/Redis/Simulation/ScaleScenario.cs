@@ -1,8 +1,8 @@
 using Quorate.Core;
-using Quorate.Redis.Simulation;
-using Quorate.StateMachines;
+using Quorate.Redis.Machine;
+using Quorate.Simulation;
 
-namespace Quorate.Simulation;
+namespace Quorate.Redis.Simulation;
 
 /// <summary>
 /// All of scale-out at once: 5 to 9 nodes in zones hold ten groups and more, which are moved and split while members join, are emptied, removed and lost, and nodes die between any two
@@ -47,7 +47,7 @@ internal static class ScaleScenario
                 Nodes = 5 + random.Below(3),
                 Spares = 2,
                 Keyspaces = Keyspaces,
-                KeyspaceKind = Catalog.Redis,
+                KeyspaceKind = RedisKind.Machine,
                 KeyspaceGroups = groups,
                 ClusterGroup = true,
                 PlacesCopies = true,

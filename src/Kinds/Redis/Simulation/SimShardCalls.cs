@@ -2,10 +2,10 @@ using Quorate.Core;
 using Quorate.FrontDoors.Http2;
 using Quorate.FrontDoors.Routing;
 using Quorate.Node;
-using Quorate.Redis.Simulation;
 using Quorate.Replication;
+using Quorate.Simulation;
 
-namespace Quorate.Simulation;
+namespace Quorate.Redis.Simulation;
 
 /// <summary>What a node's Redis door asks those of others about groups that it does not hold: what ShardRouting is over real connections. Those between nodes are cut as their links are.</summary>
 /// <param name="cluster">The cluster.</param>

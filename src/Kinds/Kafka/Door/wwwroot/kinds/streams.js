@@ -9,7 +9,12 @@ import { Facts, Table } from "../parts/table.js";
 
 const Pause = 2000; // ms
 
-export function Streams({ route }) {
+export const page = {
+  path: "streams", title: "Streams", key: "m", view: Streams,
+  when: (state) => Object.values(state.groups ?? {}).some((group) => group.kind === "kafka"),
+};
+
+function Streams({ route }) {
   const { find = "", topic = "", group = "" } = route.query;
   const keyspace = route.rest[0] ?? "";
   const [logins, setLogins] = useState(0);

@@ -1,0 +1,49 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Host;
+using Quorate.Kafka.Door.Access;
+using Quorate.Kafka.Machine;
+using Quorate.Kafka.Machine.Brokers;
+using Quorate.StateMachines;
+
+namespace Quorate.Kafka.Door;
+
+/// <summary>Describes the Kafka protocol to a server.</summary>
+internal sealed class KafkaDoorKind : DoorKind
+{
+    /// <summary>The scheme of its ports.</summary>
+    public static readonly UrlScheme Scheme = new("kafka", "kafkas", 9092);
+
+    public override MachineKind Machine => KafkaKind.Machine;
+
+    public override string Title => "Kafka";
+
+    public override ImmutableArray<UrlScheme> Schemes => [Scheme];
+
+    public override PasswordForm PasswordForm => ScramPasswords.Form;
+
+    public override ImmutableArray<KindRoute> Routes => [new("streams", StreamRoutes.ServeAsync)];
+
+    public override IFrontDoor Open(DoorContext context) => new KafkaServer(new KafkaServerOptions
+    {
+        Node = context.Node,
+        Catalog = context.Catalog,
+        Ports = context.Ports,
+        Log = context.Log,
+        Slow = context.Host.Slow,
+        PlaceOf = port =>
+        {
+            (string host, int number) = context.PlaceOf(port);
+            return new BrokerPlace(host, number);
+        },
+        MakeKeyspaces = context.MakeKeyspaces,
+    });
+
+    public override string Example(int port) => $"echo hello | kcat -P -b 127.0.0.1:{port} -t greetings";
+
+    public override bool IsAdvertised(
+        UrlScheme scheme, IReadView keyspace, NodeId member, IReadOnlyList<(string Host, int Port)> addresses) =>
+        StreamQueries.Brokers(keyspace).Any(broker => broker.Node == member
+            && addresses.All(address => broker.Places.ContainsValue(new(address.Host, address.Port))));
+}

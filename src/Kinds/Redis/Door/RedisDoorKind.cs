@@ -1,0 +1,48 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Dashboard.Keys;
+using Quorate.FrontDoors.Host;
+using Quorate.Node;
+using Quorate.Redis.Machine;
+using Quorate.StateMachines;
+
+namespace Quorate.Redis.Door;
+
+/// <summary>Describes the Redis protocol to a server.</summary>
+internal sealed class RedisDoorKind : DoorKind
+{
+    /// <summary>For clients of one Redis server.</summary>
+    public static readonly UrlScheme Scheme = new("redis", "rediss", 6379);
+
+    /// <summary>For clients of Redis Cluster.</summary>
+    public static readonly UrlScheme ClusterScheme = new("redis+cluster", "rediss+cluster", 7000);
+
+    private readonly ShardListeners _listeners = new();
+
+    public RedisDoorKind() => Machine = RedisKind.WithListeners(_listeners.Of);
+
+    public override MachineKind Machine { get; }
+
+    public override string Title => "Redis";
+
+    public override ImmutableArray<UrlScheme> Schemes => [Scheme, ClusterScheme];
+
+    public override IFrontDoor Open(DoorContext context) => new RedisServer(new RedisServerOptions
+    {
+        Node = context.Node,
+        Listeners = _listeners,
+        Slow = context.Host.Slow,
+        Ports = context.Ports,
+        PlaceOf = context.PlaceOf,
+        MakeKeyspaces = context.MakeKeyspaces,
+    });
+
+    public override string Example(int port) => $"redis-cli -p {port} set greeting hello";
+
+    public override bool IsAdvertised(
+        UrlScheme scheme, IReadView keyspace, NodeId member, IReadOnlyList<(string Host, int Port)> addresses) =>
+        scheme != ClusterScheme || addresses.Any(address => ServingNodes.Find(keyspace, member) == address);
+
+    public override IKeyBrowser KeysOf(INodeClient node, Keyspace keyspace) => new RedisKeys(node, keyspace);
+}

@@ -1,0 +1,37 @@
+using System.Runtime.CompilerServices;
+using Quorate.Core;
+using Quorate.FrontDoors.Common;
+using Quorate.Node;
+using Quorate.Redis.Machine;
+using Quorate.Replication;
+
+namespace Quorate.Redis.Door;
+
+/// <summary>Reaches the shards of a Redis keyspace. <see cref="RedisShardHandler"/> answers on other members.</summary>
+internal sealed class RedisNodeClient(INodeClient node) : RoutedNodeClient(node, RedisServer.DoorName)
+{
+    /// <summary>Has a member that holds the shard answer; null if this node holds it by now.</summary>
+    public ValueTask<ProposeResult?> AskAsync(
+        GroupQuestion question, ShardId group, ReadOnlyMemory<byte> body, CancellationToken stop) =>
+        AskAsync((byte)question, group, body, stop);
+
+    /// <inheritdoc/>
+    /// <remarks>The view of a shard that is not here is an <see cref="AwayView"/>.</remarks>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public override async ValueTask<ReadResult> ReadAsync(
+        ShardId shard, ReadLevel level, CancellationToken cancellationToken = default)
+    {
+        if (level == ReadLevel.Linearizable && IsAway(shard)) { return new(RequestOutcome.Done, AwayView.Instance); }
+        ReadResult read = await base.ReadAsync(shard, level, cancellationToken).ConfigureAwait(false);
+        bool hasLeft = level == ReadLevel.Linearizable && read.Outcome == RequestOutcome.NoShard && IsAway(shard);
+        return hasLeft ? new(RequestOutcome.Done, AwayView.Instance) : read;
+    }
+
+    /// <inheritdoc/>
+    protected override bool ChangesNothing(byte question, ReadOnlyMemory<byte> body) => (GroupQuestion)question switch
+    {
+        GroupQuestion.Run => ViewBatch.Of(body) is not null,
+        GroupQuestion.Wait or GroupQuestion.WaitAsClient => false,
+        _ => true,
+    };
+}

@@ -1,0 +1,55 @@
+using System.Globalization;
+using System.Text;
+using Quorate.Core;
+using Quorate.StateMachines;
+
+namespace Quorate.Redis.Machine;
+
+/// <summary>Describes Redis keyspaces to shared code.</summary>
+public static class RedisKind
+{
+    /// <summary>The kind, with machines that have no listener.</summary>
+    public static MachineKind Machine { get; } = WithListeners(static _ => null);
+
+    /// <summary>The kind, with machines that report what they apply to the listener of their shard.</summary>
+    public static MachineKind WithListeners(Func<ShardId, IChangeListener?> listeners) => new(
+        3, "redis", FeatureLevel.RedisKeyspaces, (shard, shared) => new RedisMachine(shared.KeyCache, listeners(shard)))
+    {
+        Dumps = new RecordDumpContent(new SlotLayout()),
+        Slots = new SlotLayout(),
+        Journal = new Journal(),
+        LimitMemory = MemoryLimit.Command,
+        EvictionPolicies = [.. Enum.GetValues<EvictionPolicy>().Select(MemoryLimit.NameOf)],
+        ProtocolUsers = new RedisUsers(),
+    };
+
+    private sealed class SlotLayout : ISlotLayout
+    {
+        public ReadOnlySpan<byte> EndOfSlots => StoreRows.Upper;
+
+        public int? SlotOf(ReadOnlySpan<byte> row) => row[0] == StoreRows.Lower[0] ? StoreRows.SlotIn(row) : null;
+
+        public SlotRange? SlotsOf(IStoreReader shard) => StructureReader.SlotsOf(shard);
+
+        public bool MaySplit(IStoreReader shard) => MemoryLimit.Read(shard) is not { IsSet: true };
+    }
+
+    private sealed class Journal : IChangeJournal
+    {
+        public byte[] Command(bool isRecording) => ChangeJournal.Command(isRecording);
+
+        public (ulong From, ulong Last, uint Count) Extent(IStoreReader store) => ChangeJournal.Extent(store);
+
+        public IEnumerable<JournalChange> Read(IStoreReader store, ulong entry, uint number)
+        {
+            using var changes = new ChangeJournal.Reader(store, entry, number);
+            while (changes.MoveNext())
+            {
+                byte[] database = Encoding.ASCII.GetBytes(changes.Database.ToString(CultureInfo.InvariantCulture));
+                yield return new(
+                    changes.Entry, changes.Number, changes.Time, changes.Key, changes.Value,
+                    [("event", changes.Event), ("database", database)]);
+            }
+        }
+    }
+}

@@ -1,0 +1,67 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.FrontDoors.Dashboard;
+using Quorate.FrontDoors.Dashboard.Keys;
+using Quorate.FrontDoors.Host;
+using Quorate.Node;
+using Quorate.Node.Logging;
+using Quorate.StateMachines;
+
+namespace Quorate.FrontDoors.Common;
+
+/// <summary>
+/// Describes the protocol of one kind of keyspace to shared code. Each server has an instance of its own, which may
+/// hold what the kind's machines share with its door.
+/// </summary>
+internal abstract class DoorKind
+{
+    /// <summary>Its state machines.</summary>
+    public abstract MachineKind Machine { get; }
+
+    /// <summary>The name of the kind, of its door, and of the keyspace that <c>--NAME-listen</c> creates.</summary>
+    public string Name => Machine.Name;
+
+    /// <summary>The protocol's name in a sentence.</summary>
+    public abstract string Title { get; }
+
+    /// <summary>The URL schemes of its ports. <c>--NAME-listen</c> and <c>dev</c> use the first.</summary>
+    public abstract ImmutableArray<UrlScheme> Schemes { get; }
+
+    /// <summary>What its keyspaces store of a password.</summary>
+    public virtual PasswordForm PasswordForm => PasswordForm.Hash;
+
+    /// <summary>Makes the door. A server does so even without a port, since other members forward clients.</summary>
+    public abstract IFrontDoor Open(DoorContext context);
+
+    /// <summary>A shell command that writes something through a local port. <c>dev</c> prints it.</summary>
+    public abstract string Example(int port);
+
+    /// <summary>False while clients of a scheme would not yet learn a member's addresses from the keyspace.</summary>
+    public virtual bool IsAdvertised(
+        UrlScheme scheme, IReadView keyspace, NodeId member, IReadOnlyList<(string Host, int Port)> addresses) => true;
+
+    /// <summary>What the dashboard's page of keys shows of a keyspace; null if it shows nothing.</summary>
+    public virtual IKeyBrowser? KeysOf(INodeClient node, Keyspace keyspace) => null;
+
+    /// <summary>The calls of its own dashboard page, which lies in its folder wwwroot/kinds.</summary>
+    public virtual ImmutableArray<KindRoute> Routes => [];
+}
+
+/// <summary>A call of a kind's dashboard page. It changes nothing.</summary>
+/// <param name="Path">Without <c>/api/</c>.</param>
+/// <param name="Serve">Answers it on a node.</param>
+internal sealed record KindRoute(
+    string Path, Func<DoorHost, INodeClient, Catalog, DashboardRequest, ValueTask<DashboardAnswer>> Serve);
+
+/// <summary>What a server provides to the door of a kind.</summary>
+/// <param name="Node">The running node.</param>
+/// <param name="Catalog">All kinds that the server knows.</param>
+/// <param name="Host">Listens for the door.</param>
+/// <param name="Ports">The ports with one of the kind's schemes.</param>
+/// <param name="Memory">The one budget for the requests of all doors.</param>
+/// <param name="Log">The server's log.</param>
+/// <param name="PlaceOf">The address under which a port is advertised to clients.</param>
+/// <param name="MakeKeyspaces">Creates the keyspace that <c>--NAME-listen</c> promises.</param>
+internal sealed record DoorContext(
+    INodeClient Node, Catalog Catalog, DoorHost Host, ImmutableArray<DoorPort> Ports, RequestMemory Memory,
+    INodeLog Log, Func<DoorPort, (string Host, int Port)> PlaceOf, Func<CancellationToken, Task> MakeKeyspaces);

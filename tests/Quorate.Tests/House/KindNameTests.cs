@@ -1,0 +1,65 @@
+using System.Text.RegularExpressions;
+using Xunit;
+
+namespace Quorate.Tests.House;
+
+/// <summary>
+/// Shared code asks a kind's descriptors and does not name the kind. Comments, help and messages may mention protocols.
+/// </summary>
+public sealed partial class KindNameTests
+{
+    private static readonly string[] Allowed =
+    [
+        "src/Quorate.Core/FeatureLevel.cs", // The levels of all kinds form one sequence.
+        "src/Quorate.Server/Doors/DoorTable.cs",
+        "src/Quorate.Simulation/Runs/SimKinds.cs",
+        "src/Quorate.Testing/NodePlace.cs", // These three have the public option of each kind.
+        "src/Quorate.Testing/TestCluster.cs",
+        "src/Quorate.Testing/TestClusterOptions.cs",
+        "src/Quorate/Cli/CommandLine.cs", // These two add the commands of kinds.
+        "src/Quorate/Migrate/MigrateCommand.cs",
+    ];
+
+    [Fact]
+    public void Only_the_listed_files_outside_its_folder_name_a_kind() => Assert.Equal(
+        Allowed,
+        Sources("src").Where(static file => !file.StartsWith("src/Kinds/", StringComparison.Ordinal))
+            .Where(static file => Repository.Kinds.Any(kind => Names(File.ReadAllText(Repository.Path(file)), kind))));
+
+    // The compiler checks this for machines and doors, but all simulations share one project, and so do all commands.
+    [Fact]
+    public void No_kind_names_another() => Assert.Empty(
+        from kind in Repository.Kinds
+        from file in Sources($"src/Kinds/{kind}")
+        from other in Repository.Kinds
+        where other != kind && Names(File.ReadAllText(Repository.Path(file)), other)
+        select $"{file} names {other}");
+
+    [Theory]
+    [InlineData("if (id == RedisKind.Machine.Id) { }", true)]
+    [InlineData("using Quorate.Redis.Door;", true)]
+    [InlineData("""if (kind.Name == "redis") { }""", true)]
+    [InlineData("""Open("http://host", _redisPort);""", true)]
+    [InlineData("""Fail("A Redis user is needed."); // As in Redis.""", false)]
+    [InlineData("Redistribute();", false)]
+    public void The_check_tells_code_from_prose(string source, bool names) =>
+        Assert.Equal(names, Names(source, "Redis"));
+
+    private static bool Names(string source, string kind)
+    {
+        string lower = kind.ToLowerInvariant();
+        string code = Prose().Replace(source, match => match.Value == $"\"{lower}\"" ? match.Value : " ");
+        return Regex.IsMatch(code, $"({kind}|(?<![A-Za-z]){lower})(?![a-z])");
+    }
+
+    private static IEnumerable<string> Sources(string folder) =>
+        Directory.EnumerateFiles(Repository.Path(folder), "*", SearchOption.AllDirectories)
+            .Select(static path => Path.GetRelativePath(Repository.Root, path))
+            .Where(static path => Path.GetExtension(path) is ".cs" or ".js")
+            .Where(static path => !path.Split('/').Any(static part => part is "bin" or "obj"))
+            .Order(StringComparer.Ordinal);
+
+    // Line comments, and string and character literals.
+    [GeneratedRegex("""//.*|"(\\.|[^"\\\n])*"|'(\\.|[^'\\\n])'""")]
+    private static partial Regex Prose();
+}
