@@ -69,7 +69,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
         int most = command.Level >= FeatureLevel.ManyKeyspaces ? KeyspaceRules.MaxKeyspaces : KeyspaceRules.MaxKeyspacesBefore;
         if (List.ShardCount + Math.Max(1L, create.Groups) > most) { return KvRefusal.TooManyKeyspaces; }
         if (catalog.Find(create.Machine) is not { } kind || command.Level < kind.Level) { return KvRefusal.KeyspaceKind; }
-        if (create.Groups > 1 && (kind.WhyOneGroup is not null || command.Level < FeatureLevel.SpreadKeyspaces)) { return KvRefusal.KeyspaceKind; }
+        if (create.Groups > 1 && (kind.Slots is null || command.Level < FeatureLevel.SpreadKeyspaces)) { return KvRefusal.KeyspaceKind; }
         created = new Keyspace(create.Name, List.Next, kind.Id, command.Voters, create.QuotaBytes) { Groups = GroupsOf(create.Groups) };
         List = List.With(created);
         WriteCounter(store, List.Next);

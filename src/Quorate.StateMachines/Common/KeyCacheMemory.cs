@@ -1,6 +1,6 @@
 namespace Quorate.StateMachines.Common;
 
-/// <summary>What all machines of a node may take together to remember keys (KeyValue/KeyCache.cs). For the thread that applies commands.</summary>
+/// <summary>What all machines of a node may take together to remember keys (<see cref="KeyCache"/>). For the thread that applies commands.</summary>
 /// <param name="bytes">Most bytes. The first few KiB each machine takes in any case.</param>
 /// <param name="secret">
 /// Key of the hash that tells keys apart. Nobody who writes keys may know it: with it one could look for two that are taken for each other.

@@ -17,7 +17,7 @@ internal static class RestoreCommand
     ];
 
     /// <summary>Creates the verb.</summary>
-    public static Command Create()
+    public static Command Create(Catalog catalog)
     {
         var source = new Argument<string?>("source")
         {
@@ -83,7 +83,7 @@ internal static class RestoreCommand
 
             bool skips = parsed.GetValue(skipHash);
             RestorePlan main = parsed.GetValue(source) is { } path
-                ? RestorePlan.Of(path, KeyspaceRules.DefaultName, parsed.GetValue(revision), skips)
+                ? RestorePlan.Of(path, KeyspaceRules.DefaultName, parsed.GetValue(revision), skips, catalog)
                 : new EmptyRestorePlan();
             if (main.Kind != Catalog.KeyValue)
             {
@@ -101,7 +101,7 @@ internal static class RestoreCommand
             }
 
             ImmutableArray<(string Name, RestorePlan Plan)> keyspaces =
-                [.. named.Select(one => (one.Name, RestorePlan.Of(one.Source, one.Name, revision: 0, skips)))];
+                [.. named.Select(one => (one.Name, RestorePlan.Of(one.Source, one.Name, revision: 0, skips, catalog)))];
             RestorePlan? continued = keyspaces.Select(static one => one.Plan).Prepend(main).FirstOrDefault(plan => plan.Continued == settings.Cluster.Value);
             if (continued is not null && !settings.WrittenAs.ContainsKey(SettingKeys.InitialClusterToken.Flag))
             {
@@ -118,7 +118,7 @@ internal static class RestoreCommand
                     + "history. Give --initial-cluster-token a value of its own.");
             }
 
-            new RestoreRun(settings, skipped, parsed.GetValue(mark)).Make(main, keyspaces, parsed.InvocationConfiguration.Output);
+            new RestoreRun(settings, catalog, skipped, parsed.GetValue(mark)).Make(main, keyspaces, parsed.InvocationConfiguration.Output);
             foreach ((string name, RestorePlan plan) in keyspaces.Prepend((KeyspaceRules.DefaultName, main)))
             {
                 if (plan.Newest is not { } from || (from.Keyspace == name && !plan.IsOneOfSeveral)) { continue; }

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Quorate.Cli;
 using Quorate.Core;
-using Quorate.Doors;
 using Quorate.Migrate;
 using Quorate.StateMachines;
 
@@ -18,13 +17,14 @@ internal abstract record RestorePlan(long Revision, long Compacted)
     /// <param name="keyspace">The keyspace to fill.</param>
     /// <param name="revision">0: the newest.</param>
     /// <param name="skipHash">See above.</param>
+    /// <param name="catalog">The kinds of keyspace.</param>
     /// <exception cref="CliException">The source does not have that revision.</exception>
     /// <exception cref="CorruptFileException">A file is damaged.</exception>
-    public static RestorePlan Of(string source, string keyspace, long revision, bool skipHash) =>
-        Directory.Exists(source) ? OfDirectory(source, keyspace, origin: null, revision)
-        : OriginIn(source) is var (directory, origin) ? OfDirectory(directory, keyspace, origin, revision)
+    public static RestorePlan Of(string source, string keyspace, long revision, bool skipHash, Catalog catalog) =>
+        Directory.Exists(source) ? OfDirectory(source, keyspace, origin: null, revision, catalog)
+        : OriginIn(source) is var (directory, origin) ? OfDirectory(directory, keyspace, origin, revision, catalog)
         : File.Exists(source) && EtcdSnapshotFile.Claims(source) ? EtcdRestorePlan.Of(source, revision, skipHash)
-        : OfFile(source, revision, skipHash);
+        : OfFile(source, revision, skipHash, catalog);
 
     /// <summary>Adds everything to a store, but its revisions.</summary>
     /// <param name="import">Passes over what is later than <see cref="Revision"/>.</param>
@@ -63,7 +63,7 @@ internal abstract record RestorePlan(long Revision, long Compacted)
         throw new CliException(ExitCode.Precondition, $"{source} has revisions {first} to {last}, and not {revision}.");
     }
 
-    private static DumpRestorePlan OfFile(string path, long revision, bool skipHash)
+    private static DumpRestorePlan OfFile(string path, long revision, bool skipHash, Catalog catalog)
     {
         DumpSummary found = DumpFile.Verify(path, skipHash);
         DumpHeader header = found.Header;
@@ -77,7 +77,7 @@ internal abstract record RestorePlan(long Revision, long Compacted)
         Demand(path, First(header), header.Revision, revision);
         return new DumpRestorePlan([path], revision, Math.Min(header.Compacted, revision), skipHash)
         {
-            Kind = KindOf(path, header),
+            Kind = KindOf(catalog, path, header),
             Clock = header.Clock,
             Groups = found.Groups,
             Newest = header,
@@ -90,7 +90,7 @@ internal abstract record RestorePlan(long Revision, long Compacted)
             ? (source[..at], origin)
             : null;
 
-    private static DumpRestorePlan OfDirectory(string path, string keyspace, int? origin, long revision)
+    private static DumpRestorePlan OfDirectory(string path, string keyspace, int? origin, long revision, Catalog catalog)
     {
         BackupDirectory directory = BackupDirectory.Read(path);
         ImmutableArray<BackupEntry> entries = directory.Entries;
@@ -118,7 +118,7 @@ internal abstract record RestorePlan(long Revision, long Compacted)
             return plan with
             {
                 Continued = entries[^1].Header.Cluster,
-                Kind = KindOf(path, entries[last].Header),
+                Kind = KindOf(catalog, path, entries[last].Header),
                 Clock = entries[last].Header.Clock,
                 Groups = groups,
                 Newest = entries[last].Header,
@@ -130,7 +130,7 @@ internal abstract record RestorePlan(long Revision, long Compacted)
             ExitCode.Precondition, $"no backup in {path} has revision {revision}; 'quorate backup list {path}' shows those that are there.");
     }
 
-    private static MachineKind KindOf(string path, DumpHeader header) => DoorTable.Kinds.Catalog.Find(header.Machine)
+    private static MachineKind KindOf(Catalog catalog, string path, DumpHeader header) => catalog.Find(header.Machine)
         ?? throw new CliException(ExitCode.Precondition, $"{path} has a keyspace of kind {header.Machine}, which this version does not know; use a newer one.");
 
     private static bool Has(DumpHeader first, long last, long revision) => revision >= First(first) && revision <= last;

@@ -3,7 +3,6 @@ using System.Globalization;
 using System.Security.Cryptography;
 using Quorate.Cli;
 using Quorate.Core;
-using Quorate.Doors;
 using Quorate.Host;
 using Quorate.Node.Files;
 using Quorate.Replication;
@@ -15,9 +14,10 @@ namespace Quorate.Backup;
 
 /// <summary>Makes the data directory of one member of a new cluster.</summary>
 /// <param name="settings">Who the member is, and where its directory.</param>
+/// <param name="catalog">The kinds of keyspace.</param>
 /// <param name="skipped">Revisions to skip.</param>
 /// <param name="givesUpHistory">Whether nothing of before can be read or watched.</param>
-internal sealed class RestoreRun(ServerSettings settings, long skipped, bool givesUpHistory)
+internal sealed class RestoreRun(ServerSettings settings, Catalog catalog, long skipped, bool givesUpHistory)
 {
     /// <summary>Makes it, and says what is in it.</summary>
     /// <param name="main">Fills the keyspace default.</param>
@@ -32,7 +32,7 @@ internal sealed class RestoreRun(ServerSettings settings, long skipped, bool giv
             throw new CliException(ExitCode.Precondition, $"data-dir \"{settings.DataDir}\" not empty or could not be read");
         }
 
-        NodeConfig config = ServerHost.NodeOptions(settings, ClusterStart.Founding(settings), DoorTable.Kinds.Catalog, ServerHost.PeerOptions(settings, tls: null)).Node;
+        NodeConfig config = ServerHost.NodeOptions(settings, ClusterStart.Founding(settings), catalog, ServerHost.PeerOptions(settings, tls: null)).Node;
         ShardDescriptor first = config.Bootstrap[0];
         ImmutableArray<Keyspace> keyspaces = Number(others, first.Voters);
         var lines = new List<string>();

@@ -9,6 +9,7 @@ using Quorate.Check;
 using Quorate.Client.Calls;
 using Quorate.Dev;
 using Quorate.Doctor;
+using Quorate.Doors;
 using Quorate.Health;
 using Quorate.Host;
 using Quorate.Inspect;
@@ -21,6 +22,7 @@ using Quorate.Members;
 using Quorate.Migrate;
 using Quorate.Placements;
 using Quorate.Sim;
+using Quorate.StateMachines;
 using StatusCode = Quorate.Client.StatusCode;
 
 namespace Quorate.Cli;
@@ -29,7 +31,8 @@ namespace Quorate.Cli;
 internal static class CommandLine
 {
     /// <summary>All verbs. To add one: its class, and a line here.</summary>
-    public static RootCommand Create()
+    /// <param name="catalog">The kinds that can be restored. Null: those of the server.</param>
+    public static RootCommand Create(Catalog? catalog = null)
     {
         var root = new RootCommand(
             "Quorate: replicated state, served over the etcd v3 API. 'quorate dev' runs a cluster of three to play with.")
@@ -54,7 +57,7 @@ internal static class CommandLine
             RoleCommand.Create(),
             AuthCommand.Create(),
             SnapshotCommand.Create(),
-            RestoreCommand.Create(),
+            RestoreCommand.Create(catalog ?? DoorTable.Kinds.Catalog),
             BackupCommand.Create(),
             InspectCommand.Create(),
             BenchCommand.Create(),
@@ -78,15 +81,16 @@ internal static class CommandLine
     /// <param name="args">Without the program's name.</param>
     /// <param name="output">For answers.</param>
     /// <param name="error">For everything else.</param>
+    /// <param name="catalog">The kinds that can be restored. Null: those of the server.</param>
     /// <returns>An <see cref="ExitCode"/>.</returns>
-    public static async Task<int> RunAsync(string[] args, TextWriter output, TextWriter error)
+    public static async Task<int> RunAsync(string[] args, TextWriter output, TextWriter error, Catalog? catalog = null)
     {
         if (ProgramName.IsEtcd) { args = ["etcd", .. args]; }
 
         // etcd's flags follow Go's rules (-name x, --name=x), which the parser of all other verbs does not know.
         if (args is ["etcd", .. string[] etcdArgs]) { return await Guard(() => EtcdCommand.RunAsync(etcdArgs, output, error), error); }
 
-        ParseResult parsed = Create().Parse(args);
+        ParseResult parsed = Create(catalog).Parse(args);
         if (parsed.Errors.Count > 0 && parsed.Action is ParseErrorAction)
         {
             foreach (System.CommandLine.Parsing.ParseError problem in parsed.Errors) { error.WriteLine(problem.Message); }

@@ -212,7 +212,7 @@ public sealed class RestoreKeyspaceTests : IDisposable
     {
         var output = new StringWriter();
         var error = new StringWriter();
-        int code = await CommandLine.RunAsync(args, output, error);
+        int code = await CommandLine.RunAsync(args, output, error, TestKinds.Catalog);
         return (code, output.ToString(), error.ToString());
     }
 

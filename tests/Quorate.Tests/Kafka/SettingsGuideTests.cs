@@ -25,7 +25,7 @@ public sealed class SettingsGuideTests
     [Fact]
     public void Exactly_the_topic_settings_with_an_effect_are_read_by_the_state_machine()
     {
-        string folder = Path.Combine(Repository.Root, "src", "Quorate.StateMachines", "Streams");
+        string folder = Path.Combine(Repository.Root, "src", "Kinds", "Kafka", "Machine");
         string code = string.Concat(Directory.EnumerateFiles(folder, "*.cs", SearchOption.AllDirectories)
             .Where(static file => Path.GetFileName(file) != "TopicSettings.cs").Select(File.ReadAllText));
         Assert.Equal(

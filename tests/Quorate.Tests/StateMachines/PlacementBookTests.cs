@@ -12,7 +12,7 @@ public sealed class PlacementBookTests
 {
     private static readonly ulong[] Five = [1, 2, 3, 4, 5];
 
-    private readonly ClusterMachine _machine = new();
+    private readonly ClusterMachine _machine = new(TestKinds.Catalog);
     private readonly CheckedStore _store;
     private ulong _index;
 
