@@ -102,8 +102,8 @@ public sealed class AccessTests
     {
         Arguments words = DoorClient.Words(line);
         CommandSpec spec = CommandTable.Resolve(words)!;
-        Assert.Equal(logged, Text(Passwords.Hash(spec, words)));
-        Assert.Equal(shown, Text(Passwords.Hide(spec, words)));
+        Assert.Equal(logged, Text(PasswordArguments.Hash(spec, words)));
+        Assert.Equal(shown, Text(PasswordArguments.Hide(spec, words)));
     }
 
     private static string Text(Arguments words) => string.Join(' ', Enumerable.Range(0, words.Count).Select(i => Encoding.Latin1.GetString(words[i])));

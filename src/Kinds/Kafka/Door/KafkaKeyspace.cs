@@ -14,7 +14,6 @@ using Quorate.Node.Logging;
 using Quorate.Replication;
 using Quorate.StateMachines;
 using AccessGate = Quorate.Kafka.Door.Access.AccessGate;
-using Passwords = Quorate.FrontDoors.Common.Passwords;
 
 namespace Quorate.Kafka.Door;
 

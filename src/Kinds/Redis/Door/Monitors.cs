@@ -42,7 +42,8 @@ internal sealed class Monitors(MemberFeeds feeds)
     public void Tell(RedisSession from, CommandSpec spec, Arguments words)
     {
         if ((spec.Flags & CommandFlags.Admin) != 0 || ((spec.Flags & CommandFlags.SkipMonitor) != 0 && spec.Group != "scripting")) { return; }
-        Tell(string.Create(CultureInfo.InvariantCulture, $"{from.Database} {from.Address}"), Passwords.Hide(spec, words));
+        string client = string.Create(CultureInfo.InvariantCulture, $"{from.Database} {from.Address}");
+        Tell(client, PasswordArguments.Hide(spec, words));
     }
 
     /// <summary>Shows a command, whoever runs it.</summary>

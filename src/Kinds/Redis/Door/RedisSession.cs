@@ -151,7 +151,7 @@ internal sealed partial class RedisSession : IInlineCaller
         if (_isRegistering && !ChangesSubscriptions(spec)) { return RegisterAndTakeAsync(words); }
         LastCommand = spec.Name;
         if (Keyspace.Monitors.HasAny) { Keyspace.Monitors.Tell(this, spec, words); }
-        if ((spec.Flags & CommandFlags.Admin) != 0) { words = Passwords.Hash(spec, words); }
+        if ((spec.Flags & CommandFlags.Admin) != 0) { words = PasswordArguments.Hash(spec, words); }
         if (_transaction is not null && !RunsAtOnce(spec)) { return QueueAsync(spec, words); }
         if (DoorVerbs.Find(spec.Name) is { } verb) { return AnswerAsync(spec, verb, words); }
         if ((spec.Flags & CommandFlags.Blocking) != 0) { return BlockAsync(spec, words); }
@@ -559,7 +559,7 @@ internal sealed partial class RedisSession : IInlineCaller
 
     private void NoteSlow(Arguments words, long microseconds)
     {
-        if (CommandTable.Find(words[0]) is { } spec && (spec.Flags & CommandFlags.SkipSlowLog) == 0) { Keyspace.SlowLog.Add(Passwords.Hide(CommandTable.Resolve(words) ?? spec, words), microseconds, this); }
+        if (CommandTable.Find(words[0]) is { } spec && (spec.Flags & CommandFlags.SkipSlowLog) == 0) { Keyspace.SlowLog.Add(PasswordArguments.Hide(CommandTable.Resolve(words) ?? spec, words), microseconds, this); }
     }
 
     private string? Objection(CommandSpec spec) =>

@@ -4,7 +4,7 @@ using Quorate.Redis.Machine;
 namespace Quorate.Redis.Door;
 
 /// <summary>Keeps passwords out of the log and of what is shown: they leave the connection only as hashes.</summary>
-internal static class Passwords
+internal static class PasswordArguments
 {
     /// <summary>A command with hashes in the place of passwords.</summary>
     public static Arguments Hash(CommandSpec spec, Arguments words) => spec.Name switch
