@@ -9,6 +9,7 @@ using Quorate.Kafka.Door.Changes;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
+using Quorate.Kafka.Machine.Groups;
 using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.Replication;
@@ -56,7 +57,8 @@ internal sealed class KafkaKeyspace(
     public ChangesTopics Changes { get; } = new(node, catalog ?? Catalog.Base, scheduler);
 
     /// <summary>Who waits for a group.</summary>
-    public GroupNews GroupNews { get; } = new(node, scheduler ?? DoorScheduler.Pool);
+    public Waiters<string, (uint, ulong)> GroupNews { get; } =
+        new(node, scheduler ?? DoorScheduler.Pool, GroupQueries.MarkOf, static (mark, known) => mark != known);
 
     /// <summary>Judges what clients read.</summary>
     public AccessGate Access { get; } = new();

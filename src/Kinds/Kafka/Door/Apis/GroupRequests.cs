@@ -1,5 +1,6 @@
 using System.Net;
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Groups;
@@ -38,7 +39,7 @@ internal static class GroupRequests
                 known = GroupQueries.MarkOf(view, group);
             }
 
-            using GroupNews.Waiter waiter = keyspace.GroupNews.Wait(shard, group, known);
+            using Waiters<string, (uint, ulong)>.Waiter waiter = keyspace.GroupNews.Wait(shard, [(group, known)]);
             using (IReadView? view = await keyspace.ReadAsync(ReadLevel.Local, call.Session.Gone).ConfigureAwait(false))
             {
                 if (view is null || GroupQueries.MarkOf(view, group) != known) { continue; }

@@ -1,3 +1,5 @@
+using Quorate.Core;
+
 namespace Quorate.Kafka.Door.Topics;
 
 /// <summary>Waits until one of several partitions has more, wherever its records come from. To be disposed of.</summary>
@@ -6,10 +8,8 @@ internal sealed class PartitionWaits : IDisposable
     private readonly Arrivals.Waiter[] _waiters;
 
     /// <summary>Begins to wait.</summary>
-    public PartitionWaits(IEnumerable<Arrivals.Place> places) => _waiters =
-    [
-        .. places.GroupBy(static place => (place.Hub, place.Shard)).Select(static of => of.Key.Hub.Wait(of.Key.Shard, [.. of.Select(static place => (place.Partition, place.Offset))])),
-    ];
+    public PartitionWaits(IEnumerable<Arrivals.Place> places) =>
+        _waiters = [.. places.GroupBy(static place => (place.Hub, place.Shard)).Select(Wait)];
 
     /// <summary>Ends when something has come; never if nothing is waited for.</summary>
     public Task Arrived => _waiters.Length switch
@@ -23,5 +23,13 @@ internal sealed class PartitionWaits : IDisposable
     public void Dispose()
     {
         foreach (Arrivals.Waiter waiter in _waiters) { waiter.Dispose(); }
+    }
+
+    private static Arrivals.Waiter Wait(IGrouping<(Arrivals Hub, ShardId Shard), Arrivals.Place> places)
+    {
+        (Arrivals hub, ShardId shard) = places.Key;
+        Arrivals.Waiter waiter = hub.Wait(shard, [.. places.Select(static place => (place.Partition, place.Offset))]);
+        hub.Check([.. places.Select(static place => place.Partition)]); // Records may have come since the caller read.
+        return waiter;
     }
 }
