@@ -23,14 +23,14 @@ internal static class Compactor
         {
             while (await timer.WaitForNextTickAsync(stops).ConfigureAwait(false))
             {
-                if (keyspace.Node.Keyspaces.Find(keyspace.Name) is null || keyspace.Find() is not { } shard) { continue; }
+                if (!keyspace.Exists || keyspace.Find() is not { } shard) { continue; }
                 try
                 {
                     foreach (CompactionPass pass in await FindWorkAsync(keyspace, shard, stops).ConfigureAwait(false)) { await RunAsync(keyspace, pass, stops).ConfigureAwait(false); }
                 }
                 catch (CorruptFileException damage)
                 {
-                    keyspace.Node.Damaged(shard, damage);
+                    keyspace.ReportDamage(damage, shard);
                 }
                 catch (DiskException)
                 {

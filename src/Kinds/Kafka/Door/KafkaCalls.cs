@@ -55,7 +55,7 @@ internal static class KafkaCalls
         }
         catch (CorruptFileException damage)
         {
-            call.Session.Keyspace.NoteDamage(damage);
+            call.Session.Keyspace.ReportDamage(damage); // A topic may be the changes of another keyspace.
             throw;
         }
         finally

@@ -1,9 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Dashboard.Reports;
 using Quorate.FrontDoors.Metrics;
-using Quorate.FrontDoors.Routing;
 using Quorate.Kafka.Door.Access;
 using Quorate.Kafka.Door.Changes;
 using Quorate.Kafka.Door.Wire;
@@ -25,21 +23,13 @@ namespace Quorate.Kafka.Door;
 /// <param name="scheduler">Where requests go on that may take long, and their clock. Null: the thread pool and the system's.</param>
 /// <param name="catalog">The kinds whose changes can be topics. Null: etcd alone.</param>
 internal sealed class KafkaKeyspace(
-    INodeClient node, string name, INodeLog log, DoorScheduler? scheduler = null, Catalog? catalog = null) : IDisposable
+    INodeClient node, string name, INodeLog log, DoorScheduler? scheduler = null, Catalog? catalog = null)
+    : KeyspaceHandle(node, name, KafkaKind.Machine.Id, scheduler), IDisposable
 {
     private readonly LineLimiter _limiter = new(TimeSpan.FromMinutes(1));
     private readonly ImmutableDictionary<short, CallMeter> _meters = KafkaApi.All.ToImmutableDictionary(static api => api.Key, static api => new CallMeter(api.Name, measures: true));
 
     private KafkaSession? _session; // Whose requests come by this object; null: they are the node's own.
-
-    /// <summary>Its name.</summary>
-    public string Name { get; } = name;
-
-    /// <summary>The node.</summary>
-    public INodeClient Node { get; } = node;
-
-    /// <summary>Where requests go on that may take long, and their clock.</summary>
-    public DoorScheduler Scheduler { get; } = scheduler ?? DoorScheduler.Pool;
 
     /// <summary>What clients call the cluster: some refuse to go from one to another.</summary>
     public string ClusterId { get; } = $"{node.Cluster.Value:x16}-{name}";
@@ -66,26 +56,19 @@ internal sealed class KafkaKeyspace(
     /// <summary>Compares passwords.</summary>
     public Passwords Passwords { get; } = new(ScramPasswords.Form);
 
-    /// <summary>Gets the requests that were slow, not served, or are traced.</summary>
-    public SlowRequests SlowRequests { get; init; } = new();
-
     /// <summary>What was served so far.</summary>
     public IEnumerable<CallMeter> Meters => _meters.Values;
 
     /// <summary>That of one kind of request.</summary>
     public CallMeter Meter(KafkaApi api) => _meters[api.Key];
 
-    /// <summary>True if other members show it, and this node does not (any more).</summary>
-    public bool IsElsewhere => ConnectionRouting.IsElsewhere(Node, Name);
-
     /// <summary>The keyspace's shard; null if it is not there, or of another kind. The protocol has no words for that, so the log tells what helps.</summary>
-    public ShardId? Find()
+    public override ShardId? Find()
     {
-        Keyspace? keyspace = Node.Keyspaces.Find(Name);
-        if (keyspace?.Machine == KafkaKind.Machine.Id) { return keyspace.Shard; }
+        if (Lookup(out bool exists) is { } keyspace) { return keyspace.Shard; }
         if (_limiter.MayWrite("keyspace", out _))
         {
-            log.Write(LogSeverity.Warning, "kafka-no-keyspace", new("keyspace", Name), new("reason", keyspace is null
+            log.Write(LogSeverity.Warning, "kafka-no-keyspace", new("keyspace", Name), new("reason", !exists
                 ? $"there is none of that name yet: quorate keyspace create {Name} --kind kafka"
                 : $"it is of another kind: give the port one of its own with --keyspace-listen NAME=kafka://..., after quorate keyspace create NAME --kind kafka"));
         }
@@ -157,20 +140,6 @@ internal sealed class KafkaKeyspace(
 
     /// <summary>Ends the connection of a client who is nobody, or not the one any more that he was: Kafka's own servers do so too, as most answers have no place for that.</summary>
     public static MalformedRequestException NotLoggedIn() => new("users are asked for, and it has not logged in, or its user or password has changed");
-
-    /// <summary>Opens a view of what this node has applied, to be disposed of; null if it has none.</summary>
-    public IReadView? ReadNow()
-    {
-        if (Find() is not { } shard) { return null; }
-        ValueTask<ReadResult> read = Node.ReadAsync(shard, ReadLevel.Local); // It is there at once.
-        return read.IsCompletedSuccessfully ? read.Result.View : null;
-    }
-
-    /// <summary>A request has met damage: the node is told, so that it heals. Of whose files it is, each shard knows itself; topics may be the changes of another one.</summary>
-    public void NoteDamage(CorruptFileException damage)
-    {
-        foreach (ShardId shard in (IEnumerable<ShardId>)[ShardId.First, .. Node.Keyspaces.Shards]) { Node.Damaged(shard, damage); }
-    }
 
     /// <summary>A client has sent what is no request, and was hung up on.</summary>
     public void NoteMalformed(string client, string reason)

@@ -146,12 +146,8 @@ internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndP
         // A user's commands are always signed: one that had to be proposed again with a signature would lose its place.
         if (keyspace.Access.WasOff && Caller.User.Length == 0)
         {
-            ValueTask<ProposeResult> proposal;
             buffers.Order = order;
-            DoorThread.Caller = this;
-            try { proposal = keyspace.Node.ProposeAsync(shard, buffers, Gone); }
-            finally { DoorThread.Caller = null; }
-            ProposeResult result = await proposal.ConfigureAwait(false);
+            ProposeResult result = await keyspace.ProposeAsync(shard, buffers, this, Gone).ConfigureAwait(false);
             bool needsLogin = result.Outcome == RequestOutcome.Done && buffers.Reply.Length == 0;
             if (needsLogin) { throw KafkaKeyspace.NotLoggedIn(); }
             return Ended(order, KafkaKeyspace.ErrorOf(result.Outcome), result.Times);

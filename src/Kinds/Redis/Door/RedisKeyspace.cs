@@ -2,8 +2,6 @@ using System.Collections.Concurrent;
 using System.Text;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Dashboard.Reports;
-using Quorate.FrontDoors.Routing;
 using Quorate.Node;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
@@ -11,7 +9,7 @@ using Quorate.Replication;
 namespace Quorate.Redis.Door;
 
 /// <summary>A keyspace as its port's clients share it on this node: who is connected, who waits for a key, who listens to what.</summary>
-internal sealed class RedisKeyspace : IChangeListener
+internal sealed class RedisKeyspace : KeyspaceHandle, IChangeListener
 {
     private const int MostRefreshes = 60;
     private static readonly TimeSpan BetweenRefreshes = TimeSpan.FromSeconds(1);
@@ -20,7 +18,6 @@ internal sealed class RedisKeyspace : IChangeListener
     private readonly INodeClient _node;
     private readonly RedisNodeClient _groups;
     private readonly ShardListeners _listeners;
-    private readonly int _kind;
     private readonly Lock _attaching = new();
     private readonly Lock _settingsGate = new();
     private ShardId _attached;
@@ -45,13 +42,11 @@ internal sealed class RedisKeyspace : IChangeListener
     /// <param name="kind">The id of the machine that it must have.</param>
     /// <param name="scheduler">Where its clients go on; null: on the thread pool.</param>
     public RedisKeyspace(INodeClient node, ShardListeners listeners, string name, int kind, DoorScheduler? scheduler = null)
+        : base(node, name, kind, scheduler)
     {
         _node = node;
         _groups = new RedisNodeClient(node);
         _listeners = listeners;
-        Name = name;
-        _kind = kind;
-        Scheduler = scheduler ?? DoorScheduler.Pool;
         Blocked = new BlockedClients(Scheduler);
         Tracking = new KeyTracking(Sessions);
         Evictor = new CacheEvictor(this);
@@ -63,17 +58,11 @@ internal sealed class RedisKeyspace : IChangeListener
         Channels = new Channels(Subscriptions.NoteChange);
     }
 
-    /// <summary>Its name.</summary>
-    public string Name { get; }
-
     /// <summary>The node. If there are several groups, other members do what is asked of those that it does not hold.</summary>
-    public INodeClient Node => _spread is null ? _node : _groups;
+    public override INodeClient Node => _spread is null ? _node : _groups;
 
     /// <summary>Clients that are connected, by their ids.</summary>
     public ConcurrentDictionary<long, RedisSession> Sessions { get; } = new();
-
-    /// <summary>Where its clients go on who must not hold up others.</summary>
-    public DoorScheduler Scheduler { get; }
 
     /// <summary>Who waits for a key.</summary>
     public BlockedClients Blocked { get; }
@@ -105,9 +94,6 @@ internal sealed class RedisKeyspace : IChangeListener
     /// <summary>What was served so far.</summary>
     public RedisCounters Counters { get; } = new();
 
-    /// <summary>Requests of all doors that took long or were refused. Default: one of its own.</summary>
-    public SlowRequests SlowRequests { get; init; } = new();
-
     /// <summary>Commands that took long.</summary>
     public SlowLog SlowLog { get; } = new();
 
@@ -125,9 +111,6 @@ internal sealed class RedisKeyspace : IChangeListener
 
     /// <summary>How long a request waits until this node has heard that a group was split. Default: 2 s, some elections.</summary>
     public TimeSpan SplitPatience { get; init; } = TimeSpan.FromSeconds(2);
-
-    /// <summary>True if other members show it, and this node does not (any more).</summary>
-    public bool IsElsewhere => ConnectionRouting.IsElsewhere(_node, Name);
 
     /// <inheritdoc/>
     public bool IsListening => Blocked.HasAny || HasSubscribers || Tracking.HasAny || Uses is not null;
@@ -178,22 +161,25 @@ internal sealed class RedisKeyspace : IChangeListener
     /// <summary>An id for a new client.</summary>
     public long NextSession() => ClientIdBase + Interlocked.Increment(ref _lastSession);
 
+    /// <inheritdoc/>
+    public override ShardId? Find() => TryFind(out ShardId shard, out _) ? shard : null;
+
     /// <summary>Finds the keyspace's shard.</summary>
     /// <param name="shard">The shard; of several, the first.</param>
     /// <param name="objection">Why there is none, and what helps.</param>
     public bool TryFind(out ShardId shard, out string objection)
     {
-        Keyspace? keyspace = _node.Keyspaces.Find(Name);
+        Keyspace? keyspace = Lookup(out bool exists);
         shard = keyspace?.Shard ?? default;
-        objection = keyspace is null
+        objection = !exists
             ? $"ERR there is no keyspace '{Name}' yet: quorate keyspace create {Name} --kind redis"
-            : keyspace.Machine != _kind
+            : keyspace is null
                 ? $"ERR the keyspace '{Name}' is of another kind: give this port one of its own with --keyspace-listen NAME=redis://..., after quorate keyspace create NAME --kind redis"
                 : "";
-        if (objection.Length > 0) { return false; }
+        if (keyspace is null) { return false; }
         if (!ReferenceEquals(_known, keyspace))
         {
-            Use(keyspace!);
+            Use(keyspace);
             _known = keyspace;
         }
 

@@ -466,17 +466,10 @@ internal sealed partial class RedisSession : IInlineCaller
     {
         bool isSession = ReadsHere && !_hasUnseen && !_isNew && Tracking is null && Keyspace.Spread is null; // What it has seen is that of one group.
         ReadLevel level = isSession ? ReadLevel.Session(SessionToken.Empty.With(_seen.Shard, _seen.Entry.Value)) : ReadLevel.Linearizable;
-        DoorThread.Caller = _isBrief ? this : null;
-        try { return Keyspace.Node.ReadAsync(shard, level); }
-        finally { DoorThread.Caller = null; }
+        return Keyspace.ReadAsync(shard, level, _isBrief ? this : null);
     }
 
-    private ValueTask<ProposeResult> ProposeAsync(ShardId shard)
-    {
-        DoorThread.Caller = this;
-        try { return Keyspace.Node.ProposeAsync(shard, _buffers); }
-        finally { DoorThread.Caller = null; }
-    }
+    private ValueTask<ProposeResult> ProposeAsync(ShardId shard) => Keyspace.ProposeAsync(shard, _buffers, this);
 
     // False: what was done has a reply that is too large for the log.
     private bool TakeReply(ReadOnlySpan<byte> reply, out int part)

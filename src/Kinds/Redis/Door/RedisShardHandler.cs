@@ -60,7 +60,7 @@ internal static class RedisShardHandler
         }
         catch (CorruptFileException damage)
         {
-            node.Damaged(group, damage);
+            keyspace.ReportDamage(damage, group);
             return new(RequestOutcome.NoShard, default);
         }
     }

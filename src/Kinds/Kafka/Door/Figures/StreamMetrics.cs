@@ -1,7 +1,6 @@
+using Quorate.Core;
 using Quorate.FrontDoors.Metrics;
-using Quorate.Node;
 using Quorate.Raft;
-using Quorate.Replication;
 
 namespace Quorate.Kafka.Door.Figures;
 
@@ -45,9 +44,8 @@ internal static class StreamMetrics
 
     private static StreamFigures? Read(KafkaKeyspace keyspace)
     {
-        if (keyspace.Node.Keyspaces.Find(keyspace.Name) is null || keyspace.Find() is not { } shard || keyspace.Node.StatusOf(shard)?.Role != Role.Leader) { return null; }
-        ValueTask<ReadResult> read = keyspace.Node.ReadAsync(shard, ReadLevel.Local); // It is there at once.
-        if (!read.IsCompletedSuccessfully || read.Result.View is not { } view) { return null; }
-        using (view) { return StreamFigures.Read(keyspace.Node, keyspace.Catalog, view); }
+        if (!keyspace.Exists || keyspace.Find() is not { } shard) { return null; }
+        using IReadView? view = keyspace.Node.StatusOf(shard)?.Role == Role.Leader ? keyspace.ReadNow() : null;
+        return view is null ? null : StreamFigures.Read(keyspace.Node, keyspace.Catalog, view);
     }
 }

@@ -61,7 +61,7 @@ internal sealed class SubscriptionRegistry(RedisKeyspace keyspace)
         }
         catch (CorruptFileException damage)
         {
-            keyspace.Node.Damaged(shard, damage);
+            keyspace.ReportDamage(damage, shard);
             throw new IOException("The replica is damaged, and a part of the reply may have been written.", damage);
         }
     }

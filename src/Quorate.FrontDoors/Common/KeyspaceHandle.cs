@@ -1,0 +1,85 @@
+using Quorate.Core;
+using Quorate.FrontDoors.Dashboard.Reports;
+using Quorate.FrontDoors.Routing;
+using Quorate.Node;
+using Quorate.Replication;
+
+namespace Quorate.FrontDoors.Common;
+
+/// <summary>
+/// A keyspace as a door reaches it: by name, since the keyspace may be created, deleted and created again while the
+/// door serves it. Each door derives a class with the state that its clients share. Thread-safe.
+/// </summary>
+/// <param name="node">The node.</param>
+/// <param name="name">The keyspace's name.</param>
+/// <param name="kind">The id of the machine that the keyspace must have.</param>
+/// <param name="scheduler">The threads and the clock of requests. Null means those of a real node.</param>
+internal abstract class KeyspaceHandle(INodeClient node, string name, int kind, DoorScheduler? scheduler)
+{
+    /// <summary>The keyspace's name.</summary>
+    public string Name { get; } = name;
+
+    /// <summary>The node that takes proposals and reads.</summary>
+    public virtual INodeClient Node => node;
+
+    /// <summary>Runs work that must not hold up the calling thread, and provides the clock.</summary>
+    public DoorScheduler Scheduler { get; } = scheduler ?? DoorScheduler.Pool;
+
+    /// <summary>Records requests that were slow, refused or traced. Default: a list of its own.</summary>
+    public SlowRequests SlowRequests { get; init; } = new();
+
+    /// <summary>True if a keyspace has this name, of whatever kind.</summary>
+    public bool Exists => node.Keyspaces.Find(Name) is not null;
+
+    /// <summary>True if other members serve the keyspace and this member does not.</summary>
+    public bool IsElsewhere => ConnectionRouting.IsElsewhere(node, Name);
+
+    /// <summary>Returns the first shard, or null if the keyspace does not exist or is of another kind.</summary>
+    public abstract ShardId? Find();
+
+    /// <summary>Proposes a command. Any thread of the node may resume the caller, so it must not block.</summary>
+    public ValueTask<ProposeResult> ProposeAsync(
+        ShardId shard, ProposalBuffers buffers, IInlineCaller caller, CancellationToken stop = default)
+    {
+        DoorThread.Caller = caller;
+        try { return Node.ProposeAsync(shard, buffers, stop); }
+        finally { DoorThread.Caller = null; }
+    }
+
+    /// <summary>Opens a view, which the caller disposes of.</summary>
+    /// <param name="shard">The shard.</param>
+    /// <param name="level">The consistency level.</param>
+    /// <param name="caller">Lets any thread of the node resume the caller. Null leaves that to the thread pool.</param>
+    public ValueTask<ReadResult> ReadAsync(ShardId shard, ReadLevel level, IInlineCaller? caller)
+    {
+        DoorThread.Caller = caller;
+        try { return Node.ReadAsync(shard, level); }
+        finally { DoorThread.Caller = null; }
+    }
+
+    /// <summary>Opens a view of the applied state, which the caller disposes of. Returns null without one.</summary>
+    public IReadView? ReadNow()
+    {
+        if (Find() is not { } shard) { return null; }
+        ValueTask<ReadResult> read = Node.ReadAsync(shard, ReadLevel.Local); // A local read does not wait.
+        return read.IsCompletedSuccessfully ? read.Result.View : null;
+    }
+
+    /// <summary>Reports a damaged file to the node, which repairs the replica.</summary>
+    /// <param name="damage">What a read has thrown.</param>
+    /// <param name="shard">The shard that was read. If it is null, each shard checks whether it owns the file.</param>
+    public void ReportDamage(CorruptFileException damage, ShardId? shard = null)
+    {
+        IEnumerable<ShardId> shards = shard is { } known ? [known] : [ShardId.First, .. node.Keyspaces.Shards];
+        foreach (ShardId each in shards) { node.Damaged(each, damage); }
+    }
+
+    /// <summary>Returns the keyspace, or null if it does not exist or is of another kind.</summary>
+    /// <param name="exists">True if a keyspace has this name, so that the door can explain a null.</param>
+    protected Keyspace? Lookup(out bool exists)
+    {
+        Keyspace? keyspace = node.Keyspaces.Find(Name);
+        exists = keyspace is not null;
+        return keyspace?.Machine == kind ? keyspace : null;
+    }
+}
