@@ -19,28 +19,21 @@ internal static class Compactor
     public static async Task KeepAsync(KafkaKeyspace keyspace, CancellationToken stops)
     {
         using var timer = new PeriodicTimer(Pause);
-        try
+        while (await timer.WaitForNextTickAsync(stops).ConfigureAwait(false))
         {
-            while (await timer.WaitForNextTickAsync(stops).ConfigureAwait(false))
+            if (!keyspace.Exists || keyspace.Find() is not { } shard) { continue; }
+            try
             {
-                if (!keyspace.Exists || keyspace.Find() is not { } shard) { continue; }
-                try
-                {
-                    foreach (CompactionPass pass in await FindWorkAsync(keyspace, shard, stops).ConfigureAwait(false)) { await RunAsync(keyspace, pass, stops).ConfigureAwait(false); }
-                }
-                catch (CorruptFileException damage)
-                {
-                    keyspace.ReportDamage(damage, shard);
-                }
-                catch (DiskException)
-                {
-                    // The next time may go better.
-                }
+                foreach (CompactionPass pass in await FindWorkAsync(keyspace, shard, stops).ConfigureAwait(false)) { await RunAsync(keyspace, pass, stops).ConfigureAwait(false); }
             }
-        }
-        catch (OperationCanceledException)
-        {
-            // The server stops.
+            catch (CorruptFileException damage)
+            {
+                keyspace.ReportDamage(damage, shard);
+            }
+            catch (DiskException)
+            {
+                // The next time may go better.
+            }
         }
     }
 

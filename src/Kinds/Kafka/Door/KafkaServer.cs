@@ -1,115 +1,95 @@
-using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Microsoft.AspNetCore.Connections;
-using Quorate.FrontDoors.Dashboard.Reports;
+using Quorate.Core;
+using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Metrics;
 using Quorate.Kafka.Door.Figures;
+using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Brokers;
-using Quorate.Node;
 using Quorate.Node.Logging;
+using Quorate.Replication;
 using Quorate.StateMachines;
 
 namespace Quorate.Kafka.Door;
 
 /// <summary>What the Kafka door needs. Read once, when it is made.</summary>
-public sealed record KafkaServerOptions
+public sealed record KafkaServerOptions : ConnectionDoorOptions
 {
-    /// <summary>The node.</summary>
-    public required INodeClient Node { get; init; }
+    /// <summary>Where clients are told to connect to a port: they ask at any, and then go to all nodes.</summary>
+    public required Func<DoorPort, BrokerPlace> PlaceOf { get; init; }
 
     /// <summary>The kinds whose changes can be topics. Default: etcd alone.</summary>
     public Catalog Catalog { get; init; } = Catalog.Base;
 
-    /// <summary>Where it listens; each port is for a keyspace.</summary>
-    public required ImmutableArray<DoorPort> Ports { get; init; }
-
-    /// <summary>Where clients are told to connect to a port: they ask at any, and then go to all nodes.</summary>
-    public required Func<DoorPort, BrokerPlace> PlaceOf { get; init; }
-
     /// <summary>For what clients do wrong.</summary>
     public required INodeLog Log { get; init; }
 
-    /// <summary>Gets the requests that were slow, not served, or are traced. Default: a list of its own.</summary>
-    public SlowRequests Slow { get; init; } = new();
-
     /// <summary>Longest request. Default: 16 MiB, what a command of the log may have; Kafka's own is 100 MiB, but its clients send 1 MiB at most unless they are told to.</summary>
     public int MostRequestBytes { get; init; } = 16 * 1024 * 1024 - 64 * 1024;
-
-    /// <summary>Makes the keyspaces that are to be there. Begun with the door. Default: none.</summary>
-    public Func<CancellationToken, Task> MakeKeyspaces { get; init; } = static _ => Task.CompletedTask;
 }
 
-/// <summary>The Kafka door, for unchanged producers, consumers and tools.</summary>
-public sealed class KafkaServer : IMovingDoor
+/// <summary>
+/// The Kafka door, for unchanged producers, consumers and tools. The protocol has no answer for a keyspace that no
+/// member can serve: clients connect again.
+/// </summary>
+/// <param name="options">The options.</param>
+internal sealed class KafkaServer(KafkaServerOptions options) : ConnectionDoor<KafkaKeyspace>(options)
 {
-    private readonly KafkaServerOptions _options;
-    private readonly ConcurrentDictionary<string, KafkaKeyspace> _keyspaces = new(StringComparer.Ordinal);
-    private readonly CancellationTokenSource _stops = new();
-    private Task _working = Task.CompletedTask;
+    private static readonly TimeSpan AdvertiseInterval = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>Makes the door.</summary>
-    public KafkaServer(KafkaServerOptions options)
+    private readonly KafkaServerOptions _options = options;
+
+    /// <inheritdoc/>
+    public override string Name => "kafka";
+
+    /// <inheritdoc/>
+    public override void WriteMetrics(MetricsText page, string? keyspace) =>
+        StreamMetrics.Write(page, Keyspaces.Where(served => keyspace is null || served.Name == keyspace));
+
+    /// <inheritdoc/>
+    public override Task<ReadOnlyMemory<byte>?> ServeAsync(
+        ConnectionContext connection, DoorPort port, ReadOnlyMemory<byte> known) =>
+        KafkaConnection.ServeAsync(
+            connection, KeyspaceOf(port.Keyspace!), port.NameAmong(Ports), _options.MostRequestBytes, known, Stops);
+
+    /// <inheritdoc/>
+    protected override KafkaKeyspace Open(string name) =>
+        new(_options.Node, name, _options.Log, catalog: _options.Catalog)
+        {
+            SlowRequests = _options.Slow,
+        };
+
+    /// <inheritdoc/>
+    protected override IEnumerable<CallMeter> MetersOf(KafkaKeyspace keyspace) => keyspace.Meters;
+
+    /// <inheritdoc/>
+    protected override IEnumerable<Task> StartWork()
     {
-        ArgumentNullException.ThrowIfNull(options);
-        _options = options;
+        foreach (IGrouping<string, DoorPort> ports in Ports.GroupBy(static port => port.Keyspace!))
+        {
+            KafkaKeyspace keyspace = KeyspaceOf(ports.Key);
+            var places = ports.ToImmutableSortedDictionary(
+                port => port.NameAmong(Ports), _options.PlaceOf, StringComparer.Ordinal);
+            yield return AdvertiseAsync(keyspace, AdvertiseInterval, _ => TryPublishAsync(keyspace, places));
+            yield return Compactor.KeepAsync(keyspace, Stops);
+        }
     }
 
-    /// <inheritdoc/>
-    public string Name => "kafka";
-
-    /// <inheritdoc/>
-    public ImmutableArray<DoorPort> Ports => _options.Ports;
-
-    /// <inheritdoc/>
-    public IEnumerable<KeyspaceCalls> Calls => _keyspaces.Values.Select(static keyspace => new KeyspaceCalls(keyspace.Name, keyspace.Meters));
-
-    /// <inheritdoc/>
-    public void WriteMetrics(MetricsText page, string? keyspace) => StreamMetrics.Write(page, _keyspaces.Values.Where(served => keyspace is null || served.Name == keyspace));
-
-    /// <inheritdoc/>
-    public void Start() => _working = Task.WhenAll([MakeAsync(), .. Ports.GroupBy(static port => port.Keyspace!).SelectMany(ports => Keep(KeyspaceOf(ports.Key), [.. ports]))]);
-
-    /// <inheritdoc/>
-    public ReadOnlyMemory<byte> AwayAnswer => default; // The protocol has no words for it: clients connect again.
-
-    /// <inheritdoc/>
-    public Task ServeAsync(ConnectionContext connection, DoorPort port) => ServeAsync(connection, port, known: default);
-
-    /// <inheritdoc/>
-    public Task<ReadOnlyMemory<byte>?> ServeAsync(ConnectionContext connection, DoorPort port, ReadOnlyMemory<byte> known) =>
-        KafkaConnection.ServeAsync(connection, KeyspaceOf(port.Keyspace!), port.NameAmong(Ports), _options.MostRequestBytes, known, _stops.Token);
-
-    /// <inheritdoc/>
-    public void EndStreams() => _stops.Cancel();
-
-    /// <inheritdoc/>
-    public async ValueTask DisposeAsync()
+    // Stores this member's addresses by the names of their ports. A member may have one port for each network.
+    private async Task<bool> TryPublishAsync(
+        KafkaKeyspace keyspace, ImmutableSortedDictionary<string, BrokerPlace> places)
     {
-        await _stops.CancelAsync().ConfigureAwait(false);
-        await _working.ConfigureAwait(false);
-        foreach (KafkaKeyspace keyspace in _keyspaces.Values) { keyspace.Dispose(); }
-        _stops.Dispose();
-    }
-
-    private KafkaKeyspace KeyspaceOf(string name) => _keyspaces.GetOrAdd(name, static (key, options) => new KafkaKeyspace(options.Node, key, options.Log, catalog: options.Catalog) { SlowRequests = options.Slow }, _options);
-
-    // What is done for a keyspace whether anybody asks or not.
-    private IEnumerable<Task> Keep(KafkaKeyspace keyspace, DoorPort[] ports) =>
-    [
-        BrokerPlaces.KeepAsync(keyspace, ports.ToImmutableSortedDictionary(port => port.NameAmong(Ports), port => _options.PlaceOf(port), StringComparer.Ordinal), _stops.Token),
-        Compactor.KeepAsync(keyspace, _stops.Token),
-    ];
-
-    private async Task MakeAsync()
-    {
-        try
+        using (IReadView? view = await keyspace.ReadAsync(ReadLevel.Linearizable, Stops).ConfigureAwait(false))
         {
-            await _options.MakeKeyspaces(_stops.Token).ConfigureAwait(false);
+            if (view is null) { return false; }
+            Broker? known = StreamQueries.Brokers(view).FirstOrDefault(broker => broker.Node == keyspace.Node.Node);
+            if (known is not null && known.Places.SequenceEqual(places)) { return true; }
         }
-        catch (OperationCanceledException)
-        {
-            // The server stops before all are there: the next start goes on.
-        }
+
+        var command = new ByteWriter();
+        TellPlace.Write(command, keyspace.Node.Node, places);
+        (StreamError error, _) = await keyspace.ProposeAsync(command.WrittenMemory, Stops).ConfigureAwait(false);
+        return error == StreamError.None;
     }
 }

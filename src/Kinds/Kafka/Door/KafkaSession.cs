@@ -11,7 +11,7 @@ namespace Quorate.Kafka.Door;
 
 /// <summary>A client's connection, as those who serve its requests see it.</summary>
 /// <param name="keyspace">Its port's keyspace.</param>
-/// <param name="listener">The port's name among those of a node; see <see cref="BrokerPlaces"/>.</param>
+/// <param name="listener">The port's name among those of a node; see <see cref="KafkaServer"/>.</param>
 /// <param name="remote">Where the client is.</param>
 /// <param name="gone">Cancelled when the client is gone, or the server stops.</param>
 /// <param name="local">The address that it came to.</param>

@@ -1,0 +1,22 @@
+using System.Collections.Immutable;
+using Quorate.FrontDoors.Dashboard.Reports;
+using Quorate.FrontDoors.Host;
+using Quorate.Node;
+
+namespace Quorate.FrontDoors.Common;
+
+/// <summary>The options that every <see cref="ConnectionDoor{T}"/> has.</summary>
+public abstract record ConnectionDoorOptions
+{
+    /// <summary>The node.</summary>
+    public required INodeClient Node { get; init; }
+
+    /// <summary>Where the door listens. Each port serves one keyspace.</summary>
+    public required ImmutableArray<DoorPort> Ports { get; init; }
+
+    /// <summary>Records requests that were slow, refused or traced. Default: a list of its own.</summary>
+    public SlowRequests Slow { get; init; } = new();
+
+    /// <summary>Creates the default keyspaces. The door calls it once, when it starts. Default: none.</summary>
+    public Func<CancellationToken, Task> MakeKeyspaces { get; init; } = static _ => Task.CompletedTask;
+}
