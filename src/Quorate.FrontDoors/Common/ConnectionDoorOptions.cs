@@ -17,6 +17,9 @@ public abstract record ConnectionDoorOptions
     /// <summary>Records requests that were slow, refused or traced. Default: a list of its own.</summary>
     public SlowRequests Slow { get; init; } = new();
 
+    /// <summary>The memory budget of all doors. Default: a budget of its own.</summary>
+    public RequestMemory Memory { get; init; } = new();
+
     /// <summary>Creates the default keyspaces. The door calls it once, when it starts. Default: none.</summary>
     public Func<CancellationToken, Task> MakeKeyspaces { get; init; } = static _ => Task.CompletedTask;
 }

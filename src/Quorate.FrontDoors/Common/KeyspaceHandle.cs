@@ -28,6 +28,9 @@ internal abstract class KeyspaceHandle(INodeClient node, string name, int kind, 
     /// <summary>Records requests that were slow, refused or traced. Default: a list of its own.</summary>
     public SlowRequests SlowRequests { get; init; } = new();
 
+    /// <summary>The memory budget of all doors. Default: a budget of its own.</summary>
+    public RequestMemory Memory { get; init; } = new();
+
     /// <summary>True if a keyspace has this name, of whatever kind.</summary>
     public bool Exists => node.Keyspaces.Find(Name) is not null;
 

@@ -1,22 +1,31 @@
 namespace Quorate.FrontDoors.Common;
 
 /// <summary>
-/// The memory that all requests of a node share for what is larger than themselves: answers above all. Who does not fit is refused at
-/// once, so that no request can take the memory of the others. Any thread.
+/// The memory budget that all doors of a node share. A reply that does not fit is refused at once, and a large request
+/// waits for its buffer (<see cref="Input"/>). Thread-safe.
 /// </summary>
-/// <param name="bytes">What there is.</param>
-public sealed class RequestMemory(long bytes)
+public sealed class RequestMemory
 {
     private long _taken;
 
+    /// <summary>Creates a budget of this size. Default: 256 MiB.</summary>
+    public RequestMemory(long bytes = 256 * 1024 * 1024)
+    {
+        Bytes = bytes;
+        Input = new ReceiveMemory(this);
+    }
+
     /// <summary>What there is.</summary>
-    public long Bytes { get; } = bytes;
+    public long Bytes { get; }
 
     /// <summary>What requests have taken.</summary>
     public long Taken => Volatile.Read(ref _taken);
 
     /// <summary>What they share beside it: the processors.</summary>
     public ScanScheduler Turns { get; } = new();
+
+    /// <summary>Grants large receive buffers out of this budget.</summary>
+    internal ReceiveMemory Input { get; }
 
     /// <summary>Takes so much, or nothing if that is not there.</summary>
     public bool TryTake(long amount)

@@ -32,6 +32,7 @@ internal sealed class KafkaDoorKind : DoorKind
         Ports = context.Ports,
         Log = context.Log,
         Slow = context.Host.Slow,
+        Memory = context.Memory,
         PlaceOf = port =>
         {
             (string host, int number) = context.PlaceOf(port);

@@ -58,6 +58,7 @@ internal sealed class KafkaServer(KafkaServerOptions options) : ConnectionDoor<K
         new(_options.Node, name, _options.Log, catalog: _options.Catalog)
         {
             SlowRequests = _options.Slow,
+            Memory = _options.Memory,
         };
 
     /// <inheritdoc/>
