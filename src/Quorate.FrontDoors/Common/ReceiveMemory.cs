@@ -147,7 +147,11 @@ internal sealed class ReceiveMemory(RequestMemory memory)
         }
 
         /// <summary>Returns all memory, and leaves the queue.</summary>
-        public void Release() => owner.Release(this);
+        public void Release()
+        {
+            NoteProgress();
+            owner.Release(this);
+        }
 
         /// <summary>Notes that only the client can continue the request. The stall timeout starts once.</summary>
         public void NoteWaitForClient()

@@ -109,7 +109,7 @@ internal sealed record ServerSettings
     /// <summary>Bytes of memory for the age of keys, for all keyspaces.</summary>
     public long KeyCacheBytes { get; init; } = KeyCacheShare(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
 
-    /// <summary>Bytes that the answers to all clients together may take.</summary>
+    /// <summary>Bytes that large replies and large requests of all clients together may take.</summary>
     public long RequestMemoryBytes { get; init; } = RequestMemoryShare(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
 
     /// <summary>Bytes of tables a second that are read in the background; 0: none.</summary>

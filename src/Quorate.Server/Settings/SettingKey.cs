@@ -152,7 +152,8 @@ internal static class SettingKeys
 
     public static readonly SettingKey RequestMemoryBytes = new(
         "request-memory-bytes", "bytes",
-        "Bytes that the answers to all clients together may take; who does not fit is refused at once. " +
+        "Memory for large etcd replies and large Redis and Kafka requests, for all clients together. " +
+        "A reply that does not fit is refused, and a request waits. " +
         "Default: a quarter of the memory this process may use, at least 32 MiB and at most 4 GiB.");
 
     public static readonly SettingKey ScrubBytesPerSecond = new(

@@ -3,6 +3,7 @@ using System.Buffers.Binary;
 using System.IO.Pipelines;
 using System.Net;
 using Microsoft.AspNetCore.Connections;
+using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Dashboard.Reports;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Traces;
@@ -22,10 +23,15 @@ internal sealed class KafkaDoor : IDisposable
     private readonly KafkaKeyspace _keyspace;
 
     /// <param name="traces">Gets the requests that are traced.</param>
-    public KafkaDoor(RequestTraces? traces = null)
+    /// <param name="memory">The memory budget.</param>
+    public KafkaDoor(RequestTraces? traces = null, RequestMemory? memory = null)
     {
         Node = new FakeNode(KafkaKind.Machine) { Times = traces is null ? null : new RequestTimes(default, 0, 0, 0, 0, 0, 0) };
-        _keyspace = new KafkaKeyspace(Node, Node.Keyspaces.Find(FakeNode.Shard)!.Name, Log) { SlowRequests = Slow = new SlowRequests { Traces = traces } };
+        _keyspace = new KafkaKeyspace(Node, Node.Keyspaces.Find(FakeNode.Shard)!.Name, Log)
+        {
+            SlowRequests = Slow = new SlowRequests { Traces = traces },
+            Memory = memory ?? new(),
+        };
     }
 
     public SlowRequests Slow { get; }

@@ -1,6 +1,7 @@
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
 using Quorate.Kafka.Door;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
@@ -16,7 +17,10 @@ public sealed class ProduceConnectionTests : IDisposable
 {
     private const string Topic = "orders";
 
-    private readonly KafkaDoor _door = new();
+    private readonly RequestMemory _memory = new(1024 * 1024);
+    private readonly KafkaDoor _door;
+
+    public ProduceConnectionTests() => _door = new(memory: _memory);
 
     public void Dispose() => _door.Dispose();
 
@@ -71,23 +75,49 @@ public sealed class ProduceConnectionTests : IDisposable
         await wire.Ended.WaitAsync(TestContext.Current.CancellationToken);
     }
 
-    private static void Write(WireWriter to, short acks)
+    [Fact(Timeout = 120_000)]
+    public async Task Producers_whose_requests_exceed_the_memory_budget_are_all_served()
+    {
+        await ConnectAsync();
+        var answers = await Task.WhenAll(Enumerable.Range(0, 8).Select(async _ =>
+        {
+            KafkaWire wire = _door.Connect();
+            await ProduceAsync(wire, new string('x', 300_000));
+            return await ProduceAsync(wire, new string('y', 900_000));
+        })).WaitAsync(TestContext.Current.CancellationToken);
+        Assert.All(answers, static answer => Assert.Equal(StreamError.None, answer.Error));
+        Assert.Equal((StreamError.None, 16), await ProduceAsync(_door.Connect()));
+        await Eventually.TrueAsync(() => _memory.Taken == 0);
+    }
+
+    [Fact]
+    public async Task A_partly_received_request_holds_memory_until_its_client_leaves()
+    {
+        KafkaWire wire = _door.Connect();
+        Task<byte[]?> answer = wire.SendAsync((byte[])[0, 3, 0, 0, .. new byte[100_000]]); // Of 192 KiB.
+        await Eventually.TrueAsync(() => _memory.Taken > 100_000);
+        wire.Close();
+        Assert.Null(await answer);
+        Assert.Equal(0, _memory.Taken);
+    }
+
+    private static void Write(WireWriter to, short acks, string value = "x")
     {
         to.String(null);
         to.Int16(acks);
         to.Int32(1000);
-        to.List([Topic], static (topic, name) =>
+        to.List([Topic], (topic, name) =>
         {
             topic.String(name);
             topic.Count(1);
             topic.Int32(0);
-            topic.Blob(StreamsHarness.Batch("x"));
+            topic.Blob(StreamsHarness.Batch(value));
         });
     }
 
-    private static async Task<(StreamError Error, long Offset)> ProduceAsync(KafkaWire wire)
+    private static async Task<(StreamError Error, long Offset)> ProduceAsync(KafkaWire wire, string value = "x")
     {
-        WireReader answer = (await wire.CallAsync(0, 7, static to => Write(to, acks: -1)))!;
+        WireReader answer = (await wire.CallAsync(0, 7, to => Write(to, acks: -1, value)))!;
         Assert.Equal((1, Topic, 1, 0), (answer.Count(), answer.String(), answer.Count(), answer.Int32()));
         return ((StreamError)answer.Int16(), answer.Int64());
     }

@@ -16,7 +16,7 @@ public sealed class UnreadPipelineTests
     private static readonly string Value = new('v', 10_000);
 
     private readonly RedisKeyspace _keyspace =
-        new(new FakeNode(RedisKind.Machine), new ShardListeners(), "cache", RedisKind.Machine.Id);
+        new(new FakeNode(RedisKind.Machine), new ShardListeners(), "cache", RedisKind.Machine.Id) { Memory = new(MiB) };
 
     private readonly Pipe _requests = new();
     private readonly Pipe _replies = new();
@@ -74,6 +74,22 @@ public sealed class UnreadPipelineTests
         await SendAsync(3_000);
         await served; // Although the client has neither read a reply nor closed the connection.
         Assert.Equal(0, budget.Used);
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task Large_commands_take_from_the_memory_budget_and_may_exceed_it()
+    {
+        string value = new('v', 900_000);
+        string echo = $"*2\r\n$4\r\nECHO\r\n${value.Length}\r\n{value}\r\n";
+        Task served = ServeAsync(new BacklogBudget(64 * MiB, TimeSpan.Zero));
+        await SendAsync(echo[..100_000]);
+        await Eventually.TrueAsync(() => _keyspace.Memory.Taken > 100_000);
+        await SendAsync(echo[100_000..] + echo + "INCR count\r\n");
+        await _requests.Writer.CompleteAsync();
+        string reply = $"${value.Length}\r\n{value}\r\n";
+        Assert.Equal(reply + reply + ":1\r\n", await ReadAsync());
+        await served;
+        Assert.Equal(0, _keyspace.Memory.Taken);
     }
 
     [Fact]

@@ -1,8 +1,8 @@
-using System.Buffers;
 using System.Buffers.Binary;
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Sockets;
 using Quorate.Kafka.Door.Wire;
@@ -18,7 +18,6 @@ namespace Quorate.Kafka.Door;
 /// </summary>
 internal sealed class KafkaConnection
 {
-    private const int FirstBytes = 4096;
     private const int MostAhead = 1024 * 1024; // Room made for a request before it has come.
     private const int MostOfStrangers = 64 * 1024; // Whoever has yet to log in gets little memory.
     private const int MostBegunBytes = 8 * 1024 * 1024; // Then the client has to wait, before the node refuses: its own buffer is the place for that.
@@ -31,18 +30,32 @@ internal sealed class KafkaConnection
     private readonly KafkaSession _session;
     private readonly PipeReader _input;
     private readonly PipeWriter _output;
+    private readonly ReceiveBuffer _buffer;
     private readonly int _mostBytes;
     private readonly Queue<(KafkaCall Call, Task Done, int Bytes)> _begun = [];
     private int _begunBytes;
     private long _unsent;
-    private byte[] _buffer = []; // None while the client is silent.
-    private int _start; // Of what is not served yet.
-    private int _end;
     private Task<ReadResult>? _reading;
     private bool _pipelines; // The client sends more before it has its answers.
     private bool _isEnding;
 
-    private KafkaConnection(KafkaSession session, IDuplexPipe transport, int mostBytes) => (_session, _input, _output, _mostBytes) = (session, transport.Input, transport.Output, mostBytes);
+    private KafkaConnection(KafkaSession session, IDuplexPipe transport, ReceiveBuffer buffer, int mostBytes) =>
+        (_session, _input, _output, _buffer, _mostBytes) =
+            (session, transport.Input, transport.Output, buffer, mostBytes);
+
+    // False while the next bytes cannot come from the pipe, or would find no room.
+    private bool CanReceive => !_buffer.HasAdopted && !_buffer.IsFull;
+
+    // The length of the next request without its own four bytes, or 0 if they have not arrived.
+    private int NextLength => _buffer.Length < 4 ? 0 : BinaryPrimitives.ReadInt32BigEndian(_buffer.Held.Span);
+
+    private bool HasFrame => _buffer.Length - 4 >= NextLength;
+
+    // The room to make for the next request before it has arrived.
+    private int ExpectedBytes =>
+        NextLength is > 0 and var length && length <= _mostBytes && !_session.IsStranger
+            ? Math.Min(4 + length, MostAhead)
+            : 0;
 
     /// <summary>Serves a connection until it ends, or goes on at another member.</summary>
     /// <param name="connection">The connection, decrypted if it was TLS.</param>
@@ -71,8 +84,9 @@ internal sealed class KafkaConnection
         if (connection.Features.Get<CertificateUser>() is { } user) { session.Caller = new StreamCaller(user.Name, StreamCaller.Certificate, session.Host); }
         try
         {
-            var served = new KafkaConnection(session, connection.Transport, mostBytes);
-            if (!known.IsEmpty) { served.Hold(session.GoOn(known)); }
+            using var buffer = new ReceiveBuffer(keyspace.Memory, keyspace.Scheduler, connection.Abort);
+            var served = new KafkaConnection(session, connection.Transport, buffer, mostBytes);
+            if (!known.IsEmpty) { buffer.Adopt(session.GoOn(known)); }
             return await served.RunAsync().ConfigureAwait(false);
         }
         catch (MalformedRequestException e)
@@ -100,7 +114,8 @@ internal sealed class KafkaConnection
     {
         while (true)
         {
-            bool mustMove = _end > _start && _session.MustMove; // Once what was begun here is answered.
+            if (_buffer.HasAdopted) { _buffer.TakeAdopted(isTrusted: !_session.IsStranger); }
+            bool mustMove = _buffer.Length > 0 && _session.MustMove; // Once what was begun here is answered.
             while (!mustMove && _begunBytes < MostBegunBytes && TryTakeFrame(out ReadOnlyMemory<byte> frame))
             {
                 await BeginAsync(frame).ConfigureAwait(false);
@@ -113,8 +128,9 @@ internal sealed class KafkaConnection
                 if (_session.CannotKeepOrder) { return null; }
                 _session.NoteIdle();
                 if (mustMove) { return await LeaveAsync().ConfigureAwait(false); }
-                if (_start == _end) { ReplaceBuffer([]); }
-                if (!await ReceiveAsync().ConfigureAwait(false)) { return null; }
+                if (_buffer.IsFull) { await _buffer.GrowAsync(ExpectedBytes, _session.Gone).ConfigureAwait(false); }
+                _buffer.Trim();
+                if (!_buffer.HasAdopted && !await ReceiveAsync().ConfigureAwait(false)) { return null; }
                 continue;
             }
 
@@ -123,7 +139,8 @@ internal sealed class KafkaConnection
             else if (!done.IsCompleted)
             {
                 await _output.FlushAsync(_session.Gone).ConfigureAwait(false);
-                if ((call.Api.Waits || _pipelines) && _begunBytes < MostBegunBytes)
+                if (!CanReceive) { call.Hurry(); } // The next request has begun to arrive.
+                else if ((call.Api.Waits || _pipelines) && _begunBytes < MostBegunBytes)
                 {
                     // What comes meanwhile is brought to the node too, or ends the wait.
                     _reading ??= _input.ReadAsync(_session.Gone).AsTask();
@@ -137,7 +154,7 @@ internal sealed class KafkaConnection
 
             await AnswerFirstAsync().ConfigureAwait(false);
             if (_isEnding) { return null; }
-            if (_reading is null && _input.TryRead(out ReadResult more))
+            if (_reading is null && CanReceive && !HasFrame && _input.TryRead(out ReadResult more))
             {
                 if (!DoorThread.IsLent && _session.Keyspace.Scheduler.HasThreads) { await default(PoolThread); } // Who has sent more already must not hold up a thread of the node that has answered him.
                 _pipelines |= _begun.Count > 0;
@@ -154,17 +171,7 @@ internal sealed class KafkaConnection
             await ReceiveAsync().ConfigureAwait(false);
         }
 
-        ReadOnlyMemory<byte> known = _session.TellNext(_buffer.AsSpan(_start, _end - _start));
-        ReplaceBuffer([]);
-        return known;
-    }
-
-    // What came to another member, and was not served there.
-    private void Hold(ReadOnlyMemory<byte> requests)
-    {
-        MakeRoom(Math.Max(FirstBytes, requests.Length));
-        requests.CopyTo(_buffer);
-        _end = requests.Length;
+        return _session.TellNext(_buffer.HandOver());
     }
 
     // False if nothing more comes.
@@ -177,50 +184,21 @@ internal sealed class KafkaConnection
 
     private bool Take(in ReadResult read)
     {
-        int length = checked((int)read.Buffer.Length);
-        int held = _end - _start;
-        if (held == 0) { (_start, _end) = (0, 0); }
-        if (_buffer.Length - _end < length) { MakeRoom(Math.Max(held + length, ExpectedBytes())); }
-
-        read.Buffer.CopyTo(_buffer.AsSpan(_end));
-        _end += length;
-        _input.AdvanceTo(read.Buffer.End);
-        return length > 0 || !read.IsCompleted;
-    }
-
-    // How much has to be held until the next request is whole; 0 if that is not known yet, or not to be had.
-    private int ExpectedBytes()
-    {
-        int length = _end - _start < 4 ? 0 : BinaryPrimitives.ReadInt32BigEndian(_buffer.AsSpan(_start));
-        return length > 0 && length <= _mostBytes ? Math.Min(4 + length, MostAhead) : 0;
-    }
-
-    // What was received goes to the beginning, of a larger buffer if it must be.
-    private void MakeRoom(int bytes)
-    {
-        int held = _end - _start;
-        byte[] room = _buffer.Length >= bytes && held <= _buffer.Length / 2 ? _buffer : ArrayPool<byte>.Shared.Rent(Math.Max(bytes, FirstBytes));
-        _buffer.AsSpan(_start, held).CopyTo(room);
-        (_start, _end) = (0, held);
-        if (room != _buffer) { ReplaceBuffer(room); }
-    }
-
-    private void ReplaceBuffer(byte[] by)
-    {
-        if (_buffer.Length > 0) { ArrayPool<byte>.Shared.Return(_buffer); }
-        _buffer = by;
+        bool isOpen = !read.Buffer.IsEmpty || !read.IsCompleted;
+        _buffer.Take(_input, read.Buffer, isTrusted: !_session.IsStranger, ExpectedBytes);
+        return isOpen;
     }
 
     private bool TryTakeFrame(out ReadOnlyMemory<byte> frame)
     {
         frame = default;
-        if (_end - _start < 4) { return false; }
-        int length = BinaryPrimitives.ReadInt32BigEndian(_buffer.AsSpan(_start));
+        if (_buffer.Length < 4) { return false; }
+        int length = NextLength;
         int most = _session.IsStranger ? Math.Min(MostOfStrangers, _mostBytes) : _mostBytes;
         if (length < 0 || length > most) { throw new MalformedRequestException($"a request of {(uint)length} bytes; the most is {most}"); }
-        if (_end - _start - 4 < length) { return false; }
-        frame = _buffer.AsMemory(_start + 4, length);
-        _start += 4 + length;
+        if (_buffer.Length - 4 < length) { return false; }
+        frame = _buffer.Held.Slice(4, length);
+        _buffer.Consume(4 + length);
         return true;
     }
 

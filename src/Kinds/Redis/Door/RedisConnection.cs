@@ -1,7 +1,7 @@
-using System.Buffers;
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Sockets;
 using Quorate.Node;
 using ReadResult = System.IO.Pipelines.ReadResult;
@@ -11,9 +11,6 @@ namespace Quorate.Redis.Door;
 /// <summary>Reads a client's requests and hands them to its session; what has come together is answered together.</summary>
 internal static class RedisConnection
 {
-    private const int FirstBytes = 4096;
-    private const int MostKept = 64 * 1024; // A large request leaves no large buffer behind.
-
     private static ReadOnlySpan<byte> OverflowError =>
         "-ERR the pipeline is too large: this command and all later ones were not run. "u8 +
         "Read replies while sending, or send smaller pipelines\r\n"u8;
@@ -114,37 +111,40 @@ internal static class RedisConnection
         CancellationToken stops)
     {
         var parser = new RespParser();
-        byte[] buffer = new byte[FirstBytes];
-        int start = 0; // Of what is not served yet.
-        int end = 0;
+        DoorScheduler scheduler = session.Keyspace.Scheduler;
+        using var buffer = new ReceiveBuffer(session.Keyspace.Memory, scheduler, session.Kill);
         bool isLast = false;
-        Take(new(come), ref buffer, ref start, ref end);
+        buffer.Adopt(come);
         while (!session.IsClosing)
         {
-            if (come.IsEmpty && ahead.HasReadAhead && await ahead.TakeAsync(stops).ConfigureAwait(false) is { } chunk)
+            if (buffer.IsFull) { await buffer.GrowAsync(expected: 0, stops).ConfigureAwait(false); }
+            buffer.Trim();
+            if (!buffer.HasAdopted && ahead.HasReadAhead
+                && await ahead.TakeAsync(stops).ConfigureAwait(false) is { } chunk)
             {
-                if (session.Keyspace.Scheduler.HasThreads) { await default(PoolThread); }
-                Take(new(chunk), ref buffer, ref start, ref end);
+                if (scheduler.HasThreads) { await default(PoolThread); }
+                buffer.Adopt(chunk);
             }
+
+            if (buffer.HasAdopted) { buffer.TakeAdopted(isTrusted: session.User is not null); }
             else if (ahead.HasOverflowed) { return null; }
-            else if (come.IsEmpty)
+            else
             {
+                // A client that has sent more already must not hold up the thread of the node that has answered it.
                 if (!input.TryRead(out ReadResult read)) { read = await input.ReadAsync(stops).ConfigureAwait(false); }
-                else if (!DoorThread.IsLent && session.Keyspace.Scheduler.HasThreads) { await default(PoolThread); } // Who has sent more already must not hold up a thread of the node that has answered him.
+                else if (!DoorThread.IsLent && scheduler.HasThreads) { await default(PoolThread); }
 
-                Take(read.Buffer, ref buffer, ref start, ref end);
-                input.AdvanceTo(read.Buffer.End);
-                isLast = read.IsCompleted;
+                isLast = buffer.Take(input, read.Buffer, isTrusted: session.User is not null) && read.IsCompleted;
             }
 
-            come = default;
-            if (end > start && session.TryLeave()) { break; }
-            while (end - start >= parser.Needed && parser.TryRead(buffer.AsMemory(start, end - start), session.LimitsOf(limits), out int length))
+            if (buffer.Length > 0 && session.TryLeave()) { break; }
+            while (buffer.Length >= parser.Needed
+                && parser.TryRead(buffer.Held, session.LimitsOf(limits), out int length))
             {
-                start += length;
+                buffer.Consume(length);
                 session.RequestBytes = length;
                 if (parser.Words.Count > 0) { await session.TakeAsync(parser.Words).ConfigureAwait(false); }
-                if (session.IsClosing) { return session.TellNext(buffer.AsSpan(start, end - start)); }
+                if (session.IsClosing) { return session.TellNext(buffer.HandOver()); }
             }
 
             await session.FinishAsync().ConfigureAwait(false);
@@ -155,6 +155,7 @@ internal static class RedisConnection
             }
 
             session.Output.Begin();
+            if (buffer.Length == 0) { buffer.Trim(); } // A client that does not read must not keep a large buffer.
             if (session.Output.Waiting > RedisSession.MostUnsent)
             {
                 await session.Output.FlushAsync().ConfigureAwait(false);
@@ -163,29 +164,7 @@ internal static class RedisConnection
             if (isLast) { break; }
         }
 
-        return session.TellNext(buffer.AsSpan(start, end - start));
-    }
-
-    private static void Take(in ReadOnlySequence<byte> bytes, ref byte[] buffer, ref int start, ref int end)
-    {
-        int length = checked((int)bytes.Length);
-        int held = end - start;
-        if (held == 0)
-        {
-            (start, end) = (0, 0);
-            if (buffer.Length > MostKept && length <= FirstBytes) { buffer = new byte[FirstBytes]; }
-        }
-
-        if (buffer.Length - end < length)
-        {
-            byte[] room = buffer.Length - held >= length && held <= buffer.Length / 2 ? buffer : new byte[Math.Max(buffer.Length * 2, held + length)];
-            buffer.AsSpan(start, held).CopyTo(room);
-            buffer = room;
-            (start, end) = (0, held);
-        }
-
-        bytes.CopyTo(buffer.AsSpan(end));
-        end += length;
+        return session.TellNext(buffer.HandOver());
     }
 
     private static string Text(System.Net.EndPoint? address) => address?.ToString() ?? "?:0";

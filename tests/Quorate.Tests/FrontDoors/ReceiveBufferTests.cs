@@ -1,0 +1,241 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using Quorate.FrontDoors.Common;
+using Xunit;
+using ReadResult = System.IO.Pipelines.ReadResult;
+
+namespace Quorate.Tests.FrontDoors;
+
+/// <summary>Receive buffers and their budget, on one thread and with a clock that the test moves.</summary>
+public sealed class ReceiveBufferTests : IDisposable
+{
+    private const int KiB = 1024;
+    private const int MiB = 1024 * KiB;
+
+    private readonly RequestMemory _memory = new(2 * MiB); // Buffers get half of it.
+    private readonly Scheduler _scheduler = new();
+    private readonly List<Client> _clients = [];
+
+    public void Dispose() => _clients.ForEach(static client => client.Dispose());
+
+    [Fact]
+    public void A_large_buffer_is_taken_from_the_budget_until_its_request_is_served()
+    {
+        Client client = Connect(300 * KiB).Send(200 * KiB);
+        Assert.Equal(256 * KiB, _memory.Taken);
+        client.Send(100 * KiB);
+        Assert.Equal((1, 0), (client.Served, _memory.Taken));
+    }
+
+    [Fact]
+    public void Small_requests_are_served_while_large_ones_wait()
+    {
+        (_, _, Client waiting) = Exhaust();
+        Assert.Equal(1000, Connect(KiB).Send(1000 * KiB).Served);
+        Assert.Equal((0, ReceiveBuffer.SmallBytes), (waiting.Served, waiting.Buffer.Length));
+    }
+
+    [Fact]
+    public void Partly_received_requests_that_fill_the_budget_are_all_completed()
+    {
+        Client[] clients = [.. Enumerable.Range(0, 20).Select(_ => Connect(3 * MiB))];
+        for (int sent = 0; sent < 3 * MiB; sent += 128 * KiB)
+        {
+            foreach (Client client in clients)
+            {
+                client.Send(128 * KiB);
+                Assert.InRange(_memory.Taken, 0, MiB);
+                int budgetAndOverdraft = MiB + 3 * MiB + clients.Length * ReceiveBuffer.SmallBytes;
+                Assert.InRange(clients.Sum(static each => each.Buffer.Length), 0, budgetAndOverdraft);
+            }
+        }
+
+        Assert.All(clients, static client => Assert.Equal(1, client.Served));
+        Assert.Equal(0, _memory.Taken);
+    }
+
+    [Fact]
+    public void A_request_is_served_when_replies_hold_the_whole_budget()
+    {
+        Assert.True(_memory.TryTake(2 * MiB));
+        Assert.Equal(3, Connect(MiB).Send(3 * MiB).Served);
+        Assert.Equal(2 * MiB, _memory.Taken);
+    }
+
+    [Fact]
+    public void A_client_that_never_pauses_gives_way_after_its_request()
+    {
+        (_, Client overdrawn, Client waiting) = Exhaust();
+        overdrawn.Send(MiB); // The end of its request, and most of the next one.
+        Assert.Equal((1, 1), (overdrawn.Served, waiting.Served));
+    }
+
+    [Fact]
+    public void Only_a_client_that_stalls_while_others_wait_is_disconnected()
+    {
+        (Client slow, Client stalled, Client waiting) = Exhaust();
+        _scheduler.Advance(ReceiveMemory.StallTimeout / 2);
+        slow.Send(ReceiveBuffer.SmallBytes);
+        stalled.Send(1);
+        Assert.Equal(0, waiting.Served);
+        _scheduler.Advance(ReceiveMemory.StallTimeout / 2);
+        Assert.Equal((false, true, 1), (slow.IsDisconnected, stalled.IsDisconnected, waiting.Served));
+
+        _scheduler.Advance(ReceiveMemory.StallTimeout * 10);
+        Assert.False(slow.IsDisconnected);
+    }
+
+    [Fact]
+    public void A_request_that_blocks_keeps_its_connection_and_loses_the_overdraft()
+    {
+        Assert.True(_memory.TryTake(2 * MiB));
+        Client blocked = Connect(MiB);
+        blocked.Serving = new TaskCompletionSource().Task;
+        blocked.Send(MiB);
+        Client waiting = Connect(MiB).Send(MiB);
+        Assert.Equal(0, waiting.Served);
+        _scheduler.Advance(ReceiveMemory.StallTimeout);
+        Assert.Equal((false, 1), (blocked.IsDisconnected, waiting.Served));
+    }
+
+    [Fact]
+    public void A_connection_that_ends_returns_its_memory_and_its_place_in_the_queue()
+    {
+        (Client charged, Client overdrawn, Client waiting) = Exhaust();
+        Client last = Connect(2 * MiB).Send(2 * MiB);
+        waiting.Dispose();
+        overdrawn.Dispose();
+        charged.Dispose();
+        _scheduler.Run();
+        Assert.Equal((1, 0), (last.Served, _memory.Taken));
+    }
+
+    [Fact]
+    public void Before_login_the_buffer_stays_small_and_hands_over_what_it_has_not_taken()
+    {
+        using var buffer = new ReceiveBuffer(_memory, _scheduler, static () => { });
+        byte[] bytes = Stream(0, 200 * KiB);
+        buffer.Adopt(bytes);
+        buffer.TakeAdopted(isTrusted: false);
+        Assert.Equal((ReceiveBuffer.SmallBytes, 0), (buffer.Length, _memory.Taken));
+        buffer.Consume(10);
+        Assert.True(buffer.HandOver().SequenceEqual(bytes.AsSpan(10)));
+
+        buffer.TakeAdopted(isTrusted: true);
+        Assert.Equal((false, 256 * KiB), (buffer.HasAdopted, _memory.Taken));
+        Assert.True(buffer.Held.Span.SequenceEqual(bytes.AsSpan(10)));
+    }
+
+    // Every client sends the same endless stream, whose period is no divisor of a buffer's size.
+    private static byte[] Stream(long offset, int length)
+    {
+        byte[] bytes = new byte[length];
+        for (int i = 0; i < length; i++) { bytes[i] = (byte)((offset + i) % 251); }
+        return bytes;
+    }
+
+    private (Client Charged, Client Overdrawn, Client Waiting) Exhaust() =>
+        (Connect(MiB).Send(600 * KiB), Connect(MiB).Send(600 * KiB), Connect(MiB).Send(MiB));
+
+    private Client Connect(int requestBytes)
+    {
+        _clients.Add(new Client(_memory, _scheduler, requestBytes));
+        return _clients[^1];
+    }
+
+    /// <summary>Both ends of a connection whose requests have one size.</summary>
+    private sealed class Client : IDisposable
+    {
+        private readonly Pipe _pipe = new(new PipeOptions(
+            readerScheduler: PipeScheduler.Inline, pauseWriterThreshold: 0, useSynchronizationContext: false));
+
+        private readonly CancellationTokenSource _stop = new();
+        private readonly Scheduler _scheduler;
+        private readonly Task _reading;
+        private long _sent;
+
+        public Client(RequestMemory memory, Scheduler scheduler, int requestBytes)
+        {
+            _scheduler = scheduler;
+            Buffer = new ReceiveBuffer(memory, scheduler, Dispose);
+            _reading = ReadAsync(requestBytes);
+        }
+
+        public ReceiveBuffer Buffer { get; }
+
+        public int Served { get; private set; }
+
+        public bool IsDisconnected { get; private set; }
+
+        public Task Serving { get; set; } = Task.CompletedTask;
+
+        public Client Send(int length)
+        {
+            _pipe.Writer.Write(Stream(_sent, length));
+            _sent += length;
+            _scheduler.Begin(() => _ = _pipe.Writer.FlushAsync().AsTask());
+            _scheduler.Run();
+            Assert.Null(_reading.Exception);
+            return this;
+        }
+
+        public void Dispose()
+        {
+            if (IsDisconnected) { return; }
+            IsDisconnected = true;
+            _scheduler.Begin(_stop.Cancel);
+            _scheduler.Begin(_stop.Dispose);
+        }
+
+        private async Task ReadAsync(int requestBytes)
+        {
+            using ReceiveBuffer buffer = Buffer;
+            while (true)
+            {
+                if (buffer.IsFull) { await buffer.GrowAsync(expected: 0, _stop.Token).ConfigureAwait(false); }
+                buffer.Trim();
+                ReadResult read = await _pipe.Reader.ReadAsync(_stop.Token).ConfigureAwait(false);
+                buffer.Take(_pipe.Reader, read.Buffer, isTrusted: true);
+                while (buffer.Length >= requestBytes)
+                {
+                    Assert.True(buffer.Held.Span.StartsWith(Stream((long)Served * requestBytes, requestBytes)));
+                    buffer.Consume(requestBytes);
+                    await Serving.ConfigureAwait(false);
+                    Served++;
+                }
+            }
+        }
+    }
+
+    private sealed class Scheduler : DoorScheduler
+    {
+        private readonly FakeTime _time = new();
+        private readonly Queue<Action> _work = new();
+
+        public override bool HasThreads => false;
+
+        public override long TimestampFrequency => _time.TimestampFrequency;
+
+        public override long GetTimestamp() => _time.GetTimestamp();
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+            _time.CreateTimer(callback, state, dueTime, period);
+
+        public override void Begin(Action work) => _work.Enqueue(work);
+
+        public void Advance(TimeSpan time)
+        {
+            Begin(() => _time.Advance(time));
+            Run();
+        }
+
+        // Under a synchronization context, continuations would move to the thread pool.
+        public void Run()
+        {
+            SynchronizationContext? context = SynchronizationContext.Current;
+            SynchronizationContext.SetSynchronizationContext(null);
+            while (_work.TryDequeue(out Action? work)) { work(); }
+            SynchronizationContext.SetSynchronizationContext(context);
+        }
+    }
+}
