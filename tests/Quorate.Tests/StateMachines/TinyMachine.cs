@@ -5,28 +5,17 @@ using Quorate.StateMachines.Common;
 namespace Quorate.Tests.StateMachines;
 
 /// <summary>The least machine of another kind than etcd's: "key=value" sets a key, and the reply is the value before. Users and alarms are those that all kinds have.</summary>
-internal sealed class TinyMachine : IStateMachine
+internal sealed class TinyMachine : KindMachine, IStateMachine
 {
     public static readonly MachineKind Kind = new(99, "tiny", FeatureLevel.Newest, static (_, _) => new TinyMachine());
 
-    private readonly CommonState _common = new();
-
-    public long? NextDeadline => _common.NextDeadline;
-
-    public void Open(IStoreReader store) => _common.Open(store);
-
-    public void Apply(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
+    protected override void ApplyOwn(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
     {
-        if (_common.TryApply(command, store, reply)) { return; }
         int end = command.Payload.IndexOf((byte)'=');
         if (end < 1 || command.Payload[0] < 'a') { return; }
         if (store.TryGet(command.Payload[..end], out ReadOnlySpan<byte> old)) { reply.Raw(old); }
         store.Put(command.Payload[..end], command.Payload[(end + 1)..]);
     }
-
-    public void ApplyTimer(LogIndex index, long due, IStoreWriter store) => _common.EndDue(due, store);
-
-    public void MarkDiverged(IStoreWriter store) => _common.MarkDiverged(store);
 
     public void Finish(IStoreWriter store)
     {

@@ -33,7 +33,7 @@ internal sealed class StreamState(AuthBook users)
     /// <summary>Whether <see cref="Head"/> has to be written.</summary>
     public bool IsHeadChanged { get; set; }
 
-    /// <summary>Why what takes more space is refused; see <see cref="CommonState.RefusalOfWrites"/>.</summary>
+    /// <summary>True while an alarm forbids commands that take more space.</summary>
     public bool IsFull { get; set; }
 
     /// <summary>The <see cref="FeatureLevel"/> of the last command's entry.</summary>

@@ -11,7 +11,8 @@ namespace Quorate.Redis.Machine;
 /// </summary>
 /// <param name="memory">For what is known of keys that were written lately.</param>
 /// <param name="listener">Hears what is applied; null: nobody.</param>
-public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listener = null) : IStateMachine, ISplitMachine
+public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listener = null)
+    : KindMachine, IStateMachine, ISplitMachine
 {
     private const int MostKeptBytes = 64 * 1024; // A larger command leaves no large buffer behind.
     private const long MostCost = 32 * 1024 * 1024; // Bytes that one command of the log looks at or writes, about, before the rest waits for the next.
@@ -22,7 +23,6 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     private const int MostScriptBytes = 1024 * 1024; // Of those that were sent once; who asks for another one sends it again.
 
     private readonly ByteWriter _payload = new();
-    private readonly CommonState _common = new();
     private readonly KeyCache _cache = new(memory);
     private readonly Dictionary<string, AccessUser> _users = new(StringComparer.Ordinal); // As read last, each as of its version.
     private readonly Dictionary<string, AccessUser> _told = new(StringComparer.Ordinal); // By names and rules.
@@ -38,15 +38,14 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     private long? _subscribersDue;
 
     /// <inheritdoc/>
-    public long? NextDeadline => Earlier(_common.NextDeadline, Earlier(_due, _subscribersDue));
+    protected override long? OwnDeadline => Earlier(_due, _subscribersDue);
 
     /// <inheritdoc/>
     public void Hold(SlotRange slots) => _slots = slots;
 
     /// <inheritdoc/>
-    public void Open(IStoreReader store)
+    protected override void OpenOwn(IStoreReader store)
     {
-        _common.Open(store);
         _cache.Clear();
         listener?.Renewed();
         _subscribersDue = new SubscriberTable(store).NextExpiry;
@@ -66,9 +65,8 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     }
 
     /// <inheritdoc/>
-    public void Apply(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
+    protected override void ApplyOwn(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
     {
-        if (_common.TryApply(command, store, reply)) { return; }
         ReadOnlyMemory<byte> payload = Kept(command.Payload);
         Dataset data = Begin(command, store);
         if (payload.Span is [ServingNodes.Format, ..])
@@ -147,9 +145,8 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     }
 
     /// <inheritdoc/>
-    public void ApplyTimer(LogIndex index, long due, IStoreWriter store)
+    protected override void ApplyOwnTimer(LogIndex index, long due, IStoreWriter store)
     {
-        _common.EndDue(due, store);
         if (_subscribersDue <= due)
         {
             var subscribers = new SubscriberTable(store);
@@ -229,9 +226,6 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     }
 
     /// <inheritdoc/>
-    public void MarkDiverged(IStoreWriter store) => _common.MarkDiverged(store);
-
-    /// <inheritdoc/>
     public CommandUrgency UrgencyOf(ReadOnlySpan<byte> command) =>
         command is [SubscriberTable.Format, ..] && command.Length < 2 * SubscriberTable.FullCommandBytes
             ? CommandUrgency.MovesDeadline :
@@ -242,8 +236,6 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
 
     /// <inheritdoc/>
     public ICompactionFilter? CreateCompactionFilter(IStoreReader store) => null;
-
-    private static long? Earlier(long? one, long? other) => other is null || one < other ? one : other;
 
     private void Run(
         Dataset data, ReadOnlyMemory<byte> payload, ref ByteReader reader, bool isTransaction, AccessUser? user, in CommittedCommand command, ReplyWriter replies)
