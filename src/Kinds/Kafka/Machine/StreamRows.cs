@@ -207,26 +207,8 @@ internal static class StreamRows
     /// <summary>Where the offsets of a group begin and end.</summary>
     public static (byte[] Lower, byte[] Upper) OffsetsOf(uint group) => (OfPartition(OffsetKind, group, more: 0), OfPartition(OffsetKind, group + 1, more: 0));
 
-    /// <summary>The row of something to be done at a time.</summary>
-    public static byte[] Agenda(long time, byte kind, ReadOnlySpan<byte> rest)
-    {
-        byte[] row = new byte[PrefixBytes + 8 + 1 + rest.Length];
-        Prefix(row, AgendaKind);
-        BinaryPrimitives.WriteInt64BigEndian(row.AsSpan(PrefixBytes), time);
-        row[PrefixBytes + 8] = kind;
-        rest.CopyTo(row.AsSpan(PrefixBytes + 9));
-        return row;
-    }
-
-    /// <summary>Where the agenda ends.</summary>
-    public static ReadOnlySpan<byte> AgendaEnd => [0x02, 0, 0, AgendaKind + 1];
-
-    /// <summary>What a row of the agenda says.</summary>
-    public static (long Time, byte Kind) ReadAgenda(ReadOnlySpan<byte> row, out ReadOnlySpan<byte> rest)
-    {
-        rest = row[(PrefixBytes + 9)..];
-        return (BinaryPrimitives.ReadInt64BigEndian(row[PrefixBytes..]), row[PrefixBytes + 8]);
-    }
+    /// <summary>The prefix of the agenda's rows.</summary>
+    public static ReadOnlySpan<byte> Agenda => [0x02, 0, 0, AgendaKind];
 
     /// <summary>How much of a row goes into the filters of files: of batches, segments and the agenda, which are walked, what they have in common; of others all.</summary>
     public static int FilterPrefixLength(ReadOnlySpan<byte> row) =>

@@ -52,7 +52,7 @@ internal sealed class StreamState(AuthBook users)
     public GroupBook Groups { get; } = new();
 
     /// <summary>What is to be done later.</summary>
-    public StreamAgenda Agenda { get; } = new();
+    public Agenda Agenda { get; } = new(StreamRows.Agenda);
 
     /// <summary>Forgets all that is in memory, and reads what has to be there.</summary>
     public void Open(IStoreReader store)

@@ -31,7 +31,7 @@ internal static class TransactionBook
         if (transaction.LookAt <= state.Clock || due < transaction.LookAt)
         {
             byte[] line = Encoding.UTF8.GetBytes(id);
-            if (transaction.LookAt > state.Clock) { state.Store.Delete(StreamRows.Agenda(transaction.LookAt, AgendaKind, line)); } // Else each minute could leave one for days.
+            if (transaction.LookAt > state.Clock) { state.Agenda.Remove(state.Store, transaction.LookAt, AgendaKind, line); } // Else each minute could leave one for days.
             state.Later(due - state.Clock, AgendaKind, line);
             transaction = transaction with { LookAt = due };
         }
