@@ -13,26 +13,26 @@ internal static partial class PlantedBugs
             "if (!IsDue(entry.Head.Deadline) && !IsDue(entry.Head.FieldDeadline)) { return entry; }",
             "if (CanWrite && entry.Head.ExpiresAt != 0 && entry.Head.ExpiresAt <= UnixTime) { entry.Head.Deadline = Clock; }\nif (!IsDue(entry.Head.Deadline) && !IsDue(entry.Head.FieldDeadline)) { return entry; }") { Scenario = "redis" },
         new("watch-forgets-a-change-of-leader", 0,
-            new Edit("RedisSession.WatchAsync", "AddWatched(words, ", "LibraryVersion = $\"{Keyspace.Node.StatusOf(group.Shard)?.Term}\"; // Any place of the connection's will do.\nAddWatched(words, "),
-            new Edit("RedisSession.ExecAsync",
-                "foreach ((int database, byte[] key, LogIndex changed) in _watched) { transaction.Batch.Watch(database, key, changed); }",
-                "if (Keyspace.TryFind(out ShardId led, out _) && LibraryVersion != $\"{Keyspace.Node.StatusOf(led)?.Term}\") { _watched.Clear(); }\nforeach ((int database, byte[] key, LogIndex changed) in _watched) { transaction.Batch.Watch(database, key, changed); }")) { Scenario = "redis" },
-        new("watch-is-left-out-without-a-leader", 0, "RedisSession.ExecAsync",
-            "foreach ((int database, byte[] key, LogIndex changed) in _watched) { transaction.Batch.Watch(database, key, changed); }",
-            "if (Keyspace.TryFind(out ShardId led, out _) && Keyspace.Node.StatusOf(led) is { Leader.IsNone: false })\n{\nforeach ((int database, byte[] key, LogIndex changed) in _watched) { transaction.Batch.Watch(database, key, changed); }\n}") { Scenario = "redis" },
+            new Edit("SessionTransaction.WatchAsync", "AddWatched(words, ", "session.LibraryVersion = $\"{_keyspace.Node.StatusOf(group.Shard)?.Term}\"; // Any place of the connection's will do.\nAddWatched(words, "),
+            new Edit("SessionTransaction.ExecAsync",
+                "foreach ((int database, byte[] key, LogIndex changed) in _watched) { batch.Watch(database, key, changed); }",
+                "if (_keyspace.TryFind(out ShardId led, out _) && session.LibraryVersion != $\"{_keyspace.Node.StatusOf(led)?.Term}\") { _watched.Clear(); }\nforeach ((int database, byte[] key, LogIndex changed) in _watched) { batch.Watch(database, key, changed); }")) { Scenario = "redis" },
+        new("watch-is-left-out-without-a-leader", 0, "SessionTransaction.ExecAsync",
+            "foreach ((int database, byte[] key, LogIndex changed) in _watched) { batch.Watch(database, key, changed); }",
+            "if (_keyspace.TryFind(out ShardId led, out _) && _keyspace.Node.StatusOf(led) is { Leader.IsNone: false })\n{\nforeach ((int database, byte[] key, LogIndex changed) in _watched) { batch.Watch(database, key, changed); }\n}") { Scenario = "redis" },
         new("watch-misses-a-key-that-came-and-went", 0, "Dataset.Save",
             "if (old.Type == KeyType.None) { Watches?.NoteCreated(this, entry); }", "") { Scenario = "redis" },
-        new("a-pipeline-does-not-wait-for-its-answers", 0, "RedisSession.RunAsync",
-            "ProposeResult result = await ProposeAsync(shard).ConfigureAwait(false);\n_times = result.Times;\nif (result.Outcome != RequestOutcome.Done) { return !TryLeave(result.Outcome) && Fail(result.Outcome, _batch.Count); }",
+        new("a-pipeline-does-not-wait-for-its-answers", 0, "BatchRunner.RunAsync",
+            "ProposeResult result = await ProposeAsync(shard).ConfigureAwait(false);\nTimes = result.Times;\nif (result.Outcome != RequestOutcome.Done) { return LeaveOrFail(result.Outcome); }",
             """
             var underWay = new List<ValueTask<ProposeResult>>();
-            _batch.ForEach(words =>
+            Batch.ForEach(words =>
             {
                 var alone = new CommandBatch();
                 alone.Add(words);
                 var command = new ByteWriter();
-                alone.Write(command, Database, Protocol, isTransaction: false);
-                underWay.Add(Keyspace.Node.ProposeAsync(shard, command.ToArray()));
+                alone.Write(command, session.Database, session.Protocol, isTransaction: false);
+                underWay.Add(_keyspace.Node.ProposeAsync(shard, command.ToArray()));
             });
             foreach (ValueTask<ProposeResult> next in underWay)
             {

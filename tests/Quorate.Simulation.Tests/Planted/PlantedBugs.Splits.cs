@@ -28,10 +28,10 @@ internal static partial class PlantedBugs
         ]) { Scenario = "splits" },
 
         // The new group has no records of what the old one has applied, so only what that has refused may be asked of it.
-        new("a-command-that-the-old-group-has-done-is-asked-of-the-new-one", 0, "RedisSession.RunAsync",
+        new("a-command-that-the-old-group-has-done-is-asked-of-the-new-one", 0, "BatchRunner.RunAsync",
             "if (!TakeReply(result.Reply.Span, out int part)) { return false; }",
             """
-            if (_batch.LastSlot is { } last && Keyspace.Node.Keyspaces.Find(shard)?.SlotsOf(shard).Last < last) { break; }
+            if (Batch.LastSlot is { } last && _keyspace.Node.Keyspaces.Find(shard)?.SlotsOf(shard).Last < last) { break; }
             if (!TakeReply(result.Reply.Span, out int part)) { return false; }
             """) { Scenario = "splits" },
     ];

@@ -80,10 +80,10 @@ public sealed class ClusterWideClientTests
         await reader.Do("HELLO 3");
         Assert.StartsWith("-ERR The client ID", await reader.Do("CLIENT TRACKING ON REDIRECT 1002"));
         Assert.Equal("+OK", await reader.Do("CLIENT TRACKING ON REDIRECT 1001"));
-        reader.Session.Invalidate(["a"]);
+        reader.Session.Tracking.Invalidate(["a"]);
         Assert.Equal("*3 $7 message $20 __redis__:invalidate *1 $1 a", await listener.DoTogether());
         listener.Session.End();
-        reader.Session.Invalidate(["a"]);
+        reader.Session.Tracking.Invalidate(["a"]);
         Assert.Equal(">2 $21 tracking-redir-broken :1001", await reader.DoTogether());
     }
 
@@ -101,7 +101,7 @@ public sealed class ClusterWideClientTests
         reader.Keyspace.Access.Admit(reader);
         await reader.TakeAsync(DoorClient.Words("CLIENT TRACKING ON REDIRECT 1001"));
         _cluster.Members[0].IsDead = true;
-        reader.Invalidate(["a"]);
+        reader.Tracking.Invalidate(["a"]);
         await killed.Task.WaitAsync(TimeSpan.FromMinutes(1), TestContext.Current.CancellationToken);
     }
 

@@ -17,7 +17,7 @@ internal sealed class AccessGate(RedisKeyspace keyspace)
     /// <summary>Lets a client in who has said nothing yet, unless he has to show a password first. From then on he is to be among the keyspace's sessions.</summary>
     public void Admit(RedisSession session)
     {
-        lock (_gate) { session.User = _default.IsOpen ? _default : null; }
+        lock (_gate) { session.Access.User = _default.IsOpen ? _default : null; }
     }
 
     /// <summary>Lets a client in who has shown a password. False: the users have changed meanwhile, so it is to be looked at again.</summary>
@@ -26,7 +26,7 @@ internal sealed class AccessGate(RedisKeyspace keyspace)
         lock (_gate)
         {
             if (user.Version < _default.Version) { return false; }
-            session.User = user;
+            session.Access.User = user;
             return true;
         }
     }
@@ -45,11 +45,11 @@ internal sealed class AccessGate(RedisKeyspace keyspace)
                 if (session.User is not { } old || old.Version >= state.UsersVersion) { continue; }
                 if (!users.TryGetValue(old.Name, out AccessUser? user)) { users[old.Name] = user = state.FindUser(old.Name); }
                 if (user?.Made != old.Made) { ended.Add(session); }
-                else { session.User = session.IsNew && !user.IsOpen ? null : user; }
+                else { session.Access.User = session.Access.IsNew && !user.IsOpen ? null : user; }
             }
         }
 
-        ended.AddRange(keyspace.Channels.Find(static (session, kind, name) => !session.MayHear(kind, name)));
+        ended.AddRange(keyspace.Channels.Find(static (session, kind, name) => !session.Access.MayHear(kind, name)));
         foreach (RedisSession session in ended) { session.Cut(); }
     }
 

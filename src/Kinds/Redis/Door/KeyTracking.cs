@@ -68,7 +68,7 @@ internal sealed class KeyTracking(ConcurrentDictionary<long, RedisSession> sessi
         _most = most <= 0 ? int.MaxValue : most;
         List<(RedisSession, string)> forgotten;
         lock (_gate) { forgotten = Shrink(); }
-        foreach ((RedisSession reader, string key) in forgotten) { reader.Invalidate([key]); }
+        foreach ((RedisSession reader, string key) in forgotten) { reader.Tracking.Invalidate([key]); }
     }
 
     /// <summary>A client begins, or changes his prefixes.</summary>
@@ -135,7 +135,7 @@ internal sealed class KeyTracking(ConcurrentDictionary<long, RedisSession> sessi
             forgotten = Shrink();
         }
 
-        foreach ((RedisSession reader, string key) in forgotten) { reader.Invalidate([key]); }
+        foreach ((RedisSession reader, string key) in forgotten) { reader.Tracking.Invalidate([key]); }
         return isNew;
     }
 
@@ -172,8 +172,11 @@ internal sealed class KeyTracking(ConcurrentDictionary<long, RedisSession> sessi
             }
         }
 
-        foreach ((RedisSession session, List<string>? keys) in told) { session.Invalidate(keys); }
-        foreach (((RedisSession session, _), HashSet<string> keys) in broadcast) { session.Invalidate([.. keys]); }
+        foreach ((RedisSession session, List<string>? keys) in told) { session.Tracking.Invalidate(keys); }
+        foreach (((RedisSession session, _), HashSet<string> keys) in broadcast)
+        {
+            session.Tracking.Invalidate([.. keys]);
+        }
     }
 
     /// <summary>The client that gets another's messages; null if he is gone.</summary>
@@ -214,7 +217,7 @@ internal sealed class KeyTracking(ConcurrentDictionary<long, RedisSession> sessi
         if (_readers.TryGetValue(key, out HashSet<RedisSession>? readers) && readers.Remove(session) && readers.Count == 0) { _readers.Remove(key); }
     }
 
-    private static bool IsOwn(RedisSession session, ulong origin) => origin != 0 && session.Tracking?.Origin == origin;
+    private static bool IsOwn(RedisSession session, ulong origin) => origin != 0 && session.Tracking.Origin == origin;
 
     private List<(RedisSession, string)> Shrink()
     {

@@ -41,7 +41,8 @@ internal sealed class SpreadBatch(Keyspace keyspace, bool isWriting, int protoco
     public static int SlotOf(CommandSpec spec, Arguments words)
     {
         int slot = CommandSlot.Of(spec, words);
-        bool isOfFirst = spec.Spread is SpreadForm.Whole or SpreadForm.First || (spec.Name == "config|set" && !IsLimit(words));
+        bool isOfFirst = spec.Spread is SpreadForm.Whole or SpreadForm.First ||
+            (spec.HasAny(CommandTraits.ChangesSettings) && !IsLimit(words));
         return slot != CommandSlot.None ? slot : isOfFirst ? 0 : CommandSlot.None;
     }
 
@@ -196,7 +197,9 @@ internal sealed class SpreadBatch(Keyspace keyspace, bool isWriting, int protoco
 
         group.Batch.Add(words);
         group.Specs.Add(spec);
-        group.IsWriting |= isWriting && !(spec.IsReadOnly && spec.Group != "scripting"); // Reads that ride along with writes of other groups take a view.
+
+        // Reads that ride along with writes of other groups take a view.
+        group.IsWriting |= isWriting && (!spec.IsReadOnly || spec.HasAny(CommandTraits.Scripting));
         _pieces.Enqueue(group);
     }
 

@@ -59,7 +59,8 @@ internal static class AccessVerbs
     private static async ValueTask AuthenticateAsync(RedisSession session, Arguments words, ReplyWriter reply)
     {
         if (words.Count > 3) { reply.Error("ERR syntax error"); }
-        else if (await session.LoginAsync(words, name: words.Count - 2, password: words.Count - 1, reply).ConfigureAwait(false)) { reply.Ok(); }
+        else if (await session.Access.LoginAsync(words, name: words.Count - 2, password: words.Count - 1, reply)
+            .ConfigureAwait(false)) { reply.Ok(); }
     }
 
     private static void Categories(RedisSession session, Arguments words, ReplyWriter reply)

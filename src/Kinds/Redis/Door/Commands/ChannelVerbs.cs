@@ -8,7 +8,7 @@ internal static class ChannelVerbs
 {
     public static readonly (string Name, DoorVerb Verb)[] All =
     [
-        ("psubscribe", DoorVerbs.Now(static (session, words, reply) => session.Subscribe(ChannelKind.Pattern, words, reply))),
+        ("psubscribe", Subscribe(ChannelKind.Pattern)),
         ("pubsub|channels", AnswerAsync),
         ("pubsub|help", DoorVerbs.Lines(
             "PUBSUB <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
@@ -21,12 +21,18 @@ internal static class ChannelVerbs
         ("pubsub|numsub", AnswerAsync),
         ("pubsub|shardchannels", AnswerAsync),
         ("pubsub|shardnumsub", AnswerAsync),
-        ("punsubscribe", DoorVerbs.Now(static (session, words, reply) => session.Unsubscribe(ChannelKind.Pattern, words, reply))),
-        ("ssubscribe", DoorVerbs.Now(static (session, words, reply) => session.Subscribe(ChannelKind.Sharded, words, reply))),
-        ("subscribe", DoorVerbs.Now(static (session, words, reply) => session.Subscribe(ChannelKind.Exact, words, reply))),
-        ("sunsubscribe", DoorVerbs.Now(static (session, words, reply) => session.Unsubscribe(ChannelKind.Sharded, words, reply))),
-        ("unsubscribe", DoorVerbs.Now(static (session, words, reply) => session.Unsubscribe(ChannelKind.Exact, words, reply))),
+        ("punsubscribe", Unsubscribe(ChannelKind.Pattern)),
+        ("ssubscribe", Subscribe(ChannelKind.Sharded)),
+        ("subscribe", Subscribe(ChannelKind.Exact)),
+        ("sunsubscribe", Unsubscribe(ChannelKind.Sharded)),
+        ("unsubscribe", Unsubscribe(ChannelKind.Exact)),
     ];
+
+    private static DoorVerb Subscribe(ChannelKind kind) =>
+        DoorVerbs.Now((session, words, reply) => session.Subscriptions.Subscribe(kind, words, reply));
+
+    private static DoorVerb Unsubscribe(ChannelKind kind) =>
+        DoorVerbs.Now((session, words, reply) => session.Subscriptions.Unsubscribe(kind, words, reply));
 
     private static async ValueTask AnswerAsync(RedisSession session, Arguments words, ReplyWriter reply)
     {
@@ -34,6 +40,6 @@ internal static class ChannelVerbs
             .ReadAsync(session, subscriptions => PubSubCommands.Answer(subscriptions, words, reply))
             .ConfigureAwait(false);
         if (outcome == RequestOutcome.Done) { return; }
-        reply.Error(RedisSession.ErrorOf(outcome) ?? RedisSession.ErrorOf(RequestOutcome.NoLeader)!);
+        reply.Error(BatchRunner.ErrorOf(outcome) ?? BatchRunner.ErrorOf(RequestOutcome.NoLeader)!);
     }
 }

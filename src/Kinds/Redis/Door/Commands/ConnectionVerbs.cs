@@ -55,17 +55,17 @@ internal static class ConnectionVerbs
 
     private static void Reset(RedisSession session, Arguments words, ReplyWriter reply)
     {
-        session.ForgetTransaction();
-        session.UnsubscribeAll();
+        session.Transaction.Forget();
+        session.Subscriptions.UnsubscribeAll();
         session.Select(0);
         session.Protocol = 2;
         session.Name = "";
         session.IsMute = false;
         session.ReadsHere = false;
         session.IsNoTouch = false;
-        session.Track(null);
+        session.Tracking.Track(null);
         session.Keyspace.Monitors.Remove(session);
-        session.Logout();
+        session.Access.Logout();
         reply.Simple("RESET"u8);
     }
 
@@ -115,7 +115,11 @@ internal static class ConnectionVerbs
             }
         }
 
-        if (user > 0 && !await session.LoginAsync(words, user, user + 1, reply).ConfigureAwait(false)) { return; }
+        if (user > 0 && !await session.Access.LoginAsync(words, user, user + 1, reply).ConfigureAwait(false))
+        {
+            return;
+        }
+
         if (session.User is null)
         {
             reply.Error("NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time");

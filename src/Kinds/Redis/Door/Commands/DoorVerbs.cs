@@ -13,8 +13,14 @@ internal static class DoorVerbs
         .Concat(ClientVerbs.All).Concat(TransactionVerbs.All).Concat(ChannelVerbs.All).Concat(ServerVerbs.All).Concat(LatencyVerbs.All).Concat(TrackingVerbs.All).Concat(CommandVerbs.All).Concat(ClusterVerbs.All)
         .ToFrozenDictionary(static line => line.Name, static line => line.Verb, StringComparer.Ordinal);
 
+    private static readonly DoorVerb?[] ByIndex =
+    [
+        .. CommandTable.WithSubcommands.OrderBy(static spec => spec.Index)
+            .Select(static spec => ByName.GetValueOrDefault(spec.Name)),
+    ];
+
     /// <summary>What answers a command; null: the machine.</summary>
-    public static DoorVerb? Find(string name) => ByName.GetValueOrDefault(name);
+    public static DoorVerb? Find(CommandSpec spec) => ByIndex[spec.Index];
 
     /// <summary>Names of all of them.</summary>
     public static IEnumerable<string> Names => ByName.Keys;

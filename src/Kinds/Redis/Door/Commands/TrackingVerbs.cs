@@ -11,7 +11,8 @@ internal static class TrackingVerbs
     public static readonly (string Name, DoorVerb Verb)[] All =
     [
         ("client|caching", DoorVerbs.Now(SayCaching)),
-        ("client|getredir", DoorVerbs.Now(static (session, _, reply) => reply.Integer(session.Tracking?.RedirectTo ?? -1))),
+        ("client|getredir", DoorVerbs.Now(static (session, _, reply) =>
+            reply.Integer(session.Tracking.Mode?.RedirectTo ?? -1))),
         ("client|tracking", TrackAsync),
         ("client|trackinginfo", DoorVerbs.Now(Describe)),
     ];
@@ -32,7 +33,7 @@ internal static class TrackingVerbs
             return;
         }
 
-        session.Track(mode);
+        session.Tracking.Track(mode);
         reply.Ok();
     }
 
@@ -62,7 +63,7 @@ internal static class TrackingVerbs
         }
 
         if (!isOn) { return null; }
-        TrackingMode? before = session.Tracking;
+        TrackingMode? before = session.Tracking.Mode;
         if (prefixes.Count > 0 && !isBroadcast) { return "ERR PREFIX option requires BCAST mode to be enabled"; }
         if (before is not null && before.IsBroadcast != isBroadcast)
         {
@@ -103,7 +104,7 @@ internal static class TrackingVerbs
     private static void SayCaching(RedisSession session, Arguments words, ReplyWriter reply)
     {
         bool isYes = Is(words, 2, "YES"u8);
-        if (session.Tracking is not { } mode || !(mode.IsOptIn || mode.IsOptOut))
+        if (session.Tracking.Mode is not { } mode || !(mode.IsOptIn || mode.IsOptOut))
         {
             reply.Error("ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled");
         }
@@ -119,7 +120,7 @@ internal static class TrackingVerbs
 
     private static void Describe(RedisSession session, Arguments words, ReplyWriter reply)
     {
-        TrackingMode? mode = session.Tracking;
+        TrackingMode? mode = session.Tracking.Mode;
         var flags = new List<string> { mode is null ? "off" : "on" };
         if (mode is not null)
         {

@@ -5,14 +5,14 @@ internal static class TransactionVerbs
 {
     public static readonly (string Name, DoorVerb Verb)[] All =
     [
-        ("discard", DoorVerbs.Now(static (session, _, reply) => session.Discard(reply))),
-        ("exec", static (session, _, reply) => session.ExecAsync(reply)),
-        ("multi", DoorVerbs.Now(static (session, _, reply) => session.Multi(reply))),
+        ("discard", DoorVerbs.Now(static (session, _, _) => session.Transaction.Discard())),
+        ("exec", static (session, _, _) => session.Transaction.ExecAsync()),
+        ("multi", DoorVerbs.Now(static (session, _, _) => session.Transaction.Multi())),
         ("unwatch", DoorVerbs.Now(static (session, _, reply) =>
         {
-            session.Unwatch();
+            session.Transaction.Unwatch();
             reply.Ok();
         })),
-        ("watch", static (session, words, reply) => session.WatchAsync(words, reply)),
+        ("watch", static (session, words, _) => session.Transaction.WatchAsync(words)),
     ];
 }

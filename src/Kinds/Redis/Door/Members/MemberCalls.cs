@@ -94,7 +94,7 @@ internal sealed class MemberCalls(RedisKeyspace keyspace, INodeClient node)
         question.VarInt(clientId);
         question.Text(user.Name);
         question.VarUInt(user.Made);
-        question.Bool(session.IsNew);
+        question.Bool(session.Access.IsNew);
         words.Write(question);
         return await AskAllAsync(_ => question.WrittenMemory).ConfigureAwait(false);
     }

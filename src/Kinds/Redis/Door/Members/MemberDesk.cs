@@ -11,7 +11,7 @@ internal enum MemberQuestion : byte
 {
     /// <summary>
     /// Runs a member's part of a client's command: member u64 | client id varint | user text | the user's
-    /// <see cref="AccessUser.Made"/> varuint | <see cref="RedisSession.IsNew"/> u8 | words.
+    /// <see cref="AccessUser.Made"/> varuint | <see cref="SessionAccess.IsNew"/> u8 | words.
     /// </summary>
     Command = 64,
 

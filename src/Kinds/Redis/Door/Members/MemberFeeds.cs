@@ -121,7 +121,7 @@ internal sealed class MemberFeeds(RedisKeyspace keyspace)
                 int count = reader.Count(int.MaxValue) - 1;
                 List<string>? keys = count < 0 ? null : [];
                 for (; count > 0 && !reader.Failed; count--) { keys!.Add(Encoding.Latin1.GetString(reader.Bytes())); }
-                if (keyspace.Tracking.Find(clientId) is { } client) { client.TakeRedirected(keys); }
+                if (keyspace.Tracking.Find(clientId) is { } client) { client.Tracking.TakeRedirected(keys); }
                 else { gone.VarInt(clientId); }
             }
             else { break; }
@@ -208,9 +208,9 @@ internal sealed class MemberFeeds(RedisKeyspace keyspace)
 
         foreach (RedisSession session in keyspace.Sessions.Values)
         {
-            if (session.Tracking is not { IsBroken: false } mode || mode.RedirectMember != member) { continue; }
+            if (session.Tracking.Mode is not { IsBroken: false } mode || mode.RedirectMember != member) { continue; }
             if (reply is null) { session.Cut(); }
-            else if (gone.Contains(mode.RedirectTo)) { session.BreakRedirect(); }
+            else if (gone.Contains(mode.RedirectTo)) { session.Tracking.BreakRedirect(); }
         }
     }
 }

@@ -111,6 +111,9 @@ public sealed class CommandSpec
     /// <summary>What it may do.</summary>
     public CommandFlags Flags { get; }
 
+    /// <summary>How a session must treat it.</summary>
+    public CommandTraits Traits { get; internal set; }
+
     /// <summary>Index of the first key; 0: none.</summary>
     public int FirstKey { get; }
 
@@ -151,6 +154,9 @@ public sealed class CommandSpec
 
     /// <summary>With at least this many words, the command runs in an <see cref="AtomicScope"/>.</summary>
     internal int ScopeFromWords { get; }
+
+    /// <summary>True if it has at least one of these traits.</summary>
+    public bool HasAny(CommandTraits traits) => (Traits & traits) != 0;
 
     /// <summary>True if a command may have so many words.</summary>
     public bool Takes(int words) => Arity >= 0 ? words == Arity : words >= -Arity;

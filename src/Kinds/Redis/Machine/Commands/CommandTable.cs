@@ -104,7 +104,7 @@ public static class CommandTable
         bool isServed = spec.IsOfMachine &&
             (level >= FeatureLevel.OneRedis || spec is not { Group: "pubsub", IsSubcommand: true });
         if ((spec.Flags & CommandFlags.NoScript) != 0 || !isServed) { return "ERR This Redis command is not allowed from script"; }
-        bool isForLog = (spec.Flags & CommandFlags.Write) != 0 || spec.Name is "publish" or "spublish";
+        bool isForLog = (spec.Flags & CommandFlags.Write) != 0 || spec.HasAny(CommandTraits.Publishes);
         return isReadOnly && isForLog ? "ERR Write commands are not allowed from read-only scripts." : null;
     }
 
@@ -147,6 +147,7 @@ public static class CommandTable
                 spec.Group = group;
                 spec.Index = all.Count;
                 spec.Spread = SpreadForms.Of(spec.Name);
+                spec.Traits = CommandTraitTable.Of(spec.Name, group);
                 all.Add(spec.Name, spec);
             }
         }

@@ -1,0 +1,523 @@
+using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using Quorate.Core;
+using Quorate.FrontDoors.Sockets;
+using Quorate.Node;
+using Quorate.Raft;
+using Quorate.Redis.Machine;
+using Quorate.Replication;
+
+namespace Quorate.Redis.Door;
+
+/// <summary>
+/// Collects a session's commands into a batch, runs it through the log or over a view, and writes its replies.
+/// </summary>
+/// <remarks>
+/// In a keyspace with several groups, most batches are for one group and go there whole. Of other batches each group
+/// runs its part, all at the same time. Only the first group knows the users. A group may be split at any time, so each
+/// request names the slots that the group is believed to have. A group with other slots does nothing, and the runner
+/// routes the remaining commands again without the client noticing.
+/// </remarks>
+/// <param name="session">The session whose commands it runs.</param>
+/// <param name="reply">Gets the replies.</param>
+internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IInlineCaller
+{
+    private const int MaxBatchBytes = 256 * 1024;
+    private const int MaxRiding = 32; // Every replica computes these replies, so keep the number small.
+    private const int MaxBrief = 64;
+
+    private readonly RedisKeyspace _keyspace = session.Keyspace;
+    private readonly ByteWriter _bytes = reply.Bytes;
+    private readonly List<CommandSpec> _specs = [];
+    private readonly ProposalBuffers _buffers = new();
+    private StructureReader? _reader;
+    private int _riding; // Reads among the batch's writes.
+    private bool _isBrief = true; // Whether a view answers the batch so quickly that any thread may do it.
+    private bool _hasUnseen; // Whether the next read must be linearizable.
+    private (ShardId Shard, LogIndex Entry) _seen; // The latest state that the client has read from.
+
+    /// <summary>The commands that have not run yet.</summary>
+    public CommandBatch Batch { get; } = new();
+
+    /// <summary>The specs of all commands that were added since <see cref="Forget"/>.</summary>
+    public ReadOnlySpan<CommandSpec> Specs => CollectionsMarshal.AsSpan(_specs);
+
+    /// <summary>True if the batch goes to the log, false if a view answers it.</summary>
+    public bool IsWriting { get; private set; }
+
+    /// <summary>True if the last batch has written.</summary>
+    public bool HasWritten { get; set; }
+
+    /// <summary>True if the group asked last has other slots than believed. It has run nothing that is left.</summary>
+    public bool IsElsewhere { get; private set; }
+
+    /// <summary>Where the last batch spent its time, if it was slow or is traced.</summary>
+    public RequestTimes? Times { get; private set; }
+
+    /// <summary>What the client got in place of the last batch's replies.</summary>
+    public string? Refusal { get; private set; }
+
+    /// <summary>The error for an outcome; null if the outcome is unknown.</summary>
+    public static string? ErrorOf(RequestOutcome outcome) => outcome switch
+    {
+        RequestOutcome.NoLeader => "NOREPLICAS Not enough good replicas to write.",
+        RequestOutcome.TooBusy => "TRYAGAIN too much waits on this node already",
+        RequestOutcome.NoSpace => "OOM command not allowed when used memory > 'maxmemory'.",
+        RequestOutcome.NoShard => "LOADING Redis is loading the dataset in memory",
+        _ => null,
+    };
+
+    /// <summary>Adds a command. False: the batch must run first.</summary>
+    /// <remarks>Short reads ride along with the writes before them. Other reads take a view afterwards.</remarks>
+    public bool TryAdd(CommandSpec spec, Arguments words, bool isRead)
+    {
+        if (Batch.Count == 0)
+        {
+            Add(spec, words, isWriting: !isRead);
+            return true;
+        }
+
+        bool ridesAlong = IsWriting && isRead && (spec.Flags & CommandFlags.Fast) != 0 && _riding < MaxRiding;
+        if ((!ridesAlong && IsWriting == isRead) || Batch.Length + words.Length > MaxBatchBytes) { return false; }
+        if (ridesAlong) { _riding++; }
+        Add(spec, words, IsWriting);
+        return true;
+    }
+
+    /// <summary>Adds a command, and decides whether the batch goes to the log.</summary>
+    public void Add(CommandSpec spec, Arguments words, bool isWriting)
+    {
+        IsWriting = isWriting;
+        Batch.Add(words);
+        _specs.Add(spec);
+        _isBrief &= _specs.Count <= MaxBrief && (spec.Flags & CommandFlags.Fast) != 0;
+        if (spec.HasAny(CommandTraits.ReadsClock) && session.ReadsHere) { _hasUnseen = true; }
+    }
+
+    /// <summary>Adds one attempt of a blocking command.</summary>
+    public void AddBlocking(CommandSpec spec, Arguments words, bool mayWait)
+    {
+        Add(spec, words, isWriting: !spec.IsReadOnly);
+        _isBrief = false; // XREAD may read much.
+        _hasUnseen |= mayWait; // A local view may lack the change that woke the client, which nothing repeats.
+    }
+
+    /// <summary>Empties the batch.</summary>
+    public void Forget()
+    {
+        Batch.Clear();
+        _specs.Clear();
+        _riding = 0;
+        _isBrief = true;
+    }
+
+    /// <summary>Makes the next read linearizable, because it is unknown what the client has seen.</summary>
+    public void ForgetSeen() => _hasUnseen = true;
+
+    /// <summary>Runs the batch and writes its replies.</summary>
+    /// <returns>False: the connection ends, since the outcome is unknown, or it moves to another member.</returns>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public async ValueTask<bool> RunAsync()
+    {
+        _bytes.Clear();
+        (Times, Refusal) = (null, null);
+        for (int attempt = 0; ; attempt++)
+        {
+            if (!_keyspace.TryFind(out ShardId shard, out string objection))
+            {
+                RefuseAll(objection, Batch.Count);
+                return true;
+            }
+
+            Keyspace? spread = _keyspace.Spread;
+            (IsElsewhere, Batch.TellsUser, Batch.LastSlot) = (false, false, null);
+            if (spread is not null)
+            {
+                (bool? isAnswered, shard) = await SpreadAsync(shard).ConfigureAwait(false);
+                if (isAnswered is { } isKnown) { return isKnown; }
+            }
+
+            while (!IsWriting)
+            {
+                ReadResult read = await ReadAsync(shard).ConfigureAwait(false);
+                Times = read.Times;
+                if (read.View is not { } view) { return LeaveOrFail(read.Outcome); }
+                if (!_isBrief && _keyspace.Scheduler.HasThreads) { await default(PoolThread); }
+                if (!TryReadView(shard, view, read.Clock, out bool isDone, out bool needsLog))
+                {
+                    return Fail(RequestOutcome.NoShard, Batch.Count);
+                }
+
+                if (isDone) { return true; }
+                if (needsLog || IsElsewhere) { break; } // Only the log decides what has expired.
+                WriteReplies();
+                await session.Output.FlushAsync().ConfigureAwait(false);
+            }
+
+            while (!IsElsewhere)
+            {
+                WriteCommand(Batch, isTransaction: false);
+                ProposeResult result = await ProposeAsync(shard).ConfigureAwait(false);
+                Times = result.Times;
+                if (result.Outcome != RequestOutcome.Done) { return LeaveOrFail(result.Outcome); }
+                if (!TakeReply(result.Reply.Span, out int part)) { return false; }
+                if (IsElsewhere) { break; }
+                if (part == 0) { return true; }
+                Batch.Skip(part);
+
+                // These replies go out now: they may be large, and the client needs them even if the rest fails.
+                _keyspace.Deliver();
+                WriteReplies();
+                await session.Output.FlushAsync().ConfigureAwait(false);
+            }
+
+            if (await _keyspace.WaitForSplitAsync(spread, attempt).ConfigureAwait(false)) { continue; }
+            RefuseAll(CommandSlot.Elsewhere, Batch.Count);
+            return true;
+        }
+    }
+
+    /// <summary>Sends a command of the door's own through the log, and drops its reply.</summary>
+    public async ValueTask RunOwnAsync(Arguments words)
+    {
+        Batch.Add(words);
+        IsWriting = true;
+        await RunAsync().ConfigureAwait(false);
+        Batch.Clear();
+        _bytes.Clear();
+    }
+
+    /// <summary>Runs a transaction as one command of the log, and writes its reply.</summary>
+    /// <param name="transaction">Its commands and watched keys.</param>
+    /// <param name="slot">The slot of its keys, in a keyspace with several groups.</param>
+    public async ValueTask RunTransactionAsync(CommandBatch transaction, int slot)
+    {
+        for (int attempt = 0; await TryRunAsync(transaction, slot).ConfigureAwait(false) is { } believed; attempt++)
+        {
+            if (await _keyspace.WaitForSplitAsync(believed, attempt).ConfigureAwait(false)) { continue; }
+            reply.Error(CommandSlot.Elsewhere);
+            return;
+        }
+    }
+
+    /// <summary>Takes the machine's reply. False: the commands ran, but their reply is too large for the log.</summary>
+    /// <param name="answer">The reply; see <see cref="CommandBatch"/>.</param>
+    /// <param name="part">How many commands ran, if not all did; else 0.</param>
+    public bool TakeReply(ReadOnlySpan<byte> answer, out int part)
+    {
+        (part, IsElsewhere) = (0, false);
+        _hasUnseen = true;
+        if ((answer[0] & CommandBatch.IsNobody) == 0) { session.Access.Confirm(); }
+        if ((answer[0] & CommandBatch.Cut) != 0) { return Fail(RequestOutcome.Unknown, replies: 0); }
+        session.Select(answer[0] & CommandBatch.DatabaseBits);
+        bool isPart = (answer[0] & CommandBatch.Part) != 0;
+        if ((answer[0] & CommandBatch.HasRead) != 0) { session.Tracking.NoteScriptRead(); }
+        if (isPart) { part = BinaryPrimitives.ReadInt32LittleEndian(answer[^4..]); }
+        else { session.Tracking.ForgetUnreadScriptKeys(); }
+        IsElsewhere = isPart && part == 0;
+        _bytes.Raw(isPart ? answer[1..^4] : answer[1..]);
+        return true;
+    }
+
+    /// <summary>Answers commands that have failed. False: their outcome is unknown, so the connection ends.</summary>
+    public bool Fail(RequestOutcome outcome, int replies)
+    {
+        string? error = ErrorOf(outcome);
+        Refusal = error ?? "no answer in time, outcome unknown";
+        if (error is not null)
+        {
+            RefuseAll(error, replies);
+            return true;
+        }
+
+        session.IsClosing = true; // As with a server that dies: the client would take any error for a refusal.
+        return false;
+    }
+
+    /// <inheritdoc/>
+    public void PrefetchFor(IReadView view)
+    {
+        // What a command looks up depends on what it finds.
+    }
+
+    private ValueTask<ReadResult> ReadAsync(ShardId shard)
+    {
+        // What the client has seen is known for one group only.
+        bool isSession = session.ReadsHere && !_hasUnseen && !session.Access.IsNew && session.Tracking.Mode is null &&
+            _keyspace.Spread is null;
+        ReadLevel level = isSession
+            ? ReadLevel.Session(SessionToken.Empty.With(_seen.Shard, _seen.Entry.Value))
+            : ReadLevel.Linearizable;
+        return _keyspace.ReadAsync(shard, level, _isBrief ? this : null);
+    }
+
+    private ValueTask<ProposeResult> ProposeAsync(ShardId shard) => _keyspace.ProposeAsync(shard, _buffers, this);
+
+    private void WriteCommand(CommandBatch batch, bool isTransaction)
+    {
+        SessionAccess access = session.Access;
+        _buffers.Command.Clear(mostKept: 64 * 1024);
+        batch.Origin = session.Tracking.Origin;
+        batch.Write(_buffers.Command, session.Database, session.Protocol, isTransaction, access.Caller, access.IsNew);
+    }
+
+    // False: the view is damaged. The node heals it.
+    private bool TryReadView(ShardId shard, IReadView view, long clock, out bool isDone, out bool needsLog)
+    {
+        (isDone, needsLog) = (false, false);
+        try
+        {
+            SessionAccess access = session.Access;
+            long now = _keyspace.Scheduler.GetUtcNow().ToUnixTimeMilliseconds();
+            ulong seed = (ulong)_keyspace.Scheduler.GetTimestamp();
+            if (_reader is null)
+            {
+                _reader = new(view, clock, now, seed, access.Caller, access.IsNew, KindOf(Batch), Batch.LastSlot);
+            }
+            else { _reader.Reopen(view, clock, now, seed, access.Caller, access.IsNew, KindOf(Batch), Batch.LastSlot); }
+            if (!_reader.IsNobody) { access.Confirm(); }
+            if (shard != _seen.Shard || view.AppliedIndex > _seen.Entry) { _seen = (shard, view.AppliedIndex); }
+            _hasUnseen = false;
+            ReadOnlySpan<CommandSpec> specs = Specs[^Batch.Count..];
+            session.Select(_reader.Run(Batch, specs, session.Database, reply, RedisSession.MostUnsent, out isDone));
+            needsLog = _reader.NeedsLog;
+            IsElsewhere = _reader.IsElsewhere;
+            Report(_reader);
+            return true;
+        }
+        catch (CorruptFileException damage)
+        {
+            _bytes.Clear(); // The whole batch is refused: the client would take an extra reply for the next command's.
+            reply.Allow(long.MaxValue);
+            _keyspace.Node.Damaged(shard, damage);
+            return false;
+        }
+        finally
+        {
+            view.GiveBack();
+        }
+    }
+
+    private void Report(StructureReader reader)
+    {
+        _keyspace.Counters.CountLooks(reader.Looks);
+        if (reader.Denials.Count > 0) { _keyspace.Access.Log.Hold(session.UserName, reader.Denials); }
+    }
+
+    // No member has run what is left of the batch if the shard is gone. Then another member may take the connection.
+    private bool LeaveOrFail(RequestOutcome outcome)
+    {
+        if (outcome != RequestOutcome.NoShard || !session.TryLeave()) { return Fail(outcome, Batch.Count); }
+        WriteReplies();
+        Batch.ForEach(session.Handover.Keep);
+        return false;
+    }
+
+    private void WriteReplies()
+    {
+        if (!session.IsMute) { session.Output.Write(_bytes.Written); }
+        _bytes.Clear();
+    }
+
+    private void RefuseAll(string error, int replies)
+    {
+        for (int i = 0; i < replies; i++) { reply.Error(error); }
+    }
+
+    // Returns the keyspace by which the group was chosen, if the group has other slots by now. Then nothing was done.
+    private async ValueTask<Keyspace?> TryRunAsync(CommandBatch transaction, int slot)
+    {
+        if (!_keyspace.TryFind(out ShardId shard, out string objection))
+        {
+            reply.Error(objection);
+            return null;
+        }
+
+        Keyspace? spread = _keyspace.Spread;
+        if (spread is not null)
+        {
+            if (await session.Access.ObjectionToUserAsync(shard).ConfigureAwait(false) is { } refused)
+            {
+                reply.Error(refused);
+                return null;
+            }
+
+            KeyspaceGroup group = spread.GroupOf(Math.Max(0, slot));
+            transaction.TellsUser = group.Shard != shard;
+            transaction.LastSlot = KeyRouting.LastSlotOf(_keyspace, group);
+            shard = group.Shard;
+        }
+
+        WriteCommand(transaction, isTransaction: true);
+        ProposeResult result = await ProposeAsync(shard).ConfigureAwait(false);
+        if (result.Outcome != RequestOutcome.Done)
+        {
+            Fail(result.Outcome, replies: 1);
+            return null;
+        }
+
+        TakeReply(result.Reply.Span, out _);
+        if (IsElsewhere) { return spread; }
+        HasWritten = true;
+        _keyspace.Access.Log.Take(session);
+        return null;
+    }
+
+    // Returns the one group that is to run the batch. Or runs the batch, and returns whether its outcome is known.
+    private async ValueTask<(bool? IsAnswered, ShardId Group)> SpreadAsync(ShardId first)
+    {
+        if (await session.Access.ObjectionToUserAsync(first).ConfigureAwait(false) is { } refused)
+        {
+            RefuseAll(refused, Batch.Count);
+            return (true, first);
+        }
+
+        Keyspace keyspace = _keyspace.Spread!;
+        KeyspaceGroup? only = KeyRouting.FindOnlyGroup(keyspace, Batch);
+        bool isElsewhere = session.FollowsMap && !(session.ReadsHere && !IsWriting) &&
+            (only is null || _keyspace.Node.StatusOf(only.Value.Shard)?.Role != Role.Leader);
+        if (only is { } group && !isElsewhere)
+        {
+            Batch.TellsUser = group.Shard != first;
+            Batch.LastSlot = KeyRouting.LastSlotOf(_keyspace, group);
+            return (null, group.Shard);
+        }
+
+        var spread = new SpreadBatch(keyspace, IsWriting, session.Protocol, (ulong)_keyspace.Scheduler.GetTimestamp())
+        {
+            User = session.Access.Caller,
+            Map = isElsewhere ? await ClusterMap.ReadAsync(_keyspace).ConfigureAwait(false) : null,
+            TellsSlots = KeyRouting.SendsSlots(_keyspace),
+        };
+        Batch.ForEach(spread.Add);
+        if (spread.Denials.Count > 0) { _keyspace.Access.Log.Hold(session.UserName, spread.Denials); }
+        return (await RunSpreadAsync(spread).ConfigureAwait(false), first);
+    }
+
+    private async ValueTask<bool> RunSpreadAsync(SpreadBatch spread)
+    {
+        while (true)
+        {
+            Task<bool>[] groups = [.. spread.Groups.Select(RunGroupAsync)];
+            bool isKnown = true;
+            foreach (Task<bool> group in groups) { isKnown &= await group.ConfigureAwait(false); }
+            if (!isKnown) { return Fail(RequestOutcome.Unknown, replies: 0); }
+            if (spread.TryAnswer(reply)) { break; }
+            WriteReplies();
+            await session.Output.FlushAsync().ConfigureAwait(false);
+        }
+
+        session.Tracking.ForgetUnreadScriptKeys();
+        return true;
+    }
+
+    // A group runs its part, until that is done or there is much to send. False: the outcome is unknown.
+    private async Task<bool> RunGroupAsync(GroupBatch group)
+    {
+        while (group.Batch.Count > 0 && group.Unsent < RedisSession.MostUnsent)
+        {
+            group.ForgetSent();
+            RequestOutcome outcome;
+            if (group.IsElsewhere)
+            {
+                if (!await RunPartedAsync(group).ConfigureAwait(false)) { return false; }
+                continue;
+            }
+
+            if (group.IsWriting)
+            {
+                var command = new ByteWriter();
+                group.Batch.Origin = session.Tracking.Origin;
+                group.Batch.Write(
+                    command, session.Database, session.Protocol, isTransaction: false, session.Access.Caller);
+                ProposeResult result = await _keyspace.Node.ProposeAsync(group.Shard, command.WrittenMemory)
+                    .ConfigureAwait(false);
+                outcome = result.Outcome;
+                if (outcome == RequestOutcome.Done)
+                {
+                    if (!group.Take(result.Reply.Span, out bool hasRead)) { return false; }
+                    if (hasRead) { session.Tracking.NoteScriptRead(); }
+                }
+            }
+            else
+            {
+                ReadResult read = await _keyspace.Node.ReadAsync(group.Shard, ReadLevel.Linearizable)
+                    .ConfigureAwait(false);
+                outcome = read.View is { } view ? Read(group, view, read.Clock) : read.Outcome;
+            }
+
+            if (outcome == RequestOutcome.Done) { continue; }
+            if (ErrorOf(outcome) is not { } error) { return false; }
+            Refusal = error;
+            group.Refuse(error);
+        }
+
+        return true;
+    }
+
+    // The group was split. The groups that have its slots now run what it has not run.
+    private async Task<bool> RunPartedAsync(GroupBatch group)
+    {
+        Keyspace? now;
+        for (int attempt = 0; (now = KeyRouting.PartOf(_keyspace, group.Slots)) is null; attempt++)
+        {
+            if (_keyspace.Spread is { } believed &&
+                await _keyspace.WaitForSplitAsync(believed, attempt).ConfigureAwait(false)) { continue; }
+            group.Refuse(Refusal = CommandSlot.Elsewhere);
+            return true;
+        }
+
+        var parted = new SpreadBatch(now, group.IsWriting, session.Protocol, (ulong)_keyspace.Scheduler.GetTimestamp())
+        {
+            User = session.Access.Caller,
+            TellsSlots = KeyRouting.SendsSlots(_keyspace),
+        };
+        group.Batch.ForEach(parted.Add);
+        group.Batch.Clear();
+        var replies = new ReplyWriter(group.Replies) { Protocol = session.Protocol };
+        do
+        {
+            Task<bool>[] groups = [.. parted.Groups.Select(RunGroupAsync)];
+            bool isKnown = true;
+            foreach (Task<bool> one in groups) { isKnown &= await one.ConfigureAwait(false); }
+            if (!isKnown) { return false; }
+        }
+        while (!parted.TryAnswer(replies));
+        return true;
+    }
+
+    private RequestOutcome Read(GroupBatch group, IReadView view, long clock)
+    {
+        using (view)
+        {
+            int begin = group.Replies.Length;
+            try
+            {
+                CommandBatch batch = group.Batch;
+                long now = _keyspace.Scheduler.GetUtcNow().ToUnixTimeMilliseconds();
+                ulong seed = (ulong)_keyspace.Scheduler.GetTimestamp();
+                var reader = new StructureReader(
+                    view, clock, now, seed, session.Access.Caller, isNew: false, KindOf(batch), batch.LastSlot);
+                var replies = new ReplyWriter(group.Replies) { Protocol = session.Protocol };
+                reader.Run(
+                    batch, CollectionsMarshal.AsSpan(group.Specs)[^batch.Count..], session.Database, replies,
+                    group.Sent + RedisSession.MostUnsent, out bool isDone);
+                if (isDone) { batch.Clear(); }
+                group.IsWriting = reader.NeedsLog;
+                group.IsElsewhere = reader.IsElsewhere;
+                Report(reader);
+                return RequestOutcome.Done;
+            }
+            catch (CorruptFileException damage)
+            {
+                group.Replies.Truncate(begin);
+                _keyspace.Node.Damaged(group.Shard, damage);
+                return RequestOutcome.NoShard;
+            }
+        }
+    }
+
+    private GroupKind KindOf(CommandBatch batch) =>
+        _keyspace.Spread is null ? GroupKind.Only : batch.TellsUser ? GroupKind.Other : GroupKind.First;
+}

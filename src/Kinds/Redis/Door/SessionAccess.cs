@@ -1,0 +1,151 @@
+using System.Text;
+using Quorate.Core;
+using Quorate.Node;
+using Quorate.Redis.Machine;
+using Quorate.Replication;
+
+namespace Quorate.Redis.Door;
+
+/// <summary>
+/// A session's user. The machine checks its commands where it applies them, by the user that their batch names. This
+/// class checks only what the connection answers itself, and what is queued for a transaction.
+/// </summary>
+/// <param name="session">The session.</param>
+internal sealed class SessionAccess(RedisSession session)
+{
+    private readonly RedisKeyspace _keyspace = session.Keyspace;
+    private volatile AccessUser? _user;
+    private volatile bool _isNew = true;
+
+    /// <summary>The client's user; null if the client must authenticate first.</summary>
+    public AccessUser? User
+    {
+        get => _user;
+        set => _user = value;
+    }
+
+    /// <summary>
+    /// True while the client has shown no password, and neither the log nor a linearizable view has let it in. This
+    /// node may not know yet that a password is needed.
+    /// </summary>
+    public bool IsNew => _isNew;
+
+    /// <summary>The user that batches name. A client without a user must not pass for the default user.</summary>
+    public AccessUser Caller => _user ?? AccessUser.Nobody;
+
+    /// <summary>Notes that the log or a linearizable view has let the client in.</summary>
+    public void Confirm() => _isNew = false;
+
+    /// <summary>True if the client may listen to a channel or a pattern.</summary>
+    public bool MayHear(ChannelKind kind, string name) => _user is { } user &&
+        (user.IsUnlimited || user.MayHear(Encoding.Latin1.GetBytes(name), isPattern: kind == ChannelKind.Pattern));
+
+    /// <summary>Authenticates the client. If that fails, the error is written.</summary>
+    /// <param name="words">The command.</param>
+    /// <param name="name">Where the user's name stands; 0 if the client gave only a password.</param>
+    /// <param name="password">Where the password stands.</param>
+    /// <param name="reply">Gets the error.</param>
+    /// <remarks>It reads a linearizable view, so a password that was changed at another node counts at once.</remarks>
+    public async ValueTask<bool> LoginAsync(Arguments words, int name, int password, ReplyWriter reply)
+    {
+        string asked = name > 0 ? Encoding.Latin1.GetString(words[name]) : AccessUser.Default;
+        while (true)
+        {
+            if (!_keyspace.TryFind(out ShardId shard, out string objection))
+            {
+                reply.Error(objection);
+                return false;
+            }
+
+            ReadResult read = await _keyspace.Node.ReadAsync(shard, ReadLevel.Linearizable, session.Gone)
+                .ConfigureAwait(false);
+            if (read.View is not { } view)
+            {
+                session.Runner.Fail(read.Outcome, replies: 1);
+                return false;
+            }
+
+            AccessUser? user;
+            using (view) { user = new StructureReader(view, read.Clock, unixTime: 0, seed: 0).FindUser(asked); }
+            if (name == 0 && user!.NeedsNoPassword)
+            {
+                reply.Error(
+                    "ERR AUTH <password> called without any password configured for the default user. " +
+                    "Are you sure your configuration is correct?");
+                return false;
+            }
+
+            if (user is null || !user.Takes(words[password]))
+            {
+                var denial = new AccessDenial(AccessReason.Password, Encoding.Latin1.GetString(words[0]));
+                _keyspace.Access.Log.Add(asked, denial, session);
+                reply.Error("WRONGPASS invalid username-password pair or user is disabled.");
+                return false;
+            }
+
+            if (!_keyspace.Access.TryEnter(session, user)) { continue; }
+            _isNew = false;
+            return true;
+        }
+    }
+
+    /// <summary>Admits a client that another member has let in. False: its user is gone or was replaced.</summary>
+    public async ValueTask<bool> TryReturnAsync(string name, ulong made)
+    {
+        while (_keyspace.TryFind(out ShardId shard, out _))
+        {
+            ReadResult read = await _keyspace.Node.ReadAsync(shard, ReadLevel.Linearizable, session.Gone)
+                .ConfigureAwait(false);
+            if (read.View is not { } view) { return false; }
+            AccessUser? user;
+            using (view) { user = new StructureReader(view, read.Clock, unixTime: 0, seed: 0).FindUser(name); }
+            if (user?.Made != made) { return false; }
+            if (!_keyspace.Access.TryEnter(session, user)) { continue; }
+            _isNew = false;
+            return true;
+        }
+
+        return false;
+    }
+
+    /// <summary>Forgets the client's user.</summary>
+    public void Logout()
+    {
+        _isNew = true;
+        _keyspace.Access.Admit(session);
+    }
+
+    /// <summary>Returns null if a command may go on to where it is run or queued.</summary>
+    public string? Objection(CommandSpec spec, Arguments words)
+    {
+        AccessUser? user = _user;
+        if (user is { IsUnlimited: true }) { return null; }
+        if (user is null) { return (spec.Flags & CommandFlags.NoAuth) != 0 ? null : "NOAUTH Authentication required."; }
+        bool isQueued = session.Transaction.IsOpen;
+        if ((!isQueued && DoorVerbs.Find(spec) is null) || user.Judge(spec, words) is not { } denial) { return null; }
+        CommandContext context = isQueued ? CommandContext.Transaction : CommandContext.Single;
+        _keyspace.Access.Log.Add(user.Name, denial with { Context = context }, session);
+        return denial.Error;
+    }
+
+    /// <summary>Returns null if the client may use groups that do not know the users.</summary>
+    /// <param name="first">The group that knows them. It may require a password of a new client by now.</param>
+    public async ValueTask<string?> ObjectionToUserAsync(ShardId first)
+    {
+        if (!_isNew) { return null; }
+        ReadResult read = await _keyspace.Node.ReadAsync(first, ReadLevel.Linearizable).ConfigureAwait(false);
+        if (read.View is not { } view)
+        {
+            return BatchRunner.ErrorOf(read.Outcome) ?? BatchRunner.ErrorOf(RequestOutcome.NoLeader);
+        }
+
+        using (view)
+        {
+            var reader = new StructureReader(view, read.Clock, unixTime: 0, seed: 0, Caller, _isNew);
+            if (reader.IsNobody) { return new AccessDenial(AccessReason.User, "").Error; }
+        }
+
+        _isNew = false;
+        return null;
+    }
+}

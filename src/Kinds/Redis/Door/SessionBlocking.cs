@@ -1,0 +1,194 @@
+using System.Diagnostics;
+using Quorate.Core;
+using Quorate.Node;
+using Quorate.Redis.Machine;
+using Quorate.Replication;
+
+namespace Quorate.Redis.Door;
+
+/// <summary>
+/// Runs a session's commands that wait for a key. The machine answers them at once, with an empty reply if there is
+/// nothing. Then the client waits in a queue for its keys, and the command runs again when one of them has changed. The
+/// client is in the queue before the first attempt, so it misses no change.
+/// </summary>
+/// <param name="session">The session.</param>
+/// <param name="reply">Gets the replies.</param>
+internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
+{
+    private readonly RedisKeyspace _keyspace = session.Keyspace;
+    private readonly ByteWriter _bytes = reply.Bytes;
+
+    /// <summary>True while the client waits in a queue of this member.</summary>
+    public bool IsWaiting { get; private set; }
+
+    /// <summary>Runs the commands before this one, then this one, and sends its reply.</summary>
+    public async ValueTask RunAsync(CommandSpec spec, Arguments words)
+    {
+        BatchRunner runner = session.Runner;
+        await session.FinishAsync().ConfigureAwait(false);
+        if (session.Handover.HasEnded(words)) { return; }
+        if (runner.HasWritten) { await _keyspace.Blocked.SettleAsync().ConfigureAwait(false); }
+        runner.HasWritten = !spec.IsReadOnly;
+        await session.WaitForPauseAsync(spec, words).ConfigureAwait(false);
+        long microseconds = 0; // Of the attempt that was answered: waiting is no work.
+        TimeProvider clock = _keyspace.Scheduler;
+        long came = clock.GetTimestamp();
+        long? time = WaitTime.Of(spec, words); // 0: for ever.
+        using BlockedClients.Waiter waiter = _keyspace.Blocked.Add(
+            session.Database, BlockedClients.KeysOf(spec, words), sharesAll: spec.Group == "stream");
+        if (spec.HasAny(CommandTraits.TakesLastId) && time is not null)
+        {
+            if (await ResolveAsync(words).ConfigureAwait(false) is not { } resolved) { return; }
+            words = resolved;
+        }
+
+        for (bool isFirst = true; ; isFirst = false)
+        {
+            if (session.TryLeave())
+            {
+                // The client waits at the next member for the rest of its time.
+                session.Handover.Keep(time > 0 ? WaitTime.With(spec, words, Left()) : words);
+                return;
+            }
+
+            runner.Forget();
+            if (KeyRouting.TryFindGroup(_keyspace, words, out KeyspaceGroup group, out _, out _) &&
+                _keyspace.IsAway(group.Shard))
+            {
+                waiter.Dispose(); // No client here may wait for this one to take its turn.
+                if (!await WaitElsewhereAsync(words, () => time is null ? 0 : Left()).ConfigureAwait(false)) { return; }
+                break;
+            }
+
+            runner.AddBlocking(spec, words, mayWait: time is not null);
+            session.Tracking.Begin(runner.Batch);
+            long begun = Stopwatch.GetTimestamp();
+            bool isDone = await runner.RunAsync().ConfigureAwait(false);
+            microseconds = (long)Stopwatch.GetElapsedTime(begun).TotalMicroseconds;
+            runner.Forget();
+            if (!isDone) { return; }
+            _keyspace.Access.Log.Take(session);
+            if (_bytes.Written.StartsWith("-"u8)) { waiter.PassOn(); }
+            if (!isFirst && BlockedReply.InPlaceOf(_bytes.Written, spec, session.Protocol) is { } other)
+            {
+                _bytes.Clear();
+                _bytes.Raw(other);
+            }
+
+            long left = Left();
+            if (!BlockedReply.IsEmpty(_bytes.Written) || time is null || left <= 0) { break; }
+
+            // What was answered so far must not wait for this.
+            session.Tracking.End();
+            session.Output.Begin();
+            IsWaiting = true;
+            _keyspace.Blocked.Name(waiter, session.Id);
+            bool isCalled;
+            using (session.Output.Input?.ReadAhead())
+            {
+                TimeSpan timeout = TimeSpan.FromMilliseconds(Math.Min(left, int.MaxValue));
+                isCalled = await waiter.WaitAsync(timeout, session.Gone).ConfigureAwait(false);
+            }
+
+            IsWaiting = false;
+            if (waiter.Reason is { Length: > 0 } error)
+            {
+                _bytes.Clear();
+                reply.Error(error);
+            }
+
+            if (waiter.Reason is not null || (!isCalled && Left() <= 0)) { break; }
+        }
+
+        BatchStatistics.NoteCommand(session, spec, words, microseconds, _bytes.Written);
+        session.Send();
+
+        long Left() => time > 0 ? time.Value - (long)clock.GetElapsedTime(came).TotalMilliseconds : long.MaxValue;
+    }
+
+    private static Arguments WordsOf(ReadOnlyMemory<byte> written)
+    {
+        var words = new Arguments();
+        var reader = new ByteReader(written.Span);
+        words.TryRead(written, ref reader);
+        return words;
+    }
+
+    // $ means the last entry as of now. If each attempt resolved it again, the client would never get an entry.
+    // Null: it cannot be resolved now, and the client has its error or goes on at another member.
+    private async ValueTask<Arguments?> ResolveAsync(Arguments words)
+    {
+        for (int attempt = 0; ; attempt++)
+        {
+            if (!KeyRouting.TryFindGroup(_keyspace, words, out KeyspaceGroup group, out Keyspace? believed, out _))
+            {
+                return words;
+            }
+
+            ProposeResult answer = await KeyRouting.AskAboutAsync(session, GroupQuestion.Resolve, group, words)
+                .ConfigureAwait(false);
+            bool isDone = answer.Outcome == RequestOutcome.Done;
+            if (isDone && !answer.Reply.IsEmpty) { return WordsOf(answer.Reply); }
+            if (isDone && await _keyspace.WaitForSplitAsync(believed, attempt).ConfigureAwait(false)) { continue; }
+            if (session.TryLeave()) { session.Handover.Keep(words); }
+            else if (isDone ? Refuse(CommandSlot.Elsewhere) : session.Runner.Fail(answer.Outcome, replies: 1))
+            {
+                session.Send();
+            }
+
+            return null;
+        }
+    }
+
+    // The client waits at a member that holds the keys. False: the connection ends.
+    private async ValueTask<bool> WaitElsewhereAsync(Arguments words, Func<long> left)
+    {
+        _bytes.Clear();
+        if (_keyspace.TryFind(out ShardId first, out _) &&
+            await session.Access.ObjectionToUserAsync(first).ConfigureAwait(false) is { } refused)
+        {
+            return Refuse(refused);
+        }
+
+        session.Tracking.End();
+        session.Output.Begin(); // What was answered so far must not wait for this.
+        using RespInput.Wait? readsAhead = session.Output.Input?.ReadAhead();
+        for (int attempt = 0; ; attempt++)
+        {
+            if (!KeyRouting.TryFindGroup(
+                _keyspace, words, out KeyspaceGroup group, out Keyspace? believed, out string objection))
+            {
+                return Refuse(objection);
+            }
+
+            var body = new ByteWriter();
+            GroupQuestion wait = _keyspace.Members.AreOneRedis ? GroupQuestion.WaitAsClient : GroupQuestion.Wait;
+            if (wait == GroupQuestion.WaitAsClient) { body.U64((ulong)session.Id); }
+            body.VarUInt((ulong)Math.Max(0, left()));
+            body.U8((byte)session.Database);
+            body.U8((byte)session.Protocol);
+            words.Write(body);
+            var batch = new CommandBatch
+            {
+                TellsUser = true,
+                LastSlot = KeyRouting.LastSlotOf(_keyspace, group),
+                Origin = session.Tracking.Origin,
+            };
+            batch.Add(words);
+            batch.Write(body, session.Database, session.Protocol, isTransaction: false, session.Access.Caller);
+            ProposeResult result = await _keyspace.AskAsync(wait, group.Shard, body.WrittenMemory, session.Gone)
+                .ConfigureAwait(false);
+            if (result.Outcome != RequestOutcome.Done) { return session.Runner.Fail(result.Outcome, replies: 1); }
+            if (!session.Runner.TakeReply(result.Reply.Span, out _)) { return false; }
+            if (!session.Runner.IsElsewhere) { return true; }
+            if (await _keyspace.WaitForSplitAsync(believed, attempt).ConfigureAwait(false)) { continue; }
+            return Refuse(CommandSlot.Elsewhere);
+        }
+    }
+
+    private bool Refuse(string error)
+    {
+        reply.Error(error);
+        return true;
+    }
+}

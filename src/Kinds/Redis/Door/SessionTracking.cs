@@ -1,0 +1,182 @@
+using System.Text;
+using Quorate.Core;
+using Quorate.Redis.Machine;
+
+namespace Quorate.Redis.Door;
+
+/// <summary>
+/// CLIENT TRACKING for one session. While its commands run, invalidations wait and then follow the replies. If one came
+/// first, the client would take an old value for a new one.
+/// </summary>
+/// <param name="session">The session.</param>
+internal sealed class SessionTracking(RedisSession session)
+{
+    private readonly RedisKeyspace _keyspace = session.Keyspace;
+    private readonly Lock _holding = new();
+    private readonly List<byte[]> _held = [];
+    private readonly List<string> _scriptKeys = []; // That were remembered for scripts alone, which may not read any.
+    private bool _hasScriptRead; // One of the scripts of this batch, in any part of it.
+    private bool _isHolding;
+
+    /// <summary>Which invalidations the client wants; null: none.</summary>
+    public TrackingMode? Mode { get; private set; }
+
+    /// <summary>The number that the client's writes carry; see <see cref="TrackingMode.Origin"/>.</summary>
+    public ulong Origin => Mode?.Origin ?? 0;
+
+    /// <summary>Begins, changes or ends it.</summary>
+    public void Track(TrackingMode? mode)
+    {
+        if (mode is null || Mode is { } before && before.IsBroadcast != mode.IsBroadcast)
+        {
+            _keyspace.Tracking.Remove(session);
+        }
+
+        Mode = mode;
+        if (mode is not null) { _keyspace.Tracking.Add(session, mode); }
+    }
+
+    /// <summary>Tells that keys have changed. Any thread.</summary>
+    /// <param name="keys">The keys; null: all of them.</param>
+    public void Invalidate(List<string>? keys)
+    {
+        if (Mode is not { } mode) { return; }
+        if (mode.RedirectTo == 0)
+        {
+            if (session.Protocol == 3) { Tell(Message(keys, protocol: 3)); }
+        }
+        else if (_keyspace.Tracking.Find(mode.RedirectTo) is { } other) { other.Tracking.TakeRedirected(keys); }
+        else if (mode is { RedirectMember: { } member, IsBroken: false })
+        {
+            _keyspace.Feeds.Invalidate(member, mode.RedirectTo, keys);
+        }
+        else { BreakRedirect(); }
+    }
+
+    /// <summary>Sends an invalidation that another client has redirected to this one. Any thread.</summary>
+    public void TakeRedirected(List<string>? keys)
+    {
+        if (session.Protocol == 3 || session.IsSubscribed) { Tell(Message(keys, session.Protocol)); }
+    }
+
+    /// <summary>Reports, once, that the client that gets this one's invalidations is gone. Any thread.</summary>
+    public void BreakRedirect()
+    {
+        if (Mode is not { IsBroken: false } mode) { return; }
+        mode.IsBroken = true;
+        if (session.Protocol != 3) { return; }
+        Tell(Encoding.ASCII.GetBytes($">2\r\n$21\r\ntracking-redir-broken\r\n:{mode.RedirectTo}\r\n"));
+    }
+
+    /// <summary>Remembers the keys that a batch reads, and holds invalidations. Call it before it runs.</summary>
+    public void Begin(CommandBatch batch, bool isTransaction = false)
+    {
+        _hasScriptRead = false;
+        if (Mode is { } mode) { Remember(mode, batch, isTransaction); }
+    }
+
+    /// <summary>Notes that a script of the batch has read keys.</summary>
+    public void NoteScriptRead() => _hasScriptRead = true;
+
+    /// <summary>Forgets the keys that were remembered for the batch's scripts, if none of them has read any.</summary>
+    public void ForgetUnreadScriptKeys()
+    {
+        if (!_hasScriptRead && _scriptKeys.Count > 0) { _keyspace.Tracking.Forget(session, _scriptKeys); }
+    }
+
+    /// <summary>Sends the held invalidations: after the replies, or when the client begins to wait.</summary>
+    public void End()
+    {
+        if (!_isHolding) { return; }
+        lock (_holding)
+        {
+            foreach (byte[] message in _held) { session.Output.Write(message); }
+            _held.Clear();
+            _scriptKeys.Clear();
+            _isHolding = false;
+        }
+    }
+
+    private void Tell(byte[] message)
+    {
+        lock (_holding)
+        {
+            if (_isHolding)
+            {
+                _held.Add(message);
+                return;
+            }
+        }
+
+        session.Output.Push(message);
+    }
+
+    private void Remember(TrackingMode mode, CommandBatch batch, bool isTransaction)
+    {
+        lock (_holding) { _isHolding = true; }
+        var keys = new List<string>();
+        var places = new List<int>();
+        bool isFirst = true;
+        batch.ForEach(words =>
+        {
+            if (CommandTable.Find(words[0]) is { } spec &&
+                (spec.IsReadOnly || spec.HasAny(CommandTraits.Scripting)) &&
+                (mode.Counts(isFirst || isTransaction) || (mode.IsBroadcast && _keyspace.Spread is not null)))
+            {
+                places.Clear();
+                foreach (KeyPlaces keyPlaces in spec.Keys) { keyPlaces.Find(words, places); }
+                List<string> mine = spec.HasAny(CommandTraits.Scripting) ? _scriptKeys : keys;
+                foreach (int place in places) { mine.Add(Encoding.Latin1.GetString(words[place])); }
+            }
+
+            isFirst = false;
+        });
+        mode.Caching = null;
+        ForgetAway(keys);
+        ForgetAway(_scriptKeys);
+        if (keys.Count > 0) { _keyspace.Tracking.Remember(session, keys); }
+        if (_scriptKeys.Count > 0) { _scriptKeys.RemoveAll(key => !_keyspace.Tracking.Remember(session, [key])); }
+    }
+
+    // Nobody here hears what becomes of keys that other members hold: behind the reply he is told that he cannot keep them.
+    private void ForgetAway(List<string> keys)
+    {
+        if (_keyspace.Spread is not { } spread) { return; }
+        var away = new List<string>();
+        keys.RemoveAll(key =>
+        {
+            bool isAway = _keyspace.IsAway(spread.ShardOf(KeySlot.Of(Encoding.Latin1.GetBytes(key))));
+            if (isAway) { away.Add(key); }
+            return isAway;
+        });
+        if (away.Count > 0) { Invalidate(away); }
+        if (Mode is { IsBroadcast: true }) { keys.Clear(); } // He hears of the others by their prefix.
+    }
+
+    private static byte[] Message(List<string>? keys, int protocol)
+    {
+        var bytes = new ByteWriter();
+        var writer = new ReplyWriter(bytes) { Protocol = protocol };
+        if (protocol == 3)
+        {
+            writer.Push(2);
+            writer.Bulk("invalidate"u8);
+        }
+        else
+        {
+            writer.Push(3);
+            writer.Bulk("message"u8);
+            writer.Bulk("__redis__:invalidate"u8);
+        }
+
+        if (keys is null)
+        {
+            writer.NullArray();
+            return bytes.ToArray();
+        }
+
+        writer.Array(keys.Count);
+        foreach (string key in keys) { writer.Bulk(Encoding.Latin1.GetBytes(key)); }
+        return bytes.ToArray();
+    }
+}

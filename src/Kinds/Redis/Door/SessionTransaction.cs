@@ -1,0 +1,335 @@
+using Quorate.Core;
+using Quorate.Node;
+using Quorate.Redis.Machine;
+using Quorate.Replication;
+
+namespace Quorate.Redis.Door;
+
+/// <summary>
+/// MULTI and WATCH of a session. Commands are checked and queued as they come. EXEC sends them as one command of the
+/// log, with the watched keys and the entry that had changed each of them last. So the log decides, on any node and
+/// under any leader.
+/// </summary>
+/// <param name="session">The session.</param>
+/// <param name="reply">Gets the replies.</param>
+internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply)
+{
+    private const int MaxAttempts = 5;
+    private const int MaxInsertedBytes = 64 * 1024 * 1024; // Of replies to what the connection itself answers.
+    private const int MaxShortReplyBytes = 512;
+    private const int MaxTransactionBytes = 15 * 1024 * 1024; // A command of the log may have 16 MiB.
+    private const int MaxWatched = 10_000;
+
+    private readonly RedisKeyspace _keyspace = session.Keyspace;
+    private readonly ByteWriter _bytes = reply.Bytes;
+    private readonly List<(int Database, byte[] Key, LogIndex Changed)> _watched = [];
+    private Transaction? _open;
+
+    /// <summary>True between MULTI and EXEC.</summary>
+    public bool IsOpen => _open is not null;
+
+    /// <summary>How many commands are queued; -1 if no transaction is open.</summary>
+    public int Queued => _open?.Count ?? -1;
+
+    /// <summary>Begins to queue.</summary>
+    public void Multi()
+    {
+        if (_open is not null)
+        {
+            reply.Error("ERR MULTI calls can not be nested");
+            return;
+        }
+
+        _open = new Transaction();
+        reply.Ok();
+    }
+
+    /// <summary>Forgets what was queued and watched, and replies.</summary>
+    public void Discard()
+    {
+        if (_open is null)
+        {
+            reply.Error("ERR DISCARD without MULTI");
+            return;
+        }
+
+        Forget();
+        reply.Ok();
+    }
+
+    /// <summary>Forgets what was watched.</summary>
+    public void Unwatch() => _watched.Clear();
+
+    /// <summary>Forgets what was queued and watched.</summary>
+    public void Forget()
+    {
+        _open = null;
+        _watched.Clear();
+    }
+
+    /// <summary>Makes EXEC fail, if a transaction is open, because one of its commands was refused.</summary>
+    public void Spoil() => _open?.IsSpoiled = true;
+
+    /// <summary>Writes the watched keys for the member that takes the connection over.</summary>
+    public void WriteWatched(ByteWriter to)
+    {
+        to.VarUInt((ulong)_watched.Count);
+        foreach ((int database, byte[] key, LogIndex changed) in _watched)
+        {
+            to.U8((byte)database);
+            to.Bytes(key);
+            to.VarUInt(changed.Value);
+        }
+    }
+
+    /// <summary>Reads what <see cref="WriteWatched"/> has written.</summary>
+    public void ReadWatched(ref ByteReader reader)
+    {
+        for (int left = reader.Count(MaxWatched); left > 0; left--)
+        {
+            _watched.Add((reader.U8(), reader.Bytes().ToArray(), new(reader.VarUInt())));
+        }
+    }
+
+    /// <summary>Notes which entry has changed each key last.</summary>
+    public async ValueTask WatchAsync(Arguments words)
+    {
+        if (_open is not null)
+        {
+            reply.Error("ERR WATCH inside MULTI is not allowed");
+            return;
+        }
+
+        if (_watched.Count + words.Count > MaxWatched)
+        {
+            FailWatch(words);
+            reply.Error("ERR too many keys are watched");
+            return;
+        }
+
+        for (int attempt = 0; ; attempt++)
+        {
+            if (!KeyRouting.TryFindGroup(
+                _keyspace, words, out KeyspaceGroup group, out Keyspace? believed, out string objection))
+            {
+                if (objection != CommandSlot.Crossed) { FailWatch(words); }
+                reply.Error(objection);
+                return;
+            }
+
+            ProposeResult found = await KeyRouting.AskAboutAsync(session, GroupQuestion.Watch, group, words)
+                .ConfigureAwait(false);
+            if (found.Outcome != RequestOutcome.Done)
+            {
+                _bytes.Clear();
+                if (found.Outcome != RequestOutcome.NoShard || !session.TryLeave())
+                {
+                    FailWatch(words);
+                    session.Runner.Fail(found.Outcome, replies: 1);
+                }
+
+                session.Handover.HasEnded(words);
+                return;
+            }
+
+            if (found.Reply.IsEmpty)
+            {
+                if (await _keyspace.WaitForSplitAsync(believed, attempt).ConfigureAwait(false)) { continue; }
+                FailWatch(words);
+                reply.Error(CommandSlot.Elsewhere);
+                return;
+            }
+
+            bool needsLog = found.Reply.Span[0] != 0;
+            if (!needsLog || attempt >= MaxAttempts)
+            {
+                AddWatched(words, found.Reply.Span[1..]);
+                reply.Ok();
+                return;
+            }
+
+            // The log removes keys past their deadline, so that this is not taken for a change, and marks absent keys.
+            byte[] name = (_keyspace.Node.Level >= FeatureLevel.AtomicRedis ? "watch"u8 : "exists"u8).ToArray();
+            var look = new Arguments();
+            look.Set([.. Enumerable.Range(0, words.Count).Select(i => i == 0 ? name : words[i].ToArray())]);
+            await session.Runner.RunOwnAsync(look).ConfigureAwait(false);
+            if (session.IsClosing)
+            {
+                session.Handover.ForgetKept(); // The next member gets WATCH itself, not the door's own command.
+                session.Handover.HasEnded(words);
+                return;
+            }
+        }
+    }
+
+    /// <summary>Queues a command in the open transaction, and writes the reply. False: it was refused.</summary>
+    public bool TryQueue(CommandSpec spec, Arguments words)
+    {
+        if ((spec.Flags & CommandFlags.NoMulti) != 0)
+        {
+            reply.Error("ERR Command not allowed inside a transaction");
+            return false;
+        }
+
+        Transaction transaction = _open!;
+        if (transaction.Batch.Length + transaction.VerbBytes + words.Length > MaxTransactionBytes)
+        {
+            reply.Error("ERR the transaction is too large");
+            return false;
+        }
+
+        if (spec.IsOfMachine && _keyspace.TryFind(out _, out _) && _keyspace.Spread is not null)
+        {
+            int slot = CommandSlot.Of(spec, words);
+            int all = CommandSlot.Join(transaction.Slot, slot);
+            bool isAboutAll = slot == CommandSlot.None && spec.Spread != SpreadForm.Whole;
+            if (isAboutAll || all == CommandSlot.Several)
+            {
+                reply.Error(isAboutAll ? CommandSlot.AboutAll(spec) : CommandSlot.Crossed);
+                return false;
+            }
+
+            transaction.Slot = all;
+        }
+
+        if (DoorVerbs.Find(spec) is { } verb && (!spec.IsOfMachine || spec.Group == "pubsub"))
+        {
+            transaction.Verbs.Add((transaction.Count, verb, words.Clone()));
+            transaction.VerbBytes += words.Length;
+        }
+        else { transaction.Batch.Add(words); }
+        transaction.ChangesSettings |= spec.HasAny(CommandTraits.ChangesSettings | CommandTraits.ChangesUsers);
+        reply.Simple("QUEUED"u8);
+        return true;
+    }
+
+    /// <summary>Runs what was queued.</summary>
+    public async ValueTask ExecAsync()
+    {
+        if (_open is not { } transaction)
+        {
+            reply.Error("ERR EXEC without MULTI");
+            return;
+        }
+
+        _open = null;
+        if (transaction.IsSpoiled)
+        {
+            _watched.Clear();
+            reply.Error("EXECABORT Transaction discarded because of previous errors.");
+            return;
+        }
+
+        CommandBatch batch = transaction.Batch;
+        foreach ((int database, byte[] key, LogIndex changed) in _watched) { batch.Watch(database, key, changed); }
+        int slot = transaction.Slot;
+        foreach ((_, byte[] key, _) in _watched) { slot = CommandSlot.Join(slot, KeySlot.Of(key)); }
+        _watched.Clear();
+        if (_keyspace.Spread is not null && slot == CommandSlot.Several)
+        {
+            reply.Error(CommandSlot.Crossed);
+            return;
+        }
+
+        if (_keyspace.Pause.IsOn)
+        {
+            bool writes = false;
+            ReadResult read = _keyspace.TryFind(out ShardId shard, out _)
+                ? await _keyspace.Node.ReadAsync(shard, ReadLevel.Local).ConfigureAwait(false)
+                : default;
+            batch.ForEach(words =>
+                writes |= CommandTable.Find(words[0]) is { } spec && RedisSession.MayWrite(spec, words, read.View));
+            read.View?.Dispose();
+            await _keyspace.Pause.WaitAsync(writes, session.Gone).ConfigureAwait(false);
+        }
+
+        if (session.Runner.HasWritten) { await _keyspace.Blocked.SettleAsync().ConfigureAwait(false); }
+        if (batch.Count == 0 && transaction.Verbs.Count == 0 && !batch.HasWatched)
+        {
+            reply.Array(0);
+            return;
+        }
+
+        session.Tracking.Begin(batch, isTransaction: true);
+        await session.Runner.RunTransactionAsync(batch, slot).ConfigureAwait(false);
+        if (transaction.ChangesSettings) { await _keyspace.RefreshEverywhereAsync().ConfigureAwait(false); }
+        if (transaction.Verbs.Count > 0 && !session.IsClosing &&
+            _bytes.Written[0] == (byte)'*' && !_bytes.Written.StartsWith("*-1"u8))
+        {
+            await InsertVerbsAsync(transaction).ConfigureAwait(false);
+        }
+    }
+
+    // The first look at a key counts, whatever has happened since.
+    private void AddWatched(Arguments words, ReadOnlySpan<byte> changes)
+    {
+        var reader = new ByteReader(changes);
+        int database = session.Database;
+        for (int i = 1; i < words.Count; i++)
+        {
+            byte[] key = words[i].ToArray();
+            var changed = new LogIndex(reader.VarUInt());
+            if (_watched.Exists(known => known.Database == database && known.Key.AsSpan().SequenceEqual(key)))
+            {
+                continue;
+            }
+
+            _watched.Add((database, key, changed));
+        }
+    }
+
+    // A client that pipelines WATCH and EXEC sees the error too late. No key has this version, so EXEC does nothing.
+    private void FailWatch(Arguments words)
+    {
+        _watched.Clear();
+        _watched.Add((session.Database, words[1].ToArray(), new LogIndex(ulong.MaxValue)));
+    }
+
+    // What the connection answers has its place among the replies of the log.
+    private async ValueTask InsertVerbsAsync(Transaction transaction)
+    {
+        byte[] replies = _bytes.ToArray();
+        int at = RespScan.EndOfLine(replies, 0);
+        _bytes.Clear();
+        reply.Array(transaction.Count);
+        var verbs = new Queue<(int Place, DoorVerb Verb, Arguments Words)>(transaction.Verbs);
+        for (int place = 0; place < transaction.Count; place++)
+        {
+            if (verbs.TryPeek(out (int Place, DoorVerb Verb, Arguments Words) next) && next.Place == place)
+            {
+                verbs.Dequeue();
+                int begin = _bytes.Length;
+                await next.Verb(session, next.Words, reply).ConfigureAwait(false);
+
+                // The transaction has taken effect, so every command runs. Only long reports can be left out.
+                if (_bytes.Length - at > MaxInsertedBytes && _bytes.Length - begin > MaxShortReplyBytes)
+                {
+                    reply.Replace(begin, "ERR the replies of this transaction are too large: ask outside of it");
+                }
+
+                continue;
+            }
+
+            int end = RespScan.EndOfReply(replies, at);
+            _bytes.Raw(replies.AsSpan(at, end - at));
+            at = end;
+        }
+    }
+
+    private sealed class Transaction
+    {
+        public CommandBatch Batch { get; } = new();
+
+        public List<(int Place, DoorVerb Verb, Arguments Words)> Verbs { get; } = [];
+
+        public long VerbBytes { get; set; }
+
+        public int Count => Batch.Count + Verbs.Count;
+
+        public bool IsSpoiled { get; set; }
+
+        public int Slot { get; set; } = CommandSlot.None; // Of its keys, in a spread keyspace.
+
+        public bool ChangesSettings { get; set; }
+    }
+}
