@@ -47,7 +47,7 @@ internal static partial class PlantedBugs
         new("a-group-takes-keys-of-others", 0,
         [
             new("CommandRunner.SlotObjection", "slot == CommandSlot.None || data.Head.Slots.Contains(slot) ? null : CommandSlot.Elsewhere;", "null;"),
-            new("RedisMachine.Apply", "if (last != data.Head.Slots.Last)", "if (last < 0)"),
+            new("RedisMachine.ApplyOwn", "if (last != data.Head.Slots.Last)", "if (last < 0)"),
         ]) { Scenario = "slots" },
         new("nobody-calls-who-waits-for-a-key", 0, "RedisKeyspace.Changed",
             "if (Blocked.HasAny) { Blocked.Wake(database, Encoding.Latin1.GetString(key)); }", "") { Scenario = "redis" },
