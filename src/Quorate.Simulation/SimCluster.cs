@@ -416,7 +416,7 @@ public sealed partial class SimCluster : IDisposable
     {
         MachineKind? own = SimKinds.All.FirstOrDefault(known => known.Kind.Id == kind)
             ?.OnNode?.Invoke(this, Nodes[(int)node.Value - 1]);
-        IStateMachine? machine = own?.Create(shard) ?? SimKinds.Catalog.Create(kind, shard);
+        IStateMachine? machine = own?.Create(shard) ?? Options.Kinds.Create(kind, shard);
         return machine is null || Options.DisksForget ? machine : _applied.Watched(machine, shard, (int)node.Value - 1);
     }
 

@@ -36,6 +36,9 @@ public sealed record SimOptions
     /// <summary>What kind these are of. Default: etcd.</summary>
     public MachineKind KeyspaceKind { get; init; } = Catalog.KeyValue;
 
+    /// <summary>The kinds that the nodes know. Default: all that can be simulated.</summary>
+    public Catalog Kinds { get; init; } = SimKinds.Catalog;
+
     /// <summary>Groups among which the keys of each of these are spread. Default: 1.</summary>
     public int KeyspaceGroups { get; init; } = 1;
 

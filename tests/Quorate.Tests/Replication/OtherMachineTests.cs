@@ -18,7 +18,7 @@ public sealed class OtherMachineTests
     [Fact]
     public void A_keyspace_of_another_kind_lives_like_any()
     {
-        using var cluster = SimCluster.Start(4, new SimOptions { CheckTicks = 100 });
+        using var cluster = SimCluster.Start(4, new SimOptions { CheckTicks = 100, Kinds = TestKinds.Catalog });
         cluster.RunUntil(c => c.LeaderOf(ShardId.First) is not null, TimeSpan.FromSeconds(10));
         var create = new ByteWriter();
         new KvCommand.KeyspaceCreate("cache", 0) { Machine = TinyMachine.Kind.Id }.Encode(create);
