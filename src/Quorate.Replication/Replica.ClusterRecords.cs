@@ -7,7 +7,6 @@ namespace Quorate.Replication;
 internal sealed partial class Replica
 {
     private ClusterRecordsPlace _records = null!; // Read with the store.
-    private readonly List<(ProposeRequest Request, byte[] Reply)> _heldAnswers = [];
     private readonly SortedSet<ReplicaId> _promoted = []; // To whom the first shard's group may not have given a vote yet.
     private bool _isMoveAsked;
     private bool _isFlushWanted;
@@ -17,6 +16,9 @@ internal sealed partial class Replica
 
     /// <summary>The frozen records, for the group that takes them over.</summary>
     public ReadOnlyMemory<byte> Adoption => HostCommand.Adopt(_engine, _cluster!.ClusterRecords.Lower.Span, _cluster.ClusterRecords.Upper.Span);
+
+    /// <summary>True while replies must wait until the first shard has followed a change of members.</summary>
+    public bool HoldsReplies => NeedsRemoved || LacksPromoted;
 
     /// <summary>Proposes a step of the move. One at a time: whoever compares again finds out what has become of it.</summary>
     public void AskToMove(ReadOnlyMemory<byte> step)
@@ -94,29 +96,5 @@ internal sealed partial class Replica
         if (_standbys.Contains(judge)) { _node.ShareVotes(this, with: PlaceOf(judge)); }
         else if (_raft.Membership.IsVoter(judge) && _raft.Status.Transferee.IsNone) { TransferLeadership(judge); }
         return true;
-    }
-
-    private void Answer(ProposeRequest request, ReadOnlySpan<byte> reply)
-    {
-        if (NeedsRemoved || LacksPromoted) { _heldAnswers.Add((request, reply.ToArray())); }
-        else { request.Complete(RequestOutcome.Done, reply); }
-    }
-
-    private void TickHeldAnswers()
-    {
-        if (_heldAnswers.Count == 0) { return; }
-        bool isBehind = NeedsRemoved || LacksPromoted;
-        _heldAnswers.RemoveAll(held =>
-        {
-            if (isBehind && Now < held.Request.DeadlineTick) { return false; }
-            held.Request.Complete(RequestOutcome.Done, held.Reply);
-            return true;
-        });
-    }
-
-    private void AnswerAllAtClose()
-    {
-        foreach ((ProposeRequest request, byte[] reply) in _heldAnswers) { request.Complete(RequestOutcome.Done, reply); }
-        _heldAnswers.Clear();
     }
 }

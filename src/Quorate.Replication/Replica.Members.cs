@@ -11,14 +11,8 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed partial class Replica
 {
-    private readonly Queue<(QueuedCommand Command, NodeId Origin)> _memberQueue = [];
     private readonly SortedDictionary<ReplicaId, long> _heardTick = [];
     private readonly List<HandOverRequest> _handOvers = [];
-
-    // A refusal is an ordinary command in the log. Until it is applied here, the same command that comes again is not known again, and
-    // must not be decided otherwise: first it waits in the queue, then it is applied by this entry.
-    private bool _isRefusalQueued;
-    private LogIndex _refusedAt;
 
     /// <summary>Hands leadership to another member and answers once it leads, or has not taken over in time.</summary>
     public void HandOver(HandOverRequest request)
@@ -62,27 +56,28 @@ internal sealed partial class Replica
         return 2 * voters.Count(voter => voter == Id || IsHeard(voter)) > voters.Length;
     }
 
+    /// <summary>True if the leader must judge the command, or hold it back, before it enters the log.</summary>
+    public bool IsMemberCommand(ReadOnlyMemory<byte> command) => _cluster is not null &&
+        (HostCommand.IsFreeze(command.Span) || HostCommand.IsPlacement(command.Span) ||
+        _cluster.ChangesMembers(command.Span) || (WaitsForMove && _cluster.IsAboutCluster(command.Span)));
+
     // One change at a time, each judged in the state that all before it have made.
     private void ProposeMembers()
     {
-        while (_memberQueue.TryPeek(out (QueuedCommand Command, NodeId Origin) queued))
+        while (_queue.PeekMemberCommand() is { } queued)
         {
-            if (!_raft.CanChangeMembership || _isRefusalQueued || _engine.Applied.Index < _refusedAt || WaitsForMove || NeedsRemoved) { return; }
+            if (!_raft.CanChangeMembership || _queue.IsRefusalPending || WaitsForMove || NeedsRemoved) { return; }
 
             // A command that was applied before, or may have been, is none to decide about: as an ordinary one it finds its reply.
-            bool isOver = _sessions.Contains(queued.Command.Session, queued.Command.Sequence) ||
-                _raft.LastIndex.Next.Value > queued.Command.FirstIndex.Value + (ulong)Config.DedupeEntries;
-            bool isJudged = !isOver && _records.State == ClusterRecordsState.Kept && !HostCommand.Is(queued.Command.Command.Span);
-            if (isJudged && _cluster!.ChangesMembers(queued.Command.Command.Span) && LeavesJudgementToFirstShard()) { return; }
+            bool isOver = _applied.Contains(queued.Session, queued.Sequence) ||
+                _applied.IsTooOld(queued.FirstIndex, _raft.LastIndex.Next);
+            bool isJudged = !isOver && _records.State == ClusterRecordsState.Kept && !HostCommand.Is(queued.Command.Span);
+            if (isJudged && _cluster!.ChangesMembers(queued.Command.Span) && LeavesJudgementToFirstShard()) { return; }
             MemberVerdict? verdict = !isJudged ? null
-                : _cluster!.JudgeMembers(queued.Command.Command.Span, MemberFacts(), _node.FreshNode(), _engine);
+                : _cluster!.JudgeMembers(queued.Command.Span, MemberFacts(), _node.FreshNode(), _engine);
             if (verdict is not { Steps.IsEmpty: false })
             {
-                _memberQueue.Dequeue();
-                QueuedCommand ordinary = verdict is null ? queued.Command : queued.Command with { Command = verdict.Command };
-                _queueBytes -= queued.Command.Command.Length;
-                Enqueue(ordinary, queued.Origin, isOrdinary: true);
-                _isRefusalQueued = true;
+                _queue.RefuseMemberCommand(verdict is null ? queued : queued with { Command = verdict.Command });
                 return;
             }
 
@@ -95,16 +90,15 @@ internal sealed partial class Replica
             }
 
             if (verdict.Steps is [{ Kind: MemberStepKind.Remove, Node: var leaving }] && IsHeirDue(leaving)) { return; }
-            ProposeOutcome outcome = ProposeMembers(verdict, queued.Command);
+            ProposeOutcome outcome = ProposeMembers(verdict, queued);
             if (outcome == ProposeOutcome.TooMuchUncommitted) { return; }
             if (outcome == ProposeOutcome.Appended)
             {
-                _memberQueue.Dequeue();
-                _queueBytes -= queued.Command.Command.Length;
+                _queue.RemoveMemberCommand();
                 continue;
             }
 
-            GiveBackQueue();
+            _queue.GiveBack();
         }
     }
 
@@ -207,16 +201,16 @@ internal sealed partial class Replica
         _engine.Put(HostRecords.MembershipKey, _scratch.Written);
         if (command is { } known)
         {
-            BeginRecord(default);
+            _applied.BeginRecord(default);
             ApplyCommand(entry.Index, default, known.Session, known.Sequence, known.Command.Span, FeatureLevel.First, int.MaxValue);
-            EndRecord(entry.Index);
+            _applied.EndRecord(_engine, entry.Index, _clock.Applied);
         }
 
         if (KeepsMap) { _cluster!.ChangePlacements(new PlacementChange.Cluster(Placements, Begins: false), entry.Index, _engine); }
 
         // An entry of the new group's: it carries to every disk that this one is committed. A group of two that became one
         // could otherwise need the one that has gone to learn it.
-        _wantsEntry = _raft.Role == Role.Leader;
+        _clock.WantsEntry = _raft.Role == Role.Leader;
 
         _engine.Publish(entry.Position);
         MembersChanged();

@@ -33,13 +33,17 @@ internal sealed partial class Replica
     public bool IsMended => _mark is null;
 
     /// <summary>The last number of a generation that is in use, or about to be.</summary>
-    public int LastGeneration => _lastGeneration;
+    public int LastGeneration => _snapshots.LastGeneration;
 
     /// <summary>What it stands by whatever happens to its files.</summary>
     public HardState KeptState => new(_raft.Term, _raft.Vote, LogIndex.Zero);
 
     /// <summary>The same, of its log.</summary>
     public LogPosition Promises => _raft.Promises;
+
+    /// <summary>True if the file belongs to the state that is in use.</summary>
+    public bool Uses(string path) =>
+        path.StartsWith(ReplicaStore.Generation(Directory, _generation) + "/", StringComparison.Ordinal);
 
     /// <summary>Its files are damaged; see <see cref="NodeCore.FoundDamage"/>.</summary>
     public void NoteDamage(CorruptFileException damage, bool canGoOn)
@@ -49,27 +53,27 @@ internal sealed partial class Replica
         MarkDirty();
         if (canGoOn || IsHalted) { return; }
         IsHalted = true;
-        CompleteUnpublished();
-        EndHash();
+        _replies.FailUnpublished();
+        _check.EndHash();
     }
 
     /// <summary>Takes the place of a replica in the same run of the node: what that one asked is not mistaken for ours.</summary>
     public void Replace(Replica damaged)
     {
-        _pending.ContinueAfter(damaged._pending);
-        _lastContext = damaged._lastContext;
-        ContinueChecks(damaged);
+        _proposals.ContinueAfter(damaged._proposals.Numbers);
+        _reads.ContinueAfter(damaged._reads.LastContext);
+        _check.ContinueAfter(damaged._check);
         (ScrubbedBytes, ScrubDamage) = (damaged.ScrubbedBytes, damaged.ScrubDamage);
     }
 
     /// <summary>What another replica of the shard must not use again, if one comes to this node in the same run.</summary>
-    public UsedNumbers Used => new(_pending, _lastContext, _lastGeneration, _engine.Applied.Index);
+    public UsedNumbers Used => new(_proposals.Numbers, _reads.LastContext, LastGeneration, _engine.Applied.Index);
 
     /// <summary>Goes on with the numbers of the replica that was here before. Nothing waits here yet.</summary>
     public void ContinueAfter(in UsedNumbers used)
     {
-        _pending.ContinueAfter(used.Requests!);
-        _lastContext = used.Context;
+        _proposals.ContinueAfter(used.Requests!);
+        _reads.ContinueAfter(used.Context);
     }
 
     private static RaftState BlankState(HardState kept) => new(

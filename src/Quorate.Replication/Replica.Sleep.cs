@@ -31,6 +31,10 @@ internal sealed partial class Replica
     /// <summary>True of a newcomer that has not got the state yet, or whose state was damaged.</summary>
     public bool KnowsNoMembers => _raft.Membership.Voters.IsEmpty;
 
+    /// <summary>The shard's clock as this replica estimates it, including the time that a leader has slept.</summary>
+    public long ClockNow =>
+        _clock.Estimate + (IsAsleep && LeaderClock is not null ? (Now - _asleepSince) * Config.TickMilliseconds : 0);
+
     /// <summary>Ticks go on.</summary>
     /// <param name="tellsLeader">False if it was the leader that woke it.</param>
     public void WakeUp(bool tellsLeader = true)
@@ -39,7 +43,7 @@ internal sealed partial class Replica
         IsAsleep = false;
         _node.KeepAwake(this);
         if (IsTombstoned) { return; }
-        _ledTicks += Now - _asleepSince;
+        _clock.Slept(Now - _asleepSince);
         foreach ((ReplicaId replica, NodeId place) in _places)
         {
             if (_node.Hears(place)) { _heardTick[replica] = Now; }
@@ -66,7 +70,7 @@ internal sealed partial class Replica
         }
 
         bool isDue = _raft.Role == Role.Leader
-            ? IsMemberBack() || IsCheckDue || !HearsMajority()
+            ? IsMemberBack() || _check.IsDue || !HearsMajority()
             : !_node.Hears(PlaceOf(_raft.Leader));
         _lookedTick = Now;
         if (!isDue) { return; }
@@ -134,7 +138,10 @@ internal sealed partial class Replica
         bool isFlushed = _engine.Flushed.Index == _engine.Applied.Index;
         _nextRest = isFlushed && TryForgetLog() ? long.MaxValue : Now + Config.RestTicks;
         if (!isFlushed && slept >= Config.FlushAsleepTicks && !IsTombstoned) { _node.FlushInTurn(this); }
-        foreach (ByteWriter buffer in (ReadOnlySpan<ByteWriter>)[_entry, _record, _reply, _replies]) { buffer.Clear(KeptBytes); }
+        _queue.Rest(KeptBytes);
+        _applied.Rest(KeptBytes);
+        _replies.Rest(KeptBytes);
+        _reply.Clear(KeptBytes);
         _machine.Rest();
         if (_engine.Rest()) { _node.Rested++; }
     }
@@ -161,8 +168,8 @@ internal sealed partial class Replica
 
     // Nothing here waits for a tick.
     private bool IsIdle =>
-        _held.IsEmpty &&
-        _pending.Oldest is null && _queue.Count + _largeQueue.Count + _memberQueue.Count + _unsent.Count + _refused.Count + NewReads.Count + _rounds.Count + _patientReads.Count + _committed.Count == 0 &&
-        _senders.Count + _handOvers.Count + _heldAnswers.Count == 0 && _catchUpUntil == 0 && _receiver is null && _received is null && _machine.NextDeadline is null && !_wantsEntry && !IsSlowed &&
-        _hashing is null && _report is null && !_isCheckAsked && !_wantsFirstCheck && !IsCheckDue && Damage is null && _mark is null && _retryJobsTick == 0;
+        _admission.IsIdle && _proposals.IsIdle && _queue.IsIdle && _reads.IsIdle && _snapshots.IsIdle &&
+        _committed.Count + _handOvers.Count == 0 && !_replies.HasHeld && _machine.NextDeadline is null &&
+        !_clock.WantsEntry && !_throttle.IsSlowed && _check.IsIdle && Damage is null && _mark is null &&
+        _retryJobsTick == 0;
 }

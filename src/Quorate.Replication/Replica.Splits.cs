@@ -57,7 +57,7 @@ internal sealed partial class Replica
         switch (step.Kind)
         {
             case SplitStepKind.Prepare:
-                machine.PrepareSplit(step.Slot, new(index, _applying.Stamp, command, _clock, Voters) { Level = level }, _engine);
+                machine.PrepareSplit(step.Slot, new(index, _applying.Stamp, command, _clock.Applied, Voters) { Level = level }, _engine);
                 _isFlushWanted = true; // Then little is left to be written when it comes to the split.
                 break;
             case SplitStepKind.Split when _split is null || (!_split.IsOpen && _split.Child.Value < step.Child.Value):
@@ -87,7 +87,7 @@ internal sealed partial class Replica
             _isFlushWanted = true;
         }
 
-        Decide(new(isPossible ? SplitState.Done : SplitState.Refused, step.Child, step.Slot, new(index, _applying.Term), _applying.Stamp, _clock));
+        Decide(new(isPossible ? SplitState.Done : SplitState.Refused, step.Child, step.Slot, new(index, _applying.Term), _applying.Stamp, _clock.Applied));
     }
 
     private void Decide(ShardSplit split)

@@ -21,7 +21,7 @@ internal sealed partial class Replica
     /// <summary>Has an entry say what all members can do by now: an older build cannot follow from there on.</summary>
     public void TellLevel()
     {
-        _wantsEntry = true;
+        _clock.WantsEntry = true;
         MarkDirty();
     }
 

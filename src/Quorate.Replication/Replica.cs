@@ -8,6 +8,7 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// One shard's copy on this node: its Raft core, its state machine on its engine, and the requests that wait for it.
+/// The requests, the clock, snapshots and checks have classes of their own; DESIGN.md lists them.
 /// This file: opening, ticks, and what is done with each <see cref="Ready"/>.
 /// </summary>
 internal sealed partial class Replica
@@ -20,12 +21,22 @@ internal sealed partial class Replica
     private readonly EngineKeys _keys;
     private readonly IStateMachine _machine;
     private readonly IClusterMachine? _cluster; // The same, if it is one.
-    private readonly int _machineId;
     private readonly SortedDictionary<ReplicaId, NodeId> _places = [];
     private readonly Queue<LogEntry> _committed = [];
     private readonly List<LogEntry> _foreseen = []; // On their way to the log.
     private readonly ByteWriter _scratch = new();
     private readonly RaftCore _raft;
+    private readonly PayloadRoom _payloads;
+    private readonly WriteThrottle _throttle;
+    private readonly CommandAdmission _admission;
+    private readonly ProposalQueue _proposals;
+    private readonly LeaderQueue _queue;
+    private readonly AppliedCommands _applied;
+    private readonly ReplyQueue _replies;
+    private readonly ReadQueue _reads;
+    private readonly ReplicaClock _clock;
+    private readonly SnapshotTransfers _snapshots;
+    private readonly ReplicaCheck _check;
     private StorageEngine _engine;
     private int _generation;
     private Role _reportedRole;
@@ -60,8 +71,6 @@ internal sealed partial class Replica
         Id = self;
         Directory = ReplicaStore.DirectoryOf(Shard);
         _payloads = new(node.SparePieces, LogStepBytes);
-        (_unsent, _held, _order) = (new(_pending), new(Refusal, Admit), new(_sessions));
-        _machineId = descriptor.Machine;
         _machine = node.Config.Machines(descriptor.Shard, descriptor.Machine) ??
             throw new WrongDataDirectoryException(
                 $"{Shard} holds a state machine of kind {descriptor.Machine}, which this build does not know; use a newer build");
@@ -74,9 +83,9 @@ internal sealed partial class Replica
         (_engine, _generation) = ReplicaStore.OpenEngine(
             Files, Directory, Config.Engine, _keys, node.Cache, released, first: Math.Max(_mark?.Through ?? 0, used.Generation) + 1);
         IsBlank = _mark is not null && _engine.Flushed.Index == LogIndex.Zero;
-        _lastGeneration = _generation;
-        _lastContext = node.Session;
-        if (used.Requests is not null) { ContinueAfter(used); }
+        _applied = new(Config.DedupeEntries);
+        _clock = new(this, _machine);
+        _check = new(node, this, _machine);
         Membership membership;
         try
         {
@@ -85,7 +94,7 @@ internal sealed partial class Replica
             ReadClusterRecords();
             ReadSplit();
             _forgottenBefore = _machine.Forgotten;
-            BeginChecks();
+            _check.Open(isRepaired: _mark is not null);
             ReadAppliedRecords();
             _raft = new(Shard, Id, Config.Raft, StateFrom(recovered, membership) with
             {
@@ -99,6 +108,14 @@ internal sealed partial class Replica
             throw;
         }
 
+        _throttle = new(this);
+        _proposals = new(node, this, _raft, _applied);
+        _queue = new(node, this, _raft, _machine, _proposals, new(_applied), _throttle, _clock, _payloads);
+        _admission = new(node, this, _machine, _proposals, _queue, _throttle);
+        _replies = new(this);
+        _reads = new(node, this, _raft, _clock);
+        _snapshots = new(node, this, _raft, descriptor.Machine, _keys);
+        if (used.Requests is not null) { ContinueAfter(used); }
         IsTombstoned = recovered?.Tombstones.Contains(Id) ?? false;
 
         // Alone, there is nobody to wait for: a single node serves as soon as it has started.
@@ -128,6 +145,9 @@ internal sealed partial class Replica
     public long Now => _node.Now;
 
     public StorageEngine Engine => _engine;
+
+    /// <summary>The number of the directory that holds the engine's files.</summary>
+    public int Generation => _generation;
 
     /// <summary>Bytes that scrubs of its engines have read, and those of replicas in whose place it is.</summary>
     public long ScrubbedBytes { get; private set; }
@@ -173,6 +193,18 @@ internal sealed partial class Replica
     /// <summary>Those on which its voters live.</summary>
     public IEnumerable<NodeId> NodesOfVoters => _raft.Membership.Voters.Concat(_raft.Membership.Outgoing).Select(PlaceOf).Where(static node => node != NodeId.None);
 
+    /// <inheritdoc cref="ReadQueue.LastRound"/>
+    public ReadProof? LastRound => _reads.LastRound;
+
+    /// <inheritdoc cref="ReadQueue.LastServedRound"/>
+    public ReadProof? LastServedRound => _reads.LastServedRound;
+
+    /// <inheritdoc cref="ReplicaClock.OfLeader"/>
+    public long? LeaderClock => _clock.OfLeader;
+
+    /// <inheritdoc cref="SnapshotTransfers.Sent"/>
+    public IEnumerable<SentCopy> Sent => _snapshots.Sent;
+
     private void MembersChanged()
     {
         _members = default;
@@ -182,6 +214,41 @@ internal sealed partial class Replica
     public ByteWriter FrameTo(NodeId node) => _node.FrameTo(node);
 
     public void Run(CoreJob job) => _node.Run(job);
+
+    /// <inheritdoc cref="CommandAdmission.Propose"/>
+    public void Propose(ProposeRequest request) => _admission.Propose(request);
+
+    /// <summary>Takes commands that another member forwards to this one as the leader.</summary>
+    public void Forwarded(NodeId origin, List<QueuedCommand> commands) =>
+        _admission.Forwarded(origin, commands, isOfOtherTerm: false);
+
+    /// <summary>Takes forwarded commands, of which some are ordered.</summary>
+    public void Forwarded(NodeId origin, ForwardHeader header, List<QueuedCommand> commands) =>
+        _admission.Forwarded(origin, header, commands);
+
+    /// <inheritdoc cref="ProposalQueue.ForwardRefused"/>
+    public void ForwardRefused(List<ulong> sequences) => _proposals.ForwardRefused(sequences);
+
+    /// <inheritdoc cref="ReadQueue.Read"/>
+    public void Read(ReadRequest request) => _reads.Read(request);
+
+    /// <inheritdoc cref="ReadQueue.Renew"/>
+    public void Renew() => _reads.Renew();
+
+    /// <inheritdoc cref="ReplicaClock.PassTime"/>
+    public bool PassTime(long until) => _clock.PassTime(until);
+
+    /// <inheritdoc cref="SnapshotTransfers.Offered"/>
+    public void SnapshotOffered(NodeId from, SnapshotOffer offer) => _snapshots.Offered(from, offer);
+
+    /// <inheritdoc cref="SnapshotTransfers.ChunkReceived"/>
+    public void SnapshotChunkReceived(in SnapshotChunk chunk) => _snapshots.ChunkReceived(chunk);
+
+    /// <inheritdoc cref="SnapshotTransfers.Progressed"/>
+    public void SnapshotProgressed(in SnapshotProgress progress) => _snapshots.Progressed(progress);
+
+    /// <inheritdoc cref="ReplicaCheck.Judge()"/>
+    public CorruptFileException? JudgeByCheck() => _check.Judge();
 
     public void Step(RaftMessage message, NodeId from)
     {
@@ -211,15 +278,16 @@ internal sealed partial class Replica
         if (!IsTombstoned)
         {
             _raft.Tick();
-            TickRequests();
-            TickReads();
-            TickSnapshots();
-            TickClock();
-            TickAdmission();
+            _proposals.Tick();
+            _reads.Tick();
+            if (_snapshots.TryEndCatchUp()) { ForgetLog(); } // The next flush may be far away.
+            _snapshots.Tick();
+            _clock.Tick(isStopped: _admission.HasNoRoom || IsHalted);
+            _throttle.Tick();
             TickRepair();
             TickHandOvers();
-            TickHeldAnswers();
-            TickCheck();
+            _replies.Tick();
+            _check.Tick();
             if (Now % AdaptTicks == 0) { _engine.Adapt(least: Config.Buggify is null ? 0 : 16 * 1024); }
         }
 
@@ -245,7 +313,7 @@ internal sealed partial class Replica
     {
         if (IsTombstoned) { return; }
         FeedCommands();
-        FeedReads();
+        _reads.BeginRound();
         while (_raft.HasReady)
         {
             Ready ready = _raft.TakeReady();
@@ -254,20 +322,40 @@ internal sealed partial class Replica
             foreach (LogEntry entry in ready.Entries)
             {
                 batch.AddEntry(Shard, entry);
-                NoteStamp(entry);
+                _clock.NoteStamp(entry);
                 if (_engine.ReadsDisk && entry.Kind == EntryKind.Command) { _foreseen.Add(entry); }
             }
 
             foreach (RaftMessage message in ready.Messages) { Send(message); }
             if (ready.PersistToken != 0) { after.Add(this, ready.PersistToken, ready.MessagesAfterPersist); }
             foreach (LogEntry entry in ready.Committed) { _committed.Enqueue(entry); }
-            TakeReadStates(ready);
+            _reads.TakeReadStates(ready);
         }
 
         TellProgress();
         ReportChanges();
-        StartSnapshots();
-        if (_isRemoved && _committed.Count + _heldAnswers.Count == 0) { Retire(); }
+        _snapshots.Start();
+        if (_isRemoved && _committed.Count == 0 && !_replies.HasHeld) { Retire(); }
+    }
+
+    // The commands go to the leader, which may be this replica. Without a leader they wait.
+    private void FeedCommands()
+    {
+        _admission.ReleaseHeld();
+        if (_raft.Role == Role.Leader && !IsHalted)
+        {
+            _queue.AddUnsent();
+            if (_clock.BeginTerm()) { _queue.BeginTerm(); }
+            ProposeMembers();
+            _queue.Propose();
+        }
+        else
+        {
+            _queue.GiveBack();
+        }
+
+        if (_raft.Role != Role.Leader) { _proposals.ForwardUnsent(); }
+        _queue.SendRefusals();
     }
 
     /// <summary>A batch with this token's writes is durable: what it promised may be said.</summary>
@@ -317,7 +405,7 @@ internal sealed partial class Replica
     public ProposeOutcome ChangeMembership(MembershipChange change, ImmutableArray<ReplicaPlace> places)
     {
         if (IsTombstoned) { return ProposeOutcome.NotLeader; }
-        if (_records.State == ClusterRecordsState.Frozen || _engine.Applied.Index < _refusedAt) { return ProposeOutcome.MembershipRefused; }
+        if (_records.State == ClusterRecordsState.Frozen || _queue.IsRefusalInLog) { return ProposeOutcome.MembershipRefused; }
         var context = new ByteWriter();
         HostRecords.WritePlaces(context, places);
         ProposeOutcome outcome = ProposeChange(change with { Context = context.Detach() }, places);
@@ -331,7 +419,7 @@ internal sealed partial class Replica
         var key = new StatusKey(
             _raft.Role, _raft.Term, _raft.Vote, _raft.Leader, _raft.Commit, _raft.LogBytes, _engine.Applied.Index, _raft.Membership,
             _engine.DiskBytes + _engine.UnflushedBytes, _engine.HeldBytes, _leaderChanges, _places.Count, _engine.Pressure, _engine.MergedBytes,
-            _checkCounts, ScrubbedBytes, ScrubDamage);
+            _check.Counts, ScrubbedBytes, ScrubDamage);
         if (_status is { } known && key == _statusKey) { return known; }
         _statusKey = key;
         return _status = MakeStatus();
@@ -348,7 +436,7 @@ internal sealed partial class Replica
             Vote = raft.Vote,
             LeaderChanges = _leaderChanges,
             HeldBytes = _engine.HeldBytes,
-            Checks = _checkCounts,
+            Checks = _check.Counts,
             ScrubbedBytes = ScrubbedBytes,
             ScrubDamage = ScrubDamage,
             Operations = _machine.Operations,
@@ -429,17 +517,13 @@ internal sealed partial class Replica
         IsTombstoned = true;
         _isDiscarded = true;
         _committed.Clear();
-        _receiver?.Abandon();
-        _receiver = null;
+        _snapshots.AbandonReceiver();
         Close();
     }
 
     public void Close()
     {
-        CompleteAllAtClose();
-        CloseSnapshots();
-        EndHash();
-        _machine.Rest();
+        EndWork();
         _engine.Dispose();
     }
 
@@ -472,13 +556,25 @@ internal sealed partial class Replica
     private void Retire()
     {
         IsTombstoned = true;
-        CompleteAllAtClose();
-        CloseSnapshots();
-        EndHash();
-        _machine.Rest();
+        EndWork();
         _node.Report(Shard, "replica-removed", $"replica={Id}");
         _node.HasLeft(this);
         Entomb();
+    }
+
+    // Completes all that waits. If the shard lives on, other members take its commands over.
+    private void EndWork()
+    {
+        _replies.Close();
+        _admission.AdmitAllHeld();
+        bool goesOn = IsTombstoned && !_node.IsStopping && _node.GoesOnElsewhere(Shard);
+        _proposals.Close(goesOn);
+        foreach (HandOverRequest request in _handOvers) { request.Complete(isDone: false); }
+        _handOvers.Clear();
+        _reads.Close(goesOn ? RequestOutcome.NoShard : RequestOutcome.Stopping);
+        _snapshots.Close();
+        _check.EndHash();
+        _machine.Rest();
     }
 
     private void Entomb()
@@ -542,7 +638,7 @@ internal sealed partial class Replica
         if (hard.Term < flushed.Term) { hard = new(flushed.Term, ReplicaId.None, hard.Commit); }
         LogIndex last = entries.IsEmpty ? flushed.Index : entries[^1].Index;
         hard = hard with { Commit = LogIndex.Min(last, LogIndex.Max(hard.Commit, flushed.Index)) };
-        foreach (LogEntry entry in entries) { NoteStamp(entry); }
+        foreach (LogEntry entry in entries) { _clock.NoteStamp(entry); }
         return new(hard, new(flushed, membership), entries, flushed.Index);
     }
 
@@ -557,7 +653,8 @@ internal sealed partial class Replica
         _resetLogAt = null;
     }
 
-    private bool Buggify(string site) => Config.Buggify?.Fires(site) ?? false;
+    /// <summary>True if the simulator wants the rare path at this site.</summary>
+    public bool Buggify(string site) => Config.Buggify?.Fires(site) ?? false;
 
     private void Send(RaftMessage message)
     {
@@ -565,8 +662,8 @@ internal sealed partial class Replica
         if (PlaceOf(message.To) is { Value: not 0 } node) { PeerFrame.AddRaft(FrameTo(node), message); }
     }
 
-    // As of the last applied entry; see CommittedCommand.Voters.
-    private ImmutableArray<ReplicaPlace> Voters
+    /// <summary>As of the last applied entry; see <see cref="CommittedCommand.Voters"/>.</summary>
+    public ImmutableArray<ReplicaPlace> Voters
     {
         get
         {
@@ -631,7 +728,10 @@ internal sealed partial class Replica
         else if (leaderChanged && _raft.Role == Role.Follower) { _node.Report(Shard, "lost-leader", detail); }
 
         if (_raft.Role == Role.Leader) { MembersChanged(); }
-        if (leaderChanged) { LeaderChanged(); }
+        if (!leaderChanged || _raft.Leader.IsNone) { return; }
+        _proposals.SendAllAgain();
+        _reads.Retry();
+        MarkDirty();
     }
 
     /// <summary>Starts to give back the space of all that the machine has forgotten.</summary>
@@ -696,7 +796,7 @@ internal sealed partial class Replica
         long retained = _places.Count > 1 ? Config.LogRetainBytes : 0;
         long excess = Buggify("forget-log") ? long.MaxValue : _raft.LogBytes - retained;
         LogIndex compactTo = default;
-        LogIndex last = LogIndex.Min(_engine.Flushed.Index, LastToForget);
+        LogIndex last = LogIndex.Min(_engine.Flushed.Index, _snapshots.LastToForget);
         while (excess > 0 && _logMarks.TryPeek(out (LogIndex Index, long Bytes) mark) && mark.Index <= last)
         {
             _logMarks.Dequeue();

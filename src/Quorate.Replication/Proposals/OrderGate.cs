@@ -18,7 +18,7 @@ internal enum CommandPlace
 /// not after its member has given it up. Order.md explains why that suffices.
 /// </summary>
 /// <param name="applied">The commands that were applied.</param>
-internal sealed class OrderGate(SessionTable applied)
+internal sealed class OrderGate(AppliedCommands applied)
 {
     private readonly Dictionary<(ulong Session, ulong Sequence), CommandPlace> _places = [];
     private readonly Dictionary<ulong, ulong> _givenUp = [];

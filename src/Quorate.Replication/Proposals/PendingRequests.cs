@@ -70,7 +70,7 @@ internal sealed class PendingRequests
     private void Count(int bytes, int sign)
     {
         Bytes += sign * bytes;
-        if (bytes > Replica.LargeBytes) { LargeBytes += sign * bytes; }
+        if (bytes > LeaderQueue.MaxSmallBytes) { LargeBytes += sign * bytes; }
     }
 
     private ProposeRequest? this[ulong sequence]

@@ -10,6 +10,7 @@ namespace Quorate.Replication;
 internal sealed class SnapshotReceiver
 {
     private readonly Replica _replica;
+    private readonly SnapshotTransfers _transfers;
     private readonly NodeId _from;
     private readonly string _incoming;
     private readonly string _directory;
@@ -22,9 +23,11 @@ internal sealed class SnapshotReceiver
     private bool _isCreated;
     private bool _isAbandoned;
 
-    public SnapshotReceiver(Replica replica, SnapshotOffer offer, NodeId from, string incoming, int generation)
+    public SnapshotReceiver(
+        Replica replica, SnapshotTransfers transfers, SnapshotOffer offer, NodeId from, string incoming, int generation)
     {
         _replica = replica;
+        _transfers = transfers;
         Offer = offer;
         _from = from;
         _incoming = incoming;
@@ -91,7 +94,7 @@ internal sealed class SnapshotReceiver
         else if (_written == _total && !IsFinishing)
         {
             IsFinishing = true;
-            Work("verify", Finish, () => _replica.SnapshotReceived(this));
+            Work("verify", Finish, () => _transfers.Received(this));
         }
     }
 
@@ -115,7 +118,7 @@ internal sealed class SnapshotReceiver
             }
             else if (FileJob.IsSurvivable(failure) || failure is CorruptFileException)
             {
-                _replica.SnapshotFailed(this, failure);
+                _transfers.Failed(this, failure);
             }
             else
             {

@@ -11,6 +11,7 @@ internal sealed class SnapshotSender
 {
     private const int WindowChunks = 4;
     private readonly Replica _replica;
+    private readonly SnapshotTransfers _transfers;
     private readonly EngineCheckpoint _checkpoint;
     private readonly SnapshotOffer _offer;
     private readonly NodeId _node;
@@ -25,9 +26,12 @@ internal sealed class SnapshotSender
     private long _heardTick;
     private long _sentTick;
 
-    public SnapshotSender(Replica replica, EngineCheckpoint checkpoint, SnapshotOffer offer, NodeId node, string directory)
+    public SnapshotSender(
+        Replica replica, SnapshotTransfers transfers, EngineCheckpoint checkpoint, SnapshotOffer offer, NodeId node,
+        string directory)
     {
         _replica = replica;
+        _transfers = transfers;
         _checkpoint = checkpoint;
         _offer = offer;
         _node = node;
@@ -105,7 +109,7 @@ internal sealed class SnapshotSender
     {
         int chunkBytes = _replica.Config.SnapshotChunkBytes;
         if (IsOver || IsUnreadable || !_accepted || _isReading || _next >= _total || _next - _acknowledged >= (long)WindowChunks * chunkBytes) { return; }
-        _isHeldBack = !_replica.MaySend(chunkBytes);
+        _isHeldBack = !_transfers.MaySend(chunkBytes);
         if (_isHeldBack) { return; } // Until the next tick.
 
         // One piece lies in one file, so that reading and writing are one call each.
@@ -153,7 +157,7 @@ internal sealed class SnapshotSender
 
         if (_next == offset) { _next = offset + buffer.Length; }
         _sentTick = _replica.Now;
-        _replica.CountSent(To, buffer.Length);
+        _transfers.CountSent(To, buffer.Length);
         PeerFrame.AddChunk(_replica.FrameTo(_node), new(_offer.Shard, _offer.Stream, offset, buffer));
         ReadNext();
     }

@@ -7,11 +7,15 @@ internal static partial class PlantedBugs
     private static ImmutableArray<PlantedBug> InLeaseClock =>
     [
         new("lease-by-the-wall-clock", 20, "Replica.ApplyCommands",
-            "SetClock(_clock + reader.Elapsed);", "SetClock(Math.Max(_clock, reader.Stamp.UnixMilliseconds));") { Scenario = "leases" },
-        new("time-of-the-old-leader-counts-twice", 0, "Replica.BeginTerm", "_toldTicks = 0;", "_toldTicks = -Now;") { Scenario = "leases" },
-        new("lease-time-is-not-told-while-idle", 0, "Replica.TickClock",
-            "_wantsEntry = _isTimerDue || _ledTicks - _toldTicks >= Config.Raft.ElectionTicks;", "_wantsEntry = _isTimerDue;") { Scenario = "leases" },
-        new("clock-not-read-at-start", 0, "Replica.ReadAppliedRecords", "is { } clock) { SetClock(clock); }", "is { }) { }") { Scenario = "leases" },
+            "_clock.Set(_clock.Applied + reader.Elapsed);",
+            "_clock.Set(Math.Max(_clock.Applied, reader.Stamp.UnixMilliseconds));") { Scenario = "leases" },
+        new("time-of-the-old-leader-counts-twice", 0, "ReplicaClock.BeginTerm",
+            "_sentTicks = 0;", "_sentTicks = -replica.Now;") { Scenario = "leases" },
+        new("lease-time-is-not-told-while-idle", 0, "ReplicaClock.Tick",
+            "WantsEntry = _isTimerDue || _ledTicks - _sentTicks >= replica.Config.Raft.ElectionTicks;",
+            "WantsEntry = _isTimerDue;") { Scenario = "leases" },
+        new("clock-not-read-at-start", 0, "AppliedCommands.Load",
+            "is { } time) { clock.Set(time); }", "is { }) { }") { Scenario = "leases" },
     ];
 
     private static ImmutableArray<PlantedBug> InLeases =>

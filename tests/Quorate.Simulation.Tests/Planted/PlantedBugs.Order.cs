@@ -8,13 +8,13 @@ internal static partial class PlantedBugs
     [
         new("order-produce-requests-have-none", 0, "KafkaSession.ProposeAsync",
             "ProposalOrder order = _order;", "ProposalOrder order = _order = new();") { Scenario = "order" },
-        new("order-a-small-command-overtakes-a-large-one", 0, "Replica.Enqueue",
-            " || _order.Follows(command, CommandPlace.LargeQueue));", ");") { Scenario = "order" },
+        new("order-a-small-command-overtakes-a-large-one", 0, "LeaderQueue.Enqueue",
+            " || order.Follows(command, CommandPlace.LargeQueue));", ");") { Scenario = "order" },
         new("order-the-leader-does-not-wait-for-the-predecessor", 0, "OrderGate.Allows",
             "return after == 0 ||", "return after < ulong.MaxValue ||") { Scenario = "order" },
         new("order-a-command-that-was-given-up-arrives-late", 0, "OrderGate.GiveUp",
             "_givenUp[session] = sequence;", "_givenUp[session] = 0;") { Scenario = "order", Seeds = 100 },
-        new("order-a-follower-trusts-an-old-leader-to-keep-it", 0, "Replica.ForwardUnsent",
+        new("order-a-follower-trusts-an-old-leader-to-keep-it", 0, "ProposalQueue.ForwardUnsent",
             "_unsent.TryTake(leaderKeepsOrder, out", "_unsent.TryTake(true, out") { Scenario = "order" },
     ];
 }

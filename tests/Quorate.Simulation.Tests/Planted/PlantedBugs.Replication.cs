@@ -6,31 +6,34 @@ internal static partial class PlantedBugs
 {
     private static ImmutableArray<PlantedBug> InCommands =>
     [
-        new("applied-commands-are-not-remembered", 11, "Replica.ApplyCommand",
-            "_sessions.Add(session, sequence, index);\nWriteAppliedCommand", "WriteAppliedCommand") { Scenario = "isolation" },
+        new("applied-commands-are-not-remembered", 11, "AppliedCommands.Add",
+            "_sessions.Add(session, sequence, index);", "") { Scenario = "isolation" },
         new("retries-are-not-recognized", 11, "Replica.ApplyCommands",
-            "if (_sessions.Contains(session, sequence))\n{\nProbes.Retried.Hit();", "if (session == 0)\n{\nProbes.Retried.Hit();") { Scenario = "isolation" },
+            "if (_applied.Contains(session, sequence))\n{\nProbes.Retried.Hit();", "if (session == 0)\n{\nProbes.Retried.Hit();") { Scenario = "isolation" },
         new("applied-commands-not-read-at-start", 11, "Replica.Replica", "ReadAppliedRecords();\n_raft = new(", "_raft = new(") { Scenario = "recovery" },
         new("applied-commands-not-read-at-snapshot", 11, "Replica.UseSnapshot",
             "ReadAppliedRecords();\nbatch.AddReset", "batch.AddReset") { Scenario = "snapshots" },
-        new("applied-commands-not-in-the-store", 11, "Replica.EndRecord",
-            "_engine.Put(HostRecords.AppliedKey(index, key), _record.Written);", "HostRecords.AppliedKey(index, key);") { Scenario = "snapshots" },
+        new("applied-commands-not-in-the-store", 11, "AppliedCommands.EndRecord",
+            "engine.Put(HostRecords.AppliedKey(index, key), _record.Written);", "HostRecords.AppliedKey(index, key);") { Scenario = "snapshots" },
         new("commands-of-any-age-are-applied", 0, "Replica.ApplyCommands",
-            "if (entry.Index.Value > firstIndex.Value + (ulong)Config.DedupeEntries)", "if (session == 0)") { Scenario = "snapshots" },
+            "if (_applied.IsTooOld(firstIndex, entry.Index))", "if (session == 0)") { Scenario = "snapshots" },
         new("session-is-used-again-after-restart", 0, "NodeCore.NodeCore", "Session = session;", "Session = config.Node.Value;") { Scenario = "recovery" },
-        new("answers-a-command-of-another-node", 0, "Replica.Find",
+        new("answers-a-command-of-another-node", 0, "ProposalQueue.Find",
             "(session == _node.Session ? _pending.Find(sequence) : null) ??", "_pending.Find(sequence) ??") { Scenario = "isolation" },
         new("reply-before-the-view", 0, "Replica.Publish",
             "_machine.Finish(_engine);\n_engine.Publish(position);",
-            "foreach ((ProposeRequest request, int start, int length) in _applied) { request.Complete(RequestOutcome.Done, _replies.Written.Slice(start, length)); }\n_applied.Clear();\n_machine.Finish(_engine);\n_engine.Publish(position);") { Scenario = "isolation" },
+            "_replies.Send();\n_machine.Finish(_engine);\n_engine.Publish(position);") { Scenario = "isolation" },
     ];
 
     private static ImmutableArray<PlantedBug> InReplicaReads =>
     [
-        new("linearizable-read-from-the-local-store", 5, "Replica.Read",
-            "request.DeadlineTick = Now + Config.RequestTicks;", "request.Complete(RequestOutcome.Done, _engine.OpenReadView());\nif (Now >= 0) { return; }") { Scenario = "isolation" },
-        new("read-before-it-is-applied", 5, "Replica.ServeReads", "if (round.Index is not { } index || index > applied)", "if (round.Index is null)") { Scenario = "isolation" },
-        new("read-joins-a-round-that-was-asked", 5, "Replica.Read",
+        new("linearizable-read-from-the-local-store", 5, "ReadQueue.Read",
+            "request.DeadlineTick = node.Now + node.Config.RequestTicks;",
+            "request.Complete(RequestOutcome.Done, replica.Engine.OpenReadView());\nif (node.Now >= 0) { return; }")
+        { Scenario = "isolation" },
+        new("read-before-it-is-applied", 5, "ReadQueue.Serve",
+            "if (round.Index is not { } index || index > applied)", "if (round.Index is null)") { Scenario = "isolation" },
+        new("read-joins-a-round-that-was-asked", 5, "ReadQueue.Read",
             "NewReads.Add(request);\n_waitingReads++;", "if (_rounds.Count > 0) { _rounds[^1].Requests.Add(request); } else { NewReads.Add(request); }\n_waitingReads++;") { Scenario = "isolation" },
     ];
 
@@ -44,10 +47,10 @@ internal static partial class PlantedBugs
         new("node-with-an-old-disk-asks-nobody", 7, "Replica.Replica", "Life = life", "Life = 0") { Scenario = "old-disks" },
         new("damaged-files-are-not-set-aside", 0, "Replica.Replica",
             "if (_mark is not null) { ReplicaStore.Quarantine(Files, Directory, _mark.Through); }", "") { Scenario = "damage" },
-        new("a-minority-is-trusted", 0, "Replica.Judge",
+        new("a-minority-is-trusted", 0, "ReplicaCheck.Judge",
             "foreach (StateReport report in check.Wrong)", "foreach (StateReport report in check.Reports.Where(report => check.Wrong.Any() && report.Hash == check.Agreed))") { Scenario = "silent" },
         new("refilled-replica-reuses-sequences", 11, "Replica.Replace",
-            "_pending.ContinueAfter(damaged._pending);", "") { Scenario = "damage" },
+            "_proposals.ContinueAfter(damaged._proposals.Numbers);", "") { Scenario = "damage" },
         new("follower-sleeps-though-its-leader-is-gone", 0, "Replica.WakeIfDue",
             ": !_node.Hears(PlaceOf(_raft.Leader));", ": false;")
         {

@@ -1,0 +1,121 @@
+using Quorate.Core;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// Decides whether a replica accepts a command, from a client or from another member. When flushes and merges fall
+/// behind, commands are refused here, so that memory and level 0 do not grow. What is in the log is always applied.
+/// </summary>
+internal sealed class CommandAdmission
+{
+    private readonly NodeCore _node;
+    private readonly Replica _replica;
+    private readonly IStateMachine _machine;
+    private readonly ProposalQueue _proposals;
+    private readonly LeaderQueue _queue;
+    private readonly WriteThrottle _throttle;
+    private readonly HeldRequests _held;
+
+    public CommandAdmission(
+        NodeCore node, Replica replica, IStateMachine machine, ProposalQueue proposals, LeaderQueue queue,
+        WriteThrottle throttle)
+    {
+        (_node, _replica, _machine) = (node, replica, machine);
+        (_proposals, _queue, _throttle) = (proposals, queue, throttle);
+        _held = new(Refusal, proposals.Add);
+    }
+
+    /// <summary>True if no request waits for admission.</summary>
+    public bool IsIdle => _held.IsEmpty;
+
+    /// <summary>
+    /// True if even a command that moves a deadline is refused, so that time must not pass either. The length of the
+    /// next command does not count, because the clock cannot know it. No large command moves a deadline.
+    /// </summary>
+    public bool HasNoRoom =>
+        _proposals.Bytes - _proposals.LargeBytes > Config.MaxWaitingBytes ||
+        _queue.Bytes - _queue.LargeBytes > Config.MaxWaitingBytes;
+
+    private NodeConfig Config => _node.Config;
+
+    /// <summary>Admits, holds or refuses a client's command. It is completed by its deadline at the latest.</summary>
+    public void Propose(ProposeRequest request)
+    {
+        bool isBehindOthers = request.Order is { IsBroken: true } or { Held.Count: > 0 };
+        RequestOutcome? refusal = isBehindOthers ? RequestOutcome.TooBusy : Refusal(request);
+        if (refusal is null && _replica.Buggify("too-busy")) { refusal = RequestOutcome.TooBusy; }
+        if (refusal is not { } outcome)
+        {
+            _proposals.Add(request);
+        }
+        else if (outcome == RequestOutcome.TooBusy && request.Order is { IsBroken: false } order
+            && _held.Bytes < Config.MaxWaitingBytes)
+        {
+            Probes.Held.Hit();
+            request.DeadlineTick = _node.Now + Config.RequestTicks;
+            _held.Add(order, request);
+            _replica.MarkDirty();
+        }
+        else
+        {
+            if (outcome == RequestOutcome.TooBusy) { Probes.TooBusy.Hit(); }
+            request.Reject(outcome);
+        }
+    }
+
+    /// <summary>Admits or refuses forwarded commands, of which some are ordered.</summary>
+    public void Forwarded(NodeId origin, ForwardHeader header, List<QueuedCommand> commands)
+    {
+        _queue.DropGivenUp(header.Session, header.GivenUp);
+        Forwarded(origin, commands, isOfOtherTerm: header.Term != _replica.Term);
+    }
+
+    /// <summary>Admits or refuses commands that another member forwards to this one as the leader.</summary>
+    public void Forwarded(NodeId origin, List<QueuedCommand> commands, bool isOfOtherTerm)
+    {
+        foreach (QueuedCommand command in commands)
+        {
+            bool isRefused = Refusal(command.Command, _queue.Bytes, _queue.LargeBytes, more: 0) is not null ||
+                _replica.Buggify("refuse-forwarded");
+            if (isRefused || isOfOtherTerm || !_queue.TryAddForwarded(command, origin))
+            {
+                _queue.Refuse(origin, command.Sequence);
+            }
+        }
+
+        _replica.MarkDirty();
+    }
+
+    /// <summary>Admits the held requests for which there is room, and refuses those that are late.</summary>
+    public void ReleaseHeld() => _held.Release(_node.Now);
+
+    /// <summary>Admits all held requests, so that a replica that closes treats them like its other ones.</summary>
+    public void AdmitAllHeld() => _held.AdmitAll();
+
+    private RequestOutcome? Refusal(ProposeRequest request) => Refusal(
+        request.Command, _proposals.Bytes, Math.Max(_proposals.LargeBytes, _queue.LargeBytes), request.Command.Length);
+
+    // Says why a command is not admitted now; null if it is. The machine looks at the command only under a shortage.
+    private RequestOutcome? Refusal(ReadOnlyMemory<byte> command, long waiting, long large, int more)
+    {
+        bool isBusy = IsTooMuch(waiting, large, more, command.Length) || _replica.Engine.IsOverloaded;
+        if (!isBusy && !_node.DiskNearlyFull) { return null; }
+
+        // Host commands move replicas off full disks, and let groups forget what they gave away.
+        CommandUrgency urgency =
+            HostCommand.Is(command.Span) ? CommandUrgency.FreesSpace : _machine.UrgencyOf(command.Span);
+        if (_node.DiskNearlyFull && urgency == CommandUrgency.Ordinary) { return RequestOutcome.NoSpace; }
+        bool isTaken = urgency == CommandUrgency.MovesDeadline ? !HasNoRoom : !isBusy;
+        return isTaken ? null : RequestOutcome.TooBusy;
+    }
+
+    // While writes are throttled, a quarter of a second's worth of small commands may wait, and a second's worth of
+    // large ones. Further commands would only wait for their deadline.
+    private bool IsTooMuch(long waiting, long large, int more, int command)
+    {
+        if (waiting + more > Config.MaxWaitingBytes) { return true; }
+        if (!_throttle.IsSlowed) { return false; }
+        long rate = _throttle.SlowedRate;
+        return command > LeaderQueue.MaxSmallBytes ? large > rate : waiting - large > rate / 4;
+    }
+}

@@ -1,0 +1,239 @@
+using System.Runtime.InteropServices;
+using Quorate.Core;
+using Quorate.Raft;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// The commands that wait at the leader for a place in the log: its own and forwarded ones. It packs them into entries,
+/// small commands before large ones. Commands about members wait apart, until the replica has judged them.
+/// </summary>
+internal sealed class LeaderQueue(
+    NodeCore node, Replica replica, RaftCore raft, IStateMachine machine, ProposalQueue proposals, OrderGate order,
+    WriteThrottle throttle, ReplicaClock clock, PayloadRoom payloads)
+{
+    /// <summary>A command of more bytes is large.</summary>
+    public const int MaxSmallBytes = 64 * 1024;
+
+    private readonly Queue<Item> _small = [];
+    private readonly Queue<Item> _large = [];
+    private readonly Queue<Item> _members = [];
+    private readonly List<(NodeId Origin, ulong Sequence)> _refused = [];
+    private readonly ByteWriter _entry = new();
+
+    // A refused change of members is an ordinary command in the log. Until it is applied here, a second copy is not
+    // recognized, and must not be judged differently. It first waits in the queue, then in the entry at this index.
+    private bool _isRefusalQueued;
+    private LogIndex _refusedAt;
+
+    /// <summary>The size of all commands that wait.</summary>
+    public long Bytes { get; private set; }
+
+    /// <summary>The size of those in the queue of large commands.</summary>
+    public long LargeBytes { get; private set; }
+
+    /// <summary>True if no command waits, and no refusal is left to send.</summary>
+    public bool IsIdle => _small.Count + _large.Count + _members.Count + _refused.Count == 0;
+
+    /// <summary>True while a refused change of members is in the log, but not applied.</summary>
+    public bool IsRefusalInLog => replica.Applied < _refusedAt;
+
+    /// <summary>True while a refused change of members is queued or in the log, but not applied.</summary>
+    public bool IsRefusalPending => _isRefusalQueued || IsRefusalInLog;
+
+    /// <summary>Forgets the refusal of an earlier term.</summary>
+    public void BeginTerm() => (_isRefusalQueued, _refusedAt) = (false, LogIndex.Zero);
+
+    /// <summary>Queues the commands of this node's own requests.</summary>
+    public void AddUnsent()
+    {
+        DropGivenUp(node.Session, proposals.GivenUp);
+        while (proposals.TryTakeUnsent(out ProposeRequest? request))
+        {
+            QueuedCommand command = proposals.NamedCommand(request);
+            if (!order.Allows(command))
+            {
+                proposals.SendAgainSoon(request);
+                continue;
+            }
+
+            request.SentTick = long.MaxValue / 2; // It is in our own log; only a change of leader can lose it.
+            if (order.Has(command)) { continue; }
+            request.Copies++;
+            Enqueue(command, NodeId.None);
+        }
+    }
+
+    /// <summary>Queues a forwarded command, unless a copy of it is here already.</summary>
+    /// <returns>False if this replica cannot propose it, or if it would be out of order.</returns>
+    public bool TryAddForwarded(in QueuedCommand command, NodeId origin)
+    {
+        if (raft.Role != Role.Leader || replica.IsHalted || !order.Allows(command)) { return false; }
+
+        // The frame's buffer is the connection's; the command waits longer than that.
+        if (!order.Has(command)) { Enqueue(command with { Command = command.Command.ToArray() }, origin); }
+        return true;
+    }
+
+    /// <summary>Refuses a forwarded command. The member sends it again after <see cref="SendRefusals"/>.</summary>
+    public void Refuse(NodeId origin, ulong sequence) => _refused.Add((origin, sequence));
+
+    /// <summary>
+    /// Keeps a command that its member has given up from entering the log behind later ones. If one is queued, all
+    /// commands are given back, and the others are sent again.
+    /// </summary>
+    public void DropGivenUp(ulong session, ulong sequence)
+    {
+        if (!order.GiveUp(session, sequence)) { return; }
+        if (_small.Concat(_large).Any(queued => order.IsGivenUp(queued.Command))) { GiveBack(); }
+    }
+
+    /// <summary>Forgets the place of a command whose entry is being applied.</summary>
+    public void Applying(ulong session, ulong sequence) => order.Forget(session, sequence);
+
+    /// <summary>The oldest command about members, or null.</summary>
+    public QueuedCommand? PeekMemberCommand() => _members.TryPeek(out Item queued) ? queued.Command : null;
+
+    /// <summary>Removes the oldest command about members, which now travels in a membership entry.</summary>
+    public void RemoveMemberCommand() => Bytes -= _members.Dequeue().Command.Command.Length;
+
+    /// <summary>Replaces the oldest command about members by an ordinary command that changes no member.</summary>
+    public void RefuseMemberCommand(in QueuedCommand ordinary)
+    {
+        NodeId origin = _members.Peek().Origin;
+        RemoveMemberCommand();
+        Enqueue(ordinary, origin, isOrdinary: true);
+        _isRefusalQueued = true;
+    }
+
+    /// <summary>Appends as many entries to the log as Raft and the throttle allow.</summary>
+    public void Propose()
+    {
+        if (ProposeFrom(_small)) { ProposeFrom(_large); }
+    }
+
+    /// <summary>Empties the queues. The members that admitted the commands send them again.</summary>
+    public void GiveBack()
+    {
+        while (_small.TryDequeue(out Item queued) || _large.TryDequeue(out queued) || _members.TryDequeue(out queued))
+        {
+            if (queued.Origin != NodeId.None)
+            {
+                Refuse(queued.Origin, queued.Command.Sequence);
+            }
+            else if (proposals.Find(queued.Command.Session, queued.Command.Sequence) is { } request)
+            {
+                request.Copies--;
+                proposals.SendAgainSoon(request);
+            }
+        }
+
+        (Bytes, LargeBytes) = (0, 0);
+        order.ForgetPlaces();
+        _isRefusalQueued = false;
+    }
+
+    /// <summary>Sends each member the sequence numbers of its commands that were refused.</summary>
+    public void SendRefusals()
+    {
+        for (int i = 0; i < _refused.Count;)
+        {
+            NodeId origin = _refused[i].Origin;
+            var sequences = new List<ulong>();
+            for (; i < _refused.Count && _refused[i].Origin == origin; i++) { sequences.Add(_refused[i].Sequence); }
+            PeerFrame.AddForwardRefused(node.FrameTo(origin), replica.Shard, CollectionsMarshal.AsSpan(sequences));
+        }
+
+        _refused.Clear();
+    }
+
+    /// <summary>Releases its buffer if that is larger than this.</summary>
+    public void Rest(int keptBytes) => _entry.Clear(keptBytes);
+
+    private void Enqueue(in QueuedCommand command, NodeId origin, bool isOrdinary = false)
+    {
+        bool isJudged = !isOrdinary && replica.IsMemberCommand(command.Command);
+        bool isLarge = !isJudged &&
+            (command.Command.Length > MaxSmallBytes || order.Follows(command, CommandPlace.LargeQueue));
+        order.Place(command, isLarge ? CommandPlace.LargeQueue : CommandPlace.SmallQueue);
+        (isJudged ? _members : isLarge ? _large : _small).Enqueue(new(command, origin));
+        Bytes += command.Command.Length;
+        if (isLarge) { LargeBytes += command.Command.Length; }
+    }
+
+    // Returns false if Raft takes no more entries.
+    private bool ProposeFrom(Queue<Item> queue)
+    {
+        bool isLarge = queue == _large;
+        while ((queue.Count > 0 || (clock.WantsEntry && !isLarge)) && throttle.HasRoom(isLarge))
+        {
+            int count = CountForEntry(queue, isLarge);
+            if (isLarge && count == 0) { return true; } // Its predecessor is throttled.
+            HybridTime stamp = clock.LastStamp.Advance(node.UnixMilliseconds);
+
+            // The commands that wait here came before the timer, so the timer must not overtake them into an earlier
+            // entry. No large command moves a deadline.
+            bool isLast = !isLarge && count == queue.Count;
+            WriteEntry(queue, count, stamp, withTimer: isLast);
+            ProposeOutcome outcome = raft.Propose(payloads.Place(_entry.Written), out LogPosition position);
+            if (outcome == ProposeOutcome.TooMuchUncommitted) { return false; }
+            if (outcome != ProposeOutcome.Appended)
+            {
+                GiveBack();
+                return false;
+            }
+
+            payloads.Keep(position.Index);
+            throttle.NoteProposed(_entry.Length, isLarge);
+            clock.Proposed(position.Index, stamp, withTimer: isLast);
+            if (isLast && _isRefusalQueued) { (_isRefusalQueued, _refusedAt) = (false, position.Index); }
+            for (int i = 0; i < count; i++)
+            {
+                (QueuedCommand command, NodeId origin) = queue.Dequeue();
+                order.Place(command, CommandPlace.Log);
+                Bytes -= command.Command.Length;
+                if (isLarge) { LargeBytes -= command.Command.Length; }
+                if (origin == NodeId.None && proposals.Find(command.Session, command.Sequence) is { } request)
+                {
+                    request.Copies--;
+                }
+            }
+        }
+
+        return true;
+    }
+
+    private int CountForEntry(Queue<Item> queue, bool isLarge)
+    {
+        int count = 0;
+        long bytes = 0;
+        long limit = replica.Buggify("one-command-per-entry") ? 0 : node.Config.MaxEntryBytes;
+        foreach ((QueuedCommand command, _) in queue)
+        {
+            if (isLarge && order.Follows(command, CommandPlace.SmallQueue)) { break; }
+            bytes += command.Command.Length + EntryPayload.CommandOverhead;
+            bool isAlone = machine.StandsAlone(command.Command.Span) || HostCommand.IsSplit(command.Command.Span);
+            if (count > 0 && (bytes > limit || isAlone)) { break; }
+            count++;
+            if (isAlone) { break; }
+        }
+
+        return count;
+    }
+
+    private void WriteEntry(Queue<Item> queue, int count, HybridTime stamp, bool withTimer)
+    {
+        _entry.Clear();
+        (long elapsed, long due) = clock.TimeForEntry(withTimer);
+        int level = replica.Buggify("first-level") ? FeatureLevel.First : node.Level;
+        EntryPayload.Begin(_entry, stamp, elapsed, due, level, count);
+        foreach ((QueuedCommand command, _) in queue)
+        {
+            if (count-- == 0) { break; }
+            EntryPayload.Add(_entry, command);
+        }
+    }
+
+    // The origin is the member that forwarded the command, or none.
+    private readonly record struct Item(QueuedCommand Command, NodeId Origin);
+}

@@ -1,0 +1,242 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Runtime.InteropServices;
+using Quorate.Core;
+using Quorate.Raft;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// The requests that this node has admitted for a shard, until their commands are applied or their deadlines pass. It
+/// numbers the commands, forwards them to the leader, and sends them again when they may be lost.
+/// </summary>
+/// <remarks>
+/// A guest is a command that another member admitted before its replica left. It waits here like the others, but keeps
+/// its first identity in the log, so it takes effect once even if an earlier copy has reached the log.
+/// </remarks>
+internal sealed class ProposalQueue
+{
+    private readonly NodeCore _node;
+    private readonly Replica _replica;
+    private readonly RaftCore _raft;
+    private readonly AppliedCommands _applied;
+    private readonly PendingRequests _pending = new();
+    private readonly UnsentRequests _unsent;
+    private readonly Dictionary<(ulong Session, ulong Sequence), ProposeRequest> _guests = [];
+    private readonly List<QueuedCommand> _chunk = [];
+
+    public ProposalQueue(NodeCore node, Replica replica, RaftCore raft, AppliedCommands applied)
+    {
+        (_node, _replica, _raft, _applied) = (node, replica, raft, applied);
+        _unsent = new(_pending);
+    }
+
+    /// <summary>The size of the commands that wait.</summary>
+    public long Bytes => _pending.Bytes;
+
+    /// <summary>The size of the large ones among them.</summary>
+    public long LargeBytes => _pending.LargeBytes;
+
+    /// <summary>No ordered request up to this sequence number waits any more.</summary>
+    public ulong GivenUp => _pending.GivenUp;
+
+    /// <summary>The source of its sequence numbers, which outlives the replica in <see cref="UsedNumbers"/>.</summary>
+    public PendingRequests Numbers => _pending;
+
+    /// <summary>True if no request waits.</summary>
+    public bool IsIdle => _pending.Oldest is null && _unsent.Count == 0;
+
+    private NodeConfig Config => _node.Config;
+
+    private int ResendTicks => 2 * Config.Raft.ElectionTicks;
+
+    /// <summary>Continues the sequence numbers of an earlier replica. No request may wait yet.</summary>
+    public void ContinueAfter(PendingRequests earlier) => _pending.ContinueAfter(earlier);
+
+    /// <summary>Takes a request that was admitted.</summary>
+    public void Add(ProposeRequest request)
+    {
+        // After a start the applied index may be far behind, and would make the command too old at once.
+        request.FirstIndex = request.Identity?.First ?? _raft.HeardCommit;
+        request.DeadlineTick = _node.Now + Config.RequestTicks;
+
+        // The owner of the request may have used it before.
+        (request.WasSent, request.Entry) = (request.Identity is not null, LogIndex.Zero);
+        _pending.Add(request);
+        if (request.Identity is { } known) { AddGuest(known, request); }
+        _unsent.AddNew(request);
+        _replica.MarkDirty();
+    }
+
+    /// <summary>The waiting request of a command as the log names it, or null.</summary>
+    public ProposeRequest? Find(ulong session, ulong sequence) =>
+        (session == _node.Session ? _pending.Find(sequence) : null) ??
+        (_guests.Count == 0 ? null : _guests.GetValueOrDefault((session, sequence)));
+
+    /// <summary>Takes the next request that is to be sent, for the queue of this replica as the leader.</summary>
+    public bool TryTakeUnsent([NotNullWhen(true)] out ProposeRequest? request) =>
+        _unsent.TryTake(leaderKeepsOrder: true, out request);
+
+    /// <summary>The request's command with the identity that it has in the log.</summary>
+    public QueuedCommand NamedCommand(ProposeRequest request) => request.Identity is { } known
+        ? new(known.Session, known.Sequence, known.First, request.Command)
+        : new(_node.Session, request.Sequence, request.FirstIndex, request.Command)
+        {
+            After = request.Order is null ? null : request.After,
+        };
+
+    /// <summary>Forwards about one entry's worth of commands to the leader. Without a leader they wait.</summary>
+    public void ForwardUnsent()
+    {
+        NodeId leader = _replica.PlaceOf(_raft.Leader);
+        if (_unsent.Count == 0 || leader == NodeId.None || leader == Config.Node) { return; }
+        _chunk.Clear();
+        long bytes = 0;
+        bool leaderKeepsOrder = _node.Level >= FeatureLevel.OrderedForwarding;
+        bool hasOrder = false;
+        while (bytes < Config.MaxEntryBytes && _unsent.TryTake(leaderKeepsOrder, out ProposeRequest? request))
+        {
+            bytes += request.Command.Length;
+            hasOrder |= request.Order is not null;
+            request.SentTick = _node.Now;
+            _chunk.Add(NamedCommand(request));
+        }
+
+        if (_unsent.Count > 0) { _replica.MarkDirty(); }
+        ReadOnlySpan<QueuedCommand> chunk = CollectionsMarshal.AsSpan(_chunk);
+        if (hasOrder && leaderKeepsOrder)
+        {
+            var header = new ForwardHeader(_replica.Shard, _raft.Term, _node.Session, _pending.GivenUp);
+            PeerFrame.AddOrderedForward(_node.FrameTo(leader), header, chunk);
+        }
+        else if (_chunk.Count > 0)
+        {
+            PeerFrame.AddForward(_node.FrameTo(leader), _replica.Shard, chunk);
+        }
+    }
+
+    /// <summary>The member that got these commands does not lead, or has no room.</summary>
+    public void ForwardRefused(List<ulong> sequences)
+    {
+        foreach (ulong sequence in sequences)
+        {
+            if (_pending.Find(sequence) is { } request)
+            {
+                Probes.ForwardRefused.Hit();
+                SendAgainSoon(request);
+            }
+        }
+    }
+
+    /// <summary>Sends the request again after a heartbeat.</summary>
+    public void SendAgainSoon(ProposeRequest request) =>
+        request.SentTick = _node.Now - ResendTicks + Config.Raft.HeartbeatTicks;
+
+    /// <summary>Sends all commands again, because the old leader may have lost them. Each takes effect once.</summary>
+    public void SendAllAgain() => _pending.ForEach(request =>
+    {
+        if (request.WasSent) { _unsent.Add(request); }
+    });
+
+    /// <summary>Fails the requests that are late, and sends again those that may be lost.</summary>
+    public void Tick()
+    {
+        while (_pending.Oldest is { } oldest && oldest.DeadlineTick <= _node.Now)
+        {
+            Remove(oldest);
+            if (oldest is { Order: not null, WasSent: true }) { _pending.GivenUp = oldest.Sequence; }
+            oldest.Complete(oldest.WasSent ? RequestOutcome.Unknown : RequestOutcome.NoLeader, default);
+        }
+
+        if (_node.Now % Config.Raft.HeartbeatTicks != 0) { return; }
+        _pending.ForEach(request =>
+        {
+            if (request.WasSent && (_node.Now - request.SentTick >= ResendTicks || _replica.Buggify("send-again")))
+            {
+                _unsent.Add(request);
+            }
+        });
+    }
+
+    /// <summary>Removes and returns the request whose command this entry has applied; null if none waits.</summary>
+    public ProposeRequest? TakeApplied(ulong session, ulong sequence, LogIndex entry)
+    {
+        if (Take(session, sequence) is not { } request) { return null; }
+        _unsent.Applied(request);
+        request.Entry = entry;
+        return request;
+    }
+
+    /// <summary>Reports an unknown outcome to the request of this command, if one waits.</summary>
+    public void CompleteUnknown(ulong session, ulong sequence) =>
+        Take(session, sequence)?.Complete(RequestOutcome.Unknown, default);
+
+    /// <summary>Completes the request of a command that an earlier entry has applied, with the stored reply.</summary>
+    public void CompleteFromRecord(ulong session, ulong sequence, LogIndex firstIndex)
+    {
+        if (Find(session, sequence) is not { } request) { return; }
+        _unsent.Applied(request);
+        byte[]? reply = AppliedCommands.FindReply(_replica.Engine, session, sequence, firstIndex);
+        Remove(request);
+        request.Complete(reply is null ? RequestOutcome.Unknown : RequestOutcome.Done, reply);
+    }
+
+    /// <summary>Completes the requests whose commands were applied in a snapshot that was just installed.</summary>
+    public void CompleteFromSnapshot()
+    {
+        var found = new List<QueuedCommand>();
+        _pending.ForEach(request =>
+        {
+            QueuedCommand command = NamedCommand(request);
+            if (_applied.Contains(command.Session, command.Sequence)) { found.Add(command); }
+        });
+        foreach (QueuedCommand command in found)
+        {
+            CompleteFromRecord(command.Session, command.Sequence, command.FirstIndex);
+        }
+    }
+
+    /// <summary>Ends all requests, because the replica closes.</summary>
+    /// <param name="goesOn">True if the shard lives on, so that other members can take the commands over.</param>
+    public void Close(bool goesOn)
+    {
+        while (_pending.Oldest is { } request)
+        {
+            QueuedCommand command = NamedCommand(request);
+            Remove(request);
+            if (goesOn && request.TryGoOn(new(command.Session, command.Sequence, command.FirstIndex), request.WasSent))
+            {
+                Probes.WentOn.Hit();
+                continue;
+            }
+
+            request.Complete(request.WasSent ? RequestOutcome.Unknown : RequestOutcome.Stopping, default);
+        }
+    }
+
+    // A guest may reach the same member twice if the answer was lost. The sender has then given up the first request.
+    private void AddGuest(in CommandIdentity identity, ProposeRequest request)
+    {
+        Probes.Guest.Hit();
+        if (_guests.TryGetValue((identity.Session, identity.Sequence), out ProposeRequest? before))
+        {
+            Remove(before);
+            before.Complete(RequestOutcome.Unknown, default);
+        }
+
+        _guests.Add((identity.Session, identity.Sequence), request);
+    }
+
+    private ProposeRequest? Take(ulong session, ulong sequence)
+    {
+        ProposeRequest? request = Find(session, sequence);
+        if (request is not null) { Remove(request); }
+        return request;
+    }
+
+    private void Remove(ProposeRequest request)
+    {
+        _pending.Take(request.Sequence);
+        _unsent.Removed(request);
+        if (request.Identity is { } known) { _guests.Remove((known.Session, known.Sequence)); }
+    }
+}

@@ -1,0 +1,73 @@
+using Quorate.Core;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// The replies of applied commands. They wait until their effects are published, and longer while the first shard has
+/// not followed a change of members (<see cref="Replica.HoldsReplies"/>).
+/// </summary>
+internal sealed class ReplyQueue(Replica replica)
+{
+    /// <summary>A buffer that a larger reply has grown is released.</summary>
+    public const int MaxKeptBytes = 1024 * 1024;
+
+    private readonly ByteWriter _bytes = new();
+    private readonly List<(ProposeRequest Request, int Start, int Length)> _unpublished = [];
+    private readonly List<(ProposeRequest Request, byte[] Reply)> _held = [];
+
+    /// <summary>True if a reply waits for the first shard.</summary>
+    public bool HasHeld => _held.Count > 0;
+
+    /// <summary>Keeps a copy of a reply until <see cref="Send"/>.</summary>
+    public void Add(ProposeRequest request, ReadOnlySpan<byte> reply)
+    {
+        _unpublished.Add((request, _bytes.Length, reply.Length));
+        _bytes.Raw(reply);
+    }
+
+    /// <summary>Completes the requests, or holds their replies. The effects must be published.</summary>
+    public void Send()
+    {
+        foreach ((ProposeRequest request, int start, int length) in _unpublished)
+        {
+            ReadOnlySpan<byte> reply = _bytes.Written.Slice(start, length);
+            if (replica.HoldsReplies) { _held.Add((request, reply.ToArray())); }
+            else { request.Complete(RequestOutcome.Done, reply); }
+        }
+
+        _unpublished.Clear();
+        _bytes.Clear(MaxKeptBytes);
+    }
+
+    /// <summary>Sends the held replies once the first shard has followed, or at their deadlines.</summary>
+    public void Tick()
+    {
+        if (_held.Count == 0) { return; }
+        bool isBehind = replica.HoldsReplies;
+        _held.RemoveAll(held =>
+        {
+            if (isBehind && replica.Now < held.Request.DeadlineTick) { return false; }
+            held.Request.Complete(RequestOutcome.Done, held.Reply);
+            return true;
+        });
+    }
+
+    /// <summary>Reports an unknown outcome for commands that were applied but will not be published.</summary>
+    public void FailUnpublished()
+    {
+        foreach ((ProposeRequest request, _, _) in _unpublished) { request.Complete(RequestOutcome.Unknown, default); }
+        _unpublished.Clear();
+        _bytes.Clear();
+    }
+
+    /// <summary>Completes all requests, because the replica closes.</summary>
+    public void Close()
+    {
+        FailUnpublished();
+        foreach ((ProposeRequest request, byte[] reply) in _held) { request.Complete(RequestOutcome.Done, reply); }
+        _held.Clear();
+    }
+
+    /// <summary>Releases its buffer if that is larger than this.</summary>
+    public void Rest(int keptBytes) => _bytes.Clear(keptBytes);
+}

@@ -1,0 +1,50 @@
+namespace Quorate.Replication;
+
+/// <summary>Limits the bytes that a leader proposes in each tick while flushes and merges fall behind.</summary>
+/// <remarks>
+/// Large commands cause most of the backlog, so they are throttled first. Small commands continue meanwhile: they
+/// neither wait for large ones nor are refused because of them.
+/// </remarks>
+internal sealed class WriteThrottle(Replica replica)
+{
+    private const int SlowedFrom = 500; // Thousandths of the engine's pressure, at 1000 of which it refuses.
+    private const int SmallOnlyFrom = 600;
+
+    // Bytes that may still be proposed in this tick. A negative number is a debt that the next ticks pay.
+    private long _smallRoom = long.MaxValue;
+    private long _largeRoom = long.MaxValue;
+
+    /// <summary>True while writes are throttled.</summary>
+    public bool IsSlowed => Pressure >= SlowedFrom;
+
+    /// <summary>Bytes per second: from the setting down to an eighth of it, which still keeps leases alive.</summary>
+    public long SlowedRate => Math.Max(
+        replica.Config.SlowedWriteBytes / 8,
+        replica.Config.SlowedWriteBytes * Math.Max(0, 1000 - Pressure) / (1000 - SlowedFrom));
+
+    private int Pressure => replica.Engine.Pressure;
+
+    /// <summary>Grants the bytes of the next tick.</summary>
+    public void Tick()
+    {
+        if (!IsSlowed)
+        {
+            (_smallRoom, _largeRoom) = (long.MaxValue, long.MaxValue);
+            return;
+        }
+
+        Probes.WritersSlowed.Hit();
+        long more = Math.Max(1, SlowedRate * replica.Config.TickMilliseconds / 1000);
+        (_smallRoom, _largeRoom) = (Math.Min(0, _smallRoom) + more, Math.Min(0, _largeRoom) + more);
+    }
+
+    /// <summary>True if another entry of small or of large commands may be proposed in this tick.</summary>
+    public bool HasRoom(bool isLarge) => isLarge ? _largeRoom > 0 && Pressure < SmallOnlyFrom : _smallRoom > 0;
+
+    /// <summary>Counts an entry that was proposed.</summary>
+    public void NoteProposed(int bytes, bool isLarge)
+    {
+        ref long room = ref (isLarge ? ref _largeRoom : ref _smallRoom);
+        if (room != long.MaxValue) { room -= bytes; }
+    }
+}

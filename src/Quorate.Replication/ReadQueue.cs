@@ -1,0 +1,261 @@
+using Quorate.Core;
+using Quorate.Raft;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// The reads that wait at a replica. All linearizable reads that came since the last flush share one round of ReadIndex
+/// (Raft thesis, 6.4). A session that has seen more than the replica has applied first waits a moment for that state,
+/// which is usually on its way.
+/// </summary>
+internal sealed class ReadQueue(NodeCore node, Replica replica, RaftCore raft, ReplicaClock clock)
+{
+    private const int PatienceMilliseconds = 50;
+
+    private readonly List<ReadRequest> _patientReads = [];
+    private readonly List<ReadRound> _rounds = [];
+    private ReadRound _nextRound = new();
+    private ReadRound? _spareRound; // Was served, and is empty again.
+    private int _waitingReads;
+
+    /// <summary>What the last answer to a round has proved; null: there was none. Any thread.</summary>
+    public ReadProof? LastRound { get; private set; }
+
+    /// <summary>The same of the last round whose index is applied here. Any thread.</summary>
+    public ReadProof? LastServedRound { get; private set; }
+
+    /// <summary>
+    /// The context of the last round. It begins at random in each run of the node, so that a late answer to an earlier
+    /// run is not mistaken for one of this run.
+    /// </summary>
+    public ulong LastContext { get; private set; } = node.Session;
+
+    /// <summary>True if no read waits.</summary>
+    public bool IsIdle => NewReads.Count + _rounds.Count + _patientReads.Count == 0;
+
+    private List<ReadRequest> NewReads => _nextRound.Requests;
+
+    /// <summary>Continues the contexts of an earlier replica in the same run of the node.</summary>
+    public void ContinueAfter(ulong context) => LastContext = context;
+
+    /// <summary>Takes a read; it is completed in any case, by its deadline at the latest.</summary>
+    public void Read(ReadRequest request)
+    {
+        if (_waitingReads >= node.Config.MaxWaitingReads)
+        {
+            request.Complete(RequestOutcome.TooBusy, null);
+            return;
+        }
+
+        request.DeadlineTick = node.Now + node.Config.RequestTicks;
+        request.Served = default;
+        if (TryWaitForState(request)) { return; }
+        NewReads.Add(request);
+        _waitingReads++;
+        replica.MarkDirty();
+    }
+
+    /// <summary>Begins a round that nobody waits for.</summary>
+    public void Renew() => Read(new Renewal { Shard = replica.Shard });
+
+    /// <summary>Asks Raft for a read index on behalf of all new reads.</summary>
+    public void BeginRound()
+    {
+        if (NewReads.Count == 0 || (raft.Leader.IsNone && raft.Role != Role.Leader)) { return; }
+        LastContext = unchecked(LastContext + 1);
+        (_nextRound.Context, _nextRound.AskedTick, _nextRound.AskedAt, _nextRound.Index) =
+            (LastContext, node.Now, node.Milliseconds, null);
+        _rounds.Add(_nextRound);
+        _nextRound = _spareRound ?? new();
+        _spareRound = null;
+        raft.ReadIndex(LastContext);
+    }
+
+    /// <summary>Takes Raft's answers to the rounds.</summary>
+    public void TakeReadStates(in Ready ready)
+    {
+        foreach (ReadState state in ready.Reads)
+        {
+            if (FindRound(state.Context) is not { } round) { continue; }
+            round.Index ??= state.Index;
+            LastRound = Newer(LastRound, round);
+        }
+
+        foreach (ulong context in ready.DroppedReads)
+        {
+            // Not at once: there is no leader, or it cannot answer yet.
+            if (FindRound(context) is { Index: null } round)
+            {
+                round.AskedTick = node.Now - ReadRetryTicks + node.Config.Raft.HeartbeatTicks;
+            }
+        }
+
+        if (!ready.Reads.IsEmpty) { Serve(); }
+    }
+
+    // Of all rounds within a tick one is enough.
+    private static ReadProof Newer(ReadProof? known, ReadRound round) =>
+        known is not null && known.AskedAt >= round.AskedAt ? known : new(round.AskedAt, round.Index!.Value);
+
+    private ReadRound? FindRound(ulong context)
+    {
+        foreach (ReadRound round in _rounds)
+        {
+            if (round.Context == context) { return round; }
+        }
+
+        return null;
+    }
+
+    /// <summary>Completes the reads whose state is applied.</summary>
+    public void Serve()
+    {
+        if (replica.IsHalted) { return; }
+        ServePatientReads();
+        LogIndex applied = replica.Engine.Applied.Index;
+        for (int i = 0; i < _rounds.Count;)
+        {
+            ReadRound round = _rounds[i];
+            if (round.Index is not { } index || index > applied)
+            {
+                i++;
+                continue;
+            }
+
+            _rounds.RemoveAt(i);
+            LastServedRound = Newer(LastServedRound, round);
+            _waitingReads -= round.Requests.Count;
+            foreach (ReadRequest request in round.Requests)
+            {
+                request.Clock = clock.Estimate;
+                request.Complete(RequestOutcome.Done, replica.Engine.OpenReadView());
+            }
+
+            round.Requests.Clear();
+            _spareRound = round;
+        }
+    }
+
+    // Half an election timeout, as etcd's 500 ms: a lost message must not cost a read its deadline.
+    private int ReadRetryTicks => Math.Max(1, node.Config.Raft.ElectionTicks / 2);
+
+    /// <summary>Repeats the rounds that are unanswered, and fails the reads that are late.</summary>
+    public void Tick()
+    {
+        bool isLate = false;
+        foreach (ReadRound round in _rounds)
+        {
+            isLate |= round.Index is null && node.Now - round.AskedTick >= ReadRetryTicks;
+        }
+
+        if (isLate || replica.Buggify("ask-again")) { Retry(); }
+        foreach (ReadRound round in _rounds) { FailLate(round.Requests); }
+        _rounds.RemoveAll(round => round.Requests.Count == 0);
+        TickPatientReads();
+        FailLate(NewReads);
+    }
+
+    /// <summary>Starts all unanswered rounds again as one. An index that is found later is as good.</summary>
+    public void Retry()
+    {
+        foreach (ReadRound round in _rounds)
+        {
+            if (round.Index is not null) { continue; }
+            Probes.ReadAgain.Hit();
+            NewReads.AddRange(round.Requests);
+        }
+
+        _rounds.RemoveAll(round => round.Index is null);
+    }
+
+    private void FailLate(List<ReadRequest> requests)
+    {
+        int late = requests.RemoveAll(request =>
+        {
+            if (request.DeadlineTick > node.Now) { return false; }
+            Probes.ReadLate.Hit();
+            request.Complete(raft.Leader.IsNone ? RequestOutcome.NoLeader : RequestOutcome.Unknown, null);
+            return true;
+        });
+        _waitingReads -= late;
+    }
+
+    /// <summary>Fails all reads, because the replica closes.</summary>
+    public void Close(RequestOutcome outcome)
+    {
+        foreach (ReadRound round in _rounds) { NewReads.AddRange(round.Requests); }
+        _rounds.Clear();
+        NewReads.AddRange(_patientReads);
+        _patientReads.Clear();
+        foreach (ReadRequest request in NewReads) { request.Complete(outcome, null); }
+        NewReads.Clear();
+        _waitingReads = 0;
+    }
+
+    // False: nothing that is applied here will tell.
+    private bool TryWaitForState(ReadRequest request)
+    {
+        if (request.Level.Kind != ReadKind.Session || replica.IsHalted || replica.IsBlank) { return false; }
+        if (!request.Level.Seen!.Tells(replica.Shard, node.Keyspaces, out _)) { return false; }
+        request.PatientTick = node.Now + Math.Max(1, PatienceMilliseconds / node.Config.TickMilliseconds);
+        _patientReads.Add(request);
+        _waitingReads++;
+        ServePatientReads();
+        replica.MarkDirty();
+        return true;
+    }
+
+    private void ServePatientReads()
+    {
+        if (_patientReads.Count == 0 || replica.IsHalted || replica.IsBlank) { return; }
+        using IReadView view = replica.Engine.OpenReadView();
+        _waitingReads -= _patientReads.RemoveAll(request =>
+        {
+            if (!HasSeen(request, view)) { return false; }
+            request.Clock = clock.Estimate;
+            request.Served = new(ReadKind.Session, 0);
+            request.Complete(RequestOutcome.Done, replica.Engine.OpenReadView());
+            return true;
+        });
+    }
+
+    private bool HasSeen(ReadRequest request, IReadView view)
+    {
+        try
+        {
+            return request.Level.IsIn(view, replica.Shard, node.Keyspaces);
+        }
+        catch (Exception refusal) when (refusal is DiskException or CorruptFileException)
+        {
+            return false; // Whoever asks will meet it too, and tell.
+        }
+    }
+
+    // Who has waited long enough asks the leader. They came in this order.
+    private void TickPatientReads()
+    {
+        int late = 0;
+        while (late < _patientReads.Count && _patientReads[late].PatientTick <= node.Now) { late++; }
+        if (late == 0) { return; }
+        NewReads.AddRange(_patientReads[..late]);
+        _patientReads.RemoveRange(0, late);
+    }
+
+    private sealed class ReadRound
+    {
+        public List<ReadRequest> Requests { get; } = [];
+
+        public ulong Context { get; set; }
+
+        public long AskedTick { get; set; }
+
+        public long AskedAt { get; set; }
+
+        public LogIndex? Index { get; set; }
+    }
+
+    private sealed class Renewal : ReadRequest
+    {
+        public override void Complete(RequestOutcome outcome, IReadView? view) => view?.Dispose();
+    }
+}

@@ -1,0 +1,255 @@
+using Quorate.Core;
+using Quorate.Raft;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// Compares the replicas of a shard. A command begins the check. Each replica hashes its state as of that entry, in
+/// slices by jobs, and reports the hash by another command, so all replicas gather the same reports. A replica that
+/// differs from a majority sets itself aside.
+/// </summary>
+internal sealed class ReplicaCheck(NodeCore node, Replica replica, IStateMachine machine)
+{
+    private StateCheck? _check; // The last one by the host's commands.
+    private Hashing? _hashing;
+    private (LogIndex At, StateReport Report)? _report;
+    private StateCheck? _judged;
+    private StateCheck? _reported; // As far as the log of this node tells of it.
+    private bool _wantsFirstCheck;
+    private bool _isCheckAsked;
+    private bool _isReportSent;
+    private long _checkTick;
+    private long _forgottenAtCheck;
+
+    /// <summary>What the checks have found so far.</summary>
+    public CheckCounts Counts { get; private set; }
+
+    /// <summary>True if no check is under way or due.</summary>
+    public bool IsIdle => _hashing is null && _report is null && !_isCheckAsked && !_wantsFirstCheck && !IsDue;
+
+    /// <summary>
+    /// True if this replica leads and is to ask for a check. Every replica counts from the last check that it has
+    /// applied, so a change of leader changes nothing.
+    /// </summary>
+    public bool IsDue => replica.Role == Role.Leader && _hashing is null &&
+        (HasPassed(node.Config.CheckTicks) ||
+        (HasPassed(node.Config.ForgottenCheckTicks) && machine.Forgotten > _forgottenAtCheck));
+
+    // Members that are older than the host's commands leave theirs to the machine.
+    private StateCheck? LastCheck => machine.OldChecks?.Last is { } old && !(_check?.At >= old.At) ? old : _check;
+
+    private bool HostChecks => node.Level >= FeatureLevel.HostChecks && !replica.Buggify("first-level");
+
+    /// <summary>Reads the last check from the store.</summary>
+    public void Load() => _check =
+        replica.Engine.TryGet(HostRecords.CheckKey, out ReadOnlySpan<byte> record) ? StateCheck.Read(record) : null;
+
+    /// <summary>Applies a host command, if it begins a check or reports a hash.</summary>
+    public void Apply(ReadOnlySpan<byte> command, LogIndex index, ByteWriter scratch)
+    {
+        if (HostCommand.Apply(command, index, replica.Voters, _check) is not { } check || check == _check) { return; }
+        _check = check;
+        scratch.Clear();
+        check.Write(scratch);
+        replica.Engine.Put(HostRecords.CheckKey, scratch.Written);
+        if (check.EndsInDoubt) { machine.MarkDiverged(replica.Engine); }
+    }
+
+    /// <summary>Goes on where the replica that it takes the place of has stopped.</summary>
+    public void ContinueAfter(ReplicaCheck damaged)
+    {
+        _reported = damaged._reported;
+        Counts = damaged.Counts with { Repairs = damaged.Counts.Repairs + 1 };
+    }
+
+    /// <summary>Looks at what the last comparison has come to.</summary>
+    /// <returns>What is wrong with this replica, if it differs from a majority; else null.</returns>
+    public CorruptFileException? Judge()
+    {
+        StateCheck? check = LastCheck;
+        if (ReferenceEquals(check, _judged)) { return null; }
+        if (replica.IsTombstoned || replica.IsBlank || replica.IsHalted) { return null; }
+        _judged = check;
+        return check is null ? null : Judge(check);
+    }
+
+    private CorruptFileException? Judge(StateCheck check)
+    {
+        ReportProgress(_reported?.At == check.At ? _reported : check with { Reports = [] }, check);
+        _reported = check;
+        foreach (StateReport report in check.Wrong)
+        {
+            // Another member of those that agree must be left to fill this one.
+            // Files that came in a snapshot since are others.
+            bool isOurs = report.Replica == replica.Id && report.Generation == replica.Generation;
+            if (isOurs &&
+                check.Reports.Any(other => other.Hash == check.Agreed && replica.Membership.Contains(other.Replica)))
+            {
+                return new(
+                    replica.Directory, 0,
+                    $"its state as of entry {check.At} has the hash {report.Hash:x16}, " +
+                    $"and that of most members has {check.Agreed:x16}");
+            }
+        }
+
+        return null;
+    }
+
+    private void ReportProgress(StateCheck before, StateCheck now)
+    {
+        if (before.Agreed is null && now.Agreed is { } agreed)
+        {
+            Probes.CheckAgreed.Hit();
+            node.Report(
+                replica.Shard, "state-agreed", $"entry={now.At} hash={agreed:x16} replicas={Names(now, agreed)}");
+        }
+
+        foreach (StateReport wrong in now.Wrong.Except(before.Wrong))
+        {
+            Probes.CheckDiffers.Hit();
+            Counts = Counts with { Mismatches = Counts.Mismatches + 1 };
+            node.ReportAlarming(
+                replica.Shard, "state-differs",
+                $"entry={now.At} replica={wrong.Replica} node={replica.PlaceOf(wrong.Replica)} " +
+                $"hash={wrong.Hash:x16} agreed={now.Agreed:x16} by={Names(now, now.Agreed!.Value)} " +
+                "next=\"it is set aside and filled anew by the others\"");
+        }
+
+        if (now.IsUndecided && !before.IsUndecided)
+        {
+            Counts = Counts with { Undecided = Counts.Undecided + 1 };
+            string hashes = string.Join(',', now.Reports.Select(report => $"{report.Replica}:{report.Hash:x16}"));
+            node.ReportAlarming(
+                replica.Shard, "state-undecided",
+                $"entry={now.At} hashes={hashes} next=\"no majority agrees, so nobody can tell which state is right; " +
+                "the alarm CORRUPT is raised; compare the members by hand, restore from a backup " +
+                "or remove those that are wrong, then disarm the alarm\"");
+        }
+    }
+
+    private static string Names(StateCheck check, ulong hash) =>
+        string.Join(',', check.Reports.Where(report => report.Hash == hash).Select(report => report.Replica));
+
+    /// <summary>Takes up the last check when the replica opens.</summary>
+    public void Open(bool isRepaired)
+    {
+        Load();
+        _reported = LastCheck;
+        if (isRepaired) { Counts = new(Rounds: 0, Mismatches: 0, Undecided: 0, Repairs: 1); }
+        _checkTick = node.Now;
+        _forgottenAtCheck = machine.Forgotten;
+        _wantsFirstCheck = node.Config.ChecksAtStart && !replica.IsBlank;
+    }
+
+    /// <summary>True if this entry has begun a check.</summary>
+    public bool BeginsAt(LogIndex index) => LastCheck?.At == index;
+
+    /// <summary>Begins to hash the state, right after the entry that begins the check was published.</summary>
+    public void BeginHash()
+    {
+        if (_hashing is not null) { Probes.CheckSuperseded.Hit(); }
+        EndHash();
+        Counts = Counts with { Rounds = Counts.Rounds + 1 };
+        _checkTick = node.Now;
+        _forgottenAtCheck = machine.Forgotten;
+        _wantsFirstCheck = false;
+        (StateCheck check, IStateHasher hasher) = (LastCheck!, machine.NewHasher());
+        if (check.Format != hasher.Format) { return; } // Another version hashes in another way: nothing to compare.
+        _hashing = new(check.At, hasher, replica.Engine.OpenReadView());
+    }
+
+    /// <summary>Hashes the next slice, sends the report, and asks for a check that is due.</summary>
+    public void Tick()
+    {
+        if (replica.IsBlank || replica.IsHalted) { return; }
+        if (_hashing is { IsOut: false } hashing)
+        {
+            hashing.IsOut = true;
+            node.Run(new FileJob(
+                $"{replica.Shard} check",
+                () => hashing.Step(node.Config.CheckSliceBytes),
+                failure => Hashed(hashing, failure)));
+        }
+
+        if (node.Now % node.Config.Raft.HeartbeatTicks != 0 || replica.Leader.IsNone) { return; }
+        SendReport();
+        if (_wantsFirstCheck || IsDue) { AskForCheck(); }
+    }
+
+    private bool HasPassed(long ticks) => ticks > 0 && node.Now - _checkTick >= ticks;
+
+    private void AskForCheck()
+    {
+        if (_isCheckAsked || node.IsStopping) { return; }
+        ReadOnlyMemory<byte> command = HostChecks
+            ? HostCommand.BeginCheck(machine.NewHasher().Format)
+            : machine.OldChecks?.Begin() ?? default;
+        if (command.IsEmpty) { return; }
+        _isCheckAsked = true;
+        replica.Propose(new HostRequest(_ => _isCheckAsked = false) { Shard = replica.Shard, Command = command });
+    }
+
+    private void Hashed(Hashing hashing, Exception? failure)
+    {
+        hashing.IsOut = false;
+        if (hashing != _hashing)
+        {
+            hashing.Close();
+            return;
+        }
+
+        if (failure is CorruptFileException or DiskException)
+        {
+            EndHash();
+            node.ReportAlarming(replica.Shard, "state-unreadable", $"entry={hashing.At} reason=\"{failure.Message}\"");
+            if (failure is CorruptFileException damage) { node.Damaged(replica.Shard, damage); }
+            return;
+        }
+
+        if (failure is not null) { throw failure; }
+        if (!hashing.IsDone) { return; }
+        _report = (hashing.At, new(replica.Id, replica.Generation, hashing.Value));
+        EndHash(withReport: false);
+    }
+
+    // Until it is in the log, or another comparison was begun.
+    private void SendReport()
+    {
+        if (_report is not { } report || _isReportSent || node.IsStopping) { return; }
+        if (LastCheck is not { } check || check.At != report.At || check.Has(replica.Id))
+        {
+            _report = null;
+            return;
+        }
+
+        _isReportSent = true;
+        ReadOnlyMemory<byte> command = check == _check
+            ? HostCommand.Report(report.At, report.Report)
+            : machine.OldChecks!.Report(report.At, report.Report);
+        replica.Propose(new HostRequest(_ => _isReportSent = false) { Shard = replica.Shard, Command = command });
+    }
+
+    /// <summary>Stops hashing. A step that is running ends by itself, and releases the view then.</summary>
+    public void EndHash(bool withReport = true)
+    {
+        if (_hashing is { IsOut: false } hashing) { hashing.Close(); }
+        _hashing = null;
+        if (withReport) { _report = null; }
+    }
+
+    private sealed class Hashing(LogIndex at, IStateHasher hasher, IReadView view)
+    {
+        public LogIndex At => at;
+
+        public bool IsOut { get; set; }
+
+        public bool IsDone { get; private set; }
+
+        public ulong Value => hasher.Value;
+
+        // On the thread of a job. Nobody else touches it meanwhile.
+        public void Step(long bytes) => IsDone = hasher.Step(view, bytes);
+
+        public void Close() => view.Dispose();
+    }
+}

@@ -1,0 +1,135 @@
+using Quorate.Core;
+using Quorate.Raft;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// The shard's clock on one replica. Each entry says how long its leader has led since the entry before, and the sum is
+/// the time. Time.md explains why it is never ahead of real time. The leader sends the machine's timers by it.
+/// </summary>
+internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
+{
+    private long _appliedTick; // When the last entry was applied here.
+
+    // For the term that this replica leads or has led last: the ticks that it has counted, the ticks that its entries
+    // have carried, and the clock at the end of the log that it took over, once it has applied that.
+    private Term _ledTerm;
+    private long _ledTicks;
+    private long _sentTicks;
+    private long? _ledFrom;
+
+    private LogIndex _timerIndex;
+    private bool _isTimerDue;
+
+    /// <summary>The time as of the last applied entry, in milliseconds.</summary>
+    public long Applied { get; private set; }
+
+    /// <summary>What the shard's clock shows now, as far as this replica knows.</summary>
+    public long Estimate => OfLeader ?? (Applied + ((replica.Now - _appliedTick) * TickMilliseconds));
+
+    /// <summary>The time now; null unless this replica leads and has applied the log that it took over.</summary>
+    public long? OfLeader => replica.Role == Role.Leader && replica.Term == _ledTerm && _ledFrom is { } from
+        ? from + (Math.Max(0, _ledTicks) * TickMilliseconds)
+        : null;
+
+    /// <summary>The highest stamp of an entry that this replica has seen.</summary>
+    public HybridTime LastStamp { get; private set; }
+
+    /// <summary>True if the leader is to append an entry even without a command.</summary>
+    public bool WantsEntry { get; set; }
+
+    private int TickMilliseconds => replica.Config.TickMilliseconds;
+
+    /// <summary>Sets the time as of the last applied entry.</summary>
+    public void Set(long time)
+    {
+        Applied = time;
+        _appliedTick = replica.Now;
+    }
+
+    /// <summary>Keeps later stamps above this one.</summary>
+    public void NoteStamp(HybridTime stamp)
+    {
+        if (stamp.CompareTo(LastStamp) > 0) { LastStamp = stamp; }
+    }
+
+    /// <summary>Keeps later stamps above that of this entry.</summary>
+    public void NoteStamp(in LogEntry entry)
+    {
+        if (entry.Kind == EntryKind.Command) { NoteStamp(EntryPayload.StampOf(entry.Payload.Span)); }
+    }
+
+    /// <summary>Puts the clock forward; see <see cref="NodeCore.PassTime"/>.</summary>
+    public bool PassTime(long until)
+    {
+        if (OfLeader is not { } clock) { return false; }
+        if (clock < until) { _ledTicks += (until - clock + TickMilliseconds - 1) / TickMilliseconds; }
+        return clock >= until && !(machine.NextDeadline <= clock - TickMilliseconds);
+    }
+
+    /// <summary>Counts the ticks that the replica has slept through.</summary>
+    public void Slept(long ticks) => _ledTicks += ticks;
+
+    /// <summary>Begins to count for the term that the replica leads.</summary>
+    /// <returns>False if it counts for that term already.</returns>
+    public bool BeginTerm()
+    {
+        if (replica.Term == _ledTerm) { return false; }
+        _ledTerm = replica.Term;
+        _ledTicks = -1; // The first tick ends an interval that began before the replica led, so it does not count.
+        _sentTicks = 0;
+        _ledFrom = null;
+        _timerIndex = LogIndex.Zero;
+        WantsEntry = false;
+        _isTimerDue = false;
+        return true;
+    }
+
+    /// <summary>The empty entry that begins a term was applied.</summary>
+    public void TermApplied(Term term)
+    {
+        if (replica.Role == Role.Leader && term == _ledTerm) { _ledFrom = Applied; }
+    }
+
+    /// <summary>
+    /// The times that the next entry carries. Its timer lags by a tick: the entry from which a deadline was counted may
+    /// have been made up to a tick after the time that it carried.
+    /// </summary>
+    public (long Elapsed, long Due) TimeForEntry(bool withTimer) => (
+        Math.Max(0, _ledTicks - _sentTicks) * TickMilliseconds,
+        withTimer && _isTimerDue && OfLeader is { } clock ? clock - TickMilliseconds : 0);
+
+    /// <summary>The leader has appended an entry with the times of <see cref="TimeForEntry"/>.</summary>
+    public void Proposed(LogIndex index, HybridTime stamp, bool withTimer)
+    {
+        LastStamp = stamp;
+        _sentTicks = Math.Max(0, _ledTicks);
+        if (!withTimer) { return; }
+        if (WantsEntry) { _timerIndex = index; }
+        WantsEntry = false;
+        _isTimerDue = false;
+    }
+
+    /// <summary>
+    /// Counts a tick. While the machine waits for a deadline, the leader sends a timer when that has come, and some
+    /// entry at least once in an election timeout, because time that no entry has carried is lost with the leader.
+    /// </summary>
+    /// <param name="isStopped">
+    /// True while the replica accepts no command that moves a deadline, for lack of room or because its state is
+    /// damaged. Then no time passes and no timer is sent.
+    /// </param>
+    public void Tick(bool isStopped)
+    {
+        if (isStopped)
+        {
+            (_isTimerDue, WantsEntry) = (false, false);
+            return;
+        }
+
+        _ledTicks++;
+        if (machine.NextDeadline is not { } deadline || OfLeader is not { } clock) { return; }
+        if (replica.Applied < _timerIndex) { return; }
+        _isTimerDue = clock - TickMilliseconds >= deadline;
+        WantsEntry = _isTimerDue || _ledTicks - _sentTicks >= replica.Config.Raft.ElectionTicks;
+    }
+}
