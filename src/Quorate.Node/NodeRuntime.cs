@@ -142,6 +142,9 @@ public sealed class NodeRuntime : INodeClient, IReaderThread, IAsyncDisposable
     /// <summary>Completes if the node stops by itself: a failed write or sync, damage, a bug. The process must exit then.</summary>
     public Task<FatalError> Fatal => _fatal.Task;
 
+    /// <summary>Completes if a peer ignores this node because it knows the node by another data directory.</summary>
+    public Task Disowned => _loop.Disowned;
+
     /// <inheritdoc/>
     public ValueTask<ProposeResult> ProposeAsync(
         ShardId shard, ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>

@@ -309,6 +309,9 @@ public abstract class NodeJob
 /// <param name="Detail">Key=value pairs for people and tools.</param>
 public sealed record NodeEvent(ShardId Shard, string Name, string Detail)
 {
+    /// <summary>The name of the event that a peer knows this node by another data directory, and ignores it.</summary>
+    public const string Disowned = "disowned";
+
     /// <summary>True if an operator should look at once: data differs, or was lost by a disk.</summary>
     public bool IsAlarming { get; init; }
 }

@@ -176,8 +176,8 @@ public sealed partial class NodeCore
                 if (!PeerFrame.TryReadDisowned(body.Span, out ulong disowned)) { return false; }
                 if (disowned == _directory && IsTimeToTell())
                 {
-                    Report(default, "disowned", $"by={from} directory={_directory:x16} reason=\"it knows this node by another data " +
-                        "directory: what this node had promised is lost; remove this member and add a new one, at another peer URL\"");
+                    Report(default, NodeEvent.Disowned, $"by={from} directory={_directory:x16} reason=\"it knows this "
+                        + "node by another data directory: what this node had promised is lost\"");
                 }
 
                 return true;

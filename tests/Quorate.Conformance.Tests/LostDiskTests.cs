@@ -34,6 +34,8 @@ public sealed class LostDiskTests
         stays.Start();
         stays.WaitForLog("event=peer-disowned", 0);
         await Task.WhenAll(ExpectNoWriteAsync(stays), ExpectNoWriteAsync(wiped));
+        Assert.Equal(3, wiped.WaitForExit());
+        Assert.Contains("quorate member replace", wiped.Log[said..], StringComparison.Ordinal);
 
         leaves.Start();
         leaves.WaitUntilReady();

@@ -39,6 +39,7 @@ internal sealed class NodeLoop : INodeHost, IPeerReceiver
     private readonly ConcurrentDictionary<ShardId, ShardStatus> _statuses = new();
     private readonly List<(ShardId Shard, ShardStatus? Status)> _news = [];
     private readonly Dictionary<ShardId, int> _pressures = []; // Of shards whose flushes or merges are behind.
+    private readonly TaskCompletionSource _disowned = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile int _mostPressure;
     private bool _statusChanged;
     private bool _statusUrgent;
@@ -58,6 +59,8 @@ internal sealed class NodeLoop : INodeHost, IPeerReceiver
     }
 
     public PublishListeners Listeners { get; } = new();
+
+    public Task Disowned => _disowned.Task;
 
     public long Turns => Volatile.Read(ref _turns);
 
@@ -104,6 +107,7 @@ internal sealed class NodeLoop : INodeHost, IPeerReceiver
         _statusUrgent = true;
         _log.Write(
             change.IsAlarming ? LogSeverity.Error : LogSeverity.Info, change.Name, new LogField("shard", (long)change.Shard.Value), new LogField("detail", change.Detail));
+        if (change.Name == NodeEvent.Disowned) { _disowned.TrySetResult(); }
     }
 
     void INodeHost.Published(ShardId shard)

@@ -55,9 +55,9 @@ internal sealed record ClusterStart(
         }
 
         if (settings.InitialCluster.Any(m => m.Name == settings.Name) && Founding(settings) is var founder
-            && (owner.Cluster, owner.Node) == (founder.Cluster, founder.Node))
+            && owner.Node == founder.Node && ClusterIdentity.AreRelated(owner.Cluster, founder.Cluster))
         {
-            return founder;
+            return founder with { Cluster = owner.Cluster };
         }
 
         ImmutableArray<string> peerUrls = SelfDescription.Of(settings).PeerUrls;

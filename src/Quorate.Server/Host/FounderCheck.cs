@@ -29,7 +29,8 @@ internal static class FounderCheck
     public static string? Ignored(ServerSettings settings, ClusterId cluster, IStoreReader view)
     {
         bool hasList = settings.WrittenAs.ContainsKey(SettingKeys.InitialCluster.Flag);
-        if (!hasList || settings.InitialClusterState != "new" || settings.Cluster == cluster) { return null; }
+        bool isFoundersList = ClusterIdentity.AreRelated(settings.Cluster, cluster);
+        if (!hasList || settings.InitialClusterState != "new" || isFoundersList) { return null; }
         IReadOnlyList<MemberRecord> members = MemberQueries.All(view);
         string names = string.Join(", ", settings.InitialCluster
             .Where(one => one.Name != settings.Name)
@@ -52,7 +53,16 @@ internal static class FounderCheck
         MemberRecord own = founder.Founders.First(member => member.Id == founder.Node.Value);
         Roster[] ours =
             [.. answers.Select(static one => one.Roster).Where(roster => roster.Cluster == founder.Cluster)];
-        if (ours.Any(static roster => roster.AskerWasRemoved)) { return Replacement(own, ours); }
+
+        // A restored cluster has another id than its settings give, but the same member ids.
+        foreach (IGrouping<ClusterId, Roster> same in answers.GroupBy(one => one.Roster.Cluster, one => one.Roster))
+        {
+            if (ClusterIdentity.AreRelated(same.Key, founder.Cluster) && same.Any(static one => one.AskerWasRemoved))
+            {
+                return Replacement(own, [.. same]);
+            }
+        }
+
         if (ours.Any(roster => roster.Find(founder.Node) is { ClientUrls.IsEmpty: false }))
         {
             throw new ClusterStartException(Bootstrapped(own.Id));

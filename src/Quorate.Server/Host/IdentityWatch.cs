@@ -32,6 +32,7 @@ internal sealed class IdentityWatch(
     private readonly TaskCompletionSource<string> _doubt = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ConcurrentDictionary<NodeId, bool> _upToDate = [];
     private readonly LineLimiter _warnings = new(TimeSpan.FromMinutes(1));
+    private readonly Lock _raising = new();
     private volatile NodeRuntime? _node;
     private volatile RunQuestion? _claim;
     private Task _running = Task.CompletedTask;
@@ -39,6 +40,12 @@ internal sealed class IdentityWatch(
 
     /// <summary>Completes, with the message for the operator, if this member must stop.</summary>
     public Task<string> Doubt => _doubt.Task;
+
+    private string LostDirectory =>
+        $"another member knows member {start.Node.Value:x} by a different data directory, so this one lacks the "
+        + "member's data and votes. If the original directory still exists, start the member on it. Otherwise run "
+        + $"'quorate member replace {start.Node.Value:x}' at another member, and start this server with an empty data "
+        + "directory";
 
     private ulong AgeMilliseconds => (ulong)Math.Max(
         0, (DateTime.UtcNow - File.GetLastWriteTimeUtc(Path.Combine(settings.DataDir, "identity"))).TotalMilliseconds);
@@ -66,7 +73,7 @@ internal sealed class IdentityWatch(
     public void Start(NodeRuntime node)
     {
         _node = node;
-        _running = Task.Run(() => RunAsync(node));
+        _running = Task.WhenAll(Task.Run(() => RunAsync(node)), StopIfDisownedAsync(node));
     }
 
     /// <inheritdoc/>
@@ -96,7 +103,7 @@ internal sealed class IdentityWatch(
                 try
                 {
                     string? doubt = await JudgeClaimAsync(node) ?? await AskPeersAsync(node);
-                    if (doubt is not null) { _doubt.SetResult(check.Record(doubt)); }
+                    if (doubt is not null) { Raise(doubt); }
                 }
                 catch (Exception e) when (e is IOException or UnauthorizedAccessException)
                 {
@@ -109,6 +116,22 @@ internal sealed class IdentityWatch(
         catch (OperationCanceledException)
         {
             // The server stops.
+        }
+    }
+
+    // This does not wait for a pass of RunAsync, which can take seconds while a peer is unreachable.
+    private async Task StopIfDisownedAsync(NodeRuntime node)
+    {
+        await node.Disowned.WaitAsync(_stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (node.Disowned.IsCompleted && !check.IsConfirmed) { Raise(LostDirectory); }
+    }
+
+    // Only the first doubt is recorded, so the code in the message confirms the one in the file.
+    private void Raise(string doubt)
+    {
+        lock (_raising)
+        {
+            if (!_doubt.Task.IsCompleted) { _doubt.SetResult(check.Record(doubt)); }
         }
     }
 
@@ -176,8 +199,13 @@ internal sealed class IdentityWatch(
         if (roster is not { HasServed: true } || roster.Cluster == start.Cluster) { return null; }
         string found = FounderCheck.InOtherCluster(peer.Name, address.HostAndPort, roster.Cluster);
         bool isOlder = answer is null || answer.AgeMilliseconds > AgeMilliseconds;
-        if (isOlder && roster.Find(address.Node) is not null && !check.IsConfirmed)
+        bool isRelated = ClusterIdentity.AreRelated(roster.Cluster, start.Cluster);
+
+        // A restored member expects to find members of the old cluster until all of them are restored.
+        bool awaitsRestore = isRelated && start.Cluster != settings.Cluster;
+        if (isOlder && roster.Find(address.Node) is not null && !awaitsRestore && !check.IsConfirmed)
         {
+            if (isRelated) { return LostDirectory; }
             return $"{found}. This member has founded a second cluster ({start.Cluster.Value:x}) beside it, which has "
                 + $"none of its data. {FounderCheck.HowToGrow}";
         }

@@ -12,6 +12,9 @@ namespace Quorate.Settings;
 /// </summary>
 internal static class ClusterIdentity
 {
+    // The part of its id that a cluster keeps through restores.
+    private const ulong FoundersBits = uint.MaxValue;
+
     /// <summary>First 8 bytes of SHA-1 over the member's sorted peer URLs and the token.</summary>
     public static NodeId MemberId(IEnumerable<string> peerUrls, string token)
     {
@@ -31,6 +34,15 @@ internal static class ClusterIdentity
 
         return new ClusterId(FirstEightBytes(bytes));
     }
+
+    /// <summary>The id of a cluster that is restored with the settings that founded its source.</summary>
+    /// <param name="founded">The id that the settings give. Its lower half is kept.</param>
+    /// <param name="sources">Describes what is restored, in the same words on every member.</param>
+    public static ClusterId RestoredId(ClusterId founded, string sources) =>
+        new((FirstEightBytes(Encoding.UTF8.GetBytes(sources)) & ~FoundersBits) | (founded.Value & FoundersBits));
+
+    /// <summary>True if two clusters were founded or restored with the same settings.</summary>
+    public static bool AreRelated(ClusterId one, ClusterId other) => ((one.Value ^ other.Value) & FoundersBits) == 0;
 
     [SuppressMessage("Security", "CA5350", Justification = "A name, not a secret; the ids must equal etcd's.")]
     private static ulong FirstEightBytes(byte[] bytes) => BinaryPrimitives.ReadUInt64BigEndian(SHA1.HashData(bytes));

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.CommandLine;
-using System.Globalization;
 using Quorate.Cli;
 using Quorate.Settings;
 using Quorate.StateMachines;
@@ -102,15 +101,9 @@ internal static class RestoreCommand
 
             ImmutableArray<(string Name, RestorePlan Plan)> keyspaces =
                 [.. named.Select(one => (one.Name, RestorePlan.Of(one.Source, one.Name, revision: 0, skips, catalog)))];
-            RestorePlan? continued = keyspaces.Select(static one => one.Plan).Prepend(main).FirstOrDefault(plan => plan.Continued == settings.Cluster.Value);
-            if (continued is not null && !settings.WrittenAs.ContainsKey(SettingKeys.InitialClusterToken.Flag))
-            {
-                // All members are restored from the same sources as of the same revisions, so they come to the same token.
-                string token = string.Create(CultureInfo.InvariantCulture, $"{settings.Token} {continued.Continued:x16} {continued.Revision}");
-                settings = SettingsBuilder.Build(SettingsDefaults.Start, problems, [.. given, new RawSetting(SettingKeys.InitialClusterToken, token, "")]);
-            }
-
-            if (continued?.Continued == settings.Cluster.Value)
+            RestorePlan[] plans = [main, .. keyspaces.Select(static one => one.Plan)];
+            if (settings.WrittenAs.ContainsKey(SettingKeys.InitialClusterToken.Flag)
+                && plans.Any(plan => plan.Continued == settings.Cluster.Value))
             {
                 throw new CliException(
                     ExitCode.Usage,

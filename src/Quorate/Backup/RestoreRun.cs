@@ -32,18 +32,36 @@ internal sealed class RestoreRun(ServerSettings settings, Catalog catalog, long 
             throw new CliException(ExitCode.Precondition, $"data-dir \"{settings.DataDir}\" not empty or could not be read");
         }
 
-        NodeConfig config = ServerHost.NodeOptions(settings, ClusterStart.Founding(settings), catalog, ServerHost.PeerOptions(settings, tls: null)).Node;
+        ClusterId cluster = ClusterOf([main, .. others.Select(static one => one.Plan)]);
+        ClusterStart start = ClusterStart.Founding(settings) with { Cluster = cluster };
+        NodeConfig config = ServerHost.NodeOptions(
+            settings, start, catalog, ServerHost.PeerOptions(settings, tls: null)).Node;
         ShardDescriptor first = config.Bootstrap[0];
         ImmutableArray<Keyspace> keyspaces = Number(others, first.Voters);
         var lines = new List<string>();
         ShardSeed initial = new(first, main.Clock, (store, pause) =>
         {
             long versions = Fill(store, main, keyspaces, pause);
-            lines.Add($"Restored {versions} versions as of revision {main.Revision} to {settings.DataDir}: member {settings.Self.Id.Value:x16} of cluster {settings.Cluster.Value:x16}.");
+            lines.Add(
+                $"Restored {versions} versions as of revision {main.Revision} to {settings.DataDir}: "
+                + $"member {settings.Self.Id.Value:x16} of cluster {cluster.Value:x16}.");
         });
         IEnumerable<ShardSeed> seeds = keyspaces.Zip(others).SelectMany(pair => pair.First.IsSpread ? SeedGroups(pair.First, pair.Second.Plan, lines) : [Seed(pair.First, pair.Second.Plan, lines)]);
         DataDirectorySeed.Create(new RealFileSystem(directory), config, seeds.Prepend(initial), new Prng(BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8))));
         foreach (string line in lines) { output.WriteLine(line); }
+    }
+
+    // With the settings of the source's cluster, the new one would have its id, and their members would mix. All
+    // members are restored from the same sources as of the same revisions, so they derive the same id.
+    private ClusterId ClusterOf(RestorePlan[] plans)
+    {
+        bool isSameSettings = plans.Any(
+            plan => plan.Newest is { } dump && ClusterIdentity.AreRelated(new(dump.Cluster), settings.Cluster));
+        IEnumerable<string> sources = plans.Select(plan => string.Create(
+            CultureInfo.InvariantCulture, $"{plan.Newest?.Cluster ?? 0:x16} {plan.Revision} {skipped}"));
+        return isSameSettings
+            ? ClusterIdentity.RestoredId(settings.Cluster, string.Join(' ', sources))
+            : settings.Cluster;
     }
 
     // Each group of a keyspace is a shard.
