@@ -1,4 +1,6 @@
 using Quorate.Backup;
+using Quorate.Client.Calls;
+using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.StateMachines;
 using Xunit;
 
@@ -47,18 +49,38 @@ public sealed class BackupOriginTests : IDisposable
         Run(backup).Succeeded();
         Run(backup).Succeeded();
 
-        _cluster.Servers[0].Kill();
-        Directory.Delete(_cluster.DataDirectoryOf(0), recursive: true);
-        _cluster.StartAll();
+        FoundAgain();
         AssertRefused("another history", Run(backup));
         for (int i = 0; i < 3; i++) { Run("kv", "put", "k", "new").Succeeded(); }
         AssertRefused("another history", Run(backup));
 
         // This history lacks the deleted key too, but it never had it.
-        _cluster.Servers[0].Kill();
-        Directory.Delete(_cluster.DataDirectoryOf(0), recursive: true);
-        _cluster.StartAll();
+        FoundAgain();
         for (int i = 0; i < 3; i++) { Run("kv", "put", "other", "new").Succeeded(); }
+        AssertRefused("another history", Run(backup));
+    }
+
+    [Fact]
+    public async Task An_increment_follows_only_the_backups_of_its_own_history()
+    {
+        string[] backup = ["backup", "--to", In("saved")];
+        await WriteAsync(compactAt: 0, "old", "same");
+        Run(backup).Succeeded();
+        FoundAgain();
+        await WriteAsync(compactAt: 0, "new", "same");
+        AssertRefused("another history", Run(backup));
+
+        // The compaction takes the revision that could be compared, though the changes since are still there.
+        await WriteAsync(compactAt: 4, "later");
+        AssertSays("everything as of revision 4", Run(backup));
+        await WriteAsync(compactAt: 0, "last");
+        AssertSays("revisions 5 to 5", Run(backup));
+        File.Delete(Path.Combine(In("saved"), "000002.dump"));
+        AssertSays("everything as of revision 5", Run(backup));
+
+        // This history has the same keys and values, but not the compaction.
+        FoundAgain();
+        await WriteAsync(compactAt: 0, "new", "same", "later", "last");
         AssertRefused("another history", Run(backup));
     }
 
@@ -92,6 +114,22 @@ public sealed class BackupOriginTests : IDisposable
 
     private static void AssertSays(string words, Tool.Result result) =>
         Assert.Contains(words, result.Succeeded(), StringComparison.Ordinal);
+
+    private void FoundAgain()
+    {
+        _cluster.Servers[0].Kill();
+        Directory.Delete(_cluster.DataDirectoryOf(0), recursive: true);
+        _cluster.StartAll();
+    }
+
+    private async Task WriteAsync(long compactAt, params string[] keys)
+    {
+        using var values = new KeyValues(_cluster.Servers[0]);
+        foreach (string key in keys) { await values.PutAsync(key, "v"); }
+        if (compactAt == 0) { return; }
+        using var client = new RpcClient([_cluster.Servers[0].Endpoint]);
+        await client.CallAsync(Rpcs.Compact, new CompactionRequest { Revision = compactAt }, Eventually.Deadline);
+    }
 
     private BackupEntry EntryOf(string snapshot, string directory)
     {

@@ -62,6 +62,10 @@ internal static class Rpcs
     public static Rpc<SnapshotRequest, SnapshotResponse> Snapshot { get; } =
         new("etcdserverpb.Maintenance", "Snapshot", SnapshotResponse.Parser, static _ => true);
 
+    /// <summary>The hash of a member's history of keys up to a revision.</summary>
+    public static Rpc<HashKVRequest, HashKVResponse> HashKV { get; } =
+        new("etcdserverpb.Maintenance", "HashKV", HashKVResponse.Parser, static _ => true);
+
     /// <summary>Whether the member asked is alive or ready.</summary>
     public static Rpc<HealthCheckRequest, HealthCheckResponse> HealthCheck { get; } =
         new("grpc.health.v1.Health", "Check", HealthCheckResponse.Parser, static _ => true);

@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using Quorate.Core;
 
 namespace Quorate.StateMachines.KeyValue;
@@ -24,9 +23,8 @@ public sealed class KvHistoryHash
     private readonly long _revision;
     private readonly long _compacted;
     private readonly IReadMemory? _memory;
-    private readonly List<Piece> _pieces = [];
-    private readonly ByteWriter _record = new(4096);
-    private byte[] _userKey = [];
+    private readonly List<HashedChange> _pieces = [];
+    private readonly ChangeHasher _hasher = new();
     private KvRefusal _refusal;
     private long _taken;
 
@@ -71,10 +69,7 @@ public sealed class KvHistoryHash
     public (KvRefusal Refusal, KvHash Hash) Take()
     {
         if (_refusal != KvRefusal.None) { return (_refusal, default); }
-        _pieces.Sort(static (a, b) => a.Revision != b.Revision ? a.Revision.CompareTo(b.Revision) : a.Sub.CompareTo(b.Sub));
-        uint crc = Crc32C.Compute("key"u8);
-        foreach (Piece piece in _pieces) { crc = Crc32C.Combine(crc, piece.Crc, piece.Bytes); }
-        return (KvRefusal.None, new KvHash(crc, _compacted, _revision));
+        return (KvRefusal.None, new KvHash(ChangeHasher.Combine(_pieces), _compacted, _revision));
     }
 
     // True at the end.
@@ -106,7 +101,7 @@ public sealed class KvHistoryHash
             if (revision > _compacted || (_isBase && !isTombstone && (_isFirst || _keepsReplaced)))
             {
                 if (!TryGrow()) { return true; }
-                Add(cursor, revision, isTombstone);
+                _pieces.Add(_hasher.Hash(cursor.Key, cursor.Value));
             }
 
             if (revision <= _compacted) { _isBase = false; }
@@ -130,46 +125,4 @@ public sealed class KvHistoryHash
         _taken = needed;
         return true;
     }
-
-    // etcd's key of the change (main revision, '_', sub revision, and 't' for a delete) and its mvccpb.KeyValue.
-    private void Add(ICursor cursor, long revision, bool isTombstone)
-    {
-        ReadOnlySpan<byte> prefix = VersionKeys.Prefix(cursor.Key);
-        if (_userKey.Length < prefix.Length) { _userKey = new byte[prefix.Length * 2]; }
-        ReadOnlySpan<byte> userKey = _userKey.AsSpan(0, VersionKeys.WriteUserKey(prefix, _userKey));
-        uint sub = VersionKeys.Sub(cursor.Key);
-        _record.Clear();
-        BinaryPrimitives.WriteInt64BigEndian(_record.Reserve(8), revision);
-        _record.U8((byte)'_');
-        BinaryPrimitives.WriteInt64BigEndian(_record.Reserve(8), sub);
-        if (isTombstone) { _record.U8((byte)'t'); }
-        AddField(1, userKey);
-        if (!isTombstone)
-        {
-            var version = VersionValue.Read(cursor.Value);
-            AddField(2, version.CreateRevision);
-            AddField(3, revision);
-            AddField(4, version.Version);
-            AddField(5, version.Value);
-            AddField(6, version.Lease);
-        }
-
-        _pieces.Add(new Piece(revision, sub, Crc32C.Compute(_record.Written), _record.Length));
-    }
-
-    private void AddField(int field, ReadOnlySpan<byte> value)
-    {
-        if (value.IsEmpty) { return; }
-        _record.U8((byte)((field << 3) | 2));
-        _record.Bytes(value);
-    }
-
-    private void AddField(int field, long value)
-    {
-        if (value == 0) { return; }
-        _record.U8((byte)(field << 3));
-        _record.VarUInt(unchecked((ulong)value));
-    }
-
-    private readonly record struct Piece(long Revision, uint Sub, uint Crc, int Bytes);
 }

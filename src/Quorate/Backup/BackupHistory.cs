@@ -8,58 +8,84 @@ using StatusCode = Quorate.Client.StatusCode;
 
 namespace Quorate.Backup;
 
+/// <summary>How the history of a keyspace compares with that in a directory of backups.</summary>
+internal enum HistoryMatch
+{
+    /// <summary>They cannot be compared, so only a full backup is safe.</summary>
+    Unknown,
+
+    /// <summary>They are equal up to the last backup, so an increment may follow it.</summary>
+    Same,
+
+    /// <summary>The keyspace contradicts the backups.</summary>
+    Different,
+}
+
 /// <summary>
 /// Checks that a keyspace has the history that a directory of backups ends with. Ids do not prove it: a cluster that is
-/// founded again with the same flags, or restored from a snapshot, has the id of the old one.
+/// founded again with the same flags has the id of the old one.
 /// </summary>
 internal static class BackupHistory
 {
-    /// <summary>True if the keyspace contradicts the last backup, which is of the same origin.</summary>
+    // The member reads the whole keyspace for the hash.
+    private static readonly TimeSpan HashTime = TimeSpan.FromMinutes(10);
+
+    /// <summary>Compares the keyspace's HashKV at the revision of the last backup with that of the backups.</summary>
     /// <param name="client">The cluster.</param>
-    /// <param name="directory">Has at least one backup.</param>
+    /// <param name="directory">Has at least one backup, and the last is of the keyspace's origin.</param>
     /// <param name="revision">The revision that the keyspace has reached.</param>
-    /// <param name="timeout">Time for one call.</param>
+    /// <param name="timeout">Time for a short call.</param>
     /// <param name="stop">Gives up.</param>
     /// <exception cref="RpcFailure">The cluster does not answer.</exception>
-    public static async Task<bool> DiffersAsync(
+    public static async Task<HistoryMatch> CompareAsync(
         RpcClient client, BackupDirectory directory, long revision, TimeSpan timeout, CancellationToken stop)
     {
         DumpHeader last = directory.Entries[^1].Header;
-        if (revision < last.Revision) { return true; }
-        if (last.Machine != Catalog.KeyValue.Id || NewestChange(directory) is not { } change) { return false; }
+        if (revision < last.Revision) { return HistoryMatch.Different; }
+        if (last.Machine != Catalog.KeyValue.Id) { return HistoryMatch.Unknown; }
         try
         {
-            var request = new RangeRequest { Key = ByteString.CopyFrom(change.Key.Span), Revision = last.Revision };
-            RangeResponse found = await client.CallAsync(Rpcs.Range, request, timeout, stop);
-            if (change.Value is { } value)
+            var request = new HashKVRequest { Revision = last.Revision };
+            HashKVResponse found = await client.CallAsync(Rpcs.HashKV, request, HashTime, stop);
+            if (Math.Max(1, found.CompactRevision) < last.Compacted)
             {
-                return found.Kvs is not [var kv] || kv.ModRevision != change.Revision
-                    || !kv.Value.Span.SequenceEqual(value.Span);
+                // A compaction is never undone. The member may lag, but a linearizable read does not.
+                var compacted = new RangeRequest { Key = ByteString.CopyFrom(0), Revision = last.Compacted - 1 };
+                await client.CallAsync(Rpcs.Range, compacted, timeout, stop);
+                return HistoryMatch.Different;
             }
 
-            // Any cluster lacks the deleted key. The right one had it one revision earlier.
-            request.Revision = change.Revision - 1;
-            return found.Kvs.Count > 0 || (await client.CallAsync(Rpcs.Range, request, timeout, stop)).Kvs.Count == 0;
+            return HashOf(directory, found.CompactRevision) is not { } hash ? HistoryMatch.Unknown
+                : hash == found.Hash ? HistoryMatch.Same
+                : HistoryMatch.Different;
         }
-        catch (RpcFailure e) when (e.Status == StatusCode.OutOfRange)
+        catch (RpcFailure e) when (e.Status is StatusCode.OutOfRange or StatusCode.ResourceExhausted)
         {
-            return false; // That revision is compacted, so there is nothing to compare.
+            // The revision is compacted, or the member lags behind it or lacks the memory for the hash.
+            return HistoryMatch.Unknown;
         }
     }
 
-    // An increment without a revision has no change of a key.
-    private static DumpedChange? NewestChange(BackupDirectory directory)
+    // Null if a file of the last chain is missing or damaged. That must not stop new backups.
+    private static uint? HashOf(BackupDirectory directory, long compacted)
     {
-        BackupEntry entry = directory.Entries.Last(static entry => entry.Header.Since < entry.Header.Revision);
-        if (!File.Exists(directory.PathOf(entry))) { return null; }
-        try
+        BackupEntry? full = directory.Entries.LastOrDefault(static entry => !entry.Header.IsIncrement);
+        if (full is null) { return null; }
+        var hash = new DumpedHistoryHash(compacted);
+        foreach (BackupEntry entry in directory.Entries.SkipWhile(entry => entry != full))
         {
-            using DumpFile file = DumpFile.Open(directory.PathOf(entry), skipHash: true);
-            return DumpedChange.NewestIn(file.Dump);
+            if (!File.Exists(directory.PathOf(entry))) { return null; }
+            try
+            {
+                using DumpFile file = DumpFile.Open(directory.PathOf(entry), skipHash: true);
+                hash.Add(file.Dump);
+            }
+            catch (CorruptFileException)
+            {
+                return null;
+            }
         }
-        catch (CorruptFileException)
-        {
-            return null; // Damage to an old file is for 'backup verify' to report; it must not stop new backups.
-        }
+
+        return hash.Take();
     }
 }

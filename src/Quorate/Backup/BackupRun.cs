@@ -45,7 +45,13 @@ internal static class BackupRun
 
         try
         {
-            if (last is not null) { await DemandSameHistoryAsync(client, directory, header, least, stop); }
+            if (last is not null && !await IsSameHistoryAsync(client, directory, header, least, stop)
+                && header.IsIncrement)
+            {
+                header = await Calls.RunAsync(() => DumpDownload.FetchAsync(client, directory.Files, name, 0, stop));
+                DemandSameOrigin(directory, header);
+            }
+
             if (header.Revision < least)
             {
                 throw new CliException(
@@ -54,7 +60,8 @@ internal static class BackupRun
         }
         catch
         {
-            directory.Files.Delete(DumpDownload.PartOf(name));
+            string part = DumpDownload.PartOf(name);
+            if (directory.Files.Exists(part)) { directory.Files.Delete(part); }
             throw;
         }
 
@@ -63,27 +70,29 @@ internal static class BackupRun
         return directory.Entries[^1];
     }
 
-    private static async Task DemandSameHistoryAsync(
+    // False if the histories cannot be compared. Another origin or history is refused.
+    private static async Task<bool> IsSameHistoryAsync(
         RpcClient client, BackupDirectory directory, DumpHeader header, long revision, CancellationToken stop)
     {
-        const string Advice =
-            "Nothing was added. A directory holds one keyspace of one cluster: give another with --to.";
-        DumpHeader last = directory.Entries[^1].Header;
-        string holds = $"{directory.Files.Root} holds backups of {BackupOrigin.Describe(last)}";
-        if (!directory.Continues(header))
-        {
-            throw new CliException(
-                ExitCode.Precondition, $"{holds}, and this is {BackupOrigin.Describe(header)}. {Advice}");
-        }
-
-        if (await Calls.RunAsync(() => BackupHistory.DiffersAsync(client, directory, revision, CallTime, stop)))
-        {
-            throw new CliException(
-                ExitCode.Precondition,
-                $"{holds}, but the cluster has another history up to revision {last.Revision}: it was founded again or "
-                + $"restored under the same id. {Advice}");
-        }
+        DemandSameOrigin(directory, header);
+        HistoryMatch match =
+            await Calls.RunAsync(() => BackupHistory.CompareAsync(client, directory, revision, CallTime, stop));
+        if (match != HistoryMatch.Different) { return match == HistoryMatch.Same; }
+        throw Refusal(
+            directory,
+            $"but the cluster has another history up to revision {directory.Entries[^1].Header.Revision}: it was "
+            + "founded again or restored under the same id");
     }
+
+    private static void DemandSameOrigin(BackupDirectory directory, DumpHeader header)
+    {
+        if (!directory.Continues(header)) { throw Refusal(directory, $"and this is {BackupOrigin.Describe(header)}"); }
+    }
+
+    private static CliException Refusal(BackupDirectory directory, string reason) => new(
+        ExitCode.Precondition,
+        $"{directory.Files.Root} holds backups of {BackupOrigin.Describe(directory.Entries[^1].Header)}, {reason}. "
+        + "Nothing was added. A directory holds one keyspace of one cluster: give another with --to.");
 
     // A crash between a file's name and the catalogue: the file is whole, so it counts.
     private static void AddForgotten(BackupDirectory directory)

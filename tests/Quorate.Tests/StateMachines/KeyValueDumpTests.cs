@@ -95,6 +95,44 @@ public class KeyValueDumpTests
         Assert.True(checks > 3, $"seed {seed}: {checks} revisions prove too little");
     }
 
+    // Property: a chain of dumps has the store's hash at its last revision, wherever the store was compacted since.
+    [Fact]
+    public void A_chain_of_dumps_has_the_history_hash_of_its_store()
+    {
+        int checks = 0;
+        for (ulong seed = 1; seed <= 20; seed++)
+        {
+            var prng = new Prng(seed);
+            var gen = new KeyValueGen(prng.Split(1));
+            var kv = new KeyValueHarness();
+            var dumps = new List<byte[]>();
+            long dumped = 0;
+            for (int step = 0; step < 200; step++)
+            {
+                gen.Current = KvQueries.CurrentRevision(kv.Writer);
+                kv.Do(gen.Command());
+                if (prng.Chance(1, 20)) { kv.Store.CompactAll(); }
+                var walk = new KvHistoryHash(kv.Writer, dumped, memory: null);
+                while (!walk.Step(kv.Writer, long.MaxValue)) { }
+                (KvRefusal refusal, KvHash expected) = walk.Take();
+                if (dumped == 0 || refusal != KvRefusal.None) { (dumps, dumped) = ([], 0); }
+                else
+                {
+                    var hash = new DumpedHistoryHash(expected.CompactedRevision);
+                    foreach (byte[] dump in dumps) { hash.Add(Read(dump)); }
+                    Assert.True(expected.Hash == hash.Take(), $"seed {seed}, step {step}");
+                    if (dumps.Count > 1 && expected.CompactedRevision > Read(dumps[0]).Header.Revision) { checks++; }
+                }
+
+                if (dumped > 0 && !prng.Chance(1, 4)) { continue; }
+                dumps.Add(Dump(kv, dumped));
+                dumped = KvQueries.CurrentRevision(kv.Writer);
+            }
+        }
+
+        Assert.True(checks > 50, $"{checks} compactions within a chain prove too little");
+    }
+
     [Fact]
     public void A_dump_without_increments_has_the_same_history_hash_and_the_leases_with_their_whole_time()
     {
