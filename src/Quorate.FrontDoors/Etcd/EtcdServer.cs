@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net.Security;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
+using Quorate.FrontDoors.Admin;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Http;
 using Quorate.FrontDoors.Http2;

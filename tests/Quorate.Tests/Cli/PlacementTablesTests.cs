@@ -1,4 +1,4 @@
-using Quorate.FrontDoors.Etcd;
+using Quorate.FrontDoors.Admin;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Placements;
 using Quorate.Replication;

@@ -1,5 +1,5 @@
 using Quorate.Core;
-using Quorate.FrontDoors.Etcd;
+using Quorate.FrontDoors.Admin;
 using Quorate.Replication;
 using Quorate.Tests.Replication;
 using Xunit;

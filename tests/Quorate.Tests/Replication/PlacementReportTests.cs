@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.FrontDoors.Etcd;
+using Quorate.FrontDoors.Admin;
 using Quorate.Replication;
 using Xunit;
 

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text;
 using Quorate.Core;
+using Quorate.FrontDoors.Admin;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Host;
 using Quorate.Node;

@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Host;
 using Quorate.Node;
 using Quorate.Replication;
@@ -6,7 +7,7 @@ using Quorate.StateMachines;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.FrontDoors.Admin;
 
 /// <summary>
 /// Finds out whether a client administers a keyspace other than the one that it calls. A member without a replica asks

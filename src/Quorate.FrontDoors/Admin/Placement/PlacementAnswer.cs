@@ -2,7 +2,7 @@ using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Replication;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.FrontDoors.Admin;
 
 /// <summary>What a node knows of copies, as a message.</summary>
 internal static class PlacementAnswer
