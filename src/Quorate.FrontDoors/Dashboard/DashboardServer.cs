@@ -39,7 +39,8 @@ public sealed class DashboardServer : IFrontDoor
         _options = options;
         _host = host;
         _log = log;
-        _sessions = new(options.Token, () => host.Doors.OfType<EtcdServer>().FirstOrDefault()?.ServiceOf(null));
+        _sessions =
+            new(options.Token, () => host.Doors.OfType<EtcdServer>().FirstOrDefault()?.ServiceOf(null)?.Admin.Logins);
         _all = new(options.Source, options.OnlyShows, isRoot: true);
         _some = new(options.Source, options.OnlyShows, isRoot: false);
         (_live, _liveOfSome) = (new(_all), new(_some));

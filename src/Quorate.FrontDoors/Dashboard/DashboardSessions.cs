@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Security.Cryptography;
 using System.Text;
+using Quorate.FrontDoors.Admin;
 using Quorate.FrontDoors.Etcd;
 
 namespace Quorate.FrontDoors.Dashboard;
@@ -10,8 +11,8 @@ namespace Quorate.FrontDoors.Dashboard;
 /// and with his password. They live in memory: after a restart everybody logs in again.
 /// </summary>
 /// <param name="token">As of <see cref="DashboardOptions.Token"/>.</param>
-/// <param name="users">The service that knows the users; null where there are none.</param>
-internal sealed class DashboardSessions(Func<string?> token, Func<EtcdService?> users)
+/// <param name="users">Checks the passwords of users; null where there are none.</param>
+internal sealed class DashboardSessions(Func<string?> token, Func<Logins?> users)
 {
     private const int Most = 1000;
     private static readonly TimeSpan LongestRest = TimeSpan.FromHours(12); // Of a user; a working day.
@@ -19,7 +20,8 @@ internal sealed class DashboardSessions(Func<string?> token, Func<EtcdService?> 
     private readonly ConcurrentDictionary<string, Entry> _entries = new(StringComparer.Ordinal);
 
     /// <summary>True if names and passwords are asked for, as far as this node knows.</summary>
-    public async ValueTask<bool> AskForUsersAsync(CancellationToken stop) => users() is { } service && await service.AsksForUsers(stop).ConfigureAwait(false);
+    public async ValueTask<bool> AskForUsersAsync(CancellationToken stop) =>
+        users() is { } logins && await logins.AsksForUsers(stop).ConfigureAwait(false);
 
     /// <summary>Begins a session for a token; null if it is a wrong one.</summary>
     public string? Begin(string? shown) => IsToken(shown) ? Add(new Entry("", 0, HashOf(shown!))) : null;
@@ -28,8 +30,8 @@ internal sealed class DashboardSessions(Func<string?> token, Func<EtcdService?> 
     /// <returns>The session, or why there is none.</returns>
     public async ValueTask<(string? Session, string? Problem)> BeginAsync(string name, string password, CancellationToken stop)
     {
-        if (users() is not { } service) { return (null, "There are no users here."); }
-        (long revision, EtcdError? error) = await service.Recognize(name, password, stop).ConfigureAwait(false);
+        if (users() is not { } logins) { return (null, "There are no users here."); }
+        (long revision, EtcdError? error) = await logins.Recognize(name, password, stop).ConfigureAwait(false);
         return error is null ? (Add(new Entry(name, revision, [])), null) : (null, error.Message);
     }
 

@@ -8,12 +8,6 @@ namespace Quorate.FrontDoors.Etcd;
 // What a DirectCall asks for: the steps of Put, Txn and Range for requests without a message.
 internal sealed partial class EtcdService
 {
-    /// <summary>True if nobody is asked who he is, and the node is none that refuses at once.</summary>
-    public bool ServesDirectly(EtcdCall call, bool allowedOnLearner) => _auth.WasOff && Refusal(call, allowedOnLearner) is null;
-
-    /// <summary>Whether users are asked for, as of a view.</summary>
-    public bool AsksForUsers(IReadView view) => _auth.StateOf(view).IsEnabled;
-
     /// <summary>Appends the command of a write that may be proposed as it is.</summary>
     public bool TryEncode(DirectForm form, ReadOnlySpan<byte> request, ByteWriter command)
     {
@@ -21,13 +15,6 @@ internal sealed partial class EtcdService
             ? DirectRequests.TryPut(request, command, out int bytes)
             : DirectRequests.TryTxn(request, _options.MaxTxnOps, command, out bytes);
         return isWrite && command.Length <= _options.MaxRequestBytes && !ExceedsQuota(CostOfPut(bytes, 0));
-    }
-
-    /// <summary>Proposes a command; <see cref="FailureOf"/> must follow, with the term.</summary>
-    public ValueTask<ProposeResult> ProposeDirectly(ProposalBuffers buffers, EtcdCall call, out Term term)
-    {
-        term = BeginProposal();
-        return _node.ProposeAsync(_shard, buffers, call.Stop);
     }
 
     /// <summary>Opens a view; see <see cref="INodeClient.ReadAsync"/>.</summary>
@@ -42,10 +29,14 @@ internal sealed partial class EtcdService
     /// <param name="call">The call.</param>
     public ValueTask<EtcdResult> AnswerAtLength(ProposalBuffers buffers, EtcdCall call)
     {
-        KvReply reply = Decoded(buffers.Reply.ToArray());
+        KvReply reply = ServedKeyspace.Decoded(buffers.Reply.ToArray());
 
         // Users are asked for since a moment ago: nothing has happened yet, and now the command goes with its sender.
-        if (reply is KvReply.Refused { Refusal: KvRefusal.UserNameEmpty }) { return Propose(buffers.Command.ToArray(), call); }
+        if (reply is KvReply.Refused { Refusal: KvRefusal.UserNameEmpty })
+        {
+            return Served.Propose(buffers.Command.ToArray(), call);
+        }
+
         return AnswerLittle(reply, call);
     }
 }

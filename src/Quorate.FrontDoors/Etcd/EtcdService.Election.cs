@@ -66,7 +66,7 @@ internal sealed partial class EtcdService
         KeyValue? told = null;
         while (true)
         {
-            (IReadView? view, EtcdError? error) = await Read(
+            (IReadView? view, EtcdError? error) = await Served.Read(
                 ReadLevel.Linearizable, call, allowedOnLearner: false, NeedsOf(request.Name)).ConfigureAwait(false);
             if (error == EtcdErrors.KeyspaceNotHere)
             {
@@ -83,7 +83,11 @@ internal sealed partial class EtcdService
                 leader = Single(view, QueueEntry.First(request.Name));
             }
 
-            if (leader is not null && !leader.Equals(told)) { await Tell(stream, Header(revision), leader, call).ConfigureAwait(false); }
+            if (leader is not null && !leader.Equals(told))
+            {
+                await Tell(stream, Served.Header(revision), leader, call).ConfigureAwait(false);
+            }
+
             told = leader ?? told;
             if (leader is null)
             {
@@ -91,7 +95,7 @@ internal sealed partial class EtcdService
                 if (leader is null) { continue; }
                 revision = leader.ModRevision;
                 told = leader;
-                await Tell(stream, Header(revision), leader, call).ConfigureAwait(false);
+                await Tell(stream, Served.Header(revision), leader, call).ConfigureAwait(false);
             }
 
             told = await Follow(stream, told!, revision + 1, call).ConfigureAwait(false);

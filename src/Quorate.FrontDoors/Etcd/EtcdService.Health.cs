@@ -98,7 +98,7 @@ internal sealed partial class EtcdService
         "serializable_read" => await Unhealthy(ReadLevel.Local, static _ => false, stop).ConfigureAwait(false),
         "linearizable_read" => await Unhealthy(ReadLevel.Linearizable, static _ => false, stop).ConfigureAwait(false),
         "data_corruption" => await Unhealthy(ReadLevel.Local, static alarm => alarm == KvAlarmType.Corrupt, stop).ConfigureAwait(false),
-        "non_learner" => IsLearner ? EtcdErrors.NotSupportedForLearner.Message : null,
+        "non_learner" => Served.IsLearner ? EtcdErrors.NotSupportedForLearner.Message : null,
         _ => await CheckedDoors.First(door => door.Name == check).Objection!(stop).ConfigureAwait(false),
     };
 
@@ -114,7 +114,7 @@ internal sealed partial class EtcdService
         bool? isElsewhere = _node.StatusOf(_shard) is null ? await _node.IsElsewhereAsync(_shard, level, stop).ConfigureAwait(false) : false;
         if (isElsewhere is not false) { return isElsewhere is true ? starting : "RAFT NO LEADER"; }
         if (level == ReadLevel.Linearizable && _node.StatusOf(_shard) is { Leader.IsNone: true }) { return "RAFT NO LEADER"; }
-        (IReadView? view, EtcdError? error) = await Read(
+        (IReadView? view, EtcdError? error) = await Served.Read(
             level, new EtcdCall(RequireLeader: false, stop), allowedOnLearner: level == ReadLevel.Local,
             KvNeeds.Nothing).ConfigureAwait(false);
         if (view is null) { return "RANGE ERROR:" + error!.Message; }
@@ -129,17 +129,13 @@ internal sealed partial class EtcdService
         return starting;
     }
 
-    /// <summary>This node takes no votes and serves only reads of its own.</summary>
-    /// <remarks>As the cluster has it: groups of keyspaces follow, and a member that was promoted is refused nothing meanwhile.</remarks>
-    public bool IsLearner => _node.StatusOf(_node.ClusterShard == ShardId.First ? _shard : _node.ClusterShard) is { IsLearner: true };
-
     /// <summary>This node leads, as far as it knows.</summary>
     public bool IsLeader => _node.StatusOf(_shard) is { Role: Raft.Role.Leader };
 
     /// <summary>Current and compacted revision of this node's own state; null if it has none now, and of a keyspace without revisions.</summary>
     public (long Current, long Compacted)? Revisions()
     {
-        if (!IsEtcd) { return null; }
+        if (!Served.IsEtcd) { return null; }
         using IReadView? view = OpenLocal();
         return view is null ? null : (KvQueries.CurrentRevision(view), KvQueries.CompactedRevision(view));
     }

@@ -20,8 +20,8 @@ internal sealed partial class EtcdService
         KvRefusal refusal = RequestChecks.Check(query);
         if (refusal != KvRefusal.None) { return EtcdErrors.Of(refusal); }
 
-        ReadLevel level = LevelOf(call, request.Serializable);
-        (IReadView? view, EtcdError? error) = await Read(
+        ReadLevel level = Served.LevelOf(call, request.Serializable);
+        (IReadView? view, EtcdError? error) = await Served.Read(
             level, call, allowedOnLearner: level.Kind != ReadKind.Linearizable, KvNeeds.Range(query.Key, query.RangeEnd)).ConfigureAwait(false);
         if (view is null) { return error!; }
 
@@ -34,7 +34,8 @@ internal sealed partial class EtcdService
         using (view) { result = KvQueries.Range(view, query); }
         if (result.Refusal != KvRefusal.None) { return EtcdErrors.Of(result.Refusal); }
         long bytes = result.Records.IsEmpty ? 0 : result.Records[0].Key.Length + result.Records[0].Value.Length;
-        return await Whole(EtcdMessages.ToMessage(result, Header(result.Revision)), bytes, call).ConfigureAwait(false);
+        return await Whole(
+            EtcdMessages.ToMessage(result, Served.Header(result.Revision)), bytes, call).ConfigureAwait(false);
     }
 
     public ValueTask<EtcdResult> Put(PutRequest request, EtcdCall call)
@@ -50,7 +51,7 @@ internal sealed partial class EtcdService
         var command = new ByteWriter(key.Length + value.Length + PutOverheadBytes);
         KvCommand.EncodePut(
             command, key, value, request.Lease, request.PrevKv, request.IgnoreValue, request.IgnoreLease);
-        return Propose(command.WrittenMemory, call);
+        return Served.Propose(command.WrittenMemory, call);
     }
 
     public ValueTask<EtcdResult> DeleteRange(DeleteRangeRequest request, EtcdCall call)
@@ -70,8 +71,8 @@ internal sealed partial class EtcdService
         if (!txn.IsReadOnly) { return await ProposeWrite(txn, call).ConfigureAwait(false); }
 
         // Nothing to replicate. Linearizable unless all its ranges say that they need not be (etcd).
-        ReadLevel level = LevelOf(call, EtcdMessages.IsSerializable(request));
-        (IReadView? view, EtcdError? error) = await Read(
+        ReadLevel level = Served.LevelOf(call, EtcdMessages.IsSerializable(request));
+        (IReadView? view, EtcdError? error) = await Served.Read(
             level, call, allowedOnLearner: false, KvNeeds.Txn(txn)).ConfigureAwait(false);
         if (view is null) { return error!; }
         using (view) { return await ReadTxn(view, txn, call).ConfigureAwait(false); }
@@ -94,6 +95,6 @@ internal sealed partial class EtcdService
     {
         var bytes = new ByteWriter();
         command.Encode(bytes);
-        return Propose(bytes.WrittenMemory, call);
+        return Served.Propose(bytes.WrittenMemory, call);
     }
 }

@@ -5,6 +5,7 @@ using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.FrontDoors.Etcd;
@@ -62,7 +63,7 @@ internal sealed partial class EtcdService
         await _options.Memory.Turns.RunAsync(view, walk.Step, call.Stop).ConfigureAwait(false);
         RangeResult result = walk.Take();
         if (result.Refusal != KvRefusal.None) { return ErrorOf(result.Refusal); }
-        ResponseHeader header = Header(result.Revision);
+        ResponseHeader header = Served.Header(result.Revision);
         long restRecords = rest.Records;
         long cost = 0;
         foreach (KeyValueRecord record in result.Records)
@@ -90,7 +91,7 @@ internal sealed partial class EtcdService
         await _options.Memory.Turns.RunAsync(view, walk.Step, call.Stop).ConfigureAwait(false);
         KvReply reply = walk.Take();
         if (reply is KvReply.Refused refused) { return ErrorOf(refused.Refusal); }
-        var response = (TxnResponse)EtcdMessages.ToMessage(reply, Header(reply.Revision));
+        var response = (TxnResponse)EtcdMessages.ToMessage(reply, Served.Header(reply.Revision));
         if (share.Used <= PageBytes) { return EtcdResult.Of(response); }
         IMessage[] parts =
         [
@@ -208,5 +209,19 @@ internal sealed partial class EtcdService
         private static long OfBytes(int length) => length == 0 ? 0 : 1 + CodedOutputStream.ComputeLengthSize(length) + length;
 
         private static long OfNumber(long number) => number == 0 ? 0 : 1 + CodedOutputStream.ComputeInt64Size(number);
+    }
+
+    /// <summary>Reads the first keys of a range, about a page of them, without a look at the rest.</summary>
+    /// <param name="query">Not sorted.</param>
+    /// <param name="call">Who may read them all.</param>
+    public async ValueTask<(RangeResult Result, EtcdError? Error)> ReadSome(RangeQuery query, EtcdCall call)
+    {
+        (IReadView? view, EtcdError? error) = await Served.Read(
+            ReadLevel.Local, call, allowedOnLearner: true,
+            KvNeeds.Range(query.Key, query.RangeEnd)).ConfigureAwait(false);
+        if (view is null) { return (default, error); }
+        RangeResult result;
+        using (view) { result = await ReadPage(view, query, call.Stop).ConfigureAwait(false); }
+        return result.Refusal == KvRefusal.None ? (result, null) : (default, ErrorOf(result.Refusal));
     }
 }

@@ -90,12 +90,12 @@ internal sealed partial class EtcdService
     private void Begin(Renewal renewal, LeaseKeepAliveRequest request, EtcdCall call)
     {
         renewal.Id = request.ID;
-        renewal.IsDirect = ServesDirectly(call, allowedOnLearner: false);
+        renewal.IsDirect = Served.ServesDirectly(call, allowedOnLearner: false);
         if (renewal.IsDirect)
         {
             renewal.Buffers.Command.Clear();
             new KvCommand.LeaseRenew(request.ID).Encode(renewal.Buffers.Command);
-            renewal.Proposing = ProposeDirectly(renewal.Buffers, call, out renewal.Term);
+            renewal.Proposing = Served.ProposeDirectly(renewal.Buffers, call, out renewal.Term);
         }
         else
         {
@@ -107,7 +107,7 @@ internal sealed partial class EtcdService
     [SuppressMessage("Reliability", "CA2012", Justification = "LeaseKeepAlive awaits it once.")]
     private bool TryAnswer(Renewal renewal, in ProposeResult proposed, EtcdCall call)
     {
-        renewal.Error = FailureOf(proposed.Outcome, renewal.Term);
+        renewal.Error = Served.FailureOf(proposed.Outcome, renewal.Term);
         if (renewal.Error is not null) { return true; }
         if (!KvReply.TryReadRenewal(proposed.Reply.Span, out long revision, out long seconds))
         {
@@ -115,7 +115,7 @@ internal sealed partial class EtcdService
             return false;
         }
 
-        FillHeader(renewal.Response.Header, revision);
+        Served.FillHeader(renewal.Response.Header, revision);
         renewal.Response.TTL = seconds;
         return true;
     }
@@ -135,13 +135,18 @@ internal sealed partial class EtcdService
 
     public async ValueTask<EtcdResult> LeaseTimeToLive(LeaseTimeToLiveRequest request, EtcdCall call)
     {
-        if (Refusal(call, allowedOnLearner: false) is { } refusal) { return refusal; }
-        (ReadResult read, EtcdError? error) = await Open(
+        if (Served.Refusal(call, allowedOnLearner: false) is { } refusal) { return refusal; }
+        (ReadResult read, EtcdError? error) = await Served.Access.Open(
             ReadLevel.Linearizable, call, request.Keys ? KvNeeds.LeaseKeys(request.ID) : KvNeeds.User).ConfigureAwait(false);
         if (read.View is not { } view) { return error!; }
         using (view)
         {
-            var response = new LeaseTimeToLiveResponse { Header = Header(KvQueries.CurrentRevision(view)), ID = request.ID, TTL = -1 };
+            var response = new LeaseTimeToLiveResponse
+            {
+                Header = Served.Header(KvQueries.CurrentRevision(view)),
+                ID = request.ID,
+                TTL = -1,
+            };
             if (LeaseQueries.Find(view, request.ID) is not { } lease) { return EtcdResult.Of(response); }
             response.TTL = Math.Max(0, lease.Deadline - read.Clock) / 1000;
             response.GrantedTTL = lease.Seconds;
@@ -160,7 +165,7 @@ internal sealed partial class EtcdService
 
     public async ValueTask<EtcdResult> LeaseLeases(LeaseLeasesRequest request, EtcdCall call)
     {
-        (IReadView? view, EtcdError? error) = await Read(
+        (IReadView? view, EtcdError? error) = await Served.Read(
             ReadLevel.Linearizable, call, allowedOnLearner: false, KvNeeds.AllLeaseKeys).ConfigureAwait(false);
         if (view is null) { return error!; }
         using (view)
@@ -170,7 +175,7 @@ internal sealed partial class EtcdService
                 var walk = new LeaseWalk(share);
                 await _options.Memory.Turns.RunAsync(view, walk.Step, call.Stop).ConfigureAwait(false);
                 if (walk.IsRefused) { return EtcdErrors.NoMemory(_options.Memory.Bytes); }
-                var response = new LeaseLeasesResponse { Header = Header(KvQueries.CurrentRevision(view)) };
+                var response = new LeaseLeasesResponse { Header = Served.Header(KvQueries.CurrentRevision(view)) };
                 response.Leases.AddRange(walk.Take().Select(static id => new LeaseStatus { ID = id }));
                 return share.Used <= PageBytes ? EtcdResult.Of(response) : InParts([response], response.CalculateSize(), share, call);
             }).ConfigureAwait(false);

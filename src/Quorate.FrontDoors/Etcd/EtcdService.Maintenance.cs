@@ -20,12 +20,12 @@ internal sealed partial class EtcdService
         ImmutableArray<KvAlarm> alarms = [];
         if (read.View is { } view)
         {
-            using (view) { (revision, alarms) = (RevisionOf(view), KvQueries.Alarms(view)); }
+            using (view) { (revision, alarms) = (Served.RevisionOf(view), KvQueries.Alarms(view)); }
         }
 
         var response = new StatusResponse
         {
-            Header = Header(revision),
+            Header = Served.Header(revision),
             Version = EtcdVersion.Server,
             StorageVersion = EtcdVersion.Cluster,
             DbSizeQuota = Quota,
@@ -39,10 +39,10 @@ internal sealed partial class EtcdService
             response.RaftIndex = status.Commit.Value;
             response.RaftTerm = status.Term.Value;
             response.RaftAppliedIndex = status.Applied.Value;
-            response.IsLearner = IsLearner;
+            response.IsLearner = Served.IsLearner;
         }
 
-        else if (IsWithOthers(_shard) && _node.StatusOf(_node.ClusterShard) is { } cluster)
+        else if (Served.IsWithOthers(_shard) && _node.StatusOf(_node.ClusterShard) is { } cluster)
         {
             // Tools take the leader of the cluster for that of the keyspace: so they see that this member is well.
             (response.Leader, response.RaftTerm, response.IsLearner) = (cluster.LeaderNode.Value, cluster.Term.Value, cluster.IsLearner);
@@ -68,21 +68,21 @@ internal sealed partial class EtcdService
             return await Propose(new KvCommand.Alarm(raise, request.MemberID, type), call).ConfigureAwait(false);
         }
 
-        (IReadView? view, EtcdError? error) = await Read(
+        (IReadView? view, EtcdError? error) = await Served.Read(
             ReadLevel.Linearizable, call, allowedOnLearner: false, KvNeeds.Nothing).ConfigureAwait(false);
         if (view is null) { return error!; }
         using (view)
         {
             return EtcdResult.Of(EtcdMessages.ToMessage(
                 KvQueries.Alarms(view).Where(alarm => type == KvAlarmType.None || alarm.Type == type),
-                Header(RevisionOf(view))));
+                Served.Header(Served.RevisionOf(view))));
         }
     }
 
     /// <summary>There is nothing to stop for: asks for the space of what was forgotten, and answers at once.</summary>
     public ValueTask<EtcdResult> Defragment(DefragmentRequest request, EtcdCall call)
     {
-        if (Refusal(call, allowedOnLearner: false) is { } refusal) { return new(refusal); }
+        if (Served.Refusal(call, allowedOnLearner: false) is { } refusal) { return new(refusal); }
         _node.Reclaim(_shard);
         return new(EtcdResult.Of(new DefragmentResponse())); // Without a header, as in etcd.
     }
@@ -90,16 +90,16 @@ internal sealed partial class EtcdService
     /// <summary>Of everything that this member holds now. Members agree on it only while nothing is written.</summary>
     public async ValueTask<EtcdResult> Hash(HashRequest request, EtcdCall call)
     {
-        (IReadView? view, EtcdError? error) = await Read(
+        (IReadView? view, EtcdError? error) = await Served.Read(
             ReadLevel.Local, call, allowedOnLearner: false, KvNeeds.Nothing).ConfigureAwait(false);
         if (view is null) { return error!; }
         using (view)
         {
-            IStateHasher hash = Kinds.Find(_machine)!.Create().NewHasher();
+            IStateHasher hash = Served.Kinds.Find(Served.Machine)!.Create().NewHasher();
             await _options.Memory.Turns.RunAsync(view, hash.Step, call.Stop).ConfigureAwait(false);
             return EtcdResult.Of(new HashResponse
             {
-                Header = Header(RevisionOf(view)),
+                Header = Served.Header(Served.RevisionOf(view)),
                 Hash = (uint)(hash.Value >> 32) ^ (uint)hash.Value,
             });
         }
@@ -108,7 +108,7 @@ internal sealed partial class EtcdService
     public async ValueTask<EtcdResult> HashKV(HashKVRequest request, EtcdCall call)
     {
         // This member's own state, as in etcd: what it shows is to be compared with the others'.
-        (IReadView? view, EtcdError? error) = await Read(
+        (IReadView? view, EtcdError? error) = await Served.Read(
             ReadLevel.Local, call, allowedOnLearner: false, KvNeeds.Nothing).ConfigureAwait(false);
         if (view is null) { return error!; }
         using (view)
@@ -120,7 +120,7 @@ internal sealed partial class EtcdService
                 (KvRefusal refusal, KvHash hash) = walk.Take();
                 return refusal != KvRefusal.None ? ErrorOf(refusal) : EtcdResult.Of(new HashKVResponse
                 {
-                    Header = Header(KvQueries.CurrentRevision(view)),
+                    Header = Served.Header(KvQueries.CurrentRevision(view)),
                     Hash = hash.Hash,
                     CompactRevision = hash.CompactedRevision,
                     HashRevision = hash.Revision,
@@ -134,7 +134,7 @@ internal sealed partial class EtcdService
     {
         if (request.Action == DowngradeRequest.Types.DowngradeAction.Cancel)
         {
-            (IReadView? view, EtcdError? error) = await Read(
+            (IReadView? view, EtcdError? error) = await Served.Read(
                 ReadLevel.Linearizable, call, allowedOnLearner: false, KvNeeds.Nothing).ConfigureAwait(false);
             view?.Dispose();
             return error ?? EtcdErrors.NoDowngrade;

@@ -60,7 +60,7 @@ internal sealed partial class EtcdService
             {
                 // One view for both questions: at its revision the place was held, and nobody was before it. Who may wait was judged when it
                 // entered the queue; its token may have ended since.
-                (IReadView? view, EtcdError? error) = await Read(
+                (IReadView? view, EtcdError? error) = await Served.Read(
                     ReadLevel.Linearizable, call, allowedOnLearner: false, KvNeeds.Nothing).ConfigureAwait(false);
                 if (view is null)
                 {
@@ -81,7 +81,7 @@ internal sealed partial class EtcdService
                 if (own?.CreateRevision != place.Revision) { return (null, ifLost); }
                 if (before is null)
                 {
-                    header = Header(revision);
+                    header = Served.Header(revision);
                     return (header, null);
                 }
 
@@ -130,7 +130,9 @@ internal sealed partial class EtcdService
     }
 
     private KeyWatch NewWatch(IWakeSignal signal) => new(
-        new WatchSession(Watches, OpenLocal, Header, signal.Wake, _options.MaxRequestBytes, _options.MaxWatchQueueBytes), signal);
+        new WatchSession(
+            Watches, OpenLocal, Served.Header, signal.Wake, _options.MaxRequestBytes, _options.MaxWatchQueueBytes),
+        signal);
 
     private static KeyValue? Single(IReadView view, RangeRequest request)
     {

@@ -35,7 +35,7 @@ internal sealed partial class EtcdService
     {
         // Raised once: a client that goes on trying must not fill the log.
         var alarm = new KvAlarm(_node.Node.Value, KvAlarmType.NoSpace);
-        (IReadView? view, EtcdError? error) = await Read(
+        (IReadView? view, EtcdError? error) = await Served.Read(
             ReadLevel.Local, call, allowedOnLearner: false, needs).ConfigureAwait(false);
         if (view is null) { return error!; }
         bool isRaised;
@@ -48,4 +48,14 @@ internal sealed partial class EtcdService
 
         return EtcdErrors.NoSpace;
     }
+
+    /// <summary>
+    /// Bytes that the keyspace may take on this member: its quota or, without one, what it takes and what the disk has
+    /// room for.
+    /// </summary>
+    /// <param name="freeBytes">Room on the disk; negative if it is not known.</param>
+    /// <returns>Null if nobody can tell.</returns>
+    public long? MostBytes(long freeBytes) => Quota is > 0 and var quota ? quota
+        : freeBytes >= 0 && _node.StatusOf(_shard) is { } status ? status.DiskBytes + freeBytes
+        : null;
 }

@@ -24,13 +24,14 @@ internal sealed partial class EtcdService
         if (query.SortTarget != KvSortTarget.Key || query.SortOrder == KvSortOrder.Descending) { return EtcdErrors.NoSortInStreams; }
         if (query.HasRevisionFilter) { return EtcdErrors.NoFiltersInStreams; }
 
-        ReadLevel level = LevelOf(call, request.Serializable);
+        ReadLevel level = Served.LevelOf(call, request.Serializable);
         KvNeeds needs = KvNeeds.Range(query.Key, query.RangeEnd);
         long sent = 0;
         using var share = new RequestShare(_options.Memory);
         while (true)
         {
-            (IReadView? view, EtcdError? error) = await Read(level, call, allowedOnLearner: false, needs).ConfigureAwait(false);
+            (IReadView? view, EtcdError? error) =
+                await Served.Read(level, call, allowedOnLearner: false, needs).ConfigureAwait(false);
             if (view is null) { return error; }
             RangeResult page;
             bool isLast;
@@ -43,7 +44,7 @@ internal sealed partial class EtcdService
 
             if (page.Refusal != KvRefusal.None) { return EtcdErrors.Of(page.Refusal); }
             if (!isLast) { sent += page.Count; }
-            RangeResponse response = EtcdMessages.ToMessage(page, isLast ? Header(page.Revision) : null);
+            RangeResponse response = EtcdMessages.ToMessage(page, isLast ? Served.Header(page.Revision) : null);
             long held = (long)Copies * response.CalculateSize();
             if (held > share.Used && !share.TryTake(held - share.Used)) { return EtcdErrors.NoMemory(_options.Memory.Bytes); }
             response.Count = isLast ? sent + page.Count : 0;

@@ -23,8 +23,8 @@ internal sealed partial class EtcdService
     public async ValueTask<EtcdError?> Serve(EtcdStreamRpc rpc, IEtcdStream stream, EtcdCall call)
     {
         if (call.Reads is not null && ObjectionTo(call.Reads) is { } objection) { return objection; }
-        if (Refusal(call, rpc.AllowedOnLearner) is { } refusal) { return refusal; }
-        if (await Judge(rpc.Access, call).ConfigureAwait(false) is { } denied) { return denied; }
+        if (Served.Refusal(call, rpc.AllowedOnLearner) is { } refusal) { return refusal; }
+        if (await Served.Access.Judge(rpc.Access, call).ConfigureAwait(false) is { } denied) { return denied; }
         using var open = new ServedStream(call);
         lock (_streamsGate)
         {
@@ -60,7 +60,7 @@ internal sealed partial class EtcdService
     /// </summary>
     private async ValueTask<EtcdResult> ServeRecipe(EtcdCall call, Func<EtcdCall, ValueTask<EtcdResult>> recipe)
     {
-        if (Refusal(call, allowedOnLearner: false) is { } refusal) { return refusal; }
+        if (Served.Refusal(call, allowedOnLearner: false) is { } refusal) { return refusal; }
         EtcdCall inner = call with { RequireLeader = false };
         using var open = new ServedStream(inner);
         lock (_streamsGate)

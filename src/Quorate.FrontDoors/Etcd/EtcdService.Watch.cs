@@ -20,7 +20,7 @@ internal sealed partial class EtcdService
     public async ValueTask<EtcdError?> Watch(IEtcdStream stream, EtcdCall call)
     {
         var session = new WatchSession(
-            Watches, OpenLocal, Header, stream.Wake, _options.MaxRequestBytes, _options.MaxWatchQueueBytes);
+            Watches, OpenLocal, Served.Header, stream.Wake, _options.MaxRequestBytes, _options.MaxWatchQueueBytes);
         using CancellationTokenRegistration stopped = call.Stop.UnsafeRegister(static waiting => ((IEtcdStream)waiting!).Wake(), stream);
         using var reads = CancellationTokenSource.CreateLinkedTokenSource(call.Stop);
         try
@@ -104,7 +104,8 @@ internal sealed partial class EtcdService
     {
         if (request.CreateRequest is not { StartRevision: >= 0 } create) { return default; }
         ByteString key = create.Key.IsEmpty ? ByteString.CopyFrom(0) : create.Key;
-        (ReadResult read, EtcdError? error) = await Open(ReadLevel.Local, call, KvNeeds.Range(key.Memory, create.RangeEnd.Memory)).ConfigureAwait(false);
+        (ReadResult read, EtcdError? error) = await Served.Access.Open(
+            ReadLevel.Local, call, KvNeeds.Range(key.Memory, create.RangeEnd.Memory)).ConfigureAwait(false);
         read.View?.Dispose();
         if (error is null) { return default; }
         return read.Outcome == RequestOutcome.Done ? ($"rpc error: code = {error.Status} desc = {error.Message}", null) : (null, error);

@@ -37,14 +37,14 @@ internal sealed partial class EtcdService
     {
         var bytes = new ByteWriter();
         operation.Encode(bytes);
-        (KvReply? reply, EtcdError? error) = await Replicate(bytes.WrittenMemory, call).ConfigureAwait(false);
+        (KvReply? reply, EtcdError? error) = await Served.Replicate(bytes.WrittenMemory, call).ConfigureAwait(false);
         return reply is null ? error! : await AnswerLittle(reply, call).ConfigureAwait(false);
     }
 
     // A list that only read has changed nothing, so its answer may still be refused for want of memory.
     private ValueTask<EtcdResult> AnswerLittle(KvReply reply, EtcdCall call)
     {
-        EtcdResult answer = Answer(reply);
+        EtcdResult answer = Served.Answer(reply);
         return reply is KvReply.Txn { Responses.IsEmpty: false } txn && txn.Responses.All(static one => one is KvReply.Range)
             ? Whole(answer.Response!, answer.Response!.CalculateSize(), call)
             : new(answer);
@@ -68,9 +68,10 @@ internal sealed partial class EtcdService
             if (cost is not null && !share.TryTake(Copies * cost.AnswerBytes)) { return EtcdErrors.NoMemory(_options.Memory.Bytes); }
             var bytes = new ByteWriter();
             operation.Encode(bytes);
-            (KvReply? reply, EtcdError? error) = await Replicate(bytes.WrittenMemory, call).ConfigureAwait(false);
+            (KvReply? reply, EtcdError? error) =
+                await Served.Replicate(bytes.WrittenMemory, call).ConfigureAwait(false);
             if (reply is null) { return error!; }
-            EtcdResult result = Answer(reply);
+            EtcdResult result = Served.Answer(reply);
             return share.Used > PageBytes && result.Response is { } response ? Send([.. PartsOf(response)], share, call) : result;
         }
         finally
@@ -86,7 +87,8 @@ internal sealed partial class EtcdService
     private async ValueTask<CommandCost?> CostOf(KvCommand.Op operation, EtcdCall call)
     {
         KvCommand.Txn txn = operation as KvCommand.Txn ?? new([], [operation], []);
-        (IReadView? view, _) = await Read(ReadLevel.Local, call, allowedOnLearner: true, KvNeeds.Txn(txn)).ConfigureAwait(false);
+        (IReadView? view, _) =
+            await Served.Read(ReadLevel.Local, call, allowedOnLearner: true, KvNeeds.Txn(txn)).ConfigureAwait(false);
         if (view is null) { return null; }
         using (view)
         {

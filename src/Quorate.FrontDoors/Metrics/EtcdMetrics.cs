@@ -54,8 +54,11 @@ internal sealed class EtcdMetrics
         page.One("etcd_server_leader_changes_seen_total", "counter", "Leaders seen since the start.", status?.LeaderChanges ?? 0);
         page.One("etcd_server_proposals_committed_total", "gauge", "Index of the last entry that is committed.", status?.Commit.Value ?? 0);
         page.One("etcd_server_proposals_applied_total", "gauge", "Index of the last entry that is applied.", status?.Applied.Value ?? 0);
-        page.One("etcd_server_proposals_pending", "gauge", "Writes that clients of this member wait for.", _service.PendingProposals);
-        page.One("etcd_server_proposals_failed_total", "counter", "Writes that this member refused or whose outcome it cannot tell.", _service.FailedProposals);
+        page.One("etcd_server_proposals_pending", "gauge", "Writes that clients of this member wait for.",
+            _service.Served.PendingProposals);
+        page.One("etcd_server_proposals_failed_total", "counter",
+            "Writes that this member refused or whose outcome it cannot tell.",
+            _service.Served.FailedProposals);
         CheckCounts checks = status?.Checks ?? default;
         page.One("quorate_replica_checks_total", "counter", "Comparisons of the members' states begun since the start.", checks.Rounds);
         page.One("quorate_replica_check_mismatches_total", "counter", "Members whose state was found to differ from that of most.", checks.Mismatches);

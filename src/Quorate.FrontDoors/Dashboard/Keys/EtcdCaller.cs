@@ -10,7 +10,7 @@ internal static class EtcdCaller
     public static async ValueTask<(EtcdCall Call, DashboardAnswer? Refusal)> IdentifyAsync(EtcdService service, string keyspace, DashboardRequest request)
     {
         var call = new EtcdCall(RequireLeader: false, request.Stop);
-        if (!await service.AsksForUsers(request.Stop).ConfigureAwait(false))
+        if (!await service.Admin.Logins.AsksForUsers(request.Stop).ConfigureAwait(false))
         {
             // The keyspace's own protocol may have users.
             string? token = request.Login is { } shown ? ProtocolLogin.TokenOf(shown.Name, shown.Password) : null;
@@ -19,7 +19,8 @@ internal static class EtcdCaller
 
         if (keyspace == KeyspaceRules.DefaultName && request.Session.User.Length > 0) { return (call with { CertificateUser = request.Session.User }, null); }
         if (request.Login is not { } login) { return (call, KeyRoutes.AskForLogin(keyspace)); }
-        (long _, EtcdError? error) = await service.Recognize(login.Name, login.Password, request.Stop).ConfigureAwait(false);
+        (long _, EtcdError? error) =
+            await service.Admin.Logins.Recognize(login.Name, login.Password, request.Stop).ConfigureAwait(false);
         return error is null ? (call with { CertificateUser = login.Name }, null) : (call, KeyRoutes.AskForLogin(keyspace, error.Message));
     }
 }

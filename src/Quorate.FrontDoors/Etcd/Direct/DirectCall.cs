@@ -111,8 +111,12 @@ internal sealed class DirectCall : CallSubject, IInlineCaller
 
         _call = GrpcRoute.CallOf(_stream) with { Subject = this };
         if (_call.Reads is { } wish && (wish.Objection is not null || (wish.IsTold && !_isRead))) { return false; }
-        _level = service.LevelOf(_call, _isSerializable);
-        if (!service.ServesDirectly(_call, allowedOnLearner: _isRead && _level.Kind != ReadKind.Linearizable)) { return false; }
+        _level = route.Served.LevelOf(_call, _isSerializable);
+        if (!route.Served.ServesDirectly(_call, allowedOnLearner: _isRead && _level.Kind != ReadKind.Linearizable))
+        {
+            return false;
+        }
+
         (Times, Refusal) = (null, null);
         _route = route;
         _start = route.Begin(request.Length);
@@ -146,7 +150,7 @@ internal sealed class DirectCall : CallSubject, IInlineCaller
         }
         else
         {
-            _proposing = service.ProposeDirectly(_buffers, _call, out _term).ConfigureAwait(false).GetAwaiter();
+            _proposing = _route.Served.ProposeDirectly(_buffers, _call, out _term).ConfigureAwait(false).GetAwaiter();
             if (_proposing.IsCompleted) { return true; }
             _proposing.UnsafeOnCompleted(_goOn);
         }
@@ -179,7 +183,7 @@ internal sealed class DirectCall : CallSubject, IInlineCaller
     {
         ProposeResult proposed = _proposing.GetResult();
         Times = proposed.Times;
-        if (_route.Service.FailureOf(proposed.Outcome, _term) is { } failure) { return new(failure); }
+        if (_route.Served.FailureOf(proposed.Outcome, _term) is { } failure) { return new(failure); }
         if (!KvShortReply.TryRead(proposed.Reply.Span, out KvShortReply reply) || IsLarge(reply))
         {
             return _route.Service.AnswerAtLength(_buffers, _call);
@@ -197,14 +201,14 @@ internal sealed class DirectCall : CallSubject, IInlineCaller
         bool isLarge = false;
         try
         {
-            if (!_route.Service.AsksForUsers(view))
+            if (!_route.Served.AsksForUsers(view))
             {
                 _buffers.Reply.Clear();
                 KvShortReply reply = KvQueries.Get(view, _buffers.Command.Written, _buffers.Reply);
                 isLarge = IsLarge(reply);
                 if (!isLarge)
                 {
-                    if (_call.Reads is { IsTold: true } wish) { _route.Service.Tell(wish, read.Served, reply.Revision); }
+                    if (_call.Reads is { IsTold: true } wish) { _route.Served.Tell(wish, read.Served, reply.Revision); }
                     sending = Answer(reply);
                     return null;
                 }

@@ -18,6 +18,9 @@ internal abstract class GrpcRoute(EtcdService service, int maxMessageBytes, Door
     /// <summary>The service behind the door.</summary>
     public EtcdService Service { get; } = service;
 
+    /// <summary>The keyspace of <see cref="Service"/>.</summary>
+    public ServedKeyspace Served { get; } = service.Served;
+
     protected int MaxMessageBytes { get; } = maxMessageBytes;
 
     protected DoorMeters Meters { get; } = meters;
@@ -63,8 +66,9 @@ internal abstract class GrpcRoute(EtcdService service, int maxMessageBytes, Door
     /// <summary>What there is to tell of a call that has ended.</summary>
     protected SlowRequest Describe(Http2Stream stream, GrpcStatus status, TimeSpan took, CallSubject subject)
     {
-        string user = Service.NameOf(new EtcdCall(RequireLeader: false, default, stream.User, stream.Token ?? TokenHeader.WithoutBearer(stream.Authorization)));
-        byte[] key = Service.MayReportKeys ? SlowRequests.Cut(subject.Key.Span) : [];
+        string? token = stream.Token ?? TokenHeader.WithoutBearer(stream.Authorization);
+        string user = Served.Access.NameOf(new EtcdCall(RequireLeader: false, default, stream.User, token));
+        byte[] key = Served.MayReportKeys ? SlowRequests.Cut(subject.Key.Span) : [];
         return new("etcd", Meter.Call, key, took, status == GrpcStatus.OK ? "ok" : subject.Refusal ?? status.ToString(), stream.Connection.Client, user, subject.Times);
     }
 

@@ -129,7 +129,7 @@ internal sealed class JsonGateway
         (string server, string client) = (EndOf(context.Connection.LocalIpAddress, context.Connection.LocalPort), EndOf(context.Connection.RemoteIpAddress, context.Connection.RemotePort));
         int status = context.Response.StatusCode;
         (string call, string path) = (rpc.Path[(rpc.Path.LastIndexOf('.') + 1)..], rpc.JsonPath!);
-        byte[] key = _service.MayReportKeys ? SlowRequests.Cut(subject.Key.Span) : [];
+        byte[] key = _service.Served.MayReportKeys ? SlowRequests.Cut(subject.Key.Span) : [];
         var request = new SlowRequest("etcd", call, key, Stopwatch.GetElapsedTime(begun), error?.Message ?? "ok", client, "", subject.Times);
         return new($"POST {path}", request, begun, parent, _service.Shard,
         [

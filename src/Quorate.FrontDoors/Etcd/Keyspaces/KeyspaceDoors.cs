@@ -142,7 +142,9 @@ internal sealed class KeyspaceDoors : IHttp2Server, IAsyncDisposable
 
     // For other members, which ask the next one otherwise: a call is sent on once.
     private KeyspaceDoor? FindShown(string? name) =>
-        Find(name, out _) is { } door && _options.Node.Shows(door.Service.Shard) && !door.Service.IsLearner ? door : null;
+        Find(name, out _) is { } door && _options.Node.Shows(door.Service.Shard) && !door.Service.Served.IsLearner
+            ? door
+            : null;
 
     // Of a name that is not known: the shard that would know it. Before this node has caught up with that, others are asked.
     private ShardId ShardOf(string? name) =>

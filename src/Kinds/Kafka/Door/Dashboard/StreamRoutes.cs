@@ -34,7 +34,7 @@ internal static class StreamRoutes
 
         (EtcdCall call, DashboardAnswer? refusal) =
             await EtcdCaller.IdentifyAsync(service, keyspace, request).ConfigureAwait(false);
-        return refusal ?? (await service.Judge(EtcdAccess.Root, call).ConfigureAwait(false) is null
+        return refusal ?? (await service.Served.Access.Judge(EtcdAccess.Root, call).ConfigureAwait(false) is null
             ? null
             : KeyRoutes.AskForLogin(keyspace, $"Only users of {keyspace} with the role root see its topics here."));
     }

@@ -2,20 +2,33 @@ using System.Collections.Immutable;
 using System.Security.Cryptography;
 using Google.Protobuf;
 using Quorate.Core;
+using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Common;
 
-namespace Quorate.FrontDoors.Etcd;
+namespace Quorate.FrontDoors.Admin;
 
-// etcdserverpb.Maintenance/Snapshot: this member's keyspace as of one revision, in our own format; its SHA-256 last, as clients expect.
-internal sealed partial class EtcdService
+/// <summary>
+/// Serves etcdserverpb.Maintenance/Snapshot: a dump of the keyspace as of one revision, in Quorate's own format. Its
+/// SHA-256 comes last, as etcd's clients expect.
+/// </summary>
+/// <param name="served">The keyspace that is called.</param>
+internal sealed class BackupAdmin(ServedKeyspace served)
 {
+    // Of the format: etcd's own version would promise a file that etcd can restore.
+    private const string SnapshotVersion = "quorate-dump-1";
+
+    private readonly EtcdServiceOptions _options = served.Options;
+    private readonly INodeClient _node = served.Node;
+    private readonly ShardId _shard = served.Shard;
+
     /// <remarks>
-    /// One view is held while the client reads, so writes go on, and what it needs stays on the disk; in memory is a frame. The dump is
-    /// measured first: clients are told what is to come. Of several groups each has its turn, and is as of then.
+    /// One view is held while the client reads, so writes go on, and what it needs stays on the disk; in memory is a
+    /// frame. The dump is measured first: clients are told what is to come. Of several groups each has its turn, and is
+    /// as of then.
     /// </remarks>
     public async ValueTask<EtcdError?> Snapshot(IEtcdStream stream, EtcdCall call)
     {
@@ -24,26 +37,33 @@ internal sealed partial class EtcdService
         ImmutableArray<KeyspaceGroup> groups = _node.Keyspaces.Find(_shard)?.Groups ?? [];
 
         // The other groups are read as they are now, so the users that protect them must not come from an older state.
-        (IReadView? view, EtcdError? error) = await Read(
+        (IReadView? view, EtcdError? error) = await served.Read(
             groups.IsEmpty ? ReadLevel.Local : ReadLevel.Linearizable,
             call, allowedOnLearner: true, KvNeeds.Root).ConfigureAwait(false);
         if (view is null) { return error; }
         using var sha = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         DumpGroup first = groups.IsEmpty ? default : new(0, groups.Length, groups[0].Slots);
-        using (view) { error = await Send(stream, view, _shard, first, request.SinceRevision, sha, call).ConfigureAwait(false); }
+        using (view)
+        {
+            error = await Send(stream, view, _shard, first, request.SinceRevision, sha, call).ConfigureAwait(false);
+        }
+
         for (int i = 1; i < groups.Length && error is null; i++)
         {
-            error = await SendGroup(stream, groups[i].Shard, new(i, groups.Length, groups[i].Slots), sha, call).ConfigureAwait(false);
+            error = await SendGroup(
+                stream, groups[i].Shard, new(i, groups.Length, groups[i].Slots), sha, call).ConfigureAwait(false);
         }
 
         if (error is not null) { return error; }
-        var last = new SnapshotResponse { Blob = ByteString.CopyFrom(sha.GetHashAndReset()), Version = SnapshotVersion };
+        var last =
+            new SnapshotResponse { Blob = ByteString.CopyFrom(sha.GetHashAndReset()), Version = SnapshotVersion };
         await stream.WriteAsync(last, call.Stop).ConfigureAwait(false);
         return null;
     }
 
     // From here, or from a member that has it.
-    private async ValueTask<EtcdError?> SendGroup(IEtcdStream stream, ShardId shard, DumpGroup group, IncrementalHash sha, EtcdCall call)
+    private async ValueTask<EtcdError?> SendGroup(
+        IEtcdStream stream, ShardId shard, DumpGroup group, IncrementalHash sha, EtcdCall call)
     {
         while (true)
         {
@@ -53,10 +73,17 @@ internal sealed partial class EtcdService
                 ReadResult read = await _node.ReadAsync(shard, ReadLevel.Linearizable, call.Stop).ConfigureAwait(false);
                 if (read.View is { } view)
                 {
-                    using (view) { return await Send(stream, view, shard, group, since: 0, sha, call).ConfigureAwait(false); }
+                    using (view)
+                    {
+                        return await Send(stream, view, shard, group, since: 0, sha, call).ConfigureAwait(false);
+                    }
                 }
 
-                if (read.Outcome != RequestOutcome.NoShard || _node.ShardCalls is null) { return EtcdErrors.Of(read.Outcome); }
+                if (read.Outcome != RequestOutcome.NoShard || _node.ShardCalls is null)
+                {
+                    return EtcdErrors.Of(read.Outcome);
+                }
+
                 continue; // It has just left.
             }
 
@@ -69,17 +96,24 @@ internal sealed partial class EtcdService
                     await Send(stream, piece, left: 0, sha, call).ConfigureAwait(false);
                 },
             };
-            if (await others.AskAsync(question, call.Stop).ConfigureAwait(false) is not { } answer) { continue; } // It has come here meanwhile.
-            return answer.Outcome != RequestOutcome.Done ? EtcdErrors.Of(answer.Outcome) : hasCome ? null : EtcdErrors.KeyspaceGroupsChange;
+
+            // No answer means that the replica has moved to this member meanwhile.
+            if (await others.AskAsync(question, call.Stop).ConfigureAwait(false) is not { } answer) { continue; }
+            return answer.Outcome != RequestOutcome.Done ? EtcdErrors.Of(answer.Outcome)
+                : hasCome ? null
+                : EtcdErrors.KeyspaceGroupsChange;
         }
     }
 
-    private async ValueTask<EtcdError?> Send(IEtcdStream stream, IReadView view, ShardId shard, DumpGroup group, long since, IncrementalHash sha, EtcdCall call)
+    private async ValueTask<EtcdError?> Send(
+        IEtcdStream stream, IReadView view, ShardId shard, DumpGroup group, long since,
+        IncrementalHash sha, EtcdCall call)
     {
-        (DumpHeader header, EtcdError? error) = GroupDump.Describe(_node, view, shard, Kinds.Find(_machine)!, group, since);
+        (DumpHeader header, EtcdError? error) =
+            GroupDump.Describe(_node, view, shard, served.Kinds.Find(served.Machine)!, group, since);
         if (error is not null) { return error; }
         long left = await Measure(view, header, call.Stop).ConfigureAwait(false);
-        using var writer = new DumpWriter(view, header, Kinds.Find(_machine)!);
+        using var writer = new DumpWriter(view, header, served.Kinds.Find(served.Machine)!);
         var frame = new ByteWriter(128 * 1024);
         while (writer.MoveNext(frame))
         {
@@ -91,17 +125,23 @@ internal sealed partial class EtcdService
         return null;
     }
 
-    private static async ValueTask Send(IEtcdStream stream, ReadOnlyMemory<byte> piece, long left, IncrementalHash sha, EtcdCall call)
+    private static async ValueTask Send(
+        IEtcdStream stream, ReadOnlyMemory<byte> piece, long left, IncrementalHash sha, EtcdCall call)
     {
         sha.AppendData(piece.Span);
-        var response = new SnapshotResponse { Blob = ByteString.CopyFrom(piece.Span), RemainingBytes = (ulong)left, Version = SnapshotVersion };
+        var response = new SnapshotResponse
+        {
+            Blob = ByteString.CopyFrom(piece.Span),
+            RemainingBytes = (ulong)left,
+            Version = SnapshotVersion,
+        };
         await stream.WriteAsync(response, call.Stop).ConfigureAwait(false);
         await stream.FlushAsync(call.Stop).ConfigureAwait(false);
     }
 
     private async ValueTask<long> Measure(IReadView view, DumpHeader header, CancellationToken stop)
     {
-        using var measured = new DumpWriter(view, header, Kinds.Find(_machine)!);
+        using var measured = new DumpWriter(view, header, served.Kinds.Find(served.Machine)!);
         var frame = new ByteWriter(128 * 1024);
         long all = 0;
         await _options.Memory.Turns.RunAsync(view, Step, stop).ConfigureAwait(false);
@@ -119,7 +159,4 @@ internal sealed partial class EtcdService
             return false;
         }
     }
-
-    // Of the format: etcd's own version would promise a file that etcd can restore.
-    private const string SnapshotVersion = "quorate-dump-1";
 }

@@ -7,16 +7,50 @@ using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.FrontDoors.Etcd;
 
-// Who asks, and whether they may. A write is judged where it is applied, a read against its view.
-internal sealed partial class EtcdService
+/// <summary>
+/// Identifies the callers of one keyspace and checks their permissions. A read is checked here, against its view. A
+/// write gets its sender here, and the machine checks it when it is applied. Any thread.
+/// </summary>
+internal sealed class KeyspaceAccess
 {
-    private readonly TokenUses _tokenUses;
-    private readonly AuthGate _auth;
+    private readonly EtcdAuthOptions _options;
+    private readonly INodeClient _node;
+    private readonly ShardId _shard;
+    private readonly Action<Exception> _renewalFailed;
+
+    /// <param name="options">What is served.</param>
+    /// <param name="machine">The id of the keyspace's kind.</param>
+    /// <param name="renewalFailed">Takes an exception from the renewal of a token, for which no caller waits.</param>
+    public KeyspaceAccess(EtcdServiceOptions options, int machine, Action<Exception> renewalFailed)
+    {
+        _options = options.Auth;
+        _node = options.Node;
+        _shard = options.Shard;
+        _renewalFailed = renewalFailed;
+        TokenUses = new TokenUses(_options.TokenLife);
+        Func<string, (string, long)?>? verify = _options.SignedTokens is { } signed
+            ? token => signed.Verify(_shard, token, DateTimeOffset.UtcNow)
+            : null;
+        Gate = new AuthGate(TokenUses, RenewToken, verify)
+        {
+            ProtocolUsers = options.Kinds.Catalog.Find(machine)?.ProtocolUsers,
+        };
+    }
+
+    /// <summary>The tokens that are in use on this member.</summary>
+    public TokenUses TokenUses { get; }
+
+    /// <summary>Checks a caller against a view.</summary>
+    public AuthGate Gate { get; }
 
     /// <summary>Judges what does not depend on the request.</summary>
     public async ValueTask<EtcdError?> Judge(EtcdAccess access, EtcdCall call)
     {
-        if (access == EtcdAccess.BeforeLogin) { access = _options.Auth.ProtectsMemberList ? EtcdAccess.AnyUser : EtcdAccess.Everyone; }
+        if (access == EtcdAccess.BeforeLogin)
+        {
+            access = _options.ProtectsMemberList ? EtcdAccess.AnyUser : EtcdAccess.Everyone;
+        }
+
         if (access is EtcdAccess.Everyone or EtcdAccess.ByRequest) { return null; }
         KvNeeds needs = access == EtcdAccess.AnyUser ? KvNeeds.User : KvNeeds.Root;
         (ReadResult read, EtcdError? error) = await Open(ReadLevel.Local, call, needs).ConfigureAwait(false);
@@ -26,10 +60,13 @@ internal sealed partial class EtcdService
         return read.Outcome == RequestOutcome.Done || access != EtcdAccess.AnyUser ? error : null;
     }
 
-    /// <summary>Opens a view if the caller may read it. What the caller shows is not refused by an old state: then the view is a fresh one.</summary>
+    /// <summary>
+    /// Opens a view if the caller may read it. What the caller shows is not refused by an old state: then the view is a
+    /// fresh one.
+    /// </summary>
     /// <returns>A result that is Done has a view, or the error is the caller's.</returns>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    private async ValueTask<(ReadResult Read, EtcdError? Error)> Open(ReadLevel level, EtcdCall call, KvNeeds needs)
+    public async ValueTask<(ReadResult Read, EtcdError? Error)> Open(ReadLevel level, EtcdCall call, KvNeeds needs)
     {
         ReadResult read = await _node.ReadAsync(_shard, level, call.Stop).ConfigureAwait(false);
         call.Subject?.Times ??= read.Times;
@@ -56,7 +93,7 @@ internal sealed partial class EtcdService
     {
         try
         {
-            return _auth.Check(view, call, needs);
+            return Gate.Check(view, call, needs);
         }
         catch
         {
@@ -66,7 +103,8 @@ internal sealed partial class EtcdService
     }
 
     /// <summary>Puts the sender around a command, if users are asked for.</summary>
-    private async ValueTask<(ReadOnlyMemory<byte> Command, EtcdError? Error)> WithSender(ReadOnlyMemory<byte> command, EtcdCall call)
+    public async ValueTask<(ReadOnlyMemory<byte> Command, EtcdError? Error)> WithSender(
+        ReadOnlyMemory<byte> command, EtcdCall call)
     {
         ReadResult read = await _node.ReadAsync(_shard, ReadLevel.Local, call.Stop).ConfigureAwait(false);
         if (read.View is null) { return (default, EtcdErrors.Of(read.Outcome)); }
@@ -93,7 +131,9 @@ internal sealed partial class EtcdService
         try
         {
             ValueTask<ReadResult> read = _node.ReadAsync(_shard, ReadLevel.Local); // It is there at once.
-            return read.IsCompletedSuccessfully && read.Result.View is { } view ? SenderOf(view, call).Caller?.User ?? "" : "";
+            return read.IsCompletedSuccessfully && read.Result.View is { } view
+                ? SenderOf(view, call).Caller?.User ?? ""
+                : "";
         }
         catch (IOException)
         {
@@ -106,8 +146,8 @@ internal sealed partial class EtcdService
     {
         using (view)
         {
-            if (!_auth.StateOf(view).IsEnabled) { return (null, KvRefusal.None); }
-            (KvCaller caller, KvRefusal refusal) = _auth.Identify(call, view);
+            if (!Gate.StateOf(view).IsEnabled) { return (null, KvRefusal.None); }
+            (KvCaller caller, KvRefusal refusal) = Gate.Identify(call, view);
             return (caller, refusal);
         }
     }
@@ -118,15 +158,15 @@ internal sealed partial class EtcdService
     private async Task RenewTokenAsync(byte[] hash)
     {
         var command = new ByteWriter();
-        new KvCommand.TokenRenew(hash, _tokenUses.LifeMilliseconds).Encode(command);
+        new KvCommand.TokenRenew(hash, TokenUses.LifeMilliseconds).Encode(command);
         try
         {
             ProposeResult proposed = await _node.ProposeAsync(_shard, command.WrittenMemory).ConfigureAwait(false);
-            if (proposed.Outcome != RequestOutcome.Done) { _tokenUses.Failed(hash, Environment.TickCount64); }
+            if (proposed.Outcome != RequestOutcome.Done) { TokenUses.Failed(hash, Environment.TickCount64); }
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            Failed("renewal of a token", e);
+            _renewalFailed(e);
         }
     }
 }

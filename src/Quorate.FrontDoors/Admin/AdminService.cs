@@ -1,0 +1,50 @@
+using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Etcd;
+
+namespace Quorate.FrontDoors.Admin;
+
+/// <summary>
+/// The cluster's administration, as the clients of one keyspace reach it. <see cref="EtcdRpcs"/> names the handler of
+/// each RPC and the role that it requires. Like <see cref="EtcdService"/>, it knows nothing of HTTP. Any thread.
+/// </summary>
+internal sealed class AdminService
+{
+    /// <param name="served">The keyspace that is called.</param>
+    public AdminService(ServedKeyspace served)
+    {
+        var records = new ClusterRecords(served);
+        var passwords = new Passwords(served.Options.Kinds.Find(served.Machine)?.PasswordForm ?? PasswordForm.Hash);
+        Members = new MemberAdmin(served, records);
+        Placement = new PlacementAdmin(served, records);
+        Keyspaces = new KeyspaceAdmin(served, records, Placement);
+        Listing = new KeyspaceListing(served, records);
+        Shards = new ShardAdmin(served, records);
+        Users = new UserAdmin(served, passwords);
+        Logins = new Logins(served, passwords, Users);
+        Backups = new BackupAdmin(served);
+    }
+
+    /// <summary>Lists and changes the members.</summary>
+    public MemberAdmin Members { get; }
+
+    /// <summary>Reports and changes where replicas are.</summary>
+    public PlacementAdmin Placement { get; }
+
+    /// <summary>Creates, changes and deletes keyspaces.</summary>
+    public KeyspaceAdmin Keyspaces { get; }
+
+    /// <summary>Lists the keyspaces.</summary>
+    public KeyspaceListing Listing { get; }
+
+    /// <summary>Splits shards.</summary>
+    public ShardAdmin Shards { get; }
+
+    /// <summary>Manages users and roles.</summary>
+    public UserAdmin Users { get; }
+
+    /// <summary>Logs users in.</summary>
+    public Logins Logins { get; }
+
+    /// <summary>Streams backups.</summary>
+    public BackupAdmin Backups { get; }
+}

@@ -1,0 +1,142 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Etcd;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Node;
+using Quorate.Replication;
+using Quorate.StateMachines;
+using Quorate.StateMachines.Cluster;
+using Quorate.StateMachines.KeyValue;
+
+namespace Quorate.FrontDoors.Admin;
+
+/// <summary>
+/// Creates, changes and deletes keyspaces (keyspacepb.Keyspaces). The list of keyspaces belongs to the cluster, whose
+/// users are those of the default keyspace, so only calls to that keyspace are served.
+/// </summary>
+/// <param name="served">The keyspace that is called.</param>
+/// <param name="records">The cluster's records.</param>
+/// <param name="placement">Chooses the members for a new keyspace.</param>
+internal sealed class KeyspaceAdmin(ServedKeyspace served, ClusterRecords records, PlacementAdmin placement)
+{
+    private const string UsualPolicy = "allkeys-lru";
+
+    private readonly EtcdServiceOptions _options = served.Options;
+    private readonly INodeClient _node = served.Node;
+
+    public async ValueTask<EtcdResult> Create(KeyspaceCreateRequest request, EtcdCall call)
+    {
+        // Clients of the first release say none.
+        MachineKind? kind = request.Kind.Length == 0 ? Catalog.KeyValue : served.Kinds.Find(request.Kind);
+        if (kind is null) { return EtcdErrors.UnknownKind(request.Kind, served.Kinds); }
+        bool needsLevel = kind.Level > FeatureLevel.First || request.Groups > 1 || request.Copies > 0;
+        if (needsLevel) { await ClusterSetUp.WaitForLevelAsync(_node, call.Stop).ConfigureAwait(false); }
+        if (_node.Level < kind.Level)
+        {
+            return EtcdErrors.NotEverywhere($"{kind.Name} keyspaces", kind.Level, _node.MemberLevels);
+        }
+
+        string policy = request.MaxMemoryPolicy.Length == 0 ? UsualPolicy : request.MaxMemoryPolicy;
+        byte[]? limit = request.MaxMemory > 0 ? kind.LimitMemory?.Invoke(request.MaxMemory, policy) : null;
+        if (limit is null && (request.MaxMemory != 0 || request.MaxMemoryPolicy.Length > 0))
+        {
+            return EtcdErrors.NoCache(kind, policy);
+        }
+
+        if (request.Groups < 0) { return EtcdErrors.KeyspaceGroups; }
+        if (request.Groups > 1)
+        {
+            if (kind.Slots is null) { return EtcdErrors.OneGroup(kind, served.Kinds); }
+            if (_node.Level < FeatureLevel.SpreadKeyspaces)
+            {
+                return EtcdErrors.NotEverywhere(
+                    "keyspaces with several groups", FeatureLevel.SpreadKeyspaces, _node.MemberLevels);
+            }
+        }
+
+        (ImmutableArray<NodeId> places, EtcdError? error) = await placement.PlacesFor(
+            request.Copies, isNew: request.Groups <= 1 || request.Copies == 0, call.Stop).ConfigureAwait(false);
+        if (error is not null) { return error; }
+        var create = new KvCommand.KeyspaceCreate(request.Name, request.QuotaBytes)
+        {
+            Machine = kind.Id,
+            Groups = Math.Max(1, request.Groups),
+            Copies = request.Copies,
+            Places = places,
+        };
+        EtcdResult result = await records.ProposeInDefault(create, call).ConfigureAwait(false);
+        if (limit is null || result.Error is not null) { return result; }
+
+        // It is there, empty, and as soon as it is served its first command makes a cache of it.
+        return await TellKeyspace(request.Name, kind, limit, call).ConfigureAwait(false)
+            ? result
+            : EtcdErrors.NoLimitYet(request.Name);
+    }
+
+    public ValueTask<EtcdResult> Update(KeyspaceUpdateRequest request, EtcdCall call) =>
+        records.ProposeInDefault(new KvCommand.KeyspaceUpdate(request.Name, request.QuotaBytes), call);
+
+    public ValueTask<EtcdResult> Delete(KeyspaceDeleteRequest request, EtcdCall call) =>
+        records.ProposeInDefault(new KvCommand.KeyspaceDelete(request.Name), call);
+
+    public async ValueTask<EtcdResult> SetChanges(KeyspaceChangesRequest request, EtcdCall call)
+    {
+        if (_node.Level < FeatureLevel.ChangeTopics)
+        {
+            return EtcdErrors.NotEverywhere("topics of changes", FeatureLevel.ChangeTopics, _node.MemberLevels);
+        }
+
+        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
+        ReadResult map = await _node.ReadAsync(records.Shard, ReadLevel.Linearizable, call.Stop).ConfigureAwait(false);
+        if (map.View is null) { return EtcdErrors.Of(map.Outcome); }
+        map.View.Dispose(); // This member knows the keyspace now, if it exists.
+        Keyspace? keyspace = _node.Keyspaces.Find(request.Name);
+        if (keyspace is { IsSpread: true }) { return EtcdErrors.NoOrderedChanges; }
+        MachineKind? kind = keyspace is null ? Catalog.KeyValue : served.Kinds.Find(keyspace.Machine);
+        if (kind is not { HasChanges: true })
+        {
+            return EtcdErrors.NoChanges(request.Name, kind?.Name ?? "unknown", served.Kinds);
+        }
+
+        if (request.On && request.Name != KeyspaceRules.DefaultName)
+        {
+            if (keyspace is null) { return EtcdErrors.KeyspaceNotFound; }
+            var check = new AdministratorCheck(_node, _options.Auth, served.Kinds);
+            EtcdError? objection =
+                await check.ObjectionAsync(keyspace, call with { Token = request.KeyspaceToken }).ConfigureAwait(false);
+            if (objection is not null) { return objection; }
+        }
+
+        EtcdResult result = await records.ProposeInDefault(
+            new KvCommand.KeyspaceTell(request.Name, request.On), call).ConfigureAwait(false);
+        if (result.Error is not null || kind.Journal is not { } journal) { return result; }
+        return await TellKeyspace(request.Name, kind, journal.Command(request.On), call).ConfigureAwait(false)
+            ? result
+            : EtcdErrors.ChangesNotKeptYet(request.Name);
+    }
+
+    // Until each of its groups has done a command; false if the caller has no more time.
+    private async ValueTask<bool> TellKeyspace(string name, MachineKind kind, byte[] command, EtcdCall call)
+    {
+        var node = new RoutedNodeClient(_node, kind.Name);
+        HashSet<ShardId> told = [];
+        while (!call.Stop.IsCancellationRequested)
+        {
+            ShardId[] groups = [.. _node.Keyspaces.Find(name)?.Shards ?? []];
+            foreach (ShardId group in groups.Where(group => !told.Contains(group)))
+            {
+                // With a replication factor, even the first group may be on other members only.
+                ProposeResult? result = _node.ShardCalls is null || _node.Shows(group)
+                    ? await node.ProposeAsync(group, command, call.Stop).ConfigureAwait(false)
+                    : await node.AskAsync(RoutedNodeClient.Propose, group, command, call.Stop).ConfigureAwait(false);
+                if (result?.Outcome == RequestOutcome.Done) { told.Add(group); }
+            }
+
+            if (groups.Length > 0 && told.Count == groups.Length) { return true; }
+            await Task.Delay(ClusterRecords.BetweenAttempts, CancellationToken.None).ConfigureAwait(false);
+        }
+
+        return false;
+    }
+}

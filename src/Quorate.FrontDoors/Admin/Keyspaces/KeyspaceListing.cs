@@ -1,0 +1,137 @@
+using Quorate.Core;
+using Quorate.FrontDoors.Etcd;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Node;
+using Quorate.Replication;
+using Quorate.StateMachines;
+using Quorate.StateMachines.Cluster;
+using Quorate.StateMachines.Common;
+using Quorate.StateMachines.KeyValue;
+
+namespace Quorate.FrontDoors.Admin;
+
+/// <summary>Lists the keyspaces and their shards (keyspacepb.Keyspaces/List).</summary>
+/// <param name="served">The keyspace that is called.</param>
+/// <param name="records">The cluster's records.</param>
+internal sealed class KeyspaceListing(ServedKeyspace served, ClusterRecords records)
+{
+    private readonly INodeClient _node = served.Node;
+    private readonly ShardId _shard = served.Shard;
+
+    public async ValueTask<EtcdResult> List(KeyspaceListRequest request, EtcdCall call)
+    {
+        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
+        (IReadView? view, EtcdError? error) = await served.Read(
+            ReadLevel.Linearizable, call, allowedOnLearner: false, KvNeeds.Root).ConfigureAwait(false);
+        if (view is null) { return error!; }
+        var response = new KeyspaceListResponse();
+        using (view) { response.Header = served.Header(KvQueries.CurrentRevision(view)); }
+        if (records.Shard != _shard)
+        {
+            ReadResult read =
+                await _node.ReadAsync(records.Shard, ReadLevel.Linearizable, call.Stop).ConfigureAwait(false);
+            if (read.View is null) { return EtcdErrors.Of(read.Outcome); }
+            read.View.Dispose();
+        }
+
+        // The node has applied what the read has seen. There may be thousands of keyspaces, most of them asleep: none
+        // of them is read for this.
+        KeyspaceList list = _node.Keyspaces;
+        Keyspace[] asked =
+            [.. list.All.Prepend(new(KeyspaceRules.DefaultName, _shard, Catalog.KeyValue.Id, [], QuotaBytes: 0))
+                .Where(keyspace => request.Name.Length == 0 || request.Name == keyspace.Name)];
+        PlacementReport? report = asked.Any(keyspace => keyspace.IsSpread || served.IsWithOthers(keyspace.Shard))
+            ? await _node.PlacementsAsync().ConfigureAwait(false)
+            : null;
+        Dictionary<ShardId, (NodeId Leader, long Bytes)> held = report?.Held() ?? [];
+        foreach (Keyspace keyspace in asked)
+        {
+            KeyspaceInfo info = Describe(keyspace, held);
+            info.Changes = list.Told.Contains(keyspace.Name);
+            info.Copies = _node.CopiesOf(keyspace.PlacedShards.First());
+            info.Parts.AddRange(PartsOf(keyspace, held));
+            response.Keyspaces.Add(info);
+        }
+
+        return EtcdResult.Of(response);
+    }
+
+    private KeyspaceInfo Describe(Keyspace keyspace, Dictionary<ShardId, (NodeId Leader, long Bytes)> held)
+    {
+        var info = new KeyspaceInfo
+        {
+            Name = keyspace.Name,
+            Shard = keyspace.Shard.Value,
+            QuotaBytes = keyspace.QuotaBytes,
+            Kind = served.Kinds.NameOf(keyspace.Machine),
+        };
+        if (_node.StatusOf(keyspace.Shard) is { } status)
+        {
+            info.IsHere = true;
+            info.Leader = status.LeaderNode.Value;
+            info.RaftTerm = status.Term.Value;
+            info.RaftAppliedIndex = status.Applied.Value;
+            info.DbSize = status.DiskBytes;
+            info.Revision = status.Revision;
+            info.Members.AddRange(status.Members.Select(static member => member.Node.Value));
+        }
+        else { info.Members.AddRange(_node.HoldersOf(keyspace.Shard).Select(static member => member.Value)); }
+
+        if (served.IsWithOthers(keyspace.Shard)
+            && held.TryGetValue(keyspace.Shard, out (NodeId Leader, long Bytes) told))
+        {
+            (info.Leader, info.DbSize) = (told.Leader.Value, told.Bytes);
+        }
+
+        if (!keyspace.IsSpread) { return info; }
+        info.Groups = keyspace.Groups.Length;
+        foreach (ShardId shard in keyspace.Shards.Skip(1))
+        {
+            if (served.IsWithOthers(shard))
+            {
+                info.DbSize += held.GetValueOrDefault(shard).Bytes;
+                continue;
+            }
+
+            ShardStatus? other = _node.StatusOf(shard);
+            info.IsHere &= other is not null;
+            info.DbSize += other?.DiskBytes ?? 0;
+            if (other is null || other.LeaderNode == NodeId.None) { info.Leader = 0; }
+        }
+
+        return info;
+    }
+
+    // What is not here is known from what members tell each other.
+    private IEnumerable<GroupInfo> PartsOf(Keyspace keyspace, Dictionary<ShardId, (NodeId Leader, long Bytes)> held)
+    {
+        foreach (ShardId shard in keyspace.IsSpread ? keyspace.AllShards : [])
+        {
+            GroupSplit? split = keyspace.SplitInto(shard);
+            bool isBegun = split is { Stage: SplitStage.Begun };
+            SlotRange slots = isBegun ? split!.Child.Slots : keyspace.SlotsOf(shard);
+            var info = new GroupInfo
+            {
+                Shard = shard.Value,
+                FirstSlot = slots.First,
+                LastSlot = slots.Last,
+                SplitFrom = split?.Parent.Value ?? 0,
+                IsBegun = isBegun,
+            };
+            if (_node.StatusOf(shard) is { } status)
+            {
+                (info.Leader, info.RaftTerm, info.RaftAppliedIndex, info.DbSize) =
+                    (status.LeaderNode.Value, status.Term.Value, status.Applied.Value, status.DiskBytes);
+                info.Members.AddRange(status.Members.Select(static member => member.Node.Value));
+            }
+            else
+            {
+                (NodeId leader, info.DbSize) = held.GetValueOrDefault(shard);
+                info.Leader = leader.Value;
+                info.Members.AddRange(_node.HoldersOf(shard).Select(static member => member.Value));
+            }
+
+            yield return info;
+        }
+    }
+}

@@ -1,0 +1,189 @@
+using System.Collections.Immutable;
+using Google.Protobuf.Collections;
+using Quorate.Core;
+using Quorate.FrontDoors.Etcd;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Node;
+using Quorate.Replication;
+using Quorate.StateMachines.Cluster;
+using Quorate.StateMachines.Common;
+using Quorate.StateMachines.KeyValue;
+
+namespace Quorate.FrontDoors.Admin;
+
+/// <summary>Serves etcdserverpb.Cluster, and Maintenance/MoveLeader, which is also about members.</summary>
+/// <param name="served">The keyspace that is called.</param>
+/// <param name="records">The cluster's records.</param>
+internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records)
+{
+    private const int MostRemovalAttempts = 40; // Two seconds: well within the five that etcdctl waits.
+
+    private readonly EtcdServiceOptions _options = served.Options;
+    private readonly INodeClient _node = served.Node;
+    private readonly ShardId _shard = served.Shard;
+
+    public async ValueTask<EtcdResult> List(MemberListRequest request, EtcdCall call)
+    {
+        ReadLevel level = request.Linearizable ? ReadLevel.Linearizable : ReadLevel.Local;
+        (IReadView? view, EtcdError? error) = await ReadMembers(level, call).ConfigureAwait(false);
+        if (view is null) { return error!; }
+        using (view)
+        {
+            var response = new MemberListResponse { Header = served.ClusterHeader() };
+            AddMembers(response.Members, view);
+            return EtcdResult.Of(response);
+        }
+    }
+
+    public async ValueTask<EtcdResult> Add(MemberAddRequest request, EtcdCall call)
+    {
+        if (!AreUrls(request.PeerURLs)) { return EtcdErrors.MemberBadUrls; }
+        (ulong id, EtcdError? error) = await ProposeMember(
+            new KvCommand.MemberAdd(request.IsLearner, [.. request.PeerURLs]), call).ConfigureAwait(false);
+        if (error is not null) { return error; }
+        var response = new MemberAddResponse { Header = served.ClusterHeader() };
+        await AddMembersNow(response.Members, call).ConfigureAwait(false);
+        response.Member = response.Members.FirstOrDefault(member => member.ID == id)
+            ?? new Member { ID = id, IsLearner = request.IsLearner };
+        return EtcdResult.Of(response);
+    }
+
+    public async ValueTask<EtcdResult> Promote(MemberPromoteRequest request, EtcdCall call)
+    {
+        (_, EtcdError? error) =
+            await ProposeMember(new KvCommand.MemberPromote(request.ID), call).ConfigureAwait(false);
+        if (error is not null) { return error; }
+        var response = new MemberPromoteResponse { Header = served.ClusterHeader() };
+        await AddMembersNow(response.Members, call).ConfigureAwait(false);
+        return EtcdResult.Of(response);
+    }
+
+    public async ValueTask<EtcdResult> Update(MemberUpdateRequest request, EtcdCall call)
+    {
+        // etcd 3.4 takes any text here; its peers could never connect to it.
+        if (!AreUrls(request.PeerURLs)) { return EtcdErrors.MemberBadUrls; }
+        (_, EtcdError? error) = await ProposeMember(
+            new KvCommand.MemberUpdate(request.ID, [.. request.PeerURLs]), call).ConfigureAwait(false);
+        if (error is not null) { return error; }
+        var response = new MemberUpdateResponse { Header = served.ClusterHeader() };
+        await AddMembersNow(response.Members, call).ConfigureAwait(false);
+        return EtcdResult.Of(response);
+    }
+
+    public async ValueTask<EtcdResult> Remove(MemberRemoveRequest request, EtcdCall call)
+    {
+        if (await ProposeRemoval(request.ID, call).ConfigureAwait(false) is { } error) { return error; }
+        var response = new MemberRemoveResponse { Header = served.ClusterHeader() };
+        await AddMembersNow(response.Members, call).ConfigureAwait(false);
+        return EtcdResult.Of(response);
+    }
+
+    public async ValueTask<EtcdResult> MoveLeader(MoveLeaderRequest request, EtcdCall call)
+    {
+        if (served.Refusal(call, allowedOnLearner: false) is { } refusal) { return refusal; }
+        if (_node.StatusOf(_shard) is not { } status || status.LeaderNode != _node.Node)
+        {
+            return EtcdErrors.NotLeader;
+        }
+
+        var to = new NodeId(request.TargetID);
+        if (!status.Members.Any(member => member.Node == to) || status.Learners.Contains(to))
+        {
+            return EtcdErrors.BadLeaderTransferee;
+        }
+
+        return to == _node.Node || await _node.HandOverAsync(_shard, to).ConfigureAwait(false)
+            ? EtcdResult.Of(new MoveLeaderResponse())
+            : EtcdErrors.LeaderTransferTimedOut;
+    }
+
+    // Groups follow a change of the members, and tell the map a moment later. Who promotes one member and removes the
+    // other at once is not refused for that moment.
+    private async ValueTask<EtcdError?> ProposeRemoval(ulong id, EtcdCall call)
+    {
+        bool isLast = false;
+        for (int attempt = 1; ; attempt++)
+        {
+            (_, EtcdError? error) = await ProposeMember(new KvCommand.MemberRemove(id), call).ConfigureAwait(false);
+            if (error != EtcdErrors.Unhealthy || isLast
+                || await _node.PlacementsAsync().ConfigureAwait(false) is not { } report)
+            {
+                return error;
+            }
+
+            isLast = attempt == MostRemovalAttempts
+                || report.Table.All.All(static shard => shard.Wanted.SequenceEqual(shard.Members));
+            await Task.Delay(ClusterRecords.BetweenAttempts, CancellationToken.None).ConfigureAwait(false);
+        }
+    }
+
+    private async ValueTask<(ulong Id, EtcdError? Error)> ProposeMember(KvCommand command, EtcdCall call)
+    {
+        if (!served.IsDefault) { return (0, EtcdErrors.OnlyInDefaultKeyspace); }
+        KvRefusal refusal = RequestChecks.Check(command, _options.MaxTxnOps);
+        EtcdResult result = refusal == KvRefusal.None
+            ? await records.Propose(command, call).ConfigureAwait(false)
+            : EtcdErrors.Of(refusal);
+        return result.Response is MemberAddResponse { Member.ID: var id } ? (id, null) : (0, result.Error);
+    }
+
+    // As this node has applied it, its own command included. What was done is not undone by a node that stops in
+    // between.
+    private async ValueTask AddMembersNow(RepeatedField<Member> members, EtcdCall call)
+    {
+        ReadResult read = await _node.ReadAsync(records.Shard, ReadLevel.Local, call.Stop).ConfigureAwait(false);
+        if (read.View is not { } view) { return; }
+        using (view) { AddMembers(members, view); }
+    }
+
+    // Who belongs to the group is said by Raft's membership, the rest by the records; both are of one view.
+    private void AddMembers(RepeatedField<Member> members, IReadView view)
+    {
+        IEnumerable<ShardMember> places = ShardMembers.Read(view);
+        if (!places.Any() && _node.StatusOf(records.Shard) is { } status)
+        {
+            // Before the first entry: a founder knows the group only from its settings.
+            places =
+                status.Members.Select(member => new ShardMember(member.Node, status.Learners.Contains(member.Node)));
+        }
+
+        foreach (ShardMember place in places)
+        {
+            MemberRecord? record = MemberQueries.Find(view, place.Node);
+            EtcdMember known = record is not null
+                ? new EtcdMember(record.Name, record.PeerUrls, record.ClientUrls)
+                : _options.Members(place.Node) ?? EtcdMember.Unknown;
+            var member = new Member { ID = place.Node.Value, Name = known.Name, IsLearner = place.IsLearner };
+            member.PeerURLs.AddRange(known.PeerUrls);
+            member.ClientURLs.AddRange(ClientUrls(place.Node, known));
+            members.Add(member);
+        }
+    }
+
+    // The records of members are the cluster's, whichever keyspace is asked.
+    private async ValueTask<(IReadView? View, EtcdError? Error)> ReadMembers(ReadLevel level, EtcdCall call)
+    {
+        if (records.Shard == _shard)
+        {
+            return await served.Read(level, call, allowedOnLearner: false, KvNeeds.Nothing).ConfigureAwait(false);
+        }
+
+        if (served.Refusal(call, allowedOnLearner: false) is { } refusal) { return (null, refusal); }
+        ReadResult read = await _node.ReadAsync(records.Shard, level, call.Stop).ConfigureAwait(false);
+        return read.Outcome == RequestOutcome.Done ? (read.View, null) : (null, EtcdErrors.Of(read.Outcome));
+    }
+
+    // Clients connect to all URLs they are told. At the main URLs those of a keyspace's port would get another
+    // keyspace, and of the other members' ports this member knows nothing.
+    private ImmutableArray<string> ClientUrls(NodeId place, EtcdMember known) =>
+        _options.KeyspaceUrls.IsEmpty ? known.ClientUrls : place == _node.Node ? _options.KeyspaceUrls : [];
+
+    // etcd's rules for peer URLs (types.NewURLs), but for unix sockets, on which members do not listen here.
+    private static bool AreUrls(RepeatedField<string> urls) =>
+        urls.Count is > 0 and <= MemberRecord.MaxUrls && urls.All(static text =>
+            text.Length <= MemberRecord.MaxTextBytes &&
+            Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https" &&
+            url.Host.Length > 0 && url.Port is > 0 &&
+            text.AsSpan(text.IndexOf("://", StringComparison.Ordinal) + 3).Contains(':') &&
+            url.AbsolutePath is "/" && url.Query.Length == 0 && url.Fragment.Length == 0 && url.UserInfo.Length == 0);
+}

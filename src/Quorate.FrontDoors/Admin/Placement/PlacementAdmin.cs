@@ -1,0 +1,169 @@
+using System.Collections.Frozen;
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.FrontDoors.Etcd;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Node;
+using Quorate.Replication;
+using Quorate.StateMachines.Cluster;
+using Quorate.StateMachines.Common;
+using Quorate.StateMachines.KeyValue;
+
+namespace Quorate.FrontDoors.Admin;
+
+/// <summary>
+/// Serves placementpb.Placements, and sets the replication factor of a keyspace. A request changes only the placement
+/// map. The planner reads the map, and the replicas follow it.
+/// </summary>
+/// <param name="served">The keyspace that is called.</param>
+/// <param name="records">The cluster's records.</param>
+internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords records)
+{
+    private const int MostNotable = 100;
+    private const long MostMaintenance = 365L * 24 * 3_600_000;
+
+    private static readonly FrozenDictionary<string, MemberMode> Modes = new Dictionary<string, MemberMode>
+    {
+        ["full"] = MemberMode.Full,
+        ["maintenance"] = MemberMode.Maintenance,
+        ["leaving"] = MemberMode.Leaving,
+    }.ToFrozenDictionary();
+
+    private readonly INodeClient _node = served.Node;
+
+    public async ValueTask<EtcdResult> SetCopies(KeyspaceCopiesRequest request, EtcdCall call)
+    {
+        (_, EtcdError? error) = await PlacesFor(request.Copies, isNew: false, call.Stop).ConfigureAwait(false);
+        return error is not null ? error : await records.ProposeInDefault(
+            new KvCommand.KeyspaceCopies(request.Name, request.Copies), call).ConfigureAwait(false);
+    }
+
+    public async ValueTask<EtcdResult> Status(PlacementStatusRequest request, EtcdCall call)
+    {
+        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
+        var response = new PlacementStatusResponse { Header = served.ClusterHeader(), FeatureLevel = _node.Level };
+        response.Lacking.AddRange(_node.MemberLevels
+            .Where(static member => !(member.Level >= FeatureLevel.Newest))
+            .Select(static member => member.Name.Length > 0 ? member.Name : member.Node.Value.ToString("x", null)));
+        if (await _node.PlacementsAsync().ConfigureAwait(false) is not { } report) { return EtcdResult.Of(response); }
+        Dictionary<NodeId, string> names =
+            NamesIn(await _node.ReadAsync(_node.ClusterShard, ReadLevel.Local, call.Stop).ConfigureAwait(false));
+        PlacementAnswer.Fill(response, report, node => names.GetValueOrDefault(node, ""), NameOf, MostNotable);
+        return EtcdResult.Of(response);
+    }
+
+    public async ValueTask<EtcdResult> SetMemberMode(MemberModeRequest request, EtcdCall call)
+    {
+        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
+        bool isKnown = Modes.TryGetValue(request.Mode, out MemberMode mode);
+        bool hasValidDuration = mode == MemberMode.Maintenance
+            ? request.Milliseconds is >= 1000 and <= MostMaintenance
+            : request.Milliseconds == 0;
+        if (!isKnown || !hasValidDuration) { return EtcdErrors.MemberMode; }
+        if (_node.Level < FeatureLevel.Copies)
+        {
+            return EtcdErrors.NotEverywhere("modes of members", FeatureLevel.Copies, _node.MemberLevels);
+        }
+
+        if (mode == MemberMode.Leaving)
+        {
+            if (await _node.PlacementsAsync().ConfigureAwait(false) is not { } report)
+            {
+                return EtcdErrors.ClusterRecordsMove;
+            }
+
+            if (LeaveRules.Objection(report, new(request.Id), NameOf, request.Force) is { } objection)
+            {
+                return EtcdErrors.CannotLeave(objection);
+            }
+        }
+
+        EtcdResult result = await records.Propose(
+            new KvCommand.MemberSetMode(request.Id, mode, request.Milliseconds), call).ConfigureAwait(false);
+        return result.Error is not null
+            ? result
+            : EtcdResult.Of(new MemberModeResponse { Header = served.ClusterHeader() });
+    }
+
+    // The step is one like the planner's: it does nothing if the shard's places have changed since they were judged,
+    // and the map tells whether it did.
+    public async ValueTask<EtcdResult> Move(ShardMoveRequest request, EtcdCall call)
+    {
+        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
+        if (_node.Level < FeatureLevel.Copies)
+        {
+            return EtcdErrors.NotEverywhere("moves of copies", FeatureLevel.Copies, _node.MemberLevels);
+        }
+
+        (IReadView? view, EtcdError? denied) = await served.Read(
+            ReadLevel.Linearizable, call, allowedOnLearner: false, KvNeeds.Root).ConfigureAwait(false);
+        if (view is null) { return denied!; }
+        view.Dispose();
+        ReadResult read =
+            await _node.ReadAsync(_node.ClusterShard, ReadLevel.Linearizable, call.Stop).ConfigureAwait(false);
+        if (read.View is null) { return EtcdErrors.Of(read.Outcome); }
+        Dictionary<NodeId, string> names = NamesIn(read);
+        if (await _node.PlacementsAsync().ConfigureAwait(false) is not { } report)
+        {
+            return EtcdErrors.ClusterRecordsMove;
+        }
+
+        (ShardId shard, NodeId from, NodeId to) = (new(request.Shard), new(request.From), new(request.To));
+        string? objection = MoveRules.Objection(
+            report, _node.Keyspaces.Find(shard), shard, from, to, node => names.GetValueOrDefault(node, ""));
+        if (objection is not null) { return EtcdErrors.CannotMove(objection); }
+
+        Term term = served.BeginProposal();
+        RequestOutcome outcome =
+            await _node.MoveAsync(new(shard, report.Table.Find(shard)!.WantedAt, to, from)).ConfigureAwait(false);
+        if (served.FailureOf(outcome, term) is { } error) { return error; }
+        if (await _node.PlacementsAsync().ConfigureAwait(false) is not { } after)
+        {
+            return EtcdErrors.Of(RequestOutcome.Unknown);
+        }
+
+        return after.Table.Find(shard) is { } placed && placed.On(to) is not null && placed.On(from) is null
+            ? EtcdResult.Of(new ShardMoveResponse { Header = served.ClusterHeader() })
+            : EtcdErrors.CannotMove(
+                "the group's places or the members have changed meanwhile, and nothing was done; "
+                + "look at quorate cluster status, and try again");
+    }
+
+    // Ends the read.
+    private static Dictionary<NodeId, string> NamesIn(ReadResult read)
+    {
+        using IReadView? view = read.View;
+        return view is null
+            ? []
+            : MemberQueries.All(view)
+                .ToDictionary(static member => new NodeId(member.Id), static member => member.Name);
+    }
+
+    // Where a new keyspace begins; none if all members hold it. Nothing is begun that could not be whole.
+    public async ValueTask<(ImmutableArray<NodeId> Places, EtcdError? Error)> PlacesFor(
+        int copies, bool isNew, CancellationToken stop)
+    {
+        if (!KeyspaceRules.IsNumberOfCopies(copies)) { return ([], EtcdErrors.KeyspaceCopies); }
+        if (copies == 0 && isNew) { return ([], null); }
+        if (_node.Level < FeatureLevel.Copies)
+        {
+            return ([], EtcdErrors.NotEverywhere("numbers of copies", FeatureLevel.Copies, _node.MemberLevels));
+        }
+
+        PlacementReport? report =
+            await ClusterSetUp.PlacementsAsync(_node, isNew ? copies : 0, stop).ConfigureAwait(false);
+        if (report is null) { return ([], EtcdErrors.ClusterRecordsMove); }
+        if (!isNew)
+        {
+            int members =
+                report.Nodes.Count(static member => member is { IsVoter: true, Mode: not MemberMode.Leaving });
+            return ([], members < copies ? EtcdErrors.TooManyCopies(copies, members) : null);
+        }
+
+        ImmutableArray<NodeId> places = report.PlacesFor(_node.Keyspaces.Next, copies);
+        return places.Length < copies ? ([], EtcdErrors.TooManyCopies(copies, places.Length)) : (places, null);
+    }
+
+    private string NameOf(ShardId shard) =>
+        shard == ShardId.First ? KeyspaceRules.DefaultName : _node.Keyspaces.Find(shard)?.Name ?? shard.ToString();
+}

@@ -1,0 +1,44 @@
+using Quorate.Core;
+using Quorate.FrontDoors.Etcd;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Node;
+using Quorate.Replication;
+using Quorate.StateMachines.KeyValue;
+
+namespace Quorate.FrontDoors.Admin;
+
+/// <summary>Splits a shard of a sharded keyspace (keyspacepb.Keyspaces/Split).</summary>
+/// <param name="served">The keyspace that is called.</param>
+/// <param name="records">The cluster's records.</param>
+internal sealed class ShardAdmin(ServedKeyspace served, ClusterRecords records)
+{
+    private readonly INodeClient _node = served.Node;
+
+    public async ValueTask<EtcdResult> Split(ShardSplitRequest request, EtcdCall call)
+    {
+        if (request.Slot is < 0 or >= SlotRange.Count) { return EtcdErrors.ShardSlot; }
+        if (_node.Level < FeatureLevel.Splits)
+        {
+            return EtcdErrors.NotEverywhere("splits of groups", FeatureLevel.Splits, _node.MemberLevels);
+        }
+
+        return await IsCache(new(request.Shard), call).ConfigureAwait(false) ? EtcdErrors.ShardOfCache
+            : await records.ProposeInDefault(
+                new KvCommand.ShardSplit(request.Shard, request.Slot), call).ConfigureAwait(false);
+    }
+
+    // The group itself refuses too, but nobody hears why. All of a keyspace have the same limit, and the first is on
+    // each member.
+    private async ValueTask<bool> IsCache(ShardId shard, EtcdCall call)
+    {
+        if (_node.Keyspaces.Find(shard) is not { IsSpread: true } keyspace || !_node.Shows(keyspace.Shard))
+        {
+            return false;
+        }
+
+        ReadResult read =
+            await _node.ReadAsync(keyspace.Shard, ReadLevel.Linearizable, call.Stop).ConfigureAwait(false);
+        if (read.View is not { } view) { return false; }
+        using (view) { return served.Kinds.Find(keyspace.Machine)?.Slots?.MaySplit(view) == false; }
+    }
+}

@@ -1,0 +1,133 @@
+using System.Security.Cryptography;
+using Quorate.Core;
+using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Etcd;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Node;
+using Quorate.Replication;
+using Quorate.StateMachines.Common;
+using Quorate.StateMachines.KeyValue;
+
+namespace Quorate.FrontDoors.Admin;
+
+/// <summary>
+/// Logs users in: clients get a token (etcdserverpb.Auth/Authenticate), of which the log holds only a hash. The
+/// dashboard is answered from this member's own state, so that an operator can log in while there is no leader.
+/// </summary>
+/// <param name="served">The keyspace that is called.</param>
+/// <param name="passwords">Hashes and compares passwords.</param>
+/// <param name="users">Replicates new tokens.</param>
+internal sealed class Logins(ServedKeyspace served, Passwords passwords, UserAdmin users)
+{
+    private const int TokenBytes = 32;
+
+    private readonly EtcdServiceOptions _options = served.Options;
+    private readonly INodeClient _node = served.Node;
+    private readonly ShardId _shard = served.Shard;
+    private readonly AuthGate _auth = served.Access.Gate;
+
+    /// <summary>Gives a token for a password. It is good at every member, as soon as this is answered.</summary>
+    public async ValueTask<EtcdResult> Authenticate(AuthenticateRequest request, EtcdCall call)
+    {
+        while (true)
+        {
+            (IReadView? view, EtcdError? error) =
+                await served.Read(
+                    ReadLevel.Linearizable, call, allowedOnLearner: false, KvNeeds.Nothing).ConfigureAwait(false);
+            if (view is null) { return error!; }
+            KvUser? user;
+            ResponseHeader header;
+            long revision;
+            using (view)
+            {
+                KvAuthState state = _auth.StateOf(view);
+                if (!state.IsEnabled) { return AuthenticateProtocolUser(view, request); }
+                (revision, header) = (state.Revision, served.Header(served.RevisionOf(view)));
+                user = AuthQueries.User(view, request.Name);
+            }
+
+            if (user is { HasPassword: false }) { return EtcdErrors.NoPasswordUser; }
+            bool isRight = await passwords.IsRight(
+                user?.Password ?? default, request.Password, _options.Auth.PasswordCost,
+                call.Stop).ConfigureAwait(false);
+            if (user is null || !isRight) { return EtcdErrors.AuthFailed; }
+            if (_options.Auth.SignedTokens is { } signed)
+            {
+                // If the password was changed while it was compared, the revision is an old one.
+                return signed.CanSign
+                    ? EtcdResult.Of(new AuthenticateResponse
+                    {
+                        Header = header,
+                        Token = signed.Sign(_shard, user.Name, revision, DateTimeOffset.UtcNow),
+                    })
+                    : EtcdErrors.VerifyOnly;
+            }
+
+            string token = NewToken();
+            byte[] hash = TokenUses.HashOf(token);
+            served.Access.TokenUses.IsRenewalDue(hash, Environment.TickCount64);
+            var add = new KvCommand.TokenAdd(
+                user.Name, user.PasswordRevision, hash, served.Access.TokenUses.LifeMilliseconds);
+            EtcdResult added = await users.Administer(
+                add, call with { IsMember = true },
+                header => new AuthenticateResponse { Header = header, Token = token }).ConfigureAwait(false);
+
+            // The password was changed while it was compared.
+            if (added.Error != EtcdErrors.OldAuthRevision) { return added; }
+        }
+    }
+
+    /// <summary>True if users are asked for, as far as this node knows.</summary>
+    public async ValueTask<bool> AsksForUsers(CancellationToken stop)
+    {
+        ReadResult read = await _node.ReadAsync(_shard, ReadLevel.Local, stop).ConfigureAwait(false);
+        if (read.View is not { } view) { return false; }
+        using (view) { return _auth.StateOf(view).IsEnabled; }
+    }
+
+    /// <summary>Looks at a password, which takes as long as any login.</summary>
+    /// <returns>The revision of the password, for <see cref="RightsOf"/>; or why it is not taken.</returns>
+    public async ValueTask<(long Revision, EtcdError? Error)> Recognize(
+        string name, string password, CancellationToken stop)
+    {
+        bool hasLeader = _node.StatusOf(_shard) is { Leader.IsNone: false };
+        ReadResult read = await _node.ReadAsync(
+            _shard, hasLeader ? ReadLevel.Linearizable : ReadLevel.Local, stop).ConfigureAwait(false);
+        if (read.View is not { } view) { return (0, EtcdErrors.Of(read.Outcome)); }
+        KvUser? user;
+        using (view) { user = AuthQueries.User(view, name); }
+        bool isRight = await passwords.IsRight(
+            user is { HasPassword: true } ? user.Password : default, password, _options.Auth.PasswordCost,
+            stop).ConfigureAwait(false);
+        return user is { HasPassword: true } && isRight ? (user.PasswordRevision, null) : (0, EtcdErrors.AuthFailed);
+    }
+
+    /// <summary>Whether a user has the role root; null if he is gone, or has another password by now.</summary>
+    public async ValueTask<bool?> RightsOf(string name, long passwordRevision, CancellationToken stop)
+    {
+        ReadResult read = await _node.ReadAsync(_shard, ReadLevel.Local, stop).ConfigureAwait(false);
+        if (read.View is not { } view) { return null; }
+        using (view)
+        {
+            // A password may be newer than this node's state.
+            if (AuthQueries.User(view, name) is not { } user || user.PasswordRevision > passwordRevision)
+            {
+                return null;
+            }
+
+            return user.IsRoot;
+        }
+    }
+
+    // Any other client continues without a login, and is refused where that matters.
+    private EtcdResult AuthenticateProtocolUser(IReadView view, AuthenticateRequest request)
+    {
+        string token = ProtocolLogin.TokenOf(request.Name, request.Password);
+        return _auth.ProtocolUsers is { } own && own.RequireLogin(view)
+            && ProtocolLogin.IsAdministrator(own, view, token)
+            ? EtcdResult.Of(new AuthenticateResponse { Header = served.Header(served.RevisionOf(view)), Token = token })
+            : EtcdErrors.AuthNotEnabled;
+    }
+
+    private static string NewToken() => Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(TokenBytes));
+}

@@ -1,0 +1,193 @@
+using System.Text;
+using Google.Protobuf;
+using Quorate.Core;
+using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Etcd;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Replication;
+using Quorate.StateMachines.Common;
+using Quorate.StateMachines.KeyValue;
+
+namespace Quorate.FrontDoors.Admin;
+
+/// <summary>
+/// Manages the users and roles of a keyspace (etcdserverpb.Auth). Passwords end here: the log holds only their hashes.
+/// </summary>
+/// <param name="served">The keyspace that is called.</param>
+/// <param name="passwords">Hashes and compares passwords.</param>
+internal sealed class UserAdmin(ServedKeyspace served, Passwords passwords)
+{
+    private readonly EtcdServiceOptions _options = served.Options;
+    private readonly AuthGate _auth = served.Access.Gate;
+
+    public ValueTask<EtcdResult> AuthEnable(AuthEnableRequest request, EtcdCall call) =>
+        Administer(new KvCommand.AuthEnable(), call, static header => new AuthEnableResponse { Header = header });
+
+    public ValueTask<EtcdResult> AuthDisable(AuthDisableRequest request, EtcdCall call) =>
+        Administer(new KvCommand.AuthDisable(), call, static header => new AuthDisableResponse { Header = header });
+
+    public ValueTask<EtcdResult> AuthStatus(AuthStatusRequest request, EtcdCall call) =>
+        Look(call, KvNeeds.Nothing, (view, header) =>
+        {
+            KvAuthState state = _auth.StateOf(view);
+            return EtcdResult.Of(new AuthStatusResponse
+            {
+                Header = header,
+                Enabled = state.IsEnabled,
+                AuthRevision = (ulong)state.Revision,
+            });
+        });
+
+    public async ValueTask<EtcdResult> UserAdd(AuthUserAddRequest request, EtcdCall call)
+    {
+        bool hasPassword = request.Options is not { NoPassword: true };
+        (byte[] password, EtcdError? error) =
+            await Hash(hasPassword ? request.Password : null, call.Stop).ConfigureAwait(false);
+        return error is not null ? error : await Administer(
+            new KvCommand.UserAdd(request.Name, password, hasPassword), call,
+            static header => new AuthUserAddResponse { Header = header }).ConfigureAwait(false);
+    }
+
+    // To oneself, or to root.
+    public ValueTask<EtcdResult> UserGet(AuthUserGetRequest request, EtcdCall call) =>
+        LookAs(call, (view, caller, refusal, header) =>
+        {
+            if (refusal != KvRefusal.None && caller.User != request.Name) { return EtcdErrors.Of(refusal); }
+            if (AuthQueries.User(view, request.Name) is not { } user) { return EtcdErrors.UserNotFound; }
+            var response = new AuthUserGetResponse { Header = header };
+            response.Roles.AddRange(user.Roles);
+            return EtcdResult.Of(response);
+        });
+
+    public ValueTask<EtcdResult> UserList(AuthUserListRequest request, EtcdCall call) =>
+        Look(call, KvNeeds.Root, static (view, header) =>
+        {
+            var response = new AuthUserListResponse { Header = header };
+            response.Users.AddRange(AuthQueries.Users(view).Select(static user => user.Name));
+            return EtcdResult.Of(response);
+        });
+
+    public ValueTask<EtcdResult> UserDelete(AuthUserDeleteRequest request, EtcdCall call) => Administer(
+        new KvCommand.UserDelete(request.Name), call, static header => new AuthUserDeleteResponse { Header = header });
+
+    public async ValueTask<EtcdResult> UserChangePassword(AuthUserChangePasswordRequest request, EtcdCall call)
+    {
+        // Nobody can log in with an empty one any more (etcd).
+        (byte[] password, EtcdError? error) =
+            await Hash(request.Password.Length > 0 ? request.Password : null, call.Stop).ConfigureAwait(false);
+        return error is not null ? error : await Administer(
+            new KvCommand.UserSetPassword(request.Name, password), call,
+            static header => new AuthUserChangePasswordResponse { Header = header }).ConfigureAwait(false);
+    }
+
+    public ValueTask<EtcdResult> UserGrantRole(AuthUserGrantRoleRequest request, EtcdCall call) => Administer(
+        new KvCommand.UserGrantRole(request.User, request.Role), call,
+        static header => new AuthUserGrantRoleResponse { Header = header });
+
+    public ValueTask<EtcdResult> UserRevokeRole(AuthUserRevokeRoleRequest request, EtcdCall call) => Administer(
+        new KvCommand.UserRevokeRole(request.Name, request.Role), call,
+        static header => new AuthUserRevokeRoleResponse { Header = header });
+
+    public ValueTask<EtcdResult> RoleAdd(AuthRoleAddRequest request, EtcdCall call) => Administer(
+        new KvCommand.RoleAdd(request.Name), call, static header => new AuthRoleAddResponse { Header = header });
+
+    // To those who have it, or to root.
+    public ValueTask<EtcdResult> RoleGet(AuthRoleGetRequest request, EtcdCall call) =>
+        LookAs(call, (view, caller, refusal, header) =>
+        {
+            bool hasIt = AuthQueries.User(view, caller.User) is { } user && user.Roles.Contains(request.Role);
+            if (refusal != KvRefusal.None && !hasIt) { return EtcdErrors.Of(refusal); }
+            if (AuthQueries.Role(view, request.Role) is not { } role) { return EtcdErrors.RoleNotFound; }
+            var response = new AuthRoleGetResponse { Header = header };
+            if (role.Name == KvUser.Root) { response.Perm.Add(ToMessage(KvPermission.OfRoot)); }
+            else { response.Perm.AddRange(role.Permissions.Select(ToMessage)); }
+            return EtcdResult.Of(response);
+        });
+
+    public ValueTask<EtcdResult> RoleList(AuthRoleListRequest request, EtcdCall call) =>
+        Look(call, KvNeeds.Root, static (view, header) =>
+        {
+            var response = new AuthRoleListResponse { Header = header };
+            response.Roles.AddRange(AuthQueries.Roles(view).Select(static role => role.Name));
+            return EtcdResult.Of(response);
+        });
+
+    public ValueTask<EtcdResult> RoleDelete(AuthRoleDeleteRequest request, EtcdCall call) => Administer(
+        new KvCommand.RoleDelete(request.Role), call, static header => new AuthRoleDeleteResponse { Header = header });
+
+    public ValueTask<EtcdResult> RoleGrantPermission(AuthRoleGrantPermissionRequest request, EtcdCall call)
+    {
+        if (request.Perm is not { } given) { return new(EtcdErrors.PermissionNotGiven); }
+        var permission = new KvPermission((KvPermissionType)given.PermType, given.Key.Memory, given.RangeEnd.Memory);
+        return Administer(
+            new KvCommand.RoleGrant(request.Name, permission), call,
+            static header => new AuthRoleGrantPermissionResponse { Header = header });
+    }
+
+    public ValueTask<EtcdResult> RoleRevokePermission(AuthRoleRevokePermissionRequest request, EtcdCall call) =>
+        Administer(
+            new KvCommand.RoleRevoke(request.Role, request.Key.Memory, request.RangeEnd.Memory), call,
+            static header => new AuthRoleRevokePermissionResponse { Header = header });
+
+    /// <summary>Replicates a change of users, roles or tokens, and builds the response.</summary>
+    public async ValueTask<EtcdResult> Administer(
+        KvCommand.Auth command, EtcdCall call, Func<ResponseHeader, IMessage> answer)
+    {
+        // Otherwise anyone could become root of a keyspace that its protocol protects, and then take a snapshot.
+        if (_auth.ProtocolUsers is not null && !call.IsMember)
+        {
+            (IReadView? view, EtcdError? refusal) = await served.Read(
+                ReadLevel.Linearizable, call, allowedOnLearner: false, KvNeeds.Root).ConfigureAwait(false);
+            view?.Dispose();
+            if (refusal is not null) { return refusal; }
+        }
+
+        var bytes = new ByteWriter();
+        command.Encode(bytes);
+        (KvReply? reply, EtcdError? error) = await served.Replicate(bytes.WrittenMemory, call).ConfigureAwait(false);
+        return reply switch
+        {
+            null => error!,
+            KvReply.Refused refused => EtcdErrors.Of(refused.Refusal),
+            _ => EtcdResult.Of(answer(served.Header(reply.Revision))),
+        };
+    }
+
+    private async ValueTask<EtcdResult> Look(
+        EtcdCall call, KvNeeds needs, Func<IReadView, ResponseHeader, EtcdResult> look)
+    {
+        (IReadView? view, EtcdError? error) =
+            await served.Read(ReadLevel.Linearizable, call, allowedOnLearner: false, needs).ConfigureAwait(false);
+        if (view is null) { return error!; }
+        using (view) { return look(view, served.Header(served.RevisionOf(view))); }
+    }
+
+    // The refusal that the caller gets unless it asks for what is its own.
+    private ValueTask<EtcdResult> LookAs(
+        EtcdCall call, Func<IReadView, KvCaller, KvRefusal, ResponseHeader, EtcdResult> look) =>
+        Look(call, KvNeeds.Nothing, (view, header) =>
+        {
+            KvRefusal refusal = _auth.Check(view, call, KvNeeds.Root);
+            bool isKnown = refusal != KvRefusal.None && _auth.Check(view, call, KvNeeds.User) == KvRefusal.None;
+            return look(view, isKnown ? _auth.Identify(call, view).Caller : KvCaller.Nobody, refusal, header);
+        });
+
+    // Null: no password; what is made of it is empty.
+    private async ValueTask<(byte[] Hash, EtcdError? Error)> Hash(string? password, CancellationToken stop)
+    {
+        if (password is null) { return ([], null); }
+        if (Encoding.UTF8.GetByteCount(password) > PasswordHash.MaxPasswordBytes)
+        {
+            return ([], EtcdErrors.PasswordTooLong);
+        }
+
+        return (await passwords.Hash(password, _options.Auth.PasswordCost, stop).ConfigureAwait(false), null);
+    }
+
+    private static Permission ToMessage(KvPermission permission) => new()
+    {
+        PermType = (Permission.Types.Type)permission.Type,
+        Key = EtcdMessages.Wrap(permission.Key),
+        RangeEnd = EtcdMessages.Wrap(permission.RangeEnd),
+    };
+}

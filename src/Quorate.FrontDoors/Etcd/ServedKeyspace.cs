@@ -1,0 +1,252 @@
+using System.Runtime.CompilerServices;
+using Quorate.Core;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Node;
+using Quorate.Replication;
+using Quorate.StateMachines;
+using Quorate.StateMachines.Cluster;
+using Quorate.StateMachines.Common;
+using Quorate.StateMachines.KeyValue;
+
+namespace Quorate.FrontDoors.Etcd;
+
+/// <summary>
+/// What <see cref="EtcdService"/> and the cluster's administration both need of the keyspace that a call addresses:
+/// reads and proposals on behalf of a caller, and the headers of responses. The keyspace is of any kind. Any thread.
+/// </summary>
+internal sealed class ServedKeyspace
+{
+    private readonly AuthGate _auth;
+    private readonly Action<string, Exception> _reportBug;
+    private long _pendingProposals;
+    private long _failedProposals;
+
+    /// <param name="options">What to serve.</param>
+    /// <param name="reportBug">Takes the RPC and the exception of a failure that must not happen.</param>
+    public ServedKeyspace(EtcdServiceOptions options, Action<string, Exception> reportBug)
+    {
+        Options = options;
+        Node = options.Node;
+        Shard = options.Shard;
+        Machine = options.Node.Keyspaces.Find(options.Shard)?.Machine ?? Catalog.KeyValue.Id;
+        Access = new KeyspaceAccess(options, Machine, exception => Failed("renewal of a token", exception));
+        _auth = Access.Gate;
+        _reportBug = reportBug;
+    }
+
+    /// <summary>What is served, and its limits.</summary>
+    public EtcdServiceOptions Options { get; }
+
+    /// <summary>This member.</summary>
+    public INodeClient Node { get; }
+
+    /// <summary>The keyspace's first shard, which holds its users.</summary>
+    public ShardId Shard { get; }
+
+    /// <summary>The id of the keyspace's kind.</summary>
+    public int Machine { get; }
+
+    /// <summary>Identifies callers and checks their permissions.</summary>
+    public KeyspaceAccess Access { get; }
+
+    /// <summary>True if it is the keyspace that every cluster has.</summary>
+    public bool IsDefault => Options.Keyspace == KeyspaceRules.DefaultName;
+
+    /// <summary>True if it holds etcd's keys.</summary>
+    public bool IsEtcd => Machine == Catalog.KeyValue.Id;
+
+    /// <summary>The kinds of keyspace that the server knows.</summary>
+    public Catalog Kinds => Options.Kinds.Catalog;
+
+    /// <summary>False if users other than the cluster's protect the keys: then no report may name one.</summary>
+    public bool MayReportKeys => IsDefault || _auth.WasOff;
+
+    /// <summary>Writes that callers wait for.</summary>
+    public long PendingProposals => Volatile.Read(ref _pendingProposals);
+
+    /// <summary>Writes that were refused for the state of this node, or whose outcome is unknown.</summary>
+    public long FailedProposals => Volatile.Read(ref _failedProposals);
+
+    /// <summary>This node takes no votes and serves only reads of its own.</summary>
+    /// <remarks>
+    /// As the cluster has it: groups of keyspaces follow, and a member that was promoted is refused nothing meanwhile.
+    /// </remarks>
+    public bool IsLearner =>
+        Node.StatusOf(Node.ClusterShard == ShardId.First ? Shard : Node.ClusterShard) is { IsLearner: true };
+
+    /// <summary>True if other members hold a shard, and serve it for this one.</summary>
+    public bool IsWithOthers(ShardId shard) => Node.StatusOf(shard) is null && Node.SeemsElsewhere(shard);
+
+    /// <summary>
+    /// An exception came out of an RPC: a bug, or a disk that does not read. The client learns only that it failed; of
+    /// damage the node is told, so that it heals.
+    /// </summary>
+    public EtcdError Failed(string rpc, Exception exception)
+    {
+        if (exception is OutOfMemoryException) { return EtcdErrors.NoMemory(Options.Memory.Bytes); }
+        _reportBug(rpc, exception);
+        if (exception is not CorruptFileException damage) { return EtcdErrors.Internal; }
+
+        // A backup reads all groups. Of whose files it is, each knows itself.
+        foreach (ShardId shard in Node.Keyspaces.Find(Shard)?.Shards ?? [Shard]) { Node.Damaged(shard, damage); }
+        return EtcdErrors.Corrupt;
+    }
+
+    /// <summary>Why this member refuses at once, whatever is asked; null if it does not.</summary>
+    public EtcdError? Refusal(EtcdCall call, bool allowedOnLearner)
+    {
+        if (!call.RequireLeader && allowedOnLearner) { return null; }
+        if (Node.StatusOf(Shard) is not { } status) { return null; }
+        if (!allowedOnLearner && IsLearner) { return EtcdErrors.NotSupportedForLearner; }
+        return call.RequireLeader && status.Leader.IsNone ? EtcdErrors.NoLeader : null;
+    }
+
+    /// <summary>True if nobody is asked who he is, and the node is none that refuses at once.</summary>
+    public bool ServesDirectly(EtcdCall call, bool allowedOnLearner) =>
+        _auth.WasOff && Refusal(call, allowedOnLearner) is null;
+
+    /// <summary>Whether users are asked for, as of a view.</summary>
+    public bool AsksForUsers(IReadView view) => _auth.StateOf(view).IsEnabled;
+
+    /// <summary>How fresh a read of keys must be.</summary>
+    /// <param name="call">The call.</param>
+    /// <param name="isSerializable">What its message says.</param>
+    public ReadLevel LevelOf(in EtcdCall call, bool isSerializable) =>
+        call.Reads is { } wish ? wish.LevelOf(Shard) : isSerializable ? ReadLevel.Local : ReadLevel.Linearizable;
+
+    /// <summary>Opens a view that the caller may read, or says why not.</summary>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public async ValueTask<(IReadView? View, EtcdError? Error)> Read(
+        ReadLevel level, EtcdCall call, bool allowedOnLearner, KvNeeds needs)
+    {
+        if (Refusal(call, allowedOnLearner) is { } refusal) { return (null, refusal); }
+        (ReadResult read, EtcdError? error) = await Access.Open(level, call, needs).ConfigureAwait(false);
+        if (read.View is not null && call.Reads is { IsTold: true } wish) { Tell(wish, read); }
+        return (read.View, error);
+    }
+
+    /// <summary>Tells a caller who wants to know what he was given.</summary>
+    /// <param name="wish">His.</param>
+    /// <param name="served">How fresh it was; null if nothing was read.</param>
+    /// <param name="revision">The store's, as he sees it; 0: it has none.</param>
+    public void Tell(ReadWish wish, ServedLevel? served, long revision) =>
+        wish.Tell(Node.Node, served, Shard, revision);
+
+    // A view is disposed of, whatever happens.
+    private void Tell(ReadWish wish, in ReadResult read)
+    {
+        try
+        {
+            Tell(wish, read.Served, IsEtcd ? KvQueries.CurrentRevision(read.View!) : 0);
+        }
+        catch
+        {
+            read.View!.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>Replicates a command that was checked, and translates the machine's reply.</summary>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public async ValueTask<EtcdResult> Propose(ReadOnlyMemory<byte> command, EtcdCall call)
+    {
+        (KvReply? reply, EtcdError? error) = await Replicate(command, call).ConfigureAwait(false);
+        return reply is null ? error! : Answer(reply);
+    }
+
+    /// <summary>Replicates a command with its sender, if users are asked for.</summary>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public async ValueTask<(KvReply? Reply, EtcdError? Error)> Replicate(ReadOnlyMemory<byte> command, EtcdCall call)
+    {
+        if (command.Length > Options.MaxRequestBytes) { return (null, EtcdErrors.RequestTooLarge); }
+        if (Refusal(call, allowedOnLearner: false) is { } refusal) { return (null, refusal); }
+        if (!KvCommand.NeedsSender(command.Span)) { return await ReplicateAsIs(command, call).ConfigureAwait(false); }
+        if (_auth.WasOff)
+        {
+            (KvReply? reply, EtcdError? error) = await ReplicateAsIs(command, call).ConfigureAwait(false);
+            if (reply is not KvReply.Refused { Refusal: KvRefusal.UserNameEmpty }) { return (reply, error); }
+
+            // Nothing happened. Perhaps since users are asked for by now: this node has that state, as it has the
+            // reply.
+        }
+
+        (ReadOnlyMemory<byte> signed, EtcdError? unknown) =
+            await Access.WithSender(command, call).ConfigureAwait(false);
+        return unknown is null ? await ReplicateAsIs(signed, call).ConfigureAwait(false) : (null, unknown);
+    }
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    private async ValueTask<(KvReply? Reply, EtcdError? Error)> ReplicateAsIs(
+        ReadOnlyMemory<byte> command, EtcdCall call)
+    {
+        Term term = BeginProposal();
+        ProposeResult proposed = await Node.ProposeAsync(Shard, command, call.Stop).ConfigureAwait(false);
+        call.Subject?.Times = proposed.Times;
+        if (FailureOf(proposed.Outcome, term) is { } failure) { return (null, failure); }
+        KvReply reply = Decoded(proposed.Reply);
+        if (call.Reads is { IsTold: true } wish) { Tell(wish, served: null, reply.Revision); }
+        return (reply, null);
+    }
+
+    /// <summary>Proposes a command; <see cref="FailureOf"/> must follow, with the term.</summary>
+    public ValueTask<ProposeResult> ProposeDirectly(ProposalBuffers buffers, EtcdCall call, out Term term)
+    {
+        term = BeginProposal();
+        return Node.ProposeAsync(Shard, buffers, call.Stop);
+    }
+
+    /// <summary>Counts a proposal; <see cref="FailureOf"/> must follow, with the term that this returns.</summary>
+    public Term BeginProposal()
+    {
+        Interlocked.Increment(ref _pendingProposals);
+        return Node.StatusOf(Shard)?.Term ?? Term.Zero;
+    }
+
+    /// <summary>A proposal has ended: what its caller is told, unless it is done.</summary>
+    /// <param name="outcome">What became of it.</param>
+    /// <param name="term">The term in which it began.</param>
+    public EtcdError? FailureOf(RequestOutcome outcome, Term term)
+    {
+        Interlocked.Decrement(ref _pendingProposals);
+        if (outcome == RequestOutcome.Done) { return null; }
+        Interlocked.Increment(ref _failedProposals);
+        ShardStatus? status = Node.StatusOf(Shard);
+        bool leaderFailed = status is not null && (status.Leader.IsNone || status.Term != term);
+        return outcome == RequestOutcome.Unknown && leaderFailed
+            ? EtcdErrors.TimedOutLeaderFailed
+            : EtcdErrors.Of(outcome);
+    }
+
+    public static KvReply Decoded(ReadOnlyMemory<byte> reply)
+    {
+        bool isReadable = KvReply.TryDecode(reply, out KvReply? decoded);
+        Invariant.Holds(
+            isReadable && decoded is not null, $"the machine's reply of {reply.Length} bytes cannot be read");
+        return decoded;
+    }
+
+    public EtcdResult Answer(KvReply reply) => reply is KvReply.Refused refused
+        ? EtcdErrors.Of(refused.Refusal)
+        : EtcdResult.Of(EtcdMessages.ToMessage(reply, Header(reply.Revision)));
+
+    public ResponseHeader Header(long revision)
+    {
+        var header = new ResponseHeader();
+        FillHeader(header, revision);
+        return header;
+    }
+
+    public void FillHeader(ResponseHeader header, long revision)
+    {
+        header.ClusterId = Node.Cluster.Value;
+        header.MemberId = Node.Node.Value;
+        header.Revision = revision;
+        header.RaftTerm = Node.StatusOf(Shard)?.Term.Value ?? 0;
+    }
+
+    // Answers of the Cluster service carry no revision (etcd).
+    public ResponseHeader ClusterHeader() => Header(revision: 0);
+
+    // Other kinds have no revisions: the entry of the log tells as well which of two answers is the newer one.
+    public long RevisionOf(IReadView view) => IsEtcd ? KvQueries.CurrentRevision(view) : (long)view.AppliedIndex.Value;
+}
