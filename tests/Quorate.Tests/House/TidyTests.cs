@@ -26,6 +26,15 @@ public sealed partial class TidyTests
             TooLong(File.ReadAllLines(Repository.Path(page))).Select(line => $"{page}:{line}")));
     }
 
+    // Older code has longer lines. Lower this number when you shorten some; never raise it.
+    [Fact]
+    public void The_number_of_long_lines_of_code_does_not_grow() => Assert.InRange(
+        Directory.EnumerateFiles(Repository.Root, "*.cs", SearchOption.AllDirectories)
+            .Where(static path => !Path.GetRelativePath(Repository.Root, path).Split('/')
+                .Any(static part => part is "bin" or "obj" or "artifacts"))
+            .Sum(static path => File.ReadLines(path).Count(static line => line.Length > Columns)),
+        0, 15_700);
+
     [Fact]
     public void Every_link_leads_to_a_page_and_a_heading_that_exist() =>
         Assert.Empty(Pages.SelectMany(static page => BadLinks(page, File.ReadAllText(Repository.Path(page))).Select(link => $"{page}: {link}")));
