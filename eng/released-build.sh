@@ -11,10 +11,16 @@ if [ ! -d "$build" ]; then
   work="$(mktemp -d "$cache/building.XXXXXX")"
   trap 'rm -rf "$work"' EXIT
   git archive "$commit" | tar -x -C "$work"
-  # Whoever calls this may itself be run by dotnet, whose variables are for its own SDK's files.
+  # The caller may itself run under dotnet, whose variables point to the files of its own SDK.
+  # The release was checked when it was made, so this build only emits code: it skips analyzers, nullable analysis,
+  # warnings, documentation, symbols, reference assemblies and the package audit. One compiler process serves all
+  # projects; 'dotnet build-server shutdown' ends it, and so does a period without work.
   env -u MSBuildSDKsPath -u MSBuildExtensionsPath -u MSBUILD_EXE_PATH DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 \
-    dotnet build "$work/src/Quorate" -c Release -o "$work/out" -v quiet --disable-build-servers \
-    -p:RunAnalyzers=false -p:GenerateDocumentationFile=false >&2
+    dotnet build "$work/src/Quorate" -c Release -o "$work/out" -v quiet -m:1 -nodeReuse:false \
+    -p:UseSharedCompilation=true -p:RunAnalyzers=false -p:EnforceCodeStyleInBuild=false -p:Nullable=annotations \
+    -p:WarningLevel=0 -p:TreatWarningsAsErrors=false -p:GenerateDocumentationFile=false -p:DebugType=none \
+    -p:EmbedAllSources=false -p:ProduceReferenceAssembly=false -p:NuGetAudit=false \
+    -p:EnableSourceControlManagerQueries=false >&2
   mv -T "$work/out" "$build" 2>/dev/null || [ -d "$build" ] # Another run may have been first.
 fi
 echo "$build"
