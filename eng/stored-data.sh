@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# stored-data.sh COMMIT: what the release built from COMMIT stores, for StoredDataTests: data directories, a snapshot and a backup, and that build's own
-# answers to questions about them. Adds what is not there yet to tests/Quorate.Conformance.Tests/Data/COMMIT.tar.br. Needs curl and brotli, and PORT=23700 with
-# the seven ports behind it.
+# stored-data.sh COMMIT: records what the release built from COMMIT stores, for StoredDataTests: data directories, a
+# snapshot, backups, and that build's own answers to questions about them. It adds the parts that are missing to
+# tests/Quorate.Conformance.Tests/Data/COMMIT.tar.br. It needs curl, brotli, jq and the clients that .ci/install
+# installs, and 20 free ports from PORT=23700 on.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 build="$(eng/released-build.sh "$1")"
@@ -17,14 +18,19 @@ mkdir "$data"
 quorate() { dotnet "$build/quorate.dll" "$@"; }
 client() { echo "http://127.0.0.1:$((port + 2 * $1))"; }
 peer() { echo "http://127.0.0.1:$((port + 2 * $1 + 1))"; }
+# listener redis|sharded|kafka NUMBER prints the port of that keyspace at a member.
+declare -A first_port=([redis]=8 [sharded]=12 [kafka]=16)
+listener() { echo $((port + first_port[$1] + $2)); }
 
-# start DIRECTORY NUMBER new|existing NUMBERS: member m0, m1, ... of those members. Small files, so that there are several.
+# start DIRECTORY NUMBER new|existing NUMBERS [FLAG...]: starts member m0, m1, ... of those members.
+# Its files are small, so that there are several.
 start() {
   local cluster="" i
   for i in $4; do cluster+="${cluster:+,}m$i=$(peer "$i")"; done
   rm -f "$work/m$2.log"
   dotnet "$build/quorate.dll" start --name "m$2" --data-dir "$1/m$2" --listen-client-urls "$(client "$2")" --listen-peer-urls "$(peer "$2")" \
-    --initial-cluster "$cluster" --initial-cluster-state "$3" --mem-table-bytes 65536 --wal-segment-bytes 262144 >"$work/m$2.log" 2>&1 &
+    --initial-cluster "$cluster" --initial-cluster-state "$3" --mem-table-bytes 65536 --wal-segment-bytes 262144 \
+    "${@:5}" >"$work/m$2.log" 2>&1 &
   process[$2]=$!
   disown
 }
@@ -139,6 +145,8 @@ if [ ! -e "$data/members.jsonl" ]; then
   ready 3
   put b 2
   change /v3/cluster/member/remove "{\"ID\":\"$removed\"}"
+  # The removed member ends once it has stored its removal. Later it cannot ask the others, whose addresses change.
+  timeout 60 tail --pid="${process[3]}" -f /dev/null
   change /v3/cluster/member/add '{"peerURLs":["http://127.0.0.1:1"]}'
   end KILL 0 1 2 3
   cp -r "$data/members" "$work/asked"
@@ -149,6 +157,154 @@ if [ ! -e "$data/members.jsonl" ]; then
     ask /v3/kv/range "$everything"
   } >"$data/members.jsonl"
   end KILL 0 1
+fi
+
+# run KEYSPACE PROGRAM ARGUMENT... runs a client against the first member. PORT in an argument is the keyspace's port.
+run() {
+  local arguments=("${@:3}")
+  "$2" "${arguments[@]//PORT/$(listener "$1" 0)}"
+}
+
+# record KEYSPACE PROGRAM ARGUMENT... prints a question for StoredData: the call, its input, and what it printed.
+record() {
+  cat >"$work/input"
+  run "$@" <"$work/input" >"$work/answer"
+  [ -s "$work/answer" ] && ! grep 'ERROR,' "$work/answer" >&2 || { echo "no valid answer to: $*" >&2; exit 1; }
+  printf '%s\n' "${@:3}" | jq -cRn --arg keyspace "$1" --arg program "$2" \
+    --rawfile input "$work/input" --rawfile answer "$work/answer" \
+    '{$keyspace, $program, arguments: [inputs], $input, $answer}'
+}
+
+# serving redis|sharded waits for at most a minute until that keyspace answers.
+serving() {
+  for _ in $(seq 600); do
+    [ "$(run "$1" redis-cli -p PORT DBSIZE 2>&1)" != 0 ] || return 0
+    sleep 0.1
+  done
+  cat "$work/m0.log" >&2
+  exit 1
+}
+
+redis_cli=(redis-cli -p PORT --csv) # The default format also prints the duration of a slow command.
+script="return redis.call('get', KEYS[1])"
+library='#!lua name=stored\nredis.register_function(\"peek\", function(keys) return redis.call(\"get\", keys[1]) end)'
+
+# Prints commands that make a small and a large value of each type. The filler pushes earlier writes into tables.
+redis_writes() {
+  local size i
+  for i in $(seq 100); do echo "SET string:$i value-$i"; done
+  printf '%s\n' 'SET "binary\x00\xff" "\x00\xfe"' 'SET expiring late EXAT 4000000000' 'SETBIT bits 90001 1' \
+    'GEOADD places 13.4 52.5 here' "PFADD visitors $(seq -s ' ' 3000)"
+  for size in 5 700; do
+    echo "RPUSH list:$size $(seq -s ' ' -f 'item-%g' $size)"
+    echo "SADD set:$size $(seq -s ' ' -f 'member-%g' $size)"
+    echo "HSET hash:$size $(seq $size | sed 's/.*/field-& value-&/' | xargs)"
+    echo "ZADD zset:$size $(seq $size | sed 's/.*/&.5 member-&/' | xargs)"
+  done
+  for i in $(seq 150); do echo "XADD stream $i-1 number $i"; done
+  for i in $(seq 12); do echo "SET filler:$i $(head -c 70000 /dev/zero | tr '\0' x)"; done
+  for i in $(seq 20); do echo "DEL string:$i"; done
+  printf '%s\n' 'LPOP list:700 3' 'HDEL hash:700 field-7' 'XDEL stream 100-1' 'XGROUP CREATE stream readers 0' \
+    'XREADGROUP GROUP readers first COUNT 7 STREAMS stream >' 'XACK stream readers 2-1' \
+    "SCRIPT LOAD \"$script\"" "FUNCTION LOAD \"$library\"" 'ACL SETUSER app on >secret ~string:* +@read' \
+    'SELECT 3' 'SET other database'
+}
+
+# Prints commands that read all of it. No reply depends on the time or on an order that Redis leaves open.
+redis_reads() {
+  local size i
+  for i in $(seq 100); do echo "GET string:$i"; done
+  for size in 5 700; do
+    printf '%s\n' "LRANGE list:$size 0 -1" "SORT_RO set:$size ALPHA" "ZRANGE zset:$size 0 -1 WITHSCORES" \
+      "HLEN hash:$size" "HMGET hash:$size $(seq -s ' ' -f 'field-%g' $size)"
+  done
+  for i in $(seq 12); do printf '%s\n' "STRLEN filler:$i" "BITCOUNT filler:$i"; done
+  printf '%s\n' DBSIZE 'GET "binary\x00\xff"' 'EXPIRETIME expiring' 'BITPOS bits 1' 'GEOHASH places here' \
+    'PFCOUNT visitors' 'XRANGE stream - +' 'XPENDING stream readers' \
+    "EVALSHA $(printf %s "$script" | sha1sum | cut -c1-40) 1 string:50" 'FCALL peek 1 string:60' \
+    'SELECT 3' 'GET other' 'SELECT 0' 'AUTH app secret' 'GET string:70'
+}
+
+# Batches of every codec, a compacted topic, an aborted and a committed transaction, and a committed offset. Records
+# and offsets expire after a week by default, so these are stored with a retention that outlasts the archive.
+fill_kafka() {
+  /usr/bin/python3 - "127.0.0.1:$(listener kafka 0)" <<'PYTHON'
+import sys
+import kafka
+from confluent_kafka import Producer
+from confluent_kafka.admin import AdminClient, NewTopic
+from kafka.protocol.commit import OffsetCommitRequest
+
+broker = {"bootstrap.servers": sys.argv[1]}
+admin = AdminClient(broker)
+topics = [NewTopic("orders", 3, 1, config={"retention.ms": "-1"}),
+          NewTopic("filler", 1, 1, config={"retention.ms": "-1"}),
+          NewTopic("state", 1, 1, config={"cleanup.policy": "compact"})]
+for created in admin.create_topics(topics).values():
+    created.result(60)
+for codec in ("none", "gzip", "lz4", "zstd", "snappy"):
+    producer = Producer({**broker, "compression.type": codec, "enable.idempotence": True})
+    for i in range(60):
+        producer.produce("orders", f"{i} {'x' * 10 * i}", f"k{i}", partition=i % 3, headers={"codec": codec})
+        producer.produce("state", f"value {i}", f"{codec}-{i}")
+    assert producer.flush(60) == 0
+producer = Producer(broker)
+for i in range(12):  # The filler pushes earlier records into tables.
+    producer.produce("filler", "x" * 70000, f"k{i}")
+    assert producer.flush(60) == 0
+producer = Producer({**broker, "transactional.id": "payments"})
+producer.init_transactions(60)
+for end, value in ((producer.abort_transaction, "aborted"), (producer.commit_transaction, "committed")):
+    producer.begin_transaction()
+    producer.produce("orders", value, partition=0)
+    assert producer.flush(60) == 0
+    end(60)
+OffsetCommitRequest[2].DEFAULT_RETENTION_TIME = 100 * 365 * 24 * 3600 * 1000
+consumer = kafka.KafkaConsumer(bootstrap_servers=sys.argv[1], group_id="billing", enable_auto_commit=False)
+consumer.commit({kafka.TopicPartition("orders", 1): kafka.OffsetAndMetadata(17, "")})
+PYTHON
+}
+
+# This program only reads the offset. kcat would commit a new one, with the default retention.
+committed_offset='import sys
+from confluent_kafka import Consumer, TopicPartition
+consumer = Consumer({"bootstrap.servers": sys.argv[1], "group.id": "billing", "enable.auto.commit": False})
+print(consumer.committed([TopicPartition("orders", 1)], 60)[0].offset)'
+
+# consume TOPIC PARTITION [FLAG...] records a question for the records of a partition.
+consume() {
+  record kafka kcat -b 127.0.0.1:PORT -C -e -q -f '%o %T %k %h %s\n' -X fetch.wait.max.ms=10 -t "$1" -p "$2" "${@:3}" \
+    </dev/null
+}
+
+# A Redis, a sharded Redis and a Kafka keyspace on three members that were killed, and a backup of each keyspace.
+# The first release has none of these kinds.
+if [ ! -e "$data/kinds.jsonl" ] && [[ $(quorate start --help) == *--kafka-listen* ]]; then
+  for i in 0 1 2; do
+    start "$data/kinds" $i new "0 1 2" --redis-listen "127.0.0.1:$(listener redis $i)" \
+      --keyspace-listen "sharded=redis://127.0.0.1:$(listener sharded $i)" \
+      --kafka-listen "127.0.0.1:$(listener kafka $i)"
+  done
+  ready 0 1 2
+  serving redis
+  quorate keyspace create sharded --kind redis --groups 3 --timeout 60 --endpoints "$(client 0)"
+  serving sharded
+  for keyspace in redis sharded; do redis_writes | record $keyspace "${redis_cli[@]}" >/dev/null; done
+  shard="$(call /v3/keyspace/list '{}' | jq -r '.keyspaces[] | select(.name == "sharded") | .parts[-1].shard')"
+  quorate shard split "$shard" --timeout 60 --endpoints "$(client 0)"
+  fill_kafka
+  {
+    for keyspace in redis sharded; do redis_reads | record $keyspace "${redis_cli[@]}"; done
+    for partition in 0 1 2; do consume orders $partition -o beginning; done
+    consume orders 0 -o beginning -X isolation.level=read_uncommitted
+    record kafka /usr/bin/python3 - 127.0.0.1:PORT <<<"$committed_offset"
+    consume state 0 -o beginning
+    consume filler 0 -o beginning -f '%o %k %S\n'
+  } >"$data/kinds.jsonl"
+  for keyspace in default redis sharded kafka; do
+    quorate backup --keyspace $keyspace --to "$data/kinds-backups/$keyspace" --endpoints "$(client 0)"
+  done
+  end KILL 0 1 2
 fi
 
 find "$data" -name LOCK -delete

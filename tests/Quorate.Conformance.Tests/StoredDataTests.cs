@@ -1,6 +1,8 @@
 using System.Text.Json.Nodes;
 using Quorate.Client.Calls;
 using Quorate.Conformance.Tests.Faults;
+using Quorate.Conformance.Tests.Redis;
+using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
 using Xunit;
 
@@ -16,6 +18,8 @@ public sealed class StoredDataTests
     private static readonly string[] StepsOfMove = ["event=feature-level", "state=frozen", "state=kept", "state=given"];
 
     public static TheoryData<string> Releases => [.. StoredData.Releases];
+
+    public static TheoryData<string> ReleasesWithKinds => [.. StoredData.Releases.Except([Release.First[..7]])];
 
     // Goal: keys, history, leases and keyspaces of a member that was stopped, of one that was killed, and of three; from that release's files, and again from what this build
     // has made of them.
@@ -71,6 +75,45 @@ public sealed class StoredDataTests
         }
     }
 
+    // Goal: the Redis, sharded Redis and Kafka keyspaces of three killed members open whole. They stay whole after this
+    // build has written to them at its own feature level and was killed too.
+    [Theory]
+    [MemberData(nameof(ReleasesWithKinds))]
+    public async Task Redis_and_Kafka_keyspaces_open_whole_take_writes_and_open_again(string release)
+    {
+        using var stored = new StoredData(release);
+        KindPorts[] ports = [new(), new(), new()];
+        ServerProcess[] servers = [.. stored.Members("kinds", i => ports[i].Flags, "m0", "m1", "m2")];
+        ServerProcess.StartAll(servers);
+        foreach (KindPorts member in ports) { await stored.DemandClientOutputAsync(member); }
+
+        using var client = new RpcClient(servers.Select(static server => server.Endpoint));
+        await Eventually.HoldsAsync(() => TellAddressesAsync(client, servers));
+        foreach (ServerProcess server in servers) { server.WaitForLog($"feature-level level={FeatureLevel.Newest}"); }
+        await DemandWritesAsync(ports[0]);
+        foreach (ServerProcess server in servers) { server.Kill(); }
+        ServerProcess.StartAll(servers);
+        await stored.DemandClientOutputAsync(ports[^1]);
+    }
+
+    // Goal: the backups of a Redis, a sharded Redis and a Kafka keyspace are restored whole, and take writes.
+    [Theory]
+    [MemberData(nameof(ReleasesWithKinds))]
+    public async Task Backups_of_Redis_and_Kafka_keyspaces_are_restored_whole(string release)
+    {
+        using var stored = new StoredData(release);
+        var ports = new KindPorts();
+        ServerProcess server = stored.Members("restored", _ => ports.Flags, "m0")[0];
+        Tool.Quorate(
+        [
+            "restore", stored["kinds-backups/default"], "--name", "m0", "--data-dir", stored["restored/m0"],
+            .. KindPorts.Keyspaces.Select(name => $"--keyspace-from={name}={stored["kinds-backups/" + name]}"),
+        ]).Succeeded();
+        ServerProcess.StartAll([server]);
+        await stored.DemandClientOutputAsync(ports);
+        await DemandWritesAsync(ports);
+    }
+
     // Goal: who may do what, and their passwords.
     [Theory]
     [MemberData(nameof(Releases))]
@@ -113,6 +156,18 @@ public sealed class StoredDataTests
 
     private static ServerProcess[] MembersOf(StoredData stored, string directory) =>
         [.. stored.Members(directory, [.. Directory.EnumerateDirectories(stored[directory]).Select(static path => Path.GetFileName(path)).Order(StringComparer.Ordinal)])];
+
+    // The writes go to a database and a topic that no stored question reads.
+    private static async Task DemandWritesAsync(KindPorts member)
+    {
+        foreach (string keyspace in new[] { "redis", "sharded" })
+        {
+            using var client = new RedisClient(member[keyspace]);
+            await Eventually.TrueAsync(() => client.Do("SELECT 5") == "OK" && client.Do("SET new value") == "OK");
+        }
+
+        Tool.Run(Tool.Find("kcat"), ["-b", member.Address("kafka"), "-P", "-t", "new"], "value\n").Succeeded();
+    }
 
     // Members ask each other what they can do at the addresses that the cluster has on record, and those are of the day on which the data was stored.
     private static async Task TellAddressesAsync(RpcClient client, ServerProcess[] servers)

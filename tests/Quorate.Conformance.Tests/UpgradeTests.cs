@@ -3,6 +3,9 @@ using System.Diagnostics;
 using Quorate.Client;
 using Quorate.Client.Calls;
 using Quorate.Conformance.Tests.Faults;
+using Quorate.Conformance.Tests.Kafka;
+using Quorate.Conformance.Tests.Redis;
+using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
 using Xunit;
 
@@ -110,6 +113,111 @@ public sealed class UpgradeTests
                 for (int i = 0; i < before.Length; i++) { cluster.Servers[i].WaitForLog("state-agreed", before[i]); }
                 Assert.All(cluster.Servers, static server => Assert.DoesNotContain("state-differs", server.Log, StringComparison.Ordinal));
             }
+        }
+    }
+
+    // Goal: from three members of the second release to three of this build, with a step back in between, clients of
+    // etcd, Redis, sharded Redis and Kafka make progress in every mix and lose no acknowledged write. The records of an
+    // idempotent producer stay in order. No member uses this build's feature level before the last one has it.
+    // Method: a member that stops gives up every group that it leads. So the release leads this build after the first
+    // restart, and this build leads the release after the third.
+    [Fact]
+    public async Task No_protocol_loses_a_write_while_members_of_the_second_release_are_upgraded()
+    {
+        (string released, string current) = (Release.Build(Release.Second), ServerProcess.Binary);
+        string newestLevel = $"feature-level level={FeatureLevel.Newest}";
+        KindPorts[] ports = [new(), new(), new()];
+        using var cluster = new ClusterProcesses(
+            3, "start", Directory.CreateTempSubdirectory("quorate-upgrade-").FullName,
+            i =>
+            [
+                "--mem-table-bytes", "262144", "--wal-segment-bytes", "262144", "--snapshot-count", "50",
+                "--corrupt-check-time", "1s", .. ports[i].Flags,
+            ]);
+        foreach (ServerProcess server in cluster.Servers) { server.Build = released; }
+        cluster.StartAll();
+        (ServerProcess a, ServerProcess b, ServerProcess c) =
+            (cluster.Servers[0], cluster.Servers[1], cluster.Servers[2]);
+
+        // The cluster refuses the keyspace until every member has reported its feature level.
+        await Eventually.HoldsAsync(() =>
+        {
+            Tool.Quorate("keyspace", "create", "sharded", "--kind", "redis", "--groups", "2", "-e", cluster.Endpoints);
+            string keyspaces = Tool.Quorate("keyspace", "list", "-e", cluster.Endpoints).Output;
+            Assert.Contains("sharded", keyspaces, StringComparison.Ordinal);
+        });
+
+        using var journal = new Journal(cluster.DataDirectory, []);
+        string brokers = string.Join(',', ports.Select(static member => member.Address("kafka")));
+        using var producers = new NumberProducers(brokers, 1, pauseMilliseconds: 10);
+        ListWriter[][] writers =
+        [
+            .. ports.Select(static p => new ListWriter[] { new("redis", p["redis"]), new("sharded", p["sharded"]) }),
+        ];
+        using var stop = new CancellationTokenSource();
+        Task clients = Task.WhenAll(
+        [
+            .. StartClients(cluster, journal, stop.Token),
+            .. writers.SelectMany(static both => both).Select(writer => writer.RunAsync(stop.Token)),
+        ]);
+        try
+        {
+            await DemandProgressAsync();
+            await RestartAsync(a, current);
+            await RestartAsync(b, current);
+            await RestartAsync(c, released);
+            await RestartAsync(a, released);
+            await RestartAsync(a, current);
+            Assert.All(cluster.Servers, one => Assert.DoesNotContain(newestLevel, one.Log, StringComparison.Ordinal));
+            await RestartAsync(c, current);
+            foreach (ServerProcess server in cluster.Servers) { server.WaitForLog(newestLevel); }
+            await DemandProgressAsync();
+        }
+        finally
+        {
+            await stop.CancelAsync();
+            await clients;
+        }
+
+        producers.StopAndDemandRecords();
+        foreach (ListWriter writer in writers.SelectMany(static both => both))
+        {
+            foreach (KindPorts member in ports) { writer.DemandWrites(member[writer.Keyspace]); }
+        }
+
+        await Liveness.DemandAgreementAsync(cluster.Servers);
+        journal.Dispose();
+        Assert.Null(journal.Registers.Judge());
+        Assert.Null(journal.Store.Judge());
+        Assert.All(
+            cluster.Servers, static one => Assert.DoesNotContain("state-differs", one.Log, StringComparison.Ordinal));
+
+        async Task RestartAsync(ServerProcess server, string build)
+        {
+            server.Stop();
+            await DemandProgressAsync();
+            int life = server.Log.Length;
+            server.Build = build;
+            server.Start();
+            server.WaitUntilReady();
+            await DemandProgressAsync();
+            server.WaitForLog("state-agreed", life);
+        }
+
+        // Every member that runs takes writes of etcd and of both Redis keyspaces, and the producer goes on.
+        async Task DemandProgressAsync()
+        {
+            await Task.WhenAll(
+            [
+                Liveness.DemandAsync(cluster.Servers.Where(static server => server.IsRunning), journal),
+                producers.WaitForAsync(producers.Acknowledged.Length + FewAnswers),
+                .. from pair in cluster.Servers.Zip(writers)
+                   where pair.First.IsRunning
+                   from writer in pair.Second
+                   let target = writer.Acknowledged + FewAnswers
+                   select Eventually.TrueAsync(
+                       () => writer.Acknowledged >= target, $"writes to {writer.Keyspace} at {pair.First.Name}"),
+            ]);
         }
     }
 

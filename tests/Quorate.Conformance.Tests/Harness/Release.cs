@@ -8,6 +8,9 @@ internal static class Release
     /// <summary>The first one's commit.</summary>
     public const string First = "060c5b5d202f34939633a15ed54b0b6e2e19e988";
 
+    /// <summary>The commit of the second release, the first with Redis and Kafka keyspaces.</summary>
+    public const string Second = "9535364ba2129427c8681f158e60a6597d066b3a";
+
     private const int NotInThisClone = 3;
     private const int MostSeconds = 1200; // A minute is usual, the first time; then it is there.
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Formats.Tar;
+using System.Globalization;
 using System.IO.Compression;
 using System.Text;
 using System.Text.Json.Nodes;
@@ -10,6 +11,7 @@ namespace Quorate.Conformance.Tests;
 /// <summary>
 /// What a release's build has stored, unpacked until Dispose: Data/COMMIT.tar.br, made by eng/stored-data.sh. In it, beside the data, are that build's own answers to
 /// questions, one a line: <c>{"path":"/v3/kv/range","body":{...},"answer":{...}}</c>.
+/// A question about a Redis or Kafka keyspace is a run of a client program, with its input and its output.
 /// </summary>
 internal sealed class StoredData : IDisposable
 {
@@ -37,7 +39,12 @@ internal sealed class StoredData : IDisposable
     public string this[string name] => Path.Combine(_directory, name);
 
     /// <summary>Members on directories that are called as they are, at new addresses; not started.</summary>
-    public ImmutableArray<ServerProcess> Members(string directory, params ReadOnlySpan<string> names)
+    public ImmutableArray<ServerProcess> Members(string directory, params ReadOnlySpan<string> names) =>
+        Members(directory, static _ => [], names);
+
+    /// <summary>The same, with more flags for the member at each index.</summary>
+    public ImmutableArray<ServerProcess> Members(
+        string directory, Func<int, string[]> flags, params ReadOnlySpan<string> names)
     {
         int[] ports = ServerProcess.FreePorts(2 * names.Length);
         var cluster = new StringBuilder();
@@ -47,8 +54,13 @@ internal sealed class StoredData : IDisposable
         {
             (int client, int peer) = (ports[2 * i], ports[(2 * i) + 1]);
             servers.Add(new ServerProcess(
-                names[i], client, peer, "start", "--name", names[i], "--data-dir", Path.Combine(_directory, directory, names[i]),
-                "--listen-client-urls", $"http://127.0.0.1:{client}", "--listen-peer-urls", $"http://127.0.0.1:{peer}", "--initial-cluster", cluster.ToString()));
+                names[i], client, peer,
+                [
+                    "start", "--name", names[i], "--data-dir", Path.Combine(_directory, directory, names[i]),
+                    "--listen-client-urls", $"http://127.0.0.1:{client}",
+                    "--listen-peer-urls", $"http://127.0.0.1:{peer}",
+                    "--initial-cluster", cluster.ToString(), .. flags(i),
+                ]));
         }
 
         _servers.AddRange(servers);
@@ -69,6 +81,35 @@ internal sealed class StoredData : IDisposable
             if (path.StartsWith(without, StringComparison.Ordinal)) { continue; }
             JsonNode answer = await AskAsync(server, path, question["body"]!.ToJsonString(), token);
             Assert.Null(Difference($"{path} {question["body"]!.ToJsonString()}: ", question["answer"], answer));
+        }
+    }
+
+    /// <summary>Runs the Redis and Kafka clients against a member, and demands the release's output.</summary>
+    public async Task DemandClientOutputAsync(KindPorts member)
+    {
+        string[] lines = await File.ReadAllLinesAsync(this["kinds.jsonl"]);
+        JsonNode[] questions = [.. lines.Select(static line => JsonNode.Parse(line)!)];
+        Assert.Equal(KindPorts.Keyspaces, questions.Select(static question => $"{question["keyspace"]}").Distinct());
+        foreach (JsonNode question in questions)
+        {
+            string port = member[$"{question["keyspace"]}"].ToString(CultureInfo.InvariantCulture);
+            string program = Tool.Find($"{question["program"]}");
+            string[] arguments =
+            [
+                .. question["arguments"]!.AsArray()
+                    .Select(word => $"{word}".Replace("PORT", port, StringComparison.Ordinal)),
+            ];
+
+            // A client may fail during an election, and then it runs again. Any other output is final.
+            string output = "";
+            await Eventually.HoldsAsync(() =>
+            {
+                Tool.Result result = Tool.Run(program, arguments, $"{question["input"]}");
+                output = result.Succeeded();
+                Assert.Equal("", result.Error);
+                Assert.DoesNotContain("ERROR,", output, StringComparison.Ordinal);
+            });
+            Assert.Equal($"{question["answer"]}", output);
         }
     }
 

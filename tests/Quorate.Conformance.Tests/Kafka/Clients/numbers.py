@@ -1,10 +1,14 @@
-"""Writes "producer number" from several idempotent producers until SIGINT; prints each record that was acknowledged."""
+"""Writes "producer number" from several idempotent producers until SIGINT; prints each record that was acknowledged.
+
+Arguments: brokers, topic, number of producers, and the pause after each record in milliseconds.
+"""
 import signal
 import sys
 import threading
 from confluent_kafka import Producer
 
 brokers, topic, count = sys.argv[1], sys.argv[2], int(sys.argv[3])
+pause = int(sys.argv[4]) / 1000
 stop = threading.Event()
 signal.signal(signal.SIGINT, lambda *_: stop.set())
 lock = threading.Lock()
@@ -30,6 +34,7 @@ def write(name):
             producer.produce(topic, f"p{name} {number}", on_delivery=told, partition=0)
             number += 1
         producer.poll(0.001)
+        stop.wait(pause)
     if producer.flush(60) > 0:
         failures.append("not all was answered in 60 s")
 
