@@ -102,7 +102,7 @@ internal sealed class ReceiveBuffer(RequestMemory memory, DoorScheduler schedule
     {
         if (_bytes.Length <= MinBytes) { return; }
         if (Length == 0) { MoveTo([]); }
-        else if (IsLarge && _share.IsContended) { Shrink(); }
+        else if (IsLarge) { Shrink(); }
         if (IsLarge) { _share.NoteWaitForClient(); }
     }
 

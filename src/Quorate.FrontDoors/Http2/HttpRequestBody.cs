@@ -12,7 +12,7 @@ internal sealed class HttpRequestBody(Http2Stream stream) : PipeReader, IRequest
 {
     private readonly PipeReader _pipe = stream.Requests!.Reader;
     private ReadOnlySequence<byte> _shown;
-    private long _held; // Of what was shown before.
+    private long _paid; // Bytes at the start of the pipe that the reader has examined.
 
     /// <inheritdoc/>
     public PipeReader Reader => this;
@@ -35,8 +35,9 @@ internal sealed class HttpRequestBody(Http2Stream stream) : PipeReader, IRequest
     /// <inheritdoc/>
     public override void AdvanceTo(SequencePosition consumed, SequencePosition examined)
     {
-        _held = _shown.Slice(consumed).Length;
-        stream.Connection.Consumed(stream, paidBack: 0, freed: (int)(_shown.Length - _held));
+        (long freed, long seen) = (_shown.Slice(0, consumed).Length, _shown.Slice(0, examined).Length);
+        stream.Connection.Consumed(stream, paidBack: (int)Math.Max(0, seen - _paid), (int)freed);
+        _paid = Math.Max(_paid, seen) - freed;
         _shown = default;
         _pipe.AdvanceTo(consumed, examined);
     }
@@ -50,8 +51,6 @@ internal sealed class HttpRequestBody(Http2Stream stream) : PipeReader, IRequest
     private ReadResult Show(in ReadResult read)
     {
         _shown = read.Buffer;
-        stream.Connection.Consumed(stream, paidBack: (int)(_shown.Length - _held), freed: 0);
-        _held = _shown.Length;
         return read;
     }
 }

@@ -86,6 +86,13 @@ public sealed class ReceiveBufferTests : IDisposable
     }
 
     [Fact]
+    public void A_client_that_pauses_within_a_small_request_holds_no_memory()
+    {
+        Client paused = Connect(KiB).Send((200 * KiB) + 1);
+        Assert.Equal((200, 0), (paused.Served, _memory.Taken));
+    }
+
+    [Fact]
     public void A_request_that_blocks_keeps_its_connection_and_loses_the_overdraft()
     {
         Assert.True(_memory.TryTake(2 * MiB));

@@ -25,8 +25,6 @@ internal sealed class KafkaConnection
     private const int MostPiece = 256 * 1024; // Of an answer.
     private const int MostUnsent = 1024 * 1024; // Of answers to requests that came together: then the client has to take them before there are more.
 
-    private static readonly TimeSpan MaxTimeAfterClose = TimeSpan.FromSeconds(15); // For admission and replication.
-
     private readonly KafkaSession _session;
     private readonly PipeReader _input;
     private readonly PipeWriter _output;
@@ -71,8 +69,8 @@ internal sealed class KafkaConnection
         // A producer with acks=0 closes its connection while requests are unread, so the end of the input ends serving.
         using var gone = new CancellationTokenSource(Timeout.InfiniteTimeSpan, keyspace.Scheduler);
         using CancellationTokenRegistration stopping = stops.Register(gone.Cancel);
-        using CancellationTokenRegistration closing =
-            connection.ConnectionClosed.Register(() => gone.CancelAfter(MaxTimeAfterClose));
+        var deadline = new CloseDeadline(gone);
+        using CancellationTokenRegistration closing = connection.ConnectionClosed.Register(deadline.Start);
         if (connection.Features.Get<IInlineSocket>() is { } socket)
         {
             // One thread receives, brings what has come to the node, and sends its answer.
@@ -87,7 +85,7 @@ internal sealed class KafkaConnection
             using var buffer = new ReceiveBuffer(keyspace.Memory, keyspace.Scheduler, connection.Abort);
             var served = new KafkaConnection(session, connection.Transport, buffer, mostBytes);
             if (!known.IsEmpty) { buffer.Adopt(session.GoOn(known)); }
-            return await served.RunAsync().ConfigureAwait(false);
+            return await served.RunAsync(deadline).ConfigureAwait(false);
         }
         catch (MalformedRequestException e)
         {
@@ -110,7 +108,7 @@ internal sealed class KafkaConnection
     private static void Cancel(CancellationTokenSource source) => source.Cancel();
 
     // Returns what the next door must know, if there is one.
-    private async Task<ReadOnlyMemory<byte>?> RunAsync()
+    private async Task<ReadOnlyMemory<byte>?> RunAsync(CloseDeadline deadline)
     {
         while (true)
         {
@@ -128,7 +126,13 @@ internal sealed class KafkaConnection
                 if (_session.CannotKeepOrder) { return null; }
                 _session.NoteIdle();
                 if (mustMove) { return await LeaveAsync().ConfigureAwait(false); }
-                if (_buffer.IsFull) { await _buffer.GrowAsync(ExpectedBytes, _session.Gone).ConfigureAwait(false); }
+                if (_buffer.IsFull)
+                {
+                    deadline.Suspend();
+                    await _buffer.GrowAsync(ExpectedBytes, _session.Gone).ConfigureAwait(false);
+                    deadline.Resume();
+                }
+
                 _buffer.Trim();
                 if (!_buffer.HasAdopted && !await ReceiveAsync().ConfigureAwait(false)) { return null; }
                 continue;
