@@ -20,16 +20,18 @@ public static class ShardLocation
         return node.HoldersOf(shard) is { Count: > 0 } holders && !holders.Contains(node.Node);
     }
 
+    /// <summary>True if it seems elsewhere, and the map that this member has now does not place it here.</summary>
+    public static bool BelongsElsewhere(this INodeClient node, ShardId shard) =>
+        node.SeemsElsewhere(shard) && !node.IsToHold(shard);
+
     /// <summary>
     /// True if this member is not to get it either, by a map that is as fresh as the level demands: one that catches up sees old maps first, a new member those in which it does not occur.
     /// </summary>
     /// <returns>Null if there is no such map to be had.</returns>
     public static async ValueTask<bool?> IsElsewhereAsync(this INodeClient node, ShardId shard, ReadLevel level, CancellationToken stop)
     {
-        if (!IsNotItsOwn()) { return false; }
+        if (!node.BelongsElsewhere(shard)) { return false; }
         using IReadView? view = (await node.ReadAsync(node.ClusterShard, level, stop).ConfigureAwait(false)).View;
-        return view is null ? null : IsNotItsOwn();
-
-        bool IsNotItsOwn() => node.SeemsElsewhere(shard) && !node.IsToHold(shard);
+        return view is null ? null : node.BelongsElsewhere(shard);
     }
 }

@@ -44,6 +44,9 @@ internal sealed class SimConnection
 
     public bool IsUp => _isAttached[0] && _isAttached[1];
 
+    /// <summary>True if one side believes that the connection stands.</summary>
+    public bool IsAttached(int side) => _isAttached[side];
+
     /// <summary>A node has started; the caller begins to call.</summary>
     public void Started(int side)
     {

@@ -128,6 +128,9 @@ public sealed class SimNetwork
 
     internal bool IsCut(int from, int to) => _cut[from, to];
 
+    /// <summary>True if a node believes that its stream to a peer stands.</summary>
+    internal bool IsConnected(int node, int peer) => _connections[node, peer]?.IsAttached(node < peer ? 0 : 1) == true;
+
     internal long BytesPerSecondOf(int from, int to) => _bytesPerSecond[from, to];
 
     internal void CountDelivered() => Delivered++;

@@ -89,6 +89,6 @@ internal static class DoorTable
         return new(
             start.Node, start.Kinds.Catalog, start.Host, Ports(start.Settings, kind.Schemes), start.Memory, start.Log,
             port => PlaceOf(start.Settings, port),
-            stop => KeyspaceMaker.MakeAsync(start.Node, promised, kind.Machine, start.Log, stop));
+            stop => KeyspaceMaker.MakeAsync(start.Node, promised, kind.Machine, TimeProvider.System, start.Log, stop));
     }
 }

@@ -1,10 +1,9 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.FrontDoors.Host;
 using Quorate.Node;
-using Quorate.Replication;
 using Quorate.Settings;
 using Quorate.StateMachines.Cluster;
-using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.Host;
@@ -30,10 +29,13 @@ internal static class MemberPublisher
         MemberRecord? self = MemberQueries.Find(view, node.Node);
         ImmutableArray<string> clientUrls = [.. settings.AdvertiseClientUrls.Select(u => u.Text)];
         bool lacksFounders = founders.Any(f => MemberQueries.Find(view, new NodeId(f.Id)) is null && !MemberQueries.IsRemoved(view, new NodeId(f.Id)));
-        if (lacksFounders && await ProposeAsync(node, new KvCommand.MemberSeed(founders), stop) is not KvReply.Member) { return false; }
+        if (lacksFounders && !await IsAcceptedAsync(new KvCommand.MemberSeed(founders))) { return false; }
         return await PublishPeerUrlsAsync(settings, self, node, stop)
             && ((self is not null && self.Name == settings.Name && self.ClientUrls.SequenceEqual(clientUrls))
-                || await ProposeAsync(node, new KvCommand.MemberPublish(node.Node.Value, settings.Name, clientUrls), stop) is KvReply.Member);
+                || await IsAcceptedAsync(new KvCommand.MemberPublish(node.Node.Value, settings.Name, clientUrls)));
+
+        async ValueTask<bool> IsAcceptedAsync(KvCommand command) =>
+            await MemberCommands.ProposeAsync(node, command, stop) is KvReply.Member;
     }
 
     /// <summary>
@@ -58,11 +60,12 @@ internal static class MemberPublisher
         var told = SelfDescription.ReadTold(settings.DataDir);
         if (self is not null && own.IsNews(told, self, settings.Token))
         {
-            KvReply? reply = await ProposeAsync(node, new KvCommand.MemberUpdate(self.Id, own.PeerUrls), stop);
+            var update = new KvCommand.MemberUpdate(self.Id, own.PeerUrls);
+            KvReply? reply = await MemberCommands.ProposeAsync(node, update, stop);
             if (reply is KvReply.Refused { Refusal: KvRefusal.PeerUrlExists } && !self.PeerUrls.IsEmpty)
             {
                 // Whoever had it has moved too, perhaps to where this one was: so that address is given up first.
-                await ProposeAsync(node, new KvCommand.MemberUpdate(self.Id, []), stop);
+                await MemberCommands.ProposeAsync(node, new KvCommand.MemberUpdate(self.Id, []), stop);
             }
 
             if (reply is not KvReply.Member) { return false; }
@@ -70,22 +73,5 @@ internal static class MemberPublisher
 
         own.WriteTold(settings.DataDir, told);
         return true;
-    }
-
-    /// <summary>Proposes a command of the cluster's own.</summary>
-    public static async ValueTask<KvReply?> ProposeAsync(NodeRuntime node, KvCommand command, CancellationToken stop)
-    {
-        var bytes = new ByteWriter();
-        command.Encode(bytes);
-        var own = new ByteWriter(); // Once there are users, a client would have to be root.
-        KvCommand.EncodeFrom(own, KvCaller.Member, bytes.Written);
-        KvReply? reply = await ProposeAsync(node, node.ClusterShard, own.WrittenMemory, stop);
-        return reply is KvReply.Refused { Refusal: KvRefusal.KeptElsewhere } ? await ProposeAsync(node, ShardId.Cluster, own.WrittenMemory, stop) : reply;
-    }
-
-    private static async ValueTask<KvReply?> ProposeAsync(NodeRuntime node, ShardId shard, ReadOnlyMemory<byte> command, CancellationToken stop)
-    {
-        ProposeResult result = await node.ProposeAsync(shard, command, stop);
-        return result.Outcome == RequestOutcome.Done && KvReply.TryDecode(result.Reply, out KvReply? reply) ? reply : null;
     }
 }

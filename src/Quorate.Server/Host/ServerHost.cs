@@ -13,7 +13,6 @@ using Quorate.Node.Tls;
 using Quorate.Replication;
 using Quorate.Settings;
 using Quorate.StateMachines;
-using Quorate.StateMachines.Common;
 
 namespace Quorate.Host;
 
@@ -187,7 +186,7 @@ internal static class ServerHost
         ServiceManager manager = surroundings.IsGuest ? ServiceManager.None : ServiceManager.OfThisProcess;
         node.IsCatchingUp = true;
         node.IsJoining = !settings.Join.IsEmpty;
-        node.StartObjection = "starting: catching up with the cluster";
+        node.StartObjection = Readiness.CatchingUp;
         DoorHost doors;
         try
         {
@@ -279,49 +278,22 @@ internal static class ServerHost
         ServerSettings settings, ClusterStart start, NodeRuntime node, FeatureLevelPoller levels, INodeLog log,
         TaskCompletionSource misplaced, Action ready, CancellationToken stop)
     {
-        var pause = TimeSpan.FromMilliseconds(50);
         try
         {
-            while (!stop.IsCancellationRequested)
+            var member = new StartingMember(settings, start, node, levels, log);
+            var waiter = new ReadinessWaiter(node, member, TimeProvider.System, log);
+            await waiter.WaitAsync(isJoining: !settings.Join.IsEmpty, member.Keyspaces, stop);
+
+            // Scripts written for etcd wait for these words.
+            log.Write(
+                LogSeverity.Info, "ready", new LogField("message", "ready to serve client requests"),
+                new LogField("name", settings.Name), new LogField("member", node.Node.Value.ToString("x", null)),
+                new LogField("client-urls", string.Join(',', settings.AdvertiseClientUrls)));
+            ready();
+            if (!waiter.HasUsers && BrowserRules.Danger(settings) is { } danger)
             {
-                // The keyspace default may have its copies elsewhere: then others serve it for this member, and know its users.
-                bool isElsewhere = await node.IsElsewhereAsync(ShardId.First, ReadLevel.Linearizable, stop) is true;
-                ReadResult read = isElsewhere ? default : await node.ReadAsync(ShardId.First, ReadLevel.Linearizable, stop);
-                (bool isPublished, bool hasUsers) = (false, isElsewhere);
-                string? ignored = null;
-                if (isElsewhere || read.View is not null)
-                {
-                    using (read.View) { hasUsers |= read.View is { } view && AuthQueries.State(view).IsEnabled; }
-                    read = await node.ReadAsync(node.ClusterShard, ReadLevel.Linearizable, stop);
-                    using IReadView? members = read.View;
-                    if (members is not null) { node.IsCatchingUp = false; }
-                    ignored = members is null ? null : FounderCheck.Ignored(settings, node.Cluster, members);
-                    isPublished = members is not null && await MemberPublisher.PublishAsync(settings, start.Founders, node, members, stop);
-                }
-
-                if (isPublished)
-                {
-                    if (ignored is not null)
-                    {
-                        log.Write(LogSeverity.Warning, "setting", new LogField("message", ignored));
-                    }
-
-                    await ClusterJoin.PromoteAsync(settings, node, log, stop);
-                    await new Readiness(settings, node, levels, log).WaitAsync(stop);
-                    node.StartObjection = null;
-
-                    // Scripts written for etcd wait for these words.
-                    log.Write(
-                        LogSeverity.Info, "ready", new LogField("message", "ready to serve client requests"),
-                        new LogField("name", settings.Name), new LogField("member", node.Node.Value.ToString("x", null)),
-                        new LogField("client-urls", string.Join(',', settings.AdvertiseClientUrls)));
-                    ready();
-                    if (!hasUsers && BrowserRules.Danger(settings) is { } danger) { log.Write(LogSeverity.Warning, "open-to-browsers", new LogField("message", $"{danger}: {BrowserRules.Advice}")); }
-                    return;
-                }
-
-                await Task.Delay(pause, stop);
-                pause = TimeSpan.FromMilliseconds(Math.Min(1000, pause.TotalMilliseconds * 2)); // Each attempt costs the leader a round and an entry.
+                string message = $"{danger}: {BrowserRules.Advice}";
+                log.Write(LogSeverity.Warning, "open-to-browsers", new LogField("message", message));
             }
         }
         catch (OperationCanceledException)

@@ -6,7 +6,7 @@ using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
 
-namespace Quorate.Host;
+namespace Quorate.FrontDoors.Host;
 
 /// <summary>Makes the keyspaces that this member's settings take for granted.</summary>
 internal static class KeyspaceMaker
@@ -14,17 +14,20 @@ internal static class KeyspaceMaker
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Makes each that is not there yet, as soon as all members know its kind. Another member may do the same meanwhile.</summary>
-    public static async Task MakeAsync(NodeRuntime node, IReadOnlyList<string> names, MachineKind kind, INodeLog log, CancellationToken stop)
+    public static async Task MakeAsync(
+        INodeClient node, IReadOnlyList<string> names, MachineKind kind, TimeProvider time, INodeLog log,
+        CancellationToken stop)
     {
         foreach (string name in names)
         {
             while (node.Keyspaces.Find(name) is null)
             {
-                bool? isMissing = node.Level < kind.Level ? null : await IsMissingAsync(node, name, stop);
+                bool? isMissing =
+                    node.Level < kind.Level ? null : await IsMissingAsync(node, name, stop).ConfigureAwait(false);
                 if (isMissing is false) { break; }
                 var create = new KvCommand.KeyspaceCreate(name, QuotaBytes: 0) { Machine = kind.Id };
-                if (isMissing is true) { await MemberPublisher.ProposeAsync(node, create, stop); }
-                await Task.Delay(Pause, stop);
+                if (isMissing is true) { await MemberCommands.ProposeAsync(node, create, stop).ConfigureAwait(false); }
+                await Task.Delay(Pause, time, stop).ConfigureAwait(false);
             }
 
             if (node.Keyspaces.Find(name) is not null) { continue; }
@@ -39,10 +42,10 @@ internal static class KeyspaceMaker
     /// it would come back without its users and be open to everyone.
     /// </summary>
     /// <returns>Null if the cluster cannot be read now.</returns>
-    public static async ValueTask<bool?> IsMissingAsync(NodeRuntime node, string name, CancellationToken stop)
+    public static async ValueTask<bool?> IsMissingAsync(INodeClient node, string name, CancellationToken stop)
     {
         ShardId keeper = node.ClusterShard;
-        using IReadView? view = (await node.ReadAsync(keeper, ReadLevel.Linearizable, stop)).View;
+        using IReadView? view = (await node.ReadAsync(keeper, ReadLevel.Linearizable, stop).ConfigureAwait(false)).View;
         if (view is null || keeper != node.ClusterShard) { return null; }
         return node.Keyspaces.Find(name) is null && !DeletedKeyspaces.Contains(view, name);
     }

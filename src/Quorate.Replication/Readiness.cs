@@ -1,0 +1,158 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// Decides when a starting member is ready: it has caught up, all kinds of keyspaces can be created, and each
+/// configured keyspace answers. Every wait after the first is bounded, so that what is missing never keeps the member
+/// from serving etcd clients. See Readiness.md.
+/// </summary>
+/// <param name="isJoining">True if the member promotes itself after it has joined as a learner.</param>
+/// <param name="keyspaces">One entry for each port of a keyspace.</param>
+public sealed class Readiness(bool isJoining, ImmutableArray<ConfiguredKeyspace> keyspaces)
+{
+    /// <summary>The objection of a member that has just started.</summary>
+    public const string CatchingUp = "starting: catching up with the cluster";
+
+    /// <summary>How long a member that has caught up waits for everything else together.</summary>
+    public static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
+
+    /// <summary>How long it waits for members that are down. This covers members that were started together.</summary>
+    public static readonly TimeSpan LimitForAbsent = TimeSpan.FromSeconds(3);
+
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan MaxCatchUpPause = TimeSpan.FromSeconds(1);
+
+    private readonly Queue<ShardId> _shards = [];
+    private readonly List<ReadinessWarning> _warnings = [];
+    private TimeSpan _catchUpPause = TimeSpan.FromMilliseconds(50);
+    private TimeSpan _caughtUpAt;
+    private int _pollsBefore;
+
+    /// <summary>What the next facts must be about.</summary>
+    public ReadinessStep Step { get; private set; }
+
+    /// <summary>The position of the configured keyspace that the step is about, if it is about one.</summary>
+    public int Keyspace { get; private set; } = -1;
+
+    /// <summary>The shard that <see cref="ReadinessStep.Shard"/> is about.</summary>
+    public ShardId Shard { get; private set; }
+
+    private string Subject => Step switch
+    {
+        ReadinessStep.Promotion => "the promotion of this member",
+        ReadinessStep.Levels => "the versions of all members",
+        ReadinessStep.PlacementMap => "the placement map",
+        _ => $"keyspace {keyspaces[Keyspace].Name}",
+    };
+
+    /// <summary>Takes the facts about the current step, and moves to another step if that one is over.</summary>
+    public ReadinessVerdict Decide(ReadinessFacts facts)
+    {
+        ArgumentNullException.ThrowIfNull(facts);
+        Invariant.Holds(Step != ReadinessStep.Ready, $"the member is ready already");
+        _warnings.Clear();
+        bool isDone = IsDone(facts);
+        if (!isDone)
+        {
+            if (Step == ReadinessStep.CatchUp) { return Verdict(NextCatchUpPause()); }
+            TimeSpan waited = facts.Now - _caughtUpAt;
+            bool needsAbsent = NeedsAbsentMember(facts);
+            if (waited <= (needsAbsent ? LimitForAbsent : Limit)) { return Verdict(Pause); }
+            _warnings.Add(new(Subject, needsAbsent ? ReadinessCause.MemberDown : ReadinessCause.TimedOut));
+        }
+
+        if (Step == ReadinessStep.CatchUp) { _caughtUpAt = facts.Now; }
+        Step = NextStep(facts, isDone);
+        if (Step == ReadinessStep.Levels) { _pollsBefore = facts.LevelPolls; }
+        return Verdict(TimeSpan.Zero);
+    }
+
+    private static bool KnowsLevel(ReadinessFacts facts) =>
+        facts.Level >= FeatureLevel.Newest
+        || (!facts.MemberLevels.IsEmpty && !facts.MemberLevels.Contains(null)
+            && facts.Level >= facts.MemberLevels.Min());
+
+    private static bool LacksQuorum(ReadinessFacts facts) =>
+        facts.Holders > 0 && 2 * facts.ReachableHolders <= facts.Holders;
+
+    private bool IsDone(ReadinessFacts facts) => Step switch
+    {
+        ReadinessStep.Promotion => !facts.IsLearner,
+        ReadinessStep.Levels => KnowsLevel(facts),
+        ReadinessStep.Shard when facts.Keyspaces.Find(Shard) is null => true, // It was deleted meanwhile.
+        ReadinessStep.Shard when facts.IsShardElsewhere => !LacksQuorum(facts),
+        _ => facts.IsConfirmed,
+    };
+
+    private bool NeedsAbsentMember(ReadinessFacts facts) => Step switch
+    {
+        // The first poll may have begun before the members' addresses were on record.
+        ReadinessStep.Levels =>
+            facts.IsAnyPeerDown || (facts.LevelPolls > _pollsBefore + 1 && facts.MemberLevels.Contains(null)),
+        ReadinessStep.Shard => LacksQuorum(facts),
+        _ => false,
+    };
+
+    private ReadinessStep NextStep(ReadinessFacts facts, bool isDone) => Step switch
+    {
+        // No keyspace can be created until there is room.
+        ReadinessStep.CatchUp when facts.IsDiskNearlyFull => ReadinessStep.Ready,
+        ReadinessStep.CatchUp when isJoining => ReadinessStep.Promotion,
+        ReadinessStep.CatchUp or ReadinessStep.Promotion =>
+            facts.IsLearner ? ReadinessStep.Ready : ReadinessStep.Levels,
+        ReadinessStep.Levels when facts.Level >= FeatureLevel.Copies => ReadinessStep.PlacementMap,
+        ReadinessStep.Creation => FirstShard(facts),
+        ReadinessStep.Shard when isDone => NextShard(facts),
+        _ => NextKeyspace(facts),
+    };
+
+    private ReadinessStep NextKeyspace(ReadinessFacts facts)
+    {
+        if (++Keyspace == keyspaces.Length) { return ReadinessStep.Ready; }
+        (string name, int? createdAtLevel) = keyspaces[Keyspace];
+        if (createdAtLevel is null || facts.Keyspaces.Find(name) is not null) { return FirstShard(facts); }
+        if (facts.Level >= createdAtLevel) { return ReadinessStep.Creation; }
+        _warnings.Add(new(name, ReadinessCause.KindUnsupported));
+        return NextKeyspace(facts);
+    }
+
+    // A keyspace that an operator has deleted, or has yet to create, has no shards to wait for.
+    private ReadinessStep FirstShard(ReadinessFacts facts)
+    {
+        _shards.Clear();
+        foreach (ShardId shard in facts.Keyspaces.Find(keyspaces[Keyspace].Name)?.Shards ?? [])
+        {
+            _shards.Enqueue(shard);
+        }
+
+        return NextShard(facts);
+    }
+
+    private ReadinessStep NextShard(ReadinessFacts facts)
+    {
+        if (!_shards.TryDequeue(out ShardId shard)) { return NextKeyspace(facts); }
+        Shard = shard;
+        return ReadinessStep.Shard;
+    }
+
+    // Each attempt costs the leader a round and an entry, so the pauses grow.
+    private TimeSpan NextCatchUpPause()
+    {
+        TimeSpan pause = _catchUpPause;
+        _catchUpPause = pause + pause < MaxCatchUpPause ? pause + pause : MaxCatchUpPause;
+        return pause;
+    }
+
+    private ReadinessVerdict Verdict(TimeSpan pause)
+    {
+        string? objection = Step switch
+        {
+            ReadinessStep.Ready => null,
+            ReadinessStep.CatchUp => CatchingUp,
+            _ => $"starting: waiting for {Subject}",
+        };
+        return new(objection, pause, [.. _warnings]);
+    }
+}
