@@ -18,10 +18,10 @@ internal interface IStartingMember
     void PollLevels();
 
     /// <summary>Notes that the member has caught up, and publishes its name and addresses if they are new.</summary>
-    /// <param name="cluster">A linearizable view of the cluster's records.</param>
+    /// <param name="records">A linearizable view of the cluster's records.</param>
     /// <param name="stop">Cancels it.</param>
     /// <returns>False if the caller must try again with a new view.</returns>
-    ValueTask<bool> PublishAsync(IReadView cluster, CancellationToken stop);
+    ValueTask<bool> PublishAsync(IReadView records, CancellationToken stop);
 
     /// <summary>Asks for the member's vote, if it has joined as a learner.</summary>
     Task PromoteAsync(CancellationToken stop);

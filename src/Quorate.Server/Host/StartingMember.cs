@@ -29,11 +29,11 @@ internal sealed class StartingMember(
 
     public void PollLevels() => levels.AskNow();
 
-    public async ValueTask<bool> PublishAsync(IReadView cluster, CancellationToken stop)
+    public async ValueTask<bool> PublishAsync(IReadView records, CancellationToken stop)
     {
         node.IsCatchingUp = false;
-        string? ignored = FounderCheck.Ignored(settings, node.Cluster, cluster);
-        if (!await MemberPublisher.PublishAsync(settings, start.Founders, node, cluster, stop)) { return false; }
+        string? ignored = FounderCheck.Ignored(settings, node.Cluster, records);
+        if (!await MemberPublisher.PublishAsync(settings, start.Founders, node, records, stop)) { return false; }
         if (ignored is not null) { log.Write(LogSeverity.Warning, "setting", new LogField("message", ignored)); }
         return true;
     }

@@ -12,8 +12,8 @@ internal static partial class PlantedBugs
 
     private static ImmutableArray<PlantedBug> InReadiness =>
     [
-        new("readiness-skips-the-shards", 0, "Readiness.NextStep",
-            "ReadinessStep.Creation => FirstShard(facts),", "ReadinessStep.Creation => NextKeyspace(facts),")
+        new("readiness-skips-the-shards", 0, "Readiness.IsDone",
+            "_ => facts.IsConfirmed,", "_ => facts.IsConfirmed || Step == ReadinessStep.Shard,")
         {
             Test = SimulatedStarts,
         },

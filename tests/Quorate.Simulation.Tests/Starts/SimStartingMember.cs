@@ -88,8 +88,15 @@ internal sealed class SimStartingMember(SimCluster cluster, SimNode node, Prng r
 
         async Task GuardedAsync()
         {
-            try { await work(); }
-            catch (Exception failure) { _door.Fail(failure); }
+            try
+            {
+                await work();
+            }
+            catch (Exception failure)
+            {
+                _door.Fail(failure);
+                _door.Begin(static () => { }); // The task may have resumed in a step of another node.
+            }
         }
     }
 

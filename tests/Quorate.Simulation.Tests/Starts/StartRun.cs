@@ -81,7 +81,6 @@ internal sealed class StartRun(SimCluster cluster)
             Machine = RedisKind.Machine.Id,
             Groups = 3,
             Copies = Math.Min(replicas, 1),
-            Places = replicas == 0 ? [] : [cluster.Nodes[_random.Below(cluster.Nodes.Length)].Id],
         });
         if (replicas > 0)
         {
@@ -99,9 +98,13 @@ internal sealed class StartRun(SimCluster cluster)
         void Command(KvCommand command)
         {
             KvReply? reply = null;
-            member.Run(async () => reply = await MemberCommands.ProposeAsync(member, command, default));
+            member.Run(async () =>
+            {
+                while (reply is null) { reply = await MemberCommands.ProposeAsync(member, command, default); }
+            });
             cluster.RunUntil(_ => reply is not null, Bound);
-            cluster.Demand(reply is not KvReply.Refused, SimCheck.Answers, $"{command} was answered with {reply}");
+            bool isDone = reply is not KvReply.Refused { Refusal: not KvRefusal.KeyspaceExists };
+            cluster.Demand(isDone, SimCheck.Answers, $"{command} was answered with {reply}");
         }
     }
 
@@ -150,7 +153,7 @@ internal sealed class StartRun(SimCluster cluster)
             Machine = kind.Id,
             Groups = kind.Slots is null ? 1 : 2,
             Copies = 1,
-            Places = [member.Node],
+            Places = kind.Slots is null ? [member.Node] : [],
         };
         KvReply? reply = await MemberCommands.ProposeAsync(member, create, default);
         bool isGood = reply is KvReply.Keyspace || (reply is null && !isCalm);
