@@ -170,9 +170,11 @@ internal sealed class StartRun(SimCluster cluster)
             return;
         }
 
-        if (node.Core!.Map.Placements?.Find(keyspace.Shard) is not { Copies: > 0 })
+        foreach (ShardId shard in keyspace.Shards)
         {
-            Demand(member, keyspace.Shards.All(member.Shows), $"it lacks a replica of {keyspace.Name}");
+            if (node.Core!.Map.Placements?.Find(shard) is { Copies: > 0 }) { continue; }
+            Demand(member, member.Shows(shard), $"it lacks {shard} of {keyspace.Name}, which all members hold");
+            if (shard != keyspace.Shard) { continue; }
             using IReadView view = node.Core.OpenLocalView(keyspace.Shard)!;
             Demand(member, member.IsAdvertised(0, keyspace, view), $"{keyspace.Name} does not have its address");
         }
