@@ -42,6 +42,12 @@ internal sealed class FakeNode : INodeClient
     /// <summary>What writes and reads come to; Done does them.</summary>
     public RequestOutcome Outcome { get; set; } = RequestOutcome.Done;
 
+    /// <summary>Writes are applied, but their outcome is reported as unknown.</summary>
+    public bool LosesOutcomes { get; set; }
+
+    /// <summary>Gets the commands that are applied. Default: null, they are not kept.</summary>
+    public ConcurrentQueue<byte[]>? Commands { get; init; }
+
     /// <summary>Linearizable reads come to this, whatever <see cref="Outcome"/> says.</summary>
     public RequestOutcome LinearizableOutcome { get; set; } = RequestOutcome.Done;
 
@@ -146,12 +152,14 @@ internal sealed class FakeNode : INodeClient
             Proposals++;
             _applied = _applied.Next;
             command = Judged(command);
+            Commands?.Enqueue(command.ToArray());
             _machine.Apply(
                 new CommittedCommand(_applied, HybridTime.FromUnixMilliseconds(1), command.Span, Clock), _store, reply);
             _machine.Finish(_store);
         }
 
         foreach (Action published in _published.Keys) { published(); }
+        if (LosesOutcomes) { return new ProposeResult(RequestOutcome.Unknown, default); }
         return new ProposeResult(RequestOutcome.Done, reply.ToArray()) { Times = Times };
     }
 

@@ -6,6 +6,7 @@ using Quorate.Simulation.Disk;
 using Quorate.StateMachines.KeyValue;
 using Quorate.Tests.StateMachines;
 using Xunit;
+using SimNode = Quorate.Simulation.SimNode;
 
 namespace Quorate.Tests.Replication;
 

@@ -1,0 +1,159 @@
+using System.Buffers.Binary;
+using System.Text;
+using Quorate.Core;
+using Quorate.Kafka.Door;
+using Quorate.Kafka.Door.Wire;
+using Quorate.Kafka.Machine;
+using Quorate.Kafka.Machine.Partitions;
+using Quorate.Kafka.Machine.Records;
+using Quorate.Tests.Kinds;
+using Xunit;
+
+namespace Quorate.Tests.Kafka;
+
+/// <summary>Drives a Kafka keyspace through one partition, as a producer without a producer id.</summary>
+internal sealed class KafkaSample : KindSample
+{
+    private const string Topic = "list";
+
+    public override string Name => "kafka";
+
+    public override bool KeepsOrder => true;
+
+    public override IEnumerable<Verb> Verbs => KafkaApi.All.Select(static api => new Verb(
+        api.Name,
+        $"| {api.Name} |",
+        IsBeforeLogin: api.Name is "ApiVersions" or "SaslHandshake" or "SaslAuthenticate"));
+
+    public override IEnumerable<byte> CommandsWithoutFields => [NewProducer.Number];
+
+    public override async Task<bool> PrepareAsync(KindConnection connection)
+    {
+        await connection.SendAsync(Request("CreateTopics", static to =>
+        {
+            to.Count(1);
+            to.String(Topic);
+            to.Int32(1); // Partitions.
+            to.Int16(-1);
+            to.Count(0);
+            to.Count(0);
+            to.Int32(60_000);
+        }));
+        WireReader answer = await AnswerAsync(connection);
+        Assert.Equal((1, Topic), (answer.Count(), answer.String()));
+        return (StreamError)answer.Int16() is StreamError.None or StreamError.TopicAlreadyExists;
+    }
+
+    public override async IAsyncEnumerable<Answer> AppendAsync(KindConnection connection, string[] values)
+    {
+        await connection.SendAsync([.. values.SelectMany(static value => Request("Produce", to =>
+        {
+            var batch = new ByteWriter();
+            long now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(); // Retention would delete an old record.
+            RecordBatch.Write(batch, [new(null, Encoding.Latin1.GetBytes(value)) { Time = now }]);
+            to.String(null);
+            to.Int16(-1); // All replicas acknowledge.
+            to.Int32(60_000);
+            WritePartition(to);
+            to.Blob(batch.Written);
+        }))]);
+        for (int i = 0; i < values.Length; i++)
+        {
+            yield return ErrorOfPartition(await AnswerAsync(connection)) switch
+            {
+                StreamError.None => Answer.Done,
+                StreamError.RequestTimedOut => Answer.Unknown,
+                _ => Answer.Refused,
+            };
+        }
+    }
+
+    public override async Task<string[]?> ReadAsync(KindConnection connection)
+    {
+        await connection.SendAsync(Reads(1));
+        WireReader answer = await AnswerAsync(connection);
+        answer.Int32();
+        if (ErrorOfPartition(answer) != StreamError.None) { return null; }
+        _ = (answer.Int64(), answer.Int64(), answer.Int32()); // Offsets, and no aborted transactions.
+        var values = new List<string>();
+        for (ReadOnlyMemory<byte> rest = answer.Bytes()!.Value; !rest.IsEmpty;)
+        {
+            int length = 12 + BinaryPrimitives.ReadInt32BigEndian(rest.Span[8..]);
+            Assert.True(BatchHeader.TryRead(rest.Span, out BatchHeader header));
+            values.AddRange(RecordBatch.Read(header, rest.Span[BatchHeader.Bytes..length])!
+                .Select(static record => Encoding.Latin1.GetString(record.Value!.Value.Span)));
+            rest = rest[length..];
+        }
+
+        return [.. values];
+    }
+
+    public override byte[] Reads(int count) =>
+    [
+        .. Enumerable.Range(0, count).SelectMany(static _ => Request("Fetch", static to =>
+        {
+            to.Int32(-1);
+            to.Int32(0); // It does not wait.
+            to.Int32(0);
+            to.Int32(int.MaxValue);
+            to.Int8(0);
+            WritePartition(to);
+            to.Int64(0);
+            to.Int32(int.MaxValue);
+        })),
+    ];
+
+    public override byte[] Frame(byte[] noise, Prng random) =>
+        Request(KafkaApi.All[random.Below(KafkaApi.All.Length)].Name, to => to.Bytes.Raw(noise));
+
+    // Zeros are empty names and lists, but Produce needs acks=1 to be answered. The door denies by disconnecting.
+    public override Task<bool> IsDeniedAsync(KindConnection connection, Verb verb) => connection.TryAsync(
+        async open =>
+        {
+            byte[] body = new byte[64];
+            if (verb.Name == "Produce") { body[3] = 1; }
+            await open.SendAsync(Request(verb.Name, to => to.Bytes.Raw(body)));
+            await AnswerAsync(open);
+            return false;
+        },
+        ifClosed: true);
+
+    // Uses the oldest version that the door serves.
+    private static byte[] Request(string name, Action<WireWriter> write)
+    {
+        KafkaApi api = KafkaApi.All.Single(one => one.Name == name);
+        var request = new WireWriter();
+        request.Begin();
+        request.Int16(api.Key);
+        request.Int16(api.Least);
+        request.Int32(1);
+        request.String("test");
+        request.IsFlexible = api.Least >= api.Flexible;
+        request.Tags();
+        write(request);
+        request.End();
+        return request.Bytes.ToArray();
+    }
+
+    private static async Task<WireReader> AnswerAsync(KindConnection connection)
+    {
+        int length = BinaryPrimitives.ReadInt32BigEndian(await connection.ReadAsync(4));
+        var answer = new WireReader(await connection.ReadAsync(length));
+        Assert.Equal(1, answer.Int32());
+        return answer;
+    }
+
+    private static void WritePartition(WireWriter to)
+    {
+        to.Count(1);
+        to.String(Topic);
+        to.Count(1);
+        to.Int32(0);
+    }
+
+    private static StreamError ErrorOfPartition(WireReader answer)
+    {
+        Assert.Equal((1, Topic, 1, 0), (answer.Count(), answer.String(), answer.Count(), answer.Int32()));
+        return (StreamError)answer.Int16();
+    }
+}

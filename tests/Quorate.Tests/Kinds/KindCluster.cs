@@ -1,0 +1,174 @@
+using Quorate.Cli;
+using Quorate.Client.Calls;
+using Quorate.Doors;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Settings;
+using Quorate.Tests.Cli;
+using Xunit;
+
+namespace Quorate.Tests.Kinds;
+
+/// <summary>Whole servers in this process, with one keyspace for each kind and a port for it on every member.</summary>
+internal sealed class KindCluster(IReadOnlyList<KindSample> kinds, params string[] members) : IAsyncDisposable
+{
+    private static readonly TimeSpan Time = Eventually.Deadline;
+
+    private readonly HostedServers _servers = new();
+    private readonly Dictionary<string, HostedServer> _running = [];
+
+    /// <summary>The log lines of all members since their last start.</summary>
+    public IEnumerable<string> Log => _running.Values.SelectMany(static server => server.Log.Split('\n'));
+
+    /// <summary>Starts the members and creates the keyspaces, each with so many replicas (0: on all members).</summary>
+    public async Task CreateAsync(int replicas = 0)
+    {
+        await StartAsync(members);
+        using RpcClient client = Admin(members[0]);
+        await Task.WhenAll(kinds.Select(kind => Eventually.HoldsAsync(async () =>
+        {
+            if ((await ListAsync(kind, members[0])).Keyspaces.Count > 0) { return; }
+            var request = new KeyspaceCreateRequest { Name = kind.Name, Kind = kind.Name, Copies = replicas };
+            await client.CallAsync(Rpcs.KeyspaceCreate, request, Time);
+        })));
+    }
+
+    /// <summary>Starts members, after it has stopped those of them that run.</summary>
+    public async Task StartAsync(string[] names, bool hasKindPorts = true)
+    {
+        await Task.WhenAll(names.Where(_running.ContainsKey).Select(name => _running[name].StopAsync()));
+        foreach (string name in names)
+        {
+            string ports = string.Join(',', kinds.Select(kind => $"{kind.Name}={UrlOf(kind, name)}"));
+            (SettingKey, string)[] settings =
+            [
+                _servers.Founders(members), (SettingKeys.HeartbeatInterval, "50"), (SettingKeys.ElectionTimeout, "500"),
+                (SettingKeys.BcryptCost, "4"),
+            ];
+            _running[name] = _servers.Start(
+                name, hasKindPorts ? [.. settings, (SettingKeys.KeyspaceListen, ports)] : settings);
+        }
+
+        await Task.WhenAll(names.Select(name => _running[name].ReadyAsync()));
+    }
+
+    public KindConnection Connect(KindSample kind, string member) => new(PortOf(kind, member));
+
+    /// <summary>A client of a member's client port, for the keyspace of a kind or for the default one.</summary>
+    public RpcClient Admin(string member, KindSample? kind = null, UserLogin? user = null) =>
+        new([new Uri(_servers.ClientUrl(member))], Time, new RetryRules(), keyspace: kind?.Name, user: user);
+
+    public async Task<string> MetricsAsync(string member)
+    {
+        using var http = new HttpClient { Timeout = Time };
+        return await http.GetStringAsync(new Uri($"{_servers.ClientUrl(member)}/metrics"));
+    }
+
+    public async Task<ulong> ShardOfAsync(KindSample kind) => (await ListAsync(kind, members[0])).Keyspaces[0].Shard;
+
+    /// <summary>Waits until exactly one member has a replica, and returns its name.</summary>
+    public async Task<string> OnlyHolderAsync(KindSample kind)
+    {
+        string holder = "";
+        await Eventually.HoldsAsync(async () =>
+        {
+            bool[] holds = await Task.WhenAll(members.Select(member => HoldsAsync(kind, member)));
+            holder = Assert.Single(members.Where((_, i) => holds[i]));
+        });
+        return holder;
+    }
+
+    /// <summary>Moves a member's replica to another member, and waits until the first has given it up.</summary>
+    public async Task MoveAwayAsync(KindSample kind, string from)
+    {
+        var move = new ShardMoveRequest
+        {
+            Shard = await ShardOfAsync(kind),
+            From = (await ListAsync(kind, from)).Header.MemberId,
+            To = (await ListAsync(kind, members.First(member => member != from))).Header.MemberId,
+        };
+        using RpcClient client = Admin(from);
+        await Eventually.HoldsAsync(async () =>
+        {
+            if (await HoldsAsync(kind, from)) { await client.CallAsync(Rpcs.ShardMove, move, Time); }
+            Assert.False(await HoldsAsync(kind, from));
+        });
+    }
+
+    /// <summary>Gives every member a replica.</summary>
+    public async Task ReplicateAsync(KindSample kind)
+    {
+        using RpcClient client = Admin(members[0]);
+        var request = new KeyspaceCopiesRequest { Name = kind.Name, Copies = members.Length };
+        await Eventually.HoldsAsync(() => client.CallAsync(Rpcs.KeyspaceCopies, request, Time));
+    }
+
+    /// <summary>Waits until every member has a replica and all have the same state, and returns its hash.</summary>
+    public async Task<uint> EqualHashAsync(KindSample kind)
+    {
+        uint hash = 0;
+        await Eventually.HoldsAsync(async () =>
+        {
+            uint[] hashes = await Task.WhenAll(members.Select(HashAsync));
+            Assert.True(hashes.Distinct().Count() == 1, $"The {kind.Name} replicas differ.");
+            hash = hashes[0];
+        });
+        return hash;
+
+        // A member never forwards this call.
+        async Task<uint> HashAsync(string member)
+        {
+            using RpcClient client = Admin(member, kind);
+            var rpc = new Rpc<HashRequest, HashResponse>("etcdserverpb.Maintenance", "Hash", HashResponse.Parser);
+            return (await client.CallAsync(rpc, new HashRequest(), Time)).Hash;
+        }
+    }
+
+    /// <summary>Saves a dump of a keyspace, and returns the file and the hash of the state in it.</summary>
+    public async Task<(string File, uint Hash)> DumpAsync(KindSample kind)
+    {
+        (string path, uint hash) = (_servers.DirectoryOf($"{kind.Name}.dump"), 0);
+        using RpcClient client = Admin(members[0], kind);
+        await Eventually.HoldsAsync(async () =>
+        {
+            hash = await EqualHashAsync(kind);
+            await using FileStream file = File.Create(path);
+            await using RpcStream<SnapshotRequest, SnapshotResponse> stream = client.OpenStream(Rpcs.Snapshot, 0);
+            await stream.WriteAsync(new SnapshotRequest());
+            await stream.CompleteAsync();
+            while (await stream.ReadAsync() is { } piece) { await file.WriteAsync(piece.Blob.Memory); }
+            Assert.Equal(hash, await EqualHashAsync(kind)); // A door may write in the background.
+        });
+        return (path, hash);
+    }
+
+    /// <summary>Makes the data directory of the only member from one dump for each kind.</summary>
+    public async Task RestoreAsync(IEnumerable<string> dumps)
+    {
+        string name = members.Single();
+        string[] arguments =
+        [
+            "restore", "--name", name, "--data-dir", _servers.DirectoryOf(name),
+            "--initial-cluster", _servers.Founders(name).Item2, "--initial-advertise-peer-urls", _servers.PeerUrl(name),
+            .. kinds.Zip(dumps).SelectMany(static one => new[] { "--keyspace-from", $"{one.First.Name}={one.Second}" }),
+        ];
+        using var output = new StringWriter();
+        Assert.True(await CommandLine.RunAsync(arguments, output, output) == 0, output.ToString());
+    }
+
+    public ValueTask DisposeAsync() => _servers.DisposeAsync();
+
+    private int PortOf(KindSample kind, string member) => _servers.Port($"{member} {kind.Name}");
+
+    private string UrlOf(KindSample kind, string member) =>
+        $"{DoorTable.Kinds.All.SingleOrDefault(one => one.Name == kind.Name)?.Schemes[0].Clear ?? "http"}"
+        + $"://127.0.0.1:{PortOf(kind, member)}";
+
+    private async Task<bool> HoldsAsync(KindSample kind, string member) =>
+        (await ListAsync(kind, member)).Keyspaces.Any(static keyspace => keyspace.IsHere);
+
+    private async Task<KeyspaceListResponse> ListAsync(KindSample kind, string member)
+    {
+        using RpcClient client = Admin(member);
+        return await client.CallAsync(Rpcs.KeyspaceList, new KeyspaceListRequest { Name = kind.Name }, Time);
+    }
+}

@@ -1,0 +1,97 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using Quorate.Client.Calls;
+
+namespace Quorate.Tests.Kinds;
+
+/// <summary>A client's connection to the port of a kind. It connects when it first sends, and after a close.</summary>
+internal sealed class KindConnection(int port) : IDisposable
+{
+    private NetworkStream? _stream;
+    private BufferedStream? _input;
+    private RpcClient? _rpc;
+
+    /// <summary>How many sockets it has opened.</summary>
+    public int Connects { get; private set; }
+
+    /// <summary>True if the server has sent bytes that the client has not read.</summary>
+    public bool HasInput => _stream!.DataAvailable;
+
+    /// <summary>A gRPC client of the same port that sends each request once.</summary>
+    public RpcClient Rpc => _rpc ??= new([new Uri($"http://127.0.0.1:{port}")], Eventually.Deadline, RetryRules.Never);
+
+    public async Task SendAsync(byte[] bytes)
+    {
+        if (_stream is null)
+        {
+            var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+            await socket.ConnectAsync(IPAddress.Loopback, port);
+            _stream = new NetworkStream(socket, ownsSocket: true);
+            _input = new BufferedStream(_stream);
+            Connects++;
+        }
+
+        await _stream.WriteAsync(bytes).AsTask().WaitAsync(Eventually.Deadline);
+    }
+
+    /// <exception cref="IOException">The server has closed the connection.</exception>
+    public async Task<byte[]> ReadAsync(int count)
+    {
+        byte[] bytes = new byte[count];
+        await _input!.ReadExactlyAsync(bytes).AsTask().WaitAsync(Eventually.Deadline);
+        return bytes;
+    }
+
+    /// <summary>Reads a line, and returns it without its CR LF.</summary>
+    public async Task<string> ReadLineAsync()
+    {
+        var line = new StringBuilder();
+        while (await ReadAsync(1) is [not (byte)'\n' and var next]) { line.Append((char)next); }
+        return line.ToString(0, line.Length - 1);
+    }
+
+    /// <summary>Sends the connection's last bytes, and waits until the server closes it.</summary>
+    public async Task SendLastAsync(byte[] bytes)
+    {
+        try
+        {
+            await SendAsync(bytes);
+            _stream!.Socket.Shutdown(SocketShutdown.Send);
+            await _stream.CopyToAsync(Stream.Null).WaitAsync(Eventually.Deadline);
+        }
+        catch (Exception e) when (e is IOException or SocketException { SocketErrorCode: SocketError.NotConnected })
+        {
+            // The server has closed the connection before it read all bytes.
+        }
+
+        Close();
+    }
+
+    /// <summary>Runs requests, and returns a substitute if the server closes the connection meanwhile.</summary>
+    public async Task<T> TryAsync<T>(Func<KindConnection, Task<T>> requests, T ifClosed)
+    {
+        try
+        {
+            return await requests(this);
+        }
+        catch (IOException)
+        {
+            Close();
+            return ifClosed;
+        }
+    }
+
+    public void Dispose()
+    {
+        Close();
+        _rpc?.Dispose();
+    }
+
+    private void Close()
+    {
+        _input?.Dispose();
+        _stream?.Dispose();
+        (_input, _stream) = (null, null);
+    }
+}

@@ -1,0 +1,335 @@
+using Quorate.Core;
+using Quorate.Doors;
+using Quorate.Replication;
+using Quorate.Simulation;
+using Quorate.Tests.House;
+using Quorate.Tests.StateMachines;
+using Xunit;
+
+namespace Quorate.Tests.Kinds;
+
+/// <summary>What every kind of keyspace promises. DESIGN.md says what a new kind supplies.</summary>
+public sealed class KindContractTests
+{
+    private static readonly string[] Names = [.. DoorTable.Kinds.Catalog.All.Select(static kind => kind.Name)];
+    private static readonly string[] Three = ["a", "b", "c"];
+
+    public static TheoryData<string> Kinds => [.. Names];
+
+    public static TheoryData<string> OrderedKinds =>
+        [.. KindSample.All.Where(static kind => kind.KeepsOrder).Select(static kind => kind.Name)];
+
+    [Fact]
+    public void Every_kind_is_in_both_tables_and_has_a_sample()
+    {
+        Assert.Equal(
+            DoorTable.Kinds.Catalog.All.Select(static kind => (kind.Id, kind.Name)),
+            SimKinds.All.Select(static known => (known.Kind.Id, known.Kind.Name)));
+        Assert.Equal(Names.Order(), KindSample.All.Select(static kind => kind.Name).Order());
+    }
+
+    // The machine first applies the commands that its door made, so that the bad ones meet a state.
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public async Task The_machine_refuses_random_bytes_and_survives_damaged_commands(string name)
+    {
+        await using KindDoor door = await KindDoor.OpenAsync(Sample(name));
+        using KindConnection client = door.Connect();
+        await new Ledger(Sample(name)).BeginAsync(client);
+        byte[][] commands = [.. door.Node.Commands!];
+        IStateMachine machine = DoorTable.NewKinds().Catalog.Find(name)!.Create();
+        var store = new CheckedStore(machine);
+        machine.Open(store);
+        LogIndex index = default;
+        ulong empty = StateHash.Of(machine, store);
+        ulong state = commands.Select(Apply).ToList()[^1];
+        Assert.NotEqual(empty, state);
+
+        var random = new Prng(1);
+        var accepted = new List<byte>();
+        for (int i = 0; i < 255 * 8; i++)
+        {
+            byte[] noise = new byte[100];
+            random.Fill(noise);
+            noise[0] = (byte)(1 + (i % 255)); // Commands that begin with 0 are the host's.
+            ulong after = Apply(noise);
+            if (after != state) { accepted.Add(noise[0]); }
+            state = after;
+        }
+
+        Assert.Equal(Sample(name).CommandsWithoutFields, accepted.Distinct());
+
+        // What follows may be a valid command by chance, so the machine only must not throw.
+        for (int i = 0; i < 255 * 8; i++) { Apply([(byte)(1 + (i % 255)), .. Noise(random)]); }
+        foreach (byte[] command in commands)
+        {
+            for (int at = 1; at < command.Length; at++)
+            {
+                Apply(command[..at]);
+                foreach (byte wrong in new byte[] { 0, 0x7F, 0xFF })
+                {
+                    Apply([.. command[..at], wrong, .. command[(at + 1)..]]);
+                }
+            }
+        }
+
+        ulong Apply(byte[] command)
+        {
+            index = index.Next;
+            machine.UrgencyOf(command);
+            machine.StandsAlone(command);
+            machine.PrefetchFor(command, store);
+            machine.Apply(new CommittedCommand(index, HybridTime.FromUnixMilliseconds(1), command), store, new());
+            machine.Finish(store);
+            return StateHash.Of(machine, store);
+        }
+    }
+
+    // The host logs an exception that leaves a door as an error.
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public async Task The_door_refuses_random_bytes(string name)
+    {
+        KindSample kind = Sample(name);
+        await using KindDoor door = await KindDoor.OpenAsync(kind);
+        using KindConnection client = door.Connect();
+        using KindConnection noisy = door.Connect();
+        var ledger = new Ledger(kind);
+        await ledger.BeginAsync(client);
+        var random = new Prng(2);
+        for (int i = 0; i < 300; i++)
+        {
+            await noisy.SendLastAsync(i % 10 == 0 ? Noise(random) : kind.Frame(Noise(random), random));
+        }
+
+        Assert.Equal([Answer.Done], await ledger.AppendAsync(client, 10));
+        await ledger.CheckAsync(client);
+        Assert.DoesNotContain(door.Log, static line => line.StartsWith("Error", StringComparison.Ordinal));
+    }
+
+    // A write follows each step: it exposes what a machine keeps in memory and does not read back from its store.
+    [Fact]
+    public async Task Replicas_are_equal_after_a_snapshot_a_restart_and_a_restore()
+    {
+        KindSample[] kinds = [.. Names.Select(Sample)];
+        Dictionary<KindSample, Ledger> ledgers = kinds.ToDictionary(static one => one, static one => new Ledger(one));
+        await using var cluster = new KindCluster(kinds, Three);
+        await cluster.CreateAsync(replicas: 1);
+        await Task.WhenAll(kinds.Select(async kind =>
+        {
+            using KindConnection client = cluster.Connect(kind, "a");
+            await ledgers[kind].BeginAsync(client);
+            await ledgers[kind].WriteAsync(client, size: 100_000);
+            await cluster.ReplicateAsync(kind);
+            string installed = $"snapshot-installed {await cluster.ShardOfAsync(kind)} ";
+            await Eventually.TrueAsync(
+                () => cluster.Log.Count(line => line.StartsWith(installed, StringComparison.Ordinal)) >= 2,
+                $"two snapshots of {kind.Name}",
+                () => string.Join('\n', cluster.Log));
+            await WriteAndCompareAsync(cluster, kind, "b");
+        }));
+
+        await cluster.StartAsync(["c"]);
+        await Task.WhenAll(kinds.Select(kind => WriteAndCompareAsync(cluster, kind, "c")));
+
+        // Without its ports no door writes to a keyspace, so the restored state can be compared.
+        (string File, uint Hash)[] dumps = await Task.WhenAll(kinds.Select(cluster.DumpAsync));
+        await using var restored = new KindCluster(kinds, "r");
+        await restored.RestoreAsync(dumps.Select(static dump => dump.File));
+        await restored.StartAsync(["r"], hasKindPorts: false);
+        Assert.Equal(dumps.Select(static dump => dump.Hash), await Task.WhenAll(kinds.Select(restored.EqualHashAsync)));
+        await restored.StartAsync(["r"]);
+        await Task.WhenAll(kinds.Select(kind => WriteAndCompareAsync(restored, kind, "r")));
+
+        async Task WriteAndCompareAsync(KindCluster servers, KindSample kind, string member)
+        {
+            uint before = await servers.EqualHashAsync(kind);
+            using KindConnection client = servers.Connect(kind, member);
+            await ledgers[kind].WriteAsync(client);
+            await ledgers[kind].CheckAsync(client);
+            Assert.NotEqual(before, await servers.EqualHashAsync(kind));
+        }
+    }
+
+    [Fact]
+    public async Task A_member_serves_a_keyspace_without_a_replica_and_after_it_has_lost_one()
+    {
+        KindSample[] kinds = [.. Names.Select(Sample)];
+        await using var cluster = new KindCluster(kinds, Three);
+        await cluster.CreateAsync(replicas: 1);
+        await Task.WhenAll(kinds.Select(async kind =>
+        {
+            var ledger = new Ledger(kind);
+            string holder = await cluster.OnlyHolderAsync(kind);
+            using KindConnection forwarded = cluster.Connect(kind, Three.Last(member => member != holder));
+            await ledger.BeginAsync(forwarded);
+            await ledger.CheckAsync(forwarded);
+
+            // An election may cost the busy client its connection. The idle one has nothing in flight, and keeps it.
+            using KindConnection busy = cluster.Connect(kind, holder);
+            using KindConnection idle = cluster.Connect(kind, holder);
+            await ledger.CheckAsync(idle);
+            int connects = idle.Connects;
+            Task moving = cluster.MoveAwayAsync(kind, holder);
+            while (!moving.IsCompleted) { await ledger.WriteAsync(busy); }
+            await moving;
+            await ledger.WriteAsync(busy);
+            await ledger.WriteAsync(forwarded);
+            await ledger.CheckAsync(idle);
+            Assert.Equal((kind.Name, connects), (kind.Name, idle.Connects));
+        }));
+    }
+
+    // The node applies the writes and reports that it does not know. The ledger finds a refused or repeated one.
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public async Task An_unknown_outcome_is_never_reported_as_a_refusal(string name)
+    {
+        await using KindDoor door = await KindDoor.OpenAsync(Sample(name));
+        using KindConnection client = door.Connect();
+        var ledger = new Ledger(Sample(name));
+        await ledger.BeginAsync(client);
+
+        door.Node.Outcome = RequestOutcome.TooBusy;
+        Assert.Equal([Answer.Refused], await ledger.AppendAsync(client, 10)); // So the sample can recognize a refusal.
+        door.Node.Outcome = RequestOutcome.Done;
+        await ledger.WriteAsync(client);
+
+        door.Node.LosesOutcomes = true;
+        Assert.Equal([Answer.Unknown], await ledger.AppendAsync(client, 10));
+        Assert.DoesNotContain(Answer.Done, await ledger.AppendAsync(client, 10, 100_000, 10, 10));
+        door.Node.LosesOutcomes = false;
+        await ledger.WriteAsync(client);
+        await ledger.CheckAsync(client);
+    }
+
+    // A replica queues commands above 64 KiB apart from smaller ones.
+    [Theory]
+    [MemberData(nameof(OrderedKinds))]
+    public async Task Pipelined_writes_of_mixed_sizes_take_effect_in_order(string name)
+    {
+        await using var cluster = new KindCluster([Sample(name)], "a");
+        await cluster.CreateAsync();
+        using KindConnection client = cluster.Connect(Sample(name), "a");
+        var ledger = new Ledger(Sample(name));
+        await ledger.BeginAsync(client);
+        int[] sizes =
+            [.. Enumerable.Range(0, 120).Select(static i => i % 20 == 0 ? 300_000 : i % 3 == 0 ? 70_000 : 10)];
+        Assert.All(await ledger.AppendAsync(client, sizes), static answer => Assert.Equal(Answer.Done, answer));
+        await ledger.CheckAsync(client);
+    }
+
+    // Each silent client asks for 64 MB, far more than sockets hold.
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public async Task Clients_that_never_read_do_not_keep_others_from_being_served(string name)
+    {
+        KindSample kind = Sample(name);
+        await using var cluster = new KindCluster([kind], "a");
+        await cluster.CreateAsync();
+        using KindConnection client = cluster.Connect(kind, "a");
+        var ledger = new Ledger(kind);
+        await ledger.BeginAsync(client);
+        await ledger.WriteAsync(client, size: 1_000_000);
+        int count = Math.Min(Environment.ProcessorCount, 8) + 2;
+        KindConnection[] silent = [.. Enumerable.Range(0, count).Select(_ => cluster.Connect(kind, "a"))];
+        try
+        {
+            foreach (KindConnection one in silent) { await one.SendAsync(kind.Reads(64)); }
+            await Eventually.TrueAsync(() => silent.All(static one => one.HasInput));
+
+            // These rounds move more bytes than a socket holds, so the last ones run while the server cannot send.
+            for (int round = 0; round < 16; round++)
+            {
+                using KindConnection other = cluster.Connect(kind, "a");
+                Assert.Equal([Answer.Done], await ledger.AppendAsync(other, 10));
+                Assert.Equal(3 + round, (await kind.ReadAsync(other))?.Length);
+            }
+        }
+        finally
+        {
+            foreach (KindConnection one in silent) { one.Dispose(); }
+        }
+    }
+
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public async Task An_anonymous_client_can_do_nothing_once_a_login_is_required(string name)
+    {
+        KindSample kind = Sample(name);
+        await using var cluster = new KindCluster([kind], "a");
+        await cluster.CreateAsync();
+        using KindConnection client = cluster.Connect(kind, "a");
+        var ledger = new Ledger(kind);
+        await ledger.BeginAsync(client);
+
+        await RequireLoginAsync(true);
+        using KindConnection anonymous = cluster.Connect(kind, "a");
+        Assert.NotEqual([Answer.Done], await Ledger.SendAsync(kind, anonymous, "anonymous"));
+        Assert.Null(await anonymous.TryAsync(kind.ReadAsync, null));
+        Assert.Equal(
+            kind.Verbs.Where(static verb => verb.IsBeforeLogin).Select(static verb => verb.Name),
+            await ServedVerbsAsync(cluster, kind));
+
+        await RequireLoginAsync(false);
+        await ledger.CheckAsync(client);
+
+        async Task RequireLoginAsync(bool isRequired)
+        {
+            using KindConnection connection = cluster.Connect(kind, "a");
+            await kind.RequireLoginAsync(connection, user => cluster.Admin("a", kind, user), isRequired);
+        }
+    }
+
+    // This also shows that the requests which an anonymous client is denied are served without authentication.
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public async Task Every_verb_has_a_metric_and_a_row_in_the_manual(string name)
+    {
+        KindSample kind = Sample(name);
+        Verb[] verbs = [.. kind.Verbs];
+        Assert.Contains(verbs, static verb => verb is { IsBeforeLogin: false, Row: not null });
+        string[] rows =
+            [.. File.ReadLines(Repository.Path($"docs/protocols/{name}.md")).Where(static line => line is ['|', ..])];
+        Assert.DoesNotContain(
+            verbs, verb => verb.Row is { } text && !rows.Any(row => row.Contains(text, StringComparison.Ordinal)));
+
+        await using var cluster = new KindCluster([kind], "a");
+        await cluster.CreateAsync();
+        using KindConnection client = cluster.Connect(kind, "a");
+        await new Ledger(kind).BeginAsync(client);
+        Assert.Empty(verbs.Select(static verb => verb.Name).Except(await ServedVerbsAsync(cluster, kind)));
+        string[] missing = [];
+        await Eventually.TrueAsync( // A door may count a request after it has replied.
+            async () =>
+            {
+                string page = await cluster.MetricsAsync("a");
+                missing = [.. verbs.Select(static verb => verb.Name).Where(call => !page.Contains(
+                    $"quorate_requests_total{{door=\"{name}\",keyspace=\"{name}\",call=\"{call}\"",
+                    StringComparison.Ordinal))];
+                return missing.Length == 0;
+            },
+            "a metric for every verb",
+            () => $"Missing: {string.Join(' ', missing)}");
+    }
+
+    private static KindSample Sample(string name) => KindSample.All.Single(kind => kind.Name == name);
+
+    // Half of the bytes are small, so that lengths and counts often fit the bytes that follow them.
+    private static byte[] Noise(Prng random) =>
+    [
+        .. Enumerable.Range(0, 32 + random.Below(200)).Select(_ => (byte)random.Below(random.Chance(1, 2) ? 3 : 256)),
+    ];
+
+    private static async Task<List<string>> ServedVerbsAsync(KindCluster cluster, KindSample kind)
+    {
+        var served = new List<string>();
+        foreach (Verb verb in kind.Verbs)
+        {
+            using KindConnection connection = cluster.Connect(kind, "a");
+            if (!await kind.IsDeniedAsync(connection, verb)) { served.Add(verb.Name); }
+        }
+
+        return served;
+    }
+}

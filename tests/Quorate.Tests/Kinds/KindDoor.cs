@@ -1,0 +1,41 @@
+using System.Net;
+using Quorate.Doors;
+using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Etcd;
+using Quorate.FrontDoors.Host;
+using Quorate.Tests.FrontDoors;
+
+namespace Quorate.Tests.Kinds;
+
+/// <summary>The door of a kind, opened by its descriptor over a node whose outcomes a test chooses.</summary>
+internal sealed class KindDoor(FakeNode node, DoorHost host, EtcdDoor.Lines log) : IAsyncDisposable
+{
+    public FakeNode Node => node;
+
+    public IEnumerable<string> Log => log.All;
+
+    public static async Task<KindDoor> OpenAsync(KindSample sample)
+    {
+        DoorKinds kinds = DoorTable.NewKinds();
+        DoorKind? kind = kinds.All.SingleOrDefault(one => one.Name == sample.Name); // The etcd door has no descriptor.
+        var node = new FakeNode(kind?.Machine) { Commands = [] };
+        var log = new EtcdDoor.Lines();
+        var port = new DoorPort(kind?.Schemes[0].Clear ?? "http", new IPEndPoint(IPAddress.Loopback, 0))
+        {
+            Keyspace = node.Keyspaces.Find(FakeNode.Shard)?.Name,
+        };
+        return new KindDoor(node, await DoorHost.StartAsync(new(), host => [Open(host)], log), log);
+
+        IFrontDoor Open(DoorHost host) => kind is null
+            ? new EtcdServer(
+                new() { Kinds = kinds, Node = node, Shard = FakeNode.Shard, Ports = [port], Members = _ => null },
+                host, log)
+            : kind.Open(new DoorContext(
+                node, kinds.Catalog, host, [port], new RequestMemory(64 << 20), log, static _ => ("127.0.0.1", 1),
+                static _ => Task.CompletedTask));
+    }
+
+    public KindConnection Connect() => new(host.Addresses[0].Port);
+
+    public ValueTask DisposeAsync() => host.DisposeAsync();
+}

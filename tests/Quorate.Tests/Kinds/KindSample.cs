@@ -1,0 +1,84 @@
+using System.Collections.Immutable;
+using Quorate.Client.Calls;
+using Quorate.Core;
+using Quorate.FrontDoors.Etcd.Protos;
+
+namespace Quorate.Tests.Kinds;
+
+/// <summary>What an ordinary client of a protocol concludes from the reply to a write.</summary>
+internal enum Answer
+{
+    Done,
+    Refused,
+    Unknown,
+}
+
+/// <summary>One command or request type that a door serves.</summary>
+/// <param name="Name">Its label <c>call</c> in metrics.</param>
+/// <param name="Row">Text of its row in docs/protocols/; null if the door knows it only to refuse it.</param>
+/// <param name="IsBeforeLogin">True if the protocol serves it to anonymous clients, so that they can log in.</param>
+internal sealed record Verb(string Name, string? Row, bool IsBeforeLogin = false);
+
+/// <summary>
+/// The requests with which <see cref="KindContractTests"/> drives one kind. They use the keyspace as one list of
+/// values. A method lets the <see cref="IOException"/> of a closed connection pass.
+/// </summary>
+internal abstract class KindSample
+{
+    /// <summary>One instance of every class that derives from this one.</summary>
+    public static ImmutableArray<KindSample> All { get; } =
+    [
+        .. typeof(KindSample).Assembly.GetTypes().Where(static type => type.IsSubclassOf(typeof(KindSample)))
+            .Select(static type => (KindSample)Activator.CreateInstance(type)!),
+    ];
+
+    /// <summary>The name of the kind.</summary>
+    public abstract string Name { get; }
+
+    /// <summary>True if the protocol promises that the writes of one connection take effect in order.</summary>
+    public abstract bool KeepsOrder { get; }
+
+    /// <summary>All verbs, taken from the door's own table.</summary>
+    public abstract IEnumerable<Verb> Verbs { get; }
+
+    /// <summary>The first bytes of commands that have no fields: a machine may apply them whatever follows.</summary>
+    public virtual IEnumerable<byte> CommandsWithoutFields => [];
+
+    /// <summary>Creates the list if it must exist before the first write. False: the caller tries again.</summary>
+    public virtual Task<bool> PrepareAsync(KindConnection connection) => Task.FromResult(true);
+
+    /// <summary>Appends each value with a request of its own, pipelined if <see cref="KeepsOrder"/>.</summary>
+    public abstract IAsyncEnumerable<Answer> AppendAsync(KindConnection connection, string[] values);
+
+    /// <summary>Reads the whole list; null if the server refuses.</summary>
+    public abstract Task<string[]?> ReadAsync(KindConnection connection);
+
+    /// <summary>The bytes that a new connection sends to request the whole list so many times.</summary>
+    public abstract byte[] Reads(int count);
+
+    /// <summary>Wraps random bytes in enough valid framing that they reach the parsers behind the first one.</summary>
+    public abstract byte[] Frame(byte[] noise, Prng random);
+
+    /// <summary>Sends a well-formed request of a verb. True if the server demands a login.</summary>
+    public abstract Task<bool> IsDeniedAsync(KindConnection connection, Verb verb);
+
+    /// <summary>Enables authentication, or disables it again. The default uses the users of every kind.</summary>
+    /// <param name="connection">A new connection to the kind's port.</param>
+    /// <param name="admin">Makes a client of the client port for the keyspace.</param>
+    /// <param name="isRequired">True to enable it.</param>
+    public virtual async Task RequireLoginAsync(
+        KindConnection connection, Func<UserLogin?, RpcClient> admin, bool isRequired)
+    {
+        TimeSpan time = Eventually.Deadline;
+        using RpcClient client = admin(isRequired ? null : new UserLogin("root", "secret"));
+        if (!isRequired)
+        {
+            await client.CallAsync(Rpcs.AuthDisable, new AuthDisableRequest(), time);
+            return;
+        }
+
+        await client.CallAsync(Rpcs.UserAdd, new AuthUserAddRequest { Name = "root", Password = "secret" }, time);
+        await client.CallAsync(Rpcs.UserGrantRole, new AuthUserGrantRoleRequest { User = "root", Role = "root" }, time);
+        await client.CallAsync(Rpcs.AuthEnable, new AuthEnableRequest(), time);
+    }
+}

@@ -1,0 +1,81 @@
+using System.Globalization;
+using System.Text;
+using Quorate.Client.Calls;
+using Quorate.Core;
+using Quorate.Redis.Machine;
+using Quorate.Tests.Kinds;
+using Xunit;
+
+namespace Quorate.Tests.Redis;
+
+/// <summary>Drives a Redis keyspace through one list.</summary>
+internal sealed class RedisSample : KindSample
+{
+    public override string Name => "redis";
+
+    public override bool KeepsOrder => true;
+
+    public override IEnumerable<Verb> Verbs => CommandDocumentTests.Commands.Select(static spec => new Verb(
+        spec.Name,
+        CommandDocumentTests.IsRefused(spec) ? null : $"`{spec.Name.Replace('|', ' ').ToUpperInvariant()}`",
+        IsBeforeLogin: spec.Name is "auth" or "hello" or "quit" or "reset"));
+
+    public override async IAsyncEnumerable<Answer> AppendAsync(KindConnection connection, string[] values)
+    {
+        await connection.SendAsync([.. values.SelectMany(static value => Command("RPUSH", "list", value))]);
+        for (int i = 0; i < values.Length; i++)
+        {
+            // Clients take every error for a refusal.
+            yield return await connection.ReadLineAsync() is ['-', ..] ? Answer.Refused : Answer.Done;
+        }
+    }
+
+    public override async Task<string[]?> ReadAsync(KindConnection connection)
+    {
+        await connection.SendAsync(Reads(1));
+        if (await connection.ReadLineAsync() is not ['*', .. var count]) { return null; }
+        string[] values = new string[int.Parse(count, CultureInfo.InvariantCulture)];
+        for (int i = 0; i < values.Length; i++)
+        {
+            int length = int.Parse((await connection.ReadLineAsync())[1..], CultureInfo.InvariantCulture);
+            values[i] = Encoding.Latin1.GetString(await connection.ReadAsync(length + 2), 0, length);
+        }
+
+        return values;
+    }
+
+    public override byte[] Reads(int count) =>
+        [.. Enumerable.Repeat(Command("LRANGE", "list", "0", "-1"), count).SelectMany(static bytes => bytes)];
+
+    // A command that takes keys, with random arguments and random bytes behind it.
+    public override byte[] Frame(byte[] noise, Prng random)
+    {
+        CommandSpec[] specs = [.. CommandTable.All.Where(static spec => spec.FirstKey > 0)];
+        CommandSpec spec = specs[random.Below(specs.Length)];
+        string[] arguments = [.. noise.Chunk(4).Take(Math.Abs(spec.Arity) - 1).Select(Encoding.Latin1.GetString)];
+        return [.. Command([spec.Name, .. arguments]), .. "*2\r\n$"u8, .. noise];
+    }
+
+    // As a timeout the argument is short, and as anything else it is harmless. A complaint about it is no denial.
+    public override async Task<bool> IsDeniedAsync(KindConnection connection, Verb verb)
+    {
+        int arity = Math.Abs(CommandTable.WithSubcommands.Single(spec => spec.Name == verb.Name).Arity);
+        string[] name = verb.Name.Split('|');
+        string[] arguments = verb.Name == "hello" ? ["9"] : [.. Enumerable.Repeat("0.01", arity - name.Length)];
+        await connection.SendAsync(Command([.. name, .. arguments]));
+        return (await connection.ReadLineAsync()).StartsWith("-NOAUTH", StringComparison.Ordinal);
+    }
+
+    // Redis has users of its own.
+    public override async Task RequireLoginAsync(
+        KindConnection connection, Func<UserLogin?, RpcClient> admin, bool isRequired)
+    {
+        await connection.SendAsync(Command("AUTH", "default", "secret"));
+        Assert.Equal("+OK", await connection.ReadLineAsync());
+        await connection.SendAsync(Command("CONFIG", "SET", "requirepass", isRequired ? "secret" : ""));
+        Assert.Equal("+OK", await connection.ReadLineAsync());
+    }
+
+    private static byte[] Command(params string[] words) => Encoding.Latin1.GetBytes(
+        $"*{words.Length}\r\n{string.Concat(words.Select(static word => $"${word.Length}\r\n{word}\r\n"))}");
+}
