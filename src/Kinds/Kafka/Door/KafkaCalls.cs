@@ -2,6 +2,7 @@ using Quorate.Core;
 using Quorate.FrontDoors.Metrics;
 using Quorate.Kafka.Door.Apis;
 using Quorate.Kafka.Door.Wire;
+using Quorate.Replication;
 
 namespace Quorate.Kafka.Door;
 
@@ -39,7 +40,14 @@ internal static class KafkaCalls
         if (call.Api.Key != ApiVersionsApi.Key) { answer.Tags(); } // Its header is the old one in every version, so that all can read it.
         try
         {
-            if (call.Session.IsStranger && !call.Api.IsForStrangers) { throw KafkaKeyspace.NotLoggedIn(); }
+            if (call.Session.IsStranger && !call.Api.IsForStrangers)
+            {
+                // Authentication may have been disabled since the last view. If it has not, the read throws.
+                using IReadView view =
+                    await call.Session.Keyspace.ReadAsync(ReadLevel.Local, call.Session.Gone).ConfigureAwait(false)
+                    ?? throw KafkaKeyspace.NotLoggedIn();
+            }
+
             await call.Api.Serve(call).ConfigureAwait(false);
             outcome = call.Outcome;
         }
