@@ -229,6 +229,12 @@ public ref struct ByteReader
         return unchecked((long)(value >> 1) ^ -(long)(value & 1));
     }
 
+    /// <summary>A zigzag varint that must fit 32 bits.</summary>
+    public int VarInt32() => (int)VarIntWithin(int.MinValue, int.MaxValue);
+
+    /// <summary>A zigzag varint that must fit 16 bits.</summary>
+    public short VarInt16() => (short)VarIntWithin(short.MinValue, short.MaxValue);
+
     /// <summary>A varint that must not exceed <paramref name="most"/>: a count or length, checked before anything is allocated.</summary>
     public int Count(int most)
     {
@@ -247,4 +253,12 @@ public ref struct ByteReader
 
     /// <summary>A varint length, then UTF-8.</summary>
     public string Text() => Encoding.UTF8.GetString(Bytes());
+
+    private long VarIntWithin(long min, long max)
+    {
+        long value = VarInt();
+        if (value >= min && value <= max) { return value; }
+        Failed = true;
+        return 0;
+    }
 }

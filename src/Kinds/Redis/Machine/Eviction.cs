@@ -43,9 +43,8 @@ public static class Eviction
         while (reader.Remaining > 0 && !reader.Failed)
         {
             int database = reader.U8();
-            int length = reader.Count(reader.Remaining);
-            ReadOnlyMemory<byte> key = payload.Slice(reader.Offset, length);
-            reader.Raw(length);
+            int length = reader.Bytes().Length;
+            ReadOnlyMemory<byte> key = payload.Slice(reader.Offset - length, length);
             var changed = new LogIndex(reader.VarUInt());
             if (reader.Failed || database >= StateHead.Databases) { return; }
             if (!data.Head.Slots.Contains(data.Head.SlotOf(key.Span))) { continue; } // It went to another group since it was chosen.

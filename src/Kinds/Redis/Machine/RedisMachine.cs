@@ -321,17 +321,13 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         ulong made = 0;
         if ((flags & CommandBatch.Named) != 0)
         {
-            int length = reader.Count(reader.Remaining);
-            name = Encoding.Latin1.GetString(payload.Span.Slice(reader.Offset, length));
-            reader.Raw(length);
+            name = Encoding.Latin1.GetString(reader.Bytes());
             made = reader.VarUInt();
         }
 
         if ((flags & CommandBatch.Told) != 0)
         {
-            int length = reader.Count(reader.Remaining);
-            string rules = Encoding.Latin1.GetString(payload.Span.Slice(reader.Offset, length));
-            reader.Raw(length);
+            string rules = Encoding.Latin1.GetString(reader.Bytes());
             return ToldUser(name, rules);
         }
 
@@ -349,7 +345,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         string key = $"{name} {rules}";
         if (_told.TryGetValue(key, out AccessUser? known)) { return known; }
         if (_told.Count >= MostUsers) { _told.Clear(); }
-        return _told[key] = AccessUser.Read(name, made: 0, version: 0, rules);
+        return _told[key] = AccessUser.ReadOrNobody(name, rules);
     }
 
     // A transaction is done as a whole or not at all, so its keys are looked at before.
@@ -378,9 +374,8 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         for (int left = reader.Count(reader.Remaining); left > 0; left--)
         {
             int database = reader.U8();
-            int length = reader.Count(reader.Remaining);
-            ReadOnlyMemory<byte> key = payload.Slice(reader.Offset, length);
-            reader.Raw(length);
+            int length = reader.Bytes().Length;
+            ReadOnlyMemory<byte> key = payload.Slice(reader.Offset - length, length);
             ulong watched = reader.VarUInt();
             if (reader.Failed || database >= StateHead.Databases) { return false; }
             data.Begin();

@@ -40,7 +40,11 @@ public sealed record Broker(NodeId Node, int Number, ImmutableSortedDictionary<s
     internal static ImmutableSortedDictionary<string, BrokerPlace> ReadPlaces(ref ByteReader reader)
     {
         var places = ImmutableSortedDictionary.CreateBuilder<string, BrokerPlace>(StringComparer.Ordinal);
-        for (int left = reader.Count(reader.Remaining); left > 0; left--) { places[reader.Text()] = new(reader.Text(), (int)reader.VarUInt()); }
+        for (int left = reader.Count(reader.Remaining); left > 0; left--)
+        {
+            places[reader.Text()] = new(reader.Text(), reader.Count(int.MaxValue));
+        }
+
         return places.ToImmutable();
     }
 }

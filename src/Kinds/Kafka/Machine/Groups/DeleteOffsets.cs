@@ -33,7 +33,7 @@ public static class DeleteOffsets
         while (command.Remaining > 0)
         {
             string topic = command.Text();
-            int partition = (int)command.VarInt();
+            int partition = command.VarInt32();
             StreamError refusal = state.Access.Judge(AclOperation.Read, AclResource.Topic, topic);
             if (refusal != StreamError.None && state.Level >= FeatureLevel.KafkaValidation)
             {

@@ -41,7 +41,8 @@ public sealed record GroupOffset(uint Topic, long Offset, int Epoch, string Meta
 public readonly record struct ToldOffset(string Topic, int Partition, long Offset, int Epoch, string Metadata)
 {
     /// <summary>Reads it from a command.</summary>
-    public static ToldOffset Read(ref ByteReader reader) => new(reader.Text(), (int)reader.VarInt(), reader.VarInt(), (int)reader.VarInt(), reader.Text());
+    public static ToldOffset Read(ref ByteReader reader) =>
+        new(reader.Text(), reader.VarInt32(), reader.VarInt(), reader.VarInt32(), reader.Text());
 
     /// <summary>Writes it to a command.</summary>
     public void Write(ByteWriter to)

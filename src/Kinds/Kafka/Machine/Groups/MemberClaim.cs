@@ -14,7 +14,7 @@ public readonly record struct MemberClaim(int Generation, string Id, string? Ins
     /// <summary>Reads it from a command.</summary>
     public static MemberClaim Read(ref ByteReader reader)
     {
-        int generation = (int)reader.VarInt();
+        int generation = reader.VarInt32();
         string id = reader.Text();
         return new(generation, id, reader.Bool() ? reader.Text() : null);
     }

@@ -46,8 +46,8 @@ public sealed record MemberFacts(
         string? instance = reader.Bool() ? reader.Text() : null;
         string clientId = reader.Text();
         string host = reader.Text();
-        int sessionTimeout = (int)reader.VarInt();
-        int rebalanceTimeout = (int)reader.VarInt();
+        int sessionTimeout = reader.VarInt32();
+        int rebalanceTimeout = reader.VarInt32();
         var protocols = ImmutableArray.CreateBuilder<GroupProtocol>();
         for (int left = reader.Count(reader.Remaining); left > 0; left--) { protocols.Add(new(reader.Text(), reader.Bytes().ToArray())); }
         return new(id, instance, clientId, host, sessionTimeout, rebalanceTimeout, protocols.ToImmutable());

@@ -76,7 +76,12 @@ public static class Produce
     {
         ReadOnlySpan<byte> batch = produced.Bytes;
         PartitionExtent extent = partition.Extent;
-        if (!BatchHeader.TryRead(batch, out BatchHeader header)) { return new(StreamError.CorruptMessage, -1, extent.Start); }
+        if (!BatchHeader.TryRead(batch, out BatchHeader header)
+            || header is { LastDelta: < 0 } or { Producer: >= 0, FirstSequence: < 0 })
+        {
+            return new(StreamError.CorruptMessage, -1, extent.Start);
+        }
+
         ProducerState? producer = null;
         if (header.Producer >= 0)
         {

@@ -20,7 +20,7 @@ public static class AbortHung
     internal static void Apply(ref ByteReader command, StreamState state, ByteWriter reply)
     {
         string id = command.Text();
-        (long producer, short epoch) = (command.VarInt(), (short)command.VarInt());
+        (long producer, short epoch) = (command.VarInt(), command.VarInt16());
         Transaction? transaction = TransactionBook.Find(state.Store, id);
         StreamError error = command.AtEnd ? TransactionBook.Judge(transaction, producer, epoch) : StreamError.InvalidRequest;
         if (error == StreamError.None && transaction!.State != TransactionState.Ongoing) { error = StreamError.InvalidTransactionState; }

@@ -22,7 +22,7 @@ public static class EndTransaction
     internal static void Apply(ref ByteReader command, StreamState state, ByteWriter reply)
     {
         string id = command.Text();
-        (long producer, short epoch) = (command.VarInt(), (short)command.VarInt());
+        (long producer, short epoch) = (command.VarInt(), command.VarInt16());
         long heard = command.VarInt();
         bool commits = command.Bool();
         Transaction? transaction = TransactionBook.Find(state.Store, id);

@@ -23,7 +23,7 @@ public static class EnlistGroup
     internal static void Apply(ref ByteReader command, StreamState state, ByteWriter reply)
     {
         string id = command.Text();
-        (long producer, short epoch) = (command.VarInt(), (short)command.VarInt());
+        (long producer, short epoch) = (command.VarInt(), command.VarInt16());
         string group = command.Text();
         Transaction? transaction = TransactionBook.Find(state.Store, id);
         StreamError error = command.AtEnd ? TransactionBook.Judge(transaction, producer, epoch) : StreamError.InvalidRequest;

@@ -33,9 +33,9 @@ public static class EnlistPartitions
     internal static void Apply(ref ByteReader command, StreamState state, ByteWriter reply)
     {
         string id = command.Text();
-        (long producer, short epoch) = (command.VarInt(), (short)command.VarInt());
+        (long producer, short epoch) = (command.VarInt(), command.VarInt16());
         var wanted = new (string Topic, int Place)[command.Count(command.Remaining)];
-        for (int i = 0; i < wanted.Length; i++) { wanted[i] = (command.Text(), (int)command.VarInt()); }
+        for (int i = 0; i < wanted.Length; i++) { wanted[i] = (command.Text(), command.VarInt32()); }
         Transaction? transaction = TransactionBook.Find(state.Store, id);
         StreamError error = command.AtEnd ? TransactionBook.Judge(transaction, producer, epoch) : StreamError.InvalidRequest;
         var errors = new StreamError[wanted.Length];

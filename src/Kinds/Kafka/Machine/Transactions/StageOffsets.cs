@@ -37,7 +37,7 @@ public static class StageOffsets
     internal static void Apply(ref ByteReader command, StreamState state, ByteWriter reply)
     {
         string id = command.Text();
-        (long producer, short epoch) = (command.VarInt(), (short)command.VarInt());
+        (long producer, short epoch) = (command.VarInt(), command.VarInt16());
         long heard = command.VarInt();
         string group = command.Text();
         var who = MemberClaim.Read(ref command);

@@ -35,7 +35,7 @@ public static class TakeTransactionalId
     {
         string id = command.Text();
         int patience = command.Count(MostPatience);
-        (long Producer, short Epoch) asker = (command.VarInt(), (short)command.VarInt());
+        (long Producer, short Epoch) asker = (command.VarInt(), command.VarInt16());
         StreamError error = command.AtEnd && id.Length is > 0 and <= TransactionBook.MostIdCharacters ? patience > 0 ? StreamError.None : StreamError.InvalidTransactionTimeout : StreamError.InvalidRequest;
         Transaction? taken = error == StreamError.None ? Take(state, id, patience, asker) : null;
         if (error == StreamError.None && taken is null) { error = StreamError.InvalidProducerEpoch; }

@@ -129,6 +129,10 @@ public sealed class AccessUser
     internal static AccessUser Read(string name, ulong made, ulong version, string rules, bool hasAllChannels = false) =>
         TryRead(name, made, version, rules, hasAllChannels) ?? throw new InvariantException($"the rules of user {name} cannot be read: {rules}");
 
+    /// <summary>The user that a command describes; <see cref="Nobody"/> if its rules cannot be read.</summary>
+    internal static AccessUser ReadOrNobody(string name, string rules) =>
+        TryRead(name, made: 0, version: 0, rules, hasAllChannels: false) ?? Nobody;
+
     /// <summary>True if <see cref="Read"/> will make the same user of his rules: of some words, such as a pattern with a parenthesis, it would not.</summary>
     internal bool CanBeRead => TryRead(Name, Made, Version, Rules, _hasAllChannels)?.Rules == Rules;
 
