@@ -59,7 +59,10 @@ public static class FeatureLevel
     /// <summary>The deletion of a keyspace that servers create by themselves is recorded.</summary>
     public const int DeletedKeyspaces = 11;
 
-    /// <summary>Produced batches carry a summary of their records, and OffsetDelete needs the right to read.</summary>
+    /// <summary>
+    /// Produced batches carry a summary of their records. Group and transaction commands need the rights that Kafka
+    /// asks for, deletions respect pending offsets, and a returning static member can change its group's protocol.
+    /// </summary>
     public const int KafkaValidation = 11;
 
     /// <summary>A member forwards commands together with their order, which the leader keeps.</summary>

@@ -28,7 +28,7 @@ public sealed class KafkaMachine : KindMachine, IStateMachine
         _state.IsFull = RefusesWrites;
         _state.Level = command.Level;
         var reader = new ByteReader(command.Payload);
-        if (!_state.Access.Admits(store, ref reader, reply)) { return; }
+        if (!_state.Access.Admits(store, command.Level, ref reader, reply)) { return; }
         if (StreamWorks.Find(reader.U8()) is { } work) { work(ref reader, _state, reply); }
         else { reply.U16((ushort)StreamError.UnsupportedVersion); }
     }

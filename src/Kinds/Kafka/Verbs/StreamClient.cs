@@ -90,7 +90,8 @@ internal sealed class StreamClient(ImmutableArray<ServerUrl> servers, SslClientA
             case StreamError.None:
                 return;
             case StreamError.RequestTimedOut or StreamError.NotEnoughReplicas or StreamError.NotLeaderOrFollower or StreamError.LeaderNotAvailable or StreamError.NotCoordinator
-                or StreamError.CoordinatorNotAvailable or StreamError.OffsetNotAvailable or StreamError.UnstableOffsetCommit:
+                or StreamError.CoordinatorNotAvailable or StreamError.CoordinatorLoadInProgress
+                or StreamError.OffsetNotAvailable or StreamError.UnstableOffsetCommit:
                 throw new IOException(message);
             case StreamError.UnknownTopicOrPartition or StreamError.GroupIdNotFound or StreamError.OffsetOutOfRange:
                 throw new CliException(ExitCode.Precondition, message);
@@ -118,7 +119,8 @@ internal sealed class StreamClient(ImmutableArray<ServerUrl> servers, SslClientA
         StreamError.TopicAuthorizationFailed or StreamError.GroupAuthorizationFailed or StreamError.ClusterAuthorizationFailed => "permission denied",
         StreamError.MessageTooLarge => "a record is larger than the topic takes (max.message.bytes)",
         StreamError.StorageError => "the disk is full, or damaged; see 'quorate health'",
-        StreamError.RequestTimedOut or StreamError.NotEnoughReplicas or StreamError.LeaderNotAvailable or StreamError.CoordinatorNotAvailable => "there is no leader",
+        StreamError.RequestTimedOut or StreamError.NotEnoughReplicas or StreamError.LeaderNotAvailable
+            or StreamError.CoordinatorNotAvailable or StreamError.CoordinatorLoadInProgress => "there is no leader",
         _ => $"refused ({error})",
     };
 }

@@ -2,6 +2,7 @@ using Quorate.Core;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Groups;
 using Quorate.Kafka.Machine.Topics;
+using Quorate.Kafka.Machine.Transactions;
 using Xunit;
 
 namespace Quorate.Tests.Kafka.Machine;
@@ -128,6 +129,30 @@ public sealed class GroupOffsetTests
         Assert.Equal(StreamError.None, DeleteGroupNow());
         Assert.Equal(StreamError.GroupIdNotFound, DeleteGroupNow());
         Assert.Equal([StreamError.GroupIdNotFound], Delete("t"));
+    }
+
+    [Theory]
+    [InlineData(FeatureLevel.KafkaValidation, 1, StreamError.NonEmptyGroup)]
+    [InlineData(FeatureLevel.KafkaValidation - 1, 0, StreamError.None)]
+    public void Deletions_do_not_hide_an_open_transaction(int level, int pending, StreamError deletion)
+    {
+        StreamsHarness streams = _group.Streams;
+        streams.Level = level;
+        _group.Commit(5);
+        (_, long producer, short epoch) =
+            TakeTransactionalId.ReadReply(streams.Do(static to => TakeTransactionalId.Write(to, "id", 60_000)));
+        streams.Do(to => EnlistGroup.Write(to, "id", producer, epoch, GroupsHarness.Name));
+        streams.Do(to => StageOffsets.Write(
+            to, "id", producer, epoch, heard: 1, GroupsHarness.Name, new(-1, "", null), [new("t", 0, 9, -1, "")]));
+
+        Assert.Equal([StreamError.None, StreamError.None], Delete("t"));
+        Assert.Equal(-1, _group.OffsetOf());
+        Assert.Equal(pending, GroupQueries.FindOffset(streams.Store, _group.State.Number, "t", 0)?.Pending ?? 0);
+        Assert.Equal(deletion, DeleteGroupNow());
+
+        streams.Do(to => EndTransaction.Write(to, "id", producer, epoch, heard: 1, commits: true));
+        Assert.Equal(9, _group.OffsetOf());
+        Assert.Equal(StreamError.None, DeleteGroupNow());
     }
 
     // As the commands of transactions do.

@@ -234,6 +234,19 @@ public sealed class GroupTests
         Assert.Equal(GroupPhase.Joining, _group.State.Phase);
     }
 
+    [Theory]
+    [InlineData(FeatureLevel.KafkaValidation, "range sticky", GroupPhase.Stable, "range")]
+    [InlineData(FeatureLevel.KafkaValidation, "sticky range", GroupPhase.Syncing, "sticky")]
+    [InlineData(FeatureLevel.KafkaValidation - 1, "sticky range", GroupPhase.Stable, "range")]
+    public void A_static_member_that_returns_can_change_the_protocol(
+        int level, string protocols, GroupPhase phase, string elected)
+    {
+        _group.Streams.Level = level;
+        _group.Settle(1, instances: "i");
+        JoinTicket back = _group.Join(instance: "i0", protocols: protocols);
+        Assert.Equal((phase, elected), (_group.State.Phase, _group.Joined(back)!.Protocol));
+    }
+
     [Fact]
     public void A_kept_place_outlasts_a_rebalance_but_not_the_session()
     {

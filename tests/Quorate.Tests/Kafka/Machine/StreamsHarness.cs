@@ -31,13 +31,17 @@ internal sealed class StreamsHarness
 
     public long Time { get; set; } = 1_700_000_000_000;
 
+    /// <summary>The feature level of the next command's entry.</summary>
+    public int Level { get; set; } = FeatureLevel.Newest;
+
     /// <summary>Applies a command; the machine's reply.</summary>
     public byte[] Do(Action<ByteWriter> write)
     {
         var command = new ByteWriter();
         write(command);
         var reply = new ByteWriter();
-        Machine.Apply(new CommittedCommand(new LogIndex(++_index), HybridTime.FromUnixMilliseconds(Time), command.Written, Clock), Store, reply);
+        HybridTime time = HybridTime.FromUnixMilliseconds(Time);
+        Machine.Apply(new(new LogIndex(++_index), time, command.Written, Clock) { Level = Level }, Store, reply);
         Machine.Finish(Store);
         return reply.ToArray();
     }

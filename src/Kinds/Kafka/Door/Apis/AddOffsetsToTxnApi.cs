@@ -18,7 +18,7 @@ internal static class AddOffsetsToTxnApi
         short epoch = request.Int16();
         var command = new ByteWriter();
         EnlistGroup.Write(command, id, producer, epoch, request.String());
-        StreamError[] errors = await TransactionCalls.AskAsync(call, producer, command).ConfigureAwait(false);
+        StreamError[] errors = await TransactionCalls.AskAsync(call, id, producer, command).ConfigureAwait(false);
         call.Answer.Int32(0);
         call.WriteError(TransactionCalls.Worded(call, errors[0], fencedFrom: 2));
     }

@@ -2,6 +2,7 @@ using Quorate.Core;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
+using Quorate.Kafka.Machine.Topics;
 using Quorate.Kafka.Machine.Transactions;
 
 namespace Quorate.Kafka.Door.Apis;
@@ -17,11 +18,20 @@ internal static class AddPartitionsToTxnApi
         long producer = request.Int64();
         short epoch = request.Int16();
         List<(string Topic, List<int> Places)> topics = request.List(static from => (from.String(), from.List(static each => each.Int32())));
-        (string, int)[] all = [.. topics.SelectMany(static topic => topic.Places.Select(place => (topic.Topic, place)))];
+        (string Topic, int Place)[] all =
+            [.. topics.SelectMany(static topic => topic.Places.Select(place => (topic.Topic, place)))];
         var command = new ByteWriter();
         EnlistPartitions.Write(command, id, producer, epoch, all);
-        StreamError[] errors = await TransactionCalls.AskAsync(call, producer, command, all.Length).ConfigureAwait(false);
+        StreamError[] errors =
+            await TransactionCalls.AskAsync(call, id, producer, command, all.Length).ConfigureAwait(false);
         call.Answer.Int32(0);
-        TopicErrors.Write(call, topics, errors.Select(error => TransactionCalls.Worded(call, error, fencedFrom: 2)));
+        TopicErrors.Write(call, topics, errors.Zip(all, (error, each) => Worded(call, error, each.Topic)));
     }
+
+    // Clients retry an unknown topic without end, and no producer can ever write to the changes of a keyspace.
+    // They get the error that Kafka returns for its internal topics.
+    private static StreamError Worded(KafkaCall call, StreamError error, string topic) =>
+        error == StreamError.UnknownTopicOrPartition && topic.StartsWith(TopicNames.Changes, StringComparison.Ordinal)
+            ? StreamError.TopicAuthorizationFailed
+            : TransactionCalls.Worded(call, error, fencedFrom: 2);
 }

@@ -18,7 +18,7 @@ internal static class EndTxnApi
         short epoch = request.Int16();
         var command = new ByteWriter();
         EndTransaction.Write(command, id, producer, epoch, call.Session.Heard.Of(producer), request.Bool());
-        StreamError[] errors = await TransactionCalls.AskAsync(call, producer, command).ConfigureAwait(false);
+        StreamError[] errors = await TransactionCalls.AskAsync(call, id, producer, command).ConfigureAwait(false);
         call.Answer.Int32(0);
         call.WriteError(TransactionCalls.Worded(call, errors[0], fencedFrom: 2));
     }

@@ -20,6 +20,11 @@ internal static class GroupRequests
         return (error == StreamError.None || AccessBook.IsRefusal(error) ? error : StreamError.CoordinatorNotAvailable, reply);
     }
 
+    /// <summary>The same for a request that needs a group id. Kafka accepts an empty one only for a few.</summary>
+    public static ValueTask<(StreamError Error, ReadOnlyMemory<byte> Reply)> ProposeAsync(
+        KafkaCall call, string group, ByteWriter command) =>
+        group.Length == 0 ? new((StreamError.InvalidGroupId, default)) : ProposeAsync(call, command);
+
     /// <summary>Waits until a view has the answer. What is asked by a command has its effect in the next local view.</summary>
     /// <param name="call">The request. It is not hurried: there is no empty answer.</param>
     /// <param name="group">The group whose news may bring the answer.</param>

@@ -19,7 +19,8 @@ internal static class HeartbeatApi
         string id = request.String();
         var command = new ByteWriter(128);
         Heartbeat.Write(command, group, new(generation, id, call.Version >= 3 ? request.NullableString() : null));
-        (StreamError error, ReadOnlyMemory<byte> reply) = await GroupRequests.ProposeAsync(call, command).ConfigureAwait(false);
+        (StreamError error, ReadOnlyMemory<byte> reply) =
+            await GroupRequests.ProposeAsync(call, group, command).ConfigureAwait(false);
         if (call.Version >= 1) { call.Answer.Int32(0); }
         call.WriteError(error == StreamError.None ? CreateTopic.ReadReply(reply.Span) : error);
     }

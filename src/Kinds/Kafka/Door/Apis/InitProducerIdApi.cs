@@ -35,7 +35,12 @@ internal static class InitProducerIdApi
         var command = new ByteWriter();
         NewProducer.Write(command);
         (StreamError error, ReadOnlyMemory<byte> reply) = await GroupRequests.ProposeAsync(call, command).ConfigureAwait(false);
-        return error == StreamError.None ? (error, NewProducer.ReadReply(reply.Span), (short)0) : (error, -1L, (short)-1);
+        if (error == StreamError.None) { return (error, NewProducer.ReadReply(reply.Span), 0); }
+        call.Note(error);
+
+        // After COORDINATOR_NOT_AVAILABLE, the Java client looks for the coordinator of its transactional id, even if
+        // it has none. After this error it simply retries.
+        return (error == StreamError.CoordinatorNotAvailable ? StreamError.CoordinatorLoadInProgress : error, -1, -1);
     }
 
     private static async ValueTask<(StreamError, long, short)> TakeAsync(KafkaCall call, string id, int patience, (long Producer, short Epoch) asker)

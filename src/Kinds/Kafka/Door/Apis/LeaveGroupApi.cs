@@ -18,7 +18,8 @@ internal static class LeaveGroupApi
         List<(string Id, string? Instance)> members = isList ? request.List(static from => (from.String(), from.NullableString())) : [(request.String(), null)];
         var command = new ByteWriter();
         LeaveGroup.Write(command, group, members);
-        (StreamError error, ReadOnlyMemory<byte> reply) = await GroupRequests.ProposeAsync(call, command).ConfigureAwait(false);
+        (StreamError error, ReadOnlyMemory<byte> reply) =
+            await GroupRequests.ProposeAsync(call, group, command).ConfigureAwait(false);
         List<StreamError> left = error == StreamError.None ? LeaveGroup.ReadReply(reply.Span) : [];
         if (call.Version >= 1) { call.Answer.Int32(0); }
         call.WriteError(error != StreamError.None || isList ? error : left[0]);

@@ -1,5 +1,6 @@
 using Quorate.Core;
 using Quorate.Kafka.Machine;
+using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Groups;
 
 namespace Quorate.Kafka.Door.Apis;
@@ -10,11 +11,12 @@ internal static class OffsetDeleteApi
     /// <summary>Serves it.</summary>
     public static async ValueTask ServeAsync(KafkaCall call)
     {
-        string group = call.Request.String();
+        string group = call.About(AclResource.Group, call.Request.String());
         List<(string Topic, List<int> Partitions)> topics = call.Request.List(static from => (from.String(), from.List(static part => part.Int32())));
         var command = new ByteWriter();
         DeleteOffsets.Write(command, group, topics.SelectMany(static topic => topic.Partitions.Select(part => (topic.Topic, part))));
-        (StreamError error, ReadOnlyMemory<byte> reply) = await GroupRequests.ProposeAsync(call, command).ConfigureAwait(false);
+        (StreamError error, ReadOnlyMemory<byte> reply) =
+            await GroupRequests.ProposeAsync(call, group, command).ConfigureAwait(false);
 
         var errors = new Queue<StreamError>(error == StreamError.None ? LeaveGroup.ReadReply(reply.Span) : [error]);
         error = errors.Dequeue();

@@ -21,6 +21,7 @@ internal static class OffsetFetchApi
             from.Tags();
             return topic;
         });
+        if (asked is null && call.Version < 2) { throw new MalformedRequestException("the list of topics is missing"); }
         bool isStable = call.Version >= 7 && request.Bool();
         using IReadView? view = await call.Session.Keyspace.ReadAsync(ReadLevel.Linearizable, call.Session.Gone).ConfigureAwait(false);
         StreamError error = view is null ? StreamError.CoordinatorNotAvailable : call.May(view, AclResource.Group, name) ? StreamError.None : StreamError.GroupAuthorizationFailed;

@@ -20,7 +20,8 @@ internal static class SyncGroupApi
         var command = new ByteWriter();
         SyncGroup.Write(command, group, who, request.List(static from => (from.String(), from.Bytes() ?? default)));
 
-        (StreamError error, ReadOnlyMemory<byte> reply) = await GroupRequests.ProposeAsync(call, command).ConfigureAwait(false);
+        (StreamError error, ReadOnlyMemory<byte> reply) =
+            await GroupRequests.ProposeAsync(call, group, command).ConfigureAwait(false);
         SyncTicket ticket = error == StreamError.None ? SyncTicket.Read(reply.Span) : new(error, 0, 0);
         SyncAnswer? answer = ticket.Error != StreamError.None ? new(ticket.Error, [])
             : await GroupRequests.WaitAsync(call, group, view => GroupQueries.AnswerSync(view, group, ticket, who)).ConfigureAwait(false);

@@ -34,12 +34,17 @@ internal static class TxnOffsetCommitApi
         ToldOffset[] all = [.. topics.SelectMany(static topic => topic.Offsets)];
         var command = new ByteWriter();
         StageOffsets.Write(command, id, producer, epoch, call.Session.Heard.Of(producer), group, who, all);
-        StreamError[] errors = await TransactionCalls.AskAsync(call, producer, command, all.Length).ConfigureAwait(false);
+        StreamError[] errors = group.Length == 0
+            ? [.. all.Select(static _ => StreamError.InvalidGroupId)]
+            : await TransactionCalls.AskAsync(call, id, producer, command, all.Length).ConfigureAwait(false);
         call.Answer.Int32(0);
 
-        // The word for who has to ask again that all clients take for one here.
+        // Clients do not retry CONCURRENT_TRANSACTIONS here, and Java clients that send a version below 2 may not
+        // retry COORDINATOR_LOAD_IN_PROGRESS either (KAFKA-7296).
+        StreamError retry =
+            call.Version >= 2 ? StreamError.CoordinatorLoadInProgress : StreamError.CoordinatorNotAvailable;
         TopicErrors.Write(call, [.. topics.Select(static topic => (topic.Topic, topic.Offsets.ConvertAll(static offset => offset.Partition)))],
-            errors.Select(static error => error == StreamError.ConcurrentTransactions ? StreamError.CoordinatorLoadInProgress : error));
+            errors.Select(error => error == StreamError.ConcurrentTransactions ? retry : error));
         call.Answer.Tags();
     }
 }

@@ -1,5 +1,6 @@
 using Quorate.Core;
 using Quorate.Kafka.Machine;
+using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Transactions;
 using Quorate.Replication;
 
@@ -36,19 +37,39 @@ internal static class WriteTxnMarkersApi
 
     private static async ValueTask<StreamError> AbortAsync(KafkaCall call, Marker marker)
     {
-        if (marker.Commits) { return StreamError.InvalidRequest; }
-        string? id = null;
-        using (IReadView? view = await call.Session.Keyspace.ReadAsync(ReadLevel.Linearizable, call.Session.Gone).ConfigureAwait(false))
+        KafkaKeyspace keyspace = call.Session.Keyspace;
+        (string? Id, Transaction Transaction) found;
+        using (IReadView? view =
+            await keyspace.ReadAsync(ReadLevel.Linearizable, call.Session.Gone).ConfigureAwait(false))
         {
             if (view is null) { return StreamError.NotLeaderOrFollower; }
-            id = TransactionQueries.All(view).Find(each => each.Transaction.Producer == marker.Producer).Id;
+            if (!keyspace.Allows(view, AclOperation.Alter, AclResource.Cluster, Acl.Cluster)
+                && !keyspace.Allows(view, AclOperation.ClusterAction, AclResource.Cluster, Acl.Cluster))
+            {
+                return StreamError.ClusterAuthorizationFailed;
+            }
+
+            if (marker.Commits) { return StreamError.InvalidRequest; }
+            found = TransactionQueries.All(view).Find(each => each.Transaction.Producer == marker.Producer);
         }
 
-        if (id is null) { return StreamError.InvalidProducerEpoch; }
+        if (found.Id is null || found.Transaction.Epoch != marker.Epoch) { return StreamError.InvalidProducerEpoch; }
+
+        // A marker for other partitions is a mistake, or is meant for an earlier transaction of this producer.
+        if (!found.Transaction.Partitions.Any(marker.Names)) { return StreamError.InvalidTransactionState; }
         var command = new ByteWriter();
-        AbortHung.Write(command, id, marker.Producer, marker.Epoch);
-        return (await TransactionCalls.AskAsync(call, marker.Producer, command).ConfigureAwait(false))[0];
+        AbortHung.Write(command, found.Id, marker.Producer, marker.Epoch);
+        StreamError[] errors =
+            await TransactionCalls.AskAsync(call, found.Id, marker.Producer, command).ConfigureAwait(false);
+
+        // Admin clients send this request to the leader of a partition, and retry only the errors of a leader.
+        return errors[0] == StreamError.CoordinatorNotAvailable ? StreamError.NotLeaderOrFollower : errors[0];
     }
 
-    private sealed record Marker(long Producer, short Epoch, bool Commits, List<(string Topic, List<int> Places)> Topics);
+    private sealed record Marker(
+        long Producer, short Epoch, bool Commits, List<(string Topic, List<int> Places)> Topics)
+    {
+        public bool Names(TransactionPartition partition) =>
+            Topics.Exists(topic => topic.Topic == partition.Topic && topic.Places.Contains(partition.Place));
+    }
 }

@@ -66,9 +66,10 @@ internal sealed class CommandAccess(AuthBook users)
 
     /// <summary>Reads who sends a command, and judges whether it may be done.</summary>
     /// <param name="store">As it is before.</param>
+    /// <param name="level">The <see cref="FeatureLevel"/> of the command's entry.</param>
     /// <param name="command">The number and what follows it are read next.</param>
     /// <param name="reply">Gets the refusal, as <see cref="SentCommand"/> says.</param>
-    public bool Admits(IStoreReader store, ref ByteReader command, ByteWriter reply)
+    public bool Admits(IStoreReader store, int level, ref ByteReader command, ByteWriter reply)
     {
         ByteReader after = command;
         bool hasSender = after.U8() == SentCommand.Number;
@@ -78,7 +79,7 @@ internal sealed class CommandAccess(AuthBook users)
         if (!IsFree)
         {
             (_store, _state) = (store, AccessState.Read(store));
-            refusal = JudgeCommand(command);
+            refusal = JudgeCommand(command, level);
         }
 
         if (hasSender) { reply.U16((ushort)refusal); }
@@ -93,12 +94,23 @@ internal sealed class CommandAccess(AuthBook users)
     public StreamError Judge(AclOperation operation, AclResource resource, ReadOnlySpan<byte> name) =>
         IsFree ? StreamError.None : Judge(operation, resource, Encoding.UTF8.GetString(name));
 
-    private StreamError JudgeCommand(ByteReader command)
+    private StreamError JudgeCommand(ByteReader command, int level)
     {
         if (!_book.Knows(_store!, _state, _caller)) { return StreamError.IllegalSaslState; }
         if (!Rights.TryGetValue(command.U8(), out CommandRight right)) { return _book.IsRoot(_store!, _state, _caller) ? StreamError.None : StreamError.ClusterAuthorizationFailed; }
         if (right == CommandRight.AnyUser) { return StreamError.None; }
         string name = right.Resource == AclResource.Cluster ? "" : command.Text();
+        if (level >= FeatureLevel.KafkaValidation)
+        {
+            // The empty group id is a group like any other, and the right to alter the cluster suffices for an abort.
+            if (right.Resource == AclResource.Group) { return Judge(right.Operation, right.Resource, name); }
+            if (right.Operation == AclOperation.ClusterAction
+                && Judge(AclOperation.Alter, AclResource.Cluster, Acl.Cluster) == StreamError.None)
+            {
+                return StreamError.None;
+            }
+        }
+
         return name.Length > 0 ? Judge(right.Operation, right.Resource, name) : Judge(right.Operation, AclResource.Cluster, Acl.Cluster);
     }
 }

@@ -19,8 +19,13 @@ public static class DeleteGroup
     internal static void Apply(ref ByteReader command, StreamState state, ByteWriter reply)
     {
         Group? group = state.Groups.Find(state.Store, command.Text());
-        StreamError error = group is null ? StreamError.GroupIdNotFound : group.Members.Any() ? StreamError.NonEmptyGroup : StreamError.None;
+        StreamError error = group is null ? StreamError.GroupIdNotFound
+            : IsInUse(state, group) ? StreamError.NonEmptyGroup : StreamError.None;
         if (error == StreamError.None) { state.Groups.Remove(state.Store, group!); }
         reply.U16((ushort)error);
     }
+
+    // The end of an open transaction would bring the group back, and consumers would not have waited for its offsets.
+    private static bool IsInUse(StreamState state, Group group) =>
+        group.Members.Any() || (state.Level >= FeatureLevel.KafkaValidation && OffsetBook.HasPending(state, group));
 }

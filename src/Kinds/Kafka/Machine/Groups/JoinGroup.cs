@@ -111,6 +111,13 @@ public static class JoinGroup
 
         // While the leader divides, it does so for the old id: then all have to begin anew.
         if (!isSame || group.State.Phase != GroupPhase.Stable) { return Join(state, group, member); }
+
+        // The member may now prefer another protocol, as in a rolling change of the assignor.
+        if (state.Level >= FeatureLevel.KafkaValidation && Rebalance.Elect([.. group.Members]) != protocol)
+        {
+            return Join(state, group, member);
+        }
+
         Rebalance.Renew(state, group, member);
 
         // If it leads, it must not divide anew: nobody would be told. So it is told that another one leads.

@@ -74,10 +74,22 @@ internal static class OffsetBook
     /// <summary>Forgets an offset.</summary>
     public static StreamError Delete(StreamState state, Group group, string topic, int partition)
     {
-        if (TopicOf(state, topic, partition) is null) { return StreamError.UnknownTopicOrPartition; }
+        if (TopicOf(state, topic, partition) is not { } id) { return StreamError.UnknownTopicOrPartition; }
+        if (state.Level >= FeatureLevel.KafkaValidation
+            && Find(state.Store, group, topic, partition, id) is { Pending: > 0 } known)
+        {
+            // Consumers must still wait for the open transactions that are about to commit an offset here.
+            Put(state, group, topic, partition, new GroupOffset(id, -1, -1, "", state.Clock, 0, known.Pending));
+            return StreamError.None;
+        }
+
         state.Store.Delete(StreamRows.Offset(group.State.Number, topic, partition));
         return StreamError.None;
     }
+
+    /// <summary>Whether an open transaction is about to commit an offset of the group.</summary>
+    public static bool HasPending(StreamState state, Group group) =>
+        GroupQueries.Offsets(state.Store, group.State.Number).Exists(static each => each.Offset.Pending > 0);
 
     /// <summary>Removes what has expired, and what belongs to topics that are gone; at last the group itself.</summary>
     /// <returns>False if the group is gone.</returns>

@@ -139,8 +139,8 @@ internal static class Rebalance
         foreach (GroupMember member in joined) { Renew(state, group, member); }
     }
 
-    // Each votes for the first of its own that all know. Of several with as many votes the first that was named.
-    private static string Elect(GroupMember[] members)
+    /// <summary>Each member votes for its first protocol that all support. In a tie, the first vote wins.</summary>
+    public static string Elect(GroupMember[] members)
     {
         string[] known = [.. members[0].Facts.Protocols.Select(static protocol => protocol.Name).Where(name => Array.TrueForAll(members, member => member.Facts.Knows(name)))];
         return members.Select(member => member.Facts.Protocols.Select(static protocol => protocol.Name).First(name => known.Contains(name)))
