@@ -74,8 +74,10 @@ public sealed class Readiness(bool isJoining, ImmutableArray<ConfiguredKeyspace>
         || (!facts.MemberLevels.IsEmpty && !facts.MemberLevels.Contains(null)
             && facts.Level >= facts.MemberLevels.Min());
 
+    // The map learns of a change of voters only from the shard's leader, so the member's own replica may know better.
     private static bool LacksQuorum(ReadinessFacts facts) =>
-        facts.Holders > 0 && 2 * facts.ReachableHolders <= facts.Holders;
+        (facts.Holders > 0 && 2 * facts.ReachableHolders <= facts.Holders)
+        || (!facts.IsShardElsewhere && facts.Voters > 0 && 2 * facts.ReachableVoters <= facts.Voters);
 
     private bool IsDone(ReadinessFacts facts) => Step switch
     {

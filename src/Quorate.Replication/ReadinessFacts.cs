@@ -75,6 +75,12 @@ public sealed record ReadinessFacts
 
     /// <summary>How many of them are this member or connected to it.</summary>
     public int ReachableHolders { get; init; }
+
+    /// <summary>The voters of the shard by the member's own replica; 0 if it has none.</summary>
+    public int Voters { get; init; }
+
+    /// <summary>How many of them are the member itself or connected to it.</summary>
+    public int ReachableVoters { get; init; }
 }
 
 /// <summary>Why a member has stopped waiting for something.</summary>

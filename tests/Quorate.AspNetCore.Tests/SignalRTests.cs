@@ -125,7 +125,12 @@ public sealed class SignalRTests(Members members)
     }
 
     /// <summary>The hub; all is said by the test.</summary>
-    public sealed class Chat : Hub;
+    public sealed class Chat : Hub
+    {
+        public void Enter()
+        {
+        }
+    }
 
     private sealed class NameInAddress : IUserIdProvider
     {
@@ -183,6 +188,9 @@ public sealed class SignalRTests(Members members)
                 return 0;
             });
             await connection.StartAsync();
+
+            // The handshake ends before the instance has joined the backplane, but a call is served only after that.
+            await connection.InvokeAsync(nameof(Chat.Enter));
             return guest;
         }
 

@@ -38,6 +38,9 @@ internal sealed class ReadinessWaiter(INodeClient node, IStartingMember member, 
     {
         bool isAboutShard = readiness.Step == ReadinessStep.Shard;
         IReadOnlyList<NodeId> holders = isAboutShard ? node.HoldersOf(readiness.Shard) : [];
+        NodeId[] voters = isAboutShard && node.StatusOf(readiness.Shard) is { } status
+            ? [.. status.Members.Select(static one => one.Node).Except(status.Learners)]
+            : [];
         return new()
         {
             Now = now,
@@ -52,6 +55,8 @@ internal sealed class ReadinessWaiter(INodeClient node, IStartingMember member, 
             IsShardElsewhere = isAboutShard && node.BelongsElsewhere(readiness.Shard),
             Holders = holders.Count,
             ReachableHolders = holders.Count(node.IsConnectedTo),
+            Voters = voters.Length,
+            ReachableVoters = voters.Count(node.IsConnectedTo),
         };
     }
 

@@ -115,11 +115,18 @@ internal sealed class StartRun(SimCluster cluster)
         foreach (SimNode node in Waiting())
         {
             string state = _members[node.Index]?.StartObjection ?? "its first requests have no answer";
-            cluster.Demand(false, SimCheck.Liveness, $"node {node.Index + 1} after {within}: {state}");
+            cluster.Demand(false, SimCheck.Liveness, $"node {node.Index + 1} after {within}: {state}\n{Shards(node)}");
         }
 
         IEnumerable<SimNode> Waiting() => cluster.Nodes.Where(node => node != except && !_isChecked[node.Index]);
     }
+
+    private static string Shards(SimNode node) => node.Core is not { } core ? "" : string.Join(
+        '\n',
+        core.Keyspaces.Shards.Select(shard =>
+            $"{shard}: holders {string.Join(',', core.Map.HoldersOf(shard))}; wanted here: "
+            + $"{core.Map.Wants(node.Id, shard)}; leader {core.StatusOf(shard)?.LeaderNode}; members "
+            + string.Join(',', core.StatusOf(shard)?.Members.Select(static member => member.Node) ?? [])));
 
     // A start is calm if all members are up and no fault follows.
     private void Start(SimNode node, bool isCalm)
