@@ -47,6 +47,27 @@ public sealed class SimulatedReadinessTests
         }
     }
 
+    [Theory]
+    [InlineData(1, true)]
+    [InlineData(2, false)]
+    public void A_member_trusts_its_own_replica_that_a_quorum_is_missing(int reachableVoters, bool givesUp)
+    {
+        var readiness = new Readiness(isJoining: false, [new("a", CreatedAtLevel: null)]);
+        var facts = new ReadinessFacts
+        {
+            IsConfirmed = true,
+            Level = FeatureLevel.Newest,
+            Keyspaces = new(new ShardId(3), [new Keyspace("a", new(2), Machine: 1, [], QuotaBytes: 0)]),
+            Holders = 3,
+            ReachableHolders = 2,
+            Voters = 2,
+            ReachableVoters = reachableVoters,
+        };
+        while (readiness.Step != ReadinessStep.Shard) { readiness.Decide(facts); }
+        readiness.Decide(facts with { IsConfirmed = false, Now = 2 * Readiness.LimitForAbsent });
+        Assert.Equal(givesUp, readiness.Step == ReadinessStep.Ready);
+    }
+
     // The simulated members are all founders, and their disks have room.
     [Theory]
     [InlineData(false, true, false, null)]

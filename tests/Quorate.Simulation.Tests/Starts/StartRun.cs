@@ -45,6 +45,7 @@ internal sealed class StartRun(SimCluster cluster)
     /// <summary>Kills all members and starts them again, with a fault, until all are ready.</summary>
     public void StartAll(StartFault fault)
     {
+        bool isMapCurrent = cluster.Nodes.All(IsMapCurrent);
         foreach (SimNode node in cluster.Nodes) { node.Kill(); }
         Array.Clear(_isChecked);
         SimNode? victim = fault == StartFault.None ? null : cluster.Nodes[_random.Below(cluster.Nodes.Length)];
@@ -61,7 +62,7 @@ internal sealed class StartRun(SimCluster cluster)
             else { cluster.Network.Partition(new SortedSet<int> { victim.Index }); }
         }
 
-        AwaitReady(except: victim, fault == StartFault.Late ? BoundWithoutMember : Bound);
+        AwaitReady(except: victim, fault == StartFault.Late && isMapCurrent ? BoundWithoutMember : Bound);
         cluster.Network.MendCuts();
         if (victim is { Core: null }) { Start(victim, isCalm: true); }
         AwaitReady(except: null, Bound);
@@ -120,6 +121,11 @@ internal sealed class StartRun(SimCluster cluster)
 
         IEnumerable<SimNode> Waiting() => cluster.Nodes.Where(node => node != except && !_isChecked[node.Index]);
     }
+
+    // While the map lags behind a shard's membership, a member cannot know that the shard needs the absent one.
+    private static bool IsMapCurrent(SimNode node) => node.Core is not { } core || core.Keyspaces.Shards.All(shard =>
+        core.StatusOf(shard) is not { } status
+        || status.Members.Select(static member => member.Node).ToHashSet().SetEquals(core.Map.HoldersOf(shard)));
 
     private static string Shards(SimNode node) => node.Core is not { } core ? "" : string.Join(
         '\n',
