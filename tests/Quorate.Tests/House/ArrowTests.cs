@@ -26,7 +26,7 @@ public sealed class ArrowTests
         ["Quorate.Workflows"] = ["Quorate.Client"],
         ["Quorate.Server"] = [AllKinds, "Quorate.Client", "Quorate.FrontDoors", "Quorate.Node", "Quorate.StateMachines"],
         ["Quorate.Templates"] = [],
-        ["Quorate.Testing"] = ["Quorate.Client", "Quorate.Node", "Quorate.Server"],
+        ["Quorate.Testing"] = ["Quorate.Client", "Quorate.FrontDoors", "Quorate.Node", "Quorate.Server"],
         ["Quorate"] = [AllKinds, "Quorate.Client", "Quorate.FrontDoors", "Quorate.Node", "Quorate.Server", "Quorate.Simulation", "Quorate.StateMachines"],
     };
 
