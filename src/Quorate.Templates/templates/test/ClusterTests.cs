@@ -18,6 +18,9 @@ public sealed class ClusterTests(ITestOutputHelper output) : IAsyncLifetime
         await keys.PutAsync("stock/apples", "7", cancellationToken: TestContext.Current.CancellationToken);
 
         _cluster.Isolate(_cluster.Leader);
+
+        // The client retries a read on a broken connection, but not a write, which might have taken effect.
+        await keys.GetAsync("stock/apples", cancellationToken: TestContext.Current.CancellationToken);
         await keys.PutAsync("stock/apples", "6", cancellationToken: TestContext.Current.CancellationToken);
         _cluster.Heal();
 
