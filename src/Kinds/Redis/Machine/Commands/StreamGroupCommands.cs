@@ -315,14 +315,17 @@ internal static class StreamGroupCommands
                 if (read < -1) { return call.Refuse("ERR value for ENTRIESREAD must be positive or -1"); }
                 entriesRead = read < 0 ? null : Math.Min(read, StreamLog.MostCounted);
             }
-            else
-            {
-                call.Reply.Error([.. "ERR unknown subcommand or wrong number of arguments for '"u8, .. call[1], .. "'. Try XGROUP HELP."u8]);
-                return false;
-            }
+            else { return RefuseArguments(call); }
         }
 
         return true;
+    }
+
+    private static bool RefuseArguments(Call call)
+    {
+        call.Reply.Error(
+            [.. "ERR unknown subcommand or wrong number of arguments for '"u8, .. call[1], .. "'. Try XGROUP HELP."u8]);
+        return false;
     }
 
     // The id from which on a group gets entries.
@@ -330,6 +333,8 @@ internal static class StreamGroupCommands
     {
         bool isLast = call[4].SequenceEqual("$"u8);
         id = isLast ? stream.Last : default;
+        const int MaxWords = 8; // Only repeated options make a command longer.
+        if (call.Count > MaxWords && !call.Data.IsLegacy) { return RefuseArguments(call); }
         return isLast || call[4].SequenceEqual("-"u8) || StreamCommands.TryId(call, 4, out id);
     }
 
