@@ -227,7 +227,7 @@ internal sealed class ReadQueue(NodeCore node, Replica replica, RaftCore raft, R
         }
         catch (Exception refusal) when (refusal is DiskException or CorruptFileException)
         {
-            return false; // Whoever asks will meet it too, and tell.
+            return false; // The read will meet it too, and report it.
         }
     }
 

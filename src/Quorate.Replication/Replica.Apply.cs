@@ -119,7 +119,7 @@ internal sealed partial class Replica
         PublishMap();
         ReclaimIfWorthIt();
 
-        // Only now: who is told of a write must find it in the next view.
+        // Only now: a client that gets a reply must find its write in the next view.
         _replies.Send();
         _node.Applied(Shard, position.Index);
         _reads.Serve();

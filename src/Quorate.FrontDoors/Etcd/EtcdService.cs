@@ -64,7 +64,7 @@ internal sealed partial class EtcdService
             : await rpc.Handler(this, request, call).ConfigureAwait(false);
     }
 
-    /// <summary>Why an RPC is not served for this keyspace, whoever asks; null if it is.</summary>
+    /// <summary>Why an RPC is not served for this keyspace to any caller; null if it is.</summary>
     public EtcdError? ObjectionTo(string path) =>
         !Served.IsEtcd && EtcdRpcs.IsAboutKeys(path)
             ? EtcdErrors.OtherKind(_options.Keyspace, Served.Kinds.NameOf(Served.Machine))

@@ -79,7 +79,7 @@ internal sealed class ServedKeyspace
 
     /// <summary>
     /// An exception came out of an RPC: a bug, or a disk that does not read. The client learns only that it failed; of
-    /// damage the node is told, so that it heals.
+    /// damage the node gets a report, so that it heals.
     /// </summary>
     public EtcdError Failed(string rpc, Exception exception)
     {
@@ -202,7 +202,7 @@ internal sealed class ServedKeyspace
         return Node.StatusOf(Shard)?.Term ?? Term.Zero;
     }
 
-    /// <summary>A proposal has ended: what its caller is told, unless it is done.</summary>
+    /// <summary>The error for the caller of a proposal that has ended; null if it is done.</summary>
     /// <param name="outcome">What became of it.</param>
     /// <param name="term">The term in which it began.</param>
     public EtcdError? FailureOf(RequestOutcome outcome, Term term)

@@ -27,7 +27,7 @@ internal sealed class BackupAdmin(ServedKeyspace served)
 
     /// <remarks>
     /// One view is held while the client reads, so writes go on, and what it needs stays on the disk; in memory is a
-    /// frame. The dump is measured first: clients are told what is to come. Of several groups each has its turn, and is
+    /// frame. The dump is measured first, so that clients learn its size. Of several groups each has its turn, and is
     /// as of then.
     /// </remarks>
     public async ValueTask<EtcdError?> Snapshot(IEtcdStream stream, EtcdCall call)

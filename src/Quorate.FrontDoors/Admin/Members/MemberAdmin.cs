@@ -173,7 +173,7 @@ internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records)
         return read.Outcome == RequestOutcome.Done ? (read.View, null) : (null, EtcdErrors.Of(read.Outcome));
     }
 
-    // Clients connect to all URLs they are told. At the main URLs those of a keyspace's port would get another
+    // Clients connect to all URLs in the list. At the main URLs those of a keyspace's port would get another
     // keyspace, and of the other members' ports this member knows nothing.
     private ImmutableArray<string> ClientUrls(NodeId place, EtcdMember known) =>
         _options.KeyspaceUrls.IsEmpty ? known.ClientUrls : place == _node.Node ? _options.KeyspaceUrls : [];
