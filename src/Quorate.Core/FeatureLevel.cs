@@ -68,6 +68,9 @@ public static class FeatureLevel
     /// <summary>A member forwards commands together with their order, which the leader keeps.</summary>
     public const int OrderedForwarding = 11;
 
+    /// <summary>What a Redis command may cost the members that apply it is bounded; long commands take steps.</summary>
+    public const int BoundedRedis = 12;
+
     /// <summary>This build's.</summary>
-    public const int Newest = OneRedis;
+    public const int Newest = BoundedRedis;
 }
