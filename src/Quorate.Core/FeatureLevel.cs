@@ -51,6 +51,9 @@ public static class FeatureLevel
     /// <summary>Redis transactions and scripts are undone at every limit, and WATCH covers absent keys.</summary>
     public const int AtomicRedis = 11;
 
+    /// <summary>Large Redis strings are stored in chunks, and may grow to 512 MiB.</summary>
+    public const int ChunkedStrings = 12;
+
     /// <summary>
     /// The members of a Redis keyspace register their subscriptions in its log and ask each other about their clients.
     /// </summary>

@@ -21,15 +21,18 @@ public sealed class AtomicityTests
     private readonly StructuresHarness _redis = new();
 
     [Theory]
-    [InlineData("SETBIT bits 200000000 1")]
-    [InlineData("BITFIELD bits SET u8 200000000 1")]
-    [InlineData("SETRANGE text 20000000 x")]
+    [InlineData("SETBIT bits 200000000 1", FeatureLevel.AtomicRedis)]
+    [InlineData("BITFIELD bits SET u8 200000000 1", FeatureLevel.AtomicRedis)]
+    [InlineData("SETRANGE text 20000000 x", FeatureLevel.AtomicRedis)]
     [InlineData("SRANDMEMBER set -2000000")]
     [InlineData("EVAL while(1)do(type)(0)end 0")]
     [InlineData("EVAL return(string.rep('x',2^30)) 0")]
-    [InlineData("EVAL redis.pcall('setbit','bits',200000000,1) 0")]
-    public void A_transaction_that_reaches_a_limit_leaves_nothing_behind(string command)
+    [InlineData("EVAL redis.pcall('setbit','bits',200000000,1) 0", FeatureLevel.AtomicRedis)]
+    [InlineData("EVAL redis.call('setbit','bits',200000000,1)redis.pcall('get','bits') 0")]
+    public void A_transaction_that_reaches_a_limit_leaves_nothing_behind(
+        string command, int level = FeatureLevel.Newest)
     {
+        _redis.Level = level;
         _redis.Apply(ChangeJournal.Command(isTold: true));
         _redis.Do("MSET from 10 to 0");
         _redis.Do(["RPUSH", "list", .. Enumerable.Range(0, 500).Select(static i => $"element{i}")]);
@@ -72,7 +75,7 @@ public sealed class AtomicityTests
         ];
         foreach (StructuresHarness redis in (StructuresHarness[])[_redis, singly])
         {
-            for (int i = 0; i < 4; i++) { redis.Do("SET", $"big{i}", Large[..3_000_000]); }
+            for (int i = 0; i < 4; i++) { SetWhole(redis, $"big{i}", Large[..3_000_000]); }
             for (int i = 1; i <= 400; i++)
             {
                 redis.Transaction(
@@ -81,7 +84,8 @@ public sealed class AtomicityTests
         }
 
         string before = StateOf(_redis);
-        Assert.StartsWith(Aborted, _redis.Transaction([.. commands, "SETBIT b 200000000 1"]), StringComparison.Ordinal);
+        string aborted = _redis.Transaction([.. commands, "SETBIT b 200000000 1", "GET b"]);
+        Assert.StartsWith(Aborted, aborted, StringComparison.Ordinal);
         Assert.Equal(before, StateOf(_redis));
 
         string replies = string.Join(' ', commands.Select(command => singly.Do(command)));
@@ -95,7 +99,7 @@ public sealed class AtomicityTests
     public void A_transaction_deletes_more_than_it_may_hold_in_memory()
     {
         string[] keys = [.. Enumerable.Range(0, 10).Select(static i => $"k{i}")];
-        foreach (string key in keys) { _redis.Do("SET", key, Large); }
+        foreach (string key in keys) { SetWhole(_redis, key, Large); }
         Assert.Equal("*2 :10 :0", _redis.Transaction($"DEL {string.Join(' ', keys)}", "EXISTS k9"));
         Assert.Equal(":0", _redis.Do("DBSIZE"));
     }
@@ -170,7 +174,7 @@ public sealed class AtomicityTests
     [InlineData("local s = string.rep('x', 2^24) return {s, s, s, s, s, s, s, s, s}", false)]
     [InlineData("local t = {} t[1] = t t[2] = t return t", false)]
     [InlineData("local s = string.rep('x', 2^23) pcall(redis.call, 'mset', 'b', s, 'c', s)", true)]
-    [InlineData("coroutine.resume(coroutine.create(function() redis.call('setbit', 'b', 2^28, 1) end))", true)]
+    [InlineData("coroutine.resume(coroutine.create(function() redis.call('srandmember', 's', -2e6) end))", true)]
     public void A_script_cannot_go_on_or_return_past_a_limit(string script, bool isAwaited)
     {
         _redis.Do("SET a 1");
@@ -201,9 +205,9 @@ public sealed class AtomicityTests
     [Fact]
     public void A_keyspace_that_fills_up_runs_a_transaction_or_script_entirely_or_not_at_all()
     {
-        const string Script = "redis.call('setrange', 'large', 20000, 'x') return redis.call('incr', 'count')";
+        const string Script = "redis.call('setrange', 'large', 15000, 'x') return redis.call('incr', 'count')";
         _redis.Do("CONFIG SET maxmemory 10000");
-        Assert.Equal("*2 :20001 :1", _redis.Transaction("SETRANGE large 20000 x", "INCR count"));
+        Assert.Equal("*2 :15001 :1", _redis.Transaction("SETRANGE large 15000 x", "INCR count"));
         Assert.StartsWith(Aborted + "OOM", _redis.Transaction("DEL count", "SET other 1"), StringComparison.Ordinal);
         Assert.StartsWith("-OOM", _redis.Do("EVAL", Script, "0"), StringComparison.Ordinal);
         Assert.Equal("*1 :1", _redis.Transaction("DEL large"));
@@ -217,6 +221,14 @@ public sealed class AtomicityTests
         string[] writes = [.. Enumerable.Range(0, 50).Select(static i => $"SETRANGE k{i} 1000 x")];
         Assert.EndsWith(" :50", _redis.Transaction([.. writes, "DBSIZE"]), StringComparison.Ordinal);
         Assert.False(MemoryLimit.Read(_redis.Store)!.IsExceeded);
+    }
+
+    // Stores a string in one row, so that the undo log has to copy or defer it.
+    private static void SetWhole(StructuresHarness redis, string key, string value)
+    {
+        redis.Level = FeatureLevel.ChunkedStrings - 1;
+        redis.Do("SET", key, value);
+        redis.Level = FeatureLevel.Newest;
     }
 
     private static string StateOf(StructuresHarness redis)

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Globalization;
+using Quorate.Core;
 using Quorate.Redis.Machine;
 using Quorate.Tests.StateMachines;
 using Xunit;
@@ -113,6 +114,7 @@ public sealed class KeyTests
     {
         var batch = new CommandBatch();
         var words = new Arguments();
+        _redis.Level = FeatureLevel.ChunkedStrings - 1; // Each of these commands rewrites the whole string.
         words.Set("SETRANGE"u8.ToArray(), "k"u8.ToArray(), "10000000"u8.ToArray(), "x"u8.ToArray());
         for (int i = 0; i < 20; i++) { batch.Add(words); }
         int parts = 0;

@@ -113,7 +113,7 @@ public sealed class ScriptTests
     [InlineData("local t={} t[1]=t t[2]=t return t")]
     [InlineData("local s=string.rep('x',1e7) local t={} for i=1,220 do t[i]=s end return redis.call('del',unpack(t))")]
     [InlineData("local f,s=redis.sha1hex,string.rep('x',1e7) for i=1,5e6 do f(s) end")]
-    [InlineData("for i=1,1e5 do redis.call('setrange','k'..i,16777000,'x') end")]
+    [InlineData("redis.call('setrange','k',16777000,'x') for i=1,1e5 do redis.call('bitop','not',i,'k') end")]
     [InlineData("redis.call('set','a',string.rep('a',8000)) for i=1,1e5 do redis.call('lcs','a','a','len') end")]
     public void Scripts_that_ask_for_too_much_end(string script)
     {

@@ -183,6 +183,7 @@ public sealed class SplitTests
             string key = $"k{random.Below(300)}";
             redis.Do(random.Below(12) switch
             {
+                0 => $"SETRANGE {key} 20000 x",
                 < 6 => $"SET {key} {i}",
                 < 8 => $"SET {key} {i} PX {random.Between(1, 900_000)}",
                 8 => $"DEL {key}",

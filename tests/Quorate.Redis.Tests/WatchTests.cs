@@ -43,7 +43,7 @@ public sealed class WatchTests
     [InlineData("SET other 1", "SWAPDB 0 1")]
     [InlineData("SET k 1 PX 5; pass", "wait")]
     [InlineData("", "WATCH k other; restart")]
-    [InlineData("", "EVAL redis.call('set','k',1)redis.call('setbit','k',2^28,1) 0")]
+    [InlineData("", "EVAL redis.call('set','k',1)redis.call('setbit','k',2^28,1)redis.call('get','k') 0")]
     [InlineData("SET k 1", "SWAPDB 1 2; SWAPDB 0 0; GET k")]
     public void Exec_runs_if_the_key_was_not_touched(string before, string meanwhile)
     {

@@ -34,6 +34,9 @@ internal sealed class CheckedStore : IStoreWriter
 
     public int Count => _records.Count;
 
+    /// <summary>The bytes of all values that were read or written.</summary>
+    public long BytesMoved { get; private set; }
+
     /// <summary>The store as of now, on its own.</summary>
     public CheckedStore Clone() => new(_machine, new SortedList<byte[], (byte[] Value, long Age)>(_records, ByBytes)) { _age = _age };
 
@@ -98,6 +101,7 @@ internal sealed class CheckedStore : IStoreWriter
         Assert.True(key.Length > 0 && key[0] != 0, "the key is the host's");
         byte[] keyCopy = key.ToArray();
         byte[] valueCopy = value.ToArray();
+        BytesMoved += value.Length;
         Invalidate();
         _records[keyCopy] = (valueCopy, ++_age);
         Deleted?.Remove(keyCopy);
@@ -132,6 +136,7 @@ internal sealed class CheckedStore : IStoreWriter
     {
         byte[] copy = [.. bytes];
         _handedOut.Add(copy);
+        BytesMoved += copy.Length;
         return copy;
     }
 
@@ -191,6 +196,7 @@ internal sealed class CheckedStore : IStoreWriter
             Array.Fill(_value, (byte)0xDD);
             _index = index;
             if (IsValid) { (_key, _value) = ([.. store._records.Keys[index]], [.. store._records.Values[index].Value]); }
+            store.BytesMoved += IsValid ? _value.Length : 0;
             return IsValid;
         }
     }

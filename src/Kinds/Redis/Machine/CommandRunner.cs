@@ -144,7 +144,8 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
         long room = MostReplyBytes - (Context == CommandContext.Transaction ? ReplySize : 0);
         long end = IsAtomic ? begin + room + ReplyWriter.MostHeadBytes : MostReplyBytes;
         reply.Allow(IsAwaited ? end : begin + CommittedCommand.ShortReplyBytes);
-        spec.Handler!(new Call(data, reply) { Words = words, Spec = spec, Runner = this });
+        try { spec.Handler!(new Call(data, reply) { Words = words, Spec = spec, Runner = this }); }
+        catch (StringLimitException limit) when (Scope is null) { reply.Replace(begin, limit.Message); }
         long size = reply.Size;
         if (Context != CommandContext.Script) { ReplySize += size; }
         if (Scope is not null && size > room) { throw new LimitReachedException(ReplyTooLarge); }

@@ -94,6 +94,17 @@ public sealed class ReplyWriter(ByteWriter to)
         Put("\r\n"u8);
     }
 
+    /// <summary>Writes a bulk string and returns its bytes for the caller to fill, or none if it has no room.</summary>
+    internal Span<byte> ReserveBulk(int length)
+    {
+        Number((byte)'$', length);
+        Size += length + 2;
+        if (!HasRoom(length + 2)) { return default; }
+        Span<byte> bulk = to.Reserve(length + 2);
+        "\r\n"u8.CopyTo(bulk[length..]);
+        return bulk[..length];
+    }
+
     /// <summary>A text.</summary>
     public void Bulk(string value) => Bulk(Encoding.UTF8.GetBytes(value));
 

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Quorate.Core;
 
 namespace Quorate.Redis.Machine;
 
@@ -25,7 +26,7 @@ internal static class BitFields
     {
         var steps = new List<Step>();
         if (!TryRead(call, onlyReads, steps) || !call.TryOpen(1, KeyType.String, out Entry entry)) { return; }
-        ReadOnlySpan<byte> old = entry.Body;
+        StringValue old = entry.AsString();
         long end = 0; // Behind the last byte that is written.
         foreach (Step step in steps)
         {
@@ -39,17 +40,16 @@ internal static class BitFields
             return;
         }
 
-        byte[] value = new byte[Math.Max(old.Length, end)];
-        old.CopyTo(value);
+        var value = new StringEdit(old, (int)end);
         bool grows = value.Length > old.Length; // Even if nothing fits.
         bool isChanged = false;
         foreach (Step step in steps) { isChanged |= Run(call, step, value) is { } isOther && (isOther || grows); }
-        if (isChanged || grows) { StringCommands.Store(call, entry, value, keepsExpiry: true); }
+        if (isChanged || grows) { value.Save(); }
         if (isChanged) { call.Notify(EventKind.String, "setbit"u8, entry); }
     }
 
     // Whether it has written another number; null if it has written none.
-    private static bool? Run(Call call, Step step, byte[] value)
+    private static bool? Run(Call call, Step step, StringEdit value)
     {
         Int128 old = step.Field.Get(value, step.Offset);
         if (step.Action == Action.Get)
@@ -127,7 +127,11 @@ internal static class BitFields
         bool isCounted = call[index].StartsWith("#"u8);
         bool isNumber = Numbers.TryInteger(isCounted ? call[index][1..] : call[index], out offset) && offset >= 0 && offset < BitmapCommands.MostBits;
         if (isCounted && isNumber) { offset *= field.Bits; }
-        long end = writes ? BitmapCommands.MostStoredBits - field.Bits + 1 : BitmapCommands.MostBits;
+
+        // As in Redis, a field may begin at the last offset and end beyond it.
+        long end = writes && call.Data.Level < FeatureLevel.ChunkedStrings
+            ? (StringCommands.MostBytes * 8L) - field.Bits + 1
+            : BitmapCommands.MostBits;
         return (isNumber && offset < end) ||
             call.RefuseAtLimit(BitmapCommands.BadOffset, redisRefuses: !isNumber || offset >= BitmapCommands.MostBits);
     }
@@ -149,26 +153,35 @@ internal static class BitFields
             return low > Most ? low - (Int128.One << Bits) : low;
         }
 
-        public Int128 Get(ReadOnlySpan<byte> value, long offset) => Wrap((Int128)((Window(value, offset) >> Shift(offset)) & Mask));
-
-        public void Set(Span<byte> value, long offset, Int128 number)
+        // A field lies in at most 9 bytes, which are read into the start of a window of 16.
+        public Int128 Get(StringValue value, long offset)
         {
-            UInt128 changed = (Window(value, offset) & ~(Mask << Shift(offset))) | ((unchecked((UInt128)number) & Mask) << Shift(offset));
-            Span<byte> bytes = stackalloc byte[16];
-            BinaryPrimitives.WriteUInt128BigEndian(bytes, changed);
-            Span<byte> rest = value[(int)(offset >> 3)..];
-            bytes[..Math.Min(16, rest.Length)].CopyTo(rest);
+            Span<byte> window = stackalloc byte[16];
+            value.Read((int)(offset >> 3), window[..BytesAt(offset)]);
+            return Get(window, offset);
         }
 
-        // The 16 bytes that begin with the one of the offset; a field lies in at most 9.
-        private static UInt128 Window(ReadOnlySpan<byte> value, long offset)
+        public Int128 Get(StringEdit value, long offset)
         {
-            Span<byte> bytes = stackalloc byte[16];
-            bytes.Clear();
-            long at = offset >> 3;
-            if (at < value.Length) { value[(int)at..Math.Min(value.Length, (int)at + 16)].CopyTo(bytes); }
-            return BinaryPrimitives.ReadUInt128BigEndian(bytes);
+            Span<byte> window = stackalloc byte[16];
+            value.Read((int)(offset >> 3), window[..BytesAt(offset)]);
+            return Get(window, offset);
         }
+
+        public void Set(StringEdit value, long offset, Int128 number)
+        {
+            Span<byte> window = stackalloc byte[16];
+            value.Read((int)(offset >> 3), window[..BytesAt(offset)]);
+            UInt128 others = BinaryPrimitives.ReadUInt128BigEndian(window) & ~(Mask << Shift(offset));
+            UInt128 own = (unchecked((UInt128)number) & Mask) << Shift(offset);
+            BinaryPrimitives.WriteUInt128BigEndian(window, others | own);
+            value.Write((int)(offset >> 3), window[..BytesAt(offset)]);
+        }
+
+        private Int128 Get(ReadOnlySpan<byte> window, long offset) =>
+            Wrap((Int128)((BinaryPrimitives.ReadUInt128BigEndian(window) >> Shift(offset)) & Mask));
+
+        private int BytesAt(long offset) => ((int)(offset & 7) + Bits + 7) / 8;
 
         private int Shift(long offset) => 128 - (int)(offset & 7) - Bits;
     }

@@ -8,11 +8,8 @@ namespace Quorate.Redis.Machine;
 /// <summary>Strings as rows of bits; the first is the highest of the first byte. What lies behind the end is 0.</summary>
 internal static class BitmapCommands
 {
-    /// <summary>Offsets that may be asked for: those of Redis' longest string. Ours end before that; behind them all is 0.</summary>
+    /// <summary>The number of bits in Redis' longest string.</summary>
     public const long MostBits = 512L * 1024 * 1024 * 8;
-
-    /// <summary>Offsets at which a bit can be written.</summary>
-    public const long MostStoredBits = StringCommands.MostBytes * 8L;
 
     public const string BadOffset = "ERR bit offset is not an integer or out of range";
 
@@ -21,19 +18,11 @@ internal static class BitmapCommands
         new("bitcount", -2, "r", "1,1,1", "@1:0/1 RO", "2.6", "read bitmap slow", Count),
         new("bitfield", -2, "mw", "1,1,1", "@1:0/1 RW access update variable_flags", "3.2", "write bitmap slow", static call => BitFields.Run(call, onlyReads: false)),
         new("bitfield_ro", -2, "Fr", "1,1,1", "@1:0/1 RO", "6.0", "read bitmap fast", static call => BitFields.Run(call, onlyReads: true)),
-        new("bitop", -4, "mw", "2,-1,1", "@2:0/1 OW; @3:-1/1 RO", "2.6", "write bitmap slow", Combine),
+        new("bitop", -4, "mw", "2,-1,1", "@2:0/1 OW; @3:-1/1 RO", "2.6", "write bitmap slow", BitOperation.Run),
         new("bitpos", -3, "r", "1,1,1", "@1:0/1 RO", "2.8.7", "read bitmap slow", FindFirst),
         new("getbit", 3, "Fr", "1,1,1", "@1:0/1 RO", "2.2", "read bitmap fast", Get),
         new("setbit", 4, "mw", "1,1,1", "@1:0/1 RW", "2.2", "write bitmap slow", Set),
     ];
-
-    private enum Operation
-    {
-        And,
-        Or,
-        Xor,
-        Not,
-    }
 
     private static void Get(Call call)
     {
@@ -45,14 +34,13 @@ internal static class BitmapCommands
         }
 
         if (!call.TryOpen(1, KeyType.String, out Entry entry)) { return; }
-        ReadOnlySpan<byte> value = entry.Body;
-        call.Reply.Integer(offset < value.Length * 8L && (value[(int)(offset >> 3)] & Mask(offset)) != 0);
+        call.Reply.Integer((entry.AsString().ByteAt((int)(offset >> 3)) & Mask(offset)) != 0);
     }
 
     private static void Set(Call call)
     {
         if (!call.TryInteger(2, out long offset, BadOffset)) { return; }
-        if (offset is < 0 or >= MostStoredBits)
+        if (offset < 0 || offset >= StringValue.MaxLength(call.Data) * 8L)
         {
             call.RefuseAtLimit(BadOffset, redisRefuses: offset is < 0 or >= MostBits);
             return;
@@ -67,15 +55,13 @@ internal static class BitmapCommands
         }
 
         if (!call.TryOpen(1, KeyType.String, out Entry entry)) { return; }
-        ReadOnlySpan<byte> old = entry.Body;
+        StringValue old = entry.AsString();
         int at = (int)(offset >> 3);
-        bool wasSet = at < old.Length && (old[at] & Mask(offset)) != 0;
+        byte before = old.ByteAt(at);
+        bool wasSet = (before & Mask(offset)) != 0;
         if (at >= old.Length || wasSet != (bit == 1))
         {
-            byte[] changed = new byte[Math.Max(old.Length, at + 1)];
-            old.CopyTo(changed);
-            if (wasSet != (bit == 1)) { changed[at] ^= Mask(offset); }
-            StringCommands.Store(call, entry, changed, keepsExpiry: true);
+            old.Write(at, [(byte)(bit == 1 ? before | Mask(offset) : before & ~Mask(offset))]);
             call.Notify(EventKind.String, "setbit"u8, entry);
         }
 
@@ -103,7 +89,7 @@ internal static class BitmapCommands
         }
 
         if (!TryUnit(call, 4, out bool isBits) || !TryOpenValue(call, missing: 0, ref entry)) { return; }
-        ReadOnlySpan<byte> value = entry.Body;
+        StringValue value = entry.AsString();
         bool isBackwards = start < 0 && end < 0 && start > end;
         (start, end) = Clamp(start, end, value.Length, isBits);
         call.Reply.Integer(isBackwards || start > end ? 0 : CountOnes(value, start, end));
@@ -132,6 +118,23 @@ internal static class BitmapCommands
         end = Math.Min(all - 1, Math.Max(0, end < 0 ? end + all : end));
         if (start > end) { return (1, 0); }
         return isBits ? (start, end) : (start * 8, (end * 8) + 7);
+    }
+
+    // The first and the last bit of a range that lie in the current piece, counted from the start of the piece.
+    private static (long First, long Last) Within(scoped in StringWalk walk, long first, long last) =>
+        (Math.Max(0, first - (walk.Offset * 8L)), Math.Min((walk.Bytes.Length * 8L) - 1, last - (walk.Offset * 8L)));
+
+    private static long CountOnes(StringValue value, long first, long last)
+    {
+        long count = 0;
+        using var walk = new StringWalk(value, (int)(first >> 3), (int)(last >> 3) + 1);
+        while (walk.Next())
+        {
+            (long from, long to) = Within(walk, first, last);
+            count += CountOnes(walk.Bytes, from, to);
+        }
+
+        return count;
     }
 
     private static long CountOnes(ReadOnlySpan<byte> value, long first, long last)
@@ -167,12 +170,26 @@ internal static class BitmapCommands
         if (call.Count > 3 && !call.TryInteger(3, out start)) { return; }
         if (!TryUnit(call, 5, out bool isBits) || (call.Count > 4 && !call.TryInteger(4, out end))) { return; }
         if (!TryOpenValue(call, missing: -bit, ref entry)) { return; }
-        ReadOnlySpan<byte> value = entry.Body;
+        StringValue value = entry.AsString();
         (start, end) = Clamp(start, end, value.Length, isBits);
         long found = start > end ? -1 : Find(value, bit == 1, start, end);
 
         // Without an end given, the zeros behind the value count too.
         call.Reply.Integer(found < 0 && start <= end && bit == 0 && call.Count <= 4 ? value.Length * 8L : found);
+    }
+
+    private static long Find(StringValue value, bool bit, long first, long last)
+    {
+        long next = first; // The first bit that has not been looked at.
+        using var walk = new StringWalk(value, (int)(first >> 3), (int)(last >> 3) + 1);
+        while (walk.Next() && (bit || walk.Offset * 8L <= next)) // A gap between two pieces is a run of zeros.
+        {
+            (long from, long to) = Within(walk, first, last);
+            if (Find(walk.Bytes, bit, from, to) is >= 0 and long found) { return (walk.Offset * 8L) + found; }
+            next = (walk.Offset + walk.Bytes.Length) * 8L;
+        }
+
+        return bit || next > last ? -1 : next;
     }
 
     private static long Find(ReadOnlySpan<byte> value, bool bit, long first, long last)
@@ -191,63 +208,4 @@ internal static class BitmapCommands
         long place = (at * 8L) + BitOperations.LeadingZeroCount((uint)found) - 24;
         return place <= last ? place : -1;
     }
-
-    private static void Combine(Call call)
-    {
-        Operation? named = call.Is(1, "AND"u8) ? Operation.And
-            : call.Is(1, "OR"u8) ? Operation.Or
-            : call.Is(1, "XOR"u8) ? Operation.Xor
-            : call.Is(1, "NOT"u8) ? Operation.Not
-            : null;
-        if (named is not { } operation)
-        {
-            call.Refuse(Errors.Syntax);
-            return;
-        }
-
-        if (operation == Operation.Not && call.Count != 4)
-        {
-            call.Refuse("ERR BITOP NOT must be called with a single source key.");
-            return;
-        }
-
-        byte[] result = [];
-        for (int i = 3; i < call.Count; i++)
-        {
-            call.Data.Begin();
-            if (!call.TryOpen(i, KeyType.String, out Entry source)) { return; }
-            ReadOnlySpan<byte> value = source.Body;
-            if (value.Length > result.Length) { Array.Resize(ref result, value.Length); }
-            if (i == 3) { value.CopyTo(result); }
-            else { Combine(operation, value, result); }
-        }
-
-        if (operation == Operation.Not) { Combine(operation, result, result); }
-        Entry target = call.Open(2);
-        if (result.Length > 0)
-        {
-            StringCommands.Store(call, target, result);
-            call.Notify(EventKind.String, "set"u8, target);
-        }
-        else if (call.Data.Delete(target)) { call.Notify(EventKind.Generic, "del"u8, target); }
-
-        call.Reply.Integer(result.Length);
-    }
-
-    private static void Combine(Operation operation, ReadOnlySpan<byte> value, Span<byte> result)
-    {
-        if (operation == Operation.And) { result[value.Length..].Clear(); }
-        ReadOnlySpan<ulong> words = MemoryMarshal.Cast<byte, ulong>(value);
-        Span<ulong> results = MemoryMarshal.Cast<byte, ulong>(result[..value.Length]);
-        for (int i = 0; i < words.Length; i++) { results[i] = Combine(operation, words[i], results[i]); }
-        for (int i = words.Length * 8; i < value.Length; i++) { result[i] = unchecked((byte)Combine(operation, value[i], result[i])); }
-    }
-
-    private static ulong Combine(Operation operation, ulong value, ulong result) => operation switch
-    {
-        Operation.And => result & value,
-        Operation.Or => result | value,
-        Operation.Xor => result ^ value,
-        _ => ~value,
-    };
 }

@@ -38,16 +38,18 @@ internal static class CommonSubsequence
         }
 
         if ((first is null || second is null) && !TryOpen(call, out first, out second)) { return; }
-        byte[] a = first.Body.ToArray();
-        byte[] b = second.Body.ToArray();
-        if ((a.Length + 1L) * (b.Length + 1L) > MostCells)
+        StringValue left = first.AsString();
+        StringValue right = second.AsString();
+        if ((left.Length + 1L) * (right.Length + 1L) > MostCells)
         {
             call.RefuseAtLimit(
                 "ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len",
-                redisRefuses: (a.Length + 1L) * (b.Length + 1L) > 2 * MostCells);
+                redisRefuses: (left.Length + 1L) * (right.Length + 1L) > 2 * MostCells);
             return;
         }
 
+        byte[] a = left.All().ToArray();
+        byte[] b = right.All().ToArray();
         call.Data.Cost += 4L * a.Length * b.Length;
         int[] lengths = Lengths(a, b);
         if (wantsLength) { call.Reply.Integer(lengths[^1]); }

@@ -8,6 +8,7 @@ internal static class HyperLogLogCommands
 {
     private const string NotOne = "WRONGTYPE Key is not a valid HyperLogLog string value.";
     private const string Corrupt = "INVALIDOBJ Corrupted HLL object detected";
+    private const int MaxReadBytes = 4 * HyperLogLog.Registers; // No valid value is this long, so the rest is ignored.
 
     public static readonly ImmutableArray<CommandSpec> Table =
     [
@@ -17,8 +18,11 @@ internal static class HyperLogLogCommands
         new("pfmerge", -2, "mw", "1,-1,1", "@1:0/1 RW access insert; @2:-1/1 RO", "2.8.9", "write hyperloglog slow", Merge),
     ];
 
+    private static ReadOnlySpan<byte> ValueOf(Entry entry) => entry.AsString().Prefix(MaxReadBytes);
+
     private static bool TryOpen(Call call, int index, out Entry entry) =>
-        call.TryOpen(index, KeyType.String, out entry) && (!entry.IsThere || HyperLogLog.IsOne(entry.Body) || call.Refuse(NotOne));
+        call.TryOpen(index, KeyType.String, out entry) &&
+        (!entry.IsThere || HyperLogLog.IsOne(ValueOf(entry)) || call.Refuse(NotOne));
 
     private static void Add(Call call)
     {
@@ -26,8 +30,8 @@ internal static class HyperLogLogCommands
         Span<byte> registers = stackalloc byte[HyperLogLog.Registers];
         registers.Clear();
         bool isChanged = !entry.IsThere;
-        bool isSparse = isChanged || HyperLogLog.IsSparse(entry.Body);
-        if (entry.IsThere && !HyperLogLog.TryMerge(entry.Body, registers))
+        bool isSparse = isChanged || HyperLogLog.IsSparse(ValueOf(entry));
+        if (entry.IsThere && !HyperLogLog.TryMerge(ValueOf(entry), registers))
         {
             call.Refuse(Corrupt);
             return;
@@ -40,7 +44,7 @@ internal static class HyperLogLogCommands
 
     private static void Store(Call call, Entry entry, ReadOnlySpan<byte> registers, bool isSparse)
     {
-        StringCommands.Store(call, entry, HyperLogLog.Encode(registers, isSparse), keepsExpiry: true);
+        StringCommands.Store(call, entry, HyperLogLog.Encode(registers, isSparse));
         call.Notify(EventKind.String, "pfadd"u8, entry);
     }
 
@@ -51,7 +55,7 @@ internal static class HyperLogLogCommands
         {
             if (!TryOpen(call, 1, out Entry entry)) { return; }
             long last = 0;
-            if (!entry.IsThere || HyperLogLog.TryLastCount(entry.Body, out last))
+            if (!entry.IsThere || HyperLogLog.TryLastCount(ValueOf(entry), out last))
             {
                 call.Reply.Integer(last);
                 return;
@@ -72,8 +76,8 @@ internal static class HyperLogLogCommands
             call.Data.Begin();
             if (!TryOpen(call, i, out Entry entry)) { return false; }
             if (!entry.IsThere) { continue; }
-            isSparse &= HyperLogLog.IsSparse(entry.Body);
-            if (!HyperLogLog.TryMerge(entry.Body, registers)) { return call.Refuse(Corrupt); }
+            isSparse &= HyperLogLog.IsSparse(ValueOf(entry));
+            if (!HyperLogLog.TryMerge(ValueOf(entry), registers)) { return call.Refuse(Corrupt); }
         }
 
         return true;
@@ -99,7 +103,7 @@ internal static class HyperLogLogCommands
 
         if (call.Is(1, "ENCODING"u8))
         {
-            call.Reply.Simple(HyperLogLog.IsSparse(entry.Body) ? "sparse"u8 : "dense"u8);
+            call.Reply.Simple(HyperLogLog.IsSparse(ValueOf(entry)) ? "sparse"u8 : "dense"u8);
             return;
         }
 
@@ -111,7 +115,7 @@ internal static class HyperLogLogCommands
         }
 
         byte[] registers = new byte[HyperLogLog.Registers];
-        if (!HyperLogLog.TryMerge(entry.Body, registers))
+        if (!HyperLogLog.TryMerge(ValueOf(entry), registers))
         {
             call.Refuse(Corrupt);
             return;
@@ -119,8 +123,8 @@ internal static class HyperLogLogCommands
 
         if (isDense)
         {
-            bool wasSparse = HyperLogLog.IsSparse(entry.Body);
-            if (wasSparse) { StringCommands.Store(call, entry, HyperLogLog.Encode(registers, isSparse: false), keepsExpiry: true); }
+            bool wasSparse = HyperLogLog.IsSparse(ValueOf(entry));
+            if (wasSparse) { StringCommands.Store(call, entry, HyperLogLog.Encode(registers, isSparse: false)); }
             call.Reply.Integer(wasSparse);
             return;
         }

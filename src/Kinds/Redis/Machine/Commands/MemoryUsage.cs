@@ -38,6 +38,10 @@ internal static class MemoryUsage
         (long seen, long sum) = (0, 0);
         bool isMore = cursor.SeekFirst();
         for (; isMore && seen < samples; isMore = cursor.Next(), seen++) { sum += cursor.Key.Length + cursor.Value.Length; }
-        return bytes + (isMore ? Math.Max(sum, sum * entry.Head.Count / seen) : sum);
+        if (!isMore) { return bytes + sum; }
+
+        // The samples of a string stand for its bytes up to the next chunk, with the gaps between them.
+        if (!entry.Head.IsCollection) { seen = Math.Max(1, StringValue.IndexIn(cursor.Key)) * StringValue.ChunkBytes; }
+        return bytes + Math.Max(sum, sum * entry.Head.Count / seen);
     }
 }

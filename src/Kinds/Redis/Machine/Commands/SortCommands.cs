@@ -113,7 +113,7 @@ internal static class SortCommands
         if (!entry.IsThere || entry.Head.Type != (isOfHash ? KeyType.Hash : KeyType.String)) { return false; }
         if (!isOfHash)
         {
-            value = entry.Body;
+            value = entry.AsString().All();
             return true;
         }
 

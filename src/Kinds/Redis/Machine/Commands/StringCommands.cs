@@ -6,7 +6,7 @@ namespace Quorate.Redis.Machine;
 /// <summary>Strings: values, counters, parts of them.</summary>
 internal static class StringCommands
 {
-    /// <summary>Longest string. Our own choice: as long as a command may be, since a longer one could not be copied by a client.</summary>
+    /// <summary>The maximum number of bytes of a string that one command may return or write.</summary>
     public const int MostBytes = 16 * 1024 * 1024;
 
     public static readonly ImmutableArray<CommandSpec> Table =
@@ -35,12 +35,11 @@ internal static class StringCommands
         new("substr", 4, "r", "1,1,1", "@1:0/1 RO", "1.0", "read string slow", GetRange),
     ];
 
-    /// <summary>Makes a key a string, whatever it was; its end stays only if it is kept on purpose.</summary>
-    public static void Store(Call call, Entry entry, ReadOnlySpan<byte> value, bool keepsExpiry = false)
+    /// <summary>Replaces the value of a key with a string, and keeps its expiry.</summary>
+    public static void Store(Call call, Entry entry, ReadOnlySpan<byte> value)
     {
         KeyHead old = entry.Head;
-        entry.Head = new KeyHead { Type = KeyType.String };
-        if (keepsExpiry) { (entry.Head.Deadline, entry.Head.ExpiresAt) = (old.Deadline, old.ExpiresAt); }
+        entry.Head = new KeyHead { Type = KeyType.String, Deadline = old.Deadline, ExpiresAt = old.ExpiresAt };
         call.Data.Save(entry, value);
     }
 
@@ -52,8 +51,9 @@ internal static class StringCommands
 
     private static void ReplyValue(Call call, Entry entry)
     {
-        if (entry.IsThere) { call.Reply.Bulk(entry.Body); }
-        else { call.Reply.Null(); }
+        if (!entry.IsThere) { call.Reply.Null(); }
+        else if (entry.Head.Rows == 0) { call.Reply.Bulk(entry.Body); }
+        else { entry.AsString().Reply(call.Reply, 0, (int)entry.Head.Count); }
     }
 
     private static void GetMany(Call call)
@@ -63,7 +63,7 @@ internal static class StringCommands
         {
             call.Data.Begin(); // Each is done with at once, however many there are.
             Entry entry = call.Open(i);
-            if (entry.IsThere && entry.Head.Type == KeyType.String) { call.Reply.Bulk(entry.Body); }
+            if (entry.IsThere && entry.Head.Type == KeyType.String) { ReplyValue(call, entry); }
             else { call.Reply.Null(); }
         }
     }
@@ -79,8 +79,7 @@ internal static class StringCommands
     {
         if (!call.TryOpen(1, KeyType.String, out Entry entry)) { return; }
         ReplyValue(call, entry);
-        Store(call, entry, call[2]);
-        call.Notify(EventKind.String, "set"u8, entry);
+        SetEnding(call, entry, call[2], expiry: null);
     }
 
     private static void GetExpire(Call call)
@@ -230,34 +229,33 @@ internal static class StringCommands
     private static void Append(Call call)
     {
         if (!call.TryOpen(1, KeyType.String, out Entry entry)) { return; }
-        ReadOnlySpan<byte> old = entry.Body;
-        if (old.Length + (long)call[2].Length > MostBytes)
+        StringValue old = entry.AsString();
+        long end = old.Length + (long)call[2].Length;
+        if (end > StringValue.MaxLength(call.Data))
         {
-            call.RefuseAtLimit(Errors.TooLong);
+            call.RefuseAtLimit(Errors.TooLong, redisRefuses: end > BitmapCommands.MostBits / 8);
             return;
         }
 
-        byte[] joined = new byte[old.Length + call[2].Length];
-        old.CopyTo(joined);
-        call[2].CopyTo(joined.AsSpan(old.Length));
-        Store(call, entry, joined, keepsExpiry: true);
+        int length = old.Write(old.Length, call[2]);
         call.Notify(EventKind.String, "append"u8, entry);
-        call.Reply.Integer(joined.Length);
+        call.Reply.Integer(length);
     }
 
     private static void Length(Call call)
     {
-        if (call.TryOpen(1, KeyType.String, out Entry entry)) { call.Reply.Integer(entry.Body.Length); }
+        if (call.TryOpen(1, KeyType.String, out Entry entry)) { call.Reply.Integer(entry.AsString().Length); }
     }
 
     private static void GetRange(Call call)
     {
         if (!call.TryInteger(2, out long start) || !call.TryInteger(3, out long end) || !call.TryOpen(1, KeyType.String, out Entry entry)) { return; }
-        ReadOnlySpan<byte> value = entry.Body;
-        if (start < 0 && end < 0 && start > end) { value = default; }
+        StringValue value = entry.AsString();
+        bool isBackwards = start < 0 && end < 0 && start > end;
         start = Math.Max(0, start < 0 ? start + value.Length : start);
         end = Math.Min(value.Length - 1, Math.Max(0, end < 0 ? end + value.Length : end));
-        call.Reply.Bulk(value.IsEmpty || start > end ? default : value[(int)start..((int)end + 1)]);
+        if (isBackwards || start > end) { call.Reply.Bulk(""u8); }
+        else { value.Reply(call.Reply, (int)start, (int)(end - start + 1)); }
     }
 
     private static void SetRange(Call call)
@@ -270,7 +268,7 @@ internal static class StringCommands
         }
 
         if (!call.TryOpen(1, KeyType.String, out Entry entry)) { return; }
-        ReadOnlySpan<byte> old = entry.Body;
+        StringValue old = entry.AsString();
         ReadOnlySpan<byte> part = call[3];
         if (part.IsEmpty)
         {
@@ -278,18 +276,15 @@ internal static class StringCommands
             return;
         }
 
-        if (offset > MostBytes - part.Length)
+        if (offset > StringValue.MaxLength(call.Data) - part.Length)
         {
             call.RefuseAtLimit(Errors.TooLong, redisRefuses: offset > (BitmapCommands.MostBits / 8) - part.Length);
             return;
         }
 
-        byte[] changed = new byte[Math.Max(old.Length, (int)offset + part.Length)];
-        old.CopyTo(changed);
-        part.CopyTo(changed.AsSpan((int)offset));
-        Store(call, entry, changed, keepsExpiry: true);
+        int length = old.Write((int)offset, part);
         call.Notify(EventKind.String, "setrange"u8, entry);
-        call.Reply.Integer(changed.Length);
+        call.Reply.Integer(length);
     }
 
     private static void IncrementBy(Call call)
@@ -308,7 +303,7 @@ internal static class StringCommands
     {
         if (!call.TryOpen(1, KeyType.String, out Entry entry)) { return; }
         long value = 0;
-        if (entry.IsThere && !Numbers.TryInteger(entry.Body, out value))
+        if (entry.IsThere && !Numbers.TryInteger(entry.Body, out value)) // A chunked string is too long for a number.
         {
             call.Refuse(Errors.NotAnInteger);
             return;
@@ -323,7 +318,7 @@ internal static class StringCommands
 
         Span<byte> digits = stackalloc byte[24];
         sum.TryFormat(digits, out int length, default, System.Globalization.CultureInfo.InvariantCulture);
-        Store(call, entry, digits[..length], keepsExpiry: true);
+        Store(call, entry, digits[..length]);
         call.Notify(EventKind.String, "incrby"u8, entry);
         call.Reply.Integer(sum);
     }
@@ -346,7 +341,7 @@ internal static class StringCommands
         }
 
         byte[] text = Encoding.ASCII.GetBytes(sum);
-        Store(call, entry, text, keepsExpiry: true);
+        Store(call, entry, text);
         call.Notify(EventKind.String, "incrbyfloat"u8, entry);
         call.Reply.Bulk(text);
     }

@@ -16,7 +16,7 @@ internal static class RdbDump
         {
             case KeyType.String:
                 to.U8((byte)RdbType.String);
-                RdbOutput.String(to, entry.Body);
+                RdbOutput.String(to, entry.AsString().All());
                 break;
             case KeyType.List:
                 WriteList(new ElementList(data, entry), to);

@@ -76,14 +76,14 @@ public sealed class ChangeJournal
     /// <returns>How many bytes it takes.</returns>
     internal int Add(int database, ReadOnlySpan<byte> name, Entry? entry)
     {
-        ReadOnlySpan<byte> value = entry is { IsThere: true, Head.Type: KeyType.String } ? entry.Body : default;
+        StringValue value = entry is { IsThere: true, Head.Type: KeyType.String } ? entry.AsString() : default;
         bool hasValue = entry is { IsThere: true, Head.Type: KeyType.String } && value.Length <= MostValueBytes;
         var change = new ByteWriter(64 + (hasValue ? value.Length : 0));
         change.U8((byte)database);
         change.Bytes(name);
         change.U8((byte)((entry is null ? 0 : HasKey) | (hasValue ? HasValue : 0)));
         change.Bytes(entry is null ? default : entry.Key);
-        if (hasValue) { change.Raw(value); }
+        if (hasValue) { value.Read(0, change.Reserve(value.Length)); }
         _made.Add(change.ToArray());
         return change.Length;
     }

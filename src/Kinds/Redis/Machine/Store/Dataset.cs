@@ -242,6 +242,12 @@ internal sealed class Dataset(IStoreReader store, StateHead head)
             return;
         }
 
+        if (body.Length > StringValue.MaxWholeBytes && !entry.Head.IsCollection && Level >= FeatureLevel.ChunkedStrings)
+        {
+            new ChunkBuffer(body).Save(this, entry, body.Length);
+            return;
+        }
+
         KeyHead old = entry.Stored;
         entry.Head = entry.Head with { Changed = Index };
         _record.Clear(mostKept: 64 * 1024);

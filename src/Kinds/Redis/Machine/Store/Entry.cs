@@ -37,6 +37,9 @@ internal sealed class Entry(Dataset data)
     /// <summary>What is behind its head. Valid until something is written.</summary>
     public ReadOnlySpan<byte> Body => !IsThere ? default : _length >= 0 ? _body.AsSpan(0, _length) : data.ReadBody(this);
 
+    /// <summary>Opens the value of a string key. A chunked string has an empty <see cref="Body"/>.</summary>
+    public StringValue AsString() => new(data, this);
+
     /// <summary>Begins anew with another key.</summary>
     public void Begin(int database, ReadOnlyMemory<byte> key, int slot, ulong hash)
     {

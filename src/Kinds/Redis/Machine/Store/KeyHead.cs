@@ -29,7 +29,7 @@ internal record struct KeyHead
     /// <summary>When the first field of a hash ends, by the shard's clock; 0: none does.</summary>
     public long FieldDeadline { get; set; }
 
-    /// <summary>Elements of a collection.</summary>
+    /// <summary>Elements of a collection, or bytes of a chunked string.</summary>
     public long Count { get; set; }
 
     /// <summary>Number under which its elements have rows of their own; 0: all is in the body. Never used for another key, nor for this one anew.</summary>
@@ -53,7 +53,7 @@ internal record struct KeyHead
         }
 
         if (FieldDeadline != 0) { to.VarUInt((ulong)FieldDeadline); }
-        if (IsCollection) { to.VarUInt((ulong)Count); }
+        if (IsCollection || Rows != 0) { to.VarUInt((ulong)Count); }
         if (Rows != 0) { to.VarUInt(Rows); }
     }
 
@@ -72,7 +72,7 @@ internal record struct KeyHead
         }
 
         if ((first & HasFieldDeadline) != 0) { head.FieldDeadline = (long)reader.VarUInt(); }
-        if (head.IsCollection) { head.Count = (long)reader.VarUInt(); }
+        if (head.IsCollection || (first & HasRows) != 0) { head.Count = (long)reader.VarUInt(); }
         if ((first & HasRows) != 0) { head.Rows = reader.VarUInt(); }
         Invariant.Holds(!reader.Failed && head.Type is >= KeyType.String and <= KeyType.Stream, $"a key's record of {record.Length} bytes begins with {first}");
         bodyOffset = reader.Offset;

@@ -154,4 +154,4 @@ internal sealed class UndoLog(IStoreWriter store, UInt128 secret) : IStoreWriter
 
 /// <summary>A transaction or script has reached one of Quorate's own limits and must be undone.</summary>
 /// <param name="error">The error for the client.</param>
-internal sealed class LimitReachedException(string error) : Exception(error);
+internal class LimitReachedException(string error) : Exception(error);
