@@ -87,8 +87,9 @@ public sealed class NodeRuntime : INodeClient, IReaderThread, IAsyncDisposable
         _sync = new SyncThread(_wal, _syncLatency, Persisted, Fail);
         _pace = new JobPace(options.SyncTarget, _syncLatency, () => _loop.MostPressure);
         _jobs = new JobThreads(options.JobThreads, (job, failure) => _inbox.Post(new InboxItem(InboxKind.JobDone, job, failure)), _pace);
+        Func<DiskSpace> measure = surroundings.Space ?? (() => disk.Reserve.Refill(disk.Space(), options.ReserveBytes));
         _space = new SpaceWatch(
-            options.ReserveBytes, surroundings.Space ?? disk.Space, log, isNearlyFull => Post(core => core.DiskNearlyFull = isNearlyFull));
+            options.ReserveBytes, measure, log, isNearlyFull => Post(core => core.DiskNearlyFull = isNearlyFull));
     }
 
     // Asked once the node runs, so there is a watch.

@@ -124,6 +124,12 @@ public sealed record NodeConfig
     /// <summary>Ticks that a group has to sleep until it closes its files, and gives back the memory that it can fill again. Default: 1,000 (10 s).</summary>
     public long RestTicks { get; init; } = 1_000;
 
+    /// <summary>
+    /// Ticks between two looks for garbage in a shard's files; a fifth of it while the disk is nearly full. Default:
+    /// 1,000 (10 s).
+    /// </summary>
+    public long GarbageTicks { get; init; } = 1_000;
+
     /// <summary>Ticks that a group has to sleep until what only memory and the log have of it goes to files. Default: 60,000, ten minutes.</summary>
     public long FlushAsleepTicks { get; init; } = 60_000;
 

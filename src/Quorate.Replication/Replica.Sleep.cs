@@ -62,6 +62,7 @@ internal sealed partial class Replica
         if (!IsAsleep) { return; }
         RestIfDue();
         if (IsTombstoned) { return; }
+        if (_upkeep.Tick()) { StartEngineJobs(); }
         if (_status is { HeldBytes: > 0 })
         {
             // Readers let go of files without a word.

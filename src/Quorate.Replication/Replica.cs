@@ -37,6 +37,7 @@ internal sealed partial class Replica
     private readonly ReplicaClock _clock;
     private readonly SnapshotTransfers _snapshots;
     private readonly ReplicaCheck _check;
+    private readonly StoreUpkeep _upkeep;
     private StorageEngine _engine;
     private int _generation;
     private Role _reportedRole;
@@ -109,6 +110,7 @@ internal sealed partial class Replica
         }
 
         _throttle = new(this);
+        _upkeep = new(node, this, _machine);
         _proposals = new(node, this, _raft, _applied);
         _queue = new(node, this, _raft, _machine, _proposals, new(_applied), _throttle, _clock, _payloads);
         _admission = new(node, this, _machine, _proposals, _queue, _throttle);
@@ -288,6 +290,7 @@ internal sealed partial class Replica
             TickHandOvers();
             _replies.Tick();
             _check.Tick();
+            if (_upkeep.Tick()) { StartEngineJobs(); }
             if (Now % AdaptTicks == 0) { _engine.Adapt(least: Config.Buggify is null ? 0 : 16 * 1024); }
         }
 

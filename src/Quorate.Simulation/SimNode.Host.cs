@@ -313,7 +313,7 @@ public sealed partial class SimNode
     {
         try
         {
-            _log!.PrepareNext();
+            if (!_log!.TryShrink()) { _log.PrepareNext(); }
         }
         catch (DiskException full) when (full.Fault == DiskFault.Full)
         {
@@ -354,6 +354,14 @@ public sealed partial class SimNode
             if (isFull != wasFull) { Do(core => core.DiskNearlyFull = isFull); }
         }
 
+        if (!_isSyncing && _random.Chance(1, 4)) { OnThread(EndPeriod); }
         Later(1_000_000, LookAtSpace);
+    }
+
+    // As the sync thread does, but more often, because simulated runs are short.
+    private void EndPeriod()
+    {
+        _log!.EndPeriod();
+        if (!_isSyncing) { Prepare(); }
     }
 }

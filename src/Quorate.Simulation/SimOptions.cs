@@ -219,6 +219,7 @@ public sealed record SimOptions
             ChecksAtStart = ChecksAtStart,
             CheckSliceBytes = CheckSliceBytes,
             RestTicks = RestTicks,
+            GarbageTicks = 100,
             FlushAsleepTicks = FlushAsleepTicks,
             ScrubBytesPerSecond = ScrubBytesPerSecond,
             ScrubTicks = ScrubTicks,

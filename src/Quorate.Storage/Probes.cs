@@ -14,6 +14,8 @@ internal static class Probes
     public static readonly CodeProbe EmptyFlush = new("engine: a flush only moves the position");
     public static readonly CodeProbe FileMoved = new("engine: a file moves down a level as it is");
     public static readonly CodeProbe MergedWithinLevel0 = new("engine: runs of level 0 are merged within it");
+    public static readonly CodeProbe Purged = new("engine: a table is rewritten without its garbage");
+    public static readonly CodeProbe LogShrunk = new("wal: a quiet log continues in a short segment");
     public static readonly CodeProbe Leftovers = new("engine: files of a failed job are left over");
     public static readonly CodeProbe ManifestRetried = new("engine: an edit of the manifest is written again");
 }

@@ -6,7 +6,7 @@ using Quorate.Core;
 namespace Quorate.Node.Files;
 
 // One open file of the data directory.
-internal class RealFile(string path, SafeFileHandle handle, DiskWaits waits) : IFile
+internal class RealFile(string path, SafeFileHandle handle, DiskWaits waits, ReserveFile? reserve = null) : IFile
 {
     private const long PageBytes = 4096;
     private const int SmallBytes = 64 * 1024;
@@ -67,7 +67,12 @@ internal class RealFile(string path, SafeFileHandle handle, DiskWaits waits) : I
 
         // Continues after a short write by itself, and its errors are seen (reliability notes, 0.3).
         try { RandomAccess.Write(handle, bytes, offset); }
-        catch (Exception e) when (DiskExceptions.IsDiskError(e)) { throw DiskExceptions.FromException(e, "write", Path); }
+        catch (Exception e) when (DiskExceptions.IsDiskError(e))
+        {
+            DiskException refusal = DiskExceptions.FromException(e, "write", Path);
+            if (reserve?.TryRelease(refusal) != true) { throw refusal; }
+            Write(offset, bytes);
+        }
     }
 
     public void SetLength(long length)

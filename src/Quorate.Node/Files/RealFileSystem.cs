@@ -40,6 +40,7 @@ public sealed class RealFileSystem : IFileSystem
         }
 
         _root = Path.TrimEndingDirectorySeparator(Path.GetFullPath(root));
+        Reserve = new(_root);
         try
         {
             if (OperatingSystem.IsWindows()) { WindowsFiles.CreatePrivateDirectory(_root); }
@@ -81,6 +82,9 @@ public sealed class RealFileSystem : IFileSystem
     /// <summary>Absolute path of the data directory.</summary>
     public string Root => _root;
 
+    /// <summary>The file that is deleted when a write finds the disk full.</summary>
+    internal ReserveFile Reserve { get; }
+
     /// <summary>Room on the disk now.</summary>
     /// <exception cref="DiskException">The disk does not tell.</exception>
     public DiskSpace Space()
@@ -104,7 +108,8 @@ public sealed class RealFileSystem : IFileSystem
             return file;
         }
 
-        return new RealFile(path, OpenHandle(path, mode == OpenMode.Create ? FileMode.CreateNew : FileMode.Open, FileAccess.ReadWrite), _waits);
+        FileMode how = mode == OpenMode.Create ? FileMode.CreateNew : FileMode.Open;
+        return new RealFile(path, OpenHandle(path, how, FileAccess.ReadWrite), _waits, Reserve);
     }
 
     /// <inheritdoc/>
@@ -211,6 +216,7 @@ public sealed class RealFileSystem : IFileSystem
             catch (Exception e) when (DiskExceptions.IsDiskError(e))
             {
                 DiskException refusal = DiskExceptions.FromException(e, "open", path);
+                if (Reserve.TryRelease(refusal)) { continue; }
                 if (refusal.Fault != DiskFault.TooManyFiles || !_room.TryMake()) { throw refusal; }
             }
         }

@@ -19,6 +19,8 @@ internal sealed class SyncThread
 
     private static readonly TimeSpan QuickSync = TimeSpan.FromMilliseconds(0.5);
 
+    private static readonly TimeSpan ShrinkPeriod = TimeSpan.FromSeconds(15); // See WriteAheadLog.EndPeriod.
+
     private const int MostTurnsElsewhere = 16; // Then a door's thread is the clients' again.
 
     private readonly object _gate = new();
@@ -32,10 +34,12 @@ internal sealed class SyncThread
     private long _waitingBytes;
     private bool _sleeps;
     private bool _isDoneElsewhere; // By a door's thread.
-    private bool _sleepsForLong; // Until it is woken.
+    private bool _sleepsForLong; // For seconds, unless it is woken.
     private bool _isStopping;
     private bool _isPrepared;
+    private bool _isShrinking;
     private long _lastTaken;
+    private long _periodBegan = Stopwatch.GetTimestamp();
     private TimeSpan _lastSync;
     private volatile bool _hasFailed;
 
@@ -53,6 +57,8 @@ internal sealed class SyncThread
     {
         get { lock (_gate) { return (_waiting.Count, _waitingBytes); } }
     }
+
+    private bool IsPeriodOver => Stopwatch.GetElapsedTime(_periodBegan) >= ShrinkPeriod;
 
     public void Start() => _thread.Start();
 
@@ -166,7 +172,15 @@ internal sealed class SyncThread
         _isPrepared = true;
         try
         {
-            _log.PrepareNext();
+            if (IsPeriodOver)
+            {
+                _periodBegan = Stopwatch.GetTimestamp();
+                _log.EndPeriod();
+            }
+
+            _isShrinking = _log.TryShrink();
+            if (_isShrinking) { _isPrepared = false; }
+            else { _log.PrepareNext(); }
         }
         catch (DiskException e) when (e.Fault == DiskFault.Full)
         {
@@ -187,10 +201,11 @@ internal sealed class SyncThread
                 if (_isStopping && !_isDoneElsewhere) { return false; }
                 _sleeps = true;
                 _sleepsForLong = _isPrepared;
-                Monitor.Wait(_gate, _isPrepared ? Timeout.InfiniteTimeSpan : IdleTime);
+                Monitor.Wait(_gate, _isPrepared ? ShrinkPeriod / 3 : IdleTime);
                 _sleeps = false;
                 bool isIdle = _waiting.Count == 0 && !_isDoneElsewhere && Environment.TickCount64 - _lastTaken >= IdleTime.TotalMilliseconds;
-                if (isIdle && !_isPrepared && !_isStopping) { PrepareOutside(); }
+                bool isShrinkDue = _waiting.Count == 0 && !_isDoneElsewhere && (_isShrinking || IsPeriodOver);
+                if (((isIdle && !_isPrepared) || isShrinkDue) && !_isStopping && !_hasFailed) { PrepareOutside(); }
             }
 
             if (_hasFailed) { return false; }

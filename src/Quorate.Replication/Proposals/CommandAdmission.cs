@@ -38,6 +38,10 @@ internal sealed class CommandAdmission
 
     private NodeConfig Config => _node.Config;
 
+    // On a full disk the engine may stay behind until a deletion makes room. Only the memory limits deletions then.
+    private bool MustDelete => _node.DiskNearlyFull
+        && _replica.Engine.UnflushedBytes < (Config.Engine.MaxWaitingMemTables + 2L) * Config.Engine.MemTableBytes;
+
     /// <summary>Admits, holds or refuses a client's command. It is completed by its deadline at the latest.</summary>
     public void Propose(ProposeRequest request)
     {
@@ -105,7 +109,7 @@ internal sealed class CommandAdmission
         CommandUrgency urgency =
             HostCommand.Is(command.Span) ? CommandUrgency.FreesSpace : _machine.UrgencyOf(command.Span);
         if (_node.DiskNearlyFull && urgency == CommandUrgency.Ordinary) { return RequestOutcome.NoSpace; }
-        bool isTaken = urgency == CommandUrgency.MovesDeadline ? !HasNoRoom : !isBusy;
+        bool isTaken = urgency == CommandUrgency.MovesDeadline || MustDelete ? !HasNoRoom : !isBusy;
         return isTaken ? null : RequestOutcome.TooBusy;
     }
 

@@ -139,6 +139,7 @@ internal static class ServerHost
             CheckTicks = Ticks(settings, settings.CorruptCheckTime),
             ForgottenCheckTicks = settings.CompactHashCheck ? Ticks(settings, settings.CompactHashCheckTime) : 0,
             ChecksAtStart = settings.InitialCorruptCheck,
+            GarbageTicks = 10_000 / settings.TickMilliseconds,
             SlowedWriteBytes = settings.SlowedWriteBytes,
             Placement = new()
             {

@@ -120,7 +120,7 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
     {
         KvCommand.Kind.LeaseRenew or KvCommand.Kind.TokenRenew => CommandUrgency.MovesDeadline,
         KvCommand.Kind.LeaseRevoke or KvCommand.Kind.DeleteRange or KvCommand.Kind.Compact or KvCommand.Kind.Alarm
-            or KvCommand.Kind.KeyspaceDelete => CommandUrgency.FreesSpace,
+            or KvCommand.Kind.KeyspaceDelete or KvCommand.Kind.KeyspaceUpdate => CommandUrgency.FreesSpace,
         KvCommand.Kind.Txn when KvCommand.TryDecode(KvCommand.Unwrap(command, out _).ToArray(), out KvCommand? txn) && txn is KvCommand.Txn { HasPut: false }
             => CommandUrgency.FreesSpace,
 

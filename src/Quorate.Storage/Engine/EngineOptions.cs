@@ -48,6 +48,9 @@ public sealed record EngineOptions
     /// <summary>Bytes at which the manifest is replaced by a short one. Default: 1 MiB: some 250 edits; our own choice.</summary>
     public int ManifestBytes { get; init; } = 1024 * 1024;
 
+    /// <summary>Less garbage than this is not worth a flush or a purge: 128 KiB by default.</summary>
+    internal long MinGarbageBytes => Math.Max(1024, FileBytes / 128);
+
     /// <summary>Says what is wrong with these options, in the operator's words. Empty if nothing is.</summary>
     public IEnumerable<string> Problems()
     {
@@ -73,7 +76,7 @@ public sealed record EngineOptions
 /// <param name="CreateFilter">
 /// See <see cref="IStateMachine.CreateCompactionFilter"/>. Called on the owner's thread when a compaction starts, with the store
 /// as it was flushed: what a filter drops on the strength of later entries would be missing when those are applied again after
-/// a crash.
+/// a crash. Surveys and purges call it in their jobs, so it may depend on nothing but the store.
 /// </param>
 /// <param name="SortsNewestFirst">See <see cref="IStateMachine.SortsNewestFirst"/>.</param>
 /// <param name="WrittenAt">See <see cref="IStateMachine.WrittenAt"/>; null: no key tells. Called like <paramref name="FilterPrefixLength"/>.</param>

@@ -45,6 +45,24 @@ internal sealed class LiveValues
         return at >= 0 && DeadOf(_files[at].File, _files[at].Live) > _files[at].Live;
     }
 
+    // The files to empty next, and their garbage. None unless one such part of all bytes is dead. The first file counts
+    // whatever its size, and the others as long as no more than maxLive bytes have to be copied.
+    public (ImmutableArray<ulong> Files, long Dead) Sparsest(int part, long minDead, long maxLive)
+    {
+        if (_dead < Math.Max(minDead, Bytes / part)) { return ([], 0); }
+        var files = new List<ulong>();
+        long dead = 0;
+        foreach ((ValueFile file, long live) in _files.OrderBy(static entry => 1000 * entry.Live / entry.File.Length))
+        {
+            maxLive -= live;
+            if (files.Count > 0 && (maxLive < 0 || DeadOf(file, live) < file.Length / part)) { break; }
+            files.Add(file.Number);
+            dead += DeadOf(file, live);
+        }
+
+        return ([.. files], dead);
+    }
+
     public long LengthOf(ulong number) => _files[Find(number)].File.Length;
 
     // Files that another set, which came out of this one, does not have.

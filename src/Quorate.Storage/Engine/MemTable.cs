@@ -98,12 +98,14 @@ internal sealed unsafe class MemTable : Shared
     }
 
     // Deletes the keys that are here, each by itself, and remembers the range for the sake of older sources. So a key's versions say all
-    // that is known of it here, and a range counts only where there is none.
-    public void DeleteRange(ulong sequence, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
+    // that is known of it here, and a range counts only where there is none. Returns its steps over what was deleted before.
+    public int DeleteRange(ulong sequence, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
     {
+        int skips = 0;
         for (byte* node = FirstFrom(lower, sequence); node != null && Key(node).SequenceCompareTo(upper) < 0; node = FirstAfter(node, sequence))
         {
-            if (!IsTombstone(node)) { Add(sequence, Key(node), default, isTombstone: true); }
+            if (IsTombstone(node)) { skips++; }
+            else { Add(sequence, Key(node), default, isTombstone: true); }
         }
 
         // Whatever is deleted already stays deleted since then: only the gaps are new, and nothing ever changes for a reader.
@@ -116,6 +118,7 @@ internal sealed unsafe class MemTable : Shared
             if (known != null)
             {
                 lower = Value(known);
+                skips++;
                 continue;
             }
 
@@ -127,6 +130,7 @@ internal sealed unsafe class MemTable : Shared
         }
 
         Bytes += ranges.Bytes - before;
+        return skips;
     }
 
     // True if a range that was deleted by then has keys that begin with the prefix.

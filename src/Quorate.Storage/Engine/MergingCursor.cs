@@ -2,7 +2,8 @@ namespace Quorate.Storage.Engine;
 
 /// <summary>Merges sources into one. The newest source comes first: of a key that several have, it gives that one's record, unless a newer one has deleted a range with it.</summary>
 /// <param name="sources">The newest first.</param>
-internal sealed class MergingCursor(SourceCursor[] sources) : SourceCursor
+/// <param name="showsHidden">True if the caller skips what ranges hide, with <see cref="TrySkipDeleted"/>.</param>
+internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = false) : SourceCursor
 {
     private readonly int _hiding = Array.FindIndex(sources, static source => source.HidesOlder); // The newest that does; -1: none.
     private readonly Core.ByteWriter _key = new();
@@ -96,6 +97,16 @@ internal sealed class MergingCursor(SourceCursor[] sources) : SourceCursor
         Choose();
     }
 
+    /// <summary>If the cursor stands on a deleted or hidden row, takes one step in its direction.</summary>
+    public bool TrySkipDeleted()
+    {
+        if (PassesHidden()) { ChooseNearest(); }
+        else if (!IsTombstone) { return false; }
+        else if (_isForward) { Next(); }
+        else { Previous(); }
+        return true;
+    }
+
     public override void Release()
     {
         _current = -1;
@@ -112,8 +123,10 @@ internal sealed class MergingCursor(SourceCursor[] sources) : SourceCursor
     private void Choose()
     {
         do { ChooseNearest(); }
-        while (_hiding >= 0 && _current > _hiding && PassDeleted(sources[_current]));
+        while (!showsHidden && PassesHidden());
     }
+
+    private bool PassesHidden() => _hiding >= 0 && _current > _hiding && PassDeleted(sources[_current]);
 
     private bool PassDeleted(SourceCursor source)
     {

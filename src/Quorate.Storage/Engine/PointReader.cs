@@ -12,6 +12,7 @@ internal sealed class PointReader(EngineKeys keys)
 {
     private const int MostHeld = 32; // Half a MiB of blocks.
     private const int MostComing = 64;
+    private const int MaxSkips = 4; // Deleted keys that TryGetFirst looks behind before it opens a cursor.
 
     private readonly TableCursor _cursor = new(BlockUse.Point);
     private readonly ByteWriter _best = new();
@@ -80,13 +81,18 @@ internal sealed class PointReader(EngineKeys keys)
     }
 
     public bool TryGetFirst(
-        ReadState state, ulong sequence, ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from,
+        IStoreReader store, ReadState state, ulong sequence, ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from,
         out ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
         Invariant.Holds(from.StartsWith(prefix), $"from is {from.Length} bytes and does not start with the prefix of {prefix.Length}");
-        if (state.HasRangesIn(prefix, sequence)) { return TryGetFirstAmongRanges(state, sequence, prefix, from, out key, out value); }
-        while (TryFindFirst(state, sequence, prefix, from, out key, out value, out bool isTombstone))
+        if (state.HasRangesIn(prefix, sequence)) { return TryWalkToFirst(store, prefix, from, out key, out value); }
+        for (int skips = 0; skips < MaxSkips; skips++)
         {
+            if (!TryFindFirst(state, sequence, prefix, from, out key, out value, out bool isTombstone))
+            {
+                return false;
+            }
+
             if (!isTombstone)
             {
                 if (_apart is not null) { value = ReadApart(); }
@@ -100,7 +106,7 @@ internal sealed class PointReader(EngineKeys keys)
             from = _from.Written;
         }
 
-        return false;
+        return TryWalkToFirst(store, prefix, from, out key, out value);
     }
 
     // Lets the disk begin with the blocks that TryGetFirst will look into.
@@ -150,12 +156,13 @@ internal sealed class PointReader(EngineKeys keys)
         return false;
     }
 
-    // Where a range was deleted, each source's first key may be one that a newer source hides.
-    private bool TryGetFirstAmongRanges(
-        ReadState state, ulong sequence, ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from,
+    // Where a range was deleted, each source's first key may be one that a newer source hides. A cursor also skips
+    // dead runs.
+    private bool TryWalkToFirst(
+        IStoreReader store, ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from,
         out ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
-        using var cursor = new StoreCursor(state, sequence, from, EngineFiles.EndOf(prefix));
+        using ICursor cursor = store.OpenCursor(from, EngineFiles.EndOf(prefix));
         bool found = cursor.SeekFirst();
         _best.Clear();
         _best.Raw(found ? cursor.Key : default);

@@ -30,17 +30,21 @@ internal sealed class ReadState : Shared
 
     public TableSet Tables { get; }
 
-    // A cursor as of a sequence number. Outside of the bounds it may show what was deleted.
-    public MergingCursor OpenCursor(ulong sequence, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
+    // A cursor as of a sequence number. It shows deleted and hidden rows too, and is right only within the bounds.
+    public MergingCursor OpenCursor(ulong sequence, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, DeadRuns? dead)
     {
-        var sources = new SourceCursor[MemTables.Length + Tables.Runs.Length];
-        for (int i = 0; i < MemTables.Length; i++) { sources[i] = new MemTableCursor(MemTables[i], sequence, MemTables[i].HasRangesWithin(lower, upper, sequence)); }
-        for (int run = 0; run < Tables.Runs.Length; run++)
-        {
-            KeyRanges deleted = Tables.Ranges[run];
-            sources[MemTables.Length + run] = new LevelCursor(Tables.Runs[run], BlockUse.Scan, deleted.Meet(lower, upper) ? deleted : KeyRanges.None);
-        }
+        int first = dead is null ? 0 : 1;
+        var sources = new SourceCursor[first + MemTables.Length + Tables.Runs.Length];
+        if (dead is not null) { sources[0] = new DeadRunCursor(dead); }
+        Fill(sources.AsSpan(first), sequence, lower, upper, BlockUse.Scan);
+        return new(sources, showsHidden: true);
+    }
 
+    // For jobs: a cursor on the memtables and so many of the newest runs, with their tombstones.
+    public MergingCursor OpenNewest(int runs, ulong sequence)
+    {
+        var sources = new SourceCursor[MemTables.Length + runs];
+        Fill(sources, sequence, default, default, BlockUse.Sample);
         return new(sources);
     }
 
@@ -66,6 +70,22 @@ internal sealed class ReadState : Shared
         foreach (MemTable table in MemTables) { table.Release(); }
         Tables.Release();
     }
+
+    private void Fill(
+        Span<SourceCursor> sources, ulong sequence, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, BlockUse use)
+    {
+        for (int i = 0; i < MemTables.Length; i++)
+        {
+            bool hidesOlder = MemTables[i].HasRangesWithin(lower, upper, sequence);
+            sources[i] = new MemTableCursor(MemTables[i], sequence, hidesOlder);
+        }
+
+        for (int run = 0; MemTables.Length + run < sources.Length; run++)
+        {
+            KeyRanges deleted = Tables.Ranges[run].Meet(lower, upper) ? Tables.Ranges[run] : KeyRanges.None;
+            sources[MemTables.Length + run] = new LevelCursor(Tables.Runs[run], use, deleted);
+        }
+    }
 }
 
 /// <summary>The data as of a publish. Holds its state until it is disposed.</summary>
@@ -75,6 +95,7 @@ internal sealed class ReadView(PointReaders readers) : IReadView
     private ReadState? _state;
     private RecordCache? _records;
     private ReadView? _flushed;
+    private DeadRunHints _dead;
     private ulong _sequence;
 
     public IStoreReader Flushed => _flushed ??= new ReadView(readers).Open(new ReadState(State.Tables), 0, AppliedIndex);
@@ -83,14 +104,17 @@ internal sealed class ReadView(PointReaders readers) : IReadView
 
     public bool ReadsDisk => readers.ReadsDisk;
 
+    public ReadState State => _state ?? throw new ObjectDisposedException(nameof(IReadView));
+
+    public ulong Sequence => _sequence;
+
     private PointReader Reader => _reader ??= readers.Take();
 
-    private ReadState State => _state ?? throw new ObjectDisposedException(nameof(IReadView));
-
     /// <summary>Begins to show a state, whose reference it takes over.</summary>
-    public ReadView Open(ReadState state, ulong sequence, LogIndex applied, RecordCache? records = null)
+    public ReadView Open(
+        ReadState state, ulong sequence, LogIndex applied, RecordCache? records = null, DeadRunHints dead = default)
     {
-        (_state, _sequence, AppliedIndex, _records) = (state, sequence, applied, records);
+        (_state, _sequence, AppliedIndex, _records, _dead) = (state, sequence, applied, records, dead);
         return this;
     }
 
@@ -103,9 +127,10 @@ internal sealed class ReadView(PointReaders readers) : IReadView
 
     public bool TryGetFirst(
         ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from, out ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value) =>
-        Reader.TryGetFirst(State, _sequence, prefix, from, out key, out value);
+        Reader.TryGetFirst(this, State, _sequence, prefix, from, out key, out value);
 
-    public ICursor OpenCursor(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) => new StoreCursor(State, _sequence, lower, upper);
+    public ICursor OpenCursor(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) =>
+        new StoreCursor(State, _sequence, lower, upper, _dead);
 
     public void PrefetchFor(ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from) => Reader.PrefetchFor(State, _sequence, prefix, from);
 
@@ -119,7 +144,7 @@ internal sealed class ReadView(PointReaders readers) : IReadView
         ReadState? held = _state;
         PointReader? reader = _reader;
         ReadView? flushed = _flushed;
-        (_state, _reader, _flushed, _records) = (null, null, null, null);
+        (_state, _reader, _flushed, _records, _dead) = (null, null, null, null, default);
         if (reader is not null) { readers.Return(reader); }
         held?.Release();
         flushed?.Dispose();

@@ -11,6 +11,7 @@ public sealed partial class StorageEngine
     private readonly List<TableChange> _pending = [];  // Done, but not in the manifest yet.
     private readonly List<EngineFile> _unused = [];    // In no version and held by no one. Under the gate.
     private readonly List<ulong> _leftOver = [];       // Numbers of files that failed jobs may have begun.
+    private readonly Reclaimer _reclaimer;
     private TableSet _tables;
     private TableSet? _settled; // Of these nothing is to be merged by size.
     private ulong _nextFile;
@@ -23,6 +24,7 @@ public sealed partial class StorageEngine
     private ulong _reclaimBefore; // Of that level, files with lower numbers,
     private ulong _reclaimStart;  // and of the lowest level those with numbers below this.
     private long _heldBytes;
+    private long _writtenBytes; // Since the last look for garbage. The active memtable's bytes are still to be added.
     private bool _isFlushing;    // From the job until its edit is durable; the same for the others.
     private bool _isCompacting;
     private bool _isManifestOut;
@@ -52,6 +54,21 @@ public sealed partial class StorageEngine
         _reclaimAfter = Applied.Index;
     }
 
+    /// <summary>
+    /// Starts to return the space of deleted rows, if there may be enough of them. The owner calls it every few seconds
+    /// and then asks for jobs.
+    /// </summary>
+    /// <param name="hasForgotten">True if the compaction filter drops more than it did at the last call.</param>
+    /// <param name="isShortOfSpace">True if the disk is nearly full: less garbage is worth a rewrite then.</param>
+    public void LookForGarbage(bool hasForgotten, bool isShortOfSpace)
+    {
+        if (_isDisposed) { return; }
+        if (hasForgotten) { _reclaimer.NoteGarbage(); }
+        _reclaimer.Begin(_writtenBytes + _active.Bytes, DiskBytes + UnflushedBytes, isShortOfSpace);
+        _writtenBytes = -_active.Bytes;
+        _dead.Age();
+    }
+
     /// <summary>Bytes of files that are in no version any more, but not deleted yet: views and checkpoints hold them.</summary>
     public long HeldBytes => _heldBytes;
 
@@ -64,6 +81,8 @@ public sealed partial class StorageEngine
     /// <summary>Records in files and in memory, deletions included.</summary>
     public long Records => _tables.Records + _active.Count + _waiting.Sum(static entry => (long)entry.Table.Count);
 
+    private bool PurgesGoFirst => _reclaimer.IsUnderWay && _reclaimer.GoesFirst(Pressure);
+
     /// <summary>The next work to be run, or null. Several jobs may be out at once; the engine gives only such as may overlap.</summary>
     /// <exception cref="CorruptFileException">A file that a compaction filter reads is damaged.</exception>
     /// <exception cref="DiskException">A file that a compaction filter reads could not be read.</exception>
@@ -71,7 +90,10 @@ public sealed partial class StorageEngine
     {
         if (_isDisposed) { return null; }
         EngineJob? job = NextFlush();
+        job ??= PurgesGoFirst ? NextPurge() : null;
         job ??= NextCompaction();
+        job ??= NextPurge();
+        job ??= NextSurvey();
         job ??= NextManifest();
         return job ?? NextClean();
     }
@@ -91,6 +113,8 @@ public sealed partial class StorageEngine
         {
             case FlushJob flush: CompleteFlush(flush, failed); break;
             case CompactJob compact: CompleteCompaction(compact, failed); break;
+            case SurveyJob survey: CompleteSurvey(survey, failed); break;
+            case PurgeJob purge: CompletePurge(purge, failed); break;
             case ManifestJob manifest: CompleteManifest(manifest, failed); break;
             case ScrubJob scrub: CompleteScrub(scrub, failed); break;
             case CleanJob clean: CompleteClean(clean, failed); break;
@@ -107,6 +131,7 @@ public sealed partial class StorageEngine
     private void Rotate()
     {
         _flushRequested = false;
+        _writtenBytes += _active.Bytes;
         _waiting.Add((_active, Applied));
         _active = new(_context.Keys.FilterPrefixLength, expected: _active.Count);
         SwitchState();
@@ -129,7 +154,11 @@ public sealed partial class StorageEngine
         (MemTable table, LogPosition position) = _waiting[0];
         if (table.Count > 0)
         {
-            if (_tables.Level0Runs > 1) { _level0End = _nextFile += (ulong)Compaction.ReservedNumbers(_tables.BytesOf(0), _context.Options); }
+            if (_tables.Level0Runs > 1 || _reclaimer.IsUnderWay)
+            {
+                _level0End = _nextFile += (ulong)Compaction.ReservedNumbers(_tables.BytesOf(0), _context.Options);
+            }
+
             return new FlushJob(_context, table, position, _nextFile++);
         }
 
@@ -148,7 +177,7 @@ public sealed partial class StorageEngine
             _reclaimAfter = null;
         }
 
-        if (Sink() || DropHidden()) { return null; }
+        if (Sink() || DropHidden() || PurgesGoFirst) { return null; }
         Compaction? compaction = _compactAllRequested ? CompactionPicker.PickAll(_tables)
             : _settled == _tables ? null
             : CompactionPicker.Pick(_tables, _context.Options);
@@ -170,7 +199,7 @@ public sealed partial class StorageEngine
         bool isBehindFlush = compaction.ToLevel == 0 && _isFlushing;
         if (isBehindFlush && _level0End - _level0Next < reserved) { return null; }
         ICompactionFilter? filter;
-        using (var flushed = new ReadView(_readers).Open(new ReadState(_tables), 0, Flushed.Index))
+        using (ReadView flushed = OpenFlushed())
         {
             filter = _context.Keys.CreateFilter(flushed);
         }
@@ -226,6 +255,32 @@ public sealed partial class StorageEngine
         return null;
     }
 
+    private SurveyJob? NextSurvey()
+    {
+        if (_reclaimer.NextSurvey(Flushed.Index, DiskBytes) is not { } survey) { return null; }
+        IsResting = false;
+        if (survey.WithMemory) { _state.Acquire(); }
+        ReadView view = survey.WithMemory
+            ? new ReadView(_readers).Open(_state, _publishedSequence, Applied.Index)
+            : OpenFlushed();
+        return new(_context, view, survey.Part, survey.Seed);
+    }
+
+    private PurgeJob? NextPurge()
+    {
+        if (_isCompacting || _reclaimer.NextPurge(_tables) is not { } purge) { return null; }
+
+        // As in a merge within level 0, the new file must count as older than that of a flush that is out.
+        bool isBehindFlush = purge.Level == 0 && _isFlushing;
+        if (isBehindFlush && _level0Next == _level0End) { return null; }
+        _isCompacting = true;
+        ulong number = isBehindFlush ? _level0Next++ : _nextFile++;
+        if (purge.Level == 0 && _reclaimLevel == 0) { _reclaimBefore = Math.Max(_reclaimBefore, number + 1); }
+        return new(_context, OpenFlushed(), purge.Table, purge.Level, purge.Evacuated, number);
+    }
+
+    private ReadView OpenFlushed() => new ReadView(_readers).Open(new ReadState(_tables), 0, Flushed.Index);
+
     private ManifestJob? NextManifest()
     {
         if (_isManifestOut || _pending.Count == 0) { return null; }
@@ -264,10 +319,28 @@ public sealed partial class StorageEngine
     private void CompleteCompaction(CompactJob job, bool failed)
     {
         Compaction done = job.Compaction;
+        _reclaimer.Merged(failed);
         if (TakeOutputs(job.Outputs, failed))
         {
             MergedBytes += job.Outputs.Bytes;
             _pending.Add(new TableChange(done.Inputs, [.. job.Outputs.Tables.Select(table => (done.ToLevel, table))]));
+        }
+        else { _isCompacting = false; }
+    }
+
+    private void CompleteSurvey(SurveyJob job, bool failed)
+    {
+        if (!_isDisposed && _reclaimer.Surveyed(job, failed, Applied.Index)) { RequestFlush(); }
+    }
+
+    private void CompletePurge(PurgeJob job, bool failed)
+    {
+        _reclaimer.Purged(failed);
+        if (TakeOutputs(job.Outputs, failed))
+        {
+            Probes.Purged.Hit();
+            MergedBytes += job.Outputs.Bytes;
+            _pending.Add(new TableChange([job.Table], [.. job.Outputs.Tables.Select(table => (job.Level, table))]));
         }
         else { _isCompacting = false; }
     }

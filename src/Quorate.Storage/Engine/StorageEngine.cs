@@ -7,7 +7,7 @@ namespace Quorate.Storage.Engine;
 /// and the owner applies the later entries again.
 /// </summary>
 /// <remarks>
-/// One owner thread calls everything but <see cref="OpenReadView"/>, which any thread may call; views and cursors may be used
+/// One owner thread calls everything but <see cref="OpenReadView"/>, which any thread may call; views and their cursors may be used
 /// and disposed on any one thread. Writes become visible to views at <see cref="Publish"/>, together with the applied position,
 /// all or nothing; a flush never contains half of a publish.
 /// </remarks>
@@ -18,11 +18,13 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     private readonly EngineContext _context;
     private readonly PointReaders _readers;
     private readonly PointReader _reader; // What the owner reads is held from one publish to the next.
+    private readonly DeadRunIndex _dead;
     private readonly object _gate = new(); // Guards what OpenReadView takes, and the list of unused files.
 
     // Owned by the owner's thread; changed under the gate.
     private ReadState _state;
     private ulong _publishedSequence;
+    private DeadRuns? _publishedDead;
     private bool _isDisposed;
 
     private MemTable _active;
@@ -33,6 +35,8 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
         _context = context;
         _readers = new(context);
         _reader = _readers.Take();
+        _dead = new(() => _sequence);
+        _reclaimer = new(context.Options);
         _manifest = manifest;
         _nextFile = recovered.NextFile;
         _tables = tables;
@@ -94,17 +98,19 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     /// <inheritdoc/>
     public bool TryGetFirst(
         ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from, out ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value) =>
-        _reader.TryGetFirst(_state, _sequence, prefix, from, out key, out value);
+        _reader.TryGetFirst(this, _state, _sequence, prefix, from, out key, out value);
 
     /// <inheritdoc/>
     /// <remarks>Shows the store as it is now, unpublished writes included; what is written later it does not show.</remarks>
-    public ICursor OpenCursor(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) => new StoreCursor(_state, _sequence, lower, upper);
+    public ICursor OpenCursor(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) =>
+        new StoreCursor(_state, _sequence, lower, upper, new(_dead, _dead.Runs, IsOwner: true));
 
     /// <inheritdoc/>
     public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         Invariant.Holds(key.Length > 0, $"an empty key");
         _records?.Written(RecordCache.HashOf(key), _sequence + 1);
+        _dead.Written(key);
         _active.Add(++_sequence, key, value, isTombstone: false);
     }
 
@@ -113,6 +119,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     {
         Invariant.Holds(key.Length > 0, $"an empty key");
         _records?.Written(RecordCache.HashOf(key), _sequence + 1);
+        _reclaimer.NoteGarbage();
         _active.Add(++_sequence, key, default, isTombstone: true);
     }
 
@@ -121,9 +128,14 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     {
         Invariant.Holds(upper.Length > 0, $"a range without an end");
         if (lower.IsEmpty) { lower = [0]; } // The least key.
-        if (lower.SequenceCompareTo(upper) >= 0) { return; }
-        _records?.WrittenRange(lower, upper, _sequence + 1);
-        _active.DeleteRange(++_sequence, lower, upper);
+        ReadOnlySpan<byte> from = _dead.Behind(lower); // An owner may trim a queue from its very first key each time.
+        if (from.SequenceCompareTo(upper) >= 0) { return; }
+        _records?.WrittenRange(from, upper, _sequence + 1);
+        _reclaimer.NoteGarbage();
+        int skips = _active.DeleteRange(++_sequence, from, upper);
+        _dead.Skipped(skips);
+        if (skips < DeadRunIndex.MinSkips) { return; }
+        _dead.Found(new(lower.ToArray(), upper.ToArray()), _sequence, isOwner: true);
     }
 
     /// <inheritdoc/>
@@ -134,10 +146,12 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     public void Publish(LogPosition applied)
     {
         Invariant.Holds(applied.Index >= Applied.Index, $"publish of {applied} after {Applied}");
+        _dead.TakeReports(_state);
         using (Exclusive.Enter(_gate))
         {
             Applied = applied;
             _publishedSequence = _sequence;
+            _publishedDead = _dead.Runs;
         }
 
         _reader.Release();
@@ -145,6 +159,18 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
         // Only here, so that no file ever holds half a publish.
         if (_flushRequested || IsMemTableFull) { Rotate(); }
     }
+
+    /// <summary>Lets new views skip the dead runs that readers have reported. The owner calls it on its ticks.</summary>
+    public void LearnDeadRuns()
+    {
+        if (_isDisposed) { return; }
+        _dead.TakeReports(_state);
+        if (_publishedDead == _dead.Runs || _sequence != _publishedSequence) { return; }
+        using (Exclusive.Enter(_gate)) { _publishedDead = _dead.Runs; }
+    }
+
+    /// <summary>Steps that cursors and range deletions have taken over deleted rows.</summary>
+    internal long SkippedRows => _dead.Skips;
 
     /// <summary>True if the next publish begins another memtable.</summary>
     public bool IsMemTableFull => _active.Bytes >= _context.Options.MemTableBytes;
@@ -158,7 +184,8 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
             ObjectDisposedException.ThrowIf(_isDisposed, this);
             IsResting = false;
             _state.Acquire();
-            return _readers.TakeView().Open(_state, _publishedSequence, Applied.Index, _records);
+            DeadRunHints dead = new(_dead, _publishedDead);
+            return _readers.TakeView().Open(_state, _publishedSequence, Applied.Index, _records, dead);
         }
     }
 

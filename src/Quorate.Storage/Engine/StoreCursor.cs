@@ -8,14 +8,20 @@ internal sealed class StoreCursor : ICursor
     private readonly byte[] _lower;
     private readonly byte[] _upper;
     private readonly MergingCursor _merged;
+    private readonly DeadRunHints _dead;
+    private readonly ulong _sequence;
     private ReadState? _state;
     private bool _isValid;
 
-    public StoreCursor(ReadState state, ulong sequence, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
+    public StoreCursor(
+        ReadState state, ulong sequence, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, DeadRunHints dead)
     {
         _lower = lower.ToArray();
         _upper = upper.ToArray();
-        _merged = state.OpenCursor(sequence, lower, upper);
+        (_dead, _sequence) = (dead, sequence);
+        DeadRuns? runs = dead.Runs?.Meet(lower, upper) == true ? dead.Runs : null;
+        if (runs is not null) { dead.Index?.Used(); }
+        _merged = state.OpenCursor(sequence, lower, upper, runs);
         state.Acquire();
         _state = state;
     }
@@ -31,7 +37,7 @@ internal sealed class StoreCursor : ICursor
         RequireOpen();
         if (_lower.Length == 0) { _merged.SeekFirst(); }
         else { _merged.Seek(_lower); }
-        return SettleForward();
+        return Settle(isForward: true);
     }
 
     public bool SeekLast()
@@ -39,7 +45,7 @@ internal sealed class StoreCursor : ICursor
         RequireOpen();
         if (_upper.Length == 0) { _merged.SeekLast(); }
         else { _merged.SeekBefore(_upper); }
-        return SettleBackward();
+        return Settle(isForward: false);
     }
 
     public bool Seek(ReadOnlySpan<byte> key)
@@ -47,7 +53,7 @@ internal sealed class StoreCursor : ICursor
         RequireOpen();
         if (key.SequenceCompareTo(_lower) <= 0) { return SeekFirst(); }
         _merged.Seek(key);
-        return SettleForward();
+        return Settle(isForward: true);
     }
 
     public bool SeekBefore(ReadOnlySpan<byte> key)
@@ -55,7 +61,7 @@ internal sealed class StoreCursor : ICursor
         RequireOpen();
         if (_upper.Length > 0 && key.SequenceCompareTo(_upper) >= 0) { return SeekLast(); }
         _merged.SeekBefore(key);
-        return SettleBackward();
+        return Settle(isForward: false);
     }
 
     public bool Next()
@@ -63,7 +69,7 @@ internal sealed class StoreCursor : ICursor
         RequireOpen();
         if (!_isValid) { return false; }
         _merged.Next();
-        return SettleForward();
+        return Settle(isForward: true);
     }
 
     public bool Previous()
@@ -71,7 +77,7 @@ internal sealed class StoreCursor : ICursor
         RequireOpen();
         if (!_isValid) { return false; }
         _merged.Previous();
-        return SettleBackward();
+        return Settle(isForward: false);
     }
 
     public void Dispose()
@@ -85,27 +91,38 @@ internal sealed class StoreCursor : ICursor
 
     private static InvalidOperationException NoKey() => new("the cursor stands on no key");
 
-    private bool SettleForward()
+    private bool Settle(bool isForward)
     {
-        while (_merged.IsValid && IsBelowUpper(_merged.Key))
-        {
-            if (!_merged.IsTombstone) { return _isValid = true; }
-            _merged.Next();
-        }
-
-        return _isValid = false;
+        _isValid = IsWithin(isForward);
+        if (_isValid && _merged.TrySkipDeleted()) { SkipRun(isForward); }
+        return _isValid;
     }
 
-    private bool SettleBackward()
+    // Goes on to the next live row, and reports a long way. No row lives between two keys on which it has stood.
+    private void SkipRun(bool isForward)
     {
-        while (_merged.IsValid && _merged.Key.SequenceCompareTo(_lower) >= 0)
+        (byte[]? first, ByteWriter? last) = (null, null);
+        int skips = 1;
+        for (; _isValid = IsWithin(isForward); skips++)
         {
-            if (!_merged.IsTombstone) { return _isValid = true; }
-            _merged.Previous();
+            if (skips == DeadRunIndex.MinSkips / 2) { first = _merged.Key.ToArray(); }
+            if (skips >= DeadRunIndex.MinSkips)
+            {
+                (last ??= new()).Clear();
+                last.Raw(_merged.Key);
+            }
+
+            if (!_merged.TrySkipDeleted()) { break; }
         }
 
-        return _isValid = false;
+        _dead.Index?.Skipped(skips);
+        if (first is null || last is null) { return; }
+        KeyRange run = isForward ? new(first, last.ToArray()) : new([.. last.Written, 0], [.. first, 0]);
+        _dead.Index?.Found(run, _sequence, _dead.IsOwner);
     }
+
+    private bool IsWithin(bool isForward) =>
+        _merged.IsValid && (isForward ? IsBelowUpper(_merged.Key) : _merged.Key.SequenceCompareTo(_lower) >= 0);
 
     private bool IsBelowUpper(ReadOnlySpan<byte> key) => _upper.Length == 0 || key.SequenceCompareTo(_upper) < 0;
 

@@ -167,6 +167,34 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
         return true;
     }
 
+    // To the first record of the data block at an offset of the file, or of a block near it.
+    public void SeekBlock(long offset)
+    {
+        for (int level = 0; level < _depth; level++)
+        {
+            BlockCursor index = _path[level];
+            index.SeekFirst();
+            while (index.IsValid && HandleIn(level) is var block && block.Offset + block.Length <= offset)
+            {
+                index.Next();
+            }
+
+            if (!index.IsValid) { index.SeekLast(); }
+            Require(index.IsValid);
+            Load(level + 1);
+        }
+
+        _path[_depth].SeekFirst();
+        Clip();
+    }
+
+    // To the next record, but not into the next block.
+    public void NextInBlock()
+    {
+        _path[_depth].Next();
+        Clip();
+    }
+
     // To the first record of the next data block.
     public void NextBlock()
     {

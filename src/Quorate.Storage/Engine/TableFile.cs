@@ -15,6 +15,9 @@ internal enum BlockUse
     /// <summary>By a job that will not come back: the cache does not take it.</summary>
     Pass,
 
+    /// <summary>By a job that reads here and there: as <see cref="Pass"/>, but it does not read ahead.</summary>
+    Sample,
+
     /// <summary>To learn what is on the disk: the cache is not asked.</summary>
     Check,
 }
@@ -105,14 +108,15 @@ internal sealed class TableFile : EngineFile
     public Block ReadBlock(BlockHandle handle, BlockUse use)
     {
         if (use == BlockUse.Check) { return ReadFromDisk(handle, "the block"); }
-        if (_cache.Find(_cacheFile, handle.Offset, use == BlockUse.Pass) is { } known)
+        bool isForJob = use is BlockUse.Pass or BlockUse.Sample;
+        if (_cache.Find(_cacheFile, handle.Offset, isForJob) is { } known)
         {
             if (known.StoredLength == handle.Length) { return known; }
             known.Release(); // A damaged index may name part of another block.
         }
 
         Block block = ReadFromDisk(handle, "the block");
-        if (use != BlockUse.Pass) { _cache.Add(_cacheFile, handle.Offset, block, use == BlockUse.Scan); }
+        if (!isForJob) { _cache.Add(_cacheFile, handle.Offset, block, use == BlockUse.Scan); }
         return block;
     }
 

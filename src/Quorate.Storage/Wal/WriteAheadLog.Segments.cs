@@ -11,6 +11,9 @@ public sealed partial class WriteAheadLog
 
     private int _firstInChain; // Of _chain: the first segment that is still needed.
     private WalSegment? _next; // Has its full length and a durable name; holds no batch of its own.
+    private long _periodBytes; // Written since the last EndPeriod.
+    private bool _isShrinking;
+    private bool _mayShorten; // The current shrink has not replaced a long segment yet.
     private bool _copying;
     private bool _isOutOfSpace; // During this shortage the log was opened, or not even a short segment did fit.
     private bool _isShortOfSpace; // From a segment that did not fit until one of a quarter of the full length does.
@@ -51,6 +54,87 @@ public sealed partial class WriteAheadLog
             _failed = true;
             throw;
         }
+    }
+
+    /// <summary>
+    /// Ends a period of some seconds. If the log is much larger than what was written in it, <see cref="TryShrink"/>
+    /// has work to do.
+    /// </summary>
+    public void EndPeriod()
+    {
+        _isShrinking = _mayShorten = _periodBytes < _options.SegmentBytes / 8
+            && DiskBytes > 4 * Math.Max(_options.LeastSegmentBytes, _periodBytes);
+        _periodBytes = 0;
+    }
+
+    /// <summary>
+    /// Takes one short step to return the space of a quiet log: deletes a spare segment, continues in a short segment,
+    /// or copies the live entries out of the oldest one. Call <see cref="PrepareNext"/> once it has returned false.
+    /// </summary>
+    /// <returns>False if there was nothing to do.</returns>
+    /// <exception cref="DiskException">The log may not be used any more.</exception>
+    /// <exception cref="CorruptFileException">An old segment is damaged. The log may not be used any more.</exception>
+    public bool TryShrink()
+    {
+        FailIfUnusable();
+        try
+        {
+            return _isShrinking = _isShrinking && (TryDeleteSpare() || TryShorten() || TryReleaseOldest());
+        }
+        catch
+        {
+            _failed = true;
+            throw;
+        }
+    }
+
+    private bool TryDeleteSpare()
+    {
+        if (_free.Count == 0) { return false; }
+        _files.Delete(_free[^1].Path);
+        _free.RemoveAt(_free.Count - 1);
+        return true;
+    }
+
+    // The new segment has room for copies of all live entries, so that every older segment can go.
+    private bool TryShorten()
+    {
+        if (!_mayShorten) { return false; }
+        _mayShorten = false;
+        _own.Clear();
+        _state.AddCheckpointTo(_own);
+        long live = _state.Shards.Sum(static shard => shard.Runs.Sum(static run => run.Bytes));
+        long length = Math.Max(_options.LeastSegmentBytes, ((3 * (live + _own.Bytes)) + 8191) / 4096 * 4096);
+        if (length > _options.SegmentBytes || DiskBytes <= 4 * length) { return false; }
+        WalSegment? longer = _next;
+        try
+        {
+            PrepareSegment(length);
+        }
+        catch (DiskException e) when (e.Fault == DiskFault.Full)
+        {
+            return false; // The log keeps the room that it has.
+        }
+
+        Probes.LogShrunk.Hit();
+        if (longer is not null) { _free.Add(longer); }
+        OpenNext(0);
+        Append(_own, BatchFlags.Checkpoint);
+        SyncFiles();
+        return true;
+    }
+
+    private bool TryReleaseOldest()
+    {
+        if (_chain.Find(static segment => segment.NeededRuns > 0) is not { } oldest || oldest == Current
+            || LiveBytesIn(oldest) > RoomIn(Current) / 2 || DiskBytes <= 2 * Current.Length)
+        {
+            return false;
+        }
+
+        CopyLive(oldest);
+        SyncFiles();
+        return true;
     }
 
     // As long as all there are, up to what is set: a log that holds little neither takes nor fills 128 MiB when it begins.

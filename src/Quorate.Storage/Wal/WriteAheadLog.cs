@@ -227,6 +227,7 @@ public sealed partial class WriteAheadLog : IDisposable
             BodyCrc = batch.BodyCrc(),
         };
         _file!.Write(position.Offset, batch.Seal(header));
+        _periodBytes += header.End - Current.End;
         Current.End = (uint)header.End;
         _end = new WalPosition(Current.Sequence, Current.End);
     }

@@ -78,6 +78,9 @@ internal static class StreamWorks
         Heartbeat.Number => CommandUrgency.MovesDeadline,
         DeleteTopic.Number or DeleteRecords.Number or ChangeSettings.Number or LeaveGroup.Number or DeleteGroup.Number or DeleteOffsets.Number => CommandUrgency.FreesSpace,
         EndTransaction.Number or AbortHung.Number => CommandUrgency.FreesSpace, // Readers wait for it. It takes a marker for each partition, and no other can begin meanwhile.
+
+        // Consumers must be able to read a full topic before an operator deletes it.
+        JoinGroup.Number or SyncGroup.Number or CommitOffsets.Number or TellPlace.Number => CommandUrgency.FreesSpace,
         _ => CommandUrgency.Ordinary,
     };
 

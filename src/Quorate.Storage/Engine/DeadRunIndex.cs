@@ -1,0 +1,138 @@
+using Quorate.Core;
+
+namespace Quorate.Storage.Engine;
+
+/// <summary>
+/// Remembers where cursors had to skip many deleted rows, so that later cursors skip each such run with one seek. It
+/// lives in memory only and changes no answer. Only the owner changes it; readers report what they found.
+/// </summary>
+/// <param name="ownerSequence">The sequence number of the owner's last write.</param>
+internal sealed class DeadRunIndex(Func<ulong> ownerSequence)
+{
+    /// <summary>A shorter run costs less to walk than to remember.</summary>
+    public const int MinSkips = 16;
+
+    private const long MaxBytes = 2 * 1024 * 1024; // Of the runs, and again of the reports.
+    private const int MaxCheckSteps = 10_000; // About a millisecond.
+    private const int MaxUnusedPeriods = 6;
+
+    private readonly object _gate = new(); // Guards the reports.
+    private readonly Prng _random = new(1);
+    private List<(KeyRange Run, ulong Sequence)>? _reports;
+    private long _reportBytes;
+    private int _unusedPeriods;
+
+    /// <summary>The runs as of the owner's last write.</summary>
+    public DeadRuns? Runs { get; private set; }
+
+    /// <summary>Steps over deleted rows so far. Threads do not synchronize for it, so it may miss some.</summary>
+    public long Skips { get; private set; }
+
+    /// <summary>Counts steps over deleted rows. Any thread.</summary>
+    public void Skipped(int steps) => Skips += steps;
+
+    /// <summary>A cursor makes use of the runs. Any thread.</summary>
+    public void Used() => _unusedPeriods = 0;
+
+    /// <summary>Forgets runs that no cursor has used for several calls, because each put has to look at them.</summary>
+    public void Age()
+    {
+        if (Runs is not null && ++_unusedPeriods > MaxUnusedPeriods) { Runs = null; }
+    }
+
+    /// <summary>The owner writes a row: the run that contains its key becomes two.</summary>
+    public void Written(ReadOnlySpan<byte> key)
+    {
+        if (Runs is null || DeadRuns.Find(Runs, key, out _, out _) is not { Run: var run }) { return; }
+        Runs = DeadRuns.Without(Runs, run);
+        Insert(new(run.Lower, key.ToArray()));
+        Insert(new([.. key, 0], run.Upper));
+    }
+
+    /// <summary>Returns the end of the run that contains the key, or else the key.</summary>
+    public ReadOnlySpan<byte> Behind(ReadOnlySpan<byte> key) =>
+        DeadRuns.Find(Runs, key, out _, out _) is { } found ? found.Run.Upper : key;
+
+    /// <summary>Takes a range without a live row as of a sequence number. Any thread, unless it is the owner.</summary>
+    public void Found(KeyRange run, ulong sequence, bool isOwner)
+    {
+        if (isOwner && sequence == ownerSequence())
+        {
+            Add(run);
+            return;
+        }
+
+        using (Exclusive.Enter(_gate))
+        {
+            if (_reportBytes >= MaxBytes) { return; } // The next reader reports it again.
+            _reportBytes += DeadRuns.BytesOf(run);
+            (_reports ??= []).Add((run, sequence));
+        }
+    }
+
+    /// <summary>Takes the reports. The owner walks a run again if it has written since the reader saw it.</summary>
+    public void TakeReports(ReadState state)
+    {
+        if (_reports is null) { return; }
+        List<(KeyRange Run, ulong Sequence)> reports;
+        using (Exclusive.Enter(_gate)) { (reports, _reports, _reportBytes) = (_reports, null, 0); }
+        int steps = MaxCheckSteps;
+        foreach ((KeyRange run, ulong sequence) in reports)
+        {
+            if (sequence == ownerSequence()) { Add(run); }
+            else if ((steps > 0 ? Check(state, run, ref steps) : run) is { } rest) { Found(rest, sequence, false); }
+        }
+    }
+
+    // Adds what is dead of a range now. Returns the part for which the steps did not suffice.
+    private KeyRange? Check(ReadState state, KeyRange range, ref int steps)
+    {
+        MergingCursor rows = state.OpenCursor(ownerSequence(), range.Lower, range.Upper, Runs);
+        try
+        {
+            byte[] from = range.Lower;
+            for (rows.Seek(from); rows.IsValid && rows.Key.SequenceCompareTo(range.Upper) < 0; steps--)
+            {
+                if (steps <= 0)
+                {
+                    Add(new(from, rows.Key.ToArray()));
+                    return range with { Lower = rows.Key.ToArray() };
+                }
+
+                if (rows.TrySkipDeleted()) { continue; }
+                Add(new(from, rows.Key.ToArray()));
+                from = [.. rows.Key, 0];
+                steps -= MinSkips; // A change of the tree costs as much as these steps.
+                rows.Next();
+            }
+
+            Add(range with { Lower = from });
+        }
+        catch (Exception failure) when (failure is DiskException or CorruptFileException)
+        {
+            // The reader that needs the file reports the failure.
+        }
+        finally
+        {
+            rows.Release();
+        }
+
+        return null;
+    }
+
+    private void Add(KeyRange run)
+    {
+        Used();
+        if (Behind(run.Lower).SequenceCompareTo(run.Upper) < 0) { Insert(run); }
+    }
+
+    // Puts cut runs into pieces that no cursor needs. A full index therefore starts again.
+    private void Insert(KeyRange run)
+    {
+        Runs = DeadRuns.With(Runs, run, _random.Next());
+        if (Runs?.Bytes > MaxBytes) { Runs = null; }
+    }
+}
+
+/// <summary>The dead runs as of a reader's sequence number, and where the reader reports others.</summary>
+internal readonly record struct DeadRunHints(DeadRunIndex? Index, DeadRuns? Runs, bool IsOwner = false);

@@ -1,0 +1,129 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+
+namespace Quorate.Storage.Engine;
+
+/// <summary>What a rewrite of one table does with a record.</summary>
+internal enum Verdict
+{
+    Keep,
+    Drop,
+
+    /// <summary>The filter drops the record, but an older file may have the key: a tombstone takes its place.</summary>
+    Delete,
+}
+
+/// <summary>
+/// Decides which records of one table are garbage, given all other sources. Surveys and purges share it, so a purge
+/// removes what a survey has counted. It takes keys in ascending order.
+/// </summary>
+internal sealed class GarbageJudge : IDisposable
+{
+    private const int MaxSteps = 4; // Through newer sources, before it seeks.
+
+    private readonly ReadView _view;
+    private readonly TableFile _table;
+    private readonly int _run;
+    private readonly KeyRanges _hidden;
+    private readonly EngineKeys _keys;
+    private readonly ICompactionFilter? _filter;
+    private readonly MergingCursor _newer;
+    private readonly ByteWriter _shown = new(); // The last key that the filter has seen.
+    private int _near;
+
+    /// <param name="view">All sources.</param>
+    /// <param name="table">The table.</param>
+    /// <param name="run">Its place in <see cref="TableSet.Runs"/>.</param>
+    /// <param name="hidden">The ranges that newer sources have deleted.</param>
+    /// <param name="keys">What the owner says of its keys.</param>
+    public GarbageJudge(ReadView view, TableFile table, int run, KeyRanges hidden, EngineKeys keys)
+    {
+        (_view, _table, _run, _hidden, _keys) = (view, table, run, hidden, keys);
+        _filter = keys.CreateFilter(view);
+        _newer = view.State.OpenNewest(run, view.Sequence);
+    }
+
+    /// <summary>Starts at a key, or jumps ahead to it.</summary>
+    public void Begin(ReadOnlySpan<byte> key)
+    {
+        _newer.Seek(key);
+        if (_filter is null) { return; }
+        MergingCursor rows = _view.State.OpenNewest(_run + 1, _view.Sequence);
+        try
+        {
+            rows.SeekBefore(key);
+            Show(rows);
+        }
+        finally
+        {
+            rows.Release();
+        }
+    }
+
+    /// <summary>Judges the record on which a cursor of the table stands.</summary>
+    public Verdict Judge(SourceCursor record)
+    {
+        ReadOnlySpan<byte> key = record.Key;
+        if (_hidden.Find(key, ref _near) >= 0 || IsShadowed(key)) { return Verdict.Drop; }
+        if (!record.IsTombstone && _filter is null) { return Verdict.Keep; }
+        ReadOnlySpan<byte> prefix = EngineFiles.FilterPrefix(_keys.FilterPrefixLength, key);
+        if (!record.IsTombstone && Keeps(record, isAlone: !OthersMayHold(prefix))) { return Verdict.Keep; }
+        return !OlderMayHold(key, prefix) ? Verdict.Drop : record.IsTombstone ? Verdict.Keep : Verdict.Delete;
+    }
+
+    public void Dispose() => _newer.Release();
+
+    private bool IsShadowed(ReadOnlySpan<byte> key)
+    {
+        for (int steps = 0; _newer.IsValid && _newer.Key.SequenceCompareTo(key) < 0; steps++)
+        {
+            if (steps == MaxSteps && _filter is not null) { _newer.SeekBefore(key); }
+            Show(_newer);
+            if (steps < MaxSteps) { _newer.Next(); }
+            else { _newer.Seek(key); }
+        }
+
+        return _newer.IsValid && _newer.Key.SequenceEqual(key);
+    }
+
+    // A filter may drop a record because of the one before it, such as a newer version in another file.
+    private void Show(SourceCursor other)
+    {
+        if (_filter is null || !other.IsValid || other.IsTombstone) { return; }
+        if (other.Key.SequenceCompareTo(_shown.Written) > 0) { Keeps(other, isAlone: false); }
+    }
+
+    private bool Keeps(SourceCursor record, bool isAlone)
+    {
+        _shown.Clear();
+        _shown.Raw(record.Key);
+        return _filter!.Keep(record.Key, record.Place.IsNone ? record.Value : default, isAlone);
+    }
+
+    private bool OlderMayHold(ReadOnlySpan<byte> key, ReadOnlySpan<byte> prefix)
+    {
+        ulong hash = BloomFilter.Hash(prefix);
+        foreach (ImmutableArray<TableFile> run in _view.State.Tables.Runs.AsSpan()[(_run + 1)..])
+        {
+            int at = TableSet.FirstNotBefore(run, key);
+            if (at < run.Length && run[at].Info.MayHold(key) && run[at].MayContain(hash)) { return true; }
+        }
+
+        return false;
+    }
+
+    private bool OthersMayHold(ReadOnlySpan<byte> prefix)
+    {
+        ulong hash = BloomFilter.Hash(prefix);
+        foreach (ImmutableArray<TableFile> run in _view.State.Tables.Runs)
+        {
+            int at = TableSet.FirstNotBefore(run, prefix);
+            for (; at < run.Length && Compaction.StartsAtOrBefore(run[at].Info.Smallest, prefix); at++)
+            {
+                if (run[at] != _table && run[at].MayContain(hash)) { return true; }
+            }
+        }
+
+        return false;
+    }
+}

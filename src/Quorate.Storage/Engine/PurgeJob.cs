@@ -1,0 +1,111 @@
+using System.Collections.Immutable;
+
+namespace Quorate.Storage.Engine;
+
+/// <summary>
+/// Rewrites one table in its level without its garbage. Unlike a merge it needs no more room than what lives in that
+/// table, and none if nothing does.
+/// </summary>
+/// <param name="context">The engine's.</param>
+/// <param name="view">The flushed state. The job disposes it.</param>
+/// <param name="table">The table.</param>
+/// <param name="level">Its level.</param>
+/// <param name="evacuated">The value files out of which it copies the table's values.</param>
+/// <param name="number">Of the new table. In level 0 it is greater than those of all files there.</param>
+internal sealed class PurgeJob(
+    EngineContext context, ReadView view, TableFile table, int level, ImmutableArray<ulong> evacuated, ulong number)
+    : EngineJob
+{
+    public override string Name => "purge";
+
+    public override bool IsMerge => true;
+
+    public TableFile Table => table;
+
+    public int Level => level;
+
+    public TableOutputs Outputs { get; } = new(context, level, number, reserved: 1);
+
+    public override void Run()
+    {
+        TableSet tables = view.State.Tables;
+        int run = 0;
+        KeyRanges hidden = KeyRanges.None;
+        for (; !tables.Runs[run].Contains(table); run++)
+        {
+            hidden = hidden.Union(tables.Ranges[run].Within(table.Info.Smallest, table.Info.End));
+        }
+
+        var rows = new TableCursor(BlockUse.Pass);
+        MergingCursor newer = view.State.OpenNewest(level == 0 ? run : 0, view.Sequence);
+        try
+        {
+            using var judge = new GarbageJudge(view, table, run, hidden, context.Keys);
+            Outputs.Ranges = table.Ranges.Where(range => OlderMayHold(tables, run, range));
+            IEnumerable<TableFile> sources = level == 0 ? tables.Levels[0] : [table];
+            foreach (ValueFile file in sources.SelectMany(static source => source.Values)) { Outputs.Know(file); }
+            int range = 0;
+            newer.Seek(table.Info.Smallest);
+            judge.Begin(table.Info.Smallest);
+            for (rows.On(table).SeekFirst(); rows.IsValid; rows.Next())
+            {
+                Verdict verdict = judge.Judge(rows);
+                if (verdict == Verdict.Drop) { continue; }
+                CopyCovered(newer, ref range, before: rows.Key);
+                Add(rows, isDeleted: verdict == Verdict.Delete);
+            }
+
+            CopyCovered(newer, ref range, before: table.Info.End);
+            Outputs.Finish();
+        }
+        catch
+        {
+            Outputs.Dispose();
+            throw;
+        }
+        finally
+        {
+            rows.Release();
+            newer.Release();
+        }
+    }
+
+    internal override void ReleaseInputs() => view.Dispose();
+
+    private static bool OlderMayHold(TableSet tables, int run, KeyRange range)
+    {
+        foreach (ImmutableArray<TableFile> older in tables.Runs.AsSpan()[(run + 1)..])
+        {
+            int at = TableSet.FirstNotBefore(older, range.Lower);
+            if (at < older.Length && older[at].Info.Overlaps(range.Lower, range.Upper)) { return true; }
+        }
+
+        return false;
+    }
+
+    // In level 0 the new table becomes the newest one. It shares no key with the files that were newer, but its ranges
+    // would hide their records. So it takes copies of those: within one file a record wins over a range.
+    private void CopyCovered(MergingCursor newer, ref int range, ReadOnlySpan<byte> before)
+    {
+        KeyRanges ranges = Outputs.Ranges;
+        while (range < ranges.Count && newer.IsValid && newer.Key.SequenceCompareTo(before) < 0)
+        {
+            if (newer.Key.SequenceCompareTo(ranges[range].Upper) >= 0) { range++; }
+            else if (newer.Key.SequenceCompareTo(ranges[range].Lower) < 0) { newer.Seek(ranges[range].Lower); }
+            else
+            {
+                Add(newer, isDeleted: false);
+                newer.Next();
+            }
+        }
+    }
+
+    private void Add(SourceCursor record, bool isDeleted)
+    {
+        ValuePlace place = record.Place;
+        if (isDeleted || record.IsTombstone) { Outputs.Add(record.Key, default, isTombstone: true, long.MaxValue); }
+        else if (place.IsNone) { Outputs.Add(record.Key, record.Value, isTombstone: false, long.MaxValue); }
+        else if (evacuated.Contains(place.File)) { Outputs.AddApart(record.Key, record.Value, long.MaxValue); }
+        else { Outputs.Add(record.Key, place, long.MaxValue); }
+    }
+}

@@ -1,0 +1,151 @@
+using Quorate.Core;
+
+namespace Quorate.Storage.Engine;
+
+/// <summary>Estimates from samples which tables hold enough garbage for a purge. It writes nothing.</summary>
+/// <param name="context">The engine's.</param>
+/// <param name="view">The sources to look at. The job disposes it.</param>
+/// <param name="part">Garbage counts from one such part of the bytes on.</param>
+/// <param name="seed">Chooses the samples.</param>
+internal sealed class SurveyJob(EngineContext context, ReadView view, int part, ulong seed) : EngineJob
+{
+    private const int MaxSamples = 256; // Blocks of the whole store, at the first look.
+    private const int MinSamples = 32;
+    private const int TableSamples = 64; // Blocks of a table in which the first look found garbage.
+    private const int MaxTableSamples = 1024; // The same, if the table points to many values.
+    private const int MaxVictims = 32;
+    private const int NodeBytes = 40; // What a memtable needs for a record beside its key and value.
+
+    private readonly long _memoryBytes = view.State.MemTables.IsEmpty ? 0 : view.State.MemTables[0].Bytes;
+    private readonly List<(ulong Number, long LiveBytes)> _victims = [];
+    private readonly Prng _random = new(seed);
+
+    public override string Name => "survey";
+
+    public override bool IsMerge => true;
+
+    /// <summary>The numbers of the tables to purge. Those that need the least room come first.</summary>
+    public IEnumerable<ulong> Victims =>
+        _victims.OrderBy(static victim => victim.LiveBytes).Select(static victim => victim.Number);
+
+    /// <summary>True if the survey also counts what the memtables delete.</summary>
+    public bool SeesMemory { get; } = !view.State.MemTables.IsEmpty;
+
+    /// <summary>True if the memtable holds much garbage for the size of the store.</summary>
+    public bool FoundInMemory { get; private set; }
+
+    private long MinBytes => context.Options.MinGarbageBytes;
+
+    public override void Run()
+    {
+        TableSet tables = view.State.Tables;
+        long total = tables.Bytes + tables.Values.Bytes;
+        long minInMemory = Math.Max(MinBytes, (total + _memoryBytes) / part);
+        FoundInMemory = _memoryBytes >= minInMemory && _memoryBytes - LiveInMemory() >= minInMemory;
+        KeyRanges hidden = KeyRanges.None;
+        foreach (MemTable table in view.State.MemTables) { hidden = hidden.Union(table.ReadRanges()); }
+        for (int run = 0; run < tables.Runs.Length; run++)
+        {
+            foreach (TableFile table in tables.Runs[run])
+            {
+                Look(table, run, hidden, total);
+                if (_victims.Count == MaxVictims) { return; }
+            }
+
+            hidden = hidden.Union(tables.Ranges[run]);
+        }
+    }
+
+    internal override void ReleaseInputs() => view.Dispose();
+
+    private static long ValueBytesOf(TableFile table) => table.Properties.Values.Sum(static use => use.Bytes);
+
+    private void Look(TableFile table, int run, KeyRanges hidden, long total)
+    {
+        long weight = table.Bytes + ValueBytesOf(table);
+        if (weight < MinBytes) { return; }
+
+        // A purge writes only the table, whatever its values weigh. So the table's own bytes are the cost.
+        long worthwhile = Math.Max(MinBytes, table.Bytes / part);
+        long blockBytes = 1 + (table.Length / (long)Math.Max(1, table.Properties.DataBlocks));
+        long stride = 1 + (total / Math.Clamp(context.Options.FileBytes / blockBytes, MinSamples, MaxSamples));
+        int first = (int)Math.Min(TableSamples, (weight + _random.Between(0, stride - 1)) / stride);
+        bool isSuspect = IsCutByRanges(table, hidden, worthwhile, weight)
+            || (first > 0 && 2 * Estimate(table, run, hidden, first).Dead >= worthwhile);
+        if (!isSuspect) { return; }
+        int samples = (int)Math.Clamp(weight / (2 * MinBytes), TableSamples, MaxTableSamples);
+        (long dead, long live) = Estimate(table, run, hidden, samples);
+        if (dead >= worthwhile) { _victims.Add((table.Info.Number, live)); }
+    }
+
+    // The top of the index is in memory, so this finds a small deletion in a large store without a read.
+    private static bool IsCutByRanges(TableFile table, KeyRanges hidden, long worthwhile, long weight)
+    {
+        if (!hidden.Meet(table.Info.Smallest, table.Info.End)) { return false; }
+        (int all, int passing) = table.CountParts(hidden.Contains);
+        return passing > 0 && 2 * weight / all * passing >= worthwhile;
+    }
+
+    // Judges evenly spaced blocks. Returns the garbage, values included, and the bytes that a purge would write.
+    private (long Dead, long Live) Estimate(TableFile table, int run, KeyRanges hidden, int samples)
+    {
+        using var judge = new GarbageJudge(view, table, run, hidden, context.Keys);
+        var cursor = new TableCursor(BlockUse.Sample);
+        try
+        {
+            long step = Math.Max(1, table.Bytes / samples);
+            long start = table.OffsetOf(table.Info.Smallest, cursor);
+            (long inTable, long inValues, long judged) = (0, 0, -1);
+            (long Table, long Values) dead = default;
+            for (long at = _random.Between(0, step - 1); at < table.Bytes; at += step)
+            {
+                cursor.SeekBlock(start + at);
+                if (!cursor.IsValid) { continue; }
+                if (cursor.BlockOffset != judged)
+                {
+                    judged = cursor.BlockOffset;
+                    dead = JudgeBlock(cursor, judge, step);
+                }
+
+                (inTable, inValues) = (inTable + dead.Table, inValues + dead.Values);
+            }
+
+            return (inTable + inValues, table.Bytes - inTable);
+        }
+        finally
+        {
+            cursor.Release();
+        }
+    }
+
+    // Returns the garbage of one block, scaled to the bytes of the table for which the block stands.
+    private static (long Table, long Values) JudgeBlock(TableCursor cursor, GarbageJudge judge, long step)
+    {
+        (long stored, long all, long dead, long values) = (cursor.Block.StoredLength, 0, 0, 0);
+        for (judge.Begin(cursor.Key); cursor.IsValid; cursor.NextInBlock())
+        {
+            int value = cursor.IsElsewhere ? 0 : cursor.Value.Length;
+            all += cursor.Key.Length + value;
+            Verdict verdict = judge.Judge(cursor);
+            if (verdict == Verdict.Keep) { continue; }
+            dead += verdict == Verdict.Drop ? cursor.Key.Length + value : value;
+            values += cursor.Place.Length;
+        }
+
+        return ((long)((Int128)step * dead / all), (long)((Int128)step * values / stored));
+    }
+
+    private long LiveInMemory()
+    {
+        ICompactionFilter? filter = context.Keys.CreateFilter(view);
+        var rows = new MemTableCursor(view.State.MemTables[0], view.Sequence);
+        long live = 0;
+        for (rows.SeekFirst(); rows.IsValid; rows.Next())
+        {
+            if (rows.IsTombstone || filter?.Keep(rows.Key, rows.Value, isBottommost: true) == false) { continue; }
+            live += NodeBytes + rows.Key.Length + rows.Value.Length;
+        }
+
+        return live;
+    }
+}
