@@ -18,7 +18,7 @@ internal sealed class ReserveFile(string root)
     private readonly Lock _gate = new();
     private long _bytes; // The file of an earlier run counts as empty until it is replaced.
 
-    /// <summary>Creates or enlarges the file if there is room. Returns the room with the file counted as free.</summary>
+    /// <summary>Enlarges the file if there is room. Returns the room with the file counted as free.</summary>
     /// <param name="space">The room on the disk now.</param>
     /// <param name="reserveBytes">See <see cref="NodeRuntimeOptions.ReserveBytes"/>.</param>
     public DiskSpace Refill(DiskSpace space, long reserveBytes)

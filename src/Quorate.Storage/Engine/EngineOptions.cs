@@ -49,7 +49,7 @@ public sealed record EngineOptions
     public int ManifestBytes { get; init; } = 1024 * 1024;
 
     /// <summary>Less garbage than this is not worth a flush or a purge: 128 KiB by default.</summary>
-    internal long MinGarbageBytes => Math.Max(1024, FileBytes / 128);
+    internal long MinGarbageBytes => Math.Max(256, FileBytes / 128);
 
     /// <summary>Says what is wrong with these options, in the operator's words. Empty if nothing is.</summary>
     public IEnumerable<string> Problems()

@@ -98,7 +98,8 @@ internal sealed unsafe class MemTable : Shared
     }
 
     // Deletes the keys that are here, each by itself, and remembers the range for the sake of older sources. So a key's versions say all
-    // that is known of it here, and a range counts only where there is none. Returns its steps over what was deleted before.
+    // that is known of it here, and a range counts only where there is none.
+    // Returns its steps over what was deleted before.
     public int DeleteRange(ulong sequence, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
     {
         int skips = 0;

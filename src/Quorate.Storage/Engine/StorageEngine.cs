@@ -7,7 +7,7 @@ namespace Quorate.Storage.Engine;
 /// and the owner applies the later entries again.
 /// </summary>
 /// <remarks>
-/// One owner thread calls everything but <see cref="OpenReadView"/>, which any thread may call; views and their cursors may be used
+/// One owner thread calls everything but <see cref="OpenReadView"/>, which any thread may call; views and cursors may be used
 /// and disposed on any one thread. Writes become visible to views at <see cref="Publish"/>, together with the applied position,
 /// all or nothing; a flush never contains half of a publish.
 /// </remarks>
@@ -101,7 +101,9 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
         _reader.TryGetFirst(this, _state, _sequence, prefix, from, out key, out value);
 
     /// <inheritdoc/>
-    /// <remarks>Shows the store as it is now, unpublished writes included; what is written later it does not show.</remarks>
+    /// <remarks>
+    /// Shows the store as it is now, unpublished writes included, and no later write. Only the owner may move it.
+    /// </remarks>
     public ICursor OpenCursor(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) =>
         new StoreCursor(_state, _sequence, lower, upper, new(_dead, _dead.Runs, IsOwner: true));
 
@@ -160,7 +162,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
         if (_flushRequested || IsMemTableFull) { Rotate(); }
     }
 
-    /// <summary>Lets new views skip the dead runs that readers have reported. The owner calls it on its ticks.</summary>
+    /// <summary>Lets new views skip the dead runs that readers have reported. For the owner's ticks.</summary>
     public void LearnDeadRuns()
     {
         if (_isDisposed) { return; }

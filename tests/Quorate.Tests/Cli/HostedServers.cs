@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Quorate.Client.Calls;
 using Quorate.Host;
+using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.Settings;
 using Xunit;
@@ -13,6 +14,9 @@ internal sealed class HostedServers : IAsyncDisposable
     private readonly string _path = Directory.CreateTempSubdirectory("quorate-hosted-").FullName;
     private readonly Dictionary<string, int> _ports = [];
     private readonly List<HostedServer> _servers = [];
+
+    /// <summary>Replaces the disk and the clock of the servers that start from now on.</summary>
+    public NodeSurroundings? Machine { get; set; }
 
     public int Port(string place)
     {
@@ -45,7 +49,7 @@ internal sealed class HostedServers : IAsyncDisposable
         ServerSettings settings = MemberSettings.Build(
             SettingsDefaults.Start, problems, [flags.Select(static f => new RawSetting(f.Key, f.Value, f.Key.Flag))]);
         Assert.Empty(problems);
-        _servers.Add(new HostedServer(settings));
+        _servers.Add(new HostedServer(settings, Machine));
         return _servers[^1];
     }
 
@@ -77,8 +81,9 @@ internal sealed class HostedServer : INodeLog, IAsyncDisposable
     private readonly TaskCompletionSource _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Task<ExitCode> _running;
 
-    public HostedServer(ServerSettings settings) => _running = Task.Run(
-        () => ServerHost.RunAsync(settings, this, _stop.Token, new() { IsGuest = true, Ready = _ready.SetResult }));
+    public HostedServer(ServerSettings settings, NodeSurroundings? machine = null) => _running = Task.Run(
+        () => ServerHost.RunAsync(
+            settings, this, _stop.Token, new() { IsGuest = true, Ready = _ready.SetResult, Machine = machine }));
 
     public string Log => string.Join('\n', _lines);
 

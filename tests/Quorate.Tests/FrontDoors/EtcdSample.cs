@@ -54,6 +54,14 @@ internal sealed class EtcdSample : KindSample
         }
     }
 
+    public override async Task DeleteAsync(KindConnection connection)
+    {
+        var delete = new DeleteRangeRequest { Key = Range.Key, RangeEnd = Range.RangeEnd };
+        DeleteRangeResponse deleted = await connection.Rpc.CallAsync(Rpcs.DeleteRange, delete, Eventually.Deadline);
+        var compact = new CompactionRequest { Revision = deleted.Header.Revision };
+        await connection.Rpc.CallAsync(Rpcs.Compact, compact, Eventually.Deadline);
+    }
+
     public override byte[] Reads(int count) =>
     [
         .. Http2Bytes.Preface, .. Http2Bytes.Settings,

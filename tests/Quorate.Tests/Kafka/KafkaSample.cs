@@ -88,6 +88,18 @@ internal sealed class KafkaSample : KindSample
         return [.. values];
     }
 
+    public override async Task DeleteAsync(KindConnection connection)
+    {
+        await connection.SendAsync(Request("DeleteTopics", static to =>
+        {
+            to.Count(1);
+            to.String(Topic);
+            to.Int32(60_000);
+        }));
+        WireReader answer = await AnswerAsync(connection);
+        Assert.Equal((1, Topic, StreamError.None), (answer.Count(), answer.String(), (StreamError)answer.Int16()));
+    }
+
     public override byte[] Reads(int count) =>
     [
         .. Enumerable.Range(0, count).SelectMany(static _ => Request("Fetch", static to =>

@@ -2,6 +2,7 @@ using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.Doors;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Node;
 using Quorate.Settings;
 using Quorate.Tests.Cli;
 using Xunit;
@@ -15,6 +16,12 @@ internal sealed class KindCluster(IReadOnlyList<KindSample> kinds, params string
 
     private readonly HostedServers _servers = new();
     private readonly Dictionary<string, HostedServer> _running = [];
+
+    /// <summary>Further settings of every member.</summary>
+    public (SettingKey, string)[] Settings { get; init; } = [];
+
+    /// <summary>Replaces the disk of every member.</summary>
+    public NodeSurroundings? Machine { init => _servers.Machine = value; }
 
     /// <summary>The log lines of all members since their last start.</summary>
     public IEnumerable<string> Log => _running.Values.SelectMany(static server => server.Log.Split('\n'));
@@ -42,7 +49,7 @@ internal sealed class KindCluster(IReadOnlyList<KindSample> kinds, params string
             (SettingKey, string)[] settings =
             [
                 _servers.Founders(members), (SettingKeys.HeartbeatInterval, "50"), (SettingKeys.ElectionTimeout, "500"),
-                (SettingKeys.BcryptCost, "4"),
+                (SettingKeys.BcryptCost, "4"), .. Settings,
             ];
             _running[name] = _servers.Start(
                 name, hasKindPorts ? [.. settings, (SettingKeys.KeyspaceListen, ports)] : settings);

@@ -53,6 +53,9 @@ internal abstract class KindSample
     /// <summary>Reads the whole list; null if the server refuses.</summary>
     public abstract Task<string[]?> ReadAsync(KindConnection connection);
 
+    /// <summary>Deletes the whole list, so that the server may drop its bytes. Fails if the server refuses.</summary>
+    public abstract Task DeleteAsync(KindConnection connection);
+
     /// <summary>The bytes that a new connection sends to request the whole list so many times.</summary>
     public abstract byte[] Reads(int count);
 

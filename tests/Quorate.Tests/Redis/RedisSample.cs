@@ -44,6 +44,12 @@ internal sealed class RedisSample : KindSample
         return values;
     }
 
+    public override async Task DeleteAsync(KindConnection connection)
+    {
+        await connection.SendAsync(Command("DEL", "list"));
+        Assert.Equal(":1", await connection.ReadLineAsync());
+    }
+
     public override byte[] Reads(int count) =>
         [.. Enumerable.Repeat(Command("LRANGE", "list", "0", "-1"), count).SelectMany(static bytes => bytes)];
 

@@ -203,6 +203,7 @@ public class KeyValueKeyspaceTests
     public void A_deletion_gives_back_space_and_the_others_do_not()
     {
         Assert.Equal(CommandUrgency.FreesSpace, UrgencyOf(new KvCommand.KeyspaceDelete("a")));
+        Assert.Equal(CommandUrgency.FreesSpace, UrgencyOf(new KvCommand.KeyspaceUpdate("a", 1)));
         Assert.Equal(CommandUrgency.Ordinary, UrgencyOf(new KvCommand.KeyspaceCreate("a", 0)));
     }
 

@@ -57,6 +57,7 @@ public class KeyValueOnEngineTests
                     Assert.True(expected == Text(KvQueries.Range(view, query)), $"seed {seed}, step {step}, {query}: not {expected}");
                 }
 
+                if (seed % 2 == 0 && step % 20 == 0) { engine.LookForGarbage(true, isShortOfSpace: true); }
                 if (prng.Chance(1, 3)) { compactions += RunJobs(engine, most: prng.Below(4)); }
                 if (!prng.Chance(1, 200)) { continue; }
 

@@ -300,6 +300,13 @@ public sealed class GroupTests
         Assert.Equal(CommandUrgency.MovesDeadline, _group.Streams.Machine.UrgencyOf(command.Written));
     }
 
+    [Theory]
+    [InlineData(JoinGroup.Number)]
+    [InlineData(SyncGroup.Number)]
+    [InlineData(CommitOffsets.Number)]
+    public void A_new_group_can_consume_on_a_full_disk(byte command) =>
+        Assert.Equal(CommandUrgency.FreesSpace, _group.Streams.Machine.UrgencyOf([command]));
+
     [Fact]
     public void A_group_without_members_and_offsets_is_forgotten()
     {

@@ -1,0 +1,194 @@
+using Quorate.Core;
+using Quorate.Simulation.Disk;
+using Quorate.StateMachines;
+using Quorate.StateMachines.KeyValue;
+using Quorate.Storage.Engine;
+using Quorate.Tests.StateMachines;
+using Xunit;
+using static Quorate.Tests.Storage.Engine.EngineWorld;
+
+namespace Quorate.Tests.Storage.Engine;
+
+/// <summary>The space of deleted rows returns although nothing else is written, and with little room.</summary>
+public sealed class GarbageTests : IDisposable
+{
+    private const int Rows = 2000;
+    private const int ValueBytes = 1000;
+
+    private static readonly EngineOptions Small = new()
+    {
+        MemTableBytes = 128 * 1024,
+        FileBytes = 128 * 1024,
+        Level1Bytes = 512 * 1024,
+    };
+
+    private readonly SimDisk _disk = new();
+    private readonly Prng _random = new(1);
+    private StorageEngine _engine;
+
+    public GarbageTests() => _engine = Open(isBulk: false);
+
+    public void Dispose() => _engine.Dispose();
+
+    // The rows of ten streams are written in turns, so that every file has some of each. Three streams are deleted.
+    // The room suffices for one file, and for no merge.
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public void Deleted_rows_leave_a_full_disk(bool isBulk, bool deletesRanges)
+    {
+        _engine.Dispose();
+        _engine = Open(isBulk);
+        Fill();
+        long before = _disk.UsedBytes();
+        _disk.QuotaBytes = before + (2 * Small.FileBytes);
+        for (int i = 0; i < Rows; i++)
+        {
+            if (i % 10 is 1 or 4 or 7 && !deletesRanges) { _engine.Delete(Key(i)); }
+            if (i is 1 or 4 or 7 && deletesRanges) { _engine.DeleteRange(Key(i), Key(i + 1)); }
+        }
+
+        Publish();
+        Look(isShortOfSpace: true);
+        Assert.InRange(_engine.DiskBytes + _engine.UnflushedBytes, 0, Rows * ValueBytes * 78 / 100);
+        Assert.InRange(_disk.UsedBytes() - _disk.ReadAll("shard/MANIFEST").Length, 0, Rows * ValueBytes * 78 / 100);
+        for (int i = 0; i < Rows; i++) { Assert.Equal(i % 10 is not (1 or 4 or 7), _engine.TryGet(Key(i), out _)); }
+    }
+
+    [Fact]
+    public void Garbage_that_was_never_flushed_leaves_the_reported_size()
+    {
+        for (int i = 0; i < 100; i++) { _engine.Put(Key(i), Value()); }
+        for (int i = 0; i < 100; i++) { _engine.Delete(Key(i)); }
+        Publish();
+        Look();
+        Assert.Equal(0, _engine.DiskBytes + _engine.UnflushedBytes);
+    }
+
+    [Fact]
+    public void Garbage_of_an_earlier_run_is_found()
+    {
+        Fill();
+        for (int i = 0; i < Rows; i++) { _engine.Delete(Key(i)); }
+        Publish();
+        _engine.RequestFlush();
+        while (_engine.NextFlushJob() is { } job) { Run(job); }
+        _engine.Dispose();
+        _engine = Open(isBulk: false);
+        Look();
+        Assert.InRange(_engine.DiskBytes, 0, Rows * ValueBytes / 100);
+    }
+
+    [Fact]
+    public void A_few_deletions_cause_no_write()
+    {
+        Fill();
+        Look();
+        long written = _engine.FlushedBytes + _engine.MergedBytes;
+        for (int i = 0; i < Rows; i += 401) { _engine.Delete(Key(i)); }
+        Publish();
+        Look();
+        Assert.Equal(written, _engine.FlushedBytes + _engine.MergedBytes);
+    }
+
+    // One revision deletes all keys, so the count of compacted revisions says nothing about the bytes.
+    [Fact]
+    public void Versions_that_a_filter_drops_leave_the_disk()
+    {
+        IStateMachine machine = Catalog.KeyValue.Create();
+        _engine.Dispose();
+        _engine = StorageEngine.Open(_disk, "keys", Small, new(
+            machine.FilterPrefixLength, machine.CreateCompactionFilter, machine.SortsNewestFirst, machine.WrittenAt));
+        var kv = new KeyValueHarness(machine, _engine);
+        for (int i = 0; i < Rows; i++)
+        {
+            kv.Do(KeyValueHarness.Put($"k{i}", Text(Value())));
+            Publish();
+        }
+
+        kv.Do(KeyValueHarness.Delete("k", "l"));
+        Publish();
+        Look();
+        Assert.True(_engine.DiskBytes > Rows * ValueBytes);
+        kv.Do(new KvCommand.Compact(machine.Revision, Physical: false));
+        Publish();
+        _engine.LookForGarbage(hasForgotten: true, isShortOfSpace: false);
+        Look();
+        Assert.InRange(_engine.DiskBytes + _engine.UnflushedBytes, 0, Rows * ValueBytes / 10);
+    }
+
+    // Property: purges change no answer, whenever they run or fail, and after a crash. Level 0 stays large, because
+    // a purge there changes the order of the files.
+    [Fact]
+    public void Purges_change_no_answer()
+    {
+        for (ulong seed = 1; seed <= 60; seed++)
+        {
+            var random = new Prng(seed);
+            EngineOptions options = EnginePropertyTests.RandomOptions(random);
+            using var world = new EngineWorld(
+                seed % 2 == 0 ? options : options with { Level0Files = 8, Level1Bytes = 50_000 });
+            for (int step = 0; step < 400; step++)
+            {
+                string? wrong = EngineStep.Random(random).RunOn(world);
+                if (random.Chance(1, 8)) { world.Engine.LookForGarbage(true, isShortOfSpace: random.Chance(2, 3)); }
+                if (random.Chance(1, 30)) { world.Settle(); }
+                if (random.Chance(1, 10)) { wrong ??= world.Scan("", ""); }
+                Assert.True(wrong is null, $"seed {seed}, step {step}: {wrong}");
+            }
+        }
+    }
+
+    private static byte[] Key(int number) => Bytes($"{number % 10}/{number / 10:D5}");
+
+    private StorageEngine Open(bool isBulk) => StorageEngine.Open(
+        _disk, "shard", Small, new(static key => key.Length, static _ => null, IsBulk: _ => isBulk));
+
+    private byte[] Value()
+    {
+        byte[] value = new byte[ValueBytes];
+        _random.Fill(value);
+        return value;
+    }
+
+    private void Fill()
+    {
+        for (int i = 0; i < Rows; i++)
+        {
+            _engine.Put(Key(i), Value());
+            Publish();
+        }
+    }
+
+    private void Publish()
+    {
+        _engine.Publish(new(_engine.Applied.Index.Next, new(1)));
+        RunJobs();
+    }
+
+    // The first look may find the engine busy, and then leaves more garbage than the second.
+    private void Look(bool isShortOfSpace = false)
+    {
+        for (int i = 0; i < 2; i++)
+        {
+            _engine.LookForGarbage(hasForgotten: false, isShortOfSpace);
+            RunJobs();
+        }
+    }
+
+    private void RunJobs()
+    {
+        for (int failures = 0; failures < 20 && _engine.NextJob() is { } job;) { failures += Run(job) ? 0 : 1; }
+    }
+
+    private bool Run(EngineJob job)
+    {
+        bool failed = false;
+        try { job.Run(); }
+        catch (DiskException e) when (e.Fault == DiskFault.Full) { failed = true; }
+        _engine.Complete(job, failed);
+        return !failed;
+    }
+}

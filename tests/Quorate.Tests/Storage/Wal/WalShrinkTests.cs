@@ -1,0 +1,84 @@
+using Quorate.Simulation.Disk;
+using Quorate.Storage.Wal;
+using Xunit;
+
+namespace Quorate.Tests.Storage.Wal;
+
+/// <summary>A quiet log returns its space, and keeps its promises.</summary>
+public sealed class WalShrinkTests
+{
+    private static readonly WalOptions Options = new() { SegmentBytes = 256 * 1024 };
+
+    [Fact]
+    public void A_log_shrinks_only_after_a_quiet_period()
+    {
+        (SimDisk disk, WalModel model, WriteAheadLog log) = Fill();
+        log.EndPeriod();
+        Assert.False(log.TryShrink());
+        Assert.True(disk.UsedBytes() > 4 * Options.SegmentBytes);
+        Shrink(log);
+        Assert.Equal(2 * 16 * 1024, disk.UsedBytes());
+        log.EndPeriod();
+        Assert.False(log.TryShrink());
+        disk.Crash();
+        Assert.Equal(model.Text(), WalModel.Text(WriteAheadLog.Read(disk, "wal")));
+    }
+
+    [Fact]
+    public void A_log_shrinks_on_a_disk_without_a_free_byte()
+    {
+        (SimDisk disk, _, WriteAheadLog log) = Fill();
+        disk.QuotaBytes = disk.UsedBytes();
+        for (int period = 0; period < 3; period++) { Shrink(log); }
+        Assert.Equal(2 * 16 * 1024, disk.UsedBytes());
+    }
+
+    [Fact]
+    public void A_power_cut_in_any_change_of_a_shrink_loses_nothing()
+    {
+        for (ulong cut = 1; ; cut++)
+        {
+            (SimDisk disk, WalModel model, WriteAheadLog log) = Fill();
+            log.EndPeriod();
+            disk.CrashAtChange = disk.Changes + (long)cut;
+            try
+            {
+                Shrink(log);
+                Assert.True(cut > 10, $"only {cut} changes");
+                return;
+            }
+            catch (SimCrashException)
+            {
+                disk.Crash(new(cut), SimCrash.Mixed);
+                WriteAheadLog.Open(disk, "wal", Options, out WalRecovery recovery).Dispose();
+                Assert.Equal(model.Text(), WalModel.Text(recovery));
+            }
+        }
+    }
+
+    private static void Shrink(WriteAheadLog log)
+    {
+        log.EndPeriod();
+        for (int steps = 0; log.TryShrink(); steps++) { Assert.True(steps < 100); }
+        log.PrepareNext();
+    }
+
+    // One entry of an idle shard holds all segments that a busy shard has filled and released.
+    private static (SimDisk Disk, WalModel Model, WriteAheadLog Log) Fill()
+    {
+        (SimDisk disk, WalModel model, WalBatch batch) = (new(), new(), new());
+        WriteAheadLog log = WriteAheadLog.Open(disk, "wal", Options, out _);
+        model.Entry(batch, 2, 1, 1, [7]);
+        for (ulong i = 1; i <= 100; i++)
+        {
+            model.Entry(batch, 1, i, 1, new byte[10_000]);
+            model.Release(batch, 1, i, 1);
+            log.Write(batch);
+            log.Sync();
+            batch.Clear();
+        }
+
+        log.PrepareNext();
+        return (disk, model, log);
+    }
+}
