@@ -268,7 +268,13 @@ public sealed partial class StorageEngine
 
     private PurgeJob? NextPurge()
     {
-        if (_isCompacting || _reclaimer.NextPurge(_tables) is not { } purge) { return null; }
+        if (!_reclaimer.IsUnderWay || _isCompacting || _isCleaning) { return null; }
+        using (Exclusive.Enter(_gate))
+        {
+            if (_unused.Count + _leftOver.Count > 0) { return null; } // The purge may need the room of these files.
+        }
+
+        if (_reclaimer.NextPurge(_tables) is not { } purge) { return null; }
 
         // As in a merge within level 0, the new file must count as older than that of a flush that is out.
         bool isBehindFlush = purge.Level == 0 && _isFlushing;

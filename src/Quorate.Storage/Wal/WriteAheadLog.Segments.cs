@@ -126,13 +126,15 @@ public sealed partial class WriteAheadLog
 
     private bool TryReleaseOldest()
     {
-        if (_chain.Find(static segment => segment.NeededRuns > 0) is not { } oldest || oldest == Current
-            || LiveBytesIn(oldest) > RoomIn(Current) / 2 || DiskBytes <= 2 * Current.Length)
+        // Segments that an earlier copy has emptied wait only for a sync.
+        if (_firstInChain == 0)
         {
-            return false;
+            WalSegment oldest = _chain[0];
+            bool isWorthIt = oldest != Current && oldest.NeededRuns > 0 && DiskBytes > 2 * Current.Length;
+            if (!isWorthIt || LiveBytesIn(oldest) > RoomIn(Current) / 2) { return false; }
+            CopyLive(oldest);
         }
 
-        CopyLive(oldest);
         SyncFiles();
         return true;
     }

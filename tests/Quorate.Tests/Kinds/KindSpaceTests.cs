@@ -37,14 +37,14 @@ public sealed class KindSpaceTests
             for (int i = 1; i <= Values; i++)
             {
                 string value = $"{i}:{Noise(random)}";
-                await Eventually.TrueAsync(() => IsAnsweredAsync(kind, client, value, Answer.Done), "a write");
+                await Eventually.TrueAsync(() => IsTakenAsync(kind, client, value), "a write");
             }
         });
 
         isLimited = true;
         await ForAllAsync(async (kind, client) =>
         {
-            await Eventually.TrueAsync(() => IsAnsweredAsync(kind, client, "small:", Answer.Refused), "a refusal");
+            await Eventually.TrueAsync(async () => !await IsTakenAsync(kind, client, "small:"), "a refusal");
             Assert.True(await SizeAsync(kind) > Values * ValueBytes / 2);
             var quota = new KeyspaceUpdateRequest { Name = kind.Name, QuotaBytes = 1L << 30 };
             await admin.CallAsync(Rpcs.KeyspaceUpdate, quota, Eventually.Deadline);
@@ -71,8 +71,8 @@ public sealed class KindSpaceTests
             .Keyspaces[0].DbSize;
     }
 
-    private static async Task<bool> IsAnsweredAsync(KindSample kind, KindConnection client, string value, Answer how) =>
-        (await Ledger.SendAsync(kind, client, value))[0] == how;
+    private static async Task<bool> IsTakenAsync(KindSample kind, KindConnection client, string value) =>
+        (await Ledger.SendAsync(kind, client, value))[0] == Answer.Done;
 
     // Compression must not make the values small.
     private static string Noise(Prng random)

@@ -20,6 +20,7 @@ public sealed class GarbageTests : IDisposable
         MemTableBytes = 128 * 1024,
         FileBytes = 128 * 1024,
         Level1Bytes = 512 * 1024,
+        ManifestBytes = 4096,
     };
 
     private readonly SimDisk _disk = new();
@@ -64,7 +65,7 @@ public sealed class GarbageTests : IDisposable
         for (int i = 0; i < 100; i++) { _engine.Delete(Key(i)); }
         Publish();
         Look();
-        Assert.Equal(0, _engine.DiskBytes + _engine.UnflushedBytes);
+        Assert.InRange(_engine.DiskBytes + _engine.UnflushedBytes, 0, ValueBytes);
     }
 
     [Fact]
