@@ -179,9 +179,16 @@ public sealed class GarbageTests : IDisposable
         }
     }
 
+    // As a replica does, it takes all jobs that may overlap before it runs one. A job without room never ends.
     private void RunJobs()
     {
-        for (int failures = 0; failures < 20 && _engine.NextJob() is { } job;) { failures += Run(job) ? 0 : 1; }
+        for (int failures = 0; failures < 20;)
+        {
+            var jobs = new List<EngineJob>();
+            while (_engine.NextJob() is { } job) { jobs.Add(job); }
+            if (jobs.Count == 0) { return; }
+            failures += jobs.Count(job => !Run(job));
+        }
     }
 
     private bool Run(EngineJob job)
