@@ -26,7 +26,7 @@ internal sealed class ReserveFile(string root)
         lock (_gate)
         {
             long free = space.FreeBytes + _bytes;
-            long wanted = Math.Min(MaxBytes, Math.Min(reserveBytes, space.TotalBytes / 10) / 4) / StepBytes * StepBytes;
+            long wanted = Math.Min(MaxBytes, Math.Min(reserveBytes, space.TotalBytes / 10) / 2) / StepBytes * StepBytes;
             long bytes = Math.Min(wanted, free / 2 / StepBytes * StepBytes);
             if (bytes > _bytes) { Create(bytes); }
             return space with { FreeBytes = free };

@@ -16,7 +16,7 @@ public sealed class ReserveFileTests
         var reserve = new ReserveFile(directory.Path);
         var full = new DiskException(DiskFault.Full, "write", "file", "no space");
         Assert.Equal(100 * MiB, FreeAfterRefill(100));
-        Assert.Equal(5 * MiB, FreeAfterRefill(0)); // A quarter of a tenth of the disk.
+        Assert.Equal(10 * MiB, FreeAfterRefill(0)); // Half of a tenth of the disk.
         Assert.False(reserve.TryRelease(new DiskException(DiskFault.Failed, "write", "file", "broken")));
         Assert.True(File.Exists(path));
 
