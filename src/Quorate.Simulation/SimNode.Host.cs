@@ -354,7 +354,7 @@ public sealed partial class SimNode
             if (isFull != wasFull) { Do(core => core.DiskNearlyFull = isFull); }
         }
 
-        if (!_isSyncing && _random.Chance(1, 4)) { OnThread(EndPeriod); }
+        if (_random.Chance(1, 4)) { Later(IdleMicros, () => OnThread(EndPeriod)); }
         Later(1_000_000, LookAtSpace);
     }
 
