@@ -73,13 +73,29 @@ public sealed class GarbageTests : IDisposable
     {
         Fill();
         for (int i = 0; i < Rows; i++) { _engine.Delete(Key(i)); }
-        Publish();
-        _engine.RequestFlush();
-        while (_engine.NextFlushJob() is { } job) { Run(job); }
+        Flush();
         _engine.Dispose();
         _engine = Open(isBulk: false);
         Look();
         Assert.InRange(_engine.DiskBytes, 0, Rows * ValueBytes / 100);
+    }
+
+    // The oldest file keeps the range of the middle one alive, and the purge moves that range above the newest file.
+    [Fact]
+    public void A_purge_in_level_0_hides_no_newer_row()
+    {
+        _engine.Put("0"u8, [1]);
+        _engine.Put("9"u8, [1]);
+        Flush();
+        _engine.DeleteRange("1"u8, "5"u8);
+        for (int i = 7; i < 500; i += 10) { _engine.Put(Key(i), Value()); }
+        Flush();
+        _engine.Put("2"u8, [2]);
+        for (int i = 7; i < 500; i += 10) { _engine.Delete(Key(i)); }
+        Flush();
+        Look();
+        Assert.InRange(_engine.DiskBytes, 0, 2 * ValueBytes);
+        Assert.True(_engine.TryGet("2"u8, out _));
     }
 
     [Fact]
@@ -167,6 +183,13 @@ public sealed class GarbageTests : IDisposable
     {
         _engine.Publish(new(_engine.Applied.Index.Next, new(1)));
         RunJobs();
+    }
+
+    private void Flush()
+    {
+        Publish();
+        _engine.RequestFlush();
+        while (_engine.NextFlushJob() is { } job) { Run(job); }
     }
 
     // The first look may find the engine busy, and then leaves more garbage than the second.
