@@ -62,6 +62,9 @@ public static class FeatureLevel
     /// <summary>The deletion of a keyspace that servers create by themselves is recorded.</summary>
     public const int DeletedKeyspaces = 11;
 
+    /// <summary>The host enforces the quota of a keyspace, and members report that refusal to each other.</summary>
+    public const int HostQuotas = 12;
+
     /// <summary>
     /// Produced batches carry a summary of their records. Group and transaction commands need the rights that Kafka
     /// asks for, deletions respect pending offsets, and a returning static member can change its group's protocol.

@@ -107,6 +107,12 @@ public interface IStateMachine
     /// <param name="command">The command; one that this machine cannot read is ordinary.</param>
     CommandUrgency UrgencyOf(ReadOnlySpan<byte> command) => CommandUrgency.Ordinary;
 
+    /// <summary>True if the machine's protocol enforces the keyspace's quota by an alarm, so the host does not.</summary>
+    bool HasQuotaAlarm => false;
+
+    /// <summary>True if the host refuses this command while the keyspace is over its quota. Reads no state.</summary>
+    bool NeedsQuota(ReadOnlySpan<byte> command) => UrgencyOf(command) == CommandUrgency.Ordinary;
+
     /// <summary>As <see cref="IClusterMachine.ChangesMembers"/>; false for a machine that is none.</summary>
     bool ChangesMembers(ReadOnlySpan<byte> command) => this is IClusterMachine cluster && cluster.ChangesMembers(command);
 

@@ -100,6 +100,12 @@ public interface INodeClient
     /// <summary>What a server that has started still waits for before it is ready; null once it is.</summary>
     string? StartObjection => null;
 
+    /// <summary>What is wrong with this member and its keyspaces now.</summary>
+    IReadOnlyList<HealthProblem> Problems => [];
+
+    /// <summary>Runs the background tasks of the server and its doors.</summary>
+    Supervisor Supervisor => Supervisor.None;
+
     /// <summary>True while a server that has added itself to the cluster is a learner on the way to its vote.</summary>
     bool IsJoining => false;
 

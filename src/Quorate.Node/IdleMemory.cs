@@ -14,7 +14,7 @@ internal sealed class IdleMemory : IDisposable
     private static readonly TimeSpan MostWork = TimeSpan.FromMilliseconds(100); // Of the processors in a second: ticks, heartbeats, and a request now and then.
 
     private readonly NodeRuntime _node;
-    private readonly Timer _timer;
+    private readonly IDisposable _timer;
     private TimeSpan _worked;
     private long _held;
     private int _quietSeconds;
@@ -26,7 +26,7 @@ internal sealed class IdleMemory : IDisposable
     {
         _node = node;
         _held = Environment.WorkingSet;
-        _timer = new Timer(static self => ((IdleMemory)self!).Look(), this, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(1));
+        _timer = node.Supervisor.Every("idle-memory", TimeSpan.FromSeconds(1), Look);
     }
 
     /// <inheritdoc/>

@@ -47,6 +47,8 @@ public sealed class NodeRuntime : INodeClient, IReaderThread, IAsyncDisposable
     private readonly JobThreads _jobs;
     private readonly JobPace _pace;
     private readonly SpaceWatch _space;
+    private readonly NodeHealth _health;
+    private IDisposable? _loopChecks;
     private Task? _stopped;
     private int _isFailing;
     private volatile bool _isStopping;
@@ -55,6 +57,7 @@ public sealed class NodeRuntime : INodeClient, IReaderThread, IAsyncDisposable
     {
         _options = options;
         _log = log;
+        Supervisor = new(log, TimeProvider.System);
         _inbox = new Inbox(options.MaxInboxRequests, options.MaxInboxBytes);
 
         var disk = new RealFileSystem(options.DataDirectory);
@@ -90,6 +93,7 @@ public sealed class NodeRuntime : INodeClient, IReaderThread, IAsyncDisposable
         Func<DiskSpace> measure = surroundings.Space ?? (() => disk.Reserve.Refill(disk.Space(), options.ReserveBytes));
         _space = new SpaceWatch(
             options.ReserveBytes, measure, log, isNearlyFull => Post(core => core.DiskNearlyFull = isNearlyFull));
+        _health = new NodeHealth(_core, _loop, _space, Supervisor, log);
     }
 
     // Asked once the node runs, so there is a watch.
@@ -136,6 +140,12 @@ public sealed class NodeRuntime : INodeClient, IReaderThread, IAsyncDisposable
 
     /// <inheritdoc/>
     public NodeId Node => _options.Node.Node;
+
+    /// <inheritdoc/>
+    public Supervisor Supervisor { get; }
+
+    /// <inheritdoc/>
+    public IReadOnlyList<HealthProblem> Problems => _health.Problems();
 
     /// <summary>Where it listens for peers.</summary>
     public IPEndPoint PeerEndPoint => _network.Local;
@@ -393,7 +403,7 @@ public sealed class NodeRuntime : INodeClient, IReaderThread, IAsyncDisposable
 
     private void Begin()
     {
-        _space.Start(TimeSpan.FromSeconds(1));
+        _space.Start(Supervisor, TimeSpan.FromSeconds(1));
         _core.DiskNearlyFull = _space.IsNearlyFull;
         foreach (PeerAddress peer in _options.Peers)
         {
@@ -405,9 +415,10 @@ public sealed class NodeRuntime : INodeClient, IReaderThread, IAsyncDisposable
             new("peer-address", string.Join(',', _network.Locals)), new("data-directory", _options.DataDirectory));
         _sync.Start();
         _jobs.Start();
-        _pace.Start();
+        _pace.Start(Supervisor);
         _loop.Start(_core, _network, _sync, _jobs);
         _network.Start();
+        _loopChecks = Supervisor.Every("loop-watch", TimeSpan.FromSeconds(1), _health.CheckLoop);
     }
 
     // Without a view: this node has no such shard, or none that is fresh enough, as far as it can tell by itself.
@@ -480,6 +491,8 @@ public sealed class NodeRuntime : INodeClient, IReaderThread, IAsyncDisposable
         long until = Environment.TickCount64 + (long)_options.StopTimeout.TotalMilliseconds;
         _space.Dispose();
         _pace.Dispose();
+        _loopChecks?.Dispose();
+        Supervisor.Dispose();
         if (isGraceful) { Post(core => _loop.StopBy(core, until)); }
         else { Abandon(); }
 

@@ -67,6 +67,9 @@ public sealed record NodeConfig
     /// <summary>Ticks until a request is given up. Default: 700 (7 s), etcd's 5 s plus two election timeouts.</summary>
     public int RequestTicks { get; init; } = 700;
 
+    /// <summary>Ticks that a write and fsync of the log may take before the disk counts as stalled. Default: 500.</summary>
+    public int StallTicks { get; init; } = 500;
+
     /// <summary>Most bytes of commands in one entry; a single larger command still goes alone. Default: 1 MiB.</summary>
     public int MaxEntryBytes { get; init; } = 1024 * 1024;
 
@@ -177,6 +180,9 @@ public enum RequestOutcome
 
     /// <summary>Time ran out, or the node stops, after the command was sent: it may have happened, or may happen yet.</summary>
     Unknown,
+
+    /// <summary>The keyspace has reached its quota. Nothing happened.</summary>
+    OverQuota,
 }
 
 /// <summary>By what a command is known in its shard's log: it takes effect once, however often it is sent, and by whichever member.</summary>

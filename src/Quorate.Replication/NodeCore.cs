@@ -35,6 +35,7 @@ public sealed partial class NodeCore : IDisposable
     private readonly SplitReconciler _splits;
     private readonly ClusterMove _move;
     private readonly PlacementRunner? _runner;
+    private readonly StallWatch _stalls;
 
     private NodeCore(IFileSystem files, ulong directory, NodeConfig config, INodeHost host, ulong session, Prng random)
     {
@@ -51,6 +52,8 @@ public sealed partial class NodeCore : IDisposable
         _splits = new(this);
         _move = new(this, _keeper);
         _runner = config.Placement is { } placement ? new(this, placement) : null;
+        _stalls = new(this, _runner);
+        Quotas = new(this, _runner);
     }
 
     /// <summary>The shards of this node, ordered by id.</summary>
@@ -79,6 +82,14 @@ public sealed partial class NodeCore : IDisposable
     }
 
     private bool _diskNearlyFull;
+
+    /// <summary>True while a write or fsync of the log exceeds <see cref="NodeConfig.StallTicks"/>. Any thread.</summary>
+    public bool DiskStalled => _stalls.IsStalled;
+
+    /// <summary>The names of the keyspaces whose writes this node refuses for their quota. Any thread.</summary>
+    public ImmutableArray<string> OverQuota => Quotas.Reached;
+
+    internal QuotaWatch Quotas { get; }
 
     /// <summary>
     /// What all members can do, as the host has found out: entries that this node makes as a leader say so, and are applied by it. Only ever raised, and only when each
@@ -171,6 +182,8 @@ public sealed partial class NodeCore : IDisposable
         _follower.Tick();
         _splits.Tick();
         _move.Tick();
+        _stalls.Tick(_inFlight.Count);
+        Quotas.Tick();
         _runner?.Tick();
         if (_isStopping && Now % Config.Raft.HeartbeatTicks == 0) { HandAllOver(); } // Who was asked before may have died.
         TickScrub();
@@ -226,6 +239,7 @@ public sealed partial class NodeCore : IDisposable
     {
         (WalBatch expected, AfterPersist after) = _inFlight.Dequeue();
         Invariant.Holds(ReferenceEquals(batch, expected), $"a batch of {batch.Bytes} bytes came back out of order");
+        _stalls.Persisted();
         Release(after);
         batch.Clear();
         _idle.Push((batch, after));

@@ -148,6 +148,8 @@ internal sealed partial class Replica
 
     public StorageEngine Engine => _engine;
 
+    public IStateMachine Machine => _machine;
+
     /// <summary>The number of the directory that holds the engine's files.</summary>
     public int Generation => _generation;
 

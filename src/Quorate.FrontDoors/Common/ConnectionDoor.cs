@@ -45,8 +45,9 @@ internal abstract class ConnectionDoor<T>(ConnectionDoorOptions options) : IMovi
     /// <inheritdoc/>
     public void Start()
     {
-        Task[] tasks = [options.MakeKeyspaces(Stops), .. StartWork()];
-        _working = Task.WhenAll(tasks.Select(UntilStoppedAsync));
+        (string Name, Func<Task> Run)[] tasks = [("keyspaces", () => options.MakeKeyspaces(Stops)), .. Tasks()];
+        Supervisor supervisor = options.Node.Supervisor;
+        _working = Task.WhenAll(tasks.Select(task => supervisor.RunAsync($"{Name}-{task.Name}", task.Run, Stops)));
     }
 
     /// <inheritdoc/>
@@ -79,8 +80,11 @@ internal abstract class ConnectionDoor<T>(ConnectionDoorOptions options) : IMovi
     /// <summary>Returns the meters of a keyspace's requests.</summary>
     protected abstract IEnumerable<CallMeter> MetersOf(T keyspace);
 
-    /// <summary>Starts the door's background tasks. They end or are cancelled by <see cref="Stops"/>.</summary>
-    protected abstract IEnumerable<Task> StartWork();
+    /// <summary>
+    /// Lists the door's background tasks, which end or are cancelled by <see cref="Stops"/>. The node's
+    /// <see cref="Supervisor"/> runs them.
+    /// </summary>
+    protected abstract IEnumerable<(string Name, Func<Task> Run)> Tasks();
 
     /// <summary>Returns the shared state for a keyspace, and opens it on first use.</summary>
     protected T KeyspaceOf(string name) => _keyspaces.GetOrAdd(name, static (key, door) => door.Open(key), this);
@@ -105,17 +109,5 @@ internal abstract class ConnectionDoor<T>(ConnectionDoorOptions options) : IMovi
             }
         }
         while (await timer.WaitForNextTickAsync(Stops).ConfigureAwait(false));
-    }
-
-    private static async Task UntilStoppedAsync(Task work)
-    {
-        try
-        {
-            await work.ConfigureAwait(false);
-        }
-        catch (OperationCanceledException)
-        {
-            // The server stops. Its next start resumes the work.
-        }
     }
 }

@@ -37,6 +37,9 @@ internal class RoutedNodeClient(INodeClient node, string door) : INodeClient
     public ImmutableArray<MemberLevel> MemberLevels => node.MemberLevels;
 
     /// <inheritdoc/>
+    public Supervisor Supervisor => node.Supervisor;
+
+    /// <inheritdoc/>
     public ICallConnections? Calls => node.Calls;
 
     /// <summary>True of a group that others hold, and this node does not, or not yet.</summary>

@@ -16,6 +16,9 @@ namespace Quorate.FrontDoors.Etcd;
 /// </summary>
 internal sealed class AutoCompactor : IAsyncDisposable
 {
+    private const string TaskName = "auto-compaction";
+
+    private readonly long _start = Stopwatch.GetTimestamp();
     private readonly EtcdServerOptions _options;
     private readonly Func<string, EtcdService?> _serviceOf;
     private readonly INodeLog _log;
@@ -31,7 +34,7 @@ internal sealed class AutoCompactor : IAsyncDisposable
         _options = options;
         _serviceOf = serviceOf;
         _log = log;
-        _running = RunAsync();
+        _running = options.Node.Supervisor.RunAsync(TaskName, RunAsync, _stop.Token);
     }
 
     /// <inheritdoc/>
@@ -47,20 +50,12 @@ internal sealed class AutoCompactor : IAsyncDisposable
     private async Task RunAsync()
     {
         await Task.Yield();
-        long start = Stopwatch.GetTimestamp();
         using var looks = new PeriodicTimer(NewRule().Interval);
-        try
+        do
         {
-            do
-            {
-                await LookAtAll(start).ConfigureAwait(false);
-            }
-            while (await looks.WaitForNextTickAsync(_stop.Token).ConfigureAwait(false));
+            await LookAtAll(_start).ConfigureAwait(false);
         }
-        catch (OperationCanceledException)
-        {
-            // The server stops.
-        }
+        while (await looks.WaitForNextTickAsync(_stop.Token).ConfigureAwait(false));
     }
 
     private async ValueTask LookAtAll(long start)
@@ -91,7 +86,8 @@ internal sealed class AutoCompactor : IAsyncDisposable
         catch (Exception e) when (e is not OperationCanceledException)
         {
             // A disk that does not read, or a bug: it is in the log, and the next look may go well.
-            _serviceOf(keyspace)?.Failed("auto-compaction", e);
+            _serviceOf(keyspace)?.Failed(TaskName, e);
+            _options.Node.Supervisor.Report(TaskName, e, keyspace);
         }
     }
 

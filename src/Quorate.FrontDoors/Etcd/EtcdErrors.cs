@@ -346,7 +346,7 @@ internal static class EtcdErrors
     {
         RequestOutcome.NoLeader => NoLeader,
         RequestOutcome.TooBusy => TooManyRequests,
-        RequestOutcome.NoSpace => NoSpace,
+        RequestOutcome.NoSpace or RequestOutcome.OverQuota => NoSpace,
         RequestOutcome.Stopping => Stopped,
 
         // May have happened: etcd says so with a timeout, and clients must not send a write again on it.

@@ -17,7 +17,14 @@ internal sealed partial class EtcdService
     public static readonly ImmutableArray<string> LivenessChecks = ["serializable_read"];
 
     /// <summary>Ready is who also can say what the others have.</summary>
-    public static readonly ImmutableArray<string> ReadinessChecks = ["data_corruption", "serializable_read", "linearizable_read", "non_learner"];
+    public static readonly ImmutableArray<string> ReadinessChecks =
+        ["data_corruption", "serializable_read", "linearizable_read", "non_learner", .. HealthProblem.MemberChecks];
+
+    /// <summary>The gRPC health service that answers as <c>/health</c> does.</summary>
+    public const string HealthService = "health";
+
+    /// <summary>The prefix of the gRPC health services that answer as <c>/readyz/CHECK</c> does.</summary>
+    public const string CheckService = "readyz/";
 
     /// <summary>The same, and a check of each other door that has one, under its name.</summary>
     public ImmutableArray<string> AllReadinessChecks => [.. ReadinessChecks, .. CheckedDoors.Select(static door => door.Name)];
@@ -75,12 +82,19 @@ internal sealed partial class EtcdService
 
     private async ValueTask<HealthCheckResponse> HealthOf(string service, CancellationToken stop)
     {
-        if (!HealthServices.Contains(service))
+        string[] checks = service switch
+        {
+            "" or "livez" => [.. LivenessChecks],
+            "readyz" => [.. AllReadinessChecks],
+            HealthService => [HealthService],
+            _ => [.. AllReadinessChecks.Where(check => service == CheckService + check)],
+        };
+        if (checks.Length == 0)
         {
             return new HealthCheckResponse { Status = HealthCheckResponse.Types.ServingStatus.ServiceUnknown };
         }
 
-        foreach (string check in service == "readyz" ? AllReadinessChecks : LivenessChecks)
+        foreach (string check in checks)
         {
             if (await Objection(check, stop).ConfigureAwait(false) is not null)
             {
@@ -91,6 +105,22 @@ internal sealed partial class EtcdService
         return new HealthCheckResponse { Status = HealthCheckResponse.Types.ServingStatus.Serving };
     }
 
+    /// <summary>Makes the checks of <c>/health</c>. Returns the first reason of a failure, or null.</summary>
+    /// <param name="isLocal">True for a liveness probe, which must not fail for what a restart cannot repair.</param>
+    /// <param name="excluded">Names of alarms and checks to skip. NOSPACE stands for every lack of space.</param>
+    /// <param name="stop">Cancels the read.</param>
+    public async ValueTask<string?> Health(bool isLocal, IReadOnlyCollection<string?> excluded, CancellationToken stop)
+    {
+        bool skipsSpace = excluded.Contains(EtcdErrors.NameOf(KvAlarmType.NoSpace));
+        HealthProblem? problem = isLocal ? null : Problems.FirstOrDefault(one => !excluded.Contains(one.Check)
+            && !(skipsSpace && one.Check is HealthProblem.DiskSpace or HealthProblem.Quota));
+        return problem?.Reason ?? await Unhealthy(
+            isLocal ? ReadLevel.Local : ReadLevel.Linearizable, alarm => !excluded.Contains(EtcdErrors.NameOf(alarm)),
+            stop).ConfigureAwait(false);
+    }
+
+    private IEnumerable<HealthProblem> Problems => _node.ProblemsOf(_options.Keyspace);
+
     /// <summary>Makes one of the checks.</summary>
     /// <returns>Why it failed, in etcd's words; null if it passed.</returns>
     public async ValueTask<string?> Objection(string check, CancellationToken stop) => check switch
@@ -99,6 +129,8 @@ internal sealed partial class EtcdService
         "linearizable_read" => await Unhealthy(ReadLevel.Linearizable, static _ => false, stop).ConfigureAwait(false),
         "data_corruption" => await Unhealthy(ReadLevel.Local, static alarm => alarm == KvAlarmType.Corrupt, stop).ConfigureAwait(false),
         "non_learner" => Served.IsLearner ? EtcdErrors.NotSupportedForLearner.Message : null,
+        HealthService => await Health(isLocal: false, [], stop).ConfigureAwait(false),
+        _ when HealthProblem.MemberChecks.Contains(check) => Problems.FirstOrDefault(one => one.Check == check)?.Reason,
         _ => await CheckedDoors.First(door => door.Name == check).Objection!(stop).ConfigureAwait(false),
     };
 
@@ -106,7 +138,7 @@ internal sealed partial class EtcdService
     /// <param name="level">Of the read.</param>
     /// <param name="isAlarming">True for an alarm that counts.</param>
     /// <param name="stop">Gives up.</param>
-    public async ValueTask<string?> Unhealthy(ReadLevel level, Func<KvAlarmType, bool> isAlarming, CancellationToken stop)
+    private async ValueTask<string?> Unhealthy(ReadLevel level, Func<KvAlarmType, bool> isAlarming, CancellationToken stop)
     {
         string? starting = level == ReadLevel.Linearizable ? _node.StartObjection : null;
 

@@ -51,6 +51,7 @@ internal sealed partial class EtcdService
         if (response.Leader == 0) { response.Errors.Add(EtcdErrors.NoLeader.Message); }
         else if (_node.StartObjection is { } starting) { response.Errors.Add(starting); }
         foreach (KvAlarm alarm in alarms) { response.Errors.Add(EtcdErrors.AlarmText(alarm)); }
+        response.Errors.Add(Problems.Select(static problem => problem.Reason));
         foreach (IFrontDoor door in CheckedDoors)
         {
             if (await door.Objection!(call.Stop).ConfigureAwait(false) is { } objection) { response.Errors.Add($"{door.Name}: {objection}"); }

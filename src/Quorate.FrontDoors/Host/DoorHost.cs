@@ -163,7 +163,7 @@ public sealed class DoorHost : IAsyncDisposable
         builder.WebHost.UseKestrelCore();
         if (OperatingSystem.IsLinux())
         {
-            SocketThreads threads = _threads = new SocketThreads();
+            SocketThreads threads = _threads = new SocketThreads(Options.Supervisor);
             builder.Services.AddSingleton<IConnectionListenerFactory>(
                 services => new SocketTransport(threads, services.GetRequiredService<IMemoryPoolFactory<byte>>().Create(new MemoryPoolOptions { Owner = "quorate" })));
         }

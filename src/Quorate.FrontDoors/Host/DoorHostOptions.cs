@@ -12,6 +12,9 @@ public sealed record DoorHostOptions
     /// <summary>Takes the requests that are traced. Default: none is.</summary>
     public RequestTraces? Traces { get; init; }
 
+    /// <summary>Takes the failures of the threads and tasks that serve sockets. Default: none.</summary>
+    public Supervisor Supervisor { get; init; } = Supervisor.None;
+
     /// <summary>Most connections open at once on one port; more are closed at once. Default: 10,000, as Redis' maxclients.</summary>
     public int MaxConnections { get; init; } = 10_000;
 

@@ -80,8 +80,7 @@ internal sealed class StatusPages
     {
         bool isLocal = context.Request.Query["serializable"] == "true";
         Microsoft.Extensions.Primitives.StringValues excluded = context.Request.Query["exclude"];
-        string? reason = await _service.Unhealthy(
-            isLocal ? ReadLevel.Local : ReadLevel.Linearizable, alarm => !excluded.Contains(EtcdErrors.NameOf(alarm)), context.RequestAborted);
+        string? reason = await _service.Health(isLocal, excluded, context.RequestAborted);
         _meter.Count("health", "health", reason is null);
         await Write(
             context,

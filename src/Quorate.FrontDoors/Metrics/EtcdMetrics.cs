@@ -70,6 +70,7 @@ internal sealed class EtcdMetrics
         page.One("etcd_server_version", "gauge", "The version of etcd whose API is served.", 1, ("server_version", EtcdVersion.Server));
         page.One("etcd_cluster_version", "gauge", "The version of etcd that all members serve.", 1, ("cluster_version", EtcdVersion.Cluster));
         WriteHealth(page);
+        HealthMetrics.Write(page, _options.Node, _options.Keyspace, _options.Shard);
     }
 
     // A loop that is busy is not waited for: then the page comes without them.

@@ -31,6 +31,8 @@ internal sealed class SocketThreads : IDisposable
     public static readonly int Places = Math.Max(1, ServerThreads.Cores / 2);
     private const uint AllChanges = SocketCalls.Readable | SocketCalls.Writable | SocketCalls.Ended | SocketCalls.Changes;
     private const int MostAtOnce = 64; // Sockets that a thread takes: what they ask for is one batch for the node.
+    private const string TaskName = "sockets";
+    private static readonly TimeSpan StallPeriod = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
     [ThreadStatic]
@@ -44,17 +46,28 @@ internal sealed class SocketThreads : IDisposable
     private readonly ConcurrentDictionary<long, IServedSocket> _sockets = new();
     private readonly SemaphoreSlim _places = new(Places);
     private readonly List<Thread> _threads = []; // Its own lock.
+    private readonly IDisposable _stallChecks;
     private int _spare = -Places; // Threads that look for a place, less free places.
     private long _lastId;
     private int _idle; // Threads that wait for sockets.
+    private long _rounds; // Of all threads. Lost increments do no harm: only a change matters.
+    private long _roundsSeen;
+    private int _extraPlaces; // Added for threads that are blocked.
+    private volatile int _additions; // How often that was done.
     private volatile bool _isEnding;
 
     /// <summary>Starts the threads.</summary>
+    /// <param name="supervisor">Takes their failures.</param>
     /// <exception cref="IOException">The system has no more files.</exception>
-    public SocketThreads()
+    public SocketThreads(Supervisor supervisor)
     {
+        Supervisor = supervisor;
         for (int place = 0; place < Places; place++) { StartOne(); }
+        _stallChecks = supervisor.Every(TaskName, StallPeriod, AddPlaceIfBlocked);
     }
+
+    /// <summary>Takes the failures of the threads and of the listeners.</summary>
+    public Supervisor Supervisor { get; }
 
     /// <summary>Threads started so far.</summary>
     public int Count
@@ -90,6 +103,7 @@ internal sealed class SocketThreads : IDisposable
     {
         if (_isEnding) { return; }
         _isEnding = true;
+        _stallChecks.Dispose();
         SocketCalls.AddTo(_poll, _end, SocketCalls.Readable, 0); // Wakes all of them.
         Thread[] threads;
         lock (_threads) { threads = [.. _threads]; }
@@ -126,9 +140,39 @@ internal sealed class SocketThreads : IDisposable
                 if (_sockets.TryGetValue(id, out IServedSocket? socket)) { taken.Enqueue((events, id, socket)); }
             }
 
-            while (taken.TryDequeue(out (uint Events, long Id, IServedSocket Socket) next)) { next.Socket.Serve(next.Events); }
+            _rounds++;
+            int additions = _additions;
+            while (taken.TryDequeue(out (uint Events, long Id, IServedSocket Socket) next))
+            {
+                try { next.Socket.Serve(next.Events); }
+                catch (Exception e) when (Supervisor != Supervisor.None) { Supervisor.Report(TaskName, e); }
+            }
+
             DoorThread.DoOwed();
+            if (additions != _additions) { ReturnExtraPlace(); }
         }
+    }
+
+    // A thread keeps its place during an fsync if the last one was quick. If the disk stalls then, reads and health
+    // probes need another thread.
+    private void AddPlaceIfBlocked()
+    {
+        long rounds = Volatile.Read(ref _rounds);
+        bool isBlocked = rounds == _roundsSeen && Volatile.Read(ref _idle) == 0 && _places.CurrentCount == 0;
+        _roundsSeen = rounds;
+        if (!isBlocked || _isEnding) { return; }
+        Interlocked.Increment(ref _extraPlaces);
+        _additions++;
+        _places.Release();
+        if (Interlocked.Decrement(ref _spare) < 0) { StartOne(); }
+    }
+
+    // Called by a thread that was blocked when a place was added.
+    private void ReturnExtraPlace()
+    {
+        if (!_hasPlace) { return; }
+        if (Interlocked.Decrement(ref _extraPlaces) >= 0) { _hasPlace = false; }
+        else { Interlocked.Increment(ref _extraPlaces); }
     }
 
     private void GiveUpPlace()

@@ -62,6 +62,12 @@ internal sealed class SocketTransport(SocketThreads threads, MemoryPool<byte> me
                     bool isGone = accepted is not null || e is SocketException { SocketErrorCode: SocketError.ConnectionReset or SocketError.ConnectionAborted };
                     if (!isGone) { await Task.Delay(Pause, cancellationToken).ConfigureAwait(false); } // No files left, above all.
                 }
+                catch (Exception e) when (e is not OperationCanceledException)
+                {
+                    // Kestrel would never accept a connection on this port again.
+                    accepted?.Dispose();
+                    await Task.Delay(threads.Supervisor.Report("accept", e), cancellationToken).ConfigureAwait(false);
+                }
             }
         }
 

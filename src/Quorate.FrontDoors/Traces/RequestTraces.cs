@@ -38,7 +38,7 @@ public sealed class RequestTraces(INodeClient node, Func<IReadOnlyList<ReportedN
     public Recent<RequestTrace> Recent { get; } = new(MostRecent);
 
     /// <summary>Begins to make traces.</summary>
-    public void Start() => _running = Task.Run(RunAsync);
+    public void Start() => _running = Task.Run(() => node.Supervisor.RunAsync("traces", RunAsync));
 
     /// <summary>Whether a request is traced; cheap, since it is asked for each.</summary>
     /// <param name="traceParent">The header by which its client says what it belongs to (W3C Trace Context); null: there was none.</param>

@@ -18,7 +18,7 @@ internal sealed class JobPace : IDisposable
     private readonly LatencyCounter _syncs;
     private readonly Func<int> _pressure;
     private readonly long[] _lastSyncs = new long[2]; // Count and ticks at the last look.
-    private Timer? _timer;
+    private IDisposable? _timer;
     private long _rate = PaceTuner.Unlimited;
     private double _due; // When the next write may begin, in seconds of the stopwatch.
     private long _waitedTicks;
@@ -43,9 +43,9 @@ internal sealed class JobPace : IDisposable
     // How long merges have waited here, in all.
     public TimeSpan Waited => new(Volatile.Read(ref _waitedTicks));
 
-    public void Start()
+    public void Start(Supervisor supervisor)
     {
-        if (IsLimiting) { _timer = new Timer(static self => ((JobPace)self!).Look(), this, PeriodMilliseconds, PeriodMilliseconds); }
+        if (IsLimiting) { _timer = supervisor.Every("merge-pace", TimeSpan.FromMilliseconds(PeriodMilliseconds), Look); }
     }
 
     // Runs something at this pace.

@@ -16,7 +16,7 @@ internal sealed class SpaceWatch : IDisposable
     private readonly INodeLog _log;
     private readonly LineLimiter _limiter = new(TimeSpan.FromMinutes(1));
     private readonly Lock _gate = new();
-    private Timer? _timer;
+    private IDisposable? _timer;
     private long _freeBytes = -1;
     private long _totalBytes;
     private volatile bool _isNearlyFull;
@@ -36,10 +36,10 @@ internal sealed class SpaceWatch : IDisposable
     // 0: not known.
     public long TotalBytes => Volatile.Read(ref _totalBytes);
 
-    public void Start(TimeSpan period)
+    public void Start(Supervisor supervisor, TimeSpan period)
     {
         Look();
-        _timer = new Timer(static self => ((SpaceWatch)self!).Look(), this, period, period);
+        _timer = supervisor.Every("space-watch", period, Look);
     }
 
     public void Look()

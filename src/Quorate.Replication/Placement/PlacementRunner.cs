@@ -95,6 +95,28 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         _heard[from] = node.Now;
     }
 
+    /// <summary>Reports this member's load in the next tick, because it has changed abruptly.</summary>
+    public void ReportLoadSoon() => _toldTick = 0;
+
+    /// <summary>True if a member has last reported that it takes no writes.</summary>
+    public bool RefusesWrites(NodeId member) => _loads.GetValueOrDefault(member) is { Pressure: >= PlacementPlan.Refuses };
+
+    /// <summary>The size of each shard, as its leader has recently reported it.</summary>
+    public Dictionary<ShardId, long> ReportedSizes()
+    {
+        var sizes = new Dictionary<ShardId, long>();
+        foreach ((NodeId member, NodeLoad load) in _loads)
+        {
+            if (node.Now - _heard.GetValueOrDefault(member) > 3L * config.LoadTicks) { continue; }
+            foreach (HeldShard held in load.Shards.Where(static held => held.IsLeader))
+            {
+                sizes[held.Shard] = Math.Max(held.Bytes, sizes.GetValueOrDefault(held.Shard));
+            }
+        }
+
+        return sizes;
+    }
+
     /// <summary>True if a piece of a copy may be sent now; then it counts.</summary>
     public bool TryTake(int bytes)
     {
@@ -148,8 +170,9 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         bool tellsAll = node.Level >= FeatureLevel.ManyKeyspaces; // Members of an older release hang up on the rest.
         (long total, long free) = config.Space?.Invoke() ?? default;
         if (free < 0) { total = 0; } // It could not be measured: nothing is known.
+        bool refuses = node.DiskNearlyFull || node.DiskStalled;
         var load = new NodeLoad(
-            Math.Max(0, total), Math.Clamp(free, 0, Math.Max(0, total)), node.DiskNearlyFull ? PlacementPlan.Refuses : statuses.Select(static status => status.WritePressure).DefaultIfEmpty().Max(),
+            Math.Max(0, total), Math.Clamp(free, 0, Math.Max(0, total)), refuses ? PlacementPlan.Refuses : statuses.Select(static status => status.WritePressure).DefaultIfEmpty().Max(),
             [.. held.Zip(statuses, (replica, status) => new HeldShard(status.Shard, status.DiskBytes, status.Role == Role.Leader) { WritePace = tellsAll ? _paces.Of(replica.Shard, replica.AppliedBytes, node.Milliseconds) : 0 })])
         {
             Sent = tellsAll ? [.. held.SelectMany(static replica => replica.Sent)] : [],

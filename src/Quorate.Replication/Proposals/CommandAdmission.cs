@@ -47,6 +47,11 @@ internal sealed class CommandAdmission
     {
         bool isBehindOthers = request.Order is { IsBroken: true } or { Held.Count: > 0 };
         RequestOutcome? refusal = isBehindOthers ? RequestOutcome.TooBusy : Refusal(request);
+        if (_node.Quotas.Refuses(_replica, request, _proposals.Bytes + _held.Bytes))
+        {
+            refusal = RequestOutcome.OverQuota;
+        }
+
         if (refusal is null && _replica.Buggify("too-busy")) { refusal = RequestOutcome.TooBusy; }
         if (refusal is not { } outcome)
         {

@@ -48,7 +48,7 @@ internal static class DoorTable
     {
         var memory = new RequestMemory(settings.RequestMemoryBytes);
         return DoorHost.StartAsync(
-            new DoorHostOptions { Tls = tls, Traces = traces },
+            new DoorHostOptions { Tls = tls, Traces = traces, Supervisor = node.Supervisor },
             host => Doors(new DoorStart(settings, cluster, node, kinds, dashboard, memory, host, log)), log);
     }
 

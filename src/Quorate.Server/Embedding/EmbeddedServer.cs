@@ -68,6 +68,11 @@ internal sealed class EmbeddedServer : IHostedService, IHealthCheck, IDisposable
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
     {
         string objection = _objection.Length == 0 && _node is { } node && node.StatusOf(node.ClusterShard) is not { Leader.IsNone: false } ? "it has no leader" : _objection;
+        if (objection.Length == 0 && _node?.Problems.FirstOrDefault(static one => one.Keyspace is null) is { } problem)
+        {
+            objection = problem.Reason;
+        }
+
         return Task.FromResult(objection.Length == 0 ? HealthCheckResult.Healthy() : new HealthCheckResult(context.Registration.FailureStatus, objection));
     }
 

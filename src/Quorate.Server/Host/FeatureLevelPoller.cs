@@ -49,7 +49,8 @@ internal sealed class FeatureLevelPoller(PeerStreamFactory streams, INodeLog log
     }
 
     /// <summary>Begins to ask.</summary>
-    public void Start(NodeRuntime node) => _running = Task.Run(() => RunAsync(node));
+    public void Start(NodeRuntime node) =>
+        _running = Task.Run(() => node.Supervisor.RunAsync("feature-levels", () => RunAsync(node), _stop.Token));
 
     /// <summary>Asks again without the usual pause.</summary>
     public void AskNow() => _wakeUp.Set();
@@ -65,30 +66,23 @@ internal sealed class FeatureLevelPoller(PeerStreamFactory streams, INodeLog log
     private async Task RunAsync(NodeRuntime node)
     {
         int told = FeatureLevel.First;
-        try
+        while (told < FeatureLevel.Newest)
         {
-            while (told < FeatureLevel.Newest)
+            if (await AskAllAsync(node) is { } others)
             {
-                if (await AskAllAsync(node) is { } others)
+                node.MemberLevels = others;
+                Interlocked.Increment(ref _passes);
+                int level = others.Select(static member => member.Level ?? FeatureLevel.First).Append(FeatureLevel.Newest).Min();
+                if (level > told)
                 {
-                    node.MemberLevels = others;
-                    Interlocked.Increment(ref _passes);
-                    int level = others.Select(static member => member.Level ?? FeatureLevel.First).Append(FeatureLevel.Newest).Min();
-                    if (level > told)
-                    {
-                        node.SetLevel(level);
-                        log.Write(LogSeverity.Info, "feature-level", new LogField("level", level));
-                        told = level;
-                        continue;
-                    }
+                    node.SetLevel(level);
+                    log.Write(LogSeverity.Info, "feature-level", new LogField("level", level));
+                    told = level;
+                    continue;
                 }
-
-                await _wakeUp.WaitAsync(AskEvery, _stop.Token);
             }
-        }
-        catch (OperationCanceledException)
-        {
-            // The server stops.
+
+            await _wakeUp.WaitAsync(AskEvery, _stop.Token);
         }
     }
 

@@ -73,7 +73,9 @@ internal sealed class IdentityWatch(
     public void Start(NodeRuntime node)
     {
         _node = node;
-        _running = Task.WhenAll(Task.Run(() => RunAsync(node)), StopIfDisownedAsync(node));
+        _running = Task.WhenAll(
+            Task.Run(() => node.Supervisor.RunAsync("identity-watch", () => RunAsync(node), _stop.Token)),
+            node.Supervisor.RunAsync("identity-watch", () => StopIfDisownedAsync(node), _stop.Token));
     }
 
     /// <inheritdoc/>
@@ -96,26 +98,19 @@ internal sealed class IdentityWatch(
 
     private async Task RunAsync(NodeRuntime node)
     {
-        try
+        while (!_doubt.Task.IsCompleted)
         {
-            while (!_doubt.Task.IsCompleted)
+            try
             {
-                try
-                {
-                    string? doubt = await JudgeClaimAsync(node) ?? await AskPeersAsync(node);
-                    if (doubt is not null) { Raise(doubt); }
-                }
-                catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-                {
-                    // The disk refused, perhaps because it is full. The next pass tries again.
-                }
-
-                await _wakeUp.WaitAsync(Period, _stop.Token);
+                string? doubt = await JudgeClaimAsync(node) ?? await AskPeersAsync(node);
+                if (doubt is not null) { Raise(doubt); }
             }
-        }
-        catch (OperationCanceledException)
-        {
-            // The server stops.
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                // The disk refused, perhaps because it is full. The next pass tries again.
+            }
+
+            await _wakeUp.WaitAsync(Period, _stop.Token);
         }
     }
 

@@ -93,7 +93,7 @@ internal sealed class PeerTable : IAsyncDisposable
         _subscription = node.Subscribe(ShardId.First, Wake);
         _clusterSubscription = node.Subscribe(ShardId.Cluster, Wake);
         Refresh(node);
-        _running = Task.Run(() => RunAsync(node));
+        _running = Task.Run(() => node.Supervisor.RunAsync("peer-table", () => RunAsync(node), _stop.Token));
     }
 
     /// <inheritdoc/>
@@ -123,28 +123,21 @@ internal sealed class PeerTable : IAsyncDisposable
 
     private async Task RunAsync(NodeRuntime node)
     {
-        try
+        while (true)
         {
-            while (true)
+            await _changed.WaitAsync(IsLost(node) ? ElectionTime : AskEvery, _stop.Token);
+            try
             {
-                await _changed.WaitAsync(IsLost(node) ? ElectionTime : AskEvery, _stop.Token);
-                try
-                {
-                    Refresh(node);
-                    AskIfLost(node);
-                }
-                catch (IOException e)
-                {
-                    // The disk refused a read: links stay as they are until the next time.
-                    _log.Write(LogSeverity.Warning, "members-unread", new LogField("reason", e.Message));
-                }
-
-                await Task.Delay(LeastPause, _stop.Token); // However often something is applied.
+                Refresh(node);
+                AskIfLost(node);
             }
-        }
-        catch (OperationCanceledException)
-        {
-            // The server stops.
+            catch (IOException e)
+            {
+                // The disk refused a read: links stay as they are until the next time.
+                _log.Write(LogSeverity.Warning, "members-unread", new LogField("reason", e.Message));
+            }
+
+            await Task.Delay(LeastPause, _stop.Token); // However often something is applied.
         }
     }
 

@@ -102,7 +102,8 @@ internal static class ServerHost
             table.Start(node);
             levels.Start(node);
             identity.Start(node);
-            await using var source = new NodeSource(report, () => ReportedMembers.Of(node), peer.Streams);
+            await using var source = new NodeSource(
+                report, () => ReportedMembers.Of(node), peer.Streams, node.Supervisor);
             using OtlpExporter? exporter = ServerTraces.Exporter(settings, log);
             await using RequestTraces? traces = ServerTraces.Start(settings, node, report, peer.Streams, exporter);
             return await ServeAsync(
@@ -135,6 +136,7 @@ internal static class ServerHost
             TickMilliseconds = settings.TickMilliseconds,
             // etcd's request timeout: 5 s for a slow disk, and two elections.
             RequestTicks = (5000 + 2 * settings.ElectionMilliseconds) / settings.TickMilliseconds,
+            StallTicks = 5000 / settings.TickMilliseconds,
             FlushEntries = settings.SnapshotCount,
             CheckTicks = Ticks(settings, settings.CorruptCheckTime),
             ForgottenCheckTicks = settings.CompactHashCheck ? Ticks(settings, settings.CompactHashCheckTime) : 0,
@@ -211,10 +213,16 @@ internal static class ServerHost
             surroundings.Listening?.Invoke(node);
             using var ready = CancellationTokenSource.CreateLinkedTokenSource(stop);
             var misplaced = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            Task announcing = AnnounceReadyAsync(settings, start, node, levels, log, misplaced, Ready, ready.Token);
+            Task announcing = node.Supervisor.RunAsync(
+                "readiness",
+                () => AnnounceReadyAsync(settings, start, node, levels, log, misplaced, Ready, ready.Token),
+                ready.Token);
             using var ended = new CancellationTokenSource();
             TimeSpan? patience = surroundings.IsGuest ? null : Watchdog.PatienceOf(Environment.GetEnvironmentVariable("WATCHDOG_USEC"), Environment.GetEnvironmentVariable("WATCHDOG_PID"), Environment.ProcessId);
-            _ = Watchdog.KeepAsync(manager, patience, () => node.DetailsAsync([], entries: 0), ended.Token);
+            _ = node.Supervisor.RunAsync(
+                "systemd-watchdog",
+                () => Watchdog.KeepAsync(manager, patience, () => node.DetailsAsync([], entries: 0), ended.Token),
+                ended.Token);
             Task first = await Task.WhenAny(node.Fatal, stopping.Task, table.Removed, misplaced.Task, doubt);
             await ready.CancelAsync();
             await announcing;

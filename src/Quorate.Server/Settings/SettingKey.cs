@@ -121,7 +121,7 @@ internal static class SettingKeys
     public static readonly SettingKey QuotaBackendBytes = new(
         "quota-backend-bytes", "bytes",
         "Bytes of data at which an etcd keyspace refuses writes with the alarm NOSPACE; Redis and Kafka keyspaces have "
-        + "no quota. 0 or less: none. Default: 0.");
+        + "only the --quota-bytes of 'quorate keyspace update'. 0 or less: none. Default: 0.");
 
     public static readonly SettingKey CorruptCheckTime = new(
         "corrupt-check-time", "time", "Time after which all members are compared by a hash of their state, again and again; 0 for never. Default: 24h.");

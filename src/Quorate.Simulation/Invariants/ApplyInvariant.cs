@@ -62,6 +62,10 @@ internal sealed class ApplyInvariant(SimCluster cluster)
 
         public CommandUrgency UrgencyOf(ReadOnlySpan<byte> command) => machine.UrgencyOf(command);
 
+        public bool HasQuotaAlarm => machine.HasQuotaAlarm;
+
+        public bool NeedsQuota(ReadOnlySpan<byte> command) => machine.NeedsQuota(command);
+
         public long Forgotten => machine.Forgotten;
 
         public OperationCounts Operations => machine.Operations;

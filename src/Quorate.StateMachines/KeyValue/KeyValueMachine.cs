@@ -188,6 +188,9 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
     public void Rest() => _writer.Forget();
 
     /// <inheritdoc/>
+    public bool HasQuotaAlarm => true;
+
+    /// <inheritdoc/>
     public int FilterPrefixLength(ReadOnlySpan<byte> key) =>
         VersionKeys.IsVersion(key) ? key.Length - VersionKeys.SuffixBytes
         : ChangeKeys.IsChange(key) ? 1 // Never looked up: all of them together are one entry of a filter.

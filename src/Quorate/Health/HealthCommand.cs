@@ -28,6 +28,7 @@ internal static class HealthCommand
         var verb = new Verb(
             "health",
             "Say of each endpoint whether it is well: reachable, with a leader, not far behind, without alarms, answering a linearizable read. "
+            + "A full or stalled disk and a failing background task count too. No login is required. "
             + "Exit code 10 if one is not, 4 if none can be reached.",
             "quorate health", "quorate health --cluster --format json", "quorate health --endpoints http://127.0.0.1:2379,http://127.0.0.1:22379 --watch")
         {

@@ -30,7 +30,14 @@ internal sealed record HealthLook(IReadOnlyList<EndpointStatus> Endpoints)
     /// <summary>Asks all endpoints at once.</summary>
     public static async Task<HealthLook> TakeAsync(
         Uri[] endpoints, EndpointAccess access, TimeSpan timeout, CancellationToken stop) =>
-        new(await EndpointStatus.AskAllAsync(endpoints.Select(e => e.IsAbsoluteUri ? EndpointStatus.AskAsync(e, access, timeout, stop) : Task.FromResult(Misnamed(e)))));
+        new(await EndpointStatus.AskAllAsync(endpoints.Select(e => e.IsAbsoluteUri ? AskAsync(e, access, timeout, stop) : Task.FromResult(Misnamed(e)))));
+
+    private static async Task<EndpointStatus> AskAsync(
+        Uri endpoint, EndpointAccess access, TimeSpan timeout, CancellationToken stop)
+    {
+        EndpointStatus status = await EndpointStatus.AskAsync(endpoint, access, timeout, stop);
+        return status.NeedsLogin ? await AnonymousHealth.AskAsync(endpoint, access, timeout, stop) : status;
+    }
 
     private static EndpointStatus Misnamed(Uri endpoint) =>
         new(endpoint, null, "tells clients a URL that nobody can connect to; start it with another --advertise-client-urls", 0, IsReachable: false);

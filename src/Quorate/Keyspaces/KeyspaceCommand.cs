@@ -88,20 +88,10 @@ internal static class KeyspaceCommand
             await VerbCalls.CallAsync(inside, Rpcs.AuthStatus, new AuthStatusRequest(), wait, isWrite: false, cancellationToken);
             EndpointAccess access = endpoints.Access(parsed);
             await Task.WhenAll(Common.EndpointUris(parsed, endpoints).Select(endpoint => WaitFor(created, access, endpoint, wait, cancellationToken)));
-            if (parsed.GetValue(quota) > 0) { WarnOfIdleQuota(parsed, parsed.GetValue(kind)!); }
             Tell(parsed, format, response, $"keyspace {created} created, shard {response.Shard}{(given is null ? $", {count} groups" : "")}");
             return (int)ExitCode.Ok;
         });
         return verb;
-    }
-
-    // Servers of the first release report no kind: they have etcd keyspaces only.
-    private static void WarnOfIdleQuota(ParseResult parsed, string kind)
-    {
-        if (kind.Length == 0 || kind == Catalog.KeyValue.Name) { return; }
-        parsed.InvocationConfiguration.Error.WriteLine(
-            $"Warning: --quota-bytes is stored, but it has no effect on a {kind} keyspace. "
-            + "Limit Redis with maxmemory, and Kafka with retention.bytes.");
     }
 
     private static long BytesOf(string? text) => text is null ? 0 : ByteSize.TryParse(text, out long bytes) && bytes > 0 ? bytes
@@ -190,14 +180,6 @@ internal static class KeyspaceCommand
             {
                 response = await VerbCalls.CallAsync(
                     client, Rpcs.KeyspaceUpdate, new KeyspaceUpdateRequest { Name = updated, QuotaBytes = parsed.GetValue(quota) }, wait, isWrite: true, cancellationToken);
-                if (parsed.GetValue(quota) > 0)
-                {
-                    var one = new KeyspaceListRequest { Name = updated };
-                    KeyspaceListResponse seen =
-                        await VerbCalls.CallAsync(
-                            client, Rpcs.KeyspaceList, one, wait, isWrite: false, cancellationToken);
-                    WarnOfIdleQuota(parsed, seen.Keyspaces.FirstOrDefault(found => found.Name == updated)?.Kind ?? "");
-                }
             }
 
             if (number is not null)
@@ -327,8 +309,8 @@ internal static class KeyspaceCommand
 
     private static Option<long> Quota() => new("--quota-bytes")
     {
-        Description = "Most bytes that an etcd keyspace is to hold on each member; it has no effect on other kinds. "
-            + "Default: 0, no limit of its own.",
+        Description = "Size on disk at which the keyspace refuses writes, counting one replica of each shard. "
+            + "Default: 0, no quota of its own.",
         HelpName = "bytes",
     };
 

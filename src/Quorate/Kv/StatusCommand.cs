@@ -22,6 +22,9 @@ internal sealed record EndpointStatus(
     /// <summary>True if it serves linearizable reads and raises no alarm.</summary>
     public bool IsHealthy => Health == "ok";
 
+    /// <summary>True if the endpoint has refused the request because the command has no login.</summary>
+    public bool NeedsLogin { get; init; }
+
     private ulong Cluster => Status?.Header?.ClusterId ?? 0;
 
     /// <summary>Asks all endpoints at once. If they belong to different clusters, none of them is healthy.</summary>
@@ -58,6 +61,11 @@ internal sealed record EndpointStatus(
             {
                 // Judged by a linearizable read of the users, which tells as much.
             }
+            catch (RpcFailure e) when (e.Status == StatusCode.FailedPrecondition && access.Keyspace is not null)
+            {
+                // A keyspace of another kind has no keys here. Its alarms need a linearizable read too.
+                await client.CallAsync(Rpcs.Alarm, new AlarmRequest(), timeout, cancellationToken);
+            }
 
             double milliseconds = Stopwatch.GetElapsedTime(started).TotalMilliseconds;
 
@@ -72,7 +80,10 @@ internal sealed record EndpointStatus(
         }
         catch (RpcFailure e)
         {
-            return new EndpointStatus(endpoint, status, e.Message, 0, e.WasSent);
+            return new EndpointStatus(endpoint, status, e.Message, 0, e.WasSent)
+            {
+                NeedsLogin = e.Message.Contains(EtcdErrors.UserNameEmpty.Message, StringComparison.Ordinal),
+            };
         }
     }
 }

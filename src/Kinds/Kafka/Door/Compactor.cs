@@ -8,48 +8,100 @@ using Quorate.Replication;
 
 namespace Quorate.Kafka.Door;
 
-/// <summary>Compacts the topics of a keyspace, on one node: the group's leader if it has a port for it. Two at once would do no harm, since each command names what it replaces.</summary>
-internal static class Compactor
+/// <summary>
+/// Compacts topics, on one member for each keyspace: the leader if it has a port for it. Two at once would do no harm,
+/// since each command names what it replaces. One pass runs at a time, so memory does not grow with the partitions.
+/// </summary>
+internal sealed class Compactor
 {
+    private const string TaskName = "kafka-compaction";
     private const int RestsPerStep = 4; // So it takes a fifth of a core at most.
 
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
 
-    /// <summary>Goes on until it is cancelled.</summary>
-    public static async Task KeepAsync(KafkaKeyspace keyspace, CancellationToken stops)
+    // A partition whose pass has failed waits until then, by Environment.TickCount64.
+    private readonly Dictionary<(ShardId Shard, uint Partition), long> _retries = [];
+
+    /// <summary>Runs until it is cancelled.</summary>
+    public async Task KeepAsync(Func<IEnumerable<KafkaKeyspace>> keyspaces, CancellationToken stops)
     {
         using var timer = new PeriodicTimer(Pause);
         while (await timer.WaitForNextTickAsync(stops).ConfigureAwait(false))
         {
-            if (!keyspace.Exists || keyspace.Find() is not { } shard) { continue; }
-            try
-            {
-                foreach (CompactionPass pass in await FindWorkAsync(keyspace, shard, stops).ConfigureAwait(false)) { await RunAsync(keyspace, pass, stops).ConfigureAwait(false); }
-            }
-            catch (CorruptFileException damage)
-            {
-                keyspace.ReportDamage(damage, shard);
-            }
-            catch (DiskException)
-            {
-                // The next time may go better.
-            }
+            foreach (KafkaKeyspace keyspace in keyspaces()) { await CompactAsync(keyspace, stops).ConfigureAwait(false); }
         }
     }
 
-    private static async ValueTask<List<CompactionPass>> FindWorkAsync(KafkaKeyspace keyspace, ShardId shard, CancellationToken stops)
+    /// <summary>Runs each pass that is due in a keyspace. A failure is reported, and stops no other pass.</summary>
+    public async Task CompactAsync(KafkaKeyspace keyspace, CancellationToken stops)
+    {
+        foreach ((ShardId, uint) due in _retries.Keys.Where(key => _retries[key] <= Environment.TickCount64).ToArray())
+        {
+            _retries.Remove(due);
+        }
+
+        if (!keyspace.Exists || keyspace.Find() is not { } shard) { return; }
+        try
+        {
+            (List<Topic> topics, long clock) = await FindTopicsAsync(keyspace, shard, stops).ConfigureAwait(false);
+            foreach (Topic topic in topics)
+            {
+                foreach (uint partition in topic.Partitions.Where(number => !_retries.ContainsKey((shard, number))))
+                {
+                    await CompactAsync(keyspace, shard, topic.Name, partition, clock, stops).ConfigureAwait(false);
+                }
+            }
+        }
+        catch (Exception failure) when (!stops.IsCancellationRequested)
+        {
+            Report(keyspace, shard, failure, keyspace.Name);
+        }
+    }
+
+    private static TimeSpan Report(KafkaKeyspace keyspace, ShardId shard, Exception failure, string subject)
+    {
+        if (failure is CorruptFileException damage) { keyspace.ReportDamage(damage, shard); }
+        return keyspace.Node.Supervisor.Report(TaskName, failure, subject);
+    }
+
+    private static async ValueTask<(List<Topic> Topics, long Clock)> FindTopicsAsync(
+        KafkaKeyspace keyspace, ShardId shard, CancellationToken stops)
     {
         List<Topic> topics;
         using (IReadView? view = keyspace.ReadNow())
         {
-            if (view is null || !IsOurs(keyspace, shard, view)) { return []; }
-            topics = StreamQueries.CompactedTopics(view);
+            topics = view is not null && IsOurs(keyspace, shard, view) ? StreamQueries.CompactedTopics(view) : [];
         }
 
-        if (topics.Count == 0) { return []; }
-        ReadResult read = await keyspace.Node.ReadAsync(shard, ReadLevel.Linearizable, stops).ConfigureAwait(false); // Only this tells the clock.
+        if (topics.Count == 0) { return (topics, 0); }
+
+        // Only a linearizable read returns the shard's clock.
+        ReadResult read = await keyspace.Node.ReadAsync(shard, ReadLevel.Linearizable, stops).ConfigureAwait(false);
         using IReadView? now = read.View;
-        return now is null ? [] : [.. topics.SelectMany(topic => topic.Partitions.Select(partition => CompactionPass.Begin(now, topic, partition, read.Clock))).OfType<CompactionPass>()];
+        return (now is null ? [] : topics, read.Clock);
+    }
+
+    private async Task CompactAsync(
+        KafkaKeyspace keyspace, ShardId shard, string name, uint partition, long clock, CancellationToken stops)
+    {
+        try
+        {
+            CompactionPass? pass;
+            using (IReadView? view = keyspace.Find() == shard ? keyspace.ReadNow() : null)
+            {
+                // The topic may have changed during the passes before this one.
+                pass = view is not null && StreamQueries.FindTopic(view, name) is { } topic && topic.Has(partition)
+                    ? CompactionPass.Begin(view, topic, partition, clock)
+                    : null;
+            }
+
+            if (pass is not null) { await RunAsync(keyspace, pass, stops).ConfigureAwait(false); }
+        }
+        catch (Exception failure) when (!stops.IsCancellationRequested)
+        {
+            TimeSpan pause = Report(keyspace, shard, failure, $"{keyspace.Name}/{name}");
+            _retries[(shard, partition)] = Environment.TickCount64 + (long)pause.TotalMilliseconds;
+        }
     }
 
     private static bool IsOurs(KafkaKeyspace keyspace, ShardId shard, IReadView view)

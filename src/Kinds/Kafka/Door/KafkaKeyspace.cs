@@ -161,7 +161,7 @@ internal sealed class KafkaKeyspace(
     {
         RequestOutcome.Done => StreamError.None,
         RequestOutcome.Unknown => StreamError.RequestTimedOut,
-        RequestOutcome.NoSpace => StreamError.StorageError,
+        RequestOutcome.NoSpace or RequestOutcome.OverQuota => StreamError.StorageError,
         RequestOutcome.NoLeader or RequestOutcome.TooBusy => StreamError.NotEnoughReplicas,
         _ => StreamError.NotLeaderOrFollower,
     };

@@ -65,16 +65,18 @@ internal sealed class KafkaServer(KafkaServerOptions options) : ConnectionDoor<K
     protected override IEnumerable<CallMeter> MetersOf(KafkaKeyspace keyspace) => keyspace.Meters;
 
     /// <inheritdoc/>
-    protected override IEnumerable<Task> StartWork()
+    protected override IEnumerable<(string Name, Func<Task> Run)> Tasks()
     {
         foreach (IGrouping<string, DoorPort> ports in Ports.GroupBy(static port => port.Keyspace!))
         {
             KafkaKeyspace keyspace = KeyspaceOf(ports.Key);
             var places = ports.ToImmutableSortedDictionary(
                 port => port.NameAmong(Ports), _options.PlaceOf, StringComparer.Ordinal);
-            yield return AdvertiseAsync(keyspace, AdvertiseInterval, _ => TryPublishAsync(keyspace, places));
-            yield return Compactor.KeepAsync(keyspace, Stops);
+            yield return (
+                "address", () => AdvertiseAsync(keyspace, AdvertiseInterval, _ => TryPublishAsync(keyspace, places)));
         }
+
+        if (!Ports.IsEmpty) { yield return ("compaction", () => new Compactor().KeepAsync(() => Keyspaces, Stops)); }
     }
 
     // Stores this member's addresses by the names of their ports. A member may have one port for each network.

@@ -34,18 +34,12 @@ public sealed class KafkaMachine : KindMachine, IStateMachine
     }
 
     /// <inheritdoc/>
-    public CommandUrgency UrgencyOf(ReadOnlySpan<byte> command)
-    {
-        var reader = new ByteReader(command);
-        byte number = reader.U8();
-        if (number == SentCommand.Number)
-        {
-            SentCommand.ReadCaller(ref reader);
-            number = reader.U8();
-        }
+    public CommandUrgency UrgencyOf(ReadOnlySpan<byte> command) => StreamWorks.UrgencyOf(NumberOf(command));
 
-        return StreamWorks.UrgencyOf(number);
-    }
+    /// <inheritdoc/>
+    /// <remarks>Consumer groups and compaction continue over the quota, because they help to free space.</remarks>
+    public bool NeedsQuota(ReadOnlySpan<byte> command) =>
+        NumberOf(command) is Produce.Number or CreateTopic.Number or AddPartitions.Number;
 
     /// <inheritdoc/>
     protected override void ApplyOwnTimer(LogIndex index, long due, IStoreWriter store)
@@ -66,4 +60,13 @@ public sealed class KafkaMachine : KindMachine, IStateMachine
 
     /// <inheritdoc/>
     public ICompactionFilter? CreateCompactionFilter(IStoreReader store) => null;
+
+    private static byte NumberOf(ReadOnlySpan<byte> command)
+    {
+        var reader = new ByteReader(command);
+        byte number = reader.U8();
+        if (number != SentCommand.Number) { return number; }
+        SentCommand.ReadCaller(ref reader);
+        return reader.U8();
+    }
 }

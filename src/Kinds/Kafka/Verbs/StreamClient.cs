@@ -118,7 +118,8 @@ internal sealed class StreamClient(ImmutableArray<ServerUrl> servers, SslClientA
         StreamError.InvalidTopic => "a topic cannot have that name",
         StreamError.TopicAuthorizationFailed or StreamError.GroupAuthorizationFailed or StreamError.ClusterAuthorizationFailed => "permission denied",
         StreamError.MessageTooLarge => "a record is larger than the topic takes (max.message.bytes)",
-        StreamError.StorageError => "the disk is full, or damaged; see 'quorate health'",
+        StreamError.StorageError => "the disk is full or damaged, or the keyspace has reached its --quota-bytes; "
+            + "see 'quorate health --keyspace NAME'",
         StreamError.RequestTimedOut or StreamError.NotEnoughReplicas or StreamError.LeaderNotAvailable
             or StreamError.CoordinatorNotAvailable or StreamError.CoordinatorLoadInProgress => "there is no leader",
         _ => $"refused ({error})",

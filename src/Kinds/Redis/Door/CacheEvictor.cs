@@ -28,7 +28,11 @@ internal sealed class CacheEvictor(RedisKeyspace keyspace)
     {
         if (Interlocked.Exchange(ref _isAtWork, 1) != 0) { return; }
         _isTight = true;
-        _work = Task.Run(EvictAsync);
+        _work = Task.Run(async () =>
+        {
+            try { await keyspace.Node.Supervisor.RunAsync("redis-eviction", EvictAsync).ConfigureAwait(false); }
+            finally { Volatile.Write(ref _isAtWork, 0); }
+        });
     }
 
     /// <summary>Waits while keys go and little room is left: who writes faster than that would leave the choice to the machine, which knows nothing of reads.</summary>
@@ -44,10 +48,6 @@ internal sealed class CacheEvictor(RedisKeyspace keyspace)
         catch (CorruptFileException)
         {
             // Whoever reads next meets the damage too, and the node heals it.
-        }
-        finally
-        {
-            Volatile.Write(ref _isAtWork, 0);
         }
     }
 

@@ -392,7 +392,8 @@ internal sealed class RedisKeyspace : KeyspaceHandle, IChangeListener
     public void Denied(string user, IReadOnlyList<AccessDenial> denials) => Access.Log.Hold(user, denials);
 
     /// <inheritdoc/>
-    public void Configured() => Scheduler.Begin(() => _ = RefreshAsideAsync());
+    public void Configured() =>
+        Scheduler.Begin(() => _ = Node.Supervisor.RunAsync("redis-settings", RefreshAsideAsync));
 
     // A node that just started may have no leader to ask yet.
     private async Task RefreshAsideAsync()

@@ -87,12 +87,17 @@ internal sealed class RedisServer(RedisServerOptions options) : ConnectionDoor<R
     protected override IEnumerable<CallMeter> MetersOf(RedisKeyspace keyspace) => keyspace.Counters.Meters;
 
     /// <inheritdoc/>
-    protected override IEnumerable<Task> StartWork() => [LetGoAsync(), .. Ports.Where(IsCluster).Select(port =>
+    protected override IEnumerable<(string Name, Func<Task> Run)> Tasks()
     {
-        RedisKeyspace keyspace = KeyspaceOf(port.Keyspace!);
-        (string host, int number) = _options.PlaceOf(port);
-        return AdvertiseAsync(keyspace, Interval, shard => TryPublishAsync(keyspace.Node, shard, host, number));
-    })];
+        yield return ("leases", LetGoAsync);
+        foreach (DoorPort port in Ports.Where(IsCluster))
+        {
+            RedisKeyspace keyspace = KeyspaceOf(port.Keyspace!);
+            (string host, int number) = _options.PlaceOf(port);
+            yield return ("address", () => AdvertiseAsync(
+                keyspace, Interval, shard => TryPublishAsync(keyspace.Node, shard, host, number)));
+        }
+    }
 
     private static bool IsCluster(DoorPort port) => port.Scheme.EndsWith("+cluster", StringComparison.Ordinal);
 

@@ -226,6 +226,10 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     }
 
     /// <inheritdoc/>
+    public bool NeedsQuota(ReadOnlySpan<byte> command) =>
+        command is [CommandBatch.Format, ..] && UrgencyOf(command) == CommandUrgency.Ordinary;
+
+    /// <inheritdoc/>
     public CommandUrgency UrgencyOf(ReadOnlySpan<byte> command) =>
         command is [SubscriberTable.Format, ..] && command.Length < 2 * SubscriberTable.FullCommandBytes
             ? CommandUrgency.MovesDeadline :

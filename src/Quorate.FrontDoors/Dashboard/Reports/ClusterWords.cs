@@ -30,6 +30,14 @@ internal static class ClusterWords
                 : Say("bad", $"{count}, no leader{which}: writes wait for an election");
         }
 
+        foreach (SeenNode node in nodes)
+        {
+            if (ProblemsOf(node).Select(static one => one.Reason).FirstOrDefault() is { } reason)
+            {
+                return Say("bad", $"{count}, but on {node.Name} {reason}");
+            }
+        }
+
         int mayFail = groups.Min(static group => group.MayFail);
         if (mayFail > 0) { return Say(up == nodes.Count ? "good" : "warn", $"{count}, every group has a leader, {Brief.Count(mayFail, up == nodes.Count ? "node" : "more node")} can fail"); }
         return nodes.Count == 1
@@ -64,6 +72,12 @@ internal static class ClusterWords
             if (node.IsUp != true) { continue; }
             JsonNode? told = node.Now["node"];
             if (told.Object("disk").Is("nearlyFull")) { Add($"disk-{node.Name}", "bad", $"{node.Name}'s disk is nearly full, so it refuses writes", $"nodes/{node.Name}"); }
+            foreach ((string key, string reason) in ProblemsOf(node))
+            {
+                if (key == HealthProblem.DiskSpace && told.Object("disk").Is("nearlyFull")) { continue; }
+                Add($"health-{node.Name}-{key}", "bad", $"on {node.Name} {reason}", $"nodes/{node.Name}");
+            }
+
             if (told.Object("sync").Number("p99") is >= SlowSync and var p99) { Add($"sync-{node.Name}", "warn", $"{node.Name} syncs slowly, p99 {Brief.Span(p99)}", $"nodes/{node.Name}"); }
             if (told.Object("queues").Number("pressure") is >= Slowed and var pressure)
             {
@@ -83,6 +97,9 @@ internal static class ClusterWords
         void Add(string id, string level, string text, string page) =>
             items[id] = new JsonObject { ["level"] = level, ["text"] = text, ["page"] = page };
     }
+
+    private static IEnumerable<(string Key, string Reason)> ProblemsOf(SeenNode node) =>
+        node.Now["node"].Object("problems").Select(static one => (one.Key, one.Value.AsText() ?? ""));
 
     private static JsonObject Say(string level, string text) => new() { ["level"] = level, ["text"] = text };
 }

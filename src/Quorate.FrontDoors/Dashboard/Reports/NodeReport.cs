@@ -99,6 +99,13 @@ public sealed class NodeReport(INodeClient node, Func<NodeCounters> counters, Ev
             ["connections"] = new JsonObject(Doors.Select(static door => KeyValuePair.Create(door.Name, (JsonNode?)door.Ports.Sum(static port => port.Connections)))),
             ["calls"] = calls.ToJson(_recent, MostGroups),
         };
+        if (node.WithAlarms(KeyspaceRules.DefaultName, ShardId.First) is { Length: > 0 } problems)
+        {
+            self["problems"] = new JsonObject(problems.Take(MostGroups)
+                .GroupBy(static one => $"{one.Check} {one.Keyspace}".TrimEnd())
+                .Select(static same => KeyValuePair.Create(same.Key, (JsonNode?)same.First().Reason)));
+        }
+
         if (calls.Syncs(_recent) is { } syncs) { self["sync"] = syncs; }
         if (names.Records.GetValueOrDefault(node.Node) is { } record)
         {

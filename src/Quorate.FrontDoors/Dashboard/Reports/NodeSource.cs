@@ -16,12 +16,17 @@ public sealed class NodeSource : IDashboardSource, IAsyncDisposable
     /// <param name="report">What this node tells of itself.</param>
     /// <param name="members">All members, this one too; any thread.</param>
     /// <param name="streams">As for links between members.</param>
-    public NodeSource(NodeReport report, Func<IReadOnlyList<ReportedNode>> members, PeerStreamFactory streams)
+    /// <param name="supervisor">Runs the task that asks them.</param>
+    public NodeSource(
+        NodeReport report, Func<IReadOnlyList<ReportedNode>> members, PeerStreamFactory streams, Supervisor supervisor)
     {
         Report = report;
         _members = members;
         ReportAsk others = ReportCollector.OverPeerPort(Timeout, streams);
-        _collector = new ReportCollector(members, (node, question) => node.IsSelf ? report.Answer(question.Span) : others(node, question), Interval);
+        _collector = new ReportCollector(members, (node, question) => node.IsSelf ? report.Answer(question.Span) : others(node, question), Interval)
+        {
+            Supervisor = supervisor,
+        };
     }
 
     /// <summary>What this node tells of itself.</summary>

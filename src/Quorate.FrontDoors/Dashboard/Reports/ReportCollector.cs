@@ -17,6 +17,7 @@ public delegate ReadOnlyMemory<byte> ReportAsk(ReportedNode node, ReadOnlyMemory
 /// </summary>
 public sealed class ReportCollector : IAsyncDisposable
 {
+    private const string TaskName = "dashboard-reports";
     private const int MostEvents = 1000;
     private const int MostSlow = 256;
     private const int MostTraces = 64;
@@ -44,6 +45,9 @@ public sealed class ReportCollector : IAsyncDisposable
     /// <param name="interval">How often.</param>
     public ReportCollector(Func<IReadOnlyList<ReportedNode>> nodes, ReportAsk ask, TimeSpan interval) => (_nodes, _ask, _interval) = (nodes, ask, interval);
 
+    /// <summary>Runs the task that asks periodically. Default: none.</summary>
+    public Supervisor Supervisor { get; init; } = Supervisor.None;
+
     /// <summary>Asks by the port that a node has for its peers.</summary>
     /// <param name="timeout">For each of its addresses.</param>
     /// <param name="streams">As for links between members; null: in the clear.</param>
@@ -68,7 +72,10 @@ public sealed class ReportCollector : IAsyncDisposable
     {
         lock (_gate)
         {
-            if (_watchers++ == 0 && _running.IsCompleted) { _running = Task.Run(RunAsync); }
+            if (_watchers++ == 0 && _running.IsCompleted)
+            {
+                _running = Task.Run(() => Supervisor.RunAsync(TaskName, RunAsync, _stop.Token));
+            }
         }
 
         return new Watcher(this);
@@ -112,7 +119,8 @@ public sealed class ReportCollector : IAsyncDisposable
             foreach ((AskedNode one, ReportedNode node) in asked.Zip(nodes))
             {
                 one.Node = node;
-                if (one.Asking.IsCompleted) { one.Asking = Task.Run(() => Ask(one)); }
+                if (!one.Asking.IsCompleted) { continue; }
+                one.Asking = Supervisor.RunAsync(TaskName, () => Task.Run(() => Ask(one)));
             }
 
             return Task.WhenAll(asked.Select(static one => one.Asking));

@@ -25,7 +25,7 @@ internal sealed class KeyspaceDoors : IHttp2Server, IAsyncDisposable
     private readonly CommandRouting? _commands;
     private readonly ShardRouting? _shards;
     private readonly AutoCompactor? _compactor;
-    private readonly Timer _checks;
+    private IDisposable? _checks;
     private ImmutableDictionary<ShardId, KeyspaceDoor> _others = ImmutableDictionary<ShardId, KeyspaceDoor>.Empty;
     private (KeyspaceList Keyspaces, ImmutableDictionary<ShardId, KeyspaceDoor> Doors) _checked = (KeyspaceList.Empty, ImmutableDictionary<ShardId, KeyspaceDoor>.Empty);
     private bool _isStopping;
@@ -45,7 +45,6 @@ internal sealed class KeyspaceDoors : IHttp2Server, IAsyncDisposable
         _options = options;
         _reportBug = reportBug;
         _default = new KeyspaceDoor(options, reportBug, _router);
-        _checks = new Timer(_ => Check());
         _compactor = options.HasRetention ? new(options, ServiceOf, log) : null;
     }
 
@@ -60,7 +59,7 @@ internal sealed class KeyspaceDoors : IHttp2Server, IAsyncDisposable
         [_default.Calls, .. _others.Where(other => _options.Node.Keyspaces.Find(other.Key) is not null).Select(static other => other.Value.Calls)];
 
     /// <summary>Begins to look after streams: those that want a leader and have none, those of deleted keyspaces.</summary>
-    public void Start() => _checks.Change(_options.ElectionTimeout, _options.ElectionTimeout);
+    public void Start() => _checks = _options.Node.Supervisor.Every("etcd-streams", _options.ElectionTimeout, Check);
 
     /// <summary>Serves one request, whatever is wrong with it.</summary>
     public Task ServeAsync(HttpContext context)
@@ -124,7 +123,7 @@ internal sealed class KeyspaceDoors : IHttp2Server, IAsyncDisposable
         EndStreams();
         if (_compactor is not null) { await _compactor.DisposeAsync().ConfigureAwait(false); }
         if (_router is not null) { await _router.DisposeAsync().ConfigureAwait(false); }
-        await _checks.DisposeAsync().ConfigureAwait(false);
+        _checks?.Dispose();
         await _default.DisposeAsync().ConfigureAwait(false);
         foreach (KeyspaceDoor door in _others.Values) { await door.DisposeAsync().ConfigureAwait(false); }
     }

@@ -3,9 +3,12 @@ namespace Quorate.FrontDoors.Etcd;
 /// <summary>Calls a hub when there is something to tell: on the thread pool, woken by the node's loop.</summary>
 internal sealed class WatchDriver : IAsyncDisposable
 {
+    private const string TaskName = "etcd-watches";
+
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
 
     private readonly EtcdService _service;
+    private readonly Supervisor _supervisor;
     private readonly WakeSignal _signal = new();
     private readonly IDisposable _subscription;
     private readonly Timer _progress;
@@ -16,11 +19,12 @@ internal sealed class WatchDriver : IAsyncDisposable
     public WatchDriver(EtcdService service, EtcdServiceOptions options)
     {
         _service = service;
+        _supervisor = options.Node.Supervisor;
         _subscription = options.Node.Subscribe(options.Shard, Published);
         TimeSpan interval = options.WatchProgressInterval;
         _progress = new Timer(_ => Guarded(service.Watches.TellProgress), null, interval, interval);
         _retry = new Timer(_ => _signal.Wake());
-        _running = RunAsync();
+        _running = _supervisor.RunAsync(TaskName, RunAsync);
     }
 
     /// <inheritdoc/>
@@ -44,7 +48,7 @@ internal sealed class WatchDriver : IAsyncDisposable
 
     private async Task RunAsync()
     {
-        while (true)
+        while (!_isStopping)
         {
             await _signal.WaitAsync().ConfigureAwait(false);
             if (_isStopping) { return; }
@@ -65,6 +69,7 @@ internal sealed class WatchDriver : IAsyncDisposable
         {
             // A disk that does not read, or a bug: it is in the log.
             _service.Failed("/etcdserverpb.Watch/Watch", e);
+            _supervisor.Report(TaskName, e);
             return false;
         }
     }

@@ -33,6 +33,10 @@ internal static class Administration
 /// <param name="Reason">For people.</param>
 internal readonly record struct Objection(StreamError Error, string? Reason)
 {
+    /// <summary>The reason of <see cref="StreamError.StorageError"/>.</summary>
+    public const string NoSpace = "The disk is full, or the keyspace has reached its quota. "
+        + "Delete data, or raise the quota with: quorate keyspace update NAME --quota-bytes BYTES";
+
     /// <summary>The words for an error.</summary>
     public static Objection Of(StreamError error) => new(error, error switch
     {
@@ -44,7 +48,7 @@ internal readonly record struct Objection(StreamError Error, string? Reason)
         StreamError.InvalidPartitions => "A topic can only get more partitions than it has, and has at least one.",
         StreamError.NotController => "No leader can be reached just now. Nothing was done.",
         StreamError.PolicyViolation => $"There can be at most {CreateTopic.MostPartitions} partitions, of all topics together.",
-        StreamError.StorageError => "The disk is full.",
+        StreamError.StorageError => NoSpace,
         StreamError.TopicDeletionDisabled => $"{BrokerSettings.DeletesTopics} is false.",
         _ => error.ToString(),
     });

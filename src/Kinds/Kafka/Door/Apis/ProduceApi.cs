@@ -54,6 +54,10 @@ internal static class ProduceApi
             {
                 await (recordErrors ??= new(call)).FindAsync(append.Buffers, append.Places).ConfigureAwait(false);
             }
+            else if (error == StreamError.StorageError && RecordErrors.AreWanted(call))
+            {
+                (recordErrors ??= new(call)).NoteNoSpace(append.Places);
+            }
 
             Appending.GiveBack(append);
         }

@@ -55,6 +55,13 @@ internal sealed class RecordErrors(KafkaCall call)
         }
     }
 
+    /// <summary>Names the limit for the batches of a command that was refused for lack of space.</summary>
+    /// <param name="places">Where the answer has the error code of each batch.</param>
+    public void NoteNoSpace(List<int> places)
+    {
+        foreach (int place in places.Take(MaxBatches - _refused.Count)) { _refused.Add((place, [], Objection.NoSpace)); }
+    }
+
     /// <summary>Inserts what was found into the answer, which is otherwise complete.</summary>
     public void Write()
     {

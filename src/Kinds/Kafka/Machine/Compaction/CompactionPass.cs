@@ -28,7 +28,9 @@ public sealed class CompactionPass
     private readonly long _writtenBefore; // As of the last pass.
     private readonly long _tombstonesEnd;
     private readonly Dictionary<UInt128, long> _lastOf = []; // By the hash of a key.
+    private readonly long _from;
     private long _end;
+    private long? _learnedEnd; // The first offset whose key it does not know, if that is within the last batch.
     private long _written;
     private long _at;
     private bool _knowsKeys;
@@ -38,6 +40,7 @@ public sealed class CompactionPass
     private CompactionPass(Topic topic, Partition partition, long from, long end, long written, CompactionState before, bool dropsTombstones, int mostKeys)
     {
         (_topic, _partition, _start, _at, _end, _written) = (topic, partition.Number, partition.Extent.Start, from, end, written);
+        _from = from;
         (_writtenBefore, _tombstonesEnd, _mostKeys) = (before.Written, dropsTombstones ? before.TombstonesEnd : 0, mostKeys);
     }
 
@@ -70,16 +73,17 @@ public sealed class CompactionPass
     /// <returns>False if this was the last step.</returns>
     public bool Step(IStoreReader view, ByteWriter command)
     {
-        int read = 0;
+        long read = 0;
+        using var records = new RecordReader();
         using ICursor batches = view.OpenCursor(StreamRows.Batch(_partition, _at), StreamRows.Batch(_partition, _end));
         for (bool isValid = batches.SeekFirst(); isValid; isValid = batches.Next())
         {
-            if (read >= StepBytes || command.Length >= CommandBytes) { return true; }
+            if (Math.Max(read, records.BytesRead) >= StepBytes || command.Length >= CommandBytes) { return true; }
             ReadOnlySpan<byte> batch = batches.Value;
             _at = StreamRows.LastOffsetIn(batches.Key) + 1;
             read += batch.Length;
-            if (_knowsKeys) { Compact(view, batch, command); }
-            else { Learn(view, batch); }
+            if (_knowsKeys) { Compact(view, batch, records, command); }
+            else { Learn(view, batch, records); }
             if (!_knowsKeys && _lastOf.Count >= _mostKeys)
             {
                 (_end, _written) = (_at, _writtenBefore); // The rest is still new to the next pass.
@@ -94,7 +98,7 @@ public sealed class CompactionPass
             return true;
         }
 
-        EndPass.Write(command, _topic, _partition, _end, _written, _hasTombstones, hasDropped: _tombstonesEnd > 0);
+        EndPass.Write(command, _topic, _partition, _learnedEnd ?? _end, _written, _hasTombstones, hasDropped: _tombstonesEnd > 0);
         return false;
     }
 
@@ -119,60 +123,66 @@ public sealed class CompactionPass
         return end;
     }
 
-    private void Learn(IStoreReader view, ReadOnlySpan<byte> batch)
+    private void Learn(IStoreReader view, ReadOnlySpan<byte> batch, RecordReader records)
     {
-        if (!TryRead(batch, out BatchHeader header, out ReadOnlySpan<byte> records) || (header.Attributes & BatchAttributes.Control) != 0 || IsAborted(view, header)) { return; }
-        var walk = new RecordWalk(header, records);
-        while (walk.Next())
+        if (!records.TryOpen(batch, out BatchHeader header) || IsMarker(header) || IsAborted(view, header)) { return; }
+        while (records.Next())
         {
-            if (walk.HasKey) { _lastOf[SipHash.Compute(walk.Key, key: 0)] = walk.Offset; }
+            if (records.Offset < _from || records.Key is not { } key) { continue; }
+            if (_lastOf.Count >= _mostKeys)
+            {
+                _learnedEnd = records.Offset; // One batch may hold millions of keys.
+                return;
+            }
+
+            _lastOf[key] = records.Offset;
         }
     }
 
-    private void Compact(IStoreReader view, ReadOnlySpan<byte> batch, ByteWriter command)
+    private void Compact(IStoreReader view, ReadOnlySpan<byte> batch, RecordReader records, ByteWriter command)
     {
-        if (!TryRead(batch, out BatchHeader header, out ReadOnlySpan<byte> records))
+        if (!records.TryOpen(batch, out BatchHeader header))
         {
             _isBlind = true;
             return;
         }
 
-        bool isMarker = (header.Attributes & BatchAttributes.Control) != 0;
-        bool isAborted = !isMarker && IsAborted(view, header);
-        var kept = new ByteWriter(records.Length);
+        bool isMarker = IsMarker(header);
+        bool isUnneeded = isMarker ? IsCommit(header, batch) : IsAborted(view, header);
+        var stays = new BitArray(header.Count);
         (int count, long latest) = (0, long.MinValue);
-        var walk = new RecordWalk(header, records);
-        while (walk.Next())
+        for (int i = 0; !isUnneeded && records.Next(); i++)
         {
-            // Where something before it could not be read, there may be an older record of a deleted key, which must not come back, or of an aborted transaction, whose marker is
-            // needed then. Nobody needs that of a commit.
-            bool isTombstone = isMarker || (walk.HasKey && !walk.HasValue);
-            bool goes = (isMarker ? EndMarker.Commits(walk.Key) : isAborted || (walk.HasKey && _lastOf.TryGetValue(SipHash.Compute(walk.Key, key: 0), out long last) && last > walk.Offset))
-                || (isTombstone && walk.Offset < _tombstonesEnd && !_isBlind);
-            if (goes) { continue; }
+            // Behind an unreadable batch, tombstones and abort markers stay: that batch may hold what they cancel.
+            bool isTombstone = isMarker || (records.Key is not null && !records.HasValue);
+            bool isReplaced = !isMarker && records.Key is { } key && _lastOf.GetValueOrDefault(key) > records.Offset;
+            if (isReplaced || (isTombstone && records.Offset < _tombstonesEnd && !_isBlind)) { continue; }
             _hasTombstones |= isTombstone;
-            kept.Raw(walk.Record);
-            (count, latest) = (count + 1, Math.Max(latest, walk.Time));
+            (stays[i], count, latest) = (true, count + 1, Math.Max(latest, records.Time));
         }
 
         if (count == header.Count) { return; }
+        using var packer = new RecordPacker(header);
+        if (count > 0)
+        {
+            records.Rewind();
+            for (int i = 0; i < header.Count; i++) { records.CopyNext(stays[i] ? packer : null); }
+        }
+
         if (command.Length == 0) { ReplaceBatches.Begin(command, _topic, _partition); }
-        byte[] packed = count == 0 ? [] : [.. new byte[BatchHeader.Bytes], .. RecordCodec.Pack(header.Attributes, kept.Written)];
-        if (count > 0) { BatchHeader.Write(packed, header with { Count = count, GreatestTime = latest }); }
-        ReplaceBatches.Add(command, _at - 1, header, packed);
+        ReplaceBatches.Add(command, _at - 1, header, count == 0 ? [] : packer.Finish(count, latest));
+    }
+
+    private static bool IsMarker(in BatchHeader header) => (header.Attributes & BatchAttributes.Control) != 0;
+
+    // The machine writes markers itself, with one record and without compression.
+    private static bool IsCommit(in BatchHeader header, ReadOnlySpan<byte> marker)
+    {
+        var walk = new RecordWalk(header, marker[BatchHeader.Bytes..]);
+        return walk.Next() && EndMarker.Commits(walk.Key);
     }
 
     // Of a batch that is before the last stable offset: its transaction has ended.
     private bool IsAborted(IStoreReader view, BatchHeader header) => (header.Attributes & BatchAttributes.Transactional) != 0
         && TransactionQueries.AbortedIn(view, _partition, header.FirstOffset, header.FirstOffset + 1).Exists(aborted => aborted.Producer == header.Producer);
-
-    // False for what is left as it is.
-    private static bool TryRead(ReadOnlySpan<byte> batch, out BatchHeader header, out ReadOnlySpan<byte> records)
-    {
-        records = default;
-        if (!BatchHeader.TryRead(batch, out header) || !RecordCodec.TryUnpack(header, batch, out records)) { return false; }
-        var walk = new RecordWalk(header, records);
-        while (walk.Next()) { }
-        return walk.IsWhole;
-    }
 }

@@ -19,7 +19,7 @@ public static class RecordCodec
     public const int MostBytes = 64 * 1024 * 1024;
 
     private const int PieceBytes = 64 * 1024;
-    private const int MaxSnappyRatio = 32; // The densest element of a block makes 64 bytes of 3.
+    internal const int MaxSnappyRatio = 32; // The densest element of a block makes 64 bytes of 3.
 
     // What Java's snappy puts in front: its name, its version and the first one that reads it. Blocks follow, each behind its length.
     private static ReadOnlySpan<byte> SnappyHeader => [0x82, (byte)'S', (byte)'N', (byte)'A', (byte)'P', (byte)'P', (byte)'Y', 0, 0, 0, 0, 1, 0, 0, 0, 1];

@@ -35,11 +35,11 @@ internal static class TimeSearch
         for (bool isValid = batches.SeekFirst(); isValid; isValid = batches.Next())
         {
             if (!BatchHeader.TryRead(batches.Value, out BatchHeader header) || header.GreatestTime < time || (header.Attributes & BatchAttributes.Control) != 0) { continue; }
-            if (!RecordCodec.TryUnpack(header, batches.Value, out ReadOnlySpan<byte> records)) { return (header.GreatestTime, Math.Max(from, header.FirstOffset)); }
-            var walk = new RecordWalk(header, records);
-            while (walk.Next())
+            using var records = new RecordReader();
+            if (!records.TryOpen(batches.Value, out _)) { return (header.GreatestTime, Math.Max(from, header.FirstOffset)); }
+            while (records.Next())
             {
-                if (walk.Time >= time && walk.Offset >= from) { return (walk.Time, walk.Offset); }
+                if (records.Time >= time && records.Offset >= from) { return (records.Time, records.Offset); }
             }
 
             // Its header is wrong, or what it speaks of was deleted. To begin here is early, but nothing is missed, and no search reads all there is.

@@ -144,6 +144,12 @@ internal sealed class MemberFeeds(RedisKeyspace keyspace)
             ref _monitors, all => all.RemoveRange(all.Keys.Where(member => all[member] < now)));
         ImmutableInterlocked.Update(
             ref _subscribers, all => all.RemoveRange(all.Keys.Where(member => all[member].Expiry < now)));
+        if ((_monitoring.Exception ?? _subscribing?.Exception) is { } failure)
+        {
+            keyspace.Node.Supervisor.Report("redis-feeds", failure.GetBaseException(), keyspace.Name);
+            if (_monitoring.IsFaulted) { _monitoring = Task.CompletedTask; }
+        }
+
         if (_monitoring.IsCompleted && keyspace.Monitors.ClusterWide.FirstOrDefault() is { } monitor)
         {
             var words = new Arguments();

@@ -29,7 +29,7 @@ internal sealed class MemberOutbox(RedisKeyspace keyspace, NodeId member, Action
             _isSending = true;
         }
 
-        keyspace.Scheduler.Begin(() => _ = SendAsync());
+        keyspace.Scheduler.Begin(() => _ = keyspace.Node.Supervisor.RunAsync("redis-feeds", SendAsync));
     }
 
     private async Task SendAsync()

@@ -53,7 +53,7 @@ internal sealed class SubscriptionLease(RedisKeyspace keyspace, ShardId shard, i
             _isSending = true;
         }
 
-        _ = SendAsync();
+        _ = keyspace.Node.Supervisor.RunAsync("redis-subscriptions", SendAsync);
         return registered;
     }
 
@@ -69,7 +69,9 @@ internal sealed class SubscriptionLease(RedisKeyspace keyspace, ShardId shard, i
             }
 
             if (waiting is null) { return; }
-            waiting.SetResult(await SendChangesAsync().ConfigureAwait(false));
+            bool isRegistered = false;
+            try { isRegistered = await SendChangesAsync().ConfigureAwait(false); }
+            finally { waiting.SetResult(isRegistered); }
         }
     }
 

@@ -1,0 +1,52 @@
+using Quorate.Node.Logging;
+using Quorate.Node.Loop;
+using Quorate.Replication;
+
+namespace Quorate.Node.Health;
+
+/// <summary>Collects the problems of a node. It reads only memory, so it answers while the disk or the loop hangs.</summary>
+internal sealed class NodeHealth(NodeCore core, NodeLoop loop, SpaceWatch space, Supervisor tasks, INodeLog log)
+{
+    private const int LoopStallSeconds = 5;
+
+    private long _turns;
+    private volatile int _secondsWithoutTurn; // Counted, not measured: a paused process has no stalled loop.
+
+    /// <summary>Returns the current problems. Any thread.</summary>
+    public List<HealthProblem> Problems()
+    {
+        var problems = new List<HealthProblem>();
+        if (space.IsNearlyFull)
+        {
+            problems.Add(new(HealthProblem.DiskSpace, "the disk is nearly full, so writes are refused"));
+        }
+
+        if (core.DiskStalled)
+        {
+            problems.Add(new(HealthProblem.DiskSync, "the disk is stalled: an fsync of the log has not returned"));
+        }
+
+        if (_secondsWithoutTurn >= LoopStallSeconds)
+        {
+            problems.Add(new(HealthProblem.BackgroundTasks, "the main loop is stalled"));
+        }
+
+        problems.AddRange(tasks.Failures.Where(static task => task.IsFailing).Select(static task => new HealthProblem(
+            HealthProblem.BackgroundTasks, $"the background task {task.Name} has failed with {task.LastError}")));
+        problems.AddRange(core.OverQuota.Select(static name => new HealthProblem(
+            HealthProblem.Quota, $"the keyspace {name} has reached its --quota-bytes, so writes are refused", name)));
+        return problems;
+    }
+
+    /// <summary>Checks that the loop runs, which a read from a stalled disk prevents. To be called once a second.</summary>
+    public void CheckLoop()
+    {
+        long turns = loop.Turns;
+        _secondsWithoutTurn = turns == _turns ? _secondsWithoutTurn + 1 : 0;
+        _turns = turns;
+        if (_secondsWithoutTurn == LoopStallSeconds)
+        {
+            log.Write(LogSeverity.Error, "loop-stalled", new LogField("seconds", LoopStallSeconds));
+        }
+    }
+}

@@ -1,0 +1,141 @@
+using Quorate.Node.Logging;
+
+namespace Quorate.Node.Health;
+
+/// <summary>The failures of one background task since the node started.</summary>
+/// <param name="Name">The task's name.</param>
+/// <param name="Count">How often it has failed.</param>
+/// <param name="LastError">The type of its last exception.</param>
+/// <param name="IsFailing">True until it has run for <see cref="Supervisor.Probation"/> without a failure.</param>
+public sealed record TaskFailures(string Name, long Count, string LastError, bool IsFailing);
+
+/// <summary>
+/// Runs the background tasks of a server. It logs each failure, restarts the task after a pause that doubles, and
+/// reports the task to health checks and metrics. Thread-safe.
+/// </summary>
+/// <remarks>
+/// The threads that own the log, the replicas and the peer links are not restarted, because their state cannot be
+/// trusted after a failure. They end the node with a <see cref="FatalError"/>.
+/// </remarks>
+/// <param name="log">Gets a line for each failure.</param>
+/// <param name="time">Measures the pauses.</param>
+public sealed class Supervisor(INodeLog log, TimeProvider time) : IDisposable
+{
+    /// <summary>The pause after a first failure.</summary>
+    public static readonly TimeSpan MinPause = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>The maximum pause.</summary>
+    public static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(30);
+
+    /// <summary>How long a restarted task must run without a failure before it counts as healthy.</summary>
+    public static readonly TimeSpan Probation = TimeSpan.FromSeconds(15);
+
+    private readonly Lock _gate = new();
+    private readonly SortedDictionary<string, Record> _records = new(StringComparer.Ordinal);
+    private readonly LineLimiter _limiter = new(TimeSpan.FromSeconds(10));
+    private volatile bool _isDisposed;
+
+    /// <summary>For a door outside a server, as in a simulation. It restarts nothing, and lets exceptions pass.</summary>
+    public static Supervisor None { get; } = new(NoLog.Instance, TimeProvider.System) { _isDisposed = true };
+
+    /// <summary>The tasks that have ever failed, ordered by name.</summary>
+    public IReadOnlyList<TaskFailures> Failures
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return [.. _records.Select(one => new TaskFailures(
+                    one.Key, one.Value.Count, one.Value.LastError, IsFailing(one.Value)))];
+            }
+        }
+    }
+
+    /// <summary>Runs a task, starting on the calling thread, until it returns or is cancelled.</summary>
+    /// <param name="name">A stable name in kebab-case, which becomes a label of a metric.</param>
+    /// <param name="work">The task. It is called again after each exception.</param>
+    /// <param name="stop">The token that cancels the task.</param>
+    public async Task RunAsync(string name, Func<Task> work, CancellationToken stop = default)
+    {
+        ArgumentNullException.ThrowIfNull(work);
+        do
+        {
+            try
+            {
+                await work().ConfigureAwait(false);
+                return;
+            }
+            catch (OperationCanceledException) when (stop.IsCancellationRequested)
+            {
+                return;
+            }
+            catch (Exception failure) when (this != None)
+            {
+                TimeSpan pause = Report(name, failure);
+                await Task.Delay(pause, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+        while (!stop.IsCancellationRequested && !_isDisposed);
+    }
+
+    /// <summary>Calls an action periodically on the thread pool, until the result is disposed of.</summary>
+    /// <param name="name">As for <see cref="RunAsync"/>.</param>
+    /// <param name="period">The time between two calls. Calls never overlap.</param>
+    /// <param name="action">The action. A call may still be running after the disposal.</param>
+    public IDisposable Every(string name, TimeSpan period, Action action)
+    {
+        var timer = new PeriodicTimer(period, time);
+        _ = RunAsync(name, async () =>
+        {
+            while (await timer.WaitForNextTickAsync().ConfigureAwait(false)) { action(); }
+        });
+        return timer;
+    }
+
+    /// <summary>Logs and counts a failure of a task that continues by itself.</summary>
+    /// <param name="name">As for <see cref="RunAsync"/>.</param>
+    /// <param name="failure">The exception.</param>
+    /// <param name="subject">What the task was working on, for the log.</param>
+    /// <returns>How long the task should wait before it repeats that work.</returns>
+    public TimeSpan Report(string name, Exception failure, string subject = "-")
+    {
+        ArgumentNullException.ThrowIfNull(failure);
+        TimeSpan pause = MaxPause;
+        try
+        {
+            pause = Count(name, failure);
+            if (_limiter.MayWrite(name, out long suppressed))
+            {
+                log.Write(
+                    LogSeverity.Error, "task-failed", new("task", name), new("subject", subject),
+                    new("retry-ms", (long)pause.TotalMilliseconds), new("suppressed", suppressed),
+                    new("reason", failure.ToString()));
+            }
+        }
+        catch (OutOfMemoryException)
+        {
+            // The task must be restarted even if there is no memory for the report.
+        }
+
+        return pause;
+    }
+
+    /// <summary>Restarts nothing from now on.</summary>
+    public void Dispose() => _isDisposed = true;
+
+    private TimeSpan Count(string name, Exception failure)
+    {
+        lock (_gate)
+        {
+            Record? last = _records.GetValueOrDefault(name);
+            TimeSpan pause = last is null || !IsFailing(last) ? MinPause
+                : last.Pause * 2 < MaxPause ? last.Pause * 2 : MaxPause;
+            _records[name] = new((last?.Count ?? 0) + 1, failure.GetType().Name, time.GetTimestamp(), pause);
+            return pause;
+        }
+    }
+
+    private bool IsFailing(Record record) => time.GetElapsedTime(record.Timestamp) < record.Pause + Probation;
+
+    private sealed record Record(long Count, string LastError, long Timestamp, TimeSpan Pause);
+}

@@ -1,0 +1,75 @@
+using Quorate.Core;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// Detects that the disk does not finish a write and fsync of the log, and hands leaderships over meanwhile. Such a
+/// leader still sends heartbeats, so no follower would replace it.
+/// </summary>
+/// <param name="node">The node.</param>
+/// <param name="placement">Exchanges loads with the other members; null if the node does not.</param>
+internal sealed class StallWatch(NodeCore node, PlacementRunner? placement)
+{
+    private int _awaited; // Batches that were in flight at the tick _since, and still are.
+    private long _since;
+    private long _nextHandOver;
+
+    /// <summary>True from a batch that exceeds the limit until one meets it, or none is in flight. Any thread.</summary>
+    public bool IsStalled { get; private set; }
+
+    /// <summary>Notes that the oldest batch in flight is durable.</summary>
+    public void Persisted() => _awaited = Math.Max(0, _awaited - 1);
+
+    /// <summary>A tick has passed.</summary>
+    /// <param name="inFlight">The number of batches that are not durable yet.</param>
+    public void Tick(int inFlight)
+    {
+        bool isLate = node.Now - _since >= node.Config.StallTicks;
+        if (_awaited == 0)
+        {
+            if (IsStalled && (inFlight == 0 || !isLate)) { Change(isStalled: false); }
+            (_awaited, _since) = (inFlight, node.Now);
+        }
+        else if (isLate && !IsStalled)
+        {
+            Change(isStalled: true);
+        }
+
+        if (IsStalled && node.Now >= _nextHandOver) { HandOver(); }
+    }
+
+    private void Change(bool isStalled)
+    {
+        IsStalled = isStalled;
+        placement?.ReportLoadSoon();
+        if (!isStalled)
+        {
+            node.Report(default, "disk-recovered", "effect=\"the log is written again\"");
+            return;
+        }
+
+        // If all members share the storage that stalls, their reports arrive within this time.
+        _nextHandOver = node.Now + node.Config.Raft.ElectionTicks;
+        long waited = (node.Now - _since) * node.Config.TickMilliseconds;
+        node.ReportAlarming(
+            default, "disk-stalled",
+            $"waited-ms={waited} effect=\"an fsync of the log has not returned; other members take over leadership\"");
+    }
+
+    private void HandOver()
+    {
+        // A transfer that fails holds up proposals for one election timeout.
+        _nextHandOver = node.Now + (3L * node.Config.Raft.ElectionTicks);
+        foreach (ShardId shard in node.Shards)
+        {
+            if (node.Find(shard) is not { HoldsLeadership: true } replica) { continue; }
+            ReplicaId[] able = [.. replica.Membership.Voters.Where(voter => CanLead(replica, voter))];
+
+            // This member cannot store a vote. Without a quorum of others the shard would lose its reads too.
+            if (2 * able.Length > replica.Membership.Voters.Length) { replica.TransferToBest(able.Contains); }
+        }
+    }
+
+    private bool CanLead(Replica leader, ReplicaId voter) =>
+        voter != leader.Id && leader.IsCaughtUp(voter) && placement?.RefusesWrites(leader.PlaceOf(voter)) != true;
+}

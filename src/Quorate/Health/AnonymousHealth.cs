@@ -1,0 +1,55 @@
+using System.Diagnostics;
+using Quorate.Cli;
+using Quorate.Client.Calls;
+using Quorate.FrontDoors.Etcd;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Kv;
+using StatusCode = Quorate.Client.StatusCode;
+
+namespace Quorate.Health;
+
+/// <summary>
+/// Checks an endpoint that requires authentication when the command has no login, as in a container's health check.
+/// It asks gRPC's health service, which is open to everyone and is also served on ports without HTTP pages.
+/// </summary>
+internal static class AnonymousHealth
+{
+    /// <summary>Returns the endpoint's health, without its status.</summary>
+    public static async Task<EndpointStatus> AskAsync(
+        Uri endpoint, EndpointAccess access, TimeSpan timeout, CancellationToken stop)
+    {
+        using RpcClient client = access.Connect(endpoint);
+        try
+        {
+            bool isHealthy = await PassesAsync(EtcdService.HealthService);
+            long started = Stopwatch.GetTimestamp();
+            if (isHealthy && await PassesAsync("readyz"))
+            {
+                return new(endpoint, null, "ok", Stopwatch.GetElapsedTime(started).TotalMilliseconds, true);
+            }
+
+            string[] checks = [.. EtcdService.ReadinessChecks];
+            bool[] passes = await Task.WhenAll(checks.Select(check => PassesAsync(EtcdService.CheckService + check)));
+            string failed = string.Join(", ", checks.Where((_, i) => !passes[i]).DefaultIfEmpty("/health"));
+            return new(endpoint, null, $"failed: {failed}; pass --user for details", 0, true);
+        }
+        catch (RpcFailure e)
+        {
+            return new(endpoint, null, e.Message, 0, e.WasSent);
+        }
+
+        async Task<bool> PassesAsync(string service)
+        {
+            try
+            {
+                HealthCheckResponse answer =
+                    await client.CallAsync(Rpcs.HealthCheck, new HealthCheckRequest { Service = service }, timeout, stop);
+                return answer.Status == HealthCheckResponse.Types.ServingStatus.Serving;
+            }
+            catch (RpcFailure e) when (e.Status == StatusCode.NotFound && service != "readyz")
+            {
+                return true; // Earlier releases know only readyz.
+            }
+        }
+    }
+}
