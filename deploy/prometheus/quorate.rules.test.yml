@@ -82,3 +82,32 @@ tests:
             exp_annotations:
               summary: 5 groups of quorate lack copies
               description: quorate cluster status shows what is on its way, and quorate cluster plan what is next. Bring silent members back, or replace them.
+  - interval: 1m
+    input_series:
+      - {series: 'quorate_health_check_failing{job="quorate", instance="a", check="disk_sync"}', values: '0x4 1x5'}
+      - {series: 'quorate_health_check_failing{job="quorate", instance="b", check="background_tasks"}', values: '0x4 1x5'}
+      - {series: 'quorate_health_check_failing{job="quorate", instance="b", check="quota", keyspace="carts"}', values: '1x9'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: QuorateDiskStalled}
+      - {eval_time: 4m, alertname: QuorateBackgroundTaskFails}
+      - eval_time: 7m
+        alertname: QuorateDiskStalled
+        exp_alerts:
+          - exp_labels: {severity: critical, job: quorate, instance: a, check: disk_sync}
+            exp_annotations:
+              summary: an fsync of a does not return
+              description: The member does not count for a quorum. Repair its disk, or replace the member.
+      - eval_time: 7m
+        alertname: QuorateBackgroundTaskFails
+        exp_alerts:
+          - exp_labels: {severity: warning, job: quorate, instance: b, check: background_tasks}
+            exp_annotations:
+              summary: a background task of b keeps failing
+              description: Search its log for task-failed and loop-stalled.
+      - eval_time: 7m
+        alertname: QuorateKeyspaceRefusesWrites
+        exp_alerts:
+          - exp_labels: {severity: critical, job: quorate, keyspace: carts, check: quota}
+            exp_annotations:
+              summary: the keyspace carts refuses writes (quota)
+              description: Delete data or raise the quota. For an etcd keyspace, disarm the alarm afterwards.

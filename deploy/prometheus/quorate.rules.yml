@@ -45,6 +45,28 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses writes, since its disk is nearly full"
           description: Compact history, delete keys, or give it more room.
+      # The next three rules, and the one before, fire for what quorate health and /health report.
+      - alert: QuorateDiskStalled
+        expr: quorate_health_check_failing{check="disk_sync"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "an fsync of {{ $labels.instance }} does not return"
+          description: The member does not count for a quorum. Repair its disk, or replace the member.
+      - alert: QuorateBackgroundTaskFails
+        expr: quorate_health_check_failing{check="background_tasks"} == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "a background task of {{ $labels.instance }} keeps failing"
+          description: Search its log for task-failed and loop-stalled.
+      - alert: QuorateKeyspaceRefusesWrites
+        expr: max by (job, keyspace, check) (quorate_health_check_failing{check=~"quota|alarm"}) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "the keyspace {{ $labels.keyspace }} refuses writes ({{ $labels.check }})"
+          description: Delete data or raise the quota. For an etcd keyspace, disarm the alarm afterwards.
       - alert: QuorateDiskFillsUp
         expr: predict_linear(quorate_disk_free_bytes[6h], 24 * 3600) < 0
         for: 1h

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.Node.Health;
 using Quorate.Node.Peers;
 using Quorate.Replication;
 

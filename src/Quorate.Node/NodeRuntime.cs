@@ -3,6 +3,7 @@ using System.Net;
 using System.Runtime.ExceptionServices;
 using Quorate.Core;
 using Quorate.Node.Files;
+using Quorate.Node.Health;
 using Quorate.Node.Logging;
 using Quorate.Node.Loop;
 using Quorate.Node.Peers;

@@ -7,16 +7,16 @@ namespace Quorate.Conformance.Tests;
 [Trait("Category", "Long")]
 public sealed class KeyspaceOptionTests
 {
-    // For etcd, redis and kafka: what `keyspace list --format json` shows afterwards, or "refused", or "warning".
+    // For etcd, redis and kafka: what `keyspace list --format json` shows afterwards, or "refused".
     private static readonly (string Command, string Options, string[] Outcomes)[] Table =
     [
-        ("create", "--quota-bytes 5000000", ["5000000", "warning", "warning"]),
+        ("create", "--quota-bytes 5000000", ["5000000", "5000000", "5000000"]),
         ("create", "--quota-bytes -1", ["refused", "refused", "refused"]),
         ("create", "--groups 2", ["refused", "\"groups\":2", "refused"]),
         ("create", "--copies 1", ["\"copies\":1", "\"copies\":1", "\"copies\":1"]),
         ("create", "--maxmemory-policy allkeys-lfu", ["refused", "refused", "refused"]),
         ("create", "--maxmemory 2mb --maxmemory-policy allkeys-lfu", ["refused", "\"redis\"", "refused"]),
-        ("update", "--quota-bytes 6000000", ["6000000", "warning", "warning"]),
+        ("update", "--quota-bytes 6000000", ["6000000", "6000000", "6000000"]),
         ("update", "--quota-bytes -1", ["refused", "refused", "refused"]),
         ("update", "--copies 1", ["\"copies\":1", "\"copies\":1", "\"copies\":1"]),
         ("update", "--changes on", ["\"changes\":true", "\"changes\":true", "refused"]),
@@ -53,7 +53,6 @@ public sealed class KeyspaceOptionTests
                 string[] ofKind = command == "create" ? ["--kind", kind] : [];
                 Tool.Result result = Keyspace([command, name, .. ofKind, .. options.Split(' ')]);
                 string found = result.ExitCode != 0 ? "refused"
-                    : result.Error.Contains("has no effect", StringComparison.Ordinal) ? "warning"
                     : Keyspace("list", "--format", "json").Succeeded().Replace(" ", "", StringComparison.Ordinal)
                         .Split("\"name\":").Single(part => part.StartsWith($"\"{name}\"", StringComparison.Ordinal));
                 Assert.True(

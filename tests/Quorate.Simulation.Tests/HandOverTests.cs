@@ -1,6 +1,8 @@
 using Quorate.Core;
 using Quorate.Raft;
+using Quorate.Replication;
 using Quorate.Simulation.Disk;
+using Quorate.StateMachines.KeyValue;
 using Xunit;
 
 namespace Quorate.Simulation.Tests;
@@ -39,5 +41,54 @@ public sealed class HandOverTests
         others[dying].Crash(SimCrash.Mixed);
         leader.Do(core => core.BeginStop());
         cluster.RunUntil(_ => others[1 - dying].Core!.StatusOf(shard) is { Role: Role.Leader }, TimeSpan.FromSeconds(10));
+    }
+
+    // Goal: a leader whose fsync does not return reports it and hands over, and reports when the disk has recovered.
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void A_leader_whose_disk_stalls_hands_over(ulong seed)
+    {
+        using var cluster = SimCluster.Start(seed, new SimOptions());
+        SimNode leader = StallLeader(cluster);
+        cluster.RunUntil(c => c.LeaderOf(ShardId.First) is { } now && now != leader, TimeSpan.FromSeconds(15));
+        Assert.True(leader.Core!.DiskStalled);
+        Assert.Equal(1, cluster.Reported["disk-stalled"]);
+        cluster.RunUntil(c => !leader.Core.DiskStalled && c.ReplicasAgree(), TimeSpan.FromSeconds(40));
+        Assert.Equal(1, cluster.Reported["disk-recovered"]);
+    }
+
+    // Goal: the stalled member cannot vote, so without a quorum of others it stays the leader and serves reads.
+    [Fact]
+    public void A_leader_whose_disk_stalls_stays_if_no_other_could_be_elected()
+    {
+        using var cluster = SimCluster.Start(3, new SimOptions());
+        SimNode leader = StallLeader(cluster);
+        cluster.Nodes.First(node => node != leader).Crash(SimCrash.Mixed);
+        Term term = leader.Core!.StatusOf(ShardId.First)!.Term;
+        long until = cluster.Now + 20_000_000;
+        cluster.RunUntil(c => c.Now >= until, TimeSpan.FromSeconds(21));
+        Assert.True(leader.Core.DiskStalled);
+        Assert.Equal((Role.Leader, term), leader.Core.StatusOf(ShardId.First) is { } now ? (now.Role, now.Term) : default);
+    }
+
+    private static SimNode StallLeader(SimCluster cluster)
+    {
+        cluster.RunUntil(
+            c => c.Now > 5_000_000 && c.LeaderOf(ShardId.First) is not null && c.ReplicasAgree(), TimeSpan.FromSeconds(20));
+        SimNode leader = cluster.LeaderOf(ShardId.First)!;
+        leader.StallDisk(cluster.Now + 30_000_000);
+        var put = new ByteWriter();
+        new KvCommand.Put("k"u8.ToArray(), "v"u8.ToArray()).Encode(put);
+        leader.Do(core => core.Propose(new Write { Shard = ShardId.First, Command = put.WrittenMemory }));
+        return leader;
+    }
+
+    private sealed class Write : ProposeRequest
+    {
+        public override void Complete(RequestOutcome outcome, ReadOnlySpan<byte> reply)
+        {
+        }
     }
 }

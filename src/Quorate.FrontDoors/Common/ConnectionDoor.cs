@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Metrics;
+using Quorate.Node.Health;
 
 namespace Quorate.FrontDoors.Common;
 

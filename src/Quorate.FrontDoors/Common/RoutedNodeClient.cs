@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using Quorate.Core;
 using Quorate.FrontDoors.Host;
 using Quorate.Node;
+using Quorate.Node.Health;
 using Quorate.Node.Peers;
 using Quorate.Replication;
 

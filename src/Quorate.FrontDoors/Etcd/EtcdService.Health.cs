@@ -3,6 +3,7 @@ using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.FrontDoors.Host;
 using Quorate.Node;
+using Quorate.Node.Health;
 using Quorate.Replication;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.Common;

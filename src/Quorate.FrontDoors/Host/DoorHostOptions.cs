@@ -1,4 +1,5 @@
 using Quorate.FrontDoors.Traces;
+using Quorate.Node.Health;
 using Quorate.Node.Tls;
 
 namespace Quorate.FrontDoors.Host;

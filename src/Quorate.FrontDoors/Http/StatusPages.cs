@@ -3,7 +3,6 @@ using System.Text;
 using Microsoft.AspNetCore.Http;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Metrics;
-using Quorate.Replication;
 
 namespace Quorate.FrontDoors.Http;
 

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Net.Sockets;
 using Microsoft.Win32.SafeHandles;
 using Quorate.Node;
+using Quorate.Node.Health;
 using Quorate.Node.Sockets;
 
 namespace Quorate.FrontDoors.Sockets;

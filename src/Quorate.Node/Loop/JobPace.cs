@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Quorate.Node.Health;
 
 namespace Quorate.Node.Loop;
 

@@ -1,5 +1,6 @@
 using Quorate.Core;
 using Quorate.Node.Files;
+using Quorate.Node.Health;
 using Quorate.Node.Logging;
 
 namespace Quorate.Node.Loop;

@@ -5,6 +5,7 @@ using System.Text.Json.Nodes;
 using Google.Protobuf;
 using Quorate.Cli;
 using Quorate.Client.Calls;
+using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
 using StatusCode = Quorate.Client.StatusCode;
 

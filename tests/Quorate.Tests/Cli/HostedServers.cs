@@ -15,7 +15,7 @@ internal sealed class HostedServers : IAsyncDisposable
     private readonly Dictionary<string, int> _ports = [];
     private readonly List<HostedServer> _servers = [];
 
-    /// <summary>Replaces the disk and the clock of the servers that start from now on.</summary>
+    /// <summary>The disk and the clock of the servers that start from now on. Default: the real ones.</summary>
     public NodeSurroundings? Machine { get; set; }
 
     public int Port(string place)
@@ -82,8 +82,16 @@ internal sealed class HostedServer : INodeLog, IAsyncDisposable
     private readonly Task<ExitCode> _running;
 
     public HostedServer(ServerSettings settings, NodeSurroundings? machine = null) => _running = Task.Run(
-        () => ServerHost.RunAsync(
-            settings, this, _stop.Token, new() { IsGuest = true, Ready = _ready.SetResult, Machine = machine }));
+        () => ServerHost.RunAsync(settings, this, _stop.Token, new()
+        {
+            IsGuest = true,
+            Machine = machine,
+            Listening = node => Node = node,
+            Ready = _ready.SetResult,
+        }));
+
+    /// <summary>The server's node, once it listens.</summary>
+    public NodeRuntime? Node { get; private set; }
 
     public string Log => string.Join('\n', _lines);
 

@@ -123,7 +123,10 @@ public class EtcdJsonTests
         Assert.Equal(Quotes("200 {'etcdserver':'3.6.5','etcdcluster':'3.6.0','storage':'3.6.0'}"), await door.Get("/version"));
         Assert.Equal(Quotes("200 {'health':'true','reason':''}"), await door.Get("/health"));
         Assert.Equal("200 ok\n", await door.Get("/livez"));
-        Assert.Equal("200 [+]data_corruption ok\n[+]serializable_read ok\n[+]linearizable_read ok\n[+]non_learner ok\nok\n", await door.Get("/readyz?verbose"));
+        Assert.Equal(
+            "200 [+]data_corruption ok\n[+]serializable_read ok\n[+]linearizable_read ok\n[+]non_learner ok\n"
+            + "[+]disk_space ok\n[+]disk_sync ok\n[+]background_tasks ok\nok\n",
+            await door.Get("/readyz?verbose"));
         Assert.Equal("405 Method Not Allowed\n", await door.Post("/health", ""));
         Assert.StartsWith("405 ", await door.Get("/v3/kv/range"), StringComparison.Ordinal);
 

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.Node;
+using Quorate.Node.Health;
 using Quorate.Node.Peers;
 using Quorate.Raft;
 using Quorate.Replication;
@@ -62,6 +63,11 @@ internal sealed class FakeNode : INodeClient
 
     /// <inheritdoc/>
     public IShardCalls? ShardCalls { get; set; }
+
+    public Supervisor Supervisor { get; init; } = Supervisor.None;
+
+    /// <summary>Sees each command before anything happens, and may throw.</summary>
+    public Action<ReadOnlyMemory<byte>>? BeforeProposal { get; set; }
 
     public bool IsCatchingUp { get; set; }
 
@@ -130,6 +136,7 @@ internal sealed class FakeNode : INodeClient
     public async ValueTask<ProposeResult> ProposeAsync(
         ShardId shard, ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default)
     {
+        BeforeProposal?.Invoke(command);
         if (shard != Shard || IsAbsent) { return new ProposeResult(RequestOutcome.NoShard, default); }
         Interlocked.Increment(ref _waiting);
         try

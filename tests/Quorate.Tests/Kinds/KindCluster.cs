@@ -26,6 +26,20 @@ internal sealed class KindCluster(IReadOnlyList<KindSample> kinds, params string
     /// <summary>The log lines of all members since their last start.</summary>
     public IEnumerable<string> Log => _running.Values.SelectMany(static server => server.Log.Split('\n'));
 
+    /// <summary>The disk and the clock of all members. Default: the real ones.</summary>
+    public NodeSurroundings? Machine
+    {
+        get => _servers.Machine;
+        init => _servers.Machine = value;
+    }
+
+    /// <summary>The number of shards of each keyspace. Default: 0, which means one.</summary>
+    public int Shards { get; init; }
+
+    public NodeRuntime NodeOf(string member) => _running[member].Node!;
+
+    public string ClientUrl(string member) => _servers.ClientUrl(member);
+
     /// <summary>Starts the members and creates the keyspaces, each with so many replicas (0: on all members).</summary>
     public async Task CreateAsync(int replicas = 0)
     {
@@ -35,6 +49,7 @@ internal sealed class KindCluster(IReadOnlyList<KindSample> kinds, params string
         {
             if ((await ListAsync(kind, members[0])).Keyspaces.Count > 0) { return; }
             var request = new KeyspaceCreateRequest { Name = kind.Name, Kind = kind.Name, Copies = replicas };
+            request.Groups = Shards;
             await client.CallAsync(Rpcs.KeyspaceCreate, request, Time);
         })));
     }

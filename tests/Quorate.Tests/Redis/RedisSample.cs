@@ -44,10 +44,10 @@ internal sealed class RedisSample : KindSample
         return values;
     }
 
-    public override async Task DeleteAsync(KindConnection connection)
+    public override async Task<bool> DropListAsync(KindConnection connection)
     {
         await connection.SendAsync(Command("DEL", "list"));
-        Assert.Equal(":1", await connection.ReadLineAsync());
+        return await connection.ReadLineAsync() is [':', ..];
     }
 
     public override byte[] Reads(int count) =>

@@ -122,7 +122,8 @@ spec:
             failureThreshold: 6
           readinessProbe:
             httpGet:
-              path: /readyz
+              # A member with a full disk must stay in the Service, so that clients can read and delete data.
+              path: /readyz?exclude=disk_space&exclude=background_tasks
               port: metrics
             periodSeconds: 5
           lifecycle:

@@ -90,8 +90,9 @@ internal sealed class Compactor
             using (IReadView? view = keyspace.Find() == shard ? keyspace.ReadNow() : null)
             {
                 // The topic may have changed during the passes before this one.
-                pass = view is not null && StreamQueries.FindTopic(view, name) is { } topic && topic.Has(partition)
-                    ? CompactionPass.Begin(view, topic, partition, clock)
+                Topic? topic = view is null ? null : StreamQueries.FindTopic(view, name);
+                pass = topic?.Partitions.Contains(partition) == true
+                    ? CompactionPass.Begin(view!, topic, partition, clock)
                     : null;
             }
 

@@ -1,5 +1,7 @@
 using Quorate.Core;
 using Quorate.Kafka.Machine.Access;
+using Quorate.Kafka.Machine.Partitions;
+using Quorate.Kafka.Machine.Topics;
 using Quorate.StateMachines.Common;
 
 namespace Quorate.Kafka.Machine;

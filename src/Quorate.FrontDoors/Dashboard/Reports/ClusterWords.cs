@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Quorate.Node.Health;
 
 namespace Quorate.FrontDoors.Dashboard.Reports;
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
+using Quorate.Node.Health;
 using Quorate.Node.Logging;
 using Quorate.Node.Peers;
 

@@ -1,3 +1,5 @@
+using Quorate.Node.Health;
+
 namespace Quorate.FrontDoors.Etcd;
 
 /// <summary>Calls a hub when there is something to tell: on the thread pool, woken by the node's loop.</summary>

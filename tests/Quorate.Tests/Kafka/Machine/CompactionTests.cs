@@ -167,6 +167,51 @@ public sealed class CompactionTests
         Assert.True(_streams.Store.TryGet(StreamRows.Batch(_streams.PartitionOf("t"), 0), out _));
     }
 
+    // The batch holds 24 MB, and one key is longer than the reader's window.
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    [InlineData(4)]
+    public void A_batch_that_expands_is_compacted_in_bounded_memory(int codec)
+    {
+        _streams.Create("t", 1, ("cleanup.policy", "compact"), ("max.message.bytes", "4000000"));
+        string longKey = new('k', 1_500_000);
+        StreamRecord[] records =
+        [
+            Record(longKey + "a", "1"), Record(longKey + "b", "2"), Record(longKey + "a", "3"),
+            .. Enumerable.Range(0, 20).Select(static i => Record($"k{i % 10}", new string((char)('a' + i), 1_000_000))),
+        ];
+        byte[] plain = StreamsHarness.Batch(0, records);
+        Assert.True(BatchHeader.TryRead(plain, out BatchHeader header));
+        using var packer = new RecordPacker(header with { Attributes = (BatchAttributes)codec }); // As Java clients do.
+        packer.Write(plain.AsSpan(BatchHeader.Bytes));
+        Assert.Equal(StreamError.None, _streams.Append("t", 0, packer.Finish(records.Length, 1000).ToArray()).Error);
+        Append("other", "v");
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        Assert.True(Compact());
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, codec == 2 ? 40_000_000 : 10_000_000);
+        Assert.Equal(
+            records.Index().Where(static one => one.Index is 1 or 2 or >= 13)
+                .Select(static one => Told(one.Item with { Offset = one.Index })),
+            _streams.Read("t").SkipLast(1).Select(Told));
+    }
+
+    [Fact]
+    public void A_batch_with_more_keys_than_a_pass_knows_takes_several_passes()
+    {
+        _streams.Create("t", 1, ("cleanup.policy", "compact"));
+        _mostKeys = 4;
+        StreamRecord[] pairs = [.. Enumerable.Range(0, 20).Select(static i => Record($"k{i / 2}", i == 1 ? null : "v"))];
+        _streams.Append("t", 0, StreamsHarness.Batch(1, pairs));
+        Append("other", "v");
+        Assert.True(Compact());
+        Assert.Equal(21 - 3, _streams.Read("t").Count);
+        _streams.Clock += Day;
+        while (Compact()) { }
+        Assert.Equal([3L, 5, 7, 9, 11, 13, 15, 17, 19, 20], _streams.Read("t").Select(static record => record.Offset));
+    }
+
     [Theory]
     [InlineData("k", 0, StreamError.None)]
     [InlineData("k", 1, StreamError.None)]

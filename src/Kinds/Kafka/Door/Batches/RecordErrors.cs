@@ -2,6 +2,7 @@ using System.Text;
 using Quorate.Core;
 using Quorate.FrontDoors.Metrics;
 using Quorate.FrontDoors.Sockets;
+using Quorate.Kafka.Door.Apis;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Partitions;

@@ -1,3 +1,4 @@
+using System.Collections;
 using System.Globalization;
 using Quorate.Core;
 using Quorate.Kafka.Machine.Partitions;

@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.IO.Compression;
 using K4os.Compression.LZ4.Streams;
-using Quorate.Core;
 using Snappier;
 using ZstdSharp;
 

@@ -1,0 +1,73 @@
+using System.Collections.Immutable;
+using System.Text;
+using Quorate.Core;
+using Quorate.Kafka.Door;
+using Quorate.Kafka.Machine;
+using Quorate.Kafka.Machine.Brokers;
+using Quorate.Kafka.Machine.Partitions;
+using Quorate.Kafka.Machine.Records;
+using Quorate.Kafka.Machine.Topics;
+using Quorate.Node.Health;
+using Quorate.Node.Logging;
+using Quorate.Tests.FrontDoors;
+using Quorate.Tests.Kafka.Machine;
+using Xunit;
+
+namespace Quorate.Tests.Kafka;
+
+/// <summary>The task that runs the compaction passes of a keyspace.</summary>
+public sealed class CompactorTests
+{
+    [Fact]
+    public async Task A_topic_that_fails_is_reported_and_retried_and_does_not_stop_the_others()
+    {
+        CancellationToken stop = TestContext.Current.CancellationToken;
+        using var supervisor = new Supervisor(NoLog.Instance, new FakeTime());
+        var node = new FakeNode(KafkaKind.Machine) { Supervisor = supervisor };
+        using var keyspace = new KafkaKeyspace(node, node.Keyspaces.Find(FakeNode.Shard)!.Name, NoLog.Instance);
+        var places = ImmutableSortedDictionary<string, BrokerPlace>.Empty.Add("kafka", new("127.0.0.1", 1));
+        await DoAsync(to => TellPlace.Write(to, node.Node, places));
+        byte[] batch = StreamsHarness.Batch(0, new StreamRecord("k"u8.ToArray(), "v"u8.ToArray()));
+        foreach (string topic in (string[])["bad", "good"])
+        {
+            await DoAsync(to => CreateTopic.Write(to, topic, 1, new Dictionary<string, string> { ["cleanup.policy"] = "compact" }));
+            for (int i = 0; i < 3; i++)
+            {
+                await DoAsync(to =>
+                {
+                    Produce.Begin(to);
+                    Produce.Add(to, Encoding.UTF8.GetBytes(topic), 0, batch, summary: null);
+                });
+            }
+        }
+
+        node.BeforeProposal = static command =>
+        {
+            if (command.Span.IndexOf("bad"u8) >= 0) { throw new InsufficientMemoryException(); }
+        };
+        var compactor = new Compactor();
+        await compactor.CompactAsync(keyspace, stop);
+        Assert.Equal((3, 2), (BatchesIn("bad"), BatchesIn("good")));
+        Assert.Equal(("kafka-compaction", true), (supervisor.Failures[0].Name, supervisor.Failures[0].IsFailing));
+
+        node.BeforeProposal = null;
+        await Eventually.TrueAsync(async () =>
+        {
+            await compactor.CompactAsync(keyspace, stop);
+            return BatchesIn("bad") == 2;
+        });
+
+        async Task DoAsync(Action<ByteWriter> write)
+        {
+            var command = new ByteWriter();
+            write(command);
+            Assert.Equal(StreamError.None, (await keyspace.ProposeAsync(command.WrittenMemory, stop)).Error);
+        }
+
+        long BatchesIn(string topic)
+        {
+            using IReadView view = keyspace.ReadNow()!;
+            return StreamQueries.Extent(view, StreamQueries.FindTopic(view, topic)!.Partitions[0]).Bytes / batch.Length;
+        }
+    }
+}

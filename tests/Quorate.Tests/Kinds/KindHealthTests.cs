@@ -1,0 +1,242 @@
+using System.Security.Cryptography;
+using Quorate.Cli;
+using Quorate.Client.Calls;
+using Quorate.Doors;
+using Quorate.FrontDoors.Dashboard.Reports;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Lab.Processes;
+using Quorate.Node;
+using Quorate.Node.Files;
+using Quorate.Node.Logging;
+using Quorate.StateMachines;
+using Xunit;
+
+namespace Quorate.Tests.Kinds;
+
+/// <summary>What every kind of keyspace promises about quotas and health.</summary>
+public sealed class KindHealthTests
+{
+    private static readonly string[] Three = ["a", "b", "c"];
+
+    /// <summary>The kinds whose quota the host enforces, with each number of shards that they support.</summary>
+    public static TheoryData<string, int> HostedQuotas =>
+    [
+        .. DoorTable.Kinds.Catalog.All.Where(static kind => !kind.Create().HasQuotaAlarm)
+            .SelectMany(static kind => (kind.Slots is null ? (int[])[0] : [0, 4]).Select(count => (kind.Name, count))),
+    ];
+
+    // Each keyspace has one replica, so two of the three members forward the requests.
+    [Fact]
+    public async Task Every_member_refuses_writes_over_the_quota_until_it_is_raised()
+    {
+        await using var cluster = new KindCluster(KindSample.All, Three);
+        await cluster.CreateAsync(replicas: 1);
+        await Task.WhenAll(KindSample.All.Select(async kind =>
+        {
+            var ledger = new Ledger(kind);
+            using KindConnection first = cluster.Connect(kind, "a");
+            await ledger.BeginAsync(first);
+            string holder = await cluster.OnlyHolderAsync(kind);
+            await SetQuotaAsync(cluster, kind, 1);
+            await Eventually.TrueAsync(async () =>
+            {
+                await ledger.AppendAsync(first, 10); // An alarm is raised only by a write.
+                return await HealthAsync(cluster, holder, "--keyspace", kind.Name) is (10, _);
+            });
+            foreach (string member in Three)
+            {
+                using KindConnection client = cluster.Connect(kind, member);
+                await Eventually.TrueAsync(async () => await ledger.AppendAsync(client, 10) is [Answer.Refused]);
+                await ledger.CheckAsync(client);
+            }
+
+            // The keyspace is unhealthy, and its member is not.
+            Assert.StartsWith("503", await GetAsync(cluster, holder, $"/keyspaces/{kind.Name}/health"));
+            Assert.Contains(
+                $"keyspace=\"{kind.Name}\"}} 1", Failing(await GetAsync(cluster, holder, $"/keyspaces/{kind.Name}/metrics")));
+            await Eventually.TrueAsync(async () => await HealthAsync(cluster, holder) is (0, _));
+
+            await SetQuotaAsync(cluster, kind, 1 << 30);
+            await Eventually.HoldsAsync(async () =>
+            {
+                if (DoorTable.Kinds.Catalog.Find(kind.Name)!.Create().HasQuotaAlarm) { await DisarmAsync(cluster, kind); }
+                Assert.Equal([Answer.Done], await ledger.AppendAsync(first, 10));
+                Assert.Equal(0, (await HealthAsync(cluster, holder, "--keyspace", kind.Name)).Code);
+            });
+            await ledger.CheckAsync(first);
+        }));
+    }
+
+    // One list lies in one shard, and may use the quota of all of them.
+    [Theory]
+    [MemberData(nameof(HostedQuotas))]
+    public async Task Writes_stop_near_the_quota_and_resume_after_a_deletion(string name, int shards)
+    {
+        const int ValueBytes = 100_000, QuotaValues = 20;
+        KindSample kind = KindSample.All.Single(one => one.Name == name);
+        await using var cluster = new KindCluster([kind], Three) { Shards = shards };
+        await cluster.CreateAsync(replicas: 1);
+        await SetQuotaAsync(cluster, kind, QuotaValues * ValueBytes);
+        using KindConnection client = cluster.Connect(kind, "b");
+        await new Ledger(kind).BeginAsync(client);
+        int stored = 0;
+        await Eventually.TrueAsync(async () =>
+        {
+            string value = Convert.ToBase64String(RandomNumberGenerator.GetBytes(ValueBytes * 3 / 4));
+            stored += await Ledger.SendAsync(kind, client, value) is [Answer.Refused] ? 0 : 1;
+            Assert.InRange(stored, 0, 2 * QuotaValues);
+            return Three.All(member => cluster.NodeOf(member).Problems.Count > 0)
+                || (shards == 0 && Three.Any(member => cluster.NodeOf(member).Problems.Count > 0));
+        });
+        Assert.InRange(stored, QuotaValues / 3, 2 * QuotaValues);
+        Assert.Contains(cluster.Log, static line => line.StartsWith("quota-reached", StringComparison.Ordinal));
+
+        await Eventually.TrueAsync(() => client.TryAsync(kind.DropListAsync, false), "the deletion");
+        await new Ledger(kind).BeginAsync(client);
+        await Eventually.TrueAsync(() => Three.All(member => cluster.NodeOf(member).Problems.Count == 0));
+    }
+
+    [Fact]
+    public async Task A_full_disk_fails_health_but_not_liveness_and_data_can_be_deleted()
+    {
+        long free = 1L << 40;
+        await using var cluster = new KindCluster(KindSample.All, "a")
+        {
+            Machine = new() { Space = () => new DiskSpace(1L << 40, Volatile.Read(ref free)) },
+        };
+        await cluster.CreateAsync();
+        await ForEachKindAsync(cluster, static (kind, client) => new Ledger(kind).BeginAsync(client));
+        await AgreeAsync(cluster, failing: null);
+        Volatile.Write(ref free, 1000);
+        await AgreeAsync(cluster, "disk_space");
+        Assert.StartsWith("200", await GetAsync(cluster, "a", "/health?exclude=NOSPACE"));
+        await ForEachKindAsync(cluster, static async (kind, client) =>
+        {
+            await Eventually.TrueAsync(async () => await Ledger.SendAsync(kind, client, "1:v") is [Answer.Refused]);
+            Assert.True(await kind.DropListAsync(client));
+        });
+        Volatile.Write(ref free, 1L << 40);
+        await AgreeAsync(cluster, failing: null);
+    }
+
+    // The write may block the thread that serves all sockets, and the pages must answer nevertheless.
+    [Fact]
+    public async Task A_stalled_disk_fails_health_but_not_liveness()
+    {
+        using var answers = new ManualResetEventSlim(initialState: true);
+        await using var cluster = new KindCluster(KindSample.All, "a")
+        {
+            Machine = new()
+            {
+                Files = path => new SlowFileSystem(new RealFileSystem(path), () => answers.Wait(Eventually.Deadline) ? 0 : 1),
+            },
+        };
+        await cluster.CreateAsync();
+        await ForEachKindAsync(cluster, static (kind, client) => new Ledger(kind).BeginAsync(client));
+        answers.Reset();
+        Task writes = ForEachKindAsync(cluster, static (kind, client) => Ledger.SendAsync(kind, client, "1:v"));
+        try { await AgreeAsync(cluster, "disk_sync"); }
+        finally { answers.Set(); }
+        await writes;
+        Assert.Contains(cluster.Log, static line => line.StartsWith("disk-stalled", StringComparison.Ordinal));
+        await AgreeAsync(cluster, failing: null);
+    }
+
+    [Fact]
+    public async Task Health_needs_no_login_and_shows_a_background_task_that_fails()
+    {
+        await using var cluster = new KindCluster(KindSample.All, "a");
+        await cluster.CreateAsync();
+        await ForEachKindAsync(cluster, async (kind, client) =>
+        {
+            await new Ledger(kind).BeginAsync(client);
+            await kind.RequireLoginAsync(client, user => cluster.Admin("a", kind, user), isRequired: true);
+        });
+        KindSample etcd = KindSample.All.Single(static kind => kind.Name == Catalog.KeyValue.Name);
+        using KindConnection unused = cluster.Connect(etcd, "a");
+        await etcd.RequireLoginAsync(unused, user => cluster.Admin("a", kind: null, user), isRequired: true);
+        await AgreeAsync(cluster, failing: null);
+
+        using var stop = new CancellationTokenSource();
+        Task task = cluster.NodeOf("a").Supervisor.RunAsync("test", static () => throw new IOException(), stop.Token);
+        await AgreeAsync(cluster, "background_tasks");
+        Assert.Contains("background_tasks", (await HealthAsync(cluster, "a")).Output);
+        Assert.Contains("test has failed", (await HealthAsync(cluster, "a", "--user", "root:secret")).Output);
+        Assert.Contains("quorate_background_task_failures_total{task=\"test\"}", await cluster.MetricsAsync("a"));
+        await stop.CancelAsync();
+        await task;
+    }
+
+    // Waits until the command, the pages, the metric of the alerts and the dashboard report the same.
+    private static Task AgreeAsync(KindCluster cluster, string? failing) => Eventually.HoldsAsync(async () =>
+    {
+        (string status, int code) = failing is null ? ("200", 0) : ("503", 10);
+        string metrics = Failing(await cluster.MetricsAsync("a"));
+        Assert.Equal(failing is null ? "" : $"{{check=\"{failing}\",keyspace=\"\"}} 1", metrics);
+        Assert.StartsWith("200", await GetAsync(cluster, "a", "/livez"));
+        Assert.StartsWith("200", await GetAsync(cluster, "a", "/health?serializable=true"));
+        Assert.StartsWith(status, await GetAsync(cluster, "a", "/health"));
+        Assert.StartsWith(status, await GetAsync(cluster, "a", "/readyz"));
+        Assert.StartsWith("200", await GetAsync(cluster, "a", $"/readyz?exclude={failing}"));
+        Assert.Equal(code, (await HealthAsync(cluster, "a")).Code);
+        foreach (KindSample kind in KindSample.All)
+        {
+            Assert.StartsWith(status, await GetAsync(cluster, "a", $"/keyspaces/{kind.Name}/health"));
+            Assert.Equal(code, (await HealthAsync(cluster, "a", "--keyspace", kind.Name)).Code);
+        }
+
+        NodeRuntime node = cluster.NodeOf("a");
+        var report = new NodeReport(node, node.Counters, new EventLog(NoLog.Instance), "1");
+        await using var dashboard = new ReportCollector(
+            static () => [new ReportedNode("a", null)], (_, question) => report.Answer(question.Span), TimeSpan.Zero);
+        await dashboard.AskAsync();
+        Assert.Equal(failing is null ? "good" : "bad", (string?)dashboard.Scene("a")["summary"]!["level"]);
+    });
+
+    private static string Failing(string metrics) => string.Join('\n', metrics.Split('\n')
+        .Where(static line => line.StartsWith("quorate_health_check_failing{", StringComparison.Ordinal))
+        .Where(static line => line.EndsWith(" 1", StringComparison.Ordinal))
+        .Select(static line => line["quorate_health_check_failing".Length..]));
+
+    private static Task ForEachKindAsync(KindCluster cluster, Func<KindSample, KindConnection, Task> check) =>
+        Task.WhenAll(KindSample.All.Select(async kind =>
+        {
+            using KindConnection client = cluster.Connect(kind, "a");
+            await check(kind, client);
+        }));
+
+    private static async Task<string> GetAsync(KindCluster cluster, string member, string path)
+    {
+        using var http = new HttpClient { Timeout = Eventually.Deadline };
+        using HttpResponseMessage answer = await http.GetAsync(new Uri(cluster.ClientUrl(member) + path));
+        return $"{(int)answer.StatusCode} {await answer.Content.ReadAsStringAsync()}";
+    }
+
+    private static async Task<(int Code, string Output)> HealthAsync(
+        KindCluster cluster, string member, params string[] more)
+    {
+        using var output = new StringWriter();
+        int code = await CommandLine.RunAsync(["health", "--endpoints", cluster.ClientUrl(member), .. more], output, output);
+        return (code, output.ToString());
+    }
+
+    private static async Task SetQuotaAsync(KindCluster cluster, KindSample kind, long bytes)
+    {
+        using RpcClient admin = cluster.Admin("a");
+        var request = new KeyspaceUpdateRequest { Name = kind.Name, QuotaBytes = bytes };
+        await Eventually.HoldsAsync(() => admin.CallAsync(Rpcs.KeyspaceUpdate, request, Eventually.Deadline));
+        await Eventually.TrueAsync(
+            () => Three.All(member => cluster.NodeOf(member).Keyspaces.Find(kind.Name)?.QuotaBytes == bytes));
+    }
+
+    private static async Task DisarmAsync(KindCluster cluster, KindSample kind)
+    {
+        using RpcClient admin = cluster.Admin("a", kind);
+        foreach (AlarmMember alarm in (await admin.CallAsync(Rpcs.Alarm, new(), Eventually.Deadline)).Alarms)
+        {
+            var request = new AlarmRequest { MemberID = alarm.MemberID, Alarm = alarm.Alarm };
+            request.Action = AlarmRequest.Types.AlarmAction.Deactivate;
+            await admin.CallAsync(Rpcs.Alarm, request, Eventually.Deadline);
+        }
+    }
+}

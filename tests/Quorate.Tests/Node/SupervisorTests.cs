@@ -1,0 +1,76 @@
+using Quorate.Node.Health;
+using Xunit;
+
+namespace Quorate.Tests.Node;
+
+/// <summary>How background tasks are restarted and reported.</summary>
+public sealed class SupervisorTests
+{
+    private readonly FakeTime _time = new();
+    private readonly RecordingLog _log = new();
+
+    [Fact]
+    public async Task A_task_is_restarted_after_growing_pauses_and_recovers()
+    {
+        const int Failures = 12;
+        using var supervisor = new Supervisor(_log, _time);
+        var starts = new List<TimeSpan>();
+        Task running = supervisor.RunAsync(
+            "task",
+            () =>
+            {
+                starts.Add(_time.Now);
+                return starts.Count > Failures ? Task.CompletedTask : throw new InsufficientMemoryException();
+            },
+            TestContext.Current.CancellationToken);
+        TimeSpan[] pauses =
+        [
+            .. Enumerable.Range(0, Failures).Select(static i => Supervisor.MinPause * (1 << i))
+                .Select(static pause => pause < Supervisor.MaxPause ? pause : Supervisor.MaxPause),
+        ];
+        foreach (TimeSpan pause in pauses)
+        {
+            await Eventually.TrueAsync(() => _time.Timers == 1);
+            _time.Advance(pause / 2);
+            Assert.Equal(1, _time.Timers);
+            _time.Advance(pause / 2);
+        }
+
+        await running.WaitAsync(Eventually.Deadline, TestContext.Current.CancellationToken);
+        Assert.Equal(pauses, starts.Zip(starts.Skip(1), static (before, after) => after - before));
+        Assert.Equal([new("task", Failures, nameof(InsufficientMemoryException), IsFailing: true)], supervisor.Failures);
+        Assert.Contains(nameof(InsufficientMemoryException), _log.Lines.First(), StringComparison.Ordinal);
+        _time.Advance(Supervisor.Probation);
+        Assert.False(supervisor.Failures[0].IsFailing);
+        Assert.Equal(Supervisor.MinPause, supervisor.Report("task", new IOException()));
+    }
+
+    [Fact]
+    public async Task A_cancellation_is_a_failure_unless_the_task_was_stopped()
+    {
+        using var supervisor = new Supervisor(_log, _time);
+        using var stop = new CancellationTokenSource();
+        Task stopped = supervisor.RunAsync("stopped", () => new TaskCompletionSource().Task.WaitAsync(stop.Token), stop.Token);
+        Task timedOut = supervisor.RunAsync("timed-out", static () => throw new OperationCanceledException(), stop.Token);
+        await stop.CancelAsync();
+        await Task.WhenAll(stopped, timedOut);
+        Assert.Equal("timed-out", Assert.Single(supervisor.Failures).Name);
+    }
+
+    [Fact]
+    public async Task A_periodic_action_continues_after_a_failure()
+    {
+        using var supervisor = new Supervisor(_log, _time);
+        int calls = 0;
+        using IDisposable timer = supervisor.Every("timer", TimeSpan.FromSeconds(1), () =>
+        {
+            if (Interlocked.Increment(ref calls) == 1) { throw new IOException(); }
+        });
+        await Eventually.TrueAsync(() =>
+        {
+            _time.Advance(TimeSpan.FromSeconds(1));
+            return Volatile.Read(ref calls) >= 3;
+        });
+        Assert.Equal(1, _log.Count("task-failed"));
+    }
+}
