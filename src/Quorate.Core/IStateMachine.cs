@@ -107,7 +107,7 @@ public interface IStateMachine
     /// <param name="command">The command; one that this machine cannot read is ordinary.</param>
     CommandUrgency UrgencyOf(ReadOnlySpan<byte> command) => CommandUrgency.Ordinary;
 
-    /// <summary>True if the machine's protocol enforces the keyspace's quota by an alarm, so the host does not.</summary>
+    /// <summary>True if the machine's protocol enforces the quota by an alarm, so the host does not.</summary>
     bool HasQuotaAlarm => false;
 
     /// <summary>True if the host refuses this command while the keyspace is over its quota. Reads no state.</summary>

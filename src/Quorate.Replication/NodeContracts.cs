@@ -67,7 +67,7 @@ public sealed record NodeConfig
     /// <summary>Ticks until a request is given up. Default: 700 (7 s), etcd's 5 s plus two election timeouts.</summary>
     public int RequestTicks { get; init; } = 700;
 
-    /// <summary>Ticks that a write and fsync of the log may take before the disk counts as stalled. Default: 500.</summary>
+    /// <summary>Ticks that an fsync of the log may take before the disk counts as stalled. Default: 500.</summary>
     public int StallTicks { get; init; } = 500;
 
     /// <summary>Most bytes of commands in one entry; a single larger command still goes alone. Default: 1 MiB.</summary>

@@ -83,7 +83,7 @@ public sealed partial class NodeCore : IDisposable
 
     private bool _diskNearlyFull;
 
-    /// <summary>True while a write or fsync of the log exceeds <see cref="NodeConfig.StallTicks"/>. Any thread.</summary>
+    /// <summary>True while an fsync of the log exceeds <see cref="NodeConfig.StallTicks"/>. Any thread.</summary>
     public bool DiskStalled => _stalls.IsStalled;
 
     /// <summary>The names of the keyspaces whose writes this node refuses for their quota. Any thread.</summary>

@@ -14,7 +14,7 @@ internal sealed class StallWatch(NodeCore node, PlacementRunner? placement)
     private long _since;
     private long _nextHandOver;
 
-    /// <summary>True from a batch that exceeds the limit until one meets it, or none is in flight. Any thread.</summary>
+    /// <summary>True from a batch that exceeds the limit until one meets it or none is left. Any thread.</summary>
     public bool IsStalled { get; private set; }
 
     /// <summary>Notes that the oldest batch in flight is durable.</summary>

@@ -70,13 +70,15 @@ public sealed class HandOverTests
         long until = cluster.Now + 20_000_000;
         cluster.RunUntil(c => c.Now >= until, TimeSpan.FromSeconds(21));
         Assert.True(leader.Core.DiskStalled);
-        Assert.Equal((Role.Leader, term), leader.Core.StatusOf(ShardId.First) is { } now ? (now.Role, now.Term) : default);
+        ShardStatus status = leader.Core.StatusOf(ShardId.First)!;
+        Assert.Equal((Role.Leader, term), (status.Role, status.Term));
     }
 
     private static SimNode StallLeader(SimCluster cluster)
     {
         cluster.RunUntil(
-            c => c.Now > 5_000_000 && c.LeaderOf(ShardId.First) is not null && c.ReplicasAgree(), TimeSpan.FromSeconds(20));
+            c => c.Now > 5_000_000 && c.LeaderOf(ShardId.First) is not null && c.ReplicasAgree(),
+            TimeSpan.FromSeconds(20));
         SimNode leader = cluster.LeaderOf(ShardId.First)!;
         leader.StallDisk(cluster.Now + 30_000_000);
         var put = new ByteWriter();

@@ -139,7 +139,8 @@ internal sealed partial class EtcdService
     /// <param name="level">Of the read.</param>
     /// <param name="isAlarming">True for an alarm that counts.</param>
     /// <param name="stop">Gives up.</param>
-    private async ValueTask<string?> Unhealthy(ReadLevel level, Func<KvAlarmType, bool> isAlarming, CancellationToken stop)
+    private async ValueTask<string?> Unhealthy(
+        ReadLevel level, Func<KvAlarmType, bool> isAlarming, CancellationToken stop)
     {
         string? starting = level == ReadLevel.Linearizable ? _node.StartObjection : null;
 

@@ -21,7 +21,8 @@ internal static class HealthProblems
     /// <summary>The problems that the reader of a keyspace's metrics may know, and that keyspace's alarms.</summary>
     public static HealthProblem[] WithAlarms(this INodeClient node, string keyspace, ShardId shard)
     {
-        HealthProblem[] problems = [.. keyspace == KeyspaceRules.DefaultName ? node.Problems : node.ProblemsOf(keyspace)];
+        HealthProblem[] problems =
+            [.. keyspace == KeyspaceRules.DefaultName ? node.Problems : node.ProblemsOf(keyspace)];
         ValueTask<ReadResult> read = node.ReadAsync(shard, ReadLevel.Local); // A local read does not wait.
         using IReadView? view = read.IsCompletedSuccessfully ? read.Result.View : null;
         try

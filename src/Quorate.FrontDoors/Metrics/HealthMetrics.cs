@@ -27,6 +27,9 @@ internal static class HealthMetrics
         }
 
         page.Begin(Failures, "counter", "Failures of a background task, which was restarted after each.");
-        foreach (TaskFailures task in node.Supervisor.Failures) { page.Sample(Failures, task.Count, ("task", task.Name)); }
+        foreach (TaskFailures task in node.Supervisor.Failures)
+        {
+            page.Sample(Failures, task.Count, ("task", task.Name));
+        }
     }
 }

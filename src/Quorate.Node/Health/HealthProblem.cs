@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Quorate.Node.Health;
 
-/// <summary>A reason why a running member is not healthy. Every health page, command and metric reports these.</summary>
+/// <summary>A reason why a running member is not healthy. Pages, commands and metrics report these.</summary>
 /// <param name="Check">The name of the check that fails.</param>
 /// <param name="Reason">What is wrong. Anonymous clients read it, so it has no paths and no data.</param>
 /// <param name="Keyspace">The only keyspace that is affected; null if the whole member is.</param>

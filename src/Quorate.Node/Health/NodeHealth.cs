@@ -4,7 +4,7 @@ using Quorate.Replication;
 
 namespace Quorate.Node.Health;
 
-/// <summary>Collects the problems of a node. It reads only memory, so it answers while the disk or the loop hangs.</summary>
+/// <summary>Collects the problems of a node. It reads only memory, so it answers while the disk hangs.</summary>
 internal sealed class NodeHealth(NodeCore core, NodeLoop loop, SpaceWatch space, Supervisor tasks, INodeLog log)
 {
     private const int LoopStallSeconds = 5;
@@ -38,7 +38,7 @@ internal sealed class NodeHealth(NodeCore core, NodeLoop loop, SpaceWatch space,
         return problems;
     }
 
-    /// <summary>Checks that the loop runs, which a read from a stalled disk prevents. To be called once a second.</summary>
+    /// <summary>Checks that the loop runs, which a read from a stalled disk prevents. Called once a second.</summary>
     public void CheckLoop()
     {
         long turns = loop.Turns;

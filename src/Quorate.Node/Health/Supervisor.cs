@@ -35,7 +35,7 @@ public sealed class Supervisor(INodeLog log, TimeProvider time) : IDisposable
     private readonly LineLimiter _limiter = new(TimeSpan.FromSeconds(10));
     private volatile bool _isDisposed;
 
-    /// <summary>For a door outside a server, as in a simulation. It restarts nothing, and lets exceptions pass.</summary>
+    /// <summary>For a door outside a server, as in a simulation. It lets exceptions pass.</summary>
     public static Supervisor None { get; } = new(NoLog.Instance, TimeProvider.System) { _isDisposed = true };
 
     /// <summary>The tasks that have ever failed, ordered by name.</summary>

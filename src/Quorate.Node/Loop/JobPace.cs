@@ -46,7 +46,10 @@ internal sealed class JobPace : IDisposable
 
     public void Start(Supervisor supervisor)
     {
-        if (IsLimiting) { _timer = supervisor.Every("merge-pace", TimeSpan.FromMilliseconds(PeriodMilliseconds), Look); }
+        if (IsLimiting)
+        {
+            _timer = supervisor.Every("merge-pace", TimeSpan.FromMilliseconds(PeriodMilliseconds), Look);
+        }
     }
 
     // Runs something at this pace.

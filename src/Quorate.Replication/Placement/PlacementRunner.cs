@@ -99,7 +99,8 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     public void ReportLoadSoon() => _toldTick = 0;
 
     /// <summary>True if a member has last reported that it takes no writes.</summary>
-    public bool RefusesWrites(NodeId member) => _loads.GetValueOrDefault(member) is { Pressure: >= PlacementPlan.Refuses };
+    public bool RefusesWrites(NodeId member) =>
+        _loads.GetValueOrDefault(member) is { Pressure: >= PlacementPlan.Refuses };
 
     /// <summary>The size of each shard, as its leader has recently reported it.</summary>
     public Dictionary<ShardId, long> ReportedSizes()
@@ -172,7 +173,8 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         if (free < 0) { total = 0; } // It could not be measured: nothing is known.
         bool refuses = node.DiskNearlyFull || node.DiskStalled;
         var load = new NodeLoad(
-            Math.Max(0, total), Math.Clamp(free, 0, Math.Max(0, total)), refuses ? PlacementPlan.Refuses : statuses.Select(static status => status.WritePressure).DefaultIfEmpty().Max(),
+            Math.Max(0, total), Math.Clamp(free, 0, Math.Max(0, total)),
+            refuses ? PlacementPlan.Refuses : statuses.Select(static status => status.WritePressure).DefaultIfEmpty().Max(),
             [.. held.Zip(statuses, (replica, status) => new HeldShard(status.Shard, status.DiskBytes, status.Role == Role.Leader) { WritePace = tellsAll ? _paces.Of(replica.Shard, replica.AppliedBytes, node.Milliseconds) : 0 })])
         {
             Sent = tellsAll ? [.. held.SelectMany(static replica => replica.Sent)] : [],

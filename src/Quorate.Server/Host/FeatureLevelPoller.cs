@@ -72,7 +72,8 @@ internal sealed class FeatureLevelPoller(PeerStreamFactory streams, INodeLog log
             {
                 node.MemberLevels = others;
                 Interlocked.Increment(ref _passes);
-                int level = others.Select(static member => member.Level ?? FeatureLevel.First).Append(FeatureLevel.Newest).Min();
+                int level = others.Select(static member => member.Level ?? FeatureLevel.First)
+                    .Append(FeatureLevel.Newest).Min();
                 if (level > told)
                 {
                     node.SetLevel(level);

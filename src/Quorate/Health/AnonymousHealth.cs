@@ -42,8 +42,8 @@ internal static class AnonymousHealth
         {
             try
             {
-                HealthCheckResponse answer =
-                    await client.CallAsync(Rpcs.HealthCheck, new HealthCheckRequest { Service = service }, timeout, stop);
+                var request = new HealthCheckRequest { Service = service };
+                HealthCheckResponse answer = await client.CallAsync(Rpcs.HealthCheck, request, timeout, stop);
                 return answer.Status == HealthCheckResponse.Types.ServingStatus.Serving;
             }
             catch (RpcFailure e) when (e.Status == StatusCode.NotFound && service != "readyz")

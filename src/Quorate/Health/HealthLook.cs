@@ -30,7 +30,8 @@ internal sealed record HealthLook(IReadOnlyList<EndpointStatus> Endpoints)
     /// <summary>Asks all endpoints at once.</summary>
     public static async Task<HealthLook> TakeAsync(
         Uri[] endpoints, EndpointAccess access, TimeSpan timeout, CancellationToken stop) =>
-        new(await EndpointStatus.AskAllAsync(endpoints.Select(e => e.IsAbsoluteUri ? AskAsync(e, access, timeout, stop) : Task.FromResult(Misnamed(e)))));
+        new(await EndpointStatus.AskAllAsync(endpoints.Select(
+            e => e.IsAbsoluteUri ? AskAsync(e, access, timeout, stop) : Task.FromResult(Misnamed(e)))));
 
     private static async Task<EndpointStatus> AskAsync(
         Uri endpoint, EndpointAccess access, TimeSpan timeout, CancellationToken stop)

@@ -28,9 +28,10 @@ public sealed class CompactorTests
         var places = ImmutableSortedDictionary<string, BrokerPlace>.Empty.Add("kafka", new("127.0.0.1", 1));
         await DoAsync(to => TellPlace.Write(to, node.Node, places));
         byte[] batch = StreamsHarness.Batch(0, new StreamRecord("k"u8.ToArray(), "v"u8.ToArray()));
+        var settings = new Dictionary<string, string> { ["cleanup.policy"] = "compact" };
         foreach (string topic in (string[])["bad", "good"])
         {
-            await DoAsync(to => CreateTopic.Write(to, topic, 1, new Dictionary<string, string> { ["cleanup.policy"] = "compact" }));
+            await DoAsync(to => CreateTopic.Write(to, topic, 1, settings));
             for (int i = 0; i < 3; i++)
             {
                 await DoAsync(to =>

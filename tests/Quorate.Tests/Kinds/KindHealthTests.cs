@@ -53,13 +53,18 @@ public sealed class KindHealthTests
             // The keyspace is unhealthy, and its member is not.
             Assert.StartsWith("503", await GetAsync(cluster, holder, $"/keyspaces/{kind.Name}/health"));
             Assert.Contains(
-                $"keyspace=\"{kind.Name}\"}} 1", Failing(await GetAsync(cluster, holder, $"/keyspaces/{kind.Name}/metrics")));
+                $"keyspace=\"{kind.Name}\"}} 1",
+                Failing(await GetAsync(cluster, holder, $"/keyspaces/{kind.Name}/metrics")));
             await Eventually.TrueAsync(async () => await HealthAsync(cluster, holder) is (0, _));
 
             await SetQuotaAsync(cluster, kind, 1 << 30);
             await Eventually.HoldsAsync(async () =>
             {
-                if (DoorTable.Kinds.Catalog.Find(kind.Name)!.Create().HasQuotaAlarm) { await DisarmAsync(cluster, kind); }
+                if (DoorTable.Kinds.Catalog.Find(kind.Name)!.Create().HasQuotaAlarm)
+                {
+                    await DisarmAsync(cluster, kind);
+                }
+
                 Assert.Equal([Answer.Done], await ledger.AppendAsync(first, 10));
                 Assert.Equal(0, (await HealthAsync(cluster, holder, "--keyspace", kind.Name)).Code);
             });
@@ -128,7 +133,8 @@ public sealed class KindHealthTests
         {
             Machine = new()
             {
-                Files = path => new SlowFileSystem(new RealFileSystem(path), () => answers.Wait(Eventually.Deadline) ? 0 : 1),
+                Files = path => new SlowFileSystem(
+                    new RealFileSystem(path), () => answers.Wait(Eventually.Deadline) ? 0 : 1),
             },
         };
         await cluster.CreateAsync();
@@ -216,7 +222,8 @@ public sealed class KindHealthTests
         KindCluster cluster, string member, params string[] more)
     {
         using var output = new StringWriter();
-        int code = await CommandLine.RunAsync(["health", "--endpoints", cluster.ClientUrl(member), .. more], output, output);
+        int code = await CommandLine.RunAsync(
+            ["health", "--endpoints", cluster.ClientUrl(member), .. more], output, output);
         return (code, output.ToString());
     }
 

@@ -38,7 +38,8 @@ public sealed class SupervisorTests
 
         await running.WaitAsync(Eventually.Deadline, TestContext.Current.CancellationToken);
         Assert.Equal(pauses, starts.Zip(starts.Skip(1), static (before, after) => after - before));
-        Assert.Equal([new("task", Failures, nameof(InsufficientMemoryException), IsFailing: true)], supervisor.Failures);
+        Assert.Equal(
+            [new("task", Failures, nameof(InsufficientMemoryException), IsFailing: true)], supervisor.Failures);
         Assert.Contains(nameof(InsufficientMemoryException), _log.Lines.First(), StringComparison.Ordinal);
         _time.Advance(Supervisor.Probation);
         Assert.False(supervisor.Failures[0].IsFailing);
@@ -50,8 +51,10 @@ public sealed class SupervisorTests
     {
         using var supervisor = new Supervisor(_log, _time);
         using var stop = new CancellationTokenSource();
-        Task stopped = supervisor.RunAsync("stopped", () => new TaskCompletionSource().Task.WaitAsync(stop.Token), stop.Token);
-        Task timedOut = supervisor.RunAsync("timed-out", static () => throw new OperationCanceledException(), stop.Token);
+        Task stopped =
+            supervisor.RunAsync("stopped", () => new TaskCompletionSource().Task.WaitAsync(stop.Token), stop.Token);
+        Task timedOut =
+            supervisor.RunAsync("timed-out", static () => throw new OperationCanceledException(), stop.Token);
         await stop.CancelAsync();
         await Task.WhenAll(stopped, timedOut);
         Assert.Equal("timed-out", Assert.Single(supervisor.Failures).Name);

@@ -28,7 +28,10 @@ internal sealed class Compactor
         using var timer = new PeriodicTimer(Pause);
         while (await timer.WaitForNextTickAsync(stops).ConfigureAwait(false))
         {
-            foreach (KafkaKeyspace keyspace in keyspaces()) { await CompactAsync(keyspace, stops).ConfigureAwait(false); }
+            foreach (KafkaKeyspace keyspace in keyspaces())
+            {
+                await CompactAsync(keyspace, stops).ConfigureAwait(false);
+            }
         }
     }
 

@@ -24,7 +24,9 @@ public sealed class NodeSource : IDashboardSource, IAsyncDisposable
         Report = report;
         _members = members;
         ReportAsk others = ReportCollector.OverPeerPort(Timeout, streams);
-        _collector = new ReportCollector(members, (node, question) => node.IsSelf ? report.Answer(question.Span) : others(node, question), Interval)
+        _collector = new ReportCollector(
+            members, (node, question) => node.IsSelf ? report.Answer(question.Span) : others(node, question),
+            Interval)
         {
             Supervisor = supervisor,
         };

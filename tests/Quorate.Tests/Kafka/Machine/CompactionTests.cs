@@ -202,7 +202,8 @@ public sealed class CompactionTests
     {
         _streams.Create("t", 1, ("cleanup.policy", "compact"));
         _mostKeys = 4;
-        StreamRecord[] pairs = [.. Enumerable.Range(0, 20).Select(static i => Record($"k{i / 2}", i == 1 ? null : "v"))];
+        StreamRecord[] pairs =
+            [.. Enumerable.Range(0, 20).Select(static i => Record($"k{i / 2}", i == 1 ? null : "v"))];
         _streams.Append("t", 0, StreamsHarness.Batch(1, pairs));
         Append("other", "v");
         Assert.True(Compact());

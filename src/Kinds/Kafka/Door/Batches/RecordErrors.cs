@@ -60,7 +60,10 @@ internal sealed class RecordErrors(KafkaCall call)
     /// <param name="places">Where the answer has the error code of each batch.</param>
     public void NoteNoSpace(List<int> places)
     {
-        foreach (int place in places.Take(MaxBatches - _refused.Count)) { _refused.Add((place, [], Objection.NoSpace)); }
+        foreach (int place in places.Take(MaxBatches - _refused.Count))
+        {
+            _refused.Add((place, [], Objection.NoSpace));
+        }
     }
 
     /// <summary>Inserts what was found into the answer, which is otherwise complete.</summary>

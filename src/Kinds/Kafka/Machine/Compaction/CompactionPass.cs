@@ -6,7 +6,6 @@ using Quorate.Kafka.Machine.Records;
 using Quorate.Kafka.Machine.Retention;
 using Quorate.Kafka.Machine.Topics;
 using Quorate.Kafka.Machine.Transactions;
-using Quorate.StateMachines.Common;
 
 namespace Quorate.Kafka.Machine.Compaction;
 
@@ -99,7 +98,9 @@ public sealed class CompactionPass
             return true;
         }
 
-        EndPass.Write(command, _topic, _partition, _learnedEnd ?? _end, _written, _hasTombstones, hasDropped: _tombstonesEnd > 0);
+        EndPass.Write(
+            command, _topic, _partition, _learnedEnd ?? _end, _written, _hasTombstones,
+            hasDropped: _tombstonesEnd > 0);
         return false;
     }
 

@@ -48,7 +48,7 @@ internal sealed class RecordSource : IDisposable
         else { Restart(); }
     }
 
-    /// <summary>Returns the next bytes without consuming them: at least so many, unless the records end before.</summary>
+    /// <summary>Returns the next bytes without consuming them: at least so many, if there are.</summary>
     /// <param name="count">At most 64 KiB.</param>
     public ReadOnlySpan<byte> Peek(int count)
     {
@@ -124,7 +124,11 @@ internal sealed class RecordSource : IDisposable
         }
 
         if (_block.Length < length) { _block = new byte[length]; }
-        if (Snappy.Decompress(block, _block.AsSpan(0, length)) != length) { throw new InvalidDataException("Cut off."); }
+        if (Snappy.Decompress(block, _block.AsSpan(0, length)) != length)
+        {
+            throw new InvalidDataException("A block is cut off.");
+        }
+
         _stream = new MemoryStream(_block, 0, length, writable: false);
         return true;
     }

@@ -36,7 +36,11 @@ internal static class TimeSearch
         {
             if (!BatchHeader.TryRead(batches.Value, out BatchHeader header) || header.GreatestTime < time || (header.Attributes & BatchAttributes.Control) != 0) { continue; }
             using var records = new RecordReader();
-            if (!records.TryOpen(batches.Value, out _)) { return (header.GreatestTime, Math.Max(from, header.FirstOffset)); }
+            if (!records.TryOpen(batches.Value, out _))
+            {
+                return (header.GreatestTime, Math.Max(from, header.FirstOffset));
+            }
+
             while (records.Next())
             {
                 if (records.Time >= time && records.Offset >= from) { return (records.Time, records.Offset); }
