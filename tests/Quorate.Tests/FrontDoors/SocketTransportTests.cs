@@ -6,6 +6,7 @@ using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Quorate.FrontDoors.Sockets;
 using Quorate.Node;
+using Quorate.Node.Health;
 using Xunit;
 using ReadResult = System.IO.Pipelines.ReadResult;
 
@@ -15,7 +16,7 @@ public sealed class SocketTransportTests : IAsyncDisposable
 {
     private static readonly TimeSpan Longest = Eventually.Deadline;
 
-    private readonly SocketThreads _threads = new();
+    private readonly SocketThreads _threads = new(Supervisor.None);
     private IConnectionListener? _listener;
 
     public async ValueTask DisposeAsync()
@@ -188,6 +189,34 @@ public sealed class SocketTransportTests : IAsyncDisposable
         disk.Set();
         clients.ForEach(static client => client.Dispose());
         foreach (ConnectionContext server in servers) { await server.DisposeAsync().AsTask().WaitAsync(Longest); }
+    }
+
+    // Goal: an fsync that was expected to be quick, and stalls, does not keep other clients from being served.
+    [Fact]
+    public async Task Threads_that_block_without_notice_are_replaced()
+    {
+        using var disk = new ManualResetEventSlim();
+        var connections = new List<(Socket Client, ConnectionContext Server)>();
+        int waiting = 0;
+        for (int i = 1; i <= SocketThreads.Places + 1; i++)
+        {
+            connections.Add(await Connect());
+            GoInline(connections[^1].Server);
+            _ = Then(connections[^1].Server.Transport.Input.ReadAsync(), () =>
+            {
+                Interlocked.Increment(ref waiting);
+                disk.Wait(2 * Longest);
+            });
+            await connections[^1].Client.SendAsync(new byte[1]);
+            await Eventually.TrueAsync(() => Volatile.Read(ref waiting) == i);
+        }
+
+        disk.Set();
+        foreach ((Socket client, ConnectionContext server) in connections)
+        {
+            client.Dispose();
+            await server.DisposeAsync().AsTask().WaitAsync(Longest);
+        }
     }
 
     [Fact]
