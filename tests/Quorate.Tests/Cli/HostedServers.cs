@@ -15,7 +15,7 @@ internal sealed class HostedServers : IAsyncDisposable
     private readonly Dictionary<string, int> _ports = [];
     private readonly List<HostedServer> _servers = [];
 
-    /// <summary>The disk and the clock of the servers that start from now on. Default: the real ones.</summary>
+    /// <summary>Replaces the disk and the clock of the servers that start from now on.</summary>
     public NodeSurroundings? Machine { get; set; }
 
     public int Port(string place)

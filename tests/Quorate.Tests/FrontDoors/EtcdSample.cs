@@ -54,21 +54,12 @@ internal sealed class EtcdSample : KindSample
         }
     }
 
-    public override async Task<bool> DropListAsync(KindConnection connection)
+    public override async Task DeleteAsync(KindConnection connection)
     {
-        try
-        {
-            var all = new DeleteRangeRequest { Key = Range.Key, RangeEnd = Range.RangeEnd };
-            DeleteRangeResponse deleted = await connection.Rpc.CallAsync(Rpcs.DeleteRange, all, Eventually.Deadline);
-            if (deleted.Deleted == 0) { return true; }
-            var compact = new CompactionRequest { Revision = deleted.Header.Revision };
-            await connection.Rpc.CallAsync(Rpcs.Compact, compact, Eventually.Deadline);
-            return true;
-        }
-        catch (RpcFailure)
-        {
-            return false;
-        }
+        var delete = new DeleteRangeRequest { Key = Range.Key, RangeEnd = Range.RangeEnd };
+        DeleteRangeResponse deleted = await connection.Rpc.CallAsync(Rpcs.DeleteRange, delete, Eventually.Deadline);
+        var compact = new CompactionRequest { Revision = deleted.Header.Revision };
+        await connection.Rpc.CallAsync(Rpcs.Compact, compact, Eventually.Deadline);
     }
 
     public override byte[] Reads(int count) =>

@@ -88,7 +88,7 @@ internal sealed class KafkaSample : KindSample
         return [.. values];
     }
 
-    public override async Task<bool> DropListAsync(KindConnection connection)
+    public override async Task DeleteAsync(KindConnection connection)
     {
         await connection.SendAsync(Request("DeleteTopics", static to =>
         {
@@ -97,9 +97,7 @@ internal sealed class KafkaSample : KindSample
             to.Int32(60_000);
         }));
         WireReader answer = await AnswerAsync(connection);
-        if (KafkaApi.All.Single(static api => api.Name == "DeleteTopics").Least >= 1) { answer.Int32(); }
-        Assert.Equal((1, Topic), (answer.Count(), answer.String()));
-        return (StreamError)answer.Int16() is StreamError.None or StreamError.UnknownTopicOrPartition;
+        Assert.Equal((1, Topic, StreamError.None), (answer.Count(), answer.String(), (StreamError)answer.Int16()));
     }
 
     public override byte[] Reads(int count) =>

@@ -46,7 +46,7 @@ public sealed class KindHealthTests
             foreach (string member in Three)
             {
                 using KindConnection client = cluster.Connect(kind, member);
-                await Eventually.TrueAsync(async () => await ledger.AppendAsync(client, 10) is [Answer.Refused]);
+                await Eventually.TrueAsync(async () => (await ledger.AppendAsync(client, 10))[0] == NoSpace(kind));
                 await ledger.CheckAsync(client);
             }
 
@@ -60,7 +60,7 @@ public sealed class KindHealthTests
             await SetQuotaAsync(cluster, kind, 1 << 30);
             await Eventually.HoldsAsync(async () =>
             {
-                if (DoorTable.Kinds.Catalog.Find(kind.Name)!.Create().HasQuotaAlarm)
+                if (HasAlarm(kind))
                 {
                     await DisarmAsync(cluster, kind);
                 }
@@ -96,7 +96,7 @@ public sealed class KindHealthTests
         Assert.InRange(stored, QuotaValues / 3, 2 * QuotaValues);
         Assert.Contains(cluster.Log, static line => line.StartsWith("quota-reached", StringComparison.Ordinal));
 
-        await Eventually.TrueAsync(() => client.TryAsync(kind.DropListAsync, false), "the deletion");
+        await Eventually.HoldsAsync(() => kind.DeleteAsync(client));
         await new Ledger(kind).BeginAsync(client);
         await Eventually.TrueAsync(() => Three.All(member => cluster.NodeOf(member).Problems.Count == 0));
     }
@@ -117,8 +117,8 @@ public sealed class KindHealthTests
         Assert.StartsWith("200", await GetAsync(cluster, "a", "/health?exclude=NOSPACE"));
         await ForEachKindAsync(cluster, static async (kind, client) =>
         {
-            await Eventually.TrueAsync(async () => await Ledger.SendAsync(kind, client, "1:v") is [Answer.Refused]);
-            Assert.True(await kind.DropListAsync(client));
+            await Eventually.TrueAsync(async () => (await Ledger.SendAsync(kind, client, "1:v"))[0] == NoSpace(kind));
+            await kind.DeleteAsync(client);
         });
         Volatile.Write(ref free, 1L << 40);
         await AgreeAsync(cluster, failing: null);
@@ -198,6 +198,11 @@ public sealed class KindHealthTests
         await dashboard.AskAsync();
         Assert.Equal(failing is null ? "good" : "bad", (string?)dashboard.Scene("a")["summary"]!["level"]);
     });
+
+    private static bool HasAlarm(KindSample kind) => DoorTable.Kinds.Catalog.Find(kind.Name)!.Create().HasQuotaAlarm;
+
+    // etcd itself may apply a put that it answers with NOSPACE, so its clients cannot take that for a refusal.
+    private static Answer NoSpace(KindSample kind) => HasAlarm(kind) ? Answer.Unknown : Answer.Refused;
 
     private static string Failing(string metrics) => string.Join('\n', metrics.Split('\n')
         .Where(static line => line.StartsWith("quorate_health_check_failing{", StringComparison.Ordinal))

@@ -53,8 +53,8 @@ internal abstract class KindSample
     /// <summary>Reads the whole list; null if the server refuses.</summary>
     public abstract Task<string[]?> ReadAsync(KindConnection connection);
 
-    /// <summary>Deletes the whole list. False if the server refuses.</summary>
-    public abstract Task<bool> DropListAsync(KindConnection connection);
+    /// <summary>Deletes the whole list, so that the server may drop its bytes. Fails if the server refuses.</summary>
+    public abstract Task DeleteAsync(KindConnection connection);
 
     /// <summary>The bytes that a new connection sends to request the whole list so many times.</summary>
     public abstract byte[] Reads(int count);

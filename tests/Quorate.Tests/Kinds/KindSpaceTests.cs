@@ -48,7 +48,7 @@ public sealed class KindSpaceTests
             Assert.True(await SizeAsync(kind) > Values * ValueBytes / 2);
             var quota = new KeyspaceUpdateRequest { Name = kind.Name, QuotaBytes = 1L << 30 };
             await admin.CallAsync(Rpcs.KeyspaceUpdate, quota, Eventually.Deadline);
-            Assert.True(await kind.DropListAsync(client));
+            await kind.DeleteAsync(client);
         });
 
         await ForAllAsync(async (kind, client) =>

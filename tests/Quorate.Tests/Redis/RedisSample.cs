@@ -44,10 +44,10 @@ internal sealed class RedisSample : KindSample
         return values;
     }
 
-    public override async Task<bool> DropListAsync(KindConnection connection)
+    public override async Task DeleteAsync(KindConnection connection)
     {
         await connection.SendAsync(Command("DEL", "list"));
-        return await connection.ReadLineAsync() is [':', ..];
+        Assert.Equal(":1", await connection.ReadLineAsync());
     }
 
     public override byte[] Reads(int count) =>

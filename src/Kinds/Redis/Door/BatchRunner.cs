@@ -80,6 +80,8 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
             return true;
         }
 
+        // The node refuses a batch as a whole, and deletions and reads must not fail with a write that takes space.
+        if (IsWriting && _keyspace.IsShortOfSpace && spec != _specs[^1]) { return false; }
         bool ridesAlong = IsWriting && isRead && (spec.Flags & CommandFlags.Fast) != 0 && _riding < MaxRiding;
         if ((!ridesAlong && IsWriting == isRead) || Batch.Length + words.Length > MaxBatchBytes) { return false; }
         if (ridesAlong) { _riding++; }
@@ -225,6 +227,7 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
     /// <summary>Answers commands that have failed. False: their outcome is unknown, so the connection ends.</summary>
     public bool Fail(RequestOutcome outcome, int replies)
     {
+        if (outcome is RequestOutcome.NoSpace or RequestOutcome.OverQuota) { _keyspace.IsShortOfSpace = true; }
         string? error = ErrorOf(outcome);
         Refusal = error ?? "no answer in time, outcome unknown";
         if (error is not null)

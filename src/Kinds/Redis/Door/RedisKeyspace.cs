@@ -388,6 +388,9 @@ internal sealed class RedisKeyspace : KeyspaceHandle, IChangeListener
         Schedule();
     }
 
+    /// <summary>True if a full disk or the quota has refused writes within the last second, or would now.</summary>
+    public bool IsShortOfSpace { get; set; }
+
     /// <inheritdoc/>
     public void Denied(string user, IReadOnlyList<AccessDenial> denials) => Access.Log.Hold(user, denials);
 

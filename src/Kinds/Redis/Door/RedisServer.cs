@@ -4,6 +4,7 @@ using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Metrics;
 using Quorate.Node;
+using Quorate.Node.Health;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
 
@@ -126,6 +127,8 @@ internal sealed class RedisServer(RedisServerOptions options) : ConnectionDoor<R
             {
                 keyspace.LookForLeft();
                 keyspace.RenewLeases();
+                keyspace.IsShortOfSpace = _options.Node.ProblemsOf(keyspace.Name)
+                    .Any(static problem => problem.Check is HealthProblem.DiskSpace or HealthProblem.Quota);
             }
         }
     }

@@ -1,0 +1,32 @@
+using System.Text;
+using Quorate.Client.Calls;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Tests.Kinds;
+using Xunit;
+
+namespace Quorate.Tests.Redis;
+
+/// <summary>What Redis clients see of a keyspace's quota.</summary>
+public sealed class QuotaTests
+{
+    [Fact]
+    public async Task A_pipeline_reads_and_deletes_between_writes_that_the_quota_refuses()
+    {
+        var kind = new RedisSample();
+        await using var cluster = new KindCluster([kind], "a");
+        await cluster.CreateAsync();
+        using KindConnection client = cluster.Connect(kind, "a");
+        await new Ledger(kind).BeginAsync(client);
+        using RpcClient admin = cluster.Admin("a");
+        var update = new KeyspaceUpdateRequest { Name = kind.Name, QuotaBytes = 1 };
+        await admin.CallAsync(Rpcs.KeyspaceUpdate, update, Eventually.Deadline, TestContext.Current.CancellationToken);
+        await Eventually.TrueAsync(() => cluster.NodeOf("a").Problems.Count > 0);
+        Assert.Equal([Answer.Refused], await Ledger.SendAsync(kind, client, "v"));
+
+        await client.SendAsync(Encoding.ASCII.GetBytes("SET a 1\r\nLLEN list\r\nSET a 2\r\nDEL list\r\n"));
+        Assert.Matches("^-OOM .*--quota-bytes", await client.ReadLineAsync());
+        Assert.Equal(":1", await client.ReadLineAsync());
+        Assert.StartsWith("-OOM ", await client.ReadLineAsync(), StringComparison.Ordinal);
+        Assert.Equal(":1", await client.ReadLineAsync());
+    }
+}
