@@ -77,11 +77,15 @@ public sealed partial class NodeCore : IDisposable
         {
             bool isNew = value && !_diskNearlyFull;
             _diskNearlyFull = value;
+            HasRefusedForSpace &= value;
             if (isNew) { HandAllOver(); }
         }
     }
 
     private bool _diskNearlyFull;
+
+    /// <summary>True if a command was refused since the disk became nearly full. Any thread.</summary>
+    public bool HasRefusedForSpace { get; internal set; }
 
     /// <summary>True while an fsync of the log exceeds <see cref="NodeConfig.StallTicks"/>. Any thread.</summary>
     public bool DiskStalled => _stalls.IsStalled;

@@ -113,7 +113,8 @@ internal sealed partial class EtcdService
     public async ValueTask<string?> Health(bool isLocal, IReadOnlyCollection<string?> excluded, CancellationToken stop)
     {
         bool skipsSpace = excluded.Contains(EtcdErrors.NameOf(KvAlarmType.NoSpace));
-        HealthProblem? problem = isLocal ? null : Problems.FirstOrDefault(one => !excluded.Contains(one.Check)
+        HealthProblem? problem = isLocal ? null : Problems.FirstOrDefault(one => !one.IsLatent
+            && !excluded.Contains(one.Check)
             && !(skipsSpace && one.Check is HealthProblem.DiskSpace or HealthProblem.Quota));
         return problem?.Reason ?? await Unhealthy(
             isLocal ? ReadLevel.Local : ReadLevel.Linearizable, alarm => !excluded.Contains(EtcdErrors.NameOf(alarm)),

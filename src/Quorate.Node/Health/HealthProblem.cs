@@ -20,6 +20,12 @@ public sealed record HealthProblem(string Check, string Reason, string? Keyspace
     /// <summary>The check that fails for a keyspace that has reached its quota.</summary>
     public const string Quota = "quota";
 
+    /// <summary>
+    /// True while the problem has not made a request fail yet. Only <c>/health</c> ignores it then, as etcd's ignores a
+    /// full keyspace until a write raises the alarm. Scripts wait for that page after they restart a full member.
+    /// </summary>
+    public bool IsLatent { get; init; }
+
     /// <summary>The checks that concern the whole member.</summary>
     public static ImmutableArray<string> MemberChecks { get; } = [DiskSpace, DiskSync, BackgroundTasks];
 }

@@ -18,7 +18,10 @@ internal sealed class NodeHealth(NodeCore core, NodeLoop loop, SpaceWatch space,
         var problems = new List<HealthProblem>();
         if (space.IsNearlyFull)
         {
-            problems.Add(new(HealthProblem.DiskSpace, "the disk is nearly full, so writes are refused"));
+            problems.Add(new(HealthProblem.DiskSpace, "the disk is nearly full, so writes are refused")
+            {
+                IsLatent = !core.HasRefusedForSpace,
+            });
         }
 
         if (core.DiskStalled)

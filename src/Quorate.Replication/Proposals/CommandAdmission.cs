@@ -68,6 +68,7 @@ internal sealed class CommandAdmission
         else
         {
             if (outcome == RequestOutcome.TooBusy) { Probes.TooBusy.Hit(); }
+            if (outcome == RequestOutcome.NoSpace) { _node.HasRefusedForSpace = true; }
             request.Reject(outcome);
         }
     }

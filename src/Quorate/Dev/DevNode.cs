@@ -243,7 +243,7 @@ internal sealed partial class DevNode : IDisposable
     {
         try
         {
-            var request = new HealthCheckRequest { Service = "readyz" };
+            var request = new HealthCheckRequest { Service = "readyz/linearizable_read" }; // Also on a full disk.
             HealthCheckResponse answer = await _client.CallAsync(Rpcs.HealthCheck, request, TimeSpan.FromSeconds(1));
             return answer.Status == HealthCheckResponse.Types.ServingStatus.Serving;
         }

@@ -113,13 +113,13 @@ public sealed class KindHealthTests
         await ForEachKindAsync(cluster, static (kind, client) => new Ledger(kind).BeginAsync(client));
         await AgreeAsync(cluster, failing: null);
         Volatile.Write(ref free, 1000);
+        await Eventually.HoldsAsync(async () => Assert.StartsWith("503", await GetAsync(cluster, "a", "/readyz")));
+        Assert.StartsWith("200", await GetAsync(cluster, "a", "/health")); // No write was refused yet.
+        await ForEachKindAsync(cluster, static (kind, client) =>
+            Eventually.TrueAsync(async () => (await Ledger.SendAsync(kind, client, "1:v"))[0] == NoSpace(kind)));
         await AgreeAsync(cluster, "disk_space");
         Assert.StartsWith("200", await GetAsync(cluster, "a", "/health?exclude=NOSPACE"));
-        await ForEachKindAsync(cluster, static async (kind, client) =>
-        {
-            await Eventually.TrueAsync(async () => (await Ledger.SendAsync(kind, client, "1:v"))[0] == NoSpace(kind));
-            await kind.DeleteAsync(client);
-        });
+        await ForEachKindAsync(cluster, static (kind, client) => kind.DeleteAsync(client));
         Volatile.Write(ref free, 1L << 40);
         await AgreeAsync(cluster, failing: null);
     }
