@@ -54,6 +54,9 @@ public static class FeatureLevel
     /// <summary>Large Redis strings are stored in chunks, and may grow to 512 MiB.</summary>
     public const int ChunkedStrings = 12;
 
+    /// <summary>Every member can propose a command of 32 MiB, such as a Redis transaction; before, of 16 MiB.</summary>
+    public const int LargeCommands = 12;
+
     /// <summary>
     /// The members of a Redis keyspace register their subscriptions in its log and ask each other about their clients.
     /// </summary>

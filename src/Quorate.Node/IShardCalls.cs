@@ -12,6 +12,9 @@ public sealed record ShardRequest(string Door, ShardId Shard, ReadOnlyMemory<byt
 {
     /// <summary>Takes the reply piece by piece, as it comes. Default: null, the answer has all of it.</summary>
     public Func<ReadOnlyMemory<byte>, ValueTask>? Take { get; init; }
+
+    /// <inheritdoc cref="ProposalBuffers.AdmitsReply"/>
+    public Func<int, bool>? AdmitsReply { get; init; }
 }
 
 /// <summary>How doors ask other members about shards. Any thread.</summary>

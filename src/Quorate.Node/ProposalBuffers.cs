@@ -17,6 +17,14 @@ public sealed class ProposalBuffers
     /// <summary>The commands among which this one keeps its place; null if it has no order.</summary>
     public ProposalOrder? Order { get; set; }
 
+    /// <summary>
+    /// Decides whether a reply above 64 KiB is copied, given its size. If not, the outcome is Unknown. The node calls
+    /// it on its own thread, so it must not block. Null: every reply is copied.
+    /// </summary>
+    public Func<int, bool>? AdmitsReply { get; init; }
+
+    internal bool HasRoomFor(int replyBytes) => replyBytes <= 64 * 1024 || AdmitsReply?.Invoke(replyBytes) != false;
+
     // The node may go on reading the command: it keeps that buffer for good, and the owner has another one.
     internal void LeaveCommand()
     {

@@ -8,28 +8,27 @@ namespace Quorate.FrontDoors.Common;
 /// <summary>
 /// Holds the bytes that a connection has received and not yet served, in one pooled array. An array above
 /// <see cref="SmallBytes"/> is taken from the memory budget first. Bytes that find no room stay where they are.
+/// The copies that a door makes of requests count against the same share (<see cref="TryKeep"/>).
 /// </summary>
 /// <remarks>Taking, growing and trimming invalidate what <see cref="Held"/> has returned. Not thread-safe.</remarks>
-/// <param name="memory">The budget of all doors.</param>
-/// <param name="scheduler">Resumes the connection after a wait for memory, and provides the clock.</param>
-/// <param name="disconnect">Closes the connection if its client stalls while others wait for its memory.</param>
-internal sealed class ReceiveBuffer(RequestMemory memory, DoorScheduler scheduler, Action disconnect) : IDisposable
+/// <param name="client">The connection.</param>
+internal sealed class ReceiveBuffer(MemoryClient client) : IDisposable
 {
-    /// <summary>A buffer of up to this size is outside the budget, so small requests never wait.</summary>
-    public const int SmallBytes = 64 * 1024;
-
+    private const int SmallBytes = RequestMemory.SmallBytes;
     private const int MinBytes = 4096;
     private const int MaxTakeBytes = 4 * 1024 * 1024;
+    private const int MaxPooledBytes = 2 * 1024 * 1024; // The pool keeps arrays for each thread, outside the budget.
+    private const int CopiesPerRequest = 2; // The door's own, and the command for the log.
 
     // Under contention, so little is taken at a time that the bytes behind a large request fit into a small buffer.
     private const int StepBytes = SmallBytes / 2;
 
-    private readonly ReceiveMemory.Share _share = new(memory.Input, scheduler, disconnect);
+    private readonly MemoryShare _share = client.Requests;
     private byte[] _bytes = [];
     private int _start;
     private int _end;
     private int _progress; // Bytes that a large buffer has received since it last reported progress.
-    private bool _isGrowing;
+    private int _kept = SmallBytes; // The bytes of requests that the door may hold copies of.
     private ReadOnlyMemory<byte> _adopted;
 
     /// <summary>The number of bytes in <see cref="Held"/>.</summary>
@@ -46,11 +45,13 @@ internal sealed class ReceiveBuffer(RequestMemory memory, DoorScheduler schedule
 
     private bool IsLarge => _bytes.Length > SmallBytes;
 
+    private bool HoldsMemory => _share.Bytes > 0;
+
     /// <summary>Removes a request from the start of <see cref="Held"/>.</summary>
     public void Consume(int length)
     {
         _start += length;
-        if (IsLarge) { _share.NoteProgress(); }
+        if (HoldsMemory) { _share.NoteProgress(); }
     }
 
     /// <summary>Takes as much of a read as there is room for, and advances the pipe by that.</summary>
@@ -91,30 +92,57 @@ internal sealed class ReceiveBuffer(RequestMemory memory, DoorScheduler schedule
     public async ValueTask GrowAsync(int expected, CancellationToken stop)
     {
         int size = SizeFor(Math.Max(2 * _bytes.Length, expected));
-        _isGrowing = true;
-        await _share.GrowAsync(size, stop).ConfigureAwait(false);
-        _isGrowing = false;
-        MoveTo(ArrayPool<byte>.Shared.Rent(size));
+        await _share.GrowAsync(ShareFor(size, _kept), stop).ConfigureAwait(false);
+        MoveTo(Allocate(size));
+    }
+
+    /// <summary>Takes memory for copies of requests of this total size, if that needs no wait.</summary>
+    public bool TryKeep(int bytes)
+    {
+        if (bytes <= _kept) { return true; }
+        if (!_share.TryGrow(ShareFor(_bytes.Length, SizeFor(bytes)))) { return false; }
+        _kept = SizeFor(bytes);
+        return true;
+    }
+
+    /// <summary>Waits for the memory that <see cref="TryKeep"/> did not get. <see cref="Held"/> stays valid.</summary>
+    public async ValueTask KeepAsync(int bytes, CancellationToken stop)
+    {
+        await _share.GrowAsync(ShareFor(_bytes.Length, SizeFor(bytes)), stop).ConfigureAwait(false);
+        _kept = Math.Max(_kept, SizeFor(bytes));
+    }
+
+    /// <summary>Releases the memory for copies, except for requests of this total size.</summary>
+    public void KeepOnly(int bytes)
+    {
+        if (_kept == SmallBytes) { return; }
+        _kept = Math.Clamp(SizeFor(bytes), SmallBytes, _kept);
+        _share.Shrink(ShareFor(_bytes.Length, _kept));
     }
 
     /// <summary>Releases memory that is not needed. The door calls this before it waits for the client.</summary>
     public void Trim()
     {
-        if (_bytes.Length <= MinBytes) { return; }
-        if (Length == 0) { MoveTo([]); }
+        if (Length == 0 && _bytes.Length > MinBytes) { MoveTo([]); }
         else if (IsLarge) { Shrink(); }
-        if (IsLarge) { _share.NoteWaitForClient(); }
+        if (HoldsMemory) { _share.NoteWaitForClient(); }
     }
 
     /// <summary>Returns the memory to the budget.</summary>
     /// <remarks>The array does not return to the pool, since an abandoned request may still refer to it.</remarks>
     public void Dispose()
     {
-        if (IsLarge || _isGrowing) { _share.Release(); }
+        _share.Dispose();
         (_bytes, _start, _end) = ([], 0, 0);
     }
 
     private static int SizeFor(int bytes) => (int)BitOperations.RoundUpToPowerOf2((uint)Math.Max(bytes, MinBytes));
+
+    private static long ShareFor(int arrayBytes, int kept) =>
+        (arrayBytes > SmallBytes ? arrayBytes : 0) + (kept > SmallBytes ? (long)CopiesPerRequest * kept : 0);
+
+    private static byte[] Allocate(int size) =>
+        size > MaxPooledBytes ? GC.AllocateUninitializedArray<byte>(size) : ArrayPool<byte>.Shared.Rent(size);
 
     // Extends Held by at most this many bytes, and returns them for the caller to fill.
     private Span<byte> Append(long wanted, bool isTrusted, int expected)
@@ -146,8 +174,12 @@ internal sealed class ReceiveBuffer(RequestMemory memory, DoorScheduler schedule
     private void MakeRoom(int bytes, bool isTrusted)
     {
         int size = SizeFor(bytes);
-        if (size > Math.Max(_bytes.Length, SmallBytes) && !(isTrusted && _share.TryGrow(size))) { size = SmallBytes; }
-        MoveTo(size > _bytes.Length ? ArrayPool<byte>.Shared.Rent(size) : _bytes);
+        if (size > Math.Max(_bytes.Length, SmallBytes) && !(isTrusted && _share.TryGrow(ShareFor(size, _kept))))
+        {
+            size = SmallBytes;
+        }
+
+        MoveTo(size > _bytes.Length ? Allocate(size) : _bytes);
     }
 
     private void Shrink()
@@ -161,8 +193,8 @@ internal sealed class ReceiveBuffer(RequestMemory memory, DoorScheduler schedule
         Held.CopyTo(bytes);
         (_start, _end) = (0, Length);
         if (bytes == _bytes) { return; }
-        if (_bytes.Length > 0) { ArrayPool<byte>.Shared.Return(_bytes); }
-        if (IsLarge && bytes.Length <= SmallBytes) { _share.Release(); }
+        if (_bytes.Length is > 0 and <= MaxPooledBytes) { ArrayPool<byte>.Shared.Return(_bytes); }
+        if (IsLarge) { _share.Shrink(ShareFor(bytes.Length, _kept)); }
         _bytes = bytes;
     }
 }

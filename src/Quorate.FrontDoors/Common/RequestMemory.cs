@@ -1,18 +1,27 @@
+using Quorate.Node.Logging;
+
 namespace Quorate.FrontDoors.Common;
 
-/// <summary>
-/// The memory budget that all doors of a node share. A reply that does not fit is refused at once, and a large request
-/// waits for its buffer (<see cref="Input"/>). Thread-safe.
-/// </summary>
+/// <summary>The memory budget that all doors of a node share. DESIGN.md explains its parts. Thread-safe.</summary>
 public sealed class RequestMemory
 {
+    /// <summary>A buffer of up to this size is outside the budget, so small requests and replies never wait.</summary>
+    internal const int SmallBytes = 64 * 1024;
+
+    /// <summary>A connection passes a large reply to its socket in pieces of this size.</summary>
+    internal const int PieceBytes = 128 * 1024;
+
+    private readonly LineLimiter _limiter = new(TimeSpan.FromSeconds(10));
     private long _taken;
 
     /// <summary>Creates a budget of this size. Default: 256 MiB.</summary>
     public RequestMemory(long bytes = 256 * 1024 * 1024)
     {
         Bytes = bytes;
-        Input = new ReceiveMemory(this);
+        Requests = new MemoryQueue(this, bytes / 2, holdersMayBlock: true);
+        Replies = new MemoryQueue(this, bytes / 2);
+        Scratch = new MemoryQueue(this, bytes / 8);
+        Pushes = new PushMemory(this, bytes - QueuedBytes);
     }
 
     /// <summary>What there is.</summary>
@@ -24,8 +33,29 @@ public sealed class RequestMemory
     /// <summary>What they share beside it: the processors.</summary>
     public ScanScheduler Turns { get; } = new();
 
-    /// <summary>Grants large receive buffers out of this budget.</summary>
-    internal ReceiveMemory Input { get; }
+    /// <summary>Gets a line when a client is disconnected for lack of memory. Default: no log.</summary>
+    internal INodeLog? Log { get; init; }
+
+    /// <summary>Grants memory for requests, from their arrival until they have run.</summary>
+    internal MemoryQueue Requests { get; }
+
+    /// <summary>Grants memory for replies, until they are sent.</summary>
+    internal MemoryQueue Replies { get; }
+
+    /// <summary>Grants memory for work that waits for nothing else, such as decompression.</summary>
+    internal MemoryQueue Scratch { get; }
+
+    /// <summary>Counts the messages that wait for subscribers.</summary>
+    internal PushMemory Pushes { get; }
+
+    /// <summary>The queues grant memory up to this total. The rest is for those that cannot wait.</summary>
+    internal long QueuedBytes => Bytes / 4 * 3;
+
+    /// <summary>The bytes that connections hold beyond the budget.</summary>
+    internal long Overdrawn => Requests.Overdrawn + Replies.Overdrawn + Scratch.Overdrawn;
+
+    /// <summary>The largest reply that a door builds in one piece.</summary>
+    internal int MaxReplyBytes => (int)Math.Clamp(Bytes, 32 * 1024 * 1024, 256 * 1024 * 1024);
 
     /// <summary>Takes so much, or nothing if that is not there.</summary>
     public bool TryTake(long amount)
@@ -44,4 +74,16 @@ public sealed class RequestMemory
 
     /// <summary>Gives back what was taken.</summary>
     public void Give(long amount) => Interlocked.Add(ref _taken, -amount);
+
+    /// <summary>Counts bytes that have a limit of their own, or with a negative number releases them.</summary>
+    internal void Add(long amount) => Interlocked.Add(ref _taken, amount);
+
+    /// <summary>Logs that a connection ends for lack of memory.</summary>
+    internal void ReportDisconnect(string client, string reason)
+    {
+        if (Log is null || !_limiter.MayWrite("disconnected", out long suppressed)) { return; }
+        Log.Write(
+            LogSeverity.Warning, "client-disconnected", new("client", client), new("reason", reason),
+            new("limit", $"--request-memory-bytes is {Bytes}"), new("suppressed", suppressed));
+    }
 }

@@ -60,15 +60,20 @@ internal class RoutedNodeClient(INodeClient node, string door) : INodeClient
         node.ReadAsync(shard, level, cancellationToken);
 
     /// <summary>Has a member that shows the group answer a question; null: this node does by now. Everybody waits for one that a split is making.</summary>
-    public async ValueTask<ProposeResult?> AskAsync(byte question, ShardId group, ReadOnlyMemory<byte> body, CancellationToken stop)
+    public async ValueTask<ProposeResult?> AskAsync(
+        byte question, ShardId group, ReadOnlyMemory<byte> body, CancellationToken stop,
+        Func<int, bool>? admitsReply = null)
     {
         var bytes = new ByteWriter(1 + body.Length);
         bytes.U8(question);
         bytes.Raw(body.Span);
-        bool changesNothing = ChangesNothing(question, body);
+        var request = new ShardRequest(door, group, bytes.WrittenMemory, ChangesNothing(question, body))
+        {
+            AdmitsReply = admitsReply,
+        };
         for (int search = 1; ; search++)
         {
-            ProposeResult? answer = await node.ShardCalls!.AskAsync(new(door, group, bytes.WrittenMemory, changesNothing), stop).ConfigureAwait(false);
+            ProposeResult? answer = await node.ShardCalls!.AskAsync(request, stop).ConfigureAwait(false);
             bool isBeingMade = answer is { Outcome: RequestOutcome.NoShard } && node.Keyspaces.Find(group)?.Splitting?.Child.Shard == group;
             if (!isBeingMade || search == MostSearches) { return answer; }
         }
@@ -112,7 +117,9 @@ internal class RoutedNodeClient(INodeClient node, string door) : INodeClient
                 if (result.Outcome != RequestOutcome.NoShard || !IsAway(shard)) { return result; }
             }
 
-            if (await AskAsync(Propose, shard, command, stop).ConfigureAwait(false) is { } answer) { return answer; }
+            ProposeResult? asked =
+                await AskAsync(Propose, shard, command, stop, buffers?.AdmitsReply).ConfigureAwait(false);
+            if (asked is { } answer) { return answer; }
         }
     }
 }

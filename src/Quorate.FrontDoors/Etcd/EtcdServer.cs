@@ -135,6 +135,7 @@ public sealed class EtcdServer : IShardDoor
     private static ConnectionLimits OfMembers(ConnectionLimits ofClients) => ofClients with
     {
         MaxStreams = 1_000_000,
+        FirstWindowBytes = 256 * 1024, // A forwarded connection may be as far ahead of its door as a socket.
         MaxPartialBytes = 1024 * 1024 * 1024, // Each client may be a window ahead of its door, as at its own member.
         MaxHeaderBytes = 2 * ofClients.MaxHeaderBytes,
         PingAfter = TimeSpan.FromSeconds(10),

@@ -9,6 +9,12 @@ internal sealed record ConnectionLimits
     /// <summary>Bytes of one request with its prefix; the window of a stream, so that no request waits for a window.</summary>
     public int MaxRequestBytes { get; init; } = 2 * 1024 * 1024;
 
+    /// <summary>A smaller first window for streams. Only gRPC calls then grow to the full one. Null: none.</summary>
+    public int? FirstWindowBytes { get; init; }
+
+    /// <summary>The window with which a stream begins.</summary>
+    public int InitialWindow => Math.Min(FirstWindowBytes ?? MaxRequestBytes, MaxRequestBytes);
+
     /// <summary>Bytes of unary requests that are not whole yet, all calls of a connection together.</summary>
     public int MaxPartialBytes { get; init; } = 64 * 1024 * 1024;
 

@@ -324,10 +324,21 @@ internal sealed partial class Http2Connection
     private void CreditStream(Http2Stream stream)
     {
         int known = stream.ReceiveWindow - stream.Uncredited;
-        bool isDue = stream.Uncredited >= _limits.MaxRequestBytes / 2 || (stream.Uncredited > 0 && known < _limits.MaxRequestBytes / 2);
+        bool isDue = stream.Uncredited >= stream.WindowSize / 2
+            || (stream.Uncredited > 0 && known < stream.WindowSize / 2);
         if (!isDue || stream.RemoteHasEnded || stream.HasEnded) { return; }
         WriteWindowUpdate(stream.Id, stream.Uncredited);
         stream.Uncredited = 0;
+    }
+
+    // A gRPC message is paid back only as a whole, so the largest one must fit into the window.
+    private void WidenWindow(Http2Stream stream)
+    {
+        int more = _limits.MaxRequestBytes - stream.WindowSize;
+        if (more == 0 || !stream.IsGrpc || stream.RemoteHasEnded) { return; }
+        WriteWindowUpdate(stream.Id, more);
+        stream.WindowSize += more;
+        stream.ReceiveWindow += more;
     }
 
     private void End(Http2Stream stream)

@@ -170,7 +170,7 @@ internal sealed partial class Http2Connection
         ReadOnlySpan<(ushort Setting, int Value)> settings =
         [
             (Http2.SettingMaxConcurrentStreams, _limits.MaxStreams),
-            (Http2.SettingInitialWindowSize, _limits.MaxRequestBytes),
+            (Http2.SettingInitialWindowSize, _limits.InitialWindow),
             (Http2.SettingMaxHeaderListSize, _limits.MaxHeaderBytes),
         ];
         lock (_gate)
@@ -355,7 +355,7 @@ internal sealed partial class Http2Connection
         lock (_gate)
         {
             stream = _spare.Count > 0 ? _spare.Pop() : new Http2Stream(this);
-            stream.Begin(id, _initialSendWindow, _limits.MaxRequestBytes);
+            stream.Begin(id, _initialSendWindow, _limits.InitialWindow);
             stream.RemoteHasEnded = _headerEndsStream;
             isRefused = _isClosing || _isDead || _running >= _limits.MaxStreams;
             if (!isRefused)
@@ -463,6 +463,7 @@ internal sealed partial class Http2Connection
             {
                 stream.RemoteHasEnded = ends;
                 stream.ReceiveWindow -= (int)payload.Length;
+                if (stream.ReceiveWindow < stream.WindowSize / 2) { WidenWindow(stream); }
                 if (requests is not null)
                 {
                     stream.Unread += (int)payload.Length;

@@ -90,6 +90,8 @@ internal sealed class Http2Stream : IHeaderSink
 
     internal int ReceiveWindow { get; set; }
 
+    internal int WindowSize { get; set; } // The receive window when everything is paid back.
+
     internal int Uncredited { get; set; } // Paid back, and not told yet.
 
     internal int Unread { get; set; } // Bytes of a streaming call's requests that are held for whoever serves it.
@@ -190,7 +192,7 @@ internal sealed class Http2Stream : IHeaderSink
     {
         Id = id;
         SendWindow = sendWindow;
-        ReceiveWindow = receiveWindow;
+        WindowSize = ReceiveWindow = receiveWindow;
     }
 
     // The reading loop's: a part of a unary request.

@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Http2;
 using Quorate.Node;
@@ -112,6 +113,9 @@ internal sealed class ShardRouting(CallRouter router, INodeClient node, DoorHost
             while (true)
             {
                 AnswerPart part = await call.NextAsync().ConfigureAwait(false);
+                int bytes = Math.Max(2 * come.Capacity, come.Length + part.Body.Length);
+                bool grows = come.Length + part.Body.Length > come.Capacity && bytes > RequestMemory.SmallBytes;
+                if (grows && question.AdmitsReply?.Invoke(bytes) == false) { return SentCallEnd.GivenUp; }
                 come.Raw(part.Body.Span);
                 if (question.Take is { } take && come.Length > HeadBytes)
                 {

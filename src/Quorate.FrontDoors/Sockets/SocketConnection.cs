@@ -25,7 +25,7 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
     private const int LeastRoom = 2048;
     private const uint Served = 1u << 30; // No event of epoll.
     private const int MostReceivesAtOnce = 8; // Then others have their turn.
-    private const int MostUnread = 1024 * 1024; // Kestrel's limits, as its parsers expect them.
+    private const int MostUnread = 256 * 1024; // Outside the memory budget. The kernel buffers what follows.
     private const int MostUnsent = 64 * 1024;
 
     private readonly Socket _socket;

@@ -93,6 +93,7 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
         if (_guard.HasFailed && outcome == RequestOutcome.Done) { outcome = RequestOutcome.Unknown; }
         if (Interlocked.Exchange(ref _isEnded, 1) != 0) { return; }
         bool isUnregistered = !_isCancellable || _cancellation.Unregister();
+        if (_buffers?.HasRoomFor(reply.Length) == false) { outcome = RequestOutcome.Unknown; }
         bool isLetGo = !IsHeld && !_guard.HasFailed;
         if (!isLetGo) { _buffers?.LeaveCommand(); }
         _isFree = isLetGo && isUnregistered;

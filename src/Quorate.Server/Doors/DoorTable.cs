@@ -46,7 +46,7 @@ internal static class DoorTable
         ServerSettings settings, ClusterStart cluster, NodeRuntime node, DoorKinds kinds, NodeSource dashboard,
         RequestTraces? traces, CertificateReloader? tls, INodeLog log)
     {
-        var memory = new RequestMemory(settings.RequestMemoryBytes);
+        var memory = new RequestMemory(settings.RequestMemoryBytes) { Log = log };
         return DoorHost.StartAsync(
             new DoorHostOptions { Tls = tls, Traces = traces, Supervisor = node.Supervisor },
             host => Doors(new DoorStart(settings, cluster, node, kinds, dashboard, memory, host, log)), log);

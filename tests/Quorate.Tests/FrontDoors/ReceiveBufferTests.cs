@@ -32,7 +32,7 @@ public sealed class ReceiveBufferTests : IDisposable
     {
         (_, _, Client waiting) = Exhaust();
         Assert.Equal(1000, Connect(KiB).Send(1000 * KiB).Served);
-        Assert.Equal((0, ReceiveBuffer.SmallBytes), (waiting.Served, waiting.Buffer.Length));
+        Assert.Equal((0, RequestMemory.SmallBytes), (waiting.Served, waiting.Buffer.Length));
     }
 
     [Fact]
@@ -45,7 +45,7 @@ public sealed class ReceiveBufferTests : IDisposable
             {
                 client.Send(128 * KiB);
                 Assert.InRange(_memory.Taken, 0, MiB);
-                int budgetAndOverdraft = MiB + 3 * MiB + clients.Length * ReceiveBuffer.SmallBytes;
+                int budgetAndOverdraft = MiB + 3 * MiB + clients.Length * RequestMemory.SmallBytes;
                 Assert.InRange(clients.Sum(static each => each.Buffer.Length), 0, budgetAndOverdraft);
             }
         }
@@ -74,14 +74,14 @@ public sealed class ReceiveBufferTests : IDisposable
     public void Only_a_client_that_stalls_while_others_wait_is_disconnected()
     {
         (Client slow, Client stalled, Client waiting) = Exhaust();
-        _scheduler.Advance(ReceiveMemory.StallTimeout / 2);
-        slow.Send(ReceiveBuffer.SmallBytes);
+        _scheduler.Advance(MemoryQueue.StallTimeout / 2);
+        slow.Send(RequestMemory.SmallBytes);
         stalled.Send(1);
         Assert.Equal(0, waiting.Served);
-        _scheduler.Advance(ReceiveMemory.StallTimeout / 2);
+        _scheduler.Advance(MemoryQueue.StallTimeout / 2);
         Assert.Equal((false, true, 1), (slow.IsDisconnected, stalled.IsDisconnected, waiting.Served));
 
-        _scheduler.Advance(ReceiveMemory.StallTimeout * 10);
+        _scheduler.Advance(MemoryQueue.StallTimeout * 10);
         Assert.False(slow.IsDisconnected);
     }
 
@@ -101,7 +101,7 @@ public sealed class ReceiveBufferTests : IDisposable
         blocked.Send(MiB);
         Client waiting = Connect(MiB).Send(MiB);
         Assert.Equal(0, waiting.Served);
-        _scheduler.Advance(ReceiveMemory.StallTimeout);
+        _scheduler.Advance(MemoryQueue.StallTimeout);
         Assert.Equal((false, 1), (blocked.IsDisconnected, waiting.Served));
     }
 
@@ -120,17 +120,56 @@ public sealed class ReceiveBufferTests : IDisposable
     [Fact]
     public void Before_login_the_buffer_stays_small_and_hands_over_what_it_has_not_taken()
     {
-        using var buffer = new ReceiveBuffer(_memory, _scheduler, static () => { });
+        using var buffer = new ReceiveBuffer(new(_memory, _scheduler, "client", static () => { }));
         byte[] bytes = Stream(0, 200 * KiB);
         buffer.Adopt(bytes);
         buffer.TakeAdopted(isTrusted: false);
-        Assert.Equal((ReceiveBuffer.SmallBytes, 0), (buffer.Length, _memory.Taken));
+        Assert.Equal((RequestMemory.SmallBytes, 0), (buffer.Length, _memory.Taken));
         buffer.Consume(10);
         Assert.True(buffer.HandOver().SequenceEqual(bytes.AsSpan(10)));
 
         buffer.TakeAdopted(isTrusted: true);
         Assert.Equal((false, 256 * KiB), (buffer.HasAdopted, _memory.Taken));
         Assert.True(buffer.Held.Span.SequenceEqual(bytes.AsSpan(10)));
+    }
+
+    [Fact]
+    public void Copies_of_requests_count_until_they_are_released()
+    {
+        using var buffer = new ReceiveBuffer(new(_memory, _scheduler, "client", static () => { }));
+        Assert.Equal((true, 0), (buffer.TryKeep(RequestMemory.SmallBytes), _memory.Taken));
+        Assert.Equal((true, MiB), (buffer.TryKeep(400 * KiB), _memory.Taken));
+        Assert.False(buffer.TryKeep(MiB));
+        buffer.KeepOnly(100 * KiB);
+        Assert.Equal(256 * KiB, _memory.Taken);
+        buffer.KeepOnly(0);
+        Assert.Equal(0, _memory.Taken);
+    }
+
+    [Fact]
+    public void Ordinary_replies_pass_large_ones_and_a_client_that_does_not_read_is_disconnected()
+    {
+        var log = new EtcdDoor.Lines();
+        var memory = new RequestMemory(64 * MiB) { Log = log };
+        var closed = new List<string>();
+        (MemoryClient deaf, MemoryClient overdrawn, MemoryClient large) = (Open("deaf"), Open("busy"), Open("large"));
+        Task[] grown = [];
+        _scheduler.Begin(() => grown = [Grow(deaf, 20), Grow(overdrawn, 20), Grow(large, 20), Grow(Open("small"), 2)]);
+        _scheduler.Run();
+        Assert.Equal([true, true, false, true], grown.Select(static task => task.IsCompleted));
+        Assert.Equal((22 * MiB, 20 * MiB), (memory.Taken, memory.Overdrawn));
+
+        _ = deaf.WatchAsync(new ValueTask<int>(new TaskCompletionSource<int>().Task)).AsTask();
+        _scheduler.Advance(MemoryQueue.StallTimeout);
+        Assert.Equal(["deaf"], closed);
+        Assert.Contains("--request-memory-bytes", Assert.Single(log.All), StringComparison.Ordinal);
+        _scheduler.Begin(deaf.Dispose);
+        _scheduler.Run();
+        Assert.True(grown[2].IsCompletedSuccessfully);
+
+        MemoryClient Open(string name) => new(memory, _scheduler, name, () => closed.Add(name));
+        static Task Grow(MemoryClient client, int mebibytes) =>
+            client.Replies.GrowAsync(mebibytes * MiB, CancellationToken.None).AsTask();
     }
 
     // Every client sends the same endless stream, whose period is no divisor of a buffer's size.
@@ -164,7 +203,7 @@ public sealed class ReceiveBufferTests : IDisposable
         public Client(RequestMemory memory, Scheduler scheduler, int requestBytes)
         {
             _scheduler = scheduler;
-            Buffer = new ReceiveBuffer(memory, scheduler, Dispose);
+            Buffer = new ReceiveBuffer(new(memory, scheduler, "client", Dispose));
             _reading = ReadAsync(requestBytes);
         }
 

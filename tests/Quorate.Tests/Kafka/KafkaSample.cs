@@ -68,14 +68,26 @@ internal sealed class KafkaSample : KindSample
         }
     }
 
+    // A response is smaller than the request allows when the broker is short of memory.
     public override async Task<string[]?> ReadAsync(KindConnection connection)
     {
-        await connection.SendAsync(Reads(1));
-        WireReader answer = await AnswerAsync(connection);
-        answer.Int32();
-        if (ErrorOfPartition(answer) != StreamError.None) { return null; }
-        _ = (answer.Int64(), answer.Int64(), answer.Int32()); // Offsets, and no aborted transactions.
         var values = new List<string>();
+        while (true)
+        {
+            await connection.SendAsync(Fetches(1, offset: values.Count));
+            WireReader answer = await AnswerAsync(connection);
+            answer.Int32();
+            if (ErrorOfPartition(answer) != StreamError.None) { return null; }
+            (long end, _, _) = (answer.Int64(), answer.Int64(), answer.Int32()); // No aborted transactions follow.
+            AddValues(answer, values);
+            if (values.Count >= end) { return [.. values]; }
+        }
+    }
+
+    public override byte[] Reads(int count) => Fetches(count, offset: 0);
+
+    private static void AddValues(WireReader answer, List<string> values)
+    {
         for (ReadOnlyMemory<byte> rest = answer.Bytes()!.Value; !rest.IsEmpty;)
         {
             int length = 12 + BinaryPrimitives.ReadInt32BigEndian(rest.Span[8..]);
@@ -84,8 +96,6 @@ internal sealed class KafkaSample : KindSample
                 .Select(static record => Encoding.Latin1.GetString(record.Value!.Value.Span)));
             rest = rest[length..];
         }
-
-        return [.. values];
     }
 
     public override async Task DeleteAsync(KindConnection connection)
@@ -100,9 +110,9 @@ internal sealed class KafkaSample : KindSample
         Assert.Equal((1, Topic, StreamError.None), (answer.Count(), answer.String(), (StreamError)answer.Int16()));
     }
 
-    public override byte[] Reads(int count) =>
+    private static byte[] Fetches(int count, long offset) =>
     [
-        .. Enumerable.Range(0, count).SelectMany(static _ => Request("Fetch", static to =>
+        .. Enumerable.Range(0, count).SelectMany(_ => Request("Fetch", to =>
         {
             to.Int32(-1);
             to.Int32(0); // It does not wait.
@@ -110,7 +120,7 @@ internal sealed class KafkaSample : KindSample
             to.Int32(int.MaxValue);
             to.Int8(0);
             WritePartition(to);
-            to.Int64(0);
+            to.Int64(offset);
             to.Int32(int.MaxValue);
         })),
     ];

@@ -15,6 +15,9 @@ internal sealed class KindConnection(int port) : IDisposable
     /// <summary>How many sockets it has opened.</summary>
     public int Connects { get; private set; }
 
+    /// <summary>If set, the last byte of each send waits for this task.</summary>
+    public Task? LastByte { get; set; }
+
     /// <summary>True if the server has sent bytes that the client has not read.</summary>
     public bool HasInput => _stream!.DataAvailable;
 
@@ -32,7 +35,11 @@ internal sealed class KindConnection(int port) : IDisposable
             Connects++;
         }
 
-        await _stream.WriteAsync(bytes).AsTask().WaitAsync(Eventually.Deadline);
+        int first = LastByte is null ? bytes.Length : bytes.Length - 1;
+        await _stream.WriteAsync(bytes.AsMemory(0, first)).AsTask().WaitAsync(Eventually.Deadline);
+        if (LastByte is null) { return; }
+        await LastByte;
+        await _stream.WriteAsync(bytes.AsMemory(first)).AsTask().WaitAsync(Eventually.Deadline);
     }
 
     /// <exception cref="IOException">The server has closed the connection.</exception>

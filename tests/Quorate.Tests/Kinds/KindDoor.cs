@@ -14,8 +14,9 @@ internal sealed class KindDoor(FakeNode node, DoorHost host, EtcdDoor.Lines log)
 
     public IEnumerable<string> Log => log.All;
 
-    public static async Task<KindDoor> OpenAsync(KindSample sample)
+    public static async Task<KindDoor> OpenAsync(KindSample sample, RequestMemory? memory = null)
     {
+        memory ??= new(64 << 20);
         DoorKinds kinds = DoorTable.NewKinds();
         DoorKind? kind = kinds.All.SingleOrDefault(one => one.Name == sample.Name); // The etcd door has no descriptor.
         var node = new FakeNode(kind?.Machine) { Commands = [] };
@@ -28,10 +29,18 @@ internal sealed class KindDoor(FakeNode node, DoorHost host, EtcdDoor.Lines log)
 
         IFrontDoor Open(DoorHost host) => kind is null
             ? new EtcdServer(
-                new() { Kinds = kinds, Node = node, Shard = FakeNode.Shard, Ports = [port], Members = _ => null },
+                new()
+                {
+                    Kinds = kinds,
+                    Node = node,
+                    Shard = FakeNode.Shard,
+                    Ports = [port],
+                    Members = _ => null,
+                    Memory = memory,
+                },
                 host, log)
             : kind.Open(new DoorContext(
-                node, kinds.Catalog, host, [port], new RequestMemory(64 << 20), log, static _ => ("127.0.0.1", 1),
+                node, kinds.Catalog, host, [port], memory, log, static _ => ("127.0.0.1", 1),
                 static _ => Task.CompletedTask));
     }
 

@@ -1,5 +1,6 @@
 using System.IO.Pipelines;
 using System.Text.RegularExpressions;
+using Quorate.FrontDoors.Common;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
 using Xunit;
@@ -92,7 +93,7 @@ public sealed class ClusterWideClientTests
     {
         _cluster.Connect(0);
         var killed = new TaskCompletionSource();
-        var output = new RespOutput(new Pipe().Writer, static () => { });
+        var output = new RespOutput(new Pipe().Writer, new(new(), DoorScheduler.Pool, "", static () => { }));
         var reader = new RedisSession(_cluster.Members[1].Door, output, "", "", default)
         {
             Kill = killed.SetResult,

@@ -14,7 +14,8 @@ internal sealed class DoorClient
 
     public DoorClient(RedisKeyspace keyspace, bool isCluster = false, CancellationToken gone = default)
     {
-        Session = new RedisSession(keyspace, new RespOutput(_pipe.Writer, static () => { }), "client", "door", gone) { Kill = () => IsCut = true, IsCluster = isCluster };
+        var output = new RespOutput(_pipe.Writer, new(keyspace.Memory, keyspace.Scheduler, "client", Cut));
+        Session = new RedisSession(keyspace, output, "client", "door", gone) { Kill = Cut, IsCluster = isCluster };
         keyspace.Sessions[Session.Id] = Session;
         keyspace.Access.Admit(Session);
     }
@@ -42,4 +43,6 @@ internal sealed class DoorClient
         _pipe.Reader.AdvanceTo(read.Buffer.End);
         return reply;
     }
+
+    private void Cut() => IsCut = true;
 }

@@ -22,9 +22,10 @@ public sealed class RespParserTests
     [Theory]
     [InlineData("*2\r\nGET\r\n", "ERR Protocol error: expected '$', got 'G'")]
     [InlineData("*x\r\n", "ERR Protocol error: invalid multibulk length")]
-    [InlineData("*101\r\n", "ERR Protocol error: invalid multibulk length")]
+    [InlineData("*101\r\n", "ERR Protocol error: invalid multibulk length: the limit is 100 arguments")]
     [InlineData("*1\r\n$-1\r\n", "ERR Protocol error: invalid bulk length")]
-    [InlineData("*1\r\n$1025\r\n", "ERR Protocol error: invalid bulk length")]
+    [InlineData("*1\r\n$536870913\r\n", "ERR Protocol error: invalid bulk length")]
+    [InlineData("*1\r\n$1025\r\n", "ERR Protocol error: invalid bulk length: the limit is 1024 bytes")]
     [InlineData("SET 'a\r\n", "ERR Protocol error: unbalanced quotes in request")]
     public void What_is_no_request_is_told_in_redis_words(string bytes, string error)
     {

@@ -1,6 +1,7 @@
 using System.IO.Pipelines;
 using System.Text;
 using Microsoft.AspNetCore.Connections;
+using Quorate.FrontDoors.Common;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
 using Quorate.Tests.FrontDoors;
@@ -26,7 +27,7 @@ public sealed class UnreadPipelineTests
     [Fact(Timeout = 120_000)]
     public async Task Every_command_is_answered_in_order()
     {
-        var budget = new BacklogBudget(64 * MiB, TimeSpan.Zero);
+        var budget = new BacklogBudget(new(), 64 * MiB, TimeSpan.Zero);
         Task served = ServeAsync(budget);
         await SendAsync(2_000);
         await _requests.Writer.CompleteAsync();
@@ -38,7 +39,7 @@ public sealed class UnreadPipelineTests
     [Fact(Timeout = 120_000)]
     public async Task A_pipeline_behind_a_blocking_command_is_read_while_that_waits()
     {
-        Task served = ServeAsync(new BacklogBudget(64 * MiB, TimeSpan.Zero));
+        Task served = ServeAsync(new BacklogBudget(new(), 64 * MiB, TimeSpan.Zero));
         await SendAsync("BLPOP list 0\r\n");
         await SendAsync(500);
         await _requests.Writer.CompleteAsync();
@@ -52,7 +53,7 @@ public sealed class UnreadPipelineTests
     [InlineData("BLPOP list 0\r\n", 2_500)]
     public async Task At_the_limit_the_client_gets_every_reply_and_then_an_error(string first, int rounds)
     {
-        var budget = new BacklogBudget(16 * MiB, TimeSpan.Zero);
+        var budget = new BacklogBudget(new(), 16 * MiB, TimeSpan.Zero);
         Task served = ServeAsync(budget);
         await SendAsync(first);
         await SendAsync(rounds);
@@ -69,7 +70,7 @@ public sealed class UnreadPipelineTests
     [Fact(Timeout = 120_000)]
     public async Task A_client_that_never_stops_sending_is_disconnected()
     {
-        var budget = new BacklogBudget(2 * MiB, TimeSpan.Zero);
+        var budget = new BacklogBudget(new(), 2 * MiB, TimeSpan.Zero);
         Task served = ServeAsync(budget);
         await SendAsync(3_000);
         await served; // Although the client has neither read a reply nor closed the connection.
@@ -81,7 +82,7 @@ public sealed class UnreadPipelineTests
     {
         string value = new('v', 900_000);
         string echo = $"*2\r\n$4\r\nECHO\r\n${value.Length}\r\n{value}\r\n";
-        Task served = ServeAsync(new BacklogBudget(64 * MiB, TimeSpan.Zero));
+        Task served = ServeAsync(new BacklogBudget(new(), 64 * MiB, TimeSpan.Zero));
         await SendAsync(echo[..100_000]);
         await Eventually.TrueAsync(() => _keyspace.Memory.Taken > 100_000);
         await SendAsync(echo[100_000..] + echo + "INCR count\r\n");
@@ -96,11 +97,14 @@ public sealed class UnreadPipelineTests
     public async Task A_large_reply_does_not_count_against_the_limit_of_pushed_messages()
     {
         bool isCut = false;
-        var output = new RespOutput(_replies.Writer, () => isCut = true);
+        using var client = new MemoryClient(_keyspace.Memory, _keyspace.Scheduler, "client", () => isCut = true);
+        var output = new RespOutput(_replies.Writer, client);
         output.Write(new byte[RespOutput.MostPushed]);
-        output.Push("message"u8);
+        output.Push(new PushMessage("message"u8.ToArray()));
         Assert.False(isCut);
-        Assert.Equal(RespOutput.MostPushed + 7, (await _replies.Reader.ReadAsync(Stop)).Buffer.Length);
+        byte[] sent = new byte[RespOutput.MostPushed + 7];
+        await _replies.Reader.AsStream().ReadExactlyAsync(sent, Stop);
+        Assert.True(sent.AsSpan().EndsWith("message"u8));
     }
 
     private static string RepliesTo(int rounds) =>

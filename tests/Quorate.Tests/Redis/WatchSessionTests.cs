@@ -48,7 +48,9 @@ public sealed class WatchSessionTests
         Assert.Equal("+OK +QUEUED *-1", await _client.DoTogether("MULTI", "SET a 1", "EXEC"));
 
         string many = string.Join(' ', Enumerable.Range(0, 10_001));
-        Assert.Equal("-ERR too many keys are watched", await _client.Do($"WATCH {many}"));
+        Assert.Equal(
+            "-ERR too many keys are watched: the limit is 10000 keys and 8388608 bytes",
+            await _client.Do($"WATCH {many}"));
         Assert.Equal("+OK +QUEUED *-1", await _client.DoTogether("MULTI", "SET a 1", "EXEC"));
         Assert.Equal("+OK +QUEUED *1 +OK", await _client.DoTogether("MULTI", "SET a 1", "EXEC"));
     }

@@ -34,7 +34,10 @@ internal sealed class KafkaCall(KafkaSession session, KafkaApi api, short versio
     public WireReader Request { get; } = request;
 
     /// <summary>Gets the answer, behind its header.</summary>
-    public WireWriter Answer { get; } = session.TakeWriter(isLarge: api.Waits);
+    public WireWriter Answer { get; } = session.TakeWriter();
+
+    /// <summary>Set if the request is read after its first await. Its frame must not move until this ends.</summary>
+    public Task? Reading { get; set; }
 
     /// <summary>How it ended, for metrics.</summary>
     public CallOutcome Outcome { get; private set; }

@@ -22,9 +22,6 @@ internal sealed class KafkaConnection
     private const int MostOfStrangers = 64 * 1024; // Whoever has yet to log in gets little memory.
     private const int MostBegunBytes = 8 * 1024 * 1024; // Then the client has to wait, before the node refuses: its own buffer is the place for that.
 
-    private const int MostPiece = 256 * 1024; // Of an answer.
-    private const int MostUnsent = 1024 * 1024; // Of answers to requests that came together: then the client has to take them before there are more.
-
     private readonly KafkaSession _session;
     private readonly PipeReader _input;
     private readonly PipeWriter _output;
@@ -78,11 +75,16 @@ internal sealed class KafkaConnection
             socket.SendsInline = true;
         }
 
-        var session = new KafkaSession(keyspace, listener, connection.RemoteEndPoint, gone.Token, connection.LocalEndPoint);
+        var session = new KafkaSession(
+            keyspace, listener, connection.RemoteEndPoint, gone.Token, connection.LocalEndPoint)
+        {
+            Disconnect = connection.Abort,
+        };
         if (connection.Features.Get<CertificateUser>() is { } user) { session.Caller = new StreamCaller(user.Name, StreamCaller.Certificate, session.Host); }
         try
         {
-            using var buffer = new ReceiveBuffer(keyspace.Memory, keyspace.Scheduler, connection.Abort);
+            using MemoryClient memory = session.Memory;
+            using var buffer = new ReceiveBuffer(memory);
             var served = new KafkaConnection(session, connection.Transport, buffer, mostBytes);
             if (!known.IsEmpty) { buffer.Adopt(session.GoOn(known)); }
             return await served.RunAsync(deadline).ConfigureAwait(false);
@@ -114,6 +116,7 @@ internal sealed class KafkaConnection
         {
             if (_buffer.HasAdopted) { _buffer.TakeAdopted(isTrusted: !_session.IsStranger); }
             bool mustMove = _buffer.Length > 0 && _session.MustMove; // Once what was begun here is answered.
+            _buffer.KeepOnly(_begunBytes);
             while (!mustMove && _begunBytes < MostBegunBytes && TryTakeFrame(out ReadOnlyMemory<byte> frame))
             {
                 await BeginAsync(frame).ConfigureAwait(false);
@@ -122,15 +125,22 @@ internal sealed class KafkaConnection
 
             if (_begun.Count == 0)
             {
-                await _output.FlushAsync(_session.Gone).ConfigureAwait(false);
+                await FlushAsync().ConfigureAwait(false);
                 if (_session.CannotKeepOrder) { return null; }
-                _session.NoteIdle();
+                if (!HasFrame) { _session.NoteIdle(); }
                 if (mustMove) { return await LeaveAsync().ConfigureAwait(false); }
-                if (_buffer.IsFull)
+                if (HasFrame || _buffer.IsFull)
                 {
                     deadline.Suspend();
-                    await _buffer.GrowAsync(ExpectedBytes, _session.Gone).ConfigureAwait(false);
+                    await (HasFrame
+                        ? _buffer.KeepAsync(NextLength, _session.Gone)
+                        : _buffer.GrowAsync(ExpectedBytes, _session.Gone)).ConfigureAwait(false);
                     deadline.Resume();
+                    if (HasFrame && TryTakeFrame(out ReadOnlyMemory<byte> frame))
+                    {
+                        await BeginAsync(frame).ConfigureAwait(false);
+                        continue;
+                    }
                 }
 
                 _buffer.Trim();
@@ -142,8 +152,8 @@ internal sealed class KafkaConnection
             if (mustMove) { call.Hurry(); }
             else if (!done.IsCompleted)
             {
-                await _output.FlushAsync(_session.Gone).ConfigureAwait(false);
-                if (!CanReceive) { call.Hurry(); } // The next request has begun to arrive.
+                await FlushAsync().ConfigureAwait(false);
+                if (!CanReceive || HasFrame) { call.Hurry(); } // The next request has begun to arrive.
                 else if ((call.Api.Waits || _pipelines) && _begunBytes < MostBegunBytes)
                 {
                     // What comes meanwhile is brought to the node too, or ends the wait.
@@ -200,7 +210,7 @@ internal sealed class KafkaConnection
         int length = NextLength;
         int most = _session.IsStranger ? Math.Min(MostOfStrangers, _mostBytes) : _mostBytes;
         if (length < 0 || length > most) { throw new MalformedRequestException($"a request of {(uint)length} bytes; the most is {most}"); }
-        if (_buffer.Length - 4 < length) { return false; }
+        if (_buffer.Length - 4 < length || !_buffer.TryKeep(_begunBytes + length)) { return false; }
         frame = _buffer.Held.Slice(4, length);
         _buffer.Consume(4 + length);
         return true;
@@ -217,20 +227,38 @@ internal sealed class KafkaConnection
         }
 
         if (!call.Api.MayOverlap && _session.Keyspace.Scheduler.HasThreads) { await default(PoolThread); } // It may read much.
-        _begun.Enqueue((call, KafkaCalls.ServeAsync(call), frame.Length));
+        Task done = KafkaCalls.ServeAsync(call);
+        _begun.Enqueue((call, done, frame.Length));
         _begunBytes += frame.Length;
+        if (call.Reading is { } reading) { await Task.WhenAny(reading, done).ConfigureAwait(false); }
     }
 
-    // In few pieces: each is one of a list that the system walks.
-    private void Write(ReadOnlySpan<byte> answer)
+    private ValueTask<FlushResult> FlushAsync()
     {
-        while (!answer.IsEmpty)
+        _unsent = 0;
+        return _session.Memory.WatchAsync(_output.FlushAsync(_session.Gone));
+    }
+
+    // The pipe gets a large answer in pieces, so that it is not in memory twice.
+    private async ValueTask SendLargeAsync(WireWriter answer)
+    {
+        MemoryShare share = _session.Memory.Replies;
+        share.Shrink(answer.Bytes.Capacity);
+        if (!share.TryOverdraw(answer.Bytes.Capacity)) { throw WireWriter.NoMemory(); }
+        for (ReadOnlyMemory<byte> rest = answer.Bytes.WrittenMemory; !rest.IsEmpty;)
         {
-            int length = Math.Min(answer.Length, MostPiece);
-            answer[..length].CopyTo(_output.GetSpan(length));
-            _output.Advance(length);
-            answer = answer[length..];
+            int length = Math.Min(rest.Length, RequestMemory.PieceBytes);
+            Write(rest.Span[..length]);
+            rest = rest[length..];
+            if ((await FlushAsync().ConfigureAwait(false)).IsCompleted) { return; }
         }
+    }
+
+    private void Write(ReadOnlySpan<byte> bytes)
+    {
+        bytes.CopyTo(_output.GetSpan(bytes.Length));
+        _output.Advance(bytes.Length);
+        _unsent += bytes.Length;
     }
 
     private async ValueTask AnswerFirstAsync()
@@ -238,16 +266,14 @@ internal sealed class KafkaConnection
         (KafkaCall call, Task done, int bytes) = _begun.Dequeue();
         _begunBytes -= bytes;
         await done.ConfigureAwait(false);
-        if (call.HasAnswer)
+        if (call.HasAnswer && call.Answer.Bytes.Length > RequestMemory.SmallBytes)
         {
-            Write(call.Answer.Bytes.Written);
-            _unsent += call.Answer.Bytes.Length;
+            await SendLargeAsync(call.Answer).ConfigureAwait(false);
         }
+        else if (call.HasAnswer) { Write(call.Answer.Bytes.Written); }
 
         _session.GiveBack(call.Answer);
         _isEnding = call.EndsConnection;
-        if (!_isEnding && _unsent < MostUnsent) { return; }
-        _unsent = 0;
-        await _output.FlushAsync(_session.Gone).ConfigureAwait(false);
+        if (_isEnding || _unsent >= RequestMemory.SmallBytes) { await FlushAsync().ConfigureAwait(false); }
     }
 }

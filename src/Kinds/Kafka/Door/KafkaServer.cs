@@ -25,7 +25,7 @@ public sealed record KafkaServerOptions : ConnectionDoorOptions
     /// <summary>For what clients do wrong.</summary>
     public required INodeLog Log { get; init; }
 
-    /// <summary>Longest request. Default: 16 MiB, what a command of the log may have; Kafka's own is 100 MiB, but its clients send 1 MiB at most unless they are told to.</summary>
+    /// <summary>Longest request. Default: 16 MiB, what every release can propose; Kafka's own is 100 MiB, but its clients send 1 MiB at most unless they are told to.</summary>
     public int MostRequestBytes { get; init; } = 16 * 1024 * 1024 - 64 * 1024;
 }
 

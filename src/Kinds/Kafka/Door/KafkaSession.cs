@@ -1,5 +1,6 @@
 using System.Net;
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
 using Quorate.Kafka.Door.Access;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
@@ -17,14 +18,11 @@ namespace Quorate.Kafka.Door;
 /// <param name="local">The address that it came to.</param>
 internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndPoint? remote, CancellationToken gone, EndPoint? local = null) : IInlineCaller
 {
-    private const int MostKeptBytes = 64 * 1024; // In a connection; what is larger is shared.
     private const byte Format = 1; // Of what members tell each other.
-    private const int MostSharedBytes = 16 * 1024 * 1024; // A fetch may have 64 MiB, and these are never given back.
-
-    private static readonly Spares<WireWriter> Large = new();
 
     private readonly Stack<WireWriter> _writers = [];
     private KafkaKeyspace? _keyspace;
+    private MemoryClient? _memory;
     private SaslLogin? _login;
     private RequestTimes? _times;
     private ProposalOrder _order = new();
@@ -32,6 +30,12 @@ internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndP
 
     /// <summary>Its port's keyspace, as far as the client may use it.</summary>
     public KafkaKeyspace Keyspace => _keyspace ??= keyspace.For(this);
+
+    /// <summary>The connection's memory.</summary>
+    public MemoryClient Memory => _memory ??= new(keyspace.Memory, keyspace.Scheduler, Address, Disconnect);
+
+    /// <summary>Closes the connection. Default: does nothing.</summary>
+    public Action Disconnect { get; init; } = static () => { };
 
     /// <summary>How the client logs in.</summary>
     public SaslLogin Login => _login ??= new(this, keyspace);
@@ -109,14 +113,20 @@ internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndP
     }
 
     /// <summary>For an answer. Only who reads the connection asks.</summary>
-    /// <param name="isLarge">True if it may be long.</param>
-    public WireWriter TakeWriter(bool isLarge) => (isLarge ? Large.Take() : null) ?? (_writers.TryPop(out WireWriter? writer) ? writer : new WireWriter());
+    public WireWriter TakeWriter()
+    {
+        WireWriter writer = _writers.TryPop(out WireWriter? kept) ? kept : new WireWriter();
+        writer.Share = Memory.Replies;
+        return writer;
+    }
 
     /// <summary>An answer was sent.</summary>
     public void GiveBack(WireWriter writer)
     {
-        if (writer.Bytes.Capacity <= MostKeptBytes) { _writers.Push(writer); }
-        else if (writer.Bytes.Capacity <= MostSharedBytes) { Large.Add(writer); }
+        writer.Bytes.Clear();
+        writer.Trim(keyspace.Memory);
+        _writers.Push(writer);
+        Memory.Replies.Shrink(0);
     }
 
     /// <summary>

@@ -85,4 +85,12 @@ public static class StreamQueries
 
         return copied;
     }
+
+    /// <summary>Returns the size of the first batch that holds an offset or a later one; 0 if there is none.</summary>
+    public static int BatchBytes(IStoreReader store, uint partition, long offset)
+    {
+        using ICursor rows =
+            store.OpenCursor(StreamRows.Batch(partition, offset), StreamRows.Batch(partition, long.MaxValue));
+        return rows.SeekFirst() ? rows.Value.Length : 0;
+    }
 }

@@ -1,20 +1,23 @@
+using Quorate.FrontDoors.Common;
+
 namespace Quorate.Redis.Door;
 
 /// <summary>Limits the memory for requests that connections have read ahead (<see cref="RespInput"/>).</summary>
+/// <param name="memory">The budget of all doors, against which the backlogs count.</param>
 /// <param name="mostBytes">The limit for all connections of a member together.</param>
 /// <param name="stallTimeout">How long a connection may stay at the limit before its client gets an error.</param>
-internal sealed class BacklogBudget(long mostBytes, TimeSpan stallTimeout)
+internal sealed class BacklogBudget(RequestMemory memory, long mostBytes, TimeSpan stallTimeout)
 {
     /// <summary>A connection may always hold this much, so that one client cannot use up the room of all.</summary>
-    public const int GuaranteedBytes = 1024 * 1024;
+    public const int GuaranteedBytes = RequestMemory.SmallBytes;
 
     private const long DefaultBytes = 1024 * 1024 * 1024; // Redis' client-query-buffer-limit.
 
     private long _used;
 
-    /// <summary>Makes the budget of a real member: 1 GiB, or a quarter of its memory if that is less.</summary>
-    public BacklogBudget()
-        : this(Math.Min(DefaultBytes, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4), TimeSpan.FromSeconds(5))
+    /// <summary>Makes the limit of a real member: 1 GiB, or half of the budget if that is less.</summary>
+    public BacklogBudget(RequestMemory memory)
+        : this(memory, Math.Min(DefaultBytes, memory.Bytes / 2), TimeSpan.FromSeconds(5))
     {
     }
 
@@ -27,6 +30,13 @@ internal sealed class BacklogBudget(long mostBytes, TimeSpan stallTimeout)
     /// <summary>The bytes that connections hold now.</summary>
     public long Used => Volatile.Read(ref _used);
 
+    /// <summary>True if a connection may hold more than the guaranteed bytes.</summary>
+    public bool HasRoom => Used < mostBytes && memory.Taken < memory.Bytes;
+
     /// <summary>Counts bytes that a connection has taken, or with a negative number released.</summary>
-    public void Add(long bytes) => Interlocked.Add(ref _used, bytes);
+    public void Add(long bytes)
+    {
+        Interlocked.Add(ref _used, bytes);
+        memory.Add(bytes);
+    }
 }

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Sockets;
 using Quorate.Node;
 using Quorate.Raft;
@@ -30,7 +31,8 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
     private readonly RedisKeyspace _keyspace = session.Keyspace;
     private readonly ByteWriter _bytes = reply.Bytes;
     private readonly List<CommandSpec> _specs = [];
-    private readonly ProposalBuffers _buffers = new();
+    private readonly ProposalBuffers _buffers = new() { AdmitsReply = bytes => Admits(session, bytes) };
+    private readonly ReplyRoom _room = new(session.Output.Client.Replies, reply.Bytes);
     private StructureReader? _reader;
     private int _riding; // Reads among the batch's writes.
     private bool _isBrief = true; // Whether a view answers the batch so quickly that any thread may do it.
@@ -111,6 +113,7 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
     public void Forget()
     {
         Batch.Clear();
+        _buffers.Command.Clear(mostKept: RequestMemory.SmallBytes);
         _specs.Clear();
         _riding = 0;
         _isBrief = true;
@@ -157,6 +160,7 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
                 if (needsLog || IsElsewhere) { break; } // Only the log decides what has expired.
                 WriteReplies();
                 await session.Output.FlushAsync().ConfigureAwait(false);
+                await _room.GrowAsync(_reader!.MissingBytes, session.Stops).ConfigureAwait(false);
             }
 
             while (!IsElsewhere)
@@ -221,6 +225,7 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
         else { session.Tracking.ForgetUnreadScriptKeys(); }
         IsElsewhere = isPart && part == 0;
         _bytes.Raw(isPart ? answer[1..^4] : answer[1..]);
+        _buffers.Reply.Clear(mostKept: RequestMemory.SmallBytes);
         return true;
     }
 
@@ -246,6 +251,15 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
         // What a command looks up depends on what it finds.
     }
 
+    // The size of a reply is known only after its command has run, so the connection cannot wait for the memory.
+    private static bool Admits(RedisSession session, int bytes)
+    {
+        MemoryClient client = session.Output.Client;
+        if (client.Replies.TryOverdraw(bytes)) { return true; }
+        client.Report($"its reply needs {bytes} bytes at once, and other replies have used up the memory");
+        return false;
+    }
+
     private ValueTask<ReadResult> ReadAsync(ShardId shard)
     {
         // What the client has seen is known for one group only.
@@ -265,6 +279,9 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
         _buffers.Command.Clear(mostKept: 64 * 1024);
         batch.Origin = session.Tracking.Origin;
         batch.Write(_buffers.Command, session.Database, session.Protocol, isTransaction, access.Caller, access.IsNew);
+
+        // A busy replica holds an ordered command until it has room, and would refuse any other.
+        _buffers.Order = _buffers.Command.Length > RequestMemory.SmallBytes ? new ProposalOrder() : null;
     }
 
     // False: the view is damaged. The node heals it.
@@ -279,6 +296,7 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
             if (_reader is null)
             {
                 _reader = new(view, clock, now, seed, access.Caller, access.IsNew, KindOf(Batch), Batch.LastSlot);
+                _reader.Room = _room;
             }
             else { _reader.Reopen(view, clock, now, seed, access.Caller, access.IsNew, KindOf(Batch), Batch.LastSlot); }
             if (!_reader.IsNobody) { access.Confirm(); }
@@ -286,6 +304,7 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
             _hasUnseen = false;
             ReadOnlySpan<CommandSpec> specs = Specs[^Batch.Count..];
             session.Select(_reader.Run(Batch, specs, session.Database, reply, RedisSession.MostUnsent, out isDone));
+            _room.Trim();
             needsLog = _reader.NeedsLog;
             IsElsewhere = _reader.IsElsewhere;
             Report(_reader);
@@ -321,8 +340,8 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
 
     private void WriteReplies()
     {
-        if (!session.IsMute) { session.Output.Write(_bytes.Written); }
-        _bytes.Clear();
+        if (!session.IsMute) { session.Output.Take(_bytes); }
+        _bytes.Clear(mostKept: RequestMemory.SmallBytes);
     }
 
     private void RefuseAll(string error, int replies)
@@ -356,6 +375,7 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
 
         WriteCommand(transaction, isTransaction: true);
         ProposeResult result = await ProposeAsync(shard).ConfigureAwait(false);
+        _buffers.Command.Clear(mostKept: RequestMemory.SmallBytes);
         if (result.Outcome != RequestOutcome.Done)
         {
             Fail(result.Outcome, replies: 1);
@@ -505,10 +525,12 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
                 var reader = new StructureReader(
                     view, clock, now, seed, session.Access.Caller, isNew: false, KindOf(batch), batch.LastSlot);
                 var replies = new ReplyWriter(group.Replies) { Protocol = session.Protocol };
+                reader.Room = new GroupReplyRoom(session.Output.Client.Replies, group.Replies);
                 reader.Run(
                     batch, CollectionsMarshal.AsSpan(group.Specs)[^batch.Count..], session.Database, replies,
                     group.Sent + RedisSession.MostUnsent, out bool isDone);
                 if (isDone) { batch.Clear(); }
+                if (reader.MissingBytes > 0) { group.Refuse(Refusal = GroupReplyRoom.Refusal); }
                 group.IsWriting = reader.NeedsLog;
                 group.IsElsewhere = reader.IsElsewhere;
                 Report(reader);

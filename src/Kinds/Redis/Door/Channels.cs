@@ -1,5 +1,6 @@
 using System.Text;
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
 using Quorate.Redis.Machine;
 
 namespace Quorate.Redis.Door;
@@ -123,7 +124,7 @@ internal sealed class Channels(Action<ChannelKind, string> changed) : ISubscript
 
     private static void Send(List<RedisSession> listeners, ReadOnlySpan<byte> kind, ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> channel, ReadOnlySpan<byte> message)
     {
-        byte[]?[] encoded = new byte[]?[2]; // For each protocol at most once, however many listen.
+        var encoded = new PushMessage?[2]; // For each protocol at most once, however many listen.
         foreach (RedisSession listener in listeners)
         {
             int protocol = listener.Protocol;
@@ -131,15 +132,17 @@ internal sealed class Channels(Action<ChannelKind, string> changed) : ISubscript
         }
     }
 
-    private static byte[] Encode(int protocol, ReadOnlySpan<byte> kind, ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> channel, ReadOnlySpan<byte> message)
+    private static PushMessage Encode(
+        int protocol, ReadOnlySpan<byte> kind, ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> channel,
+        ReadOnlySpan<byte> message)
     {
-        var bytes = new ByteWriter(message.Length + channel.Length + 64);
+        var bytes = new ByteWriter(message.Length + channel.Length + pattern.Length + 64);
         var writer = new ReplyWriter(bytes) { Protocol = protocol };
         writer.Push(pattern.IsEmpty ? 3 : 4);
         writer.Bulk(kind);
         if (!pattern.IsEmpty) { writer.Bulk(pattern); }
         writer.Bulk(channel);
         writer.Bulk(message);
-        return bytes.ToArray();
+        return new PushMessage(bytes.WrittenMemory);
     }
 }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Quorate.FrontDoors.Common;
 using Quorate.Redis.Machine;
 
 namespace Quorate.Redis.Door;
@@ -8,6 +9,9 @@ namespace Quorate.Redis.Door;
 /// <param name="feeds">Carries this member's commands to the monitors of other members.</param>
 internal sealed class Monitors(MemberFeeds feeds)
 {
+    // A line is built outside the memory budget, and quoting can make it four times as long as its command.
+    private const int MaxShownBytes = 256 * 1024;
+
     private readonly Lock _gate = new();
     private volatile RedisSession[] _all = [];
 
@@ -51,18 +55,27 @@ internal sealed class Monitors(MemberFeeds feeds)
     {
         double seconds = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() / 1000.0;
         var line = new StringBuilder().Append(CultureInfo.InvariantCulture, $"+{seconds:F6} [{from}]");
-        for (int i = 0; i < words.Count; i++)
+        (int room, int shown) = (MaxShownBytes, 0);
+        for (; shown < words.Count && room > 0; shown++)
         {
+            ReadOnlySpan<byte> word = words[shown];
             line.Append(' ');
-            Quote(line, words[i]);
+            Quote(line, word[..Math.Min(word.Length, room)], word.Length - room);
+            room -= word.Length + 1;
+        }
+
+        if (shown < words.Count)
+        {
+            line.Append(CultureInfo.InvariantCulture, $" \"... ({words.Count - shown} more arguments)\"");
         }
 
         byte[] bytes = Encoding.Latin1.GetBytes(line.Append("\r\n").ToString());
-        foreach (RedisSession session in _all) { session.Output.Push(bytes); }
+        var message = new PushMessage(bytes);
+        foreach (RedisSession session in _all) { session.Output.Push(message); }
         feeds.Monitor(bytes);
     }
 
-    private static void Quote(StringBuilder to, ReadOnlySpan<byte> word)
+    private static void Quote(StringBuilder to, ReadOnlySpan<byte> word, int omitted)
     {
         to.Append('"');
         foreach (byte b in word)
@@ -80,6 +93,7 @@ internal sealed class Monitors(MemberFeeds feeds)
             };
         }
 
+        if (omitted > 0) { to.Append(CultureInfo.InvariantCulture, $"... ({omitted} more bytes)"); }
         to.Append('"');
     }
 }

@@ -13,7 +13,7 @@ internal static class RedisConnection
 {
     private static ReadOnlySpan<byte> OverflowError =>
         "-ERR the pipeline is too large: this command and all later ones were not run. "u8 +
-        "Read replies while sending, or send smaller pipelines\r\n"u8;
+        "Read replies while sending, send smaller pipelines, or raise --request-memory-bytes\r\n"u8;
 
     /// <summary>Serves a connection until it ends, or goes on at another member.</summary>
     /// <param name="connection">The connection, decrypted if it was TLS.</param>
@@ -38,10 +38,17 @@ internal static class RedisConnection
             Overflowed = () => EndWaits(gone),
             Abort = () => session!.Kill(),
         };
-        var output = new RespOutput(connection.Transport.Output, isTooSlow: () => session!.Cut()) { Input = input };
-        session = new RedisSession(keyspace, output, Text(connection.RemoteEndPoint), Text(connection.LocalEndPoint), gone.Token)
+        string address = Text(connection.RemoteEndPoint);
+        using var client = new MemoryClient(keyspace.Memory, keyspace.Scheduler, address, () =>
+        {
+            session!.IsClosing = true;
+            session.Kill();
+        });
+        var output = new RespOutput(connection.Transport.Output, client) { Input = input };
+        session = new RedisSession(keyspace, output, address, Text(connection.LocalEndPoint), gone.Token)
         {
             IsCluster = isCluster,
+            Stops = stops,
             Kill = () => connection.Abort(new ConnectionAbortedException("the client is cut off")),
         };
         if (connection.Features.Get<IInlineSocket>() is { } socket)
@@ -112,7 +119,7 @@ internal static class RedisConnection
     {
         var parser = new RespParser();
         DoorScheduler scheduler = session.Keyspace.Scheduler;
-        using var buffer = new ReceiveBuffer(session.Keyspace.Memory, scheduler, session.Kill);
+        using var buffer = new ReceiveBuffer(session.Output.Client);
         bool isLast = false;
         buffer.Adopt(come);
         while (!session.IsClosing)
@@ -142,6 +149,8 @@ internal static class RedisConnection
                 && parser.TryRead(buffer.Held, session.LimitsOf(limits), out int length))
             {
                 buffer.Consume(length);
+                int kept = session.Runner.Batch.Length + session.Transaction.Bytes + length;
+                if (!buffer.TryKeep(kept)) { await buffer.KeepAsync(kept, stops).ConfigureAwait(false); }
                 session.RequestBytes = length;
                 if (parser.Words.Count > 0) { await session.TakeAsync(parser.Words).ConfigureAwait(false); }
                 if (session.IsClosing) { return session.TellNext(buffer.HandOver()); }
@@ -155,12 +164,10 @@ internal static class RedisConnection
             }
 
             session.Output.Begin();
+            parser.ForgetBuffer();
+            buffer.KeepOnly(session.Transaction.Bytes);
             if (buffer.Length == 0) { buffer.Trim(); } // A client that does not read must not keep a large buffer.
-            if (session.Output.Waiting > RedisSession.MostUnsent)
-            {
-                await session.Output.FlushAsync().ConfigureAwait(false);
-            }
-
+            if (session.Output.MustFlush) { await session.Output.FlushAsync().ConfigureAwait(false); }
             if (isLast) { break; }
         }
 

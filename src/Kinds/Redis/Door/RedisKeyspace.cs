@@ -158,6 +158,9 @@ internal sealed class RedisKeyspace : KeyspaceHandle, IChangeListener
         : Enum.IsDefined((MemberQuestion)question.Span[0]) ? MemberDesk.AnswerAsync(this, question)
         : RedisShardHandler.AnswerAsync(_node, this, (GroupQuestion)question.Span[0], group, question[1..], stop);
 
+    /// <summary>Opens an account for the memory of one answer to another member.</summary>
+    public MemoryClient NewMemberClient() => new(Memory, Scheduler, "a client of another member", static () => { });
+
     /// <summary>An id for a new client.</summary>
     public long NextSession() => ClientIdBase + Interlocked.Increment(ref _lastSession);
 

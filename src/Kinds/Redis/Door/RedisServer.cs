@@ -1,3 +1,4 @@
+using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
@@ -19,7 +20,7 @@ public sealed record RedisServerOptions : ConnectionDoorOptions
     /// <summary>Where others can connect to a port; asked of those for cluster clients, which are told all nodes.</summary>
     public Func<DoorPort, (string Host, int Port)> PlaceOf { get; init; } = static port => (port.Address.Address.ToString(), port.Address.Port);
 
-    /// <summary>Longest argument of a command. Default: 16 MiB, what a command of the log may have.</summary>
+    /// <summary>Longest argument of a command. Default: 16 MiB, what every release can propose.</summary>
     public int MaxBulkBytes { get; init; } = 16 * 1024 * 1024 - 64 * 1024;
 
     /// <summary>Most arguments of a command. Default: 1,048,576, as of Redis' inline limit; its own count is 2^31.</summary>
@@ -35,7 +36,7 @@ internal sealed class RedisServer(RedisServerOptions options) : ConnectionDoor<R
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
     private readonly RedisServerOptions _options = options;
-    private readonly BacklogBudget _backlogs = new();
+    private readonly BacklogBudget _backlogs = new(options.Memory);
 
     /// <inheritdoc/>
     public override string Name => DoorName;
@@ -63,8 +64,11 @@ internal sealed class RedisServer(RedisServerOptions options) : ConnectionDoor<R
         using var stops = CancellationTokenSource.CreateLinkedTokenSource(stop, Stops);
         try
         {
-            ProposeResult answer = await KeyspaceOf(keyspace.Name).AnswerAsync(shard, question, stops.Token).ConfigureAwait(false);
-            return new(answer.Outcome, answer.Reply);
+            RedisKeyspace served = KeyspaceOf(keyspace.Name);
+            ProposeResult answer = await served.AnswerAsync(shard, question, stops.Token).ConfigureAwait(false);
+            return answer.Reply.Length <= RequestMemory.SmallBytes
+                ? new(answer.Outcome, answer.Reply)
+                : InPieces(served.NewMemberClient(), answer.Reply, stop);
         }
         catch (OperationCanceledException) when (!stop.IsCancellationRequested)
         {
@@ -97,6 +101,24 @@ internal sealed class RedisServer(RedisServerOptions options) : ConnectionDoor<R
             (string host, int number) = _options.PlaceOf(port);
             yield return ("address", () => AdvertiseAsync(
                 keyspace, Interval, shard => TryPublishAsync(keyspace.Node, shard, host, number)));
+        }
+    }
+
+    // The reply counts against the memory budget until the other member has taken it.
+    private static ShardAnswer InPieces(MemoryClient member, ReadOnlyMemory<byte> reply, CancellationToken stop)
+    {
+        if (member.Replies.TryOverdraw(reply.Length)) { return new(RequestOutcome.Done, default) { Rest = SendAsync }; }
+        member.Report($"its reply needs {reply.Length} bytes at once, and other replies have used up the memory");
+        return new(RequestOutcome.Unknown, default);
+
+        async Task SendAsync(PipeWriter to)
+        {
+            using MemoryClient held = member;
+            for (int at = 0; at < reply.Length; at += RequestMemory.PieceBytes)
+            {
+                int length = Math.Min(RequestMemory.PieceBytes, reply.Length - at);
+                await to.WriteAsync(reply.Slice(at, length), stop).ConfigureAwait(false);
+            }
         }
     }
 

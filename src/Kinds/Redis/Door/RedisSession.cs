@@ -16,8 +16,13 @@ namespace Quorate.Redis.Door;
 /// <remarks>Two proposals in flight have no order: one may be sent again after a change of leader and be applied behind its successor.</remarks>
 internal sealed class RedisSession
 {
-    /// <summary>With more bytes of replies than this waiting, the next commands wait for the client.</summary>
+    /// <summary>Once a batch has this many bytes of replies, they are sent before its other commands run.</summary>
     public const int MostUnsent = 4 * 1024 * 1024;
+
+    // While subscribers are behind, a publisher pauses once, and once more for each of these bytes of its message.
+    private const int BytesPerPause = 64 * 1024;
+
+    private static readonly TimeSpan PublisherPause = TimeSpan.FromMilliseconds(10);
 
     private readonly ByteWriter _bytes = new();
     private readonly ReplyWriter _reply;
@@ -86,6 +91,9 @@ internal sealed class RedisSession
 
     /// <summary>Cancelled when nobody waits for answers any more.</summary>
     public CancellationToken Gone { get; }
+
+    /// <summary>Ends a wait for memory. A client that has only stopped sending still gets its replies.</summary>
+    public CancellationToken Stops { get; init; }
 
     /// <summary>True if it is to see one of a cluster's nodes.</summary>
     public bool IsCluster { get; init; }
@@ -269,7 +277,7 @@ internal sealed class RedisSession
         if (_bytes.Written is [(byte)'-', .. var error]) { BatchStatistics.CountError(Keyspace, error); }
         bool isSkipped = Skipped > 0;
         if (isSkipped) { Skipped--; }
-        if (Subscriptions.IsConfirming || (!IsMute && !isSkipped)) { Output.Write(_bytes.Written); }
+        if (Subscriptions.IsConfirming || (!IsMute && !isSkipped)) { Output.Take(_bytes); }
         _bytes.Clear(mostKept: 64 * 1024);
         Tracking.End();
         Subscriptions.NoteSent();
@@ -343,6 +351,7 @@ internal sealed class RedisSession
         await FinishAsync().ConfigureAwait(false);
         if (Handover.HasEnded(words)) { return; }
         await WaitForPauseAsync(spec, words).ConfigureAwait(false);
+        if (spec.HasAny(CommandTraits.Publishes)) { await WaitForSubscribersAsync().ConfigureAwait(false); }
         if (spec.HasAny(CommandTraits.ChangesSettings) && !await MayLimitAsync(spec, words).ConfigureAwait(false))
         {
             if (!IsClosing) { Send(); }
@@ -355,6 +364,16 @@ internal sealed class RedisSession
             : spec.HasAny(CommandTraits.Publishes) && !AnswersForCluster ? () => CountReceiversAsync(spec, words)
             : null;
         await FinishAsync(before).ConfigureAwait(false);
+    }
+
+    // The wait is bounded: a subscriber that never reads must reach the limit and be disconnected.
+    private async ValueTask WaitForSubscribersAsync()
+    {
+        for (int left = RequestBytes; left >= 0; left -= BytesPerPause)
+        {
+            if (!Keyspace.Memory.Pushes.IsCrowded || !Keyspace.Channels.HasAny) { return; }
+            await Task.Delay(PublisherPause, Keyspace.Scheduler, Stops).ConfigureAwait(false);
+        }
     }
 
     // One of several groups may hold too much to become a cache, and the others must not evict keys for a command that
@@ -402,7 +421,7 @@ internal sealed class RedisSession
         Keyspace.Access.Log.Take(this);
         if (before is not null) { await before().ConfigureAwait(false); }
         Send();
-        if (Output.Waiting > MostUnsent) { await Output.FlushAsync().ConfigureAwait(false); }
+        if (Output.MustFlush) { await Output.FlushAsync().ConfigureAwait(false); }
     }
 
     // Replaces the machine's count with that of this member.
@@ -434,7 +453,7 @@ internal sealed class RedisSession
         long microseconds = (long)Stopwatch.GetElapsedTime(begun).TotalMicroseconds;
         BatchStatistics.NoteCommand(this, spec, words, microseconds, _bytes.Written);
         Send();
-        if (Output.Waiting > MostUnsent) { await Output.FlushAsync().ConfigureAwait(false); }
+        if (Output.MustFlush) { await Output.FlushAsync().ConfigureAwait(false); }
     }
 
     // Sends the reply that was written already.
@@ -451,5 +470,6 @@ internal sealed class RedisSession
         }
 
         Send();
+        if (Output.MustFlush) { await Output.FlushAsync().ConfigureAwait(false); }
     }
 }

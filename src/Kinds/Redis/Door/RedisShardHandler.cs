@@ -73,11 +73,15 @@ internal static class RedisShardHandler
             ReadResult read = await node.ReadAsync(group, ReadLevel.Linearizable).ConfigureAwait(false);
             if (read.View is not { } view) { return new(read.Outcome, default); }
             var reply = new ByteWriter();
+            using MemoryClient member = keyspace.NewMemberClient();
+            reads.Room = new GroupReplyRoom(member.Replies, reply);
             using (view)
             {
                 long now = keyspace.Scheduler.GetUtcNow().ToUnixTimeMilliseconds();
                 if (reads.TryRun(view, read.Clock, now, (ulong)keyspace.Scheduler.GetTimestamp(), MostReplyBytes, reply)) { return new(RequestOutcome.Done, reply.WrittenMemory); }
             }
+
+            if (reads.LacksRoom) { return new(RequestOutcome.TooBusy, default); }
         }
 
         return await node.ProposeAsync(group, command).ConfigureAwait(false);

@@ -170,7 +170,7 @@ internal sealed class RespInput(PipeReader pipe, BacklogBudget budget, TimeProvi
         return isWanted && !isFull && !read.IsCompleted;
     }
 
-    private bool HasRoom() => _held < BacklogBudget.GuaranteedBytes || (budget.Used < budget.MostBytes && IsTrusted());
+    private bool HasRoom() => _held < BacklogBudget.GuaranteedBytes || (budget.HasRoom && IsTrusted());
 
     private void OnStall(object? wait)
     {

@@ -1,78 +1,119 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
 
 namespace Quorate.Redis.Door;
 
 /// <summary>
-/// What goes to a client: replies in order, and messages that nobody asked for between them. Any thread may write; one send carries all that was written while the last was
-/// under way.
+/// What goes to a client: replies in order, and pushed messages between them. Any thread may write. Small items are
+/// copied into one buffer and sent together. Large ones are queued as they are, and enter the pipe in pieces.
 /// </summary>
-/// <param name="pipe">The connection's.</param>
-/// <param name="isTooSlow">Called once if the client does not take what it is sent, and more than the limit waits.</param>
-internal sealed class RespOutput(PipeWriter pipe, Action isTooSlow)
+/// <param name="pipe">The connection's output.</param>
+/// <param name="client">The connection's memory.</param>
+internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTarget
 {
     /// <summary>Most bytes that wait for a client of messages, as Redis' client-output-buffer-limit for pubsub.</summary>
     public const int MostPushed = 32 * 1024 * 1024;
 
-    private const int MostKept = 64 * 1024;
+    private const int SmallBytes = RequestMemory.SmallBytes;
+    private const int MinSharedBytes = 512; // A smaller message is cheaper to copy than to queue.
 
     private readonly Lock _gate = new();
-    private ByteWriter _waiting = new();
-    private ByteWriter _sending = new();
+    private readonly PushMemory _pushes = client.Memory.Pushes;
+    private readonly Queue<(ReadOnlyMemory<byte> Bytes, PushMessage? Message)> _chunks = new();
+    private readonly ByteWriter _last = new(); // Follows the chunks.
     private Task _flushing = Task.CompletedTask;
     private bool _isFlushing;
     private bool _isEnded;
     private bool _isHeld;
-    private int _pushed; // Bytes of messages among those that wait.
+    private bool _lastHasMessage;
+    private int _sentOfFirst;
+    private long _chunkBytes;
+    private long _pushedBytes;
+    private long _replyBytes; // Written since the output was last empty.
 
     /// <summary>Goes on reading while the client does not take its replies; null if there is nothing to read.</summary>
     public RespInput? Input { get; init; }
 
+    /// <summary>The connection's memory.</summary>
+    public MemoryClient Client => client;
+
     /// <summary>Bytes that wait to be sent.</summary>
-    public int Waiting
+    public long Waiting
     {
-        get { lock (_gate) { return _waiting.Length; } }
+        get { lock (_gate) { return _chunkBytes - _sentOfFirst + _last.Length; } }
     }
+
+    /// <summary>True if the session must call <see cref="FlushAsync"/> before it runs more commands.</summary>
+    public bool MustFlush => Volatile.Read(ref _replyBytes) > SmallBytes || client.Replies.Bytes > 0;
+
+    /// <inheritdoc/>
+    public long PushedBytes => Volatile.Read(ref _pushedBytes);
 
     /// <summary>Adds a reply or a part of one that nothing may part; it goes with the next flush.</summary>
     public void Write(ReadOnlySpan<byte> reply)
     {
         lock (_gate)
         {
-            if (!_isEnded) { _waiting.Raw(reply); }
+            if (_isEnded) { return; }
+            _replyBytes += reply.Length;
+            Append(reply);
         }
     }
 
-    /// <summary>Sends a message that nobody waits for.</summary>
-    public void Push(ReadOnlySpan<byte> message)
+    /// <summary>Adds replies, and empties their writer. A large buffer is taken over without a copy.</summary>
+    public void Take(ByteWriter replies)
     {
-        bool isTooMuch;
+        if (replies.Length <= SmallBytes) { Write(replies.Written); }
+        else if (!client.Replies.TryOverdraw(replies.Capacity)) { Drop("its reply did not fit into the memory"); }
+        else
+        {
+            lock (_gate)
+            {
+                _replyBytes += replies.Length;
+                Enqueue(replies.WrittenMemory, message: null);
+            }
+        }
+
+        replies.Clear(mostKept: SmallBytes);
+    }
+
+    /// <summary>Sends a message that the client does not wait for.</summary>
+    public void Push(PushMessage message)
+    {
+        int length = message.Bytes.Length;
         lock (_gate)
         {
             if (_isEnded) { return; }
-            _waiting.Raw(message);
-            _pushed += message.Length;
-            isTooMuch = _pushed > MostPushed; // Replies do not count: they may hold the only copy of popped elements.
-            _isEnded |= isTooMuch;
-            if (!isTooMuch) { Flush(); }
+            if (length > SmallBytes || (length >= MinSharedBytes && _isFlushing)) { Enqueue(message.Bytes, message); }
+            else
+            {
+                _lastHasMessage = true;
+                Append(message.Bytes.Span);
+            }
+
+            Flush();
         }
 
-        if (isTooMuch) { isTooSlow(); }
+        // Replies do not count: they may hold the only copy of popped elements.
+        if (PushedBytes > MostPushed) { Drop($"more than {MostPushed} bytes of messages waited for it"); }
+        else if (PushedBytes > 0) { _pushes.Enforce(length); }
     }
 
-    /// <summary>Sends what was written; completes once the client has room for more.</summary>
+    /// <summary>Sends what was written, waits until the client has room for more, and releases the memory.</summary>
     public ValueTask FlushAsync()
     {
-        Task flushing;
+        Task? flushing;
         lock (_gate)
         {
             Flush();
-            if (!_isFlushing) { return default; }
-            flushing = _flushing;
+            flushing = _isFlushing ? _flushing : null;
         }
 
-        return Input?.WaitForClientAsync(flushing) ?? new ValueTask(flushing);
+        if (flushing is not null) { return WaitAsync(flushing); }
+        client.Replies.Shrink(0);
+        return default;
     }
 
     /// <summary>Begins to send what was written.</summary>
@@ -101,51 +142,124 @@ internal sealed class RespOutput(PipeWriter pipe, Action isTooSlow)
         }
     }
 
-    /// <summary>Nothing more is written.</summary>
+    /// <summary>Discards what is not sent yet, and all that is written later.</summary>
     public void End()
     {
-        lock (_gate) { _isEnded = true; }
+        lock (_gate)
+        {
+            _isEnded = true;
+            while (_chunks.Count > 0) { Dequeue(); }
+            _last.Clear(SmallBytes);
+        }
     }
 
-    // Under the lock.
-    private void Flush()
+    /// <inheritdoc/>
+    public void Drop(string reason)
     {
-        if (_isFlushing || _isHeld || _waiting.Length == 0) { return; }
-        ValueTask<FlushResult> flush = SendWaiting();
-        if (flush.IsCompletedSuccessfully) { _isEnded |= flush.Result.IsCompleted; }
-        else
-        {
-            _isFlushing = true;
-            _flushing = GoOnAsync(flush);
-        }
+        End();
+        client.Disconnect(reason);
+    }
+
+    private async ValueTask WaitAsync(Task flushing)
+    {
+        await (Input?.WaitForClientAsync(flushing) ?? new ValueTask(flushing)).ConfigureAwait(false);
+        client.Replies.Shrink(0);
     }
 
     private async Task GoOnAsync(ValueTask<FlushResult> flush)
     {
         while (true)
         {
-            FlushResult result = await flush.ConfigureAwait(false);
+            FlushResult result = await client.WatchAsync(flush).ConfigureAwait(false);
             lock (_gate)
             {
-                _isEnded |= result.IsCompleted;
-                if (_waiting.Length == 0 || _isEnded || _isHeld)
-                {
-                    _isFlushing = false;
-                    return;
-                }
-
-                flush = SendWaiting();
+                if (result.IsCompleted) { End(); }
+                if (!TrySend(out flush)) { continue; }
+                _isFlushing = false;
+                return;
             }
         }
     }
 
-    // Under the lock.
-    private ValueTask<FlushResult> SendWaiting()
+    // The caller holds the lock, here and below.
+    private void Flush()
     {
-        (_waiting, _sending) = (_sending, _waiting);
-        _pushed = 0;
-        pipe.Write(_sending.Written);
-        _sending.Clear(MostKept);
-        return pipe.FlushAsync();
+        if (_isFlushing || TrySend(out ValueTask<FlushResult> flush)) { return; }
+        _isFlushing = true;
+        _flushing = GoOnAsync(flush);
+    }
+
+    // Returns false, and the flush to wait for, if the pipe is full.
+    private bool TrySend(out ValueTask<FlushResult> flush)
+    {
+        flush = default;
+        while (!_isHeld && (_chunks.Count > 0 || _last.Length > 0))
+        {
+            WritePiece();
+            flush = pipe.FlushAsync();
+            if (!flush.IsCompletedSuccessfully) { return false; }
+            if (flush.Result.IsCompleted) { End(); }
+        }
+
+        return true;
+    }
+
+    private void WritePiece()
+    {
+        int room = RequestMemory.PieceBytes;
+        while (room > 0 && _chunks.TryPeek(out (ReadOnlyMemory<byte> Bytes, PushMessage? Message) first))
+        {
+            int length = Math.Min(first.Bytes.Length - _sentOfFirst, room);
+            first.Bytes.Span.Slice(_sentOfFirst, length).CopyTo(pipe.GetSpan(length));
+            pipe.Advance(length);
+            room -= length;
+            if ((_sentOfFirst += length) == first.Bytes.Length) { Dequeue(); }
+        }
+
+        if (room == 0) { return; }
+        pipe.Write(_last.Written);
+        _last.Clear(SmallBytes);
+        (_lastHasMessage, _replyBytes) = (false, 0);
+    }
+
+    private void Append(ReadOnlySpan<byte> bytes)
+    {
+        if (_last.Length + bytes.Length > SmallBytes) { Seal(); }
+        _last.Raw(bytes);
+    }
+
+    private void Enqueue(ReadOnlyMemory<byte> bytes, PushMessage? message)
+    {
+        if (_isEnded) { return; }
+        Seal();
+        Add(bytes, message);
+    }
+
+    // Turns the last buffer into a chunk.
+    private void Seal()
+    {
+        if (_last.Length == 0) { return; }
+        byte[] bytes = _last.ToArray();
+        Add(bytes, _lastHasMessage ? new PushMessage(bytes) : null);
+        _last.Clear(SmallBytes);
+    }
+
+    private void Add(ReadOnlyMemory<byte> bytes, PushMessage? message)
+    {
+        _chunks.Enqueue((bytes, message));
+        _chunkBytes += bytes.Length;
+        if (message is null) { return; }
+        message.Hold(_pushes);
+        if (_pushedBytes == 0) { _pushes.SetBehind(this, isBehind: true); }
+        _pushedBytes += bytes.Length;
+    }
+
+    private void Dequeue()
+    {
+        (ReadOnlyMemory<byte> bytes, PushMessage? message) = _chunks.Dequeue();
+        (_chunkBytes, _sentOfFirst) = (_chunkBytes - bytes.Length, 0);
+        if (message is null) { return; }
+        message.Release(_pushes);
+        if ((_pushedBytes -= bytes.Length) == 0) { _pushes.SetBehind(this, isBehind: false); }
     }
 }

@@ -71,6 +71,13 @@ internal sealed class RespParser
         return true;
     }
 
+    /// <summary>Drops the reference to the buffer, so that a large one can be collected.</summary>
+    public void ForgetBuffer()
+    {
+        if (_left == 0) { Words.Clear(default); }
+        else { Words.Rebase(default); }
+    }
+
     private bool TryReadCount(ReadOnlySpan<byte> span, in RespLimits limits)
     {
         if (!TryReadNumber(span, "too big mbulk count string", out long count, out bool isNumber)) { return false; }

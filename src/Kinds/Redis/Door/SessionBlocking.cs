@@ -102,6 +102,8 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
 
         BatchStatistics.NoteCommand(session, spec, words, microseconds, _bytes.Written);
         session.Send();
+        waiter.Dispose(); // The next client in the queue must not wait for this one to read.
+        if (session.Output.MustFlush) { await session.Output.FlushAsync().ConfigureAwait(false); }
 
         long Left() => time > 0 ? time.Value - (long)clock.GetElapsedTime(came).TotalMilliseconds : long.MaxValue;
     }

@@ -1,5 +1,6 @@
 using System.Text;
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
 using Quorate.Redis.Machine;
 
 namespace Quorate.Redis.Door;
@@ -11,12 +12,15 @@ namespace Quorate.Redis.Door;
 /// <param name="session">The session.</param>
 internal sealed class SessionTracking(RedisSession session)
 {
+    private const int MaxHeldBytes = 256 * 1024; // While the client does not read.
+
     private readonly RedisKeyspace _keyspace = session.Keyspace;
     private readonly Lock _holding = new();
     private readonly List<byte[]> _held = [];
     private readonly List<string> _scriptKeys = []; // That were remembered for scripts alone, which may not read any.
     private bool _hasScriptRead; // One of the scripts of this batch, in any part of it.
     private bool _isHolding;
+    private int _heldBytes;
 
     /// <summary>Which invalidations the client wants; null: none.</summary>
     public TrackingMode? Mode { get; private set; }
@@ -92,6 +96,7 @@ internal sealed class SessionTracking(RedisSession session)
         {
             foreach (byte[] message in _held) { session.Output.Write(message); }
             _held.Clear();
+            _heldBytes = 0;
             _scriptKeys.Clear();
             _isHolding = false;
         }
@@ -99,16 +104,19 @@ internal sealed class SessionTracking(RedisSession session)
 
     private void Tell(byte[] message)
     {
+        bool isHeld;
         lock (_holding)
         {
-            if (_isHolding)
+            isHeld = _isHolding;
+            if (isHeld && (!session.Output.Client.IsBlocked || (_heldBytes += message.Length) <= MaxHeldBytes))
             {
                 _held.Add(message);
                 return;
             }
         }
 
-        session.Output.Push(message);
+        if (isHeld) { session.Output.Drop($"more than {MaxHeldBytes} bytes of invalidations waited for it"); }
+        else { session.Output.Push(new PushMessage(message)); }
     }
 
     private void Remember(TrackingMode mode, CommandBatch batch, bool isTransaction)

@@ -17,19 +17,27 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
     private const int MaxAttempts = 5;
     private const int MaxInsertedBytes = 64 * 1024 * 1024; // Of replies to what the connection itself answers.
     private const int MaxShortReplyBytes = 512;
-    private const int MaxTransactionBytes = 15 * 1024 * 1024; // A command of the log may have 16 MiB.
+    private const int MaxTransactionBytes = 31 * 1024 * 1024; // A command of the log may have 32 MiB.
+    private const int MaxEarlierTransactionBytes = 15 * 1024 * 1024; // Earlier releases propose at most 16 MiB.
+    private const int MaxWatchedBytes = 8 * 1024 * 1024;
+    private const int WatchOverheadBytes = 16; // In the command: database, length and version.
+    private const int VerbOverheadBytes = 128;
     private const int MaxWatched = 10_000;
 
     private readonly RedisKeyspace _keyspace = session.Keyspace;
     private readonly ByteWriter _bytes = reply.Bytes;
     private readonly List<(int Database, byte[] Key, LogIndex Changed)> _watched = [];
     private Transaction? _open;
+    private int _watchedBytes;
 
     /// <summary>True between MULTI and EXEC.</summary>
     public bool IsOpen => _open is not null;
 
     /// <summary>How many commands are queued; -1 if no transaction is open.</summary>
     public int Queued => _open?.Count ?? -1;
+
+    /// <summary>The size of the queued commands and the watched keys.</summary>
+    public int Bytes => _watchedBytes + (_open is { } open ? open.Batch.Length + open.VerbBytes : 0);
 
     /// <summary>Begins to queue.</summary>
     public void Multi()
@@ -58,13 +66,17 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
     }
 
     /// <summary>Forgets what was watched.</summary>
-    public void Unwatch() => _watched.Clear();
+    public void Unwatch()
+    {
+        _watched.Clear();
+        _watchedBytes = 0;
+    }
 
     /// <summary>Forgets what was queued and watched.</summary>
     public void Forget()
     {
         _open = null;
-        _watched.Clear();
+        Unwatch();
     }
 
     /// <summary>Makes EXEC fail, if a transaction is open, because one of its commands was refused.</summary>
@@ -87,7 +99,7 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
     {
         for (int left = reader.Count(MaxWatched); left > 0; left--)
         {
-            _watched.Add((reader.U8(), reader.Bytes().ToArray(), new(reader.VarUInt())));
+            Add(reader.U8(), reader.Bytes().ToArray(), new(reader.VarUInt()));
         }
     }
 
@@ -100,10 +112,10 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
             return;
         }
 
-        if (_watched.Count + words.Count > MaxWatched)
+        if (_watched.Count + words.Count > MaxWatched || _watchedBytes + words.Length > MaxWatchedBytes)
         {
             FailWatch(words);
-            reply.Error("ERR too many keys are watched");
+            reply.Error($"ERR too many keys are watched: the limit is {MaxWatched} keys and {MaxWatchedBytes} bytes");
             return;
         }
 
@@ -172,9 +184,11 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
         }
 
         Transaction transaction = _open!;
-        if (transaction.Batch.Length + transaction.VerbBytes + words.Length > MaxTransactionBytes)
+        int limit =
+            _keyspace.Node.Level >= FeatureLevel.LargeCommands ? MaxTransactionBytes : MaxEarlierTransactionBytes;
+        if (Bytes + words.Length + words.Count > limit)
         {
-            reply.Error("ERR the transaction is too large");
+            reply.Error($"ERR the transaction is too large: the limit is {limit} bytes; split it");
             return false;
         }
 
@@ -195,7 +209,7 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
         if (DoorVerbs.Find(spec) is { } verb && (!spec.IsOfMachine || spec.Group == "pubsub"))
         {
             transaction.Verbs.Add((transaction.Count, verb, words.Clone()));
-            transaction.VerbBytes += words.Length;
+            transaction.VerbBytes += (int)words.Length + (8 * words.Count) + VerbOverheadBytes;
         }
         else { transaction.Batch.Add(words); }
         transaction.ChangesSettings |= spec.HasAny(CommandTraits.ChangesSettings | CommandTraits.ChangesUsers);
@@ -215,7 +229,7 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
         _open = null;
         if (transaction.IsSpoiled)
         {
-            _watched.Clear();
+            Unwatch();
             reply.Error("EXECABORT Transaction discarded because of previous errors.");
             return;
         }
@@ -224,7 +238,7 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
         foreach ((int database, byte[] key, LogIndex changed) in _watched) { batch.Watch(database, key, changed); }
         int slot = transaction.Slot;
         foreach ((_, byte[] key, _) in _watched) { slot = CommandSlot.Join(slot, KeySlot.Of(key)); }
-        _watched.Clear();
+        Unwatch();
         if (_keyspace.Spread is not null && slot == CommandSlot.Several)
         {
             reply.Error(CommandSlot.Crossed);
@@ -274,15 +288,21 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
                 continue;
             }
 
-            _watched.Add((database, key, changed));
+            Add(database, key, changed);
         }
     }
 
     // A client that pipelines WATCH and EXEC sees the error too late. No key has this version, so EXEC does nothing.
     private void FailWatch(Arguments words)
     {
-        _watched.Clear();
-        _watched.Add((session.Database, words[1].ToArray(), new LogIndex(ulong.MaxValue)));
+        Unwatch();
+        Add(session.Database, words[1].ToArray(), new LogIndex(ulong.MaxValue));
+    }
+
+    private void Add(int database, byte[] key, LogIndex changed)
+    {
+        _watched.Add((database, key, changed));
+        _watchedBytes += key.Length + WatchOverheadBytes;
     }
 
     // What the connection answers has its place among the replies of the log.
@@ -322,7 +342,7 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
 
         public List<(int Place, DoorVerb Verb, Arguments Words)> Verbs { get; } = [];
 
-        public long VerbBytes { get; set; }
+        public int VerbBytes { get; set; }
 
         public int Count => Batch.Count + Verbs.Count;
 

@@ -5,6 +5,8 @@ namespace Quorate.Redis.Machine;
 /// <summary>A command's name and arguments, one after the other in one buffer. Used again and again.</summary>
 public sealed class Arguments
 {
+    private const int MaxKeptParts = 8192;
+
     private ReadOnlyMemory<byte> _bytes;
     private (int Start, int Length)[] _parts = new (int, int)[8];
 
@@ -47,6 +49,7 @@ public sealed class Arguments
     public void Clear(ReadOnlyMemory<byte> bytes)
     {
         _bytes = bytes;
+        if (_parts.Length > MaxKeptParts) { _parts = new (int, int)[8]; }
         Count = 0;
     }
 

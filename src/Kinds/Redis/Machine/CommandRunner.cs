@@ -67,7 +67,7 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
     public bool HasRead { get; set; }
 
     /// <summary>Up to which length the replies may grow.</summary>
-    public long MostReplyBytes { get; init; } = MostLoggedBytes;
+    public long MostReplyBytes { get; set; } = MostLoggedBytes;
 
     /// <summary>Runs scripts.</summary>
     public ScriptHost Scripts => scripts ?? throw new InvariantException("a script has come where none can run");

@@ -15,6 +15,7 @@ public sealed class StructureReader
     private bool _isBlank; // Nothing was written yet.
     private GroupKind _group;
     private int? _lastSlot;
+    private (int Found, int Missed) _repeated; // Looks of commands whose replies had no room.
 
     /// <param name="view">As fresh as the client demands.</param>
     /// <param name="clock">What the shard's clock shows, as far as is known.</param>
@@ -35,6 +36,7 @@ public sealed class StructureReader
     public void Reopen(IReadView view, long clock, long unixTime, ulong seed, AccessUser? user = null, bool isNew = false, GroupKind group = GroupKind.Only, int? lastSlot = null)
     {
         (_group, _lastSlot) = (group, lastSlot);
+        _repeated = default;
         _data.Reopen(view, HeadOf(view));
         (_data.Clock, _data.UnixTime) = (clock, unixTime);
         _runner.Renew(seed, UserOf(view, user, isNew));
@@ -53,7 +55,13 @@ public sealed class StructureReader
     public bool IsElsewhere => _lastSlot is { } last && !_isBlank && last != _data.Head.Slots.Last;
 
     /// <summary>Keys that were looked for in this view: found, and not.</summary>
-    public (int Found, int Missed) Looks => (_data.Found, _data.Missed);
+    public (int Found, int Missed) Looks => (_data.Found - _repeated.Found, _data.Missed - _repeated.Missed);
+
+    /// <summary>Provides the memory for the replies of a batch. Null: they may have 256 MiB.</summary>
+    public IReplyRoom? Room { get; set; }
+
+    /// <summary>The room that the next command of the last batch needs and did not get; 0 if none is missing.</summary>
+    public int MissingBytes { get; private set; }
 
     /// <summary>True if the client may do nothing (<see cref="CommandBatch.IsNobody"/>).</summary>
     public bool IsNobody => _runner.User == AccessUser.Nobody;
@@ -96,7 +104,7 @@ public sealed class StructureReader
     public int Run(CommandBatch batch, ReadOnlySpan<CommandSpec> specs, int database, ReplyWriter reply, int enough, out bool isDone)
     {
         _data.Database = database;
-        isDone = false;
+        (isDone, MissingBytes) = (false, 0);
         if (IsElsewhere || NeedsLog) { return database; }
         ReadOnlyMemory<byte> commands = batch.Commands;
         if (batch.Count > 1) { Prefetch(commands, specs); }
@@ -107,8 +115,7 @@ public sealed class StructureReader
             int begin = reply.Bytes.Length;
             bool isWhole = _words.TryRead(commands, ref reader);
             Invariant.Holds(isWhole, $"a batch of {batch.Count} commands cannot be read");
-            _runner.Run(_words, specs[count], reply);
-            if (NeedsLog)
+            if (!TryRun(specs[count], reply) || NeedsLog)
             {
                 reply.Bytes.Truncate(begin);
                 break;
@@ -117,9 +124,38 @@ public sealed class StructureReader
             (count, done) = (count + 1, reader.Offset);
         }
 
+        _words.Clear(default); // An idle connection must not keep a large batch alive.
         isDone = count == batch.Count;
         if (!isDone) { batch.Skip(count, done); }
         return _data.Database;
+    }
+
+    // A reply that has no room is only measured. The command runs again once the memory for it is taken.
+    private bool TryRun(CommandSpec spec, ReplyWriter reply)
+    {
+        int begin = reply.Bytes.Length;
+        while (true)
+        {
+            (long before, (int Found, int Missed) looks) = (_runner.ReplySize, Looks);
+            _runner.MostReplyBytes = Room?.Bytes ?? MostReplyBytes;
+            _runner.Run(_words, spec, reply);
+            long size = _runner.ReplySize - before + ReplyWriter.MostHeadBytes;
+            if (Room is null || begin + size <= _runner.MostReplyBytes || NeedsLog) { return true; }
+            if (size > Room.MaxReplyBytes)
+            {
+                reply.Replace(
+                    begin,
+                    $"ERR the reply is too large: the limit is {Room.MaxReplyBytes} bytes (--request-memory-bytes, " +
+                    "up to 256 MiB); ask for a part of it");
+                return true;
+            }
+
+            reply.Bytes.Truncate(begin);
+            _repeated = (_data.Found - looks.Found, _data.Missed - looks.Missed);
+            if (Room.TryGrow(begin + size)) { continue; }
+            MissingBytes = (int)size;
+            return false;
+        }
     }
 
     // All keys of a pipeline at once: in a large store each is several misses of the processor's cache, which need not wait for each other.

@@ -17,6 +17,12 @@ public sealed class ViewBatch
 
     private ViewBatch(int database, int protocol, AccessUser? user, int? last) => (_database, _protocol, _user, _last) = (database, protocol, user, last);
 
+    /// <inheritdoc cref="StructureReader.Room"/>
+    public IReplyRoom? Room { get; set; }
+
+    /// <summary>True if the last run has stopped because a reply got no room.</summary>
+    public bool LacksRoom { get; private set; }
+
     /// <summary>Reads one; null if the log has to do it.</summary>
     public static ViewBatch? Of(ReadOnlyMemory<byte> command)
     {
@@ -70,7 +76,9 @@ public sealed class ViewBatch
 
         int count = _batch.Count;
         reply.U8(0);
+        reader.Room = Room;
         int database = reader.Run(_batch, _specs.ToArray(), _database, new ReplyWriter(reply) { Protocol = _protocol }, enough, out bool isDone);
+        LacksRoom = reader.MissingBytes > 0;
         int left = isDone ? 0 : _batch.Count;
         if (left == count) { return false; }
         reply.Patch(0, 1)[0] = (byte)(database | (left > 0 ? CommandBatch.Part : 0));

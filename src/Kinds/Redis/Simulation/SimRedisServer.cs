@@ -118,7 +118,7 @@ internal sealed class SimRedisServer(SimRedisDoor doors, SimNode node, ShardId s
         try
         {
             await RedisConnection.ServeAsync(
-                socket.Context, keyspace, isCluster: false, Limits, new BacklogBudget(), known: default,
+                socket.Context, keyspace, isCluster: false, Limits, new BacklogBudget(keyspace.Memory), known: default,
                 CancellationToken.None).ConfigureAwait(false);
         }
         catch (Exception e)

@@ -44,10 +44,13 @@ internal static class FetchApi
             return new FetchedPartition(number, offset, part.Int32(), leaderEpoch);
         })));
 
+        call.Answer.Share = null; // FetchRoom takes the memory.
         int begin = call.Answer.Bytes.Length;
         TimeProvider clock = call.Session.Keyspace.Scheduler;
         long began = clock.GetTimestamp();
         var level = ReadLevel.Local;
+        long asked = topics.Sum(static topic => topic.Partitions.Sum(static one => (long)Math.Max(0, one.MostBytes)));
+        var room = new FetchRoom(call, (int)Math.Min(asked, mostBytes));
         while (true)
         {
             var waitsFor = new List<Arrivals.Place>();
@@ -56,17 +59,26 @@ internal static class FetchApi
             bool isBehind;
             using (TopicViews? views = await TopicViews.OpenAsync(call.Session, topics.Select(static topic => topic.Topic), level, isCommitted).ConfigureAwait(false))
             {
-                (isEnough, isBehind) = Write(call, topics, isCommitted, views, level, leastBytes, mostBytes, waitsFor);
+                (isEnough, isBehind) = Write(call, topics, isCommitted, views, level, leastBytes, room, waitsFor);
+            }
+
+            if (room.MissingBytes > 0)
+            {
+                room.Release(begin);
+                await room.WaitAsync().ConfigureAwait(false);
+                continue;
             }
 
             if (isBehind && level == ReadLevel.Local)
             {
+                room.Release(begin);
                 level = ReadLevel.Linearizable; // Only that can tell what this node does not know yet from what is not there.
                 continue;
             }
 
             long left = patience - (long)clock.GetElapsedTime(began).TotalMilliseconds;
             if (isEnough || left <= 0 || call.Hurried.IsCompleted) { return; }
+            room.Release(begin); // A consumer that waits holds no memory.
             level = ReadLevel.Local;
             using var waits = new PartitionWaits(waitsFor);
             await call.Session.WaitAsync(Task.WhenAny(waits.Arrived, call.Hurried), TimeSpan.FromMilliseconds(left)).ConfigureAwait(false);
@@ -80,7 +92,8 @@ internal static class FetchApi
     }
 
     private static (bool IsEnough, bool IsBehind) Write(
-        KafkaCall call, List<FetchedTopic> topics, bool isCommitted, TopicViews? views, ReadLevel level, int leastBytes, int mostBytes, List<Arrivals.Place> waitsFor)
+        KafkaCall call, List<FetchedTopic> topics, bool isCommitted, TopicViews? views, ReadLevel level, int leastBytes,
+        FetchRoom room, List<Arrivals.Place> waitsFor)
     {
         WireWriter answer = call.Answer;
         int total = 0;
@@ -121,14 +134,17 @@ internal static class FetchApi
                 answer.Int32(0);
                 if (error != StreamError.None) { return; }
                 int place = answer.Bytes.Length - 4;
-                int copied = topic!.CopyBatches(wanted.Number, wanted.Offset, Math.Min(wanted.MostBytes, mostBytes - total), total == 0, answer.Bytes);
+                bool isFirst = total == 0 && wanted.Offset < extent.Next;
+                if (isFirst && !room.TryTake(topic!.FirstBatchBytes(wanted.Number, wanted.Offset))) { return; }
+                int limit = Math.Min(wanted.MostBytes, room.Bytes - total);
+                int copied = topic!.CopyBatches(wanted.Number, wanted.Offset, limit, total == 0, answer.Bytes);
                 BinaryPrimitives.WriteInt32BigEndian(answer.Bytes.Patch(place, 4), copied);
                 total += copied;
                 waitsFor.Add(topic.PlaceOf(wanted.Number, copied == 0 ? wanted.Offset : isCommitted ? extent.Stable : extent.Next));
                 if (copied > 0 && isCommitted) { AbortedList.Insert(answer, aborted, topic, wanted.Number, wanted.Offset, place + 4); }
             });
         });
-        return (hasErrors || total >= leastBytes || topics.Count == 0, isBehind);
+        return (hasErrors || total >= leastBytes || (total > 0 && room.IsReduced) || topics.Count == 0, isBehind);
     }
 
     private sealed record FetchedTopic(string Topic, List<FetchedPartition> Partitions);

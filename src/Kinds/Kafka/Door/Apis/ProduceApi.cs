@@ -2,12 +2,15 @@ using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Metrics;
+using Quorate.FrontDoors.Sockets;
 using Quorate.Kafka.Door.Batches;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Partitions;
+using Quorate.Kafka.Machine.Records;
 using Quorate.Node;
 
 namespace Quorate.Kafka.Door.Apis;
@@ -31,20 +34,28 @@ internal static class ProduceApi
             return;
         }
 
-        var validator = new BatchValidator(call.Version, hasTransactionalId: request.RawString() is not null);
+        bool isTransactional = request.RawString() is not null;
         short acks = request.Int16();
         request.Int32(); // The client's patience.
         call.HasAnswer = acks != 0;
         var appends = new List<Appending>();
-        int topics = request.Count();
-        call.Answer.Count(topics);
-        for (; topics > 0; topics--) { ReadTopic(call, acks, validator, appends); }
-        call.Answer.Int32(0);
+        (int remaining, int begin) = (request.Remaining, call.Answer.Bytes.Length);
+        Signal? hasRead = null;
+        if (!TryRead(call, acks, new(call.Version, isTransactional) { IsOrdinaryOnly = true }, appends))
+        {
+            hasRead = new Signal(call.Session.Keyspace.Scheduler);
+            call.Reading = hasRead.Task;
+            request.Rewind(remaining);
+            call.Answer.Bytes.Truncate(begin);
+            appends.Clear();
+            await ReadLargeAsync(call, acks, new(call.Version, isTransactional), appends).ConfigureAwait(false);
+        }
 
         RecordErrors? recordErrors = null;
 
         // All are on their way before the first is waited for.
         foreach (Appending append in appends) { append.Proposal = call.Session.ProposeAsync(append.Buffers); }
+        hasRead?.Tell();
         foreach (Appending append in appends)
         {
             (StreamError error, RequestTimes? times) = await append.Proposal.ConfigureAwait(false);
@@ -59,13 +70,34 @@ internal static class ProduceApi
                 (recordErrors ??= new(call)).NoteNoSpace(append.Places);
             }
 
-            Appending.GiveBack(append);
+            Appending.GiveBack(append, call.Session.Keyspace.Memory);
         }
 
         recordErrors?.Write();
 
         // There is no other way to tell a client that wants no answers.
         if (!call.HasAnswer && call.Outcome != CallOutcome.Ok) { call.EndsConnection = true; }
+    }
+
+    // A request that decompresses to much waits for the memory, and must not hold up a thread that serves sockets.
+    private static async ValueTask ReadLargeAsync(
+        KafkaCall call, short acks, BatchValidator validator, List<Appending> appends)
+    {
+        MemoryClient client = call.Session.Memory;
+        using var scratch = new MemoryShare(client.Memory.Scratch, client);
+        await scratch.GrowAsync(RecordCodec.MostBytes, call.Session.Gone).ConfigureAwait(false);
+        if (client.Scheduler.HasThreads) { await default(PoolThread); }
+        TryRead(call, acks, validator, appends);
+    }
+
+    // Returns false if the validator needs memory. Nothing is proposed yet.
+    private static bool TryRead(KafkaCall call, short acks, BatchValidator validator, List<Appending> appends)
+    {
+        int topics = call.Request.Count();
+        call.Answer.Count(topics);
+        for (; topics > 0 && !validator.NeedsMemory; topics--) { ReadTopic(call, acks, validator, appends); }
+        call.Answer.Int32(0);
+        return !validator.NeedsMemory;
     }
 
     // The answer is written at once, since the request is gone later; what became of each batch comes into its place.
@@ -84,6 +116,7 @@ internal static class ProduceApi
             ValidatedBatch validated = acks is < -1 or > 1 ? new(StreamError.InvalidRequiredAcks)
                 : partition < 0 ? new(StreamError.UnknownTopicOrPartition)
                 : validator.Validate(sent).ForLevelOf(call.Session.Keyspace, topic);
+            if (validator.NeedsMemory) { return; }
             ReadOnlySpan<byte> batch = validated.Bytes;
             StreamError error = validated.Error;
             answer.Int32(partition);
@@ -162,9 +195,10 @@ internal static class ProduceApi
             return append;
         }
 
-        public static void GiveBack(Appending append)
+        public static void GiveBack(Appending append, RequestMemory memory)
         {
-            if (append.Buffers.Command.Capacity <= MostKeptBytes) { Free.Add(append); }
+            int bytes = append.Buffers.Command.Capacity;
+            if (bytes <= MostKeptBytes) { Free.Add(append, bytes, memory); }
         }
 
         public ProposalBuffers Buffers { get; } = new();

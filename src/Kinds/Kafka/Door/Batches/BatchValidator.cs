@@ -18,7 +18,7 @@ namespace Quorate.Kafka.Door.Batches;
 internal sealed class BatchValidator(short version, bool hasTransactionalId)
 {
     /// <summary>Up to this size, records are decompressed into a buffer that the thread keeps.</summary>
-    public const int OrdinaryBytes = 4 * 1024 * 1024;
+    public const int OrdinaryBytes = 2 * 1024 * 1024;
 
     /// <summary>The maximum of decompressed bytes for a whole request, which bounds the time that it takes.</summary>
     public const int MaxRequestBytes = 4 * RecordCodec.MostBytes;
@@ -27,16 +27,20 @@ internal sealed class BatchValidator(short version, bool hasTransactionalId)
     private const int MagicAt = 16;
     private const int SmallestOldMessage = 14;
 
-    // Larger batches take turns, so their memory does not grow with the number of clients.
-    private static readonly Lock LargeBatches = new();
-
     [ThreadStatic]
     private static ByteWriter? _records;
 
     [ThreadStatic]
     private static ByteWriter? _completed;
 
+    private ByteWriter? _large;
     private int _decompressedBytes;
+
+    /// <summary>True if the caller has taken no memory for a batch above <see cref="OrdinaryBytes"/>.</summary>
+    public bool IsOrdinaryOnly { get; init; }
+
+    /// <summary>True if the last batch was not validated, because of <see cref="IsOrdinaryOnly"/>.</summary>
+    public bool NeedsMemory { get; private set; }
 
     /// <summary>Validates what a request has for one partition.</summary>
     /// <returns>The batch to store, which is valid until this thread validates the next one, or the refusal.</returns>
@@ -96,8 +100,8 @@ internal sealed class BatchValidator(short version, bool hasTransactionalId)
         if (_decompressedBytes > OrdinaryBytes) { DoorThread.WillWait(); }
         ValidatedBatch result = Decompress(header, sent, _records ??= new ByteWriter(), OrdinaryBytes);
         if (result.Error != StreamError.MessageTooLarge) { return result; }
-        DoorThread.WillWait(); // Another thread takes over the other clients of this one.
-        lock (LargeBatches) { return Decompress(header, sent, new ByteWriter(), RecordCodec.MostBytes); }
+        NeedsMemory = IsOrdinaryOnly;
+        return NeedsMemory ? result : Decompress(header, sent, _large ??= new ByteWriter(), RecordCodec.MostBytes);
     }
 
     private ValidatedBatch Decompress(

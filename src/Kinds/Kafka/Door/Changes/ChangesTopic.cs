@@ -24,6 +24,10 @@ internal abstract class ChangesTopic(ChangesFeed feed) : ITopicView, IDisposable
     public (long Time, long Offset) FindTime(int partition, long time) => FindTime(time);
 
     /// <inheritdoc/>
+    /// <remarks>Batches are made as they are read. A record has a value of about this size at most.</remarks>
+    public int FirstBatchBytes(int partition, long offset) => 1536 * 1024;
+
+    /// <inheritdoc/>
     public int CopyBatches(int partition, long offset, int mostBytes, bool hasOneAtLeast, ByteWriter to)
     {
         var batches = new ChangeBatches(to, mostBytes, hasOneAtLeast);

@@ -19,6 +19,9 @@ internal interface ITopicView
     /// <summary>The first record that is as late as that: its time and offset; -1 and -1 if there is none.</summary>
     (long Time, long Offset) FindTime(int partition, long time);
 
+    /// <summary>The size of the first batch that <see cref="CopyBatches"/> would copy, or an estimate of it.</summary>
+    int FirstBatchBytes(int partition, long offset);
+
     /// <summary>Copies batches, from the one that holds an offset on, as they are sent to consumers.</summary>
     /// <param name="partition">The partition.</param>
     /// <param name="offset">Where to begin.</param>

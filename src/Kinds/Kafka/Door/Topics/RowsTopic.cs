@@ -32,6 +32,10 @@ internal sealed class RowsTopic(KafkaKeyspace keyspace, ShardId shard, IReadView
     public (long Time, long Offset) FindTime(int partition, long time) => StreamQueries.FindTime(view, topic.Partitions[partition], ExtentOf(partition), time);
 
     /// <inheritdoc/>
+    public int FirstBatchBytes(int partition, long offset) =>
+        StreamQueries.BatchBytes(view, topic.Partitions[partition], offset);
+
+    /// <inheritdoc/>
     public int CopyBatches(int partition, long offset, int mostBytes, bool hasOneAtLeast, ByteWriter to)
     {
         PartitionExtent extent = ExtentOf(partition);

@@ -18,6 +18,9 @@ internal sealed class WireReader(ReadOnlyMemory<byte> bytes)
     /// <summary>Bytes not read yet.</summary>
     public int Remaining => bytes.Length - _at;
 
+    /// <summary>Returns to the place at which this many bytes were left.</summary>
+    public void Rewind(int remaining) => _at = bytes.Length - remaining;
+
     /// <summary>A signed byte.</summary>
     public sbyte Int8() => unchecked((sbyte)Take(1)[0]);
 

@@ -1,19 +1,27 @@
 using System.Buffers.Binary;
 using System.Text;
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
 
 namespace Quorate.Kafka.Door.Wire;
 
 /// <summary>Writes an answer; see <see cref="WireReader"/>.</summary>
 internal sealed class WireWriter
 {
-    private const int MostBytes = 256 * 1024 * 1024; // A few bytes of a request may ask for kilobytes, and for the same thing again and again.
+    private static readonly Spares<ByteWriter> Large = new();
 
     /// <summary>What was written.</summary>
-    public ByteWriter Bytes { get; } = new();
+    public ByteWriter Bytes { get; private set; } = new();
+
+    /// <summary>Holds the memory for lists, which a short request can make very long. Null: the caller does.</summary>
+    public MemoryShare? Share { get; set; }
 
     /// <summary>Whether lengths are varints, and structures end with tags.</summary>
     public bool IsFlexible { get; set; }
+
+    /// <summary>Ends a connection whose response finds no memory. The protocol has no error code for that.</summary>
+    public static MalformedRequestException NoMemory() =>
+        new("other responses have used up the memory for its response (--request-memory-bytes)");
 
     /// <summary>Begins a frame.</summary>
     public void Begin()
@@ -24,6 +32,27 @@ internal sealed class WireWriter
 
     /// <summary>Ends it: its length stands in front of it.</summary>
     public void End() => BinaryPrimitives.WriteInt32BigEndian(Bytes.Patch(0, 4), Bytes.Length - 4);
+
+    /// <summary>Makes room for more bytes, in a spare buffer if the share can cover one.</summary>
+    public void Enlarge(MemoryShare share, int moreBytes)
+    {
+        if (share.Bytes > 0 && Bytes.Capacity <= RequestMemory.SmallBytes && Large.Take() is { } spare)
+        {
+            if (share.TryGrow(spare.Capacity)) { MoveTo(spare); }
+            else { Large.Add(spare, spare.Capacity, share.Client.Memory); }
+        }
+
+        Bytes.GetMemory(moreBytes);
+    }
+
+    /// <summary>Gives up a large buffer if what was written is small.</summary>
+    public void Trim(RequestMemory memory)
+    {
+        ByteWriter large = Bytes;
+        if (large.Capacity <= RequestMemory.SmallBytes || large.Length > RequestMemory.SmallBytes) { return; }
+        MoveTo(new ByteWriter(large.Length));
+        Large.Add(large, large.Capacity, memory);
+    }
 
     /// <summary>A signed byte.</summary>
     public void Int8(sbyte value) => Bytes.U8(unchecked((byte)value));
@@ -78,7 +107,7 @@ internal sealed class WireWriter
         Count(items.Count);
         foreach (T item in items)
         {
-            if (Bytes.Length > MostBytes) { throw new MalformedRequestException($"it asks for more than {MostBytes} bytes at once"); }
+            if (Bytes.Length > RequestMemory.SmallBytes) { TakeMemory(); }
             write(this, item);
         }
     }
@@ -87,6 +116,25 @@ internal sealed class WireWriter
     public void Tags()
     {
         if (IsFlexible) { Bytes.U8(0); }
+    }
+
+    // The request has run, so it cannot wait. The next element may double the buffer.
+    private void TakeMemory()
+    {
+        int limit = Share?.Client.Memory.MaxReplyBytes / 2 ?? int.MaxValue;
+        if (Bytes.Length > limit)
+        {
+            throw new MalformedRequestException($"it asks for more than {limit} bytes (--request-memory-bytes)");
+        }
+
+        if (Share?.TryOverdraw(2L * Bytes.Capacity) == false) { throw NoMemory(); }
+    }
+
+    private void MoveTo(ByteWriter other)
+    {
+        other.Clear();
+        other.Raw(Bytes.Written);
+        Bytes = other;
     }
 
     private void Length(int length) => Bytes.VarUInt((ulong)(length + 1));

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Text;
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
 using Quorate.Redis.Machine;
 
 namespace Quorate.Redis.Door;
@@ -106,7 +107,7 @@ internal sealed class MemberFeeds(RedisKeyspace keyspace)
             var kind = (Item)reader.U8();
             if (kind == Item.Command)
             {
-                ReadOnlySpan<byte> line = reader.Bytes();
+                var line = new PushMessage(reader.Bytes().ToArray());
                 foreach (RedisSession monitor in keyspace.Monitors.ClusterWide) { monitor.Output.Push(line); }
             }
             else if (kind == Item.Message)

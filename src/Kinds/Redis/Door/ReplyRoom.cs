@@ -1,0 +1,46 @@
+using System.Numerics;
+using Quorate.Core;
+using Quorate.FrontDoors.Common;
+using Quorate.Redis.Machine;
+
+namespace Quorate.Redis.Door;
+
+/// <summary>Takes the memory for replies over a view from the budget, and then allocates it in one piece.</summary>
+/// <param name="share">Holds the memory until the replies are sent.</param>
+/// <param name="replies">Gets the replies.</param>
+internal sealed class ReplyRoom(MemoryShare share, ByteWriter replies) : IReplyRoom
+{
+    /// <inheritdoc/>
+    public long Bytes => Math.Max(share.Bytes, RequestMemory.SmallBytes);
+
+    /// <inheritdoc/>
+    public int MaxReplyBytes => share.Client.Memory.MaxReplyBytes;
+
+    /// <inheritdoc/>
+    public bool TryGrow(long bytes)
+    {
+        if (!share.TryGrow(SizeFor(bytes))) { return false; }
+        Allocate();
+        return true;
+    }
+
+    /// <summary>Waits for room. The caller has sent all earlier replies, so it holds no memory for replies.</summary>
+    public async ValueTask GrowAsync(int bytes, CancellationToken stop)
+    {
+        if (bytes <= Bytes) { return; }
+        await share.GrowAsync(SizeFor(bytes), stop).ConfigureAwait(false);
+        Allocate();
+    }
+
+    /// <summary>Releases the memory if the replies have turned out to be small.</summary>
+    public void Trim()
+    {
+        if (replies.Length <= RequestMemory.SmallBytes) { share.Shrink(0); }
+    }
+
+    /// <summary>The room to make for replies of a size. A reply may be larger when its command runs again.</summary>
+    public static long SizeFor(long bytes) =>
+        bytes <= MemoryQueue.OrdinaryBytes ? BitOperations.RoundUpToPowerOf2((uint)bytes) : bytes + (bytes / 64);
+
+    private void Allocate() => replies.GetMemory((int)share.Bytes - replies.Length);
+}

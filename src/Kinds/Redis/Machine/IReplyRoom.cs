@@ -1,0 +1,14 @@
+namespace Quorate.Redis.Machine;
+
+/// <summary>The memory that a door provides for the replies of a <see cref="StructureReader"/>.</summary>
+public interface IReplyRoom
+{
+    /// <summary>The length up to which the replies may grow now.</summary>
+    long Bytes { get; }
+
+    /// <summary>The size of the largest reply that the door can provide room for.</summary>
+    int MaxReplyBytes { get; }
+
+    /// <summary>Raises <see cref="Bytes"/> to at least this length, if that needs no wait.</summary>
+    bool TryGrow(long bytes);
+}

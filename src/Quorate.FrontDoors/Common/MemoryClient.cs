@@ -1,0 +1,92 @@
+namespace Quorate.FrontDoors.Common;
+
+/// <summary>A connection as the memory budget sees it: what it holds, and whether its client reads.</summary>
+internal sealed class MemoryClient : IDisposable
+{
+    private readonly string _address;
+    private readonly Action _disconnect;
+    private long _blockedSince;
+    private volatile bool _isBlocked;
+    private volatile bool _isQueued;
+
+    /// <param name="memory">The budget of all doors.</param>
+    /// <param name="scheduler">Resumes the connection after a wait for memory, and provides the clock.</param>
+    /// <param name="address">The client's address, for the log.</param>
+    /// <param name="disconnect">Closes the connection. Any thread may call it.</param>
+    public MemoryClient(RequestMemory memory, DoorScheduler scheduler, string address, Action disconnect)
+    {
+        (Memory, Scheduler, _address, _disconnect) = (memory, scheduler, address, disconnect);
+        Requests = new MemoryShare(memory.Requests, this);
+        Replies = new MemoryShare(memory.Replies, this);
+    }
+
+    /// <summary>The budget of all doors.</summary>
+    public RequestMemory Memory { get; }
+
+    /// <summary>Resumes the connection after a wait for memory, and provides the clock.</summary>
+    public DoorScheduler Scheduler { get; }
+
+    /// <summary>The memory of its <see cref="ReceiveBuffer"/>.</summary>
+    public MemoryShare Requests { get; }
+
+    /// <summary>The memory of the reply that it builds or sends.</summary>
+    public MemoryShare Replies { get; }
+
+    /// <summary>True while the connection waits for memory. Its client then does not count as stalled.</summary>
+    public bool IsQueued
+    {
+        get => _isQueued;
+        set
+        {
+            _isQueued = value;
+            if (_isBlocked) { NoteBlocked(); }
+        }
+    }
+
+    /// <summary>True while the connection cannot send, because its client does not read.</summary>
+    public bool IsBlocked => _isBlocked;
+
+    /// <summary>True if the connection has been unable to send for the stall timeout.</summary>
+    public bool HasStoppedReading => _isBlocked && IsOverdue(Volatile.Read(ref _blockedSince));
+
+    /// <summary>True if the stall timeout has passed since a timestamp.</summary>
+    public bool IsOverdue(long since) => Scheduler.GetElapsedTime(since) >= MemoryQueue.StallTimeout;
+
+    /// <summary>Waits for a flush of the connection's output, and notes for how long the client does not read.</summary>
+    public ValueTask<T> WatchAsync<T>(ValueTask<T> flush) => flush.IsCompleted ? flush : WatchBlockedAsync(flush);
+
+    /// <summary>Logs that the connection ends for lack of memory.</summary>
+    public void Report(string reason) => Memory.ReportDisconnect(_address, reason);
+
+    /// <summary>Closes the connection, and logs why.</summary>
+    public void Disconnect(string reason)
+    {
+        Report(reason);
+        try
+        {
+            _disconnect();
+        }
+        catch (ObjectDisposedException)
+        {
+            // The connection has just ended.
+        }
+    }
+
+    /// <summary>Returns all memory.</summary>
+    public void Dispose()
+    {
+        Requests.Dispose();
+        Replies.Dispose();
+    }
+
+    private void NoteBlocked() => Volatile.Write(ref _blockedSince, Scheduler.GetTimestamp());
+
+    private async ValueTask<T> WatchBlockedAsync<T>(ValueTask<T> flush)
+    {
+        NoteBlocked();
+        _isBlocked = true;
+        T result = await flush.ConfigureAwait(false);
+        _isBlocked = false;
+        return result;
+    }
+}

@@ -1,0 +1,184 @@
+namespace Quorate.FrontDoors.Common;
+
+/// <summary>
+/// Grants a part of a <see cref="RequestMemory"/> to connections, in the order of their requests. Thread-safe.
+/// </summary>
+/// <remarks>
+/// Unfinished work can use up the memory so that none of it can be completed. One share at a time may therefore exceed
+/// the budget. DESIGN.md calls this the overdraft, and explains the rules.
+/// </remarks>
+/// <param name="memory">The budget of all doors.</param>
+/// <param name="maxBytes">The limit for all shares of this queue together.</param>
+/// <param name="holdersMayBlock">True if a holder may run a command that blocks for any time.</param>
+internal sealed class MemoryQueue(RequestMemory memory, long maxBytes, bool holdersMayBlock = false)
+{
+    /// <summary>Larger shares leave a quarter of the memory to smaller ones, which may also pass them.</summary>
+    public const int OrdinaryBytes = 4 * 1024 * 1024;
+
+    /// <summary>How long a connection may hold memory without progress while others wait.</summary>
+    public static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(10);
+
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
+
+    private readonly Lock _gate = new();
+    private readonly List<(MemoryShare Share, long Bytes, Signal Granted)> _queue = [];
+    private readonly HashSet<MemoryShare> _holders = [];
+    private MemoryShare? _overdraft;
+    private long _charged;
+    private long _overdrawn;
+    private bool _hasOrdinaryWaiter;
+    private volatile bool _hasQueue;
+
+    /// <summary>True if a connection waits for memory.</summary>
+    public bool HasQueue => _hasQueue;
+
+    /// <summary>The bytes that shares hold beyond the budget.</summary>
+    public long Overdrawn => Volatile.Read(ref _overdrawn);
+
+    /// <inheritdoc cref="MemoryShare.TryGrow"/>
+    public bool TryGrow(MemoryShare share, long bytes)
+    {
+        lock (_gate)
+        {
+            bool isBehindOthers = bytes > OrdinaryBytes ? _hasQueue : _hasOrdinaryWaiter;
+            if (share.IsClosed || isBehindOthers || !TryCharge(share, bytes)) { return false; }
+            Grant();
+            return true;
+        }
+    }
+
+    /// <inheritdoc cref="MemoryShare.GrowAsync"/>
+    public async ValueTask GrowAsync(MemoryShare share, long bytes, CancellationToken stop)
+    {
+        DoorScheduler scheduler = share.Client.Scheduler;
+        var granted = new Signal(scheduler);
+        lock (_gate)
+        {
+            ObjectDisposedException.ThrowIf(share.IsClosed, share);
+            _queue.Insert(share == _overdraft ? 0 : _queue.Count, (share, bytes, granted));
+            Grant();
+            if (share.Bytes >= bytes) { return; }
+        }
+
+        while (!granted.Task.IsCompleted)
+        {
+            await granted.Task.WaitAsync(CheckInterval, scheduler, stop)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            stop.ThrowIfCancellationRequested();
+            ObjectDisposedException.ThrowIf(share.IsClosed, share);
+            if (!granted.Task.IsCompleted) { EndStalls(); }
+        }
+    }
+
+    /// <inheritdoc cref="MemoryShare.TryOverdraw"/>
+    public bool TryOverdraw(MemoryShare share, long bytes)
+    {
+        lock (_gate)
+        {
+            if (share.IsClosed) { return false; }
+            if (bytes <= share.Bytes || TryCharge(share, bytes)) { return true; }
+            long others = _overdrawn - share.Overdrawn - (_overdraft == share ? 0 : _overdraft?.Overdrawn ?? 0);
+            if (others < (bytes > OrdinaryBytes ? memory.Bytes : memory.Bytes / 2 * 3))
+            {
+                Set(share, bytes, share.Charged);
+                return true;
+            }
+        }
+
+        share.Client.Scheduler.Begin(EndStalls);
+        return false;
+    }
+
+    /// <inheritdoc cref="MemoryShare.Shrink"/>
+    public void Shrink(MemoryShare share, long bytes)
+    {
+        lock (_gate)
+        {
+            if (share.IsClosed) { _queue.RemoveAll(waiting => waiting.Share == share); }
+            long charged = Math.Min(share.Charged, bytes);
+            memory.Give(share.Charged - charged);
+            Set(share, Math.Min(share.Bytes, bytes), charged);
+            Grant();
+        }
+    }
+
+    private void EndStalls()
+    {
+        List<MemoryShare> stalled;
+        lock (_gate)
+        {
+            stalled = [.. _holders.Where(static holder => holder.IsStalled)];
+
+            // A command that blocks keeps its memory, but must not hold up the queue. Few may do so beyond the budget.
+            if (holdersMayBlock && _overdraft is { IsOverdue: true, IsStalled: false, Client.IsQueued: false } blocked)
+            {
+                if (_overdrawn - blocked.Overdrawn > maxBytes) { stalled.Add(blocked); }
+                _overdraft = null;
+            }
+
+            _holders.ExceptWith(stalled);
+            Grant();
+        }
+
+        foreach (MemoryShare share in stalled)
+        {
+            share.Client.Disconnect($"it held memory for {StallTimeout.TotalSeconds} s without progress");
+        }
+    }
+
+    // The caller holds the lock, here and below.
+    private void Grant()
+    {
+        bool hasLargeWaiter = false;
+        _hasOrdinaryWaiter = false;
+        for (int i = 0; i < _queue.Count && !_hasOrdinaryWaiter;)
+        {
+            (MemoryShare share, long bytes, Signal granted) = _queue[i];
+            bool isLarge = bytes > OrdinaryBytes;
+            if (!(isLarge && hasLargeWaiter) && (TryCharge(share, bytes) || TryTakeOverdraft(share, bytes)))
+            {
+                _queue.RemoveAt(i);
+                granted.Tell();
+                continue;
+            }
+
+            (hasLargeWaiter, _hasOrdinaryWaiter) = (true, !isLarge);
+            i++;
+        }
+
+        _hasQueue = _queue.Count > 0;
+    }
+
+    private bool TryCharge(MemoryShare share, long bytes)
+    {
+        long more = bytes - share.Charged;
+        int quarters = bytes > OrdinaryBytes ? 3 : 4;
+        bool fits = _charged + more <= maxBytes / 4 * quarters
+            && memory.Taken + more <= memory.QueuedBytes / 4 * quarters;
+        if (!fits || !memory.TryTake(more)) { return false; }
+        Set(share, bytes, bytes);
+        return true;
+    }
+
+    private bool TryTakeOverdraft(MemoryShare share, long bytes)
+    {
+        if ((_overdraft ??= share) != share) { return false; }
+        Set(share, bytes, share.Charged);
+        return true;
+    }
+
+    private void Set(MemoryShare share, long bytes, long charged)
+    {
+        if (bytes > share.Bytes)
+        {
+            share.RestartClock();
+            _holders.Add(share);
+        }
+
+        _charged += charged - share.Charged;
+        _overdrawn += bytes - charged - share.Overdrawn;
+        (share.Bytes, share.Charged) = (bytes, charged);
+        if (bytes == 0) { _holders.Remove(share); }
+        if (bytes == charged && _overdraft == share) { _overdraft = null; }
+    }
+}

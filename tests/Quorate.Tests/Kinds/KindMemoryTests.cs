@@ -1,0 +1,88 @@
+using Quorate.FrontDoors.Common;
+using Quorate.Tests.Node;
+using Xunit;
+
+namespace Quorate.Tests.Kinds;
+
+/// <summary>Every kind keeps its clients within the memory budget. The tests run alone to measure the heap.</summary>
+[Collection(nameof(AloneCollection))]
+public sealed class KindMemoryTests
+{
+    private const int MiB = 1024 * 1024;
+    private const int Budget = 16 * MiB;
+    private const int Clients = 32;
+
+    private readonly RequestMemory _memory = new(Budget);
+
+    public static TheoryData<string> Kinds => KindContractTests.Kinds;
+
+    // Each client asks for 8 MB eight times, so one reply for each client would be sixteen times the budget.
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public async Task Clients_that_never_read_stay_within_the_budget(string name)
+    {
+        KindSample kind = KindSample.All.Single(one => one.Name == name);
+        await using KindDoor door = await KindDoor.OpenAsync(kind, _memory);
+        using KindConnection client = door.Connect();
+        var ledger = new Ledger(kind);
+        await ledger.BeginAsync(client);
+        for (int i = 0; i < 8; i++) { await ledger.WriteAsync(client, size: 1_000_000); }
+        long before = GC.GetTotalMemory(forceFullCollection: true);
+
+        KindConnection[] silent = [.. Enumerable.Range(0, Clients).Select(_ => door.Connect())];
+        try
+        {
+            foreach (KindConnection one in silent) { await one.SendAsync(kind.Reads(8)); }
+            await Eventually.TrueAsync(() => _memory.Taken + _memory.Overdrawn > Budget / 4, "use of the budget");
+            for (int round = 0; round < 8; round++)
+            {
+                Assert.Equal([Answer.Done], await ledger.AppendAsync(client, 10));
+                Assert.InRange(_memory.Taken, 0, Budget);
+                Assert.InRange(_memory.Overdrawn, 0, 9 * MiB); // One reply.
+                long grown = GC.GetTotalMemory(forceFullCollection: true) - before;
+                Assert.InRange(grown, long.MinValue, Budget + (9 * MiB) + (Clients * MiB));
+            }
+        }
+        finally
+        {
+            foreach (KindConnection one in silent) { one.Dispose(); }
+        }
+
+        await Eventually.TrueAsync(() => _memory.Taken + _memory.Overdrawn == 0, "the release of all memory");
+        await ledger.CheckAsync(client);
+    }
+
+    // The large requests lack their last byte at first, so all of them are under way at once.
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public async Task Clients_that_send_much_stay_within_the_budget_and_are_all_served(string name)
+    {
+        KindSample kind = KindSample.All.Single(one => one.Name == name);
+        await using KindDoor door = await KindDoor.OpenAsync(kind, _memory);
+        using KindConnection client = door.Connect();
+        var ledger = new Ledger(kind);
+        await ledger.BeginAsync(client);
+
+        var lastByte = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        Task<Answer[][]> writes = Task.WhenAll(Enumerable.Range(0, Clients).Select(async i =>
+        {
+            using KindConnection one = door.Connect();
+            one.LastByte = lastByte.Task;
+            return await Ledger.SendAsync(kind, one, $"{i}".PadRight(1_000_000, 'w'));
+        }));
+
+        // A sample that has a client library of its own sends its requests whole.
+        await Eventually.TrueAsync(() => _memory.Requests.HasQueue || writes.IsCompleted, "requests that wait");
+        do
+        {
+            Assert.Equal([Answer.Done], await ledger.AppendAsync(client, 10));
+            Assert.InRange(_memory.Taken, 0, Budget);
+            Assert.InRange(_memory.Overdrawn, 0, 4 * MiB); // One request and its copies.
+            lastByte.TrySetResult();
+        }
+        while (!writes.IsCompleted);
+
+        Assert.All(await writes, static answers => Assert.Equal([Answer.Done], answers));
+        await Eventually.TrueAsync(() => _memory.Taken + _memory.Overdrawn == 0, "the release of all memory");
+    }
+}

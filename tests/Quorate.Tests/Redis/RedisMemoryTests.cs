@@ -1,0 +1,108 @@
+using System.IO.Pipelines;
+using Quorate.Core;
+using Quorate.FrontDoors.Common;
+using Quorate.Redis.Door;
+using Quorate.Redis.Machine;
+using Quorate.Tests.FrontDoors;
+using Xunit;
+
+namespace Quorate.Tests.Redis;
+
+/// <summary>Replies, messages and transactions against the memory budget.</summary>
+public sealed class RedisMemoryTests
+{
+    private const int MiB = 1024 * 1024;
+
+    private static readonly string Value = new('v', MiB);
+
+    private readonly RequestMemory _memory = new(16 * MiB);
+    private readonly FakeNode _node = new(RedisKind.Machine);
+    private readonly RedisKeyspace _keyspace;
+    private readonly DoorClient _client;
+
+    public RedisMemoryTests()
+    {
+        _keyspace = new(_node, new ShardListeners(), "cache", RedisKind.Machine.Id) { Memory = _memory };
+        _client = new(_keyspace);
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task A_large_read_waits_for_memory_while_small_ones_are_served()
+    {
+        await _client.DoTogether($"SET large {Value}", "SET small v");
+        using var other = new MemoryClient(_memory, _keyspace.Scheduler, "other", static () => { });
+        Assert.True(_memory.TryTake(16 * MiB));
+        await other.Replies.GrowAsync(MiB, TestContext.Current.CancellationToken); // It has the overdraft.
+
+        Task<string> read = new DoorClient(_keyspace).DoTogether("GET small", "GET large", "GET small");
+        await Eventually.TrueAsync(() => _memory.Replies.HasQueue);
+        Assert.Equal("$1 v", await _client.Do("GET small"));
+        Assert.False(read.IsCompleted);
+        other.Replies.Shrink(0);
+        Assert.Equal($"$1 v ${MiB} {Value} $1 v", await read);
+        Assert.Equal(0, _memory.Overdrawn);
+        Assert.Contains("keyspace_hits:4 ", await _client.Do("INFO stats"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_reply_above_the_limit_is_refused_with_the_limit()
+    {
+        await _client.Do($"SET large {Value}");
+        Assert.StartsWith(
+            "-ERR the reply is too large: the limit is 33554432 bytes (--request-memory-bytes",
+            await _client.Do($"MGET {string.Join(' ', Enumerable.Repeat("large", 33))}"), StringComparison.Ordinal);
+        Assert.Equal(0, _memory.Taken);
+    }
+
+    [Fact]
+    public async Task A_message_counts_once_and_the_slowest_subscribers_are_disconnected()
+    {
+        int disconnected = 0;
+        var reader = new Pipe(new PipeOptions(pauseWriterThreshold: 0));
+        RespOutput[] outputs = [.. Enumerable.Range(0, 12).Select(_ => Open(new Pipe())), Open(reader)];
+        Publish(3);
+        Assert.InRange(_memory.Taken, 3 * MiB, 4 * MiB);
+        Assert.Equal(0, disconnected);
+
+        Publish(3);
+        Assert.Equal((12, 0), (disconnected, _memory.Taken));
+        Assert.Equal(6 * MiB, (await reader.Reader.ReadAsync(TestContext.Current.CancellationToken)).Buffer.Length);
+
+        RespOutput Open(Pipe pipe) => new(pipe.Writer, new(_memory, _keyspace.Scheduler, "", () => disconnected++));
+
+        void Publish(int count)
+        {
+            foreach (PushMessage message in Enumerable.Range(0, count).Select(_ => new PushMessage(new byte[MiB])))
+            {
+                foreach (RespOutput output in outputs) { output.Push(message); }
+            }
+        }
+    }
+
+    [Theory]
+    [InlineData(FeatureLevel.LargeCommands, 31)]
+    [InlineData(FeatureLevel.LargeCommands - 1, 15)]
+    public async Task A_transaction_may_be_as_large_as_all_members_can_propose(int level, int mebibytes)
+    {
+        _node.Level = level;
+        string[] sets = [.. Enumerable.Range(1, mebibytes - 1).Select(static i => $"SET {i} {Value}")];
+        Assert.DoesNotContain("-", await _client.DoTogether(["MULTI", .. sets, "EXEC"]), StringComparison.Ordinal);
+        Assert.Equal($":{sets.Length}", await _client.Do("DBSIZE"));
+
+        await _client.DoTogether(["MULTI", .. sets]);
+        Assert.Equal(
+            $"-ERR the transaction is too large: the limit is {mebibytes * MiB} bytes; split it",
+            await _client.Do(sets[0]));
+    }
+
+    [Fact]
+    public async Task A_monitor_sees_the_beginning_of_a_large_command()
+    {
+        var monitor = new DoorClient(_keyspace);
+        await monitor.Do("MONITOR");
+        await _client.Do($"SET large {Value} EX 100");
+        Assert.EndsWith(
+            "vvv... (786442 more bytes)\" \"... (2 more arguments)\"", await monitor.DoTogether(),
+            StringComparison.Ordinal);
+    }
+}
