@@ -152,8 +152,8 @@ internal static class SettingKeys
 
     public static readonly SettingKey RequestMemoryBytes = new(
         "request-memory-bytes", "bytes",
-        "Memory for large etcd replies and large Redis and Kafka requests, for all clients together. " +
-        "A reply that does not fit is refused, and a request waits. " +
+        "Memory for large requests, replies and unread messages, for all clients together. When it is used up, " +
+        "Redis and Kafka clients wait, large etcd replies are refused, and slow subscribers are disconnected. " +
         "Default: a quarter of the memory this process may use, at least 32 MiB and at most 4 GiB.");
 
     public static readonly SettingKey ScrubBytesPerSecond = new(

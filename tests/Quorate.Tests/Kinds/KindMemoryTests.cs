@@ -68,7 +68,7 @@ public sealed class KindMemoryTests
         {
             using KindConnection one = door.Connect();
             one.LastByte = lastByte.Task;
-            return await Ledger.SendAsync(kind, one, $"{i}".PadRight(1_000_000, 'w'));
+            return await Ledger.SendAsync(kind, one, $"large{i}:".PadRight(1_000_000, 'v'));
         }));
 
         // A sample that has a client library of its own sends its requests whole.

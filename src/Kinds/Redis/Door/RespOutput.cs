@@ -13,7 +13,7 @@ namespace Quorate.Redis.Door;
 /// <param name="client">The connection's memory.</param>
 internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTarget
 {
-    /// <summary>Most bytes that wait for a client of messages, as Redis' client-output-buffer-limit for pubsub.</summary>
+    /// <summary>The limit for messages that wait for one client, as Redis' client-output-buffer-limit.</summary>
     public const int MostPushed = 32 * 1024 * 1024;
 
     private const int SmallBytes = RequestMemory.SmallBytes;
@@ -89,8 +89,8 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
             if (length > SmallBytes || (length >= MinSharedBytes && _isFlushing)) { Enqueue(message.Bytes, message); }
             else
             {
-                _lastHasMessage = true;
                 Append(message.Bytes.Span);
+                _lastHasMessage = true;
             }
 
             Flush();
@@ -241,6 +241,7 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
         if (_last.Length == 0) { return; }
         byte[] bytes = _last.ToArray();
         Add(bytes, _lastHasMessage ? new PushMessage(bytes) : null);
+        _lastHasMessage = false;
         _last.Clear(SmallBytes);
     }
 

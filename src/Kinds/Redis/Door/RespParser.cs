@@ -21,6 +21,7 @@ internal readonly record struct RespLimits(int BulkBytes, int Arguments, int Req
 internal sealed class RespParser
 {
     private const int MostLineBytes = 64 * 1024;
+    private const int RedisBulkBytes = 512 * 1024 * 1024; // Redis refuses more too, in words that clients know.
 
     private int _left; // Arguments of the request that was begun; 0: none was.
     private int _at; // From its beginning.
@@ -82,7 +83,13 @@ internal sealed class RespParser
     {
         if (!TryReadNumber(span, "too big mbulk count string", out long count, out bool isNumber)) { return false; }
         if (!isNumber || count > int.MaxValue) { return Fail("invalid multibulk length"); }
-        if (count > limits.Arguments) { return Fail(limits == RespLimits.Unauthenticated ? "unauthenticated multibulk length" : "invalid multibulk length"); }
+        if (count > limits.Arguments)
+        {
+            return Fail(limits == RespLimits.Unauthenticated
+                ? "unauthenticated multibulk length"
+                : $"invalid multibulk length: the limit is {limits.Arguments} arguments");
+        }
+
         _left = (int)Math.Max(0, count);
         return true;
     }
@@ -95,6 +102,11 @@ internal sealed class RespParser
         if (!TryReadNumber(span, "too big bulk count string", out long size, out bool isNumber)) { return false; }
         if (!isNumber || size < 0 || size > limits.BulkBytes || _at + size > limits.RequestBytes)
         {
+            if (isNumber && size is > 0 and <= RedisBulkBytes && limits != RespLimits.Unauthenticated)
+            {
+                return Fail($"invalid bulk length: the limit for a command is {limits.RequestBytes} bytes");
+            }
+
             return Fail(isNumber && size > 0 && limits == RespLimits.Unauthenticated ? "unauthenticated bulk length" : "invalid bulk length");
         }
 
