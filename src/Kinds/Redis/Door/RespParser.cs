@@ -104,7 +104,8 @@ internal sealed class RespParser
         {
             if (isNumber && size is > 0 and <= RedisBulkBytes && limits != RespLimits.Unauthenticated)
             {
-                return Fail($"invalid bulk length: the limit for a command is {limits.RequestBytes} bytes");
+                int limit = size > limits.BulkBytes ? limits.BulkBytes : limits.RequestBytes;
+                return Fail($"invalid bulk length: the limit is {limit} bytes");
             }
 
             return Fail(isNumber && size > 0 && limits == RespLimits.Unauthenticated ? "unauthenticated bulk length" : "invalid bulk length");
