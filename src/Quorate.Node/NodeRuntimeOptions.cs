@@ -35,7 +35,7 @@ public sealed record NodeRuntimeOptions
     /// <summary>Most bytes of requests that wait for the loop; beyond it they are refused as TooBusy. Default: 64 MiB.</summary>
     public long MaxInboxBytes { get; init; } = 64L * 1024 * 1024;
 
-    /// <summary>Most bytes of one command. Default: 32 MiB; doors have lower limits of their own (etcd's is 1.5 MiB).</summary>
+    /// <summary>The maximum size of one command. Default: 32 MiB. Doors have lower limits of their own.</summary>
     public int MaxCommandBytes { get; init; } = 32 * 1024 * 1024;
 
     /// <summary>

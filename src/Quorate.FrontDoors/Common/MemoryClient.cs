@@ -52,7 +52,7 @@ internal sealed class MemoryClient : IDisposable
     /// <summary>True if the stall timeout has passed since a timestamp.</summary>
     public bool IsOverdue(long since) => Scheduler.GetElapsedTime(since) >= MemoryQueue.StallTimeout;
 
-    /// <summary>Waits for a flush of the connection's output, and notes for how long the client does not read.</summary>
+    /// <summary>Waits for a flush of the output, and notes for how long the client does not read.</summary>
     public ValueTask<T> WatchAsync<T>(ValueTask<T> flush) => flush.IsCompleted ? flush : WatchBlockedAsync(flush);
 
     /// <summary>Logs that the connection ends for lack of memory.</summary>

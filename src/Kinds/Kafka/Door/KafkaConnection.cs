@@ -132,9 +132,8 @@ internal sealed class KafkaConnection
                 if (HasFrame || _buffer.IsFull)
                 {
                     deadline.Suspend();
-                    await (HasFrame
-                        ? _buffer.KeepAsync(NextLength, _session.Gone)
-                        : _buffer.GrowAsync(ExpectedBytes, _session.Gone)).ConfigureAwait(false);
+                    if (HasFrame) { await _buffer.KeepAsync(NextLength, _session.Gone).ConfigureAwait(false); }
+                    else { await _buffer.GrowAsync(ExpectedBytes, _session.Gone).ConfigureAwait(false); }
                     deadline.Resume();
                     if (HasFrame && TryTakeFrame(out ReadOnlyMemory<byte> frame))
                     {

@@ -25,7 +25,10 @@ public sealed record KafkaServerOptions : ConnectionDoorOptions
     /// <summary>For what clients do wrong.</summary>
     public required INodeLog Log { get; init; }
 
-    /// <summary>Longest request. Default: 16 MiB, what every release can propose; Kafka's own is 100 MiB, but its clients send 1 MiB at most unless they are told to.</summary>
+    /// <summary>
+    /// Longest request. Default: 16 MiB, what every release can propose. Kafka's own limit is 100 MiB, but its clients
+    /// send at most 1 MiB by default.
+    /// </summary>
     public int MostRequestBytes { get; init; } = 16 * 1024 * 1024 - 64 * 1024;
 }
 

@@ -1,4 +1,3 @@
-using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
@@ -111,7 +110,7 @@ internal sealed class RedisServer(RedisServerOptions options) : ConnectionDoor<R
         member.Report($"its reply needs {reply.Length} bytes at once, and other replies have used up the memory");
         return new(RequestOutcome.Unknown, default);
 
-        async Task SendAsync(PipeWriter to)
+        async Task SendAsync(System.IO.Pipelines.PipeWriter to)
         {
             using MemoryClient held = member;
             for (int at = 0; at < reply.Length; at += RequestMemory.PieceBytes)

@@ -162,7 +162,8 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
 
     private async ValueTask WaitAsync(Task flushing)
     {
-        await (Input?.WaitForClientAsync(flushing) ?? new ValueTask(flushing)).ConfigureAwait(false);
+        if (Input is null) { await flushing.ConfigureAwait(false); }
+        else { await Input.WaitForClientAsync(flushing).ConfigureAwait(false); }
         client.Replies.Shrink(0);
     }
 
