@@ -7,6 +7,10 @@ namespace Quorate.Core;
 /// <summary>A growing buffer with the few encodings that all our formats are made of: little-endian, LEB128 varints.</summary>
 public sealed class ByteWriter : IBufferWriter<byte>
 {
+    // A large write leaves some room, so that a trailer or padding behind it does not double the buffer.
+    private const int LargeBytes = 1024 * 1024;
+    private const int SlackBytes = 16 * 1024;
+
     private byte[] _buffer;
 
     /// <summary>Creates an empty writer.</summary>
@@ -57,7 +61,7 @@ public sealed class ByteWriter : IBufferWriter<byte>
     /// <summary>Room for <paramref name="count"/> bytes, counted as written; the caller fills all of it.</summary>
     public Span<byte> Reserve(int count)
     {
-        Grow(count);
+        if (_buffer.Length - Length < count) { Grow(count < LargeBytes ? count : checked(count + SlackBytes)); }
         Span<byte> span = _buffer.AsSpan(Length, count);
         Length += count;
         return span;

@@ -23,8 +23,6 @@ public sealed class ProposalBuffers
     /// </summary>
     public Func<int, bool>? AdmitsReply { get; init; }
 
-    internal bool HasRoomFor(int replyBytes) => replyBytes <= 64 * 1024 || AdmitsReply?.Invoke(replyBytes) != false;
-
     // The node may go on reading the command: it keeps that buffer for good, and the owner has another one.
     internal void LeaveCommand()
     {

@@ -221,6 +221,9 @@ public abstract class ProposeRequest
     /// <returns>False: nobody is asked, and <see cref="Complete"/> follows.</returns>
     public virtual bool TryGoOn(in CommandIdentity identity, bool wasSent) => false;
 
+    /// <summary>False if the caller has no memory for a large reply. The outcome is then Unknown. Quick.</summary>
+    public virtual bool AdmitsReply(int bytes) => true;
+
     /// <summary>Takes the outcome; must be quick and must not throw.</summary>
     /// <param name="outcome">What happened.</param>
     /// <param name="reply">The machine's reply if done. Valid during the call only.</param>
@@ -264,6 +267,9 @@ public abstract class ReadRequest
 {
     /// <summary>The shard.</summary>
     public required ShardId Shard { get; set; }
+
+    /// <summary>False if the caller has no memory for a large reply. The outcome is then Unknown. Quick.</summary>
+    public virtual bool AdmitsReply(int bytes) => true;
 
     /// <summary>Takes the outcome; must be quick and must not throw.</summary>
     /// <param name="outcome">What happened.</param>

@@ -78,7 +78,7 @@ internal sealed class MemoryQueue(RequestMemory memory, long maxBytes, bool hold
             if (share.IsClosed) { return false; }
             if (bytes <= share.Bytes || TryCharge(share, bytes)) { return true; }
             long others = _overdrawn - share.Overdrawn - (_overdraft == share ? 0 : _overdraft?.Overdrawn ?? 0);
-            if (others < (bytes > OrdinaryBytes ? memory.Bytes : memory.Bytes / 2 * 3))
+            if (others < (bytes > OrdinaryBytes ? memory.Bytes / 2 : memory.Bytes))
             {
                 Set(share, bytes, share.Charged);
                 return true;

@@ -48,7 +48,7 @@ internal sealed class MemoryShare(MemoryQueue queue, MemoryClient client) : IDis
 
     /// <summary>
     /// Raises the share at once, even beyond the budget, for a reply that cannot wait because its request has run.
-    /// Returns false if the other replies of this sort already exceed the budget by its whole size.
+    /// Returns false if the other replies of this sort already exceed the budget too far (DESIGN.md).
     /// </summary>
     public bool TryOverdraw(long bytes) => bytes <= Bytes || queue.TryOverdraw(this, bytes);
 

@@ -93,12 +93,15 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
         if (_guard.HasFailed && outcome == RequestOutcome.Done) { outcome = RequestOutcome.Unknown; }
         if (Interlocked.Exchange(ref _isEnded, 1) != 0) { return; }
         bool isUnregistered = !_isCancellable || _cancellation.Unregister();
-        if (_buffers?.HasRoomFor(reply.Length) == false) { outcome = RequestOutcome.Unknown; }
         bool isLetGo = !IsHeld && !_guard.HasFailed;
         if (!isLetGo) { _buffers?.LeaveCommand(); }
         _isFree = isLetGo && isUnregistered;
         End(new ProposeResult(outcome, outcome == RequestOutcome.Done ? Kept(reply) : default) { Times = _guard.Times.Of(Shard, Entry, outcome, _asked, Taken) });
     }
+
+    // After a cancellation the buffers are their owner's again.
+    public override bool AdmitsReply(int bytes) =>
+        Volatile.Read(ref _isEnded) == 0 && _buffers?.AdmitsReply?.Invoke(bytes) != false;
 
     public override bool TryGoOn(in CommandIdentity identity, bool wasSent)
     {

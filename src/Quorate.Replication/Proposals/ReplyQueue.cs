@@ -11,8 +11,11 @@ internal sealed class ReplyQueue(Replica replica)
     /// <summary>A buffer that a larger reply has grown is released.</summary>
     public const int MaxKeptBytes = 1024 * 1024;
 
+    private const int MaxSmallBytes = 64 * 1024;
+
     private readonly ByteWriter _bytes = new();
     private readonly List<(ProposeRequest Request, int Start, int Length)> _unpublished = [];
+    private readonly Queue<(ProposeRequest Request, byte[]? Reply)> _large = []; // Null: the caller has no memory.
     private readonly List<(ProposeRequest Request, byte[] Reply)> _held = [];
 
     /// <summary>True if a reply waits for the first shard.</summary>
@@ -21,6 +24,12 @@ internal sealed class ReplyQueue(Replica replica)
     /// <summary>Keeps a copy of a reply until <see cref="Send"/>.</summary>
     public void Add(ProposeRequest request, ReadOnlySpan<byte> reply)
     {
+        if (reply.Length > MaxSmallBytes)
+        {
+            _large.Enqueue((request, request.AdmitsReply(reply.Length) ? reply.ToArray() : null));
+            return;
+        }
+
         _unpublished.Add((request, _bytes.Length, reply.Length));
         _bytes.Raw(reply);
     }
@@ -37,6 +46,12 @@ internal sealed class ReplyQueue(Replica replica)
 
         _unpublished.Clear();
         _bytes.Clear(MaxKeptBytes);
+        while (_large.TryDequeue(out (ProposeRequest Request, byte[]? Reply) large))
+        {
+            if (large.Reply is null) { large.Request.Complete(RequestOutcome.Unknown, default); }
+            else if (replica.HoldsReplies) { _held.Add((large.Request, large.Reply)); }
+            else { large.Request.Complete(RequestOutcome.Done, large.Reply); }
+        }
     }
 
     /// <summary>Sends the held replies once the first shard has followed, or at their deadlines.</summary>
@@ -56,7 +71,9 @@ internal sealed class ReplyQueue(Replica replica)
     public void FailUnpublished()
     {
         foreach ((ProposeRequest request, _, _) in _unpublished) { request.Complete(RequestOutcome.Unknown, default); }
+        foreach ((ProposeRequest request, _) in _large) { request.Complete(RequestOutcome.Unknown, default); }
         _unpublished.Clear();
+        _large.Clear();
         _bytes.Clear();
     }
 

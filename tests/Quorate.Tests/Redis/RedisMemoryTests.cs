@@ -55,6 +55,20 @@ public sealed class RedisMemoryTests
     }
 
     [Fact]
+    public async Task Replies_that_cannot_wait_exceed_the_budget_only_so_far()
+    {
+        await _client.Do($"SET large {Value}");
+        string[] transaction = ["MULTI", .. Enumerable.Repeat("GET large", 5), "EXEC"];
+        using var other = new MemoryClient(_memory, _keyspace.Scheduler, "other", static () => { });
+        Assert.True(other.Replies.TryOverdraw(7 * MiB));
+        Assert.EndsWith(Value, await _client.DoTogether(transaction), StringComparison.Ordinal);
+
+        Assert.True(other.Replies.TryOverdraw(8 * MiB));
+        foreach (string line in transaction) { await _client.Session.TakeAsync(DoorClient.Words(line)); }
+        Assert.True(_client.IsCut);
+    }
+
+    [Fact]
     public async Task A_message_counts_once_and_the_slowest_subscribers_are_disconnected()
     {
         int disconnected = 0;

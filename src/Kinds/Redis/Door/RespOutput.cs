@@ -66,7 +66,7 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
     public void Take(ByteWriter replies)
     {
         if (replies.Length <= SmallBytes) { Write(replies.Written); }
-        else if (!client.Replies.TryOverdraw(replies.Capacity)) { Drop("its reply did not fit into the memory"); }
+        else if (!client.Replies.TryOverdraw(replies.Length)) { Drop("its reply did not fit into the memory"); }
         else
         {
             lock (_gate)
