@@ -185,6 +185,7 @@ internal sealed class LeaderQueue(
 
             payloads.Keep(position.Index);
             throttle.NoteProposed(_entry.Length, isLarge);
+            _entry.Clear(mostKept: 4 * 1024 * 1024);
             clock.Proposed(position.Index, stamp, withTimer: isLast);
             if (isLast && _isRefusalQueued) { (_isRefusalQueued, _refusedAt) = (false, position.Index); }
             for (int i = 0; i < count; i++)

@@ -374,6 +374,7 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
         }
 
         WriteCommand(transaction, isTransaction: true);
+        if (spread is null) { transaction.Clear(); } // Only a sharded keyspace may need the commands again.
         ProposeResult result = await ProposeAsync(shard).ConfigureAwait(false);
         _buffers.Command.Clear(mostKept: RequestMemory.SmallBytes);
         if (result.Outcome != RequestOutcome.Done)
