@@ -29,6 +29,16 @@ public sealed class ByteWriter : IBufferWriter<byte>
     /// <summary>What was written, as memory. Valid until the next write or <see cref="Clear()"/>.</summary>
     public ReadOnlyMemory<byte> WrittenMemory => _buffer.AsMemory(0, Length);
 
+    /// <summary>Gets the size of each larger buffer before it is allocated, and may throw to prevent that.</summary>
+    public Action<int>? BeforeGrowth { get; init; }
+
+    /// <summary>Enlarges the buffer to exactly this size.</summary>
+    public void GrowTo(int capacity)
+    {
+        BeforeGrowth?.Invoke(capacity);
+        Array.Resize(ref _buffer, capacity);
+    }
+
     /// <summary>Forgets what was written and keeps the buffer.</summary>
     public void Clear() => Length = 0;
 
@@ -148,7 +158,7 @@ public sealed class ByteWriter : IBufferWriter<byte>
     private void Grow(int count)
     {
         if (_buffer.Length - Length >= count) { return; }
-        Array.Resize(ref _buffer, Math.Max(checked(Length + count), (int)Math.Min(Array.MaxLength, _buffer.Length * 2L)));
+        GrowTo(Math.Max(checked(Length + count), (int)Math.Min(Array.MaxLength, _buffer.Length * 2L)));
     }
 }
 

@@ -44,6 +44,9 @@ public readonly ref struct CommittedCommand
     /// </summary>
     public bool IsAwaited { get; init; } = true;
 
+    /// <summary>Lets the machine apply the command in steps; null if it must be applied at once.</summary>
+    public ICommandSteps? Steps { get; init; }
+
     /// <summary>Longest reply that is made though nobody waits for it.</summary>
     public const int ShortReplyBytes = 512;
 
@@ -86,6 +89,13 @@ public interface IStateMachine
     /// and the machine finds in the store how far it has come, after a crash too. So a command may be as large as it likes, and memory is not.
     /// </summary>
     bool IsUnfinished => false;
+
+    /// <summary>
+    /// The size of the last command's reply, which every replica must count alike. Replies stay in memory until their
+    /// entry is published, so the host skips the rest of an entry whose replies are large, and the members send those
+    /// commands again. A machine whose clients rely on the order of concurrent commands must return 0.
+    /// </summary>
+    long ReplyBytes => 0;
 
     /// <summary>True if a leader should give the command an entry of its own, since it may take steps.</summary>
     bool StandsAlone(ReadOnlySpan<byte> command) => false;

@@ -24,6 +24,9 @@ public sealed class Prng
     /// <param name="use">Distinguishes the uses; any constant.</param>
     public Prng Split(ulong use) => unchecked(new(Next() ^ (use * 0x9E3779B97F4A7C15)));
 
+    /// <summary>A copy that gives the same numbers from here on.</summary>
+    public Prng Clone() => (Prng)MemberwiseClone();
+
     /// <summary>64 random bits.</summary>
     public ulong Next()
     {

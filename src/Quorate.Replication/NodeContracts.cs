@@ -346,6 +346,9 @@ public interface INodeHost
     /// <summary>Runs the job elsewhere, then calls <see cref="NodeCore.JobDone"/>.</summary>
     void Run(NodeJob job);
 
+    /// <summary>Creates the fiber on which a long command is applied in steps.</summary>
+    IFiber NewFiber(Action work);
+
     /// <summary>Logs a change of state.</summary>
     void Report(NodeEvent change);
 

@@ -361,6 +361,11 @@ public sealed partial class NodeCore : IDisposable
 
     internal void Run(NodeJob job) => _host.Run(job);
 
+    internal IFiber NewFiber(Action work) => _host.NewFiber(work);
+
+    /// <summary>The one long command of this node that may hold much memory; null if there is none.</summary>
+    internal CommandSteps? LargeCommand { get; set; }
+
     internal void Published(ShardId shard) => _host.Published(shard);
 
     internal void Progressed(ShardId shard, LogIndex last, LogIndex durable, LogIndex commit) => _host.Progressed(shard, last, durable, commit);

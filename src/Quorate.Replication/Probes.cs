@@ -38,6 +38,7 @@ internal static class Probes
     public static readonly CodeProbe WentOn = new("replication: a command goes on at another member, since its replica has left the node");
     public static readonly CodeProbe Guest = new("replication: a command comes that another member had taken");
     public static readonly CodeProbe Held = new("replication: an ordered command waits for admission");
+    public static readonly CodeProbe Deferred = new("replication: a command is suspended between two steps");
     public static readonly CodeProbe Split = new("replication: a group gives a part of its slots to a new one");
     public static readonly CodeProbe HalfDamaged = new("replication: a new group's replica cannot be made of damaged files");
     public static readonly CodeProbe JoinedByVote = new("replication: a replica is created by a request for its vote");

@@ -47,7 +47,7 @@ internal sealed class ReadQueue(NodeCore node, Replica replica, RaftCore raft, R
             return;
         }
 
-        request.DeadlineTick = node.Now + node.Config.RequestTicks;
+        request.DeadlineTick = replica.RequestTick + node.Config.RequestTicks;
         request.Served = default;
         if (TryWaitForState(request)) { return; }
         NewReads.Add(request);
@@ -172,7 +172,7 @@ internal sealed class ReadQueue(NodeCore node, Replica replica, RaftCore raft, R
     {
         int late = requests.RemoveAll(request =>
         {
-            if (request.DeadlineTick > node.Now) { return false; }
+            if (request.DeadlineTick > replica.RequestTick) { return false; }
             Probes.ReadLate.Hit();
             request.Complete(raft.Leader.IsNone ? RequestOutcome.NoLeader : RequestOutcome.Unknown, null);
             return true;

@@ -9,6 +9,7 @@ namespace Quorate.Replication;
 internal sealed partial class Replica
 {
     private const int StepKeys = 10_000; // Some tens of milliseconds.
+    private const long MaxEntryReplyBytes = 8 * 1024 * 1024; // All releases must agree on it.
 
     private readonly Queue<(LogIndex Index, long Bytes)> _logMarks = [];
     private readonly ByteWriter _reply = new();
@@ -16,6 +17,9 @@ internal sealed partial class Replica
     private bool _isRemoved;
     private int _level; // The highest of all entries applied.
     private LogIndex _steppedAt; // The entry whose command was not done after a step.
+    private (int Number, bool IsAwaited) _deferred; // The command that runs in steps, counted from 1 in its entry.
+    private LogPosition _unpublished; // The last entry before that command's entry, unless it is published.
+    private long _entryReplyBytes;
 
     // The log is forgotten in steps of about so many bytes.
     private int LogStepBytes => (int)Math.Min(256 * 1024, Config.LogRetainBytes / 4);
@@ -24,6 +28,7 @@ internal sealed partial class Replica
     public void PrefetchFor()
     {
         if (IsHalted) { _foreseen.Clear(); } // It applies nothing, and the damage may be what it would look at.
+        if (_steps.IsActive) { _foreseen.Clear(); } // The machine is in the middle of a command.
         foreach (LogEntry entry in _foreseen)
         {
             var reader = new EntryPayload.Reader(entry.Payload.Span);
@@ -36,7 +41,16 @@ internal sealed partial class Replica
     /// <summary>Applies committed entries until the budget of bytes is used up or none is left.</summary>
     public void ApplySlice(long budget)
     {
-        LogPosition position = default;
+        if (_steps.IsActive && !_steps.TryFinish())
+        {
+            Probes.Deferred.Hit();
+            StartEngineJobs();
+            if (!_steps.IsWaiting) { MarkDirty(); }
+            return;
+        }
+
+        LogPosition position = _unpublished;
+        _unpublished = default;
         if (Buggify("apply-one-entry")) { budget = 1; }
 
         // What steps write must not pile up in memory; the end of a flush, or a tick, comes back to it.
@@ -52,7 +66,7 @@ internal sealed partial class Replica
                 entry.Index == (position == default ? _engine.Applied.Index : position.Index).Next,
                 $"entry {entry.Index} comes after {_engine.Applied.Index}, {position}");
             budget -= 64 + entry.Payload.Length;
-            _markBytes += 64 + entry.Payload.Length;
+            if (_deferred.Number == 0) { _markBytes += 64 + entry.Payload.Length; }
             if (_markBytes >= LogStepBytes)
             {
                 _logMarks.Enqueue((entry.Index, _markBytes));
@@ -64,7 +78,8 @@ internal sealed partial class Replica
                 case EntryKind.Empty: _clock.TermApplied(entry.Term); break;
                 case EntryKind.Command:
                     if (ApplyCommands(entry)) { break; }
-                    Publish(position == default ? _engine.Applied : position);
+                    if (_steps.IsActive) { _unpublished = position; }
+                    else { Publish(position == default ? _engine.Applied : position); }
                     StartEngineJobs();
                     MarkDirty();
                     return;
@@ -79,6 +94,7 @@ internal sealed partial class Replica
             position = entry.Position;
             AppliedBytes += entry.Payload.Length;
             if (_engine.IsMemTableFull) { budget = 0; } // A short command may write much, and only a publish gives the memory to a flush.
+            if (_engine.IsSpilling || _replies.IsLarge) { budget = 0; }
             if (_check.BeginsAt(entry.Index))
             {
                 // A view shows what is published: all replicas must hash the state at this very entry.
@@ -100,7 +116,7 @@ internal sealed partial class Replica
     public long AppliedBytes { get; private set; }
 
     /// <summary>True while its machine has done a part of a command.</summary>
-    public bool IsUnfinished => _machine.IsUnfinished;
+    public bool IsUnfinished => _machine.IsUnfinished || _steps.IsActive;
 
     /// <summary>Asks for a flush of all that is applied. At most one at a time.</summary>
     public void RequestFlush()
@@ -133,17 +149,26 @@ internal sealed partial class Replica
         if (isKeeper) { _node.MapPublished(Shard, _cluster?.Keyspaces ?? KeyspaceList.Empty, KeepsMap ? _cluster?.Placements : null, Placements, _engine.Applied.Index); }
     }
 
-    // False: its only command is not done, and comes again.
+    // Returns false if a command is not complete: the entry comes again.
     private bool ApplyCommands(in LogEntry entry)
     {
         var reader = new EntryPayload.Reader(entry.Payload.Span);
         if (_steppedAt != entry.Index) { _clock.Set(_clock.Applied + reader.Elapsed); }
-        _applied.BeginRecord(reader.Stamp);
-        _applying = (entry.Term, reader.Stamp);
-        NoteLevel(reader.Level);
+        if (_deferred.Number == 0) { BeginEntry(entry.Term, reader.Stamp, reader.Level); }
         int mostAtOnce = reader.Remaining > 1 ? int.MaxValue : Buggify("small-steps") ? 2 : StepKeys;
+        _steps.StepWork = mostAtOnce < StepKeys ? 2 : CommandSteps.DefaultWork;
+        int number = 0;
         while (reader.TryNext(out ulong session, out ulong sequence, out LogIndex firstIndex, out ReadOnlySpan<byte> command))
         {
+            if (++number <= _deferred.Number)
+            {
+                if (number < _deferred.Number) { continue; }
+                _entryReplyBytes += _machine.ReplyBytes;
+                EndCommand(entry.Index, session, sequence, _deferred.IsAwaited);
+                _deferred = default;
+                continue;
+            }
+
             _queue.Applying(session, sequence);
             if (_applied.IsTooOld(firstIndex, entry.Index))
             {
@@ -160,17 +185,35 @@ internal sealed partial class Replica
                 continue;
             }
 
-            if (!ApplyCommand(entry.Index, reader.Stamp, session, sequence, command, reader.Level, mostAtOnce))
+            if (_entryReplyBytes > MaxEntryReplyBytes && !HostCommand.Is(command))
+            {
+                _proposals.SendAgain(session, sequence);
+                continue;
+            }
+
+            bool isAwaited = _proposals.Find(session, sequence) is not null;
+            if (!ApplyCommand(entry.Index, reader.Stamp, command, reader.Level, mostAtOnce, isAwaited))
             {
                 _steppedAt = entry.Index;
+                if (_steps.IsActive) { _deferred = (number, isAwaited); }
                 return false;
             }
+
+            EndCommand(entry.Index, session, sequence, isAwaited);
         }
 
         if (reader.Due > 0) { _machine.ApplyTimer(entry.Index, reader.Due, reader.Level, _engine); }
         _clock.NoteStamp(reader.Stamp);
         _applied.EndRecord(_engine, entry.Index, _clock.Applied);
         return true;
+    }
+
+    private void BeginEntry(Term term, HybridTime stamp, int level)
+    {
+        _applied.BeginRecord(stamp);
+        _applying = (term, stamp);
+        _entryReplyBytes = 0;
+        NoteLevel(level);
     }
 
     // What all members could do once is not forgotten by whoever leads next, though a member may be away and cannot be asked.
@@ -187,26 +230,46 @@ internal sealed partial class Replica
     private void RaiseLevel() => _node.Level = Math.Max(_node.Level, _level);
 
     private bool ApplyCommand(
-        LogIndex index, HybridTime stamp, ulong session, ulong sequence, ReadOnlySpan<byte> command, int level, int mostAtOnce)
+        LogIndex index, HybridTime stamp, ReadOnlySpan<byte> command, int level, int mostAtOnce, bool isAwaited)
     {
-        _reply.Clear(ReplyQueue.MaxKeptBytes);
-        bool isAwaited = _proposals.Find(session, sequence) is not null;
+        _reply.Clear();
         if (HostCommand.Is(command)) { ApplyHostCommand(index, command, level); }
         else if (IsKeptElsewhere(command)) { _cluster!.RefuseElsewhere(_reply); }
-        else { _machine.Apply(new(index, stamp, command, _clock.Applied, Voters) { Level = level, MostAtOnce = mostAtOnce, IsAwaited = isAwaited }, _engine, _reply); }
-        if (_machine.IsUnfinished)
+        else
         {
-            Probes.TookSteps.Hit();
-            return false;
+            var committed = new CommittedCommand(index, stamp, command, _clock.Applied, Voters)
+            {
+                Level = level,
+                MostAtOnce = mostAtOnce,
+                IsAwaited = isAwaited,
+                Steps = _steps,
+            };
+            _machine.Apply(committed, _engine, _reply);
+            if (_steps.IsActive) { return false; }
+            _entryReplyBytes += _machine.ReplyBytes;
         }
 
+        if (_machine.IsUnfinished) { Probes.TookSteps.Hit(); }
+        return !_machine.IsUnfinished;
+    }
+
+    private void EndCommand(LogIndex index, ulong session, ulong sequence, bool isAwaited)
+    {
         _applied.Add(session, sequence, index, _reply.Written, isAwaited);
         if (isAwaited && _proposals.TakeApplied(session, sequence, index) is { } request)
         {
             _replies.Add(request, _reply.Written);
         }
 
-        return true;
+        _reply.Clear(ReplyQueue.MaxKeptBytes);
+    }
+
+    // The engine will not be published again, so the commands since the last publish have no known outcome.
+    private void AbandonCommand()
+    {
+        _steps.Dispose();
+        (_deferred, _unpublished) = (default, default);
+        _replies.FailUnpublished();
     }
 
     private void ApplyHostCommand(LogIndex index, ReadOnlySpan<byte> command, int level)
@@ -228,6 +291,7 @@ internal sealed partial class Replica
     // The Raft core took the snapshot: its engine replaces ours, its log starts behind it.
     private void UseSnapshot(SnapshotMeta snapshot, WalBatch batch)
     {
+        AbandonCommand();
         StorageEngine old = _engine;
         int oldGeneration = _generation;
         (_engine, _generation) = _snapshots.TakeReceived(snapshot.Position);

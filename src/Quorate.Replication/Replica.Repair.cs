@@ -53,7 +53,7 @@ internal sealed partial class Replica
         MarkDirty();
         if (canGoOn || IsHalted) { return; }
         IsHalted = true;
-        _replies.FailUnpublished();
+        AbandonCommand();
         _check.EndHash();
     }
 

@@ -38,6 +38,7 @@ internal sealed partial class Replica
     private readonly SnapshotTransfers _snapshots;
     private readonly ReplicaCheck _check;
     private readonly StoreUpkeep _upkeep;
+    private readonly CommandSteps _steps;
     private StorageEngine _engine;
     private int _generation;
     private Role _reportedRole;
@@ -109,6 +110,7 @@ internal sealed partial class Replica
             throw;
         }
 
+        _steps = new(node, this);
         _throttle = new(this);
         _upkeep = new(node, this, _machine);
         _proposals = new(node, this, _raft, _applied);
@@ -145,6 +147,9 @@ internal sealed partial class Replica
     public IFileSystem Files => _node.Files;
 
     public long Now => _node.Now;
+
+    /// <summary>The clock of the deadlines of requests. It stands still while a long command is applied.</summary>
+    public long RequestTick => _node.Now - _steps.BusyTicks;
 
     public StorageEngine Engine => _engine;
 
@@ -282,6 +287,7 @@ internal sealed partial class Replica
         if (!IsTombstoned)
         {
             _raft.Tick();
+            _steps.Tick();
             _proposals.Tick();
             _reads.Tick();
             if (_snapshots.TryEndCatchUp()) { ForgetLog(); } // The next flush may be far away.
@@ -570,6 +576,7 @@ internal sealed partial class Replica
     // Completes all that waits. If the shard lives on, other members take its commands over.
     private void EndWork()
     {
+        AbandonCommand();
         _replies.Close();
         _admission.AdmitAllHeld();
         bool goesOn = IsTombstoned && !_node.IsStopping && _node.GoesOnElsewhere(Shard);

@@ -144,6 +144,9 @@ public sealed partial class SimNode
     }
 
     /// <inheritdoc/>
+    public IFiber NewFiber(Action work) => new Node.ThreadFiber(work);
+
+    /// <inheritdoc/>
     public void Run(NodeJob job) => Later(JobMicros(job), () => WhenDiskAnswers(() => Do(core =>
     {
         _cluster.Trace(Index, job.Name, 0);

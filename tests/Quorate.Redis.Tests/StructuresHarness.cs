@@ -45,6 +45,9 @@ internal sealed class StructuresHarness
     /// <summary>The feature level of the next entries.</summary>
     public int Level { get; set; } = FeatureLevel.Newest;
 
+    /// <summary>Lets the machine take steps; null: it applies each command at once.</summary>
+    public CountedSteps? Steps { get; init; }
+
     /// <summary>In whose name commands come.</summary>
     public AccessUser User { get; set; } = AccessUser.Open;
 
@@ -132,7 +135,7 @@ internal sealed class StructuresHarness
 
     public static string Text(ReadOnlySpan<byte> reply) => Encoding.Latin1.GetString(reply).Replace("\r\n", " ", StringComparison.Ordinal).TrimEnd(' ');
 
-    private static Arguments Words(string[] words)
+    public static Arguments Words(string[] words)
     {
         var arguments = new Arguments();
         arguments.Set([.. words.Select(Encoding.Latin1.GetBytes)]);
@@ -152,6 +155,7 @@ internal sealed class StructuresHarness
     {
         var reply = new ByteWriter();
         Machine.Apply(Next(command), Store, reply);
+        Steps?.RunRest();
         Machine.Finish(Store);
         return reply.ToArray();
     }
@@ -162,6 +166,7 @@ internal sealed class StructuresHarness
         _batch.Write(command, Database, Protocol, isTransaction, User, IsNew);
         var reply = new ByteWriter();
         Machine.Apply(Next(command.Written), Store, reply);
+        Steps?.RunRest();
         Machine.Finish(Store);
         if (reply.Length == 0) { return ""; } // Nobody waits for it, and it is long.
         Database = reply.Written[0] & CommandBatch.DatabaseBits; // The rest says whether the reply is whole.
@@ -174,6 +179,7 @@ internal sealed class StructuresHarness
         {
             Level = Level,
             IsAwaited = IsAwaited,
+            Steps = Steps,
         };
 
     private sealed class StoreView(CheckedStore store) : IReadView

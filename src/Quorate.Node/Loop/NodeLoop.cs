@@ -101,6 +101,8 @@ internal sealed class NodeLoop : INodeHost, IPeerReceiver
 
     void INodeHost.Run(NodeJob job) => _jobs!.Post(job);
 
+    IFiber INodeHost.NewFiber(Action work) => new ThreadFiber(work);
+
     void INodeHost.Report(NodeEvent change)
     {
         // Who leads, and in which term, must not be a tick late in what doors are told.

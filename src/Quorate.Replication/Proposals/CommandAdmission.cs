@@ -61,7 +61,7 @@ internal sealed class CommandAdmission
             && _held.Bytes < Config.MaxWaitingBytes)
         {
             Probes.Held.Hit();
-            request.DeadlineTick = _node.Now + Config.RequestTicks;
+            request.DeadlineTick = _replica.RequestTick + Config.RequestTicks;
             _held.Add(order, request);
             _replica.MarkDirty();
         }
@@ -97,7 +97,7 @@ internal sealed class CommandAdmission
     }
 
     /// <summary>Admits the held requests for which there is room, and refuses those that are late.</summary>
-    public void ReleaseHeld() => _held.Release(_node.Now);
+    public void ReleaseHeld() => _held.Release(_replica.RequestTick);
 
     /// <summary>Admits all held requests, so that a replica that closes treats them like its other ones.</summary>
     public void AdmitAllHeld() => _held.AdmitAll();

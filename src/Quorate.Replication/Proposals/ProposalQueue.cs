@@ -57,7 +57,7 @@ internal sealed class ProposalQueue
     {
         // After a start the applied index may be far behind, and would make the command too old at once.
         request.FirstIndex = request.Identity?.First ?? _raft.HeardCommit;
-        request.DeadlineTick = _node.Now + Config.RequestTicks;
+        request.DeadlineTick = _replica.RequestTick + Config.RequestTicks;
 
         // The owner of the request may have used it before.
         (request.WasSent, request.Entry) = (request.Identity is not null, LogIndex.Zero);
@@ -131,6 +131,12 @@ internal sealed class ProposalQueue
     public void SendAgainSoon(ProposeRequest request) =>
         request.SentTick = _node.Now - ResendTicks + Config.Raft.HeartbeatTicks;
 
+    /// <summary>Sends a command again that every replica has skipped, if its request waits here.</summary>
+    public void SendAgain(ulong session, ulong sequence)
+    {
+        if (Find(session, sequence) is { } request) { _unsent.Add(request); }
+    }
+
     /// <summary>Sends all commands again, because the old leader may have lost them. Each takes effect once.</summary>
     public void SendAllAgain() => _pending.ForEach(request =>
     {
@@ -140,7 +146,7 @@ internal sealed class ProposalQueue
     /// <summary>Fails the requests that are late, and sends again those that may be lost.</summary>
     public void Tick()
     {
-        while (_pending.Oldest is { } oldest && oldest.DeadlineTick <= _node.Now)
+        while (_pending.Oldest is { } oldest && oldest.DeadlineTick <= _replica.RequestTick)
         {
             Remove(oldest);
             if (oldest is { Order: not null, WasSent: true }) { _pending.GivenUp = oldest.Sequence; }

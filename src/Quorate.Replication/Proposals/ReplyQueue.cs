@@ -21,6 +21,9 @@ internal sealed class ReplyQueue(Replica replica)
     /// <summary>True if a reply waits for the first shard.</summary>
     public bool HasHeld => _held.Count > 0;
 
+    /// <summary>True if the replies that wait for a publish take much memory.</summary>
+    public bool IsLarge => _bytes.Length > MaxKeptBytes;
+
     /// <summary>Keeps a copy of a reply until <see cref="Send"/>.</summary>
     public void Add(ProposeRequest request, ReadOnlySpan<byte> reply)
     {
@@ -61,7 +64,7 @@ internal sealed class ReplyQueue(Replica replica)
         bool isBehind = replica.HoldsReplies;
         _held.RemoveAll(held =>
         {
-            if (isBehind && replica.Now < held.Request.DeadlineTick) { return false; }
+            if (isBehind && replica.RequestTick < held.Request.DeadlineTick) { return false; }
             held.Request.Complete(RequestOutcome.Done, held.Reply);
             return true;
         });

@@ -58,6 +58,8 @@ internal sealed class ApplyInvariant(SimCluster cluster)
 
         public bool IsUnfinished => machine.IsUnfinished;
 
+        public long ReplyBytes => machine.ReplyBytes;
+
         public bool StandsAlone(ReadOnlySpan<byte> command) => machine.StandsAlone(command);
 
         public CommandUrgency UrgencyOf(ReadOnlySpan<byte> command) => machine.UrgencyOf(command);

@@ -19,6 +19,9 @@ public abstract class KindMachine
     /// <inheritdoc cref="IStateMachine.NextDeadline"/>
     public long? NextDeadline => Earlier(_common.NextDeadline, OwnDeadline);
 
+    /// <inheritdoc cref="IStateMachine.ReplyBytes"/>
+    public long ReplyBytes { get; protected set; }
+
     /// <summary>When the kind has something to do, by the shard's clock; null if it has nothing.</summary>
     protected virtual long? OwnDeadline => null;
 
@@ -38,6 +41,7 @@ public abstract class KindMachine
     /// <inheritdoc cref="IStateMachine.Apply"/>
     public void Apply(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
     {
+        ReplyBytes = 0;
         if (!_common.TryApply(command, store, reply)) { ApplyOwn(command, store, reply); }
     }
 

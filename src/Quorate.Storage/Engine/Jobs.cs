@@ -302,19 +302,25 @@ internal sealed class ManifestJob : EngineJob
 
     public TableChange Change { get; }
 
+    // False if the tables hold half of a publish. The change is then made in memory only.
+    public bool IsDurable { get; init; } = true;
+
     // Once it has run.
     public TableSet Next => _next!;
 
     public override void Run()
     {
         TableSet next = _next = _before.With(Change.Removed, Change.Added);
-        _writer.Append(
-            new ManifestEdit(
-                _nextFile, Change.Position, [.. Change.Removed.Select(table => table.Info.Number)],
-                [.. Change.Added.Select(added => (added.Level, added.Table.Info))]),
-            () => WholeEdit(next, _nextFile, _position));
+        if (IsDurable) { Write(next); }
+        else { _writer.Skip(); }
         next.FindHiddenParts(_options);
     }
+
+    private void Write(TableSet next) => _writer.Append(
+        new ManifestEdit(
+            _nextFile, Change.Position, [.. Change.Removed.Select(table => table.Info.Number)],
+            [.. Change.Added.Select(added => (added.Level, added.Table.Info))]),
+        () => WholeEdit(next, _nextFile, _position));
 
     public static ManifestEdit WholeEdit(TableSet tables, ulong nextFile, LogPosition position) => new(
         nextFile, position, [],

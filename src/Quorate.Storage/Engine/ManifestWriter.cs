@@ -57,6 +57,9 @@ internal sealed class ManifestWriter(IFileSystem files, string directory, int re
         _mustReplace = false;
     }
 
+    // An edit is left out, so the next one must write a whole manifest.
+    public void Skip() => _mustReplace = true;
+
     // Between two jobs: gives back the buffer.
     public void Rest() => _buffer.Clear(mostKept: 256);
 

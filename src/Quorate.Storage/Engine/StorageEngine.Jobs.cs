@@ -12,7 +12,9 @@ public sealed partial class StorageEngine
     private readonly List<EngineFile> _unused = [];    // In no version and held by no one. Under the gate.
     private readonly List<ulong> _leftOver = [];       // Numbers of files that failed jobs may have begun.
     private readonly Reclaimer _reclaimer;
+    private readonly List<MemTable> _spilled = [];     // Those of the waiting memtables that end within a publish.
     private TableSet _tables;
+    private TableSet? _durable; // What the manifest holds, while it is behind because of spilled writes.
     private TableSet? _settled; // Of these nothing is to be merged by size.
     private ulong _nextFile;
     private ulong _level0Next; // Numbers before that of the flush that is out, for files of a merge within level 0: it is older.
@@ -125,7 +127,7 @@ public sealed partial class StorageEngine
     }
 
     /// <summary>Pins the files of the flushed state. The log still has the entries after its position.</summary>
-    public EngineCheckpoint OpenCheckpoint() => new Checkpoint(_context, _tables, _nextFile, Flushed);
+    public EngineCheckpoint OpenCheckpoint() => new Checkpoint(_context, _durable ?? _tables, _nextFile, Flushed);
 
     // The active memtable is full: it waits for its flush, and a new one begins.
     private void Rotate()
@@ -257,7 +259,7 @@ public sealed partial class StorageEngine
 
     private SurveyJob? NextSurvey()
     {
-        if (_reclaimer.NextSurvey(Flushed.Index, DiskBytes) is not { } survey) { return null; }
+        if (IsSpilling || _reclaimer.NextSurvey(Flushed.Index, DiskBytes) is not { } survey) { return null; }
         IsResting = false;
         if (survey.WithMemory) { _state.Acquire(); }
         ReadView view = survey.WithMemory
@@ -295,7 +297,10 @@ public sealed partial class StorageEngine
             [.. _pending.SelectMany(change => change.Removed)], [.. _pending.SelectMany(change => change.Added)],
             _pending.Select(change => change.Position).SingleOrDefault(position => position is not null));
         _pending.Clear();
-        return new ManifestJob(_context.Options, _manifest, change, _tables, _nextFile, change.Position ?? Flushed);
+        return new ManifestJob(_context.Options, _manifest, change, _tables, _nextFile, change.Position ?? Flushed)
+        {
+            IsDurable = change.Position is null ? _durable is null : !_spilled.Contains(_waiting[0].Table),
+        };
     }
 
     private CleanJob? NextClean()
@@ -384,7 +389,8 @@ public sealed partial class StorageEngine
             Invariant.Holds(_waiting[0].Position == position, $"flushed up to {position}, expected {_waiting[0].Position}");
             flushed = _waiting[0].Table;
             _waiting.RemoveAt(0);
-            Flushed = position;
+            _spilled.Remove(flushed);
+            if (job.IsDurable) { Flushed = position; }
             _isFlushing = false;
         }
 
@@ -396,6 +402,7 @@ public sealed partial class StorageEngine
 
         foreach (ValueFile file in _tables.Values.GoneFrom(job.Next.Values)) { Retire(file); }
         TableSet before = _tables;
+        KeepDurable(job.IsDurable);
         job.Next.Acquire();
         _tables = job.Next;
         DebtBytes = CompactionPicker.DebtOf(_tables, _context.Options);
@@ -403,6 +410,21 @@ public sealed partial class StorageEngine
         before.Release();
         change.ReleaseAdded();
         flushed?.Release();
+    }
+
+    // The files that the manifest names must stay until it names others.
+    private void KeepDurable(bool isManifestCurrent)
+    {
+        if (isManifestCurrent)
+        {
+            _durable?.Release();
+            _durable = null;
+        }
+        else if (_durable is null)
+        {
+            _tables.Acquire();
+            _durable = _tables;
+        }
     }
 
     private void CompleteClean(CleanJob job, bool failed)

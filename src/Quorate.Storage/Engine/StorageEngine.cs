@@ -9,7 +9,7 @@ namespace Quorate.Storage.Engine;
 /// <remarks>
 /// One owner thread calls everything but <see cref="OpenReadView"/>, which any thread may call; views and cursors may be used
 /// and disposed on any one thread. Writes become visible to views at <see cref="Publish"/>, together with the applied position,
-/// all or nothing; a flush never contains half of a publish.
+/// all or nothing; the manifest never contains half of a publish.
 /// </remarks>
 public sealed partial class StorageEngine : IStoreWriter, IDisposable
 {
@@ -23,10 +23,12 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
 
     // Owned by the owner's thread; changed under the gate.
     private ReadState _state;
+    private ReadState? _publishedState; // What views get while unpublished writes go to files, which have no versions.
     private ulong _publishedSequence;
     private DeadRuns? _publishedDead;
     private bool _isDisposed;
 
+    private readonly SuspendedReads _suspended = new();
     private MemTable _active;
     private ulong _sequence;
 
@@ -149,17 +151,21 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     {
         Invariant.Holds(applied.Index >= Applied.Index, $"publish of {applied} after {Applied}");
         _dead.TakeReports(_state);
+        ReadState? before = _publishedState;
         using (Exclusive.Enter(_gate))
         {
             Applied = applied;
             _publishedSequence = _sequence;
             _publishedDead = _dead.Runs;
+            _publishedState = null;
         }
 
+        before?.Release();
         _reader.Release();
+        _suspended.Release();
 
-        // Only here, so that no file ever holds half a publish.
-        if (_flushRequested || IsMemTableFull) { Rotate(); }
+        // Spilled writes become durable with the next flush that ends at a publish.
+        if (_flushRequested || before is not null || IsMemTableFull) { Rotate(); }
     }
 
     /// <summary>Lets new views skip the dead runs that readers have reported. For the owner's ticks.</summary>
@@ -174,6 +180,28 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     /// <summary>Steps that cursors and range deletions have taken over deleted rows.</summary>
     internal long SkippedRows => _dead.Skips;
 
+    /// <summary>
+    /// Called when the owner pauses between two publishes. A full memtable is spilled: it goes to a file that the owner
+    /// reads, but that neither views nor the manifest know until the next publish.
+    /// </summary>
+    public void Suspend()
+    {
+        _suspended.Hold(_state, _sequence);
+        if (!IsMemTableFull || _sequence == _publishedSequence) { return; }
+        if (_publishedState is null)
+        {
+            _state.Acquire();
+            using (Exclusive.Enter(_gate)) { _publishedState = _state; }
+        }
+
+        MemTable full = _active;
+        Rotate();
+        _spilled.Add(full);
+    }
+
+    /// <summary>True from the first spill until the next publish.</summary>
+    public bool IsSpilling => _publishedState is not null;
+
     /// <summary>True if the next publish begins another memtable.</summary>
     public bool IsMemTableFull => _active.Bytes >= _context.Options.MemTableBytes;
 
@@ -185,9 +213,10 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
             IsResting = false;
-            _state.Acquire();
+            ReadState state = _publishedState ?? _state;
+            state.Acquire();
             DeadRunHints dead = new(_dead, _publishedDead);
-            return _readers.TakeView().Open(_state, _publishedSequence, Applied.Index, _records, dead);
+            return _readers.TakeView().Open(state, _publishedSequence, Applied.Index, _records, dead);
         }
     }
 
@@ -213,6 +242,9 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
         foreach (EngineFile file in unused) { file.Close(); }
         foreach (TableChange change in _pending) { change.ReleaseAdded(); }
         _pending.Clear();
+        _suspended.Release();
+        _publishedState?.Release();
+        _durable?.Release();
         _state.Release();
         _tables.Release();
         _active.Release();

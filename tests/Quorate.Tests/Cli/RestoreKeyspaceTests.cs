@@ -254,6 +254,8 @@ public sealed class RestoreKeyspaceTests : IDisposable
         {
         }
 
+        public IFiber NewFiber(Action work) => new Quorate.Node.ThreadFiber(work);
+
         public void Run(NodeJob job)
         {
         }

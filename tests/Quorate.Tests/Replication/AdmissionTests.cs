@@ -242,6 +242,8 @@ public sealed class AdmissionTests
 
         public void Persist(WalBatch batch) => Batches.Enqueue(batch);
 
+        public IFiber NewFiber(Action work) => new Quorate.Node.ThreadFiber(work);
+
         public void Run(NodeJob job) => Jobs.Enqueue(job);
 
         public void Report(NodeEvent change)

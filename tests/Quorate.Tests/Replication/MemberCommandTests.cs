@@ -96,6 +96,8 @@ public sealed class MemberCommandTests
 
         public void Persist(WalBatch batch) => Batches.Enqueue(batch);
 
+        public IFiber NewFiber(Action work) => new Quorate.Node.ThreadFiber(work);
+
         public void Run(NodeJob job)
         {
         }

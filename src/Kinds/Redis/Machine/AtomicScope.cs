@@ -25,7 +25,8 @@ internal sealed class AtomicScope
     {
         (_runner, _isFull, _database) = (runner, isFull, runner.Data.Database);
         _isTransaction = runner.Context == CommandContext.Transaction;
-        runner.Data.BeginUndo();
+        runner.Data.Memory.Clear();
+        runner.Data.BeginUndo(isScope: true);
         runner.Scope = this;
     }
 

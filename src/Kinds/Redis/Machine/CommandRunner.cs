@@ -82,9 +82,26 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
     public bool HasRoom() => Scope?.HasRoom() ??
         (data.Limit is not { IsExceeded: true } limit || !data.CanWrite || Eviction.TryMakeRoom(data, limit, Random));
 
+    /// <summary>Returns what <see cref="Restore"/> needs.</summary>
+    public Mark Save() => new(
+        _random?.Clone(), ScriptSteps, ReplySize, Denials.Count, HasCut, HasRead, _slot, data.Cost, data.Database);
+
+    /// <summary>Forgets the commands since <see cref="Save"/>. The caller has undone their changes.</summary>
+    public void Restore(in Mark mark)
+    {
+        (_random, ScriptSteps, ReplySize, int denials, HasCut, HasRead, _slot, data.Cost, data.Database) = mark;
+        Denials.RemoveRange(denials, Denials.Count - denials);
+        Scope = null;
+    }
+
+    /// <summary>True if the command begins a scope of its own.</summary>
+    public bool HasOwnScope(Arguments words, CommandSpec spec) =>
+        IsAtomic && Scope is null && words.Count >= spec.ScopeFromWords;
+
     /// <summary>Runs a command whose line is known.</summary>
     public void Run(Arguments words, CommandSpec spec, ReplyWriter reply)
     {
+        if (Context == CommandContext.Single) { data.Memory.Clear(); }
         if (spec.Handler is null)
         {
             reply.Error($"ERR '{spec.Name}' is answered by the connection, not here");
@@ -112,7 +129,7 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
         }
 
         reply.IsLegacy = data.IsLegacy;
-        if (IsAtomic && Scope is null && words.Count >= spec.ScopeFromWords) { ExecuteInScope(words, spec, reply); }
+        if (HasOwnScope(words, spec)) { ExecuteInScope(words, spec, reply); }
         else { Execute(words, spec, reply); }
     }
 
@@ -142,16 +159,33 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
 
         // The replies of a transaction share the limit. Size decides, so the writer must not overflow before that does.
         long room = MostReplyBytes - (Context == CommandContext.Transaction ? ReplySize : 0);
+        CommandMemory memory = data.Memory;
+        bool isMemoryShort = data.CanWrite && memory.IsBounded && memory.ReplyRoom < room;
+        if (isMemoryShort) { room = memory.ReplyRoom; }
         long end = IsAtomic ? begin + room + ReplyWriter.MostHeadBytes : MostReplyBytes;
         reply.Allow(IsAwaited ? end : begin + CommittedCommand.ShortReplyBytes);
-        try { spec.Handler!(new Call(data, reply) { Words = words, Spec = spec, Runner = this }); }
-        catch (StringLimitException limit) when (Scope is null) { reply.Replace(begin, limit.Message); }
+        long working = memory.Working;
+        try
+        {
+            spec.Handler!(new Call(data, reply) { Words = words, Spec = spec, Runner = this });
+        }
+        catch (CommandLimitException limit) when (Scope is null)
+        {
+            reply.Replace(begin, limit.Message);
+        }
+
+        memory.Working = working;
         long size = reply.Size;
         if (Context != CommandContext.Script) { ReplySize += size; }
-        if (Scope is not null && size > room) { throw new LimitReachedException(ReplyTooLarge); }
+        if (Scope is not null && size > room)
+        {
+            throw isMemoryShort ? memory.Exceeded() : new LimitReachedException(ReplyTooLarge);
+        }
+
         HasCut |= reply.IsOverfull && !(spec.IsReadOnly && IsAwaited);
-        if (reply.IsOverfull) { reply.Replace(begin, ReplyTooLarge); }
+        if (reply.IsOverfull) { reply.Replace(begin, isMemoryShort ? memory.Exceeded().Message : ReplyTooLarge); }
         else { reply.Allow(long.MaxValue); }
+        if (Context == CommandContext.Transaction) { memory.Hold(CommandMemory.ReplyCopies * size); }
     }
 
     // A door may have an old idea of who has which keys. Here, in the log's turn, there is but one.
@@ -167,4 +201,9 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
         _slot = slot;
         return slot == CommandSlot.Several ? CommandSlot.Crossed : slot == CommandSlot.None || data.Head.Slots.Contains(slot) ? null : CommandSlot.Elsewhere;
     }
+
+    /// <summary>The state of a runner between two commands.</summary>
+    internal readonly record struct Mark(
+        Prng? Random, long ScriptSteps, long ReplySize, int Denials, bool HasCut, bool HasRead, int Slot, long Cost,
+        int Database);
 }

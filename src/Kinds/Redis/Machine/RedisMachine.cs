@@ -15,9 +15,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     : KindMachine, IStateMachine, ISplitMachine
 {
     private const int MostKeptBytes = 64 * 1024; // A larger command leaves no large buffer behind.
-    private const long MostCost = 32 * 1024 * 1024; // Bytes that one command of the log looks at or writes, about, before the rest waits for the next.
-    private const long MostTransactionCost = 512 * 1024 * 1024; // That cannot be parted.
-    private const long MostBatchReplyBytes = 32 * 1024 * 1024; // Then the rest of a pipeline waits for the next entry.
+    private const long LargeBytes = 8 * 1024 * 1024; // A command that holds more needs the node's turn for large ones.
     private const int MostUsers = 1000; // In memory.
     private const int MostEnded = 1000; // Keys, in one step of the log.
     private const int MostScriptBytes = 1024 * 1024; // Of those that were sent once; who asks for another one sends it again.
@@ -31,14 +29,15 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     private IStoreWriter? _store;
     private StateHead? _head;
     private SlotRange _slots;
-    private bool _hasCut; // Of the last command.
-    private bool _hasRead; // A script of it.
-    private int _part;
+    private Pacer? _pacer;
+    private (ByteWriter? Reply, ulong Origin) _deferred; // Of the command that runs in steps.
     private long? _due; // Of keys.
     private long? _subscribersDue;
 
     /// <inheritdoc/>
     protected override long? OwnDeadline => Earlier(_due, _subscribersDue);
+
+    private Pacer Pacer => _pacer ??= new Pacer(Pause);
 
     /// <inheritdoc/>
     public void Hold(SlotRange slots) => _slots = slots;
@@ -50,8 +49,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         listener?.Renewed();
         _subscribersDue = new SubscriberTable(store).NextExpiry;
         _head = StateHead.Read(store);
-        _data = null;
-        _store = null;
+        (_data, _store, _deferred) = (null, null, default);
         if (_head is null)
         {
             _due = null;
@@ -68,6 +66,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     protected override void ApplyOwn(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
     {
         ReadOnlyMemory<byte> payload = Kept(command.Payload);
+        Pacer.Begin(command.Steps);
         Dataset data = Begin(command, store);
         if (payload.Span is [ServingNodes.Format, ..])
         {
@@ -120,28 +119,13 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
             return;
         }
 
-        int databaseAt = reply.Length;
         reply.U8(0);
         var replies = new ReplyWriter(reply) { Protocol = (flags & CommandBatch.Resp3) != 0 ? 3 : 2 };
-        bool isTransaction = (flags & CommandBatch.Transaction) != 0;
-        (_hasCut, _hasRead, _part) = (false, false, 0);
+        CommandRunner runner = NewRunner(data, (flags & CommandBatch.Transaction) != 0, user, command);
         if (origin != 0) { listener?.Begins(origin); }
-        if (isTransaction && data.Head.IsSpread && SlotObjection(data, payload, reader) is { } objection) { replies.Error(objection); }
-        else { Run(data, payload, ref reader, isTransaction, user, command, replies); }
-        if (origin != 0) { listener?.Begins(0); }
-        reply.Patch(databaseAt, 1)[0] = (byte)data.Database;
-        if (user == AccessUser.Nobody) { reply.Patch(databaseAt, 1)[0] |= CommandBatch.IsNobody; }
-        if (_hasCut) { reply.Patch(databaseAt, 1)[0] |= CommandBatch.Cut; }
-        if (_hasRead) { reply.Patch(databaseAt, 1)[0] |= CommandBatch.HasRead; }
-        if (_part > 0)
-        {
-            reply.Patch(databaseAt, 1)[0] |= CommandBatch.Part;
-            reply.U32((uint)_part);
-        }
-
-        data.Journal?.Write(store, data.Index, data.Clock, data.UnixTime);
-        if (!command.IsAwaited && reply.Length > CommittedCommand.ShortReplyBytes) { reply.Clear(mostKept: MostKeptBytes); }
-        _due = data.NextDeadline;
+        BatchRun? run = BeginRun(runner, payload, reader, replies);
+        if (run?.TryRun() != false) { EndRun(runner, run, store, reply, origin); }
+        else { Defer(runner, run, store, reply, origin); }
     }
 
     /// <inheritdoc/>
@@ -166,6 +150,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     /// <inheritdoc/>
     public void Finish(IStoreWriter store)
     {
+        Pacer.Yielded();
         if (_data is not { } data) { return; }
         if (data.Limit is { IsChanged: true } limit)
         {
@@ -219,6 +204,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         return
         [
             (StoreRows.Head.ToArray(), above.Encode()),
+            .. Settings.RowsOfEveryShard(store),
             .. FunctionBook.Rows(store),
             .. ScriptBook.Rows(store, MostScriptBytes),
             .. WatchBook.RowsFrom(store, slot),
@@ -241,11 +227,11 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     /// <inheritdoc/>
     public ICompactionFilter? CreateCompactionFilter(IStoreReader store) => null;
 
-    private void Run(
-        Dataset data, ReadOnlyMemory<byte> payload, ref ByteReader reader, bool isTransaction, AccessUser? user, in CommittedCommand command, ReplyWriter replies)
+    private CommandRunner NewRunner(Dataset data, bool isTransaction, AccessUser? user, in CommittedCommand command)
     {
         if (_scripts?.IsLegacy != data.IsLegacy) { _scripts = new ScriptHost(data.IsLegacy); }
-        var runner = new CommandRunner(data, unchecked((command.Index.Value * 0x9E3779B97F4A7C15) ^ command.StampedAt.Value), _scripts)
+        ulong seed = unchecked((command.Index.Value * 0x9E3779B97F4A7C15) ^ command.StampedAt.Value);
+        return new CommandRunner(data, seed, _scripts)
         {
             Context = isTransaction ? CommandContext.Transaction : CommandContext.Single,
             IsAwaited = command.IsAwaited,
@@ -253,70 +239,73 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
             User = user,
             IsAtomic = command.Level >= FeatureLevel.AtomicRedis,
         };
+    }
+
+    // Returns null if the transaction must not run, and has its reply.
+    private BatchRun? BeginRun(
+        CommandRunner runner, ReadOnlyMemory<byte> payload, ByteReader reader, ReplyWriter replies)
+    {
+        Dataset data = runner.Data;
+        bool isTransaction = runner.Context == CommandContext.Transaction;
+        if (isTransaction && data.Head.IsSpread && SlotObjection(data, payload, reader) is { } objection)
+        {
+            replies.Error(objection);
+            return null;
+        }
 
         // Evictions come before the check of watched keys, since they may remove one.
-        bool isUndoable = isTransaction && runner.IsAtomic;
-        bool isFull = isUndoable && !runner.HasRoom();
+        bool isFull = isTransaction && runner.IsAtomic && !runner.HasRoom();
         if (!AreUnchanged(data, payload, ref reader, runner.IsAtomic))
         {
             replies.NullArray();
-            return;
+            return null;
         }
 
-        int begin = replies.Bytes.Length;
-        AtomicScope? scope = isUndoable ? new AtomicScope(runner, isFull) : null;
-        try
-        {
-            RunEach(runner, payload, ref reader, isTransaction, replies);
-            scope?.Commit();
-            _hasCut = runner.HasCut;
-        }
-        catch (LimitReachedException limit) when (scope is not null)
-        {
-            scope.Abort();
-            replies.Replace(begin, $"EXECABORT Transaction discarded because of: {limit.Message}");
-        }
-
-        _hasRead = runner.HasRead;
-        if (command.IsAwaited && runner.Denials.Count > 0) { listener?.Denied(user!.Name, runner.Denials); }
+        return new BatchRun(runner, payload[^reader.Remaining..], replies, Pacer) { IsFull = isFull };
     }
 
-    private void RunEach(
-        CommandRunner runner, ReadOnlyMemory<byte> payload, ref ByteReader reader, bool isTransaction,
-        ReplyWriter replies)
+    private void Defer(CommandRunner runner, BatchRun run, IStoreWriter store, ByteWriter reply, ulong origin)
+    {
+        if (origin != 0) { listener?.Begins(0); }
+        Pacer.Defer(() =>
+        {
+            _deferred = (reply, origin);
+            if (origin != 0) { listener?.Begins(origin); }
+            run.TryRun();
+            _deferred = default;
+            EndRun(runner, run, store, reply, origin);
+        });
+    }
+
+    // The listener serves other shards of the keyspace meanwhile, whose changes are not those of this client.
+    private void Pause(ICommandSteps steps)
+    {
+        if (_deferred.Origin != 0) { listener?.Begins(0); }
+        steps.Pause(needsMemory: _data!.Memory.Used + _deferred.Reply!.Length + _scripts!.HeldBytes > LargeBytes);
+        if (_deferred.Origin != 0) { listener?.Begins(_deferred.Origin); }
+    }
+
+    private void EndRun(CommandRunner runner, BatchRun? run, IStoreWriter store, ByteWriter reply, ulong origin)
     {
         Dataset data = runner.Data;
-        var words = new Arguments();
-        int begin = replies.BeginArray();
-        int count = 0;
-        long costBefore = data.Cost;
-        while (reader.Remaining > 0)
+        if (runner.IsAwaited && runner.Denials.Count > 0) { listener?.Denied(runner.User!.Name, runner.Denials); }
+        if (origin != 0) { listener?.Begins(0); }
+        ref byte first = ref reply.Patch(0, 1)[0];
+        first = (byte)data.Database;
+        if (runner.User == AccessUser.Nobody) { first |= CommandBatch.IsNobody; }
+        if (run is { HasCut: true }) { first |= CommandBatch.Cut; }
+        if (runner.HasRead) { first |= CommandBatch.HasRead; }
+        if (run is { Part: > 0 })
         {
-            long cost = data.Cost - costBefore;
-            if (!isTransaction && (cost > MostCost || HasUsedItsShare(runner)))
-            {
-                _part = count;
-                break;
-            }
-
-            if (cost > MostTransactionCost && runner.IsAtomic)
-            {
-                throw new LimitReachedException("ERR the transaction reads or writes too much: split it");
-            }
-
-            bool isWhole = words.TryRead(payload, ref reader);
-            if (!isWhole) { replies.Error("ERR this member cannot read the command"); }
-            else if (cost > MostTransactionCost) { replies.Error("ERR the transaction does more than it may; what comes before this was done"); }
-            else { runner.Run(words, replies); }
-            count++;
+            first |= CommandBatch.Part;
+            reply.U32((uint)run.Part);
         }
 
-        if (isTransaction) { replies.EndArray(begin, count); }
+        data.Journal?.Write(store, data.Index, data.Clock, data.UnixTime);
+        if (!runner.IsAwaited && reply.Length > CommittedCommand.ShortReplyBytes) { reply.Clear(MostKeptBytes); }
+        ReplyBytes = data.Memory.IsBounded ? runner.ReplySize : 0;
+        _due = data.NextDeadline;
     }
-
-    // No command of a pipeline may reach a limit because of the commands before it.
-    private static bool HasUsedItsShare(CommandRunner runner) =>
-        runner.IsAtomic && (runner.ReplySize > MostBatchReplyBytes || runner.ScriptSteps < ScriptHost.MostSteps);
 
     // In whose name a command comes, with the rights that he has now. Null: he may do everything.
     private AccessUser? UserOf(Dataset data, ReadOnlyMemory<byte> payload, int flags, ref ByteReader reader)
@@ -414,8 +403,9 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         _store = store;
         MemoryLimit? limit = _data?.Limit ?? MemoryLimit.Read(store);
         ChangeJournal? journal = _data is null ? ChangeJournal.Read(store) : _data.Journal;
-        _data = new Dataset(store, _head!)
+        _data = new Dataset(new MeteredStore(store, Pacer), _head!)
         {
+            Pacer = Pacer,
             Limit = limit,
             Journal = journal,
             Cache = _cache,

@@ -11,6 +11,8 @@ public sealed class ReplyWriter(ByteWriter to)
     /// <summary>The room that the head of a collection needs when it is put before its elements.</summary>
     internal const int MostHeadBytes = 32;
 
+    private const int LargeBufferBytes = 1024 * 1024;
+
     private long _end = long.MaxValue; // What would go beyond it is not written.
 
     /// <summary>2 or 3.</summary>
@@ -41,6 +43,9 @@ public sealed class ReplyWriter(ByteWriter to)
         Size = 0;
         IsOverfull = false;
     }
+
+    /// <summary>Lowers the length up to which the bytes may grow.</summary>
+    internal void Restrict(long length) => _end = Math.Min(_end, length);
 
     /// <summary>What was begun will not be whole.</summary>
     public void Cut()
@@ -222,7 +227,15 @@ public sealed class ReplyWriter(ByteWriter to)
     private bool HasRoom(int length)
     {
         IsOverfull |= to.Length + (long)length > _end;
-        return !IsOverfull;
+        if (IsOverfull) { return false; }
+
+        // A large buffer must not double to a size that the reply can never have.
+        if (to.Capacity - to.Length < length && to.Capacity > LargeBufferBytes && 2L * to.Capacity > _end)
+        {
+            to.GrowTo((int)Math.Max(_end, to.Capacity + (to.Capacity / 8)));
+        }
+
+        return true;
     }
 
     private void InsertHead(int begin, byte kind, long count)

@@ -27,6 +27,9 @@ public static class Settings
     /// <summary>Which keys of a cache have to make room.</summary>
     public const string MaxMemoryPolicy = "maxmemory-policy";
 
+    /// <summary>Bytes of memory that one command, script or transaction may hold on each member.</summary>
+    public const string CommandMemoryLimit = "command-memory-limit";
+
     /// <summary>Keys that are remembered for clients with caches.</summary>
     public const string TrackedKeys = "tracking-table-max-keys";
 
@@ -72,6 +75,7 @@ public static class Settings
         new("repl-backlog-size", "1048576", Shape.Bytes), new("maxmemory-clients", "0", Shape.Bytes), new("replicaof", "", Shape.Fixed), new("slaveof", "", Shape.Fixed), new("port", "6379", Shape.Fixed), new("daemonize", "no", Shape.Fixed),
         new("save", "", Shape.Text), new("appendonly", "yes", Shape.Fixed), new("appendfsync", "always", Shape.Fixed), new("databases", "16", Shape.Fixed), new("cluster-enabled", "no", Shape.Fixed),
         new(MaxMemory, "0", Shape.Bytes), new(MaxMemoryPolicy, "noeviction", Shape.Policy), new("maxmemory-samples", "5", Shape.Number), new("enable-debug-command", "no", Shape.Fixed),
+        new(CommandMemoryLimit, CommandMemory.DefaultLimit.ToString(CultureInfo.InvariantCulture), Shape.Bytes),
     }.ToFrozenDictionary(static setting => setting.Name, StringComparer.OrdinalIgnoreCase);
 
     private enum Shape
@@ -116,7 +120,7 @@ public static class Settings
             byte[] name = Encoding.ASCII.GetBytes(setting.Name);
             bool isAsked = false;
             for (int i = 2; i < call.Count && !isAsked; i++) { isAsked = Glob.Matches(Encoding.Latin1.GetBytes(Encoding.Latin1.GetString(call[i]).ToLowerInvariant()), name); }
-            if (!isAsked) { continue; }
+            if (!isAsked || !Exists(call, setting)) { continue; }
             call.Reply.Bulk(name);
             call.Reply.Bulk(Encoding.Latin1.GetBytes(setting.Name == Password ? AccessCommands.ReadPassword(call.Data) : Read(call.Data.Store, setting.Name)));
             count++;
@@ -137,7 +141,7 @@ public static class Settings
         for (int i = 2; i < call.Count; i += 2)
         {
             string asked = Encoding.Latin1.GetString(call[i]);
-            if (!Known.TryGetValue(asked, out Setting? setting))
+            if (!Known.TryGetValue(asked, out Setting? setting) || !Exists(call, setting))
             {
                 call.Refuse($"ERR Unknown option or number of arguments for CONFIG SET - '{asked}'");
                 return;
@@ -154,6 +158,12 @@ public static class Settings
         }
 
         if ((changes.Remove(MaxMemory, out string? most) | changes.Remove(MaxMemoryPolicy, out string? policy)) && !TryLimit(call, most, policy)) { return; }
+        if (changes.Remove(CommandMemoryLimit, out string? bytes))
+        {
+            call.Data.Writer.Put(Row(CommandMemoryLimit), Encoding.Latin1.GetBytes(bytes));
+            call.Data.Memory.ForgetLimit();
+        }
+
         if (call.Data.Head.Slots.First > 0) { changes.Clear(); } // Of several groups the first has the settings, and the users.
         foreach ((string name, string value) in changes)
         {
@@ -164,6 +174,15 @@ public static class Settings
         call.Data.Listener?.Configured();
         call.Reply.Ok();
     }
+
+    /// <summary>The rows of the settings that a new shard must have too.</summary>
+    internal static (byte[] Key, byte[] Value)[] RowsOfEveryShard(IStoreReader store) =>
+        store.TryGet(Row(CommandMemoryLimit), out ReadOnlySpan<byte> value)
+            ? [(Row(CommandMemoryLimit), value.ToArray())]
+            : [];
+
+    private static bool Exists(Call call, Setting setting) =>
+        setting.Name != CommandMemoryLimit || call.Data.Memory.IsBounded;
 
     // A keyspace becomes a cache, or its limit another one.
     private static bool TryLimit(Call call, string? most, string? policy)
@@ -205,10 +224,14 @@ public static class Settings
         {
             SlowerThan => -1,
             SlowLogLength or LatencyThreshold or TrackedKeys or AccessLogLength => 0,
+            CommandMemoryLimit => CommandMemory.MinLimit,
             _ => null,
         };
-        return minimum is not null && long.Parse(value, CultureInfo.InvariantCulture) < minimum
-            ? FormattableString.Invariant($"argument must be between {minimum} and {long.MaxValue} inclusive")
+        if (minimum is null) { return null; }
+        long maximum = setting.Name == CommandMemoryLimit ? CommandMemory.MaxLimit : long.MaxValue;
+        long number = long.Parse(value, CultureInfo.InvariantCulture);
+        return number < minimum || number > maximum
+            ? FormattableString.Invariant($"argument must be between {minimum} and {maximum} inclusive")
             : null;
     }
 

@@ -97,6 +97,7 @@ public sealed class CommandSpec
         Categories = [.. categories.Split(' ')];
         Handler = handler;
         ScopeFromWords = AtomicScope.ScopeFromWords(name);
+        Length = CommandLengths.OfName(this);
     }
 
     /// <summary>In lower case; a subcommand's is <c>config|get</c>.</summary>
@@ -154,6 +155,9 @@ public sealed class CommandSpec
 
     /// <summary>With at least this many words, the command runs in an <see cref="AtomicScope"/>.</summary>
     internal int ScopeFromWords { get; }
+
+    /// <summary>How long it can take if it has few words.</summary>
+    internal CommandLength Length { get; }
 
     /// <summary>True if it has at least one of these traits.</summary>
     public bool HasAny(CommandTraits traits) => (Traits & traits) != 0;

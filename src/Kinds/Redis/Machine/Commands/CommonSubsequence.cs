@@ -50,6 +50,7 @@ internal static class CommonSubsequence
 
         byte[] a = left.All().ToArray();
         byte[] b = right.All().ToArray();
+        call.Data.Memory.Take(sizeof(int) * (a.Length + 1L) * (b.Length + 1L));
         call.Data.Cost += 4L * a.Length * b.Length;
         int[] lengths = Lengths(a, b);
         if (wantsLength) { call.Reply.Integer(lengths[^1]); }

@@ -21,7 +21,7 @@ internal static class DumpCommands
             return;
         }
 
-        var dump = new ByteWriter();
+        var dump = new ByteWriter { BeforeGrowth = size => call.Data.Memory.Take(size) };
         RdbDump.Write(call.Data, entry, dump);
         call.Reply.Bulk(dump.Written);
     }

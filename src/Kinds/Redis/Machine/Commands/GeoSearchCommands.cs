@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.InteropServices;
 using System.Text;
 
 namespace Quorate.Redis.Machine;
@@ -113,7 +114,7 @@ internal static class GeoSearchCommands
 
     private static void Answer(Call call, Query query)
     {
-        List<Found> found = Find(query);
+        List<Found> found = Find(call.Data, query);
         if (query.Destination > 0)
         {
             Store(call, query, found);
@@ -132,7 +133,7 @@ internal static class GeoSearchCommands
         }
     }
 
-    private static List<Found> Find(Query query)
+    private static List<Found> Find(Dataset data, Query query)
     {
         var found = new List<Found>();
         if (query.Set.Count == 0) { return found; }
@@ -143,13 +144,21 @@ internal static class GeoSearchCommands
             if (found.Count >= enough) { break; }
             new ScoreRange(ScorePlace.Of(first, isBehind: false), ScorePlace.Of(end, isBehind: false)).Visit(query.Set, (member, score) =>
             {
-                if (shape.Contains(GeoPoint.Of(score), out double distance)) { found.Add(new Found(member.ToArray(), score, distance, found.Count)); }
+                if (!shape.Contains(GeoPoint.Of(score), out double distance)) { return true; }
+                data.Memory.Take(CommandMemory.ElementOverhead);
+                found.Add(new Found(data.Memory.Copy(member), score, distance, found.Count));
                 return found.Count < enough;
             });
         }
 
         int order = query.Order == 0 && query.Most > 0 && !query.TakesAny ? 1 : query.Order; // The nearest are meant.
-        if (order != 0) { found.Sort((left, right) => left.Distance != right.Distance ? order * left.Distance.CompareTo(right.Distance) : left.Turn - right.Turn); }
+        if (order != 0)
+        {
+            Pacer.Sort(data.Pacer, CollectionsMarshal.AsSpan(found), (left, right) => left.Distance != right.Distance
+                ? order * left.Distance.CompareTo(right.Distance)
+                : left.Turn - right.Turn);
+        }
+
         if (query.Most > 0 && found.Count > query.Most) { found.RemoveRange((int)query.Most, found.Count - (int)query.Most); }
         return found;
     }

@@ -8,7 +8,7 @@ namespace Quorate.Redis.Machine;
 /// <summary>Keys, whatever they hold: removal, names, deadlines, what there is.</summary>
 internal static class KeyCommands
 {
-    private const int CopiedAtOnce = 1000; // Rows.
+    private const int CopiedAtOnce = 256 * 1024; // Bytes.
     private const int MostClockDifference = 100; // Milliseconds.
     private const int MostScanned = 100_000; // In one call of SCAN, whatever COUNT says: others have their turn.
 
@@ -297,14 +297,17 @@ internal static class KeyCommands
         StoreRows.Elements(row, from, 0);
         byte[] next = row.ToArray();
         var rows = new List<(byte[] Key, byte[] Value)>();
+        int bytes;
         do
         {
             rows.Clear();
+            bytes = 0;
             using (ICursor cursor = data.Store.OpenCursor(next, end))
             {
-                for (bool isValid = cursor.SeekFirst(); isValid && rows.Count < CopiedAtOnce; isValid = cursor.Next())
+                for (bool isValid = cursor.SeekFirst(); isValid && bytes < CopiedAtOnce; isValid = cursor.Next())
                 {
                     rows.Add((cursor.Key.ToArray(), cursor.Value.ToArray()));
+                    bytes += cursor.Key.Length + cursor.Value.Length;
                 }
             }
 
@@ -317,7 +320,7 @@ internal static class KeyCommands
                 data.Writer.Put(row.Written, value);
             }
         }
-        while (rows.Count == CopiedAtOnce);
+        while (bytes >= CopiedAtOnce);
         return to;
     }
 
@@ -354,7 +357,7 @@ internal static class KeyCommands
 
             last = walk.Place;
             bool isWanted = scan.Matches(walk.Key) && (scan.Type.IsEmpty || Ascii.EqualsIgnoreCase(scan.Type.Span, KeyTypes.Name(walk.Head.Type)));
-            if (isWanted) { keys.Add(walk.Key.ToArray()); }
+            if (isWanted) { keys.Add(call.Data.Memory.Copy(walk.Key)); }
         }
 
         call.Reply.Array(2);

@@ -76,6 +76,7 @@ internal static class ScriptCommands
 
     private static bool Compile(Call call, string hash, ReadOnlyMemory<byte> script, out LuaChunk? chunk, out ScriptFlags flags)
     {
+        ScriptHost.CheckSize(call.Data, script.Length);
         if (!call.Runner.Scripts.TryCompile(hash, script, out chunk, out flags, out string error))
         {
             call.Reply.Error(Encoding.Latin1.GetBytes(error));

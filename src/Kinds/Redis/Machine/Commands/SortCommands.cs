@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
 
 namespace Quorate.Redis.Machine;
 
@@ -43,12 +44,12 @@ internal static class SortCommands
         if (entry.Head.Type == KeyType.List)
         {
             using var walk = new ElementList.Walk(new ElementList(data, entry), isReversed ? entry.Head.Count - 1 - first : first, isReversed);
-            while (elements.Count < count && walk.Next()) { elements.Add(walk.Element.ToArray()); }
+            while (elements.Count < count && walk.Next()) { elements.Add(data.Memory.Copy(walk.Element)); }
         }
         else if (entry.Head.Type == KeyType.Set)
         {
             using FieldMap.Walk walk = new FieldMap(data, entry).All();
-            while (walk.Next()) { elements.Add(walk.Field.ToArray()); }
+            while (walk.Next()) { elements.Add(data.Memory.Copy(walk.Field)); }
         }
         else
         {
@@ -56,7 +57,7 @@ internal static class SortCommands
             using ScoreWalk walk = map.OpenWalk([], ScorePlace.End, isReversed);
             while (elements.Count < count && walk.Next())
             {
-                if (first-- <= 0) { elements.Add(walk.Member.ToArray()); }
+                if (first-- <= 0) { elements.Add(data.Memory.Copy(walk.Member)); }
             }
         }
 
@@ -66,6 +67,7 @@ internal static class SortCommands
     // Puts the elements in order. What is equal stays as it was.
     private static bool TryOrder(Call call, in SortOptions options, List<byte[]> elements)
     {
+        call.Data.Memory.Take((long)elements.Count * Unsafe.SizeOf<Weight>());
         var weights = new Weight[elements.Count];
         bool areNumbers = true;
         for (int i = 0; i < weights.Length; i++)
@@ -75,13 +77,15 @@ internal static class SortCommands
             double score = 0;
             areNumbers &= options.IsAlphabetic || !isThere || (call.IsLegacy && text.IsEmpty) ||
                 FloatText.TryParse(text, call.IsLegacy, out score);
-            weights[i] = new Weight(elements[i], options.IsAlphabetic && isThere ? options.By is null ? elements[i] : text.ToArray() : null, score, i);
+            byte[]? sortKey = !options.IsAlphabetic || !isThere ? null
+                : options.By is null ? elements[i] : call.Data.Memory.Copy(text);
+            weights[i] = new Weight(elements[i], sortKey, score, i);
         }
 
         if (!areNumbers) { return call.Refuse("ERR One or more scores can't be converted into double"); }
         int sign = options.IsDescending ? -1 : 1;
         bool isAlphabetic = options.IsAlphabetic;
-        Array.Sort(weights, (left, right) =>
+        Pacer.Sort(call.Data.Pacer, weights.AsSpan(), (left, right) =>
         {
             int order = isAlphabetic ? Compare(left.Text, right.Text)
                 : left.Score != right.Score ? left.Score.CompareTo(right.Score)
@@ -144,7 +148,7 @@ internal static class SortCommands
             foreach (int pattern in options.Patterns)
             {
                 TryFind(call, pattern, element, out ReadOnlySpan<byte> value);
-                found.Add(value.ToArray());
+                found.Add(call.Data.Memory.Copy(value));
             }
         }
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.InteropServices;
 using Quorate.Core;
 
 namespace Quorate.Redis.Machine;
@@ -28,10 +29,11 @@ internal static class SortedSetCombineCommands
         {
             place.Clear();
             ScorePlace.Write(place, score, member);
-            places.Add(place.ToArray());
+            places.Add(call.Data.Memory.Copy(place.Written));
             return true;
         });
-        places.Sort(static (left, right) => left.AsSpan().SequenceCompareTo(right));
+        Pacer.Sort(call.Data.Pacer, CollectionsMarshal.AsSpan(places),
+            static (a, b) => a.AsSpan().SequenceCompareTo(b));
         if (hasScores) { call.Reply.Pairs(places.Count); }
         else { call.Reply.Array(places.Count); }
         foreach (byte[] found in places)
@@ -50,7 +52,9 @@ internal static class SortedSetCombineCommands
         Entry entry = call.Open(1);
         bool wasThere = entry.IsThere;
         ScoreMap result = ScoreMap.Anew(call.Data, entry);
-        combination.VisitInPieces(result.Put);
+        var filler = new ScoreFiller(call.Data, result);
+        combination.VisitInPieces(filler.Add);
+        filler.Finish();
         SortedSetCommands.SaveResult(call, entry, result, wasThere, name);
     }
 

@@ -33,6 +33,8 @@ public sealed class LuaRuntime
 {
     internal const int StepsOfError = 1000; // A raised error costs some microseconds.
     private const int Slice = 256;
+    private const int StepsPerReport = 4096;
+    private const int BytesPerReport = 64 * 1024;
     private const long MostStringBytes = 512 * 1024 * 1024;
 
     internal LuaTable Globals; // As the script sees them now.
@@ -49,6 +51,8 @@ public sealed class LuaRuntime
     private long _bytes = long.MaxValue;
     private long _stepsAtStart;
     private long _bytesAtStart;
+    private long _reportBelowSteps;
+    private long _reportBelowBytes;
     private int _ids;
 
     /// <summary>Creates it with Lua's own libraries.</summary>
@@ -80,6 +84,9 @@ public sealed class LuaRuntime
 
     /// <summary>True if it runs the scripts of entries below <see cref="FeatureLevel.Redis8Replies"/>.</summary>
     public bool IsLegacy { get; }
+
+    /// <summary>Gets the instructions and bytes that the running script has used since the last call. May throw.</summary>
+    internal Action<long, long>? Worked { get; set; }
 
     /// <summary>The instructions that the running script has used.</summary>
     internal long StepsSoFar => _stepsAtStart - _steps;
@@ -125,6 +132,7 @@ public sealed class LuaRuntime
     {
         _steps = _stepsAtStart = limits.Steps;
         _bytes = _bytesAtStart = limits.Bytes;
+        PlanReport();
         _ids = _firstId;
         NativeCalls = 0;
         Random = new Prng(seed);
@@ -149,8 +157,9 @@ public sealed class LuaRuntime
         finally
         {
             Globals = _allGlobals;
+            (UsedBytes, IsOutOfMemory) = (AllocatedBytes, _bytes < 0);
             UsedSteps = limits.Steps - Math.Max(0, _steps);
-            _steps = _bytes = long.MaxValue;
+            _steps = _bytes = _bytesAtStart = long.MaxValue;
         }
     }
 
@@ -165,8 +174,22 @@ public sealed class LuaRuntime
     internal void TakeBytes(long count)
     {
         _bytes -= count;
-        if (_bytes < 0) { throw new LuaLimitException("memory"); }
+        if (_bytes < _reportBelowBytes) { Report(); }
     }
+
+    /// <summary>Changes how many bytes the running script may allocate in all.</summary>
+    internal void LimitBytes(long limit)
+    {
+        long change = limit - _bytesAtStart;
+        (_bytesAtStart, _bytes, _reportBelowBytes) = (limit, _bytes + change, Math.Max(0, _reportBelowBytes + change));
+        TakeBytes(0);
+    }
+
+    /// <summary>The bytes that the last script allocated.</summary>
+    internal long UsedBytes { get; private set; }
+
+    /// <summary>True if the last script was stopped because it allocated too much.</summary>
+    internal bool IsOutOfMemory { get; private set; }
 
     /// <summary>To be asked before so long a string is made.</summary>
     internal void TakeString(long length)
@@ -178,7 +201,7 @@ public sealed class LuaRuntime
     internal void TakeSteps(long count)
     {
         _steps -= count;
-        if (_steps < 0) { throw new LuaLimitException("instructions"); }
+        if (_steps < _reportBelowSteps) { Report(); }
     }
 
     internal int TakeSlice()
@@ -188,6 +211,22 @@ public sealed class LuaRuntime
     }
 
     internal void ReturnSteps(int count) => _steps += count;
+
+    private void Report()
+    {
+        if (_bytes < 0) { throw new LuaLimitException("memory"); }
+        if (_steps < 0) { throw new LuaLimitException("instructions"); }
+        long steps = Math.Max(0, _reportBelowSteps + StepsPerReport - _steps);
+        long bytes = Math.Max(0, _reportBelowBytes + BytesPerReport - _bytes);
+        PlanReport();
+        Worked?.Invoke(steps, bytes);
+    }
+
+    private void PlanReport()
+    {
+        _reportBelowSteps = Math.Max(0, _steps - StepsPerReport);
+        _reportBelowBytes = Math.Max(0, _bytes - BytesPerReport);
+    }
 
     private LuaValue ListOf(ReadOnlySpan<LuaValue> values)
     {

@@ -14,8 +14,11 @@ internal sealed class ScriptHost
     private const int MostKept = 1000; // Compiled scripts in memory.
     private const long MostKeptBytes = 16 * 1024 * 1024; // Of their sources.
     private const long StepsOfCall = 200; // What a command costs at least, in instructions of Lua.
+    private const int StepsPerUnit = 64; // Of the pacer's work.
+    private const int ArgumentOverhead = 72; // A Lua string and its place in KEYS or ARGV.
+    private const int CompileFactor = 16; // The compiler's memory for each byte of source.
 
-    // Some tenths of a second, so that other clients need never be told to wait.
+    // Some tenths of a second, for which the other clients of the keyspace wait.
     private static readonly LuaLimits Limits = new(Steps: 30_000_000, Bytes: 128L * 1024 * 1024);
 
     private readonly LuaRuntime _runtime;
@@ -26,6 +29,8 @@ internal sealed class ScriptHost
     private readonly ByteWriter _replyBytes = new();
     private readonly ReplyWriter _reply;
     private CommandRunner? _runner; // Of the script that runs.
+    private Pacer? _pacer;
+    private long _rowsBefore;
     private bool _isReadOnly;
     private long _keptBytes;
     private Action<LibraryFunction, LuaValue>? _register; // While a library runs.
@@ -35,7 +40,10 @@ internal sealed class ScriptHost
     public ScriptHost(bool isLegacy)
     {
         _reply = new ReplyWriter(_replyBytes) { IsLegacy = isLegacy };
-        _runtime = new LuaRuntime(AddLibrary, isLegacy);
+        _runtime = new LuaRuntime(AddLibrary, isLegacy)
+        {
+            Worked = (steps, bytes) => _pacer?.Spend((steps / StepsPerUnit) + (bytes / 1024)),
+        };
     }
 
     /// <inheritdoc cref="Dataset.IsLegacy"/>
@@ -43,6 +51,16 @@ internal sealed class ScriptHost
 
     /// <summary>The number of instructions that one script may execute.</summary>
     public static long MostSteps => Limits.Steps;
+
+    /// <summary>The bytes that the running script or library holds, about.</summary>
+    public long HeldBytes => _pacer is null ? 0 : _runtime.AllocatedBytes + _replyBytes.Length;
+
+    /// <summary>Refuses a source that is too large to compile, whether or not this member has it compiled.</summary>
+    public static void CheckSize(Dataset data, int sourceBytes)
+    {
+        CommandMemory memory = data.Memory;
+        if (memory.IsBounded && (long)sourceBytes * CompileFactor > memory.Limit) { throw memory.Exceeded(); }
+    }
 
     /// <summary>Compiles a script, or finds it compiled.</summary>
     /// <returns>False if it does not compile, with the reason.</returns>
@@ -79,25 +97,34 @@ internal sealed class ScriptHost
     private void Run(Call call, LuaChunk chunk, string name, bool isReadOnly, Range keys, LuaTable? globals)
     {
         (int start, int count) = keys.GetOffsetAndLength(call.Count);
+        CommandMemory memory = call.Data.Memory;
+        for (int i = start; i < call.Count; i++) { memory.Take(call[i].Length + ArgumentOverhead); }
         LuaValue[] keyValues = [.. Enumerable.Range(start, count).Select(i => new LuaValue(call[i]))];
         LuaValue[] arguments = [.. Enumerable.Range(start + count, call.Count - start - count).Select(i => new LuaValue(call[i]))];
         (CommandRunner? before, bool wasReadOnly, int database, CommandContext context, bool isAwaited) = (_runner, _isReadOnly, call.Data.Database, call.Runner.Context, call.Runner.IsAwaited);
         (_runner, _isReadOnly) = (call.Runner, isReadOnly);
+        (_pacer, _rowsBefore) = (call.Data.Pacer, call.Data.Rows);
         call.Runner.Context = CommandContext.Script;
         call.Runner.IsAwaited = true; // The script waits, on every member alike.
         _reply.Protocol = 2;
         bool ownsUndo = call.Runner.Scope is null; // Only in entries below FeatureLevel.AtomicRedis.
-        if (ownsUndo) { call.Data.BeginUndo(); }
+        if (ownsUndo) { call.Data.BeginUndo(isScope: true); }
         call.Data.Undo!.BeginScript();
         bool isKept = false;
         try
         {
             long most = Math.Min(Limits.Steps, call.Runner.ScriptSteps);
-            LuaResult result = _runtime.Run(chunk, keyValues, arguments, Limits with { Steps = most }, call.Random.Next(), globals);
+            var limits = new LuaLimits(most, memory.IsBounded ? memory.Limit - memory.Used : Limits.Bytes);
+            LuaResult result = _runtime.Run(chunk, keyValues, arguments, limits, call.Random.Next(), globals);
             call.Runner.ScriptSteps -= _runtime.UsedSteps;
             isKept = result.End != LuaEnd.Exhausted;
+            if (memory.IsBounded && _runtime.IsOutOfMemory) { throw memory.Exceeded(); }
             if (!isKept && !ownsUndo) { throw new LimitReachedException($"ERR {result.Value}"); }
+            memory.Script = _runtime.UsedBytes;
+            long room = memory.IsBounded ? memory.ReplyRoom : int.MaxValue;
+            call.Reply.Restrict(call.Reply.Bytes.Length + room + ReplyWriter.MostHeadBytes);
             Write(call, result, name);
+            if (memory.IsBounded && call.Reply.Size > room) { throw memory.Exceeded(); }
         }
         catch (LimitReachedException) when (!ownsUndo)
         {
@@ -111,6 +138,9 @@ internal sealed class ScriptHost
         }
         finally
         {
+            (_pacer, memory.Script) = (null, 0);
+            _replyBytes.Clear(mostKept: 64 * 1024);
+            _wordBytes.Clear(mostKept: 64 * 1024);
             call.Data.Undo!.EndScript();
             if (ownsUndo) { call.Data.EndUndo(isKept); }
             call.Data.Database = database;
@@ -153,6 +183,7 @@ internal sealed class ScriptHost
     public bool TryDescribe(ReadOnlyMemory<byte> library, Dataset? data, out List<LibraryFunction> functions, out string error)
     {
         error = "";
+        if (data is not null) { CheckSize(data, library.Length); }
         string hash = ScriptBook.HashOf(library.Span);
         if (_described.TryGetValue(hash, out (List<LibraryFunction> Functions, long Steps) known))
         {
@@ -169,9 +200,7 @@ internal sealed class ScriptHost
             return false;
         }
 
-        _register = (function, _) => found.Add(function);
-        LuaResult result = _runtime.Run(chunk, [], [], Limits, seed: 0, _libraryGlobals);
-        _register = null;
+        LuaResult result = RunLibrary(chunk, data?.Pacer, found);
         long steps = _runtime.UsedSteps;
         if (data is not null) { data.Cost += steps; }
         if (result.End == LuaEnd.Exhausted)
@@ -199,6 +228,19 @@ internal sealed class ScriptHost
         if (_described.Count >= MostKept) { _described.Clear(); }
         _described[hash] = (found, steps);
         return true;
+    }
+
+    private LuaResult RunLibrary(LuaChunk chunk, Pacer? pacer, List<LibraryFunction> found)
+    {
+        (_register, _pacer) = ((function, _) => found.Add(function), pacer);
+        try
+        {
+            return _runtime.Run(chunk, [], [], Limits, seed: 0, _libraryGlobals);
+        }
+        finally
+        {
+            (_register, _pacer) = (null, null);
+        }
     }
 
     // A library with a last line that calls the function which is wanted.
@@ -311,17 +353,33 @@ internal sealed class ScriptHost
             return Refuse(call, Counted(Table(call, "err", objection)), isProtected);
         }
 
-        _replyBytes.Clear(mostKept: 64 * 1024);
         call.Runtime.TakeSteps(StepsOfCall + (_wordBytes.Length / 16));
         long cost = _runner.Data.Cost;
         _runner.Monitor?.Runs(_runner.Data.Database, _words);
         _runner.HasRead |= spec!.IsReadOnly;
+        CommandMemory memory = _runner.Data.Memory;
+        memory.Script = _runtime.AllocatedBytes;
         _runner.Run(_words, spec, _reply);
+        if (memory.IsBounded) { CheckLimits(_runner.Data, memory); }
         call.Runtime.TakeSteps((_runner.Data.Cost - cost) / 16);
         call.Runtime.TakeSteps(_replyBytes.Length / 16);
         int at = 0;
         LuaValue value = ScriptValues.Read(call.Runtime, _replyBytes.Written, ref at);
-        return _replyBytes.Written[0] == (byte)'-' ? Refuse(call, Counted(value), isProtected) : call.Return(value);
+        bool isError = _replyBytes.Written[0] == (byte)'-';
+        _replyBytes.Clear(mostKept: 64 * 1024);
+        if (memory.IsBounded) { CheckLimits(_runner.Data, memory); }
+        return isError ? Refuse(call, Counted(value), isProtected) : call.Return(value);
+    }
+
+    // The script may allocate what its commands have left, less the buffer of the reply that it is about to copy.
+    private void CheckLimits(Dataset data, CommandMemory memory)
+    {
+        if (data.Rows - _rowsBefore > memory.MaxScriptRows)
+        {
+            throw CommandMemory.Exceeded($"reads or writes more than {memory.MaxScriptRows} elements in one script");
+        }
+
+        _runtime.LimitBytes(memory.Limit - memory.Held - memory.Working - (2L * _replyBytes.Length));
     }
 
     // Redis marks the error of a command as one that its statistics have counted, and scripts see the mark.

@@ -31,9 +31,9 @@ internal sealed class ChunkBuffer
     public byte[]? Find(int index) => _chunks.GetValueOrDefault(index);
 
     /// <summary>Adds a chunk, by default one of zeros, and returns it.</summary>
-    /// <exception cref="StringLimitException">The buffer is full.</exception>
+    /// <exception cref="CommandLimitException">The buffer is full.</exception>
     public byte[] Add(int index, byte[]? chunk = null) => ++_added > MaxChunks
-        ? throw new StringLimitException(TooMuch)
+        ? throw new CommandLimitException(TooMuch)
         : _chunks[index] = chunk ?? new byte[ChunkBytes];
 
     /// <summary>Returns the chunks as one string of a given length.</summary>

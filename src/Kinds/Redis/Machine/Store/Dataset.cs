@@ -24,6 +24,7 @@ internal sealed class Dataset(IStoreReader store, StateHead head)
     private readonly ByteWriter _record = new();
     private readonly Stack<Entry> _spare = [];
     private UndoLog? _undo;
+    private CommandMemory? _memory;
     private SizedWriter? _sized;
     private (MemoryLimit? Limit, long Bytes, EvictionPolicy Policy, long Used) _limitBefore;
     private int _madeBefore;
@@ -44,6 +45,15 @@ internal sealed class Dataset(IStoreReader store, StateHead head)
 
     /// <summary>How much may be held; null: the keyspace is no cache.</summary>
     public MemoryLimit? Limit { get; set; }
+
+    /// <summary>What the current command or transaction holds.</summary>
+    public CommandMemory Memory => _memory ??= new CommandMemory(this);
+
+    /// <summary>Gets the work of commands; null over a view.</summary>
+    public Pacer? Pacer { get; init; }
+
+    /// <inheritdoc cref="MeteredStore.Rows"/>
+    public long Rows => (_writer as MeteredStore)?.Rows ?? 0;
 
     /// <summary>True if this is the log's turn, not a view.</summary>
     public bool CanWrite => _writer is not null;
@@ -116,13 +126,15 @@ internal sealed class Dataset(IStoreReader store, StateHead head)
     {
         (store, head, HasMetExpired) = (view, headThen, false);
         (Found, Missed) = (0, 0);
+        _memory?.ForgetLimit();
         Begin();
     }
 
     /// <summary>From here on all can be undone, and nobody hears of it yet.</summary>
-    public void BeginUndo()
+    /// <param name="isScope">False for an attempt, which no limit applies to.</param>
+    public void BeginUndo(bool isScope)
     {
-        store = _undo = new UndoLog(_writer!, head.Secret);
+        store = _undo = new UndoLog(_writer!, head, isScope && Memory.IsBounded ? Memory : null);
         (_headBefore, _wasHeadChanged, _listener, _madeBefore) =
             (head.Clone(), IsHeadChanged, Listener, Journal?.Made ?? 0);
         _limitBefore = Limit is { } limit ? (limit, limit.Bytes, limit.Policy, limit.Used) : default;
@@ -147,6 +159,7 @@ internal sealed class Dataset(IStoreReader store, StateHead head)
         undo.Undo();
         Journal?.Undo(_madeBefore);
         Cache?.Clear();
+        Memory.ForgetLimit();
         head.Restore(_headBefore!);
         IsHeadChanged = _wasHeadChanged;
         Limit = _limitBefore.Limit; // A transaction may have set it.
@@ -308,7 +321,12 @@ internal sealed class Dataset(IStoreReader store, StateHead head)
     }
 
     /// <summary>Keeps what has happened to a key, or to a database as a whole, if somebody wants that.</summary>
-    public void Keep(int database, ReadOnlySpan<byte> name, Entry? entry = null) => Cost += Journal?.Add(database, name, entry) ?? 0;
+    public void Keep(int database, ReadOnlySpan<byte> name, Entry? entry = null)
+    {
+        long bytes = Journal?.Add(database, name, entry) ?? 0;
+        Cost += bytes;
+        _undo?.NoteEvent(bytes + (entry?.Key.Length ?? 0));
+    }
 
     /// <summary>Removes all keys of a database; clients see none at once, and the space comes back in pieces.</summary>
     public void Flush(int database)

@@ -133,7 +133,8 @@ internal sealed partial class FieldMap(Dataset data, Entry entry)
         return 0;
     }
 
-    private Dataset Data => data;
+    /// <summary>Where the key lies.</summary>
+    public Dataset Data => data;
 
     private static ByteWriter Loaded(Entry entry)
     {

@@ -27,7 +27,7 @@ internal static class RandomFields
             using var walk = new FieldMap.Walk(map, (ulong)Math.Max(0, begin));
             while (walk.Next() && (long)walk.Hash < begin + width)
             {
-                if (seat-- == 0) { return (walk.Field.ToArray(), walk.Value.ToArray()); }
+                if (seat-- == 0) { return Copy(map, walk); }
             }
         }
 
@@ -55,7 +55,7 @@ internal static class RandomFields
         using FieldMap.Walk walk = map.All();
         while (chosen.Count < count && walk.Next())
         {
-            if (random.Between(0, --left) < count - chosen.Count) { chosen.Add((walk.Field.ToArray(), walk.Value.ToArray())); }
+            if (random.Between(0, --left) < count - chosen.Count) { chosen.Add(Copy(map, walk)); }
         }
 
         return chosen;
@@ -79,12 +79,15 @@ internal static class RandomFields
         for (long place = 0; next < count && walk.Next(); place++)
         {
             if (places[next].Place != place) { continue; }
-            (byte[], byte[]) one = (walk.Field.ToArray(), walk.Value.ToArray());
+            (byte[], byte[]) one = Copy(map, walk);
             while (next < count && places[next].Place == place) { chosen[places[next++].Turn] = one; }
         }
 
         return chosen;
     }
+
+    private static (byte[] Field, byte[] Value) Copy(FieldMap map, FieldMap.Walk walk) =>
+        (map.Data.Memory.Copy(walk.Field), map.Data.Memory.Copy(walk.Value));
 
     private static Comparer<byte[]> ByBytes { get; } = Comparer<byte[]>.Create(static (left, right) => left.AsSpan().SequenceCompareTo(right));
 }

@@ -66,6 +66,21 @@ internal sealed class ScoreMap
         return !isThere;
     }
 
+    /// <summary>The first half of adding a new member to a large set; see <see cref="ScoreFiller"/>.</summary>
+    public void PutName(ReadOnlySpan<byte> member, double score)
+    {
+        Span<byte> value = stackalloc byte[8];
+        BinaryPrimitives.WriteDoubleLittleEndian(value, score);
+        Map.Put(member, value, isKnown: false);
+    }
+
+    /// <summary>The second half. Returns true.</summary>
+    public bool PutPlace(ReadOnlySpan<byte> place)
+    {
+        Blocks.Add(place);
+        return true;
+    }
+
     /// <summary>Removes a member.</summary>
     /// <returns>True if it was there.</returns>
     public bool Remove(ReadOnlySpan<byte> member)

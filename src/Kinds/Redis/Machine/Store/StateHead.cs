@@ -185,6 +185,9 @@ internal sealed class StateHead
     /// <summary>The slot in such a number.</summary>
     public static int SlotOfRows(ulong rows) => (int)(rows >> SlotBits);
 
+    /// <summary>The value that <see cref="NextRows"/> had when such a number was given.</summary>
+    public static ulong SerialOfRows(ulong rows) => rows & ((1UL << SlotBits) - 1);
+
     /// <summary>Gives clients an empty database in place of one.</summary>
     public void Empty(int index)
     {

@@ -54,7 +54,7 @@ internal sealed class StringEdit
     }
 
     /// <summary>Overwrites a range.</summary>
-    /// <exception cref="StringLimitException">The edit touches too many chunks.</exception>
+    /// <exception cref="CommandLimitException">The edit touches too many chunks.</exception>
     public void Write(int offset, ReadOnlySpan<byte> bytes)
     {
         if (_chunks is null)

@@ -78,7 +78,7 @@ internal readonly ref struct StringValue
     }
 
     /// <summary>Returns the first bytes, at most a given number.</summary>
-    /// <exception cref="StringLimitException">They are more than a command may hold.</exception>
+    /// <exception cref="CommandLimitException">They are more than a command may hold.</exception>
     public ReadOnlySpan<byte> Prefix(int maxBytes)
     {
         int count = Math.Min(Length, maxBytes);
@@ -90,11 +90,11 @@ internal readonly ref struct StringValue
     }
 
     /// <summary>Returns all bytes.</summary>
-    /// <exception cref="StringLimitException">They are more than a command may hold.</exception>
+    /// <exception cref="CommandLimitException">They are more than a command may hold.</exception>
     public ReadOnlySpan<byte> All() => Prefix(Length);
 
     /// <summary>Replies with a range of the string.</summary>
-    /// <exception cref="StringLimitException">The range is longer than a command may return.</exception>
+    /// <exception cref="CommandLimitException">The range is longer than a command may return.</exception>
     public void Reply(ReplyWriter reply, int offset, int count)
     {
         if (!IsChunked)
@@ -120,7 +120,7 @@ internal readonly ref struct StringValue
 
     private void Charge(int count)
     {
-        if (count > StringCommands.MostBytes) { throw new StringLimitException(TooLongToReturn); }
+        if (count > StringCommands.MostBytes) { throw new CommandLimitException(TooLongToReturn); }
         Data.Cost += Dataset.CostOfLook + count;
     }
 
@@ -131,9 +131,3 @@ internal readonly ref struct StringValue
         while (walk.Next()) { walk.Bytes.CopyTo(to[(walk.Offset - offset)..]); }
     }
 }
-
-/// <summary>
-/// A command would hold too much of a string in memory. It has written nothing yet, so it needs no scope to be refused.
-/// </summary>
-/// <param name="error">The error for the client.</param>
-internal sealed class StringLimitException(string error) : LimitReachedException(error);

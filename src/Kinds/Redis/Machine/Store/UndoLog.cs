@@ -5,16 +5,21 @@ namespace Quorate.Redis.Machine;
 
 /// <summary>Remembers the rows that a transaction or script overwrites, so that it can be undone.</summary>
 /// <param name="store">Gets the writes. Commands must read through this log, which hides deferred deletions.</param>
-/// <param name="secret">Keys the hash of rows, so that clients cannot choose collisions.</param>
-internal sealed class UndoLog(IStoreWriter store, UInt128 secret) : IStoreWriter
+/// <param name="head">The group's record as of the beginning.</param>
+/// <param name="memory">Counts what the log holds. Null: the limits below <see cref="FeatureLevel.BoundedRedis"/>.</param>
+internal sealed class UndoLog(IStoreWriter store, StateHead head, CommandMemory? memory) : IStoreWriter
 {
     private const long MostScriptBytes = 64 * 1024 * 1024; // Every write of one script counts.
     private const long MostHeldBytes = 128 * 1024 * 1024; // Only the first change of each row counts.
     private const long MaxCopiedBytes = 4 * 1024 * 1024; // Beyond it, deletions are deferred instead of copied.
     private const int RowOverhead = 48;
+    private const int ObjectOverhead = 56; // What a row really costs beyond that.
+    private const int EventOverhead = 160; // Of an event that waits for the commit.
 
     private readonly List<(byte[] Key, byte[]? Old)> _changes = [];
-    private readonly HashSet<byte[]> _changed = new(new RowComparer(secret));
+    private readonly HashSet<byte[]> _changed = new(new RowComparer(head.Secret));
+    private readonly HashSet<ulong> _created = []; // The numbers of new collections, whose rows need no copies.
+    private readonly ulong _firstNew = head.NextRows;
     private readonly List<(byte[] Lower, byte[] Upper)> _later = [];
     private readonly DeferredDeletes _deferred = new(store);
     private long? _scriptBytes; // Null while no script runs.
@@ -24,7 +29,7 @@ internal sealed class UndoLog(IStoreWriter store, UInt128 secret) : IStoreWriter
     private bool DefersDeletes => _scriptBytes is null && _heldBytes > MaxCopiedBytes;
 
     /// <summary>Begins to count the changes of a script.</summary>
-    public void BeginScript() => _scriptBytes = 0;
+    public void BeginScript() => _scriptBytes = memory is null ? 0 : null;
 
     /// <summary>Stops counting the changes of a script.</summary>
     public void EndScript() => _scriptBytes = null;
@@ -32,6 +37,12 @@ internal sealed class UndoLog(IStoreWriter store, UInt128 secret) : IStoreWriter
     /// <inheritdoc/>
     public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
+        if (IsOfNewCollection(key))
+        {
+            store.Put(key, value);
+            return;
+        }
+
         byte[] copy = value.ToArray(); // It may be memory of the store.
         Note(key.ToArray());
         _scriptBytes += copy.Length; // The memory for it is given back only when the script is done.
@@ -43,6 +54,12 @@ internal sealed class UndoLog(IStoreWriter store, UInt128 secret) : IStoreWriter
     public void Delete(ReadOnlySpan<byte> key)
     {
         byte[] copy = key.ToArray();
+        if (IsOfNewCollection(copy))
+        {
+            store.Delete(copy);
+            return;
+        }
+
         if (DefersDeletes)
         {
             Defer(copy, DeferredDeletes.After(copy));
@@ -56,6 +73,12 @@ internal sealed class UndoLog(IStoreWriter store, UInt128 secret) : IStoreWriter
     /// <inheritdoc/>
     public void DeleteRange(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
     {
+        if (IsOfNewCollection(lower) && IsOfNewCollection(upper))
+        {
+            store.DeleteRange(lower, upper);
+            return;
+        }
+
         using (ICursor cursor = store.OpenCursor(lower, upper))
         {
             for (bool isValid = cursor.SeekFirst(); isValid; isValid = cursor.Next())
@@ -73,18 +96,22 @@ internal sealed class UndoLog(IStoreWriter store, UInt128 secret) : IStoreWriter
         store.DeleteRange(lower, upper);
     }
 
-    /// <summary>Counts bytes that a script changes or publishes against its limit.</summary>
+    /// <summary>Counts a published message, which waits for the commit.</summary>
     public void NoteHeld(long bytes)
     {
-        _scriptBytes += bytes;
-        if (_scriptBytes > MostScriptBytes)
-        {
-            throw new LimitReachedException("ERR script made more changes than it may");
-        }
+        NoteEvent(bytes);
+        NoteScriptBytes(bytes);
     }
 
+    /// <summary>Counts an event, which waits for the commit.</summary>
+    public void NoteEvent(long bytes) => memory?.Hold(bytes + EventOverhead);
+
     /// <summary>Removes rows that nobody can reach any more, however many, once the script has done its work.</summary>
-    public void DeleteLater(byte[] lower, byte[] upper) => _later.Add((lower, upper));
+    public void DeleteLater(byte[] lower, byte[] upper)
+    {
+        memory?.Hold(lower.Length + upper.Length + RowOverhead + ObjectOverhead);
+        _later.Add((lower, upper));
+    }
 
     /// <summary>The script is done: what waited for that happens.</summary>
     public void Keep()
@@ -102,6 +129,14 @@ internal sealed class UndoLog(IStoreWriter store, UInt128 secret) : IStoreWriter
             if (old is null) { store.Delete(key); }
             else { store.Put(key, old); }
         }
+
+        (ByteWriter lower, ByteWriter upper) = (new(16), new(16));
+        foreach (ulong rows in _created.Order())
+        {
+            StoreRows.Elements(lower, rows, 0);
+            StoreRows.Elements(upper, rows + 1, 0);
+            store.DeleteRange(lower.Written, upper.Written);
+        }
     }
 
     /// <inheritdoc/>
@@ -114,6 +149,23 @@ internal sealed class UndoLog(IStoreWriter store, UInt128 secret) : IStoreWriter
     /// <inheritdoc/>
     public ICursor OpenCursor(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) => _deferred.OpenCursor(lower, upper);
 
+    private bool IsOfNewCollection(ReadOnlySpan<byte> row)
+    {
+        if (memory is null || StoreRows.RowsIn(row) is not { } rows) { return false; }
+        if (StateHead.SerialOfRows(rows) < _firstNew) { return false; }
+        if (_created.Add(rows)) { Hold(RowOverhead); }
+        return true;
+    }
+
+    private void NoteScriptBytes(long bytes)
+    {
+        _scriptBytes += bytes;
+        if (_scriptBytes > MostScriptBytes)
+        {
+            throw new LimitReachedException("ERR script made more changes than it may");
+        }
+    }
+
     private void Note(byte[] key)
     {
         bool exists = store.TryGet(key, out ReadOnlySpan<byte> old);
@@ -123,7 +175,7 @@ internal sealed class UndoLog(IStoreWriter store, UInt128 secret) : IStoreWriter
     private void Remember(byte[] key, bool exists, ReadOnlySpan<byte> old)
     {
         long bytes = key.Length + old.Length + RowOverhead;
-        NoteHeld(bytes);
+        NoteScriptBytes(bytes);
         if (!_changed.Add(key)) { return; }
         Hold(bytes);
         _changes.Add((key, exists ? old.ToArray() : null));
@@ -138,7 +190,8 @@ internal sealed class UndoLog(IStoreWriter store, UInt128 secret) : IStoreWriter
     private void Hold(long bytes)
     {
         _heldBytes += bytes;
-        if (_heldBytes > MostHeldBytes)
+        if (memory is not null) { memory.Hold(bytes + ObjectOverhead); }
+        else if (_heldBytes > MostHeldBytes)
         {
             throw new LimitReachedException("ERR the changes are too large to be undone: send them in smaller parts");
         }

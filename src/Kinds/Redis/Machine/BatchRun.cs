@@ -1,0 +1,142 @@
+using Quorate.Core;
+
+namespace Quorate.Redis.Machine;
+
+/// <summary>The commands of one pipeline or transaction while they are applied. It can stop and go on later.</summary>
+/// <param name="runner">Runs each command.</param>
+/// <param name="commands">The commands, as <see cref="Arguments.Write"/> encodes them.</param>
+/// <param name="replies">Gets the replies.</param>
+/// <param name="pacer">Decides what is too long for the node's own thread.</param>
+internal sealed class BatchRun(CommandRunner runner, ReadOnlyMemory<byte> commands, ReplyWriter replies, Pacer pacer)
+{
+    private const long MaxPipelineCost = 32 * 1024 * 1024; // Then the rest of a pipeline waits for the next entry.
+    private const long MaxPipelineReplyBytes = 4 * 1024 * 1024; // Likewise.
+    private const long UnboundedPipelineReplyBytes = 32 * 1024 * 1024; // The same below FeatureLevel.BoundedRedis.
+    private const long MaxTransactionCost = 512 * 1024 * 1024;
+
+    private readonly bool _isTransaction = runner.Context == CommandContext.Transaction;
+    private readonly int _begin = replies.BeginArray();
+    private readonly long _costBefore = runner.Data.Cost;
+    private readonly Arguments _words = new();
+    private int _offset;
+    private int _count;
+
+    /// <summary>True if the keyspace is over its memory limit when the transaction begins.</summary>
+    public bool IsFull { get; init; }
+
+    /// <summary>How many commands of a pipeline ran, if the others wait for the next entry; else 0.</summary>
+    public int Part { get; private set; }
+
+    /// <summary>True if a command ran whose reply had no room.</summary>
+    public bool HasCut { get; private set; }
+
+    private Dataset Data => runner.Data;
+
+    /// <summary>Runs the commands that are left.</summary>
+    /// <returns>False if the rest must run in steps.</returns>
+    public bool TryRun()
+    {
+        if (!_isTransaction || !runner.IsAtomic) { return TryRunEach(); }
+        if (pacer.CanDefer) { return !pacer.IsSpent && TryAttempt(spec: null); }
+        RunAtomically();
+        return true;
+    }
+
+    private void RunAtomically()
+    {
+        (_offset, _count) = (0, 0);
+        var scope = new AtomicScope(runner, IsFull);
+        try
+        {
+            TryRunEach();
+            scope.Commit();
+        }
+        catch (LimitReachedException limit)
+        {
+            scope.Abort();
+            replies.Replace(_begin, $"EXECABORT Transaction discarded because of: {limit.Message}");
+        }
+    }
+
+    private bool TryRunEach()
+    {
+        while (_offset < commands.Length)
+        {
+            long cost = Data.Cost - _costBefore;
+            if (!_isTransaction && (cost > MaxPipelineCost || HasUsedItsShare()))
+            {
+                Part = _count;
+                break;
+            }
+
+            if (cost > MaxTransactionCost && runner.IsAtomic)
+            {
+                throw new LimitReachedException("ERR the transaction reads or writes too much: split it");
+            }
+
+            ReadOnlyMemory<byte> rest = commands[_offset..];
+            var reader = new ByteReader(rest.Span);
+            if (!_words.TryRead(rest, ref reader)) { replies.Error("ERR this member cannot read the command"); }
+            else if (cost > MaxTransactionCost)
+            {
+                replies.Error("ERR the transaction does more than it may; what comes before this was done");
+            }
+            else if (CommandTable.Find(_words, replies) is { } spec && !TryRun(spec)) { return false; }
+            _offset = commands.Length - reader.Remaining;
+            _count++;
+        }
+
+        if (_isTransaction) { replies.EndArray(_begin, _count); }
+        HasCut = runner.HasCut;
+        return true;
+    }
+
+    // No command of a pipeline may reach a limit because of the commands before it.
+    private bool HasUsedItsShare() => runner.IsAtomic && (runner.ScriptSteps < ScriptHost.MostSteps ||
+        runner.ReplySize > (Data.Memory.IsBounded ? MaxPipelineReplyBytes : UnboundedPipelineReplyBytes));
+
+    private bool TryRun(CommandSpec spec)
+    {
+        if (pacer.CanDefer && runner.Scope is null)
+        {
+            if (pacer.IsSpent) { return false; }
+            CommandLength length = CommandLengths.Of(spec, _words, runner.IsAtomic);
+            if (length == CommandLength.Long) { return false; }
+
+            // Evictions come before the undo log, so a second run would evict again.
+            if (length == CommandLength.Unknown) { return Data.Limit is not { IsExceeded: true } && TryAttempt(spec); }
+        }
+
+        runner.Run(_words, spec, replies);
+        return true;
+    }
+
+    // Runs a command, or without one the transaction. If that takes long, it leaves no trace.
+    private bool TryAttempt(CommandSpec? spec)
+    {
+        if (runner.Monitor is not null) { return false; } // MONITOR would show the commands of a script twice.
+        (CommandRunner.Mark mark, int replyLength) = (runner.Save(), replies.Bytes.Length);
+        bool needsUndo = spec is not null && !runner.HasOwnScope(_words, spec);
+        pacer.BeginAttempt(Data);
+        try
+        {
+            if (needsUndo) { Data.BeginUndo(isScope: false); }
+            if (spec is null) { RunAtomically(); }
+            else { runner.Run(_words, spec, replies); }
+            if (needsUndo) { Data.EndUndo(isKept: true); }
+            return true;
+        }
+        catch (AttemptTooLongException)
+        {
+            Data.EndUndo(isKept: false);
+            runner.Restore(mark);
+            replies.Bytes.Truncate(replyLength);
+            replies.Allow(long.MaxValue);
+            return false;
+        }
+        finally
+        {
+            pacer.EndAttempt();
+        }
+    }
+}

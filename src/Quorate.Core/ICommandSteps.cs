@@ -1,0 +1,38 @@
+namespace Quorate.Core;
+
+/// <summary>
+/// Lets a state machine apply a long command in steps. Between two steps the node serves its other shards and sends
+/// heartbeats. Readers see nothing of the command until it is complete, and a crash undoes all of it.
+/// </summary>
+/// <remarks>Replicas may pause at different points, so neither the state nor the reply may depend on pauses.</remarks>
+public interface ICommandSteps
+{
+    /// <summary>The work of one step. A unit is about a microsecond: one row, or one KiB.</summary>
+    int StepWork { get; }
+
+    /// <summary>
+    /// Hands over the rest of the command, which must be the last action of <see cref="IStateMachine.Apply"/>. The rest
+    /// may go on using the store and the reply. The host applies nothing else to this machine until it has returned.
+    /// </summary>
+    void Defer(Action rest);
+
+    /// <summary>Ends a step of the rest. Throws if the host abandons the command; the machine must not catch that.</summary>
+    /// <param name="needsMemory">
+    /// True if the command holds much memory, or is about to. Only one such command of a node runs at a time.
+    /// </param>
+    void Pause(bool needsMemory);
+}
+
+/// <summary>
+/// Work with a stack of its own that can be suspended. Either the owner or the work runs, never both, so a fiber is as
+/// deterministic as a call. Disposing of an unfinished fiber unwinds the work.
+/// </summary>
+public interface IFiber : IDisposable
+{
+    /// <summary>Runs the work until it suspends or ends, and rethrows what it threw.</summary>
+    /// <returns>True if it has ended.</returns>
+    bool Run();
+
+    /// <summary>Called by the work: returns to the owner until the next <see cref="Run"/>.</summary>
+    void Suspend();
+}

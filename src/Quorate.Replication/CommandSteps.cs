@@ -1,0 +1,82 @@
+using Quorate.Core;
+using Quorate.Storage.Engine;
+
+namespace Quorate.Replication;
+
+/// <summary>Runs the rest of a long command on a fiber, one step in each turn of the node.</summary>
+internal sealed class CommandSteps(NodeCore node, Replica replica) : ICommandSteps, IDisposable
+{
+    /// <summary>The work of an ordinary step: some milliseconds.</summary>
+    public const int DefaultWork = 2048;
+
+    private const int MaxPressure = 500; // Half of the pressure at which writes are refused.
+
+    private IFiber? _fiber;
+    private bool _needsMemory;
+    private long _lastStepTick;
+
+    /// <inheritdoc/>
+    public int StepWork { get; set; } = DefaultWork;
+
+    /// <summary>True from <see cref="Defer"/> until the command is complete.</summary>
+    public bool IsActive => _fiber is not null;
+
+    /// <summary>
+    /// The ticks during which long commands made progress. They do not count against the deadlines of requests, because
+    /// a client expects to wait for a long command, and must not get an unknown outcome.
+    /// </summary>
+    public long BusyTicks { get; private set; }
+
+    /// <summary>True if the next step must wait for a flush or for memory. A tick or a job's end comes back to it.</summary>
+    public bool IsWaiting => IsEngineBehind(replica.Engine) || WaitsForMemory ||
+        (StepWork < DefaultWork && _lastStepTick == node.Now && replica.Buggify("slow-steps"));
+
+    private bool WaitsForMemory => _needsMemory && node.LargeCommand is { } other && other != this;
+
+    /// <inheritdoc/>
+    public void Defer(Action rest)
+    {
+        Invariant.Holds(_fiber is null, $"a command of {replica.Shard} was deferred twice");
+        (_fiber, _lastStepTick) = (node.NewFiber(rest), node.Now);
+    }
+
+    /// <inheritdoc/>
+    public void Pause(bool needsMemory)
+    {
+        _needsMemory |= needsMemory;
+        _fiber!.Suspend();
+    }
+
+    /// <summary>Runs the next step unless it must wait.</summary>
+    /// <returns>True if the command is complete.</returns>
+    public bool TryFinish()
+    {
+        if (IsWaiting) { return false; }
+        if (_needsMemory) { node.LargeCommand = this; }
+        _lastStepTick = node.Now;
+        if (_fiber!.Run())
+        {
+            Dispose();
+            return true;
+        }
+
+        replica.Engine.Suspend();
+        return false;
+    }
+
+    /// <summary>Counts a tick.</summary>
+    public void Tick()
+    {
+        if (IsActive && (WaitsForMemory || node.Now - _lastStepTick < node.Config.RequestTicks)) { BusyTicks++; }
+    }
+
+    /// <summary>Abandons an unfinished command. The engine must not be published afterwards.</summary>
+    public void Dispose()
+    {
+        _fiber?.Dispose();
+        (_fiber, _needsMemory) = (null, false);
+        if (node.LargeCommand == this) { node.LargeCommand = null; }
+    }
+
+    private static bool IsEngineBehind(StorageEngine engine) => engine.IsSpilling && engine.Pressure >= MaxPressure;
+}
