@@ -109,6 +109,7 @@ public sealed class AtomicityTests
     {
         const string Script =
             "local e = {err = 'x' .. string.rep('\\n', 1e6)} local t = {} for i = 1, 1e5 do t[i] = e end return t";
+        _redis.Level = FeatureLevel.AtomicRedis;
         Assert.Equal(TooLarge, _redis.Do("EVAL", Script, "0"));
     }
 
@@ -144,6 +145,7 @@ public sealed class AtomicityTests
     public void A_list_that_does_not_fit_into_the_reply_stays_on_every_replica(bool isAwaited)
     {
         for (int i = 0; i < 9; i++) { _redis.Do("RPUSH", "list", Large); }
+        _redis.Do("CONFIG SET command-memory-limit 1gb");
         _redis.IsAwaited = isAwaited;
         Assert.StartsWith(Aborted, _redis.Transaction("LRANGE list 0 -1", "DEL list"), StringComparison.Ordinal);
         string[] pops = [.. Enumerable.Repeat("LPOP list", 9)];
@@ -164,6 +166,8 @@ public sealed class AtomicityTests
         for (int i = 0; i < 9; i++) { _redis.Do([.. add.Split(' '), $"{i}{Large}"]); }
         _redis.Do("XGROUP CREATE key g 0"); // Refused unless the key is a stream.
         _redis.Heard.Lines.Clear();
+        Assert.StartsWith("-ERR the command needs more than", _redis.Do(take), StringComparison.Ordinal);
+        _redis.Level = FeatureLevel.AtomicRedis;
         Assert.Equal(error, _redis.Do(take));
         Assert.Equal(expected, _redis.Do(count));
         Assert.Empty(_redis.Heard.Lines);
@@ -184,9 +188,12 @@ public sealed class AtomicityTests
         Assert.Equal("$1 1", _redis.Do("GET a"));
     }
 
-    [Fact]
-    public void A_pipeline_is_split_before_its_replies_reach_the_limit()
+    [Theory]
+    [InlineData(FeatureLevel.AtomicRedis, 3)]
+    [InlineData(FeatureLevel.BoundedRedis, 1)]
+    public void A_pipeline_is_split_before_its_replies_reach_the_limit(int level, int done)
     {
+        _redis.Level = level;
         var batch = new CommandBatch();
         for (int i = 0; i < 9; i++)
         {
@@ -198,8 +205,8 @@ public sealed class AtomicityTests
 
         byte[] reply = _redis.Apply(batch);
         Assert.Equal(CommandBatch.Part, reply[0]);
-        Assert.Equal(3, BinaryPrimitives.ReadInt32LittleEndian(reply.AsSpan(^4)));
-        Assert.Equal(":6", _redis.Do("LLEN list"));
+        Assert.Equal(done, BinaryPrimitives.ReadInt32LittleEndian(reply.AsSpan(^4)));
+        Assert.Equal($":{9 - done}", _redis.Do("LLEN list"));
     }
 
     [Fact]

@@ -195,10 +195,10 @@ public sealed class LargeStringTests
 
         foreach (bool isAwaited in (bool[])[true, false])
         {
-            Steps.Run(_redis, "FLUSHALL => +OK", "SETRANGE k 9999999 x => :10000000");
+            Steps.Run(_redis, "FLUSHALL => +OK", "SETRANGE k 1499999 x => :1500000");
             _redis.IsAwaited = isAwaited;
             _redis.Apply(batch);
-            Assert.Equal("$1 3", _redis.Read("GET n"));
+            Assert.Equal("$1 2", _redis.Read("GET n"));
         }
     }
 

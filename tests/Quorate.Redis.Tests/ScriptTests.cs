@@ -40,9 +40,11 @@ public sealed class ScriptTests
     [Fact]
     public void Messages_and_libraries_have_their_price()
     {
+        const string Script = "local s = string.rep('x', 1000000) for i = 1, 200 do redis.call('publish', 'c', s) end";
         Assert.Equal(
             "-ERR script made more changes than it may; nothing of it has happened",
-            _redis.Do("EVAL", "local s = string.rep('x', 1000000) for i = 1, 100 do redis.call('publish', 'c', s) end", "0"));
+            new StructuresHarness { Level = FeatureLevel.AtomicRedis }.Do("EVAL", Script, "0"));
+        Assert.StartsWith("-ERR the command needs more than", _redis.Do("EVAL", Script, "0"), StringComparison.Ordinal);
         var batch = new CommandBatch();
         var words = new Arguments();
         words.Set([.. new[] { "FUNCTION", "LOAD", "REPLACE", "#!lua name=a\nfor i = 1, 1000000 do end redis.register_function('f', function() end)" }.Select(Encoding.ASCII.GetBytes)]);
