@@ -202,7 +202,9 @@ internal sealed partial class Replica
         if (command is { } known)
         {
             _applied.BeginRecord(default);
-            ApplyCommand(entry.Index, default, known.Session, known.Sequence, known.Command.Span, FeatureLevel.First, int.MaxValue);
+            bool isAwaited = _proposals.Find(known.Session, known.Sequence) is not null;
+            ApplyCommand(entry.Index, default, known.Command.Span, FeatureLevel.First, int.MaxValue, isAwaited);
+            EndCommand(entry.Index, known.Session, known.Sequence, isAwaited);
             _applied.EndRecord(_engine, entry.Index, _clock.Applied);
         }
 

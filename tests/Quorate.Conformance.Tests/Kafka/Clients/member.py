@@ -12,6 +12,18 @@ def given(parts):
     print("given", len(parts), file=sys.stderr, flush=True)
 
 
+def try_commit(commit, failure):
+    """Returns False if the commit must be repeated. A member that keeps its partitions does not read them again."""
+    try:
+        commit()
+        return True
+    except failure as error:
+        if "_NO_OFFSET" in str(error):  # The partitions belong to another member now.
+            return True
+        print("the commit failed:", error, file=sys.stderr, flush=True)
+        return False
+
+
 def with_kafka_python():
     from kafka import ConsumerRebalanceListener, KafkaConsumer
     from kafka.errors import KafkaError
@@ -27,15 +39,13 @@ def with_kafka_python():
         group_id=group, bootstrap_servers=brokers.split(","), auto_offset_reset="earliest", enable_auto_commit=False, session_timeout_ms=6000,
         heartbeat_interval_ms=1000, metadata_max_age_ms=5000, reconnect_backoff_max_ms=500, api_version_auto_timeout_ms=60000)
     consumer.subscribe([topic], listener=Listener())
+    is_committed = True
     while not stop.is_set():
         records = [record for part in consumer.poll(timeout_ms=200).values() for record in part]
         for record in records:
             print(record.value.decode(), flush=True)
-        try:
-            if records:
-                consumer.commit()
-        except KafkaError:
-            pass  # The group shares anew: who gets the partition reads these again.
+        if records or not is_committed:
+            is_committed = try_commit(consumer.commit, KafkaError)
     consumer.close(autocommit=False)
 
 
@@ -46,15 +56,13 @@ def with_librdkafka():
         "heartbeat.interval.ms": 1000, "reconnect.backoff.max.ms": 500, **(
             {"group.instance.id": sys.argv[5], "session.timeout.ms": 60000} if len(sys.argv) > 5 else {"partition.assignment.strategy": "cooperative-sticky"})})
     consumer.subscribe([topic], on_assign=lambda _, parts: given(parts))
+    is_committed = True
     while not stop.is_set():
         records = [record for record in consumer.consume(500, timeout=0.2) if record.error() is None]
         for record in records:
             print(record.value().decode(), flush=True)
-        try:
-            if records:
-                consumer.commit(asynchronous=False)
-        except KafkaException:
-            pass
+        if records or not is_committed:
+            is_committed = try_commit(lambda: consumer.commit(asynchronous=False), KafkaException)
     consumer.close()
 
 
