@@ -93,6 +93,14 @@ wait_ready() {
   echo $((($(date +%s%N) - begin) / 1000000))
 }
 
+# wait_for_log DATA_NAME TEXT: waits for up to a minute until the server's log has the text.
+wait_for_log() {
+  local i
+  for ((i = 0; i < 600; i++)); do grep -q "$2" "$work/$1.log" && return; sleep 0.1; done
+  echo "the log of $1 has no line with $2" >&2
+  return 1
+}
+
 # peak PID: the most MiB that were ever resident.
 peak() { awk '/^VmHWM/ {printf "%d", $2 / 1024}' "/proc/$1/status"; }
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Every request of the etcd API at its largest, alone and by many clients at once, on one node with a limit of memory, beside a small put and a small get every 20 ms.
-# Fails if the server ends, if a small request waits for more than a second, or if a request fails without saying which limit it met. Needs curl, python3, the .NET SDK.
+# Sends the largest requests of every protocol to one node with a limit of memory, alone and from many clients at once,
+# beside a small etcd put and get every 20 ms. The Redis and Kafka requests are in eng/load/largest.py.
+# Fails if the server ends, if a small request waits for more than a second, or if a request fails without saying which limit it met. Needs curl, kcat, python3, the .NET SDK.
 #   eng/largest-requests.sh [keys: 1000000] [memory, MiB: 512] [clients: 16] [only requests that match this: all]
 # LIMIT=container (the default for root): files that the system keeps in memory count, too, as in a container with that limit. LIMIT=process: only the process' own.
 # PATIENCE (60) is how many seconds a large request may take.
@@ -11,6 +12,10 @@ limit=${LIMIT:-$([ "$(id -u)" = 0 ] && echo container || echo process)}
 most_wait=1 # Seconds.
 . eng/bench-lib.sh
 url="http://127.0.0.1:$port"
+BENCH_QUORATE_FLAGS="${BENCH_QUORATE_FLAGS:-} --redis-listen 127.0.0.1:$((port + 1)) --kafka-listen 127.0.0.1:$((port + 2))"
+
+# A Redis collection has a quarter as many members as etcd has keys, because 16 clients rewrite it one after the other.
+others() { python3 -B eng/load/largest.py $((port + 1)) $((port + 2)) "${MEMBERS:-$((keys / 4))}" "$@"; }
 
 # Requests as protobuf, a file for each, and the list of them: name | RPC | file.
 python3 - "$work" <<'PYTHON'
@@ -109,26 +114,33 @@ start() {
   start_node quorate "data-$starts" "$port" $((port + 10)) 0 "n0=http://127.0.0.1:$((port + 10))"
   server=${pids[-1]}
   wait_ready "$url" 60 >/dev/null
+  wait_for_log "data-$starts" event=ready
 }
 
-# run CLIENTS RPC BODY: sets $outcome, $put and $get (seconds of the longest wait).
+# call_etcd CLIENTS RPC BODY: prints the outcomes, as "judge" does.
+call_etcd() {
+  local i
+  for ((i = 0; i < $1; i++)); do request "$2" "$3" "$work/outcome$i" & done
+  wait
+  for ((i = 0; i < $1; i++)); do cat "$work/outcome$i"; done | judge "$2"
+}
+
+# call_others CLIENTS NAME: the same for a Redis or Kafka request.
+call_others() { others run "$2" "$1"; }
+
+# run CLIENTS CALL ARGUMENT...: sets $outcome, $put and $get (seconds of the longest wait).
 run() {
-  local probes=() loads=() i
+  local probes=()
   probe /v3/kv/put '{"key":"fnNtYWxs","value":"dg=="}' "$work/puts" &
   probes+=($!)
   probe /v3/kv/range '{"key":"fnNtYWxs"}' "$work/gets" &
   probes+=($!)
   sleep 0.5
-  for ((i = 0; i < $1; i++)); do
-    request "$2" "$3" "$work/outcome$i" &
-    loads+=($!)
-  done
-  wait "${loads[@]}"
+  outcome=$("$2" "$1" "${@:3}")
   sleep 0.5
   kill "${probes[@]}" 2>/dev/null || true
   wait "${probes[@]}" 2>/dev/null || true
   put=$(longest "$work/puts") get=$(longest "$work/gets")
-  outcome=$(for ((i = 0; i < $1; i++)); do cat "$work/outcome$i"; done | judge "$2")
 }
 
 # judge RPC: outcomes of requests in words; the last line is what is wrong with them.
@@ -154,11 +166,11 @@ check() { # NAME CLIENTS
   fi
 }
 
-# table_row NAME RPC BODY: both runs, and what became of the server.
+# table_row NAME CALL ARGUMENT...: both runs, and what became of the server.
 table_row() {
   local count row="| $1"
   for count in 1 "$clients"; do
-    run "$count" "$2" "$3"
+    run "$count" "${@:2}"
     check "$1" "$count"
     row+=" | $outcome | $put, $get"
     if ! kill -0 "$server" 2>/dev/null; then
@@ -171,21 +183,32 @@ table_row() {
   echo "$row | $(memory "$server" | cut -d' ' -f1) | alive |"
 }
 
+# is_filled: the server has the data for the next rows. Each protocol is filled only if one of its rows is wanted.
+is_filled=
+restart() {
+  stop_servers KILL
+  start
+  is_filled=
+}
+
 start
-fill
 echo "$keys keys, $((memory_limit >> 20)) MiB for the $limit, $clients clients at once."
 echo
 echo "| request | alone | longest put, get, s | $clients at once | longest put, get, s | MiB resident | server |"
 echo "| --- | --- | --- | --- | --- | --- | --- |"
 while IFS='|' read -r name rpc body <&3; do
   [[ $name =~ $only ]] || continue
-  if ! table_row "$name" "$rpc" "$body"; then
-    stop_servers KILL
-    start
-    fill
-  fi
-  case $name in delete*) fill ;; esac
+  [ -n "$is_filled" ] || { fill; is_filled=yes; }
+  table_row "$name" call_etcd "$rpc" "$body" || restart
+  case $name in delete*) is_filled= ;; esac
 done 3<"$work/requests"
+
+is_filled=
+while read -r name <&3; do
+  [[ $name =~ $only ]] || continue
+  [ -n "$is_filled" ] || { others fill; is_filled=yes; }
+  table_row "$name" call_others "$name" || restart
+done 3< <(others list)
 
 echo
 if ((${#failures[@]} > 0)); then

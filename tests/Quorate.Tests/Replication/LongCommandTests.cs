@@ -60,10 +60,9 @@ public sealed class LongCommandTests
                 node.Propose("INCR runs", "SUNIONSTORE copy users", "SPOP users 9000");
                 node.RunUntil(() => node.Core.IsUnfinished(Redis));
                 for (int i = 0; i < turns; i++) { node.Turn(); }
-                disk.Crash(new Prng((ulong)turns), SimCrash.Mixed);
             }
 
-            disk.Exit();
+            disk.Crash(new Prng((ulong)turns), SimCrash.Mixed);
             using var again = new TestNode(disk, session: 6);
             Assert.Contains(again.Read("SCARD copy"), (string[])[":0", $":{Members}"]);
             again.RunUntil(() => again.Read("EXISTS copy") == ":1");
@@ -202,7 +201,7 @@ public sealed class LongCommandTests
 
         public void Dispose()
         {
-            Core.Dispose();
+            Core.Dispose(); // It writes nothing, so a crash afterwards is one in the middle of the command.
             _log.Dispose();
         }
 
