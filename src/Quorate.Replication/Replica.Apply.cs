@@ -11,18 +11,13 @@ internal sealed partial class Replica
     private const int StepKeys = 10_000; // Some tens of milliseconds.
     private const long MaxEntryReplyBytes = 8 * 1024 * 1024; // All releases must agree on it.
 
-    private readonly Queue<(LogIndex Index, long Bytes)> _logMarks = [];
     private readonly ByteWriter _reply = new();
-    private long _markBytes;
     private bool _isRemoved;
     private int _level; // The highest of all entries applied.
     private LogIndex _steppedAt; // The entry whose command was not done after a step.
     private (int Number, bool IsAwaited) _deferred; // The command that runs in steps, counted from 1 in its entry.
     private LogPosition _unpublished; // The last entry before that command's entry, unless it is published.
     private long _entryReplyBytes;
-
-    // The log is forgotten in steps of about so many bytes.
-    private int LogStepBytes => (int)Math.Min(256 * 1024, Config.LogRetainBytes / 4);
 
     /// <summary>Lets the disk begin with what the entries that are on their way to the log will look up.</summary>
     public void PrefetchFor()
@@ -66,13 +61,6 @@ internal sealed partial class Replica
                 entry.Index == (position == default ? _engine.Applied.Index : position.Index).Next,
                 $"entry {entry.Index} comes after {_engine.Applied.Index}, {position}");
             budget -= 64 + entry.Payload.Length;
-            if (_deferred.Number == 0) { _markBytes += 64 + entry.Payload.Length; }
-            if (_markBytes >= LogStepBytes)
-            {
-                _logMarks.Enqueue((entry.Index, _markBytes));
-                _markBytes = 0;
-            }
-
             switch (entry.Kind)
             {
                 case EntryKind.Empty: _clock.TermApplied(entry.Term); break;
@@ -91,6 +79,7 @@ internal sealed partial class Replica
             }
 
             _committed.Dequeue();
+            _log.Applied(entry);
             position = entry.Position;
             AppliedBytes += entry.Payload.Length;
             if (_engine.IsMemTableFull) { budget = 0; } // A short command may write much, and only a publish gives the memory to a flush.
@@ -302,8 +291,7 @@ internal sealed partial class Replica
 
         if (_committed.Count > 0) { Probes.SnapshotOverLog.Hit(); }
         _committed.Clear();
-        _logMarks.Clear();
-        _markBytes = 0;
+        _log.Reset();
         if (_engine.TryGet(HostRecords.MembershipKey, out ReadOnlySpan<byte> record))
         {
             HostRecords.TryReadMembership(record, out _, _places);

@@ -76,9 +76,6 @@ internal sealed partial class Replica
         _reads.ContinueAfter(used.Context);
     }
 
-    private static RaftState BlankState(HardState kept) => new(
-        kept with { Commit = LogIndex.Zero }, new SnapshotMeta(LogPosition.Zero, Membership.Empty), [], LogIndex.Zero);
-
     // The files that hold it are not in use any more.
     private void ForgetDamage() => (Damage, IsHalted) = (null, false);
 

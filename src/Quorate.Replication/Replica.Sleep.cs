@@ -63,7 +63,7 @@ internal sealed partial class Replica
         RestIfDue();
         if (IsTombstoned) { return; }
         if (_upkeep.Tick()) { StartEngineJobs(); }
-        if (_status is { HeldBytes: > 0 })
+        if (_reports.LastStatus is { HeldBytes: > 0 })
         {
             // Readers let go of files without a word.
             StartEngineJobs();
@@ -157,10 +157,7 @@ internal sealed partial class Replica
         }
 
         long before = LogBytes;
-        _raft.CompactLog(_raft.LastIndex);
-        _payloads.Rest(_raft.LastIndex);
-        _logMarks.Clear();
-        _markBytes = 0;
+        _log.DropAll();
         if (LogBytes == before) { return true; }
         Probes.SleptWithoutLog.Hit();
         _node.NoteStatus(this);

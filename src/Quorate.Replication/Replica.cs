@@ -26,7 +26,8 @@ internal sealed partial class Replica
     private readonly List<LogEntry> _foreseen = []; // On their way to the log.
     private readonly ByteWriter _scratch = new();
     private readonly RaftCore _raft;
-    private readonly PayloadRoom _payloads;
+    private readonly LogRetention _log;
+    private readonly ReplicaReports _reports;
     private readonly WriteThrottle _throttle;
     private readonly CommandAdmission _admission;
     private readonly ProposalQueue _proposals;
@@ -41,11 +42,7 @@ internal sealed partial class Replica
     private readonly CommandSteps _steps;
     private StorageEngine _engine;
     private int _generation;
-    private Role _reportedRole;
-    private long _leaderChanges;
-    private ReplicaId _reportedLeader;
-    private (LogIndex Last, LogIndex Durable, LogIndex Commit) _toldProgress;
-    private Term _reportedTerm;
+    private LogPosition? _resetLogAt;
     private long _retryJobsTick;
     private LogIndex _flushAskedFor;
     private ImmutableArray<ReplicaPlace> _voters;
@@ -55,8 +52,6 @@ internal sealed partial class Replica
     private ImmutableArray<NodeId> _members;
     private bool _isDiscarded;
     private long _forgottenBefore;
-    private ShardStatus? _status;
-    private StatusKey _statusKey;
 
     /// <summary>Opens its files, and touches nothing of the node: on any thread. <see cref="AfterOpen"/> is the rest.</summary>
     /// <param name="node">Its node.</param>
@@ -72,7 +67,6 @@ internal sealed partial class Replica
         Shard = descriptor.Shard;
         Id = self;
         Directory = ReplicaStore.DirectoryOf(Shard);
-        _payloads = new(node.SparePieces, LogStepBytes);
         _machine = node.Config.Machines(descriptor.Shard, descriptor.Machine) ??
             throw new WrongDataDirectoryException(
                 $"{Shard} holds a state machine of kind {descriptor.Machine}, which this build does not know; use a newer build");
@@ -111,10 +105,12 @@ internal sealed partial class Replica
         }
 
         _steps = new(node, this);
+        _log = new(node, _raft);
+        _reports = new(node, this, _raft, _machine, _check);
         _throttle = new(this);
         _upkeep = new(node, this, _machine);
         _proposals = new(node, this, _raft, _applied);
-        _queue = new(node, this, _raft, _machine, _proposals, new(_applied), _throttle, _clock, _payloads);
+        _queue = new(node, this, _raft, _machine, _proposals, new(_applied), _throttle, _clock, _log.Payloads);
         _admission = new(node, this, _machine, _proposals, _queue, _throttle);
         _replies = new(this);
         _reads = new(node, this, _raft, _clock);
@@ -343,7 +339,6 @@ internal sealed partial class Replica
             _reads.TakeReadStates(ready);
         }
 
-        TellProgress();
         ReportChanges();
         _snapshots.Start();
         if (_isRemoved && _committed.Count == 0 && !_replies.HasHeld) { Retire(); }
@@ -424,51 +419,11 @@ internal sealed partial class Replica
         return outcome;
     }
 
-    /// <summary>Its state; the same object as long as nothing has changed, since a node asks all its replicas each tick.</summary>
-    public ShardStatus Status()
-    {
-        var key = new StatusKey(
-            _raft.Role, _raft.Term, _raft.Vote, _raft.Leader, _raft.Commit, _raft.LogBytes, _engine.Applied.Index, _raft.Membership,
-            _engine.DiskBytes + _engine.UnflushedBytes, _engine.HeldBytes, _leaderChanges, _places.Count, _engine.Pressure, _engine.MergedBytes,
-            _check.Counts, ScrubbedBytes, ScrubDamage);
-        if (_status is { } known && key == _statusKey) { return known; }
-        _statusKey = key;
-        return _status = MakeStatus();
-    }
+    /// <inheritdoc cref="ReplicaReports.Status"/>
+    public ShardStatus Status() => _reports.Status(_places.Count, _standbys);
 
-    private ShardStatus MakeStatus()
-    {
-        RaftStatus raft = _raft.Status;
-        return new(
-            Shard, Id, raft.Role, raft.Term, raft.Leader, PlaceOf(raft.Leader), raft.Commit, _engine.Applied.Index, raft.LastIndex,
-            raft.Membership.IsLearner(Id) && !IsFull(Id), _engine.DiskBytes + _engine.UnflushedBytes,
-            [.. raft.Membership.All.Select(replica => new ReplicaPlace(replica, PlaceOf(replica)))])
-        {
-            Vote = raft.Vote,
-            LeaderChanges = _leaderChanges,
-            HeldBytes = _engine.HeldBytes,
-            Checks = _check.Counts,
-            ScrubbedBytes = ScrubbedBytes,
-            ScrubDamage = ScrubDamage,
-            Operations = _machine.Operations,
-            Revision = IsBlank ? 0 : _machine.Revision,
-            WritePressure = _engine.Pressure,
-            DebtBytes = _engine.DebtBytes,
-            FlushedBytes = _engine.FlushedBytes,
-            MergedBytes = _engine.MergedBytes,
-            Learners = [.. raft.Membership.All.Where(replica => !IsFull(replica)).Select(PlaceOf)],
-            Standbys = [.. _standbys.Select(PlaceOf)],
-        };
-    }
-
-    /// <summary>See <see cref="NodeCore.DetailOf"/>.</summary>
-    public ShardDetail Detail(int entries) => new(
-        _raft.Role != Role.Leader ? [] :
-        [
-            .. _raft.Status.Followers.Select(follower => new FollowerDetail(
-                PlaceOf(follower.Id), follower.Match, follower.Next, follower.State, follower.InflightBytes, _node.SilenceOf(PlaceOf(follower.Id)))),
-        ],
-        [.. _raft.Tail(entries).Select(static entry => new EntryDetail(entry.Index, entry.Term, entry.Payload.Length))]);
+    /// <inheritdoc cref="ReplicaReports.Detail"/>
+    public ShardDetail Detail(int entries) => _reports.Detail(entries);
 
     public (LogIndex Applied, ulong Hash) Hash() => (_engine.Applied.Index, StateHash.Of(_machine, _engine));
 
@@ -625,36 +580,13 @@ internal sealed partial class Replica
         return membership;
     }
 
-    // The engine stands at its last flush; the log has what came after. Where a snapshot was installed and the node crashed
-    // before the log knew, the engine is ahead of the log: what it holds is committed, so the log goes on behind it.
     private RaftState StateFrom(RecoveredShard? recovered, Membership membership)
     {
-        LogPosition flushed = _engine.Flushed;
-        HardState hard = recovered?.HardState ?? default;
-        if (IsBlank) { return BlankState(hard); }
-        ImmutableArray<LogEntry> entries = recovered?.Entries ?? [];
-        bool agrees = flushed.Index == LogIndex.Zero;
-        foreach (LogEntry entry in entries)
-        {
-            if (entry.Index == flushed.Index) { agrees = entry.Term == flushed.Term; }
-        }
-
-        agrees |= recovered is not null && recovered.Released == flushed;
-        entries = agrees ? [.. entries.SkipWhile(entry => entry.Index <= flushed.Index)] : [];
-        if (!agrees)
-        {
-            Probes.EngineAhead.Hit();
-            _resetLogAt = flushed;
-        }
-
-        if (hard.Term < flushed.Term) { hard = new(flushed.Term, ReplicaId.None, hard.Commit); }
-        LogIndex last = entries.IsEmpty ? flushed.Index : entries[^1].Index;
-        hard = hard with { Commit = LogIndex.Min(last, LogIndex.Max(hard.Commit, flushed.Index)) };
-        foreach (LogEntry entry in entries) { _clock.NoteStamp(entry); }
-        return new(hard, new(flushed, membership), entries, flushed.Index);
+        if (IsBlank) { return RaftRecovery.Blank(recovered); }
+        RaftState state = RaftRecovery.Resume(recovered, _engine.Flushed, membership, out _resetLogAt);
+        foreach (LogEntry entry in state.Entries) { _clock.NoteStamp(entry); }
+        return state;
     }
-
-    private LogPosition? _resetLogAt;
 
     /// <summary>Tells the log what opening found out, that it has to start anew behind a snapshot; and the node of the map.</summary>
     public void AfterOpen(WalBatch batch)
@@ -715,32 +647,13 @@ internal sealed partial class Replica
     /// <summary>Where a replica lives, or lived; none if that is not known.</summary>
     public NodeId PlaceOf(ReplicaId replica) => _places.GetValueOrDefault(replica);
 
-    private void TellProgress()
-    {
-        (LogIndex, LogIndex, LogIndex) now = (_raft.LastIndex, _raft.DurableIndex, _raft.Commit);
-        if (now == _toldProgress) { return; }
-        _toldProgress = now;
-        _node.Progressed(Shard, now.Item1, now.Item2, now.Item3);
-    }
-
     private void ReportChanges()
     {
+        _reports.ReportProgress();
         ReportRecall();
-        if (_raft.Term == _reportedTerm && _raft.Leader == _reportedLeader && _raft.Role == _reportedRole) { return; }
-        bool leaderChanged = _raft.Leader != _reportedLeader || _raft.Term != _reportedTerm;
-        bool roleChanged = _raft.Role != _reportedRole;
-        if (leaderChanged && !_raft.Leader.IsNone) { _leaderChanges++; }
-        _reportedTerm = _raft.Term;
-        _reportedLeader = _raft.Leader;
-        _reportedRole = _raft.Role;
-        string detail = $"term={_raft.Term} replica={Id}";
-        if (roleChanged && _raft.Role == Role.Leader) { _node.Report(Shard, "became-leader", detail); }
-        else if (leaderChanged && !_raft.Leader.IsNone) { _node.Report(Shard, "follows-leader", $"{detail} leader={_raft.Leader}"); }
-        else if (roleChanged && _raft.Role == Role.Candidate) { _node.Report(Shard, "campaigns", detail); }
-        else if (leaderChanged && _raft.Role == Role.Follower) { _node.Report(Shard, "lost-leader", detail); }
-
+        if (!_reports.ReportRole(out bool hasNewLeader)) { return; }
         if (_raft.Role == Role.Leader) { MembersChanged(); }
-        if (!leaderChanged || _raft.Leader.IsNone) { return; }
+        if (!hasNewLeader) { return; }
         _proposals.SendAllAgain();
         _reads.Retry();
         MarkDirty();
@@ -806,26 +719,7 @@ internal sealed partial class Replica
     private void ForgetLog()
     {
         long retained = _places.Count > 1 ? Config.LogRetainBytes : 0;
-        long excess = Buggify("forget-log") ? long.MaxValue : _raft.LogBytes - retained;
-        LogIndex compactTo = default;
-        LogIndex last = LogIndex.Min(_engine.Flushed.Index, _snapshots.LastToForget);
-        while (excess > 0 && _logMarks.TryPeek(out (LogIndex Index, long Bytes) mark) && mark.Index <= last)
-        {
-            _logMarks.Dequeue();
-            excess -= mark.Bytes;
-            compactTo = mark.Index;
-        }
-
-        if (compactTo > LogIndex.Zero)
-        {
-            _raft.CompactLog(compactTo);
-            _payloads.Forget(compactTo);
-        }
+        if (Buggify("forget-log")) { retained = int.MinValue; }
+        _log.Trim(LogIndex.Min(_engine.Flushed.Index, _snapshots.LastToForget), retained);
     }
-
-    // All that a status depends on. The log's last entry does not change without its bytes.
-    private readonly record struct StatusKey(
-        Role Role, Term Term, ReplicaId Vote, ReplicaId Leader, LogIndex Commit, long LogBytes, LogIndex Applied, Membership Membership,
-        long DiskBytes, long HeldBytes, long LeaderChanges, int Places, int Pressure, long MergedBytes,
-        CheckCounts Checks, long ScrubbedBytes, long ScrubDamage);
 }

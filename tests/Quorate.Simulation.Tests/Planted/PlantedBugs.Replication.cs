@@ -39,7 +39,8 @@ internal static partial class PlantedBugs
 
     private static ImmutableArray<PlantedBug> InSnapshots =>
     [
-        new("payload-overwritten-while-the-log-has-it", 0, "Replica.ForgetLog", "_payloads.Forget(compactTo);", "_payloads.Forget(_raft.LastIndex);") { Scenario = "recovery" },
+        new("payload-overwritten-while-the-log-has-it", 0, "LogRetention.Trim",
+            "Payloads.Forget(compactTo);", "Payloads.Forget(raft.LastIndex);") { Scenario = "recovery" },
         new("log-released-up-to-applied", 0, "Replica.Flushed", "_node.Batch.AddRelease(Shard, _engine.Flushed);", "_node.Batch.AddRelease(Shard, _engine.Applied);") { Scenario = "recovery" },
         new("log-not-reset-at-snapshot", 12, "Replica.UseSnapshot", "batch.AddReset(Shard, snapshot.Position);", "") { Scenario = "snapshots" },
         new("snapshot-told-before-it-is-whole", 0, "SnapshotReceiver.WorkNext",

@@ -1,0 +1,60 @@
+using Quorate.Core;
+using Quorate.Raft;
+
+namespace Quorate.Replication;
+
+/// <summary>Drops entries from the log in memory once the files hold them, except for a tail for slow followers.</summary>
+internal sealed class LogRetention(NodeCore node, RaftCore raft)
+{
+    private const int EntryOverhead = 64;
+
+    private readonly Queue<(LogIndex Index, long Bytes)> _marks = [];
+    private readonly int _stepBytes = StepBytes(node.Config);
+    private long _markBytes;
+
+    /// <summary>The memory of the payloads of the entries that this replica proposes.</summary>
+    public PayloadRoom Payloads { get; } = new(node.SparePieces, StepBytes(node.Config));
+
+    /// <summary>Counts an entry that is applied.</summary>
+    public void Applied(in LogEntry entry)
+    {
+        _markBytes += EntryOverhead + entry.Payload.Length;
+        if (_markBytes < _stepBytes) { return; }
+        _marks.Enqueue((entry.Index, _markBytes));
+        _markBytes = 0;
+    }
+
+    /// <summary>Drops applied entries up to an index, in steps, until at most so many bytes are left.</summary>
+    public void Trim(LogIndex last, long retainedBytes)
+    {
+        long excess = raft.LogBytes - retainedBytes;
+        LogIndex compactTo = default;
+        while (excess > 0 && _marks.TryPeek(out (LogIndex Index, long Bytes) mark) && mark.Index <= last)
+        {
+            _marks.Dequeue();
+            excess -= mark.Bytes;
+            compactTo = mark.Index;
+        }
+
+        if (compactTo == LogIndex.Zero) { return; }
+        raft.CompactLog(compactTo);
+        Payloads.Forget(compactTo);
+    }
+
+    /// <summary>Drops all entries, which the files must hold.</summary>
+    public void DropAll()
+    {
+        raft.CompactLog(raft.LastIndex);
+        Payloads.Rest(raft.LastIndex);
+        Reset();
+    }
+
+    /// <summary>Starts to count again, because the log is empty.</summary>
+    public void Reset()
+    {
+        _marks.Clear();
+        _markBytes = 0;
+    }
+
+    private static int StepBytes(NodeConfig config) => (int)Math.Min(256 * 1024, config.LogRetainBytes / 4);
+}

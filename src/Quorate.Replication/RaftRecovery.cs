@@ -1,0 +1,45 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.Raft;
+using Quorate.Storage.Wal;
+
+namespace Quorate.Replication;
+
+/// <summary>Makes the state with which a Raft core starts, from the node's log and the replica's files.</summary>
+internal static class RaftRecovery
+{
+    /// <summary>The state of a replica that has lost its files: only its term and its vote.</summary>
+    public static RaftState Blank(RecoveredShard? recovered) => new(
+        (recovered?.HardState ?? default) with { Commit = LogIndex.Zero },
+        new SnapshotMeta(LogPosition.Zero, Membership.Empty), [], LogIndex.Zero);
+
+    /// <summary>The state of a replica whose engine stands at its last flush. The log has what came after that.</summary>
+    /// <param name="recovered">What the node's log holds of the replica.</param>
+    /// <param name="flushed">The engine's position.</param>
+    /// <param name="membership">The members as of that position.</param>
+    /// <param name="resetLogAt">
+    /// Set if the node crashed after it installed a snapshot and before the log recorded that. The engine is then ahead
+    /// of the log. What it holds is committed, so the log continues behind it.
+    /// </param>
+    public static RaftState Resume(
+        RecoveredShard? recovered, LogPosition flushed, Membership membership, out LogPosition? resetLogAt)
+    {
+        HardState hard = recovered?.HardState ?? default;
+        ImmutableArray<LogEntry> entries = recovered?.Entries ?? [];
+        bool agrees = flushed.Index == LogIndex.Zero;
+        foreach (LogEntry entry in entries)
+        {
+            if (entry.Index == flushed.Index) { agrees = entry.Term == flushed.Term; }
+        }
+
+        agrees |= recovered is not null && recovered.Released == flushed;
+        entries = agrees ? [.. entries.SkipWhile(entry => entry.Index <= flushed.Index)] : [];
+        resetLogAt = agrees ? null : flushed;
+        if (!agrees) { Probes.EngineAhead.Hit(); }
+
+        if (hard.Term < flushed.Term) { hard = new(flushed.Term, ReplicaId.None, hard.Commit); }
+        LogIndex last = entries.IsEmpty ? flushed.Index : entries[^1].Index;
+        hard = hard with { Commit = LogIndex.Min(last, LogIndex.Max(hard.Commit, flushed.Index)) };
+        return new(hard, new(flushed, membership), entries, flushed.Index);
+    }
+}

@@ -1,0 +1,99 @@
+using Quorate.Core;
+using Quorate.Raft;
+using Quorate.Storage.Engine;
+
+namespace Quorate.Replication;
+
+/// <summary>What a replica reports to its host: its status, the progress of its log, and changes of its role.</summary>
+internal sealed class ReplicaReports(
+    NodeCore node, Replica replica, RaftCore raft, IStateMachine machine, ReplicaCheck check)
+{
+    private (Term Term, ReplicaId Leader, Role Role) _reported;
+    private (LogIndex Last, LogIndex Durable, LogIndex Commit) _progress;
+    private long _leaderChanges;
+    private StatusKey _statusKey;
+
+    /// <summary>The status that was made last; null before the first.</summary>
+    public ShardStatus? LastStatus { get; private set; }
+
+    /// <summary>The replica's state. It is the same object until something changes, because a node asks often.</summary>
+    public ShardStatus Status(int places, IEnumerable<ReplicaId> standbys)
+    {
+        StorageEngine engine = replica.Engine;
+        var key = new StatusKey(
+            raft.Role, raft.Term, raft.Vote, raft.Leader, raft.Commit, raft.LogBytes, engine.Applied.Index,
+            raft.Membership, engine.DiskBytes + engine.UnflushedBytes, engine.HeldBytes, _leaderChanges, places,
+            engine.Pressure, engine.MergedBytes, check.Counts, replica.ScrubbedBytes, replica.ScrubDamage);
+        if (LastStatus is { } known && key == _statusKey) { return known; }
+        _statusKey = key;
+        return LastStatus = MakeStatus(engine, standbys);
+    }
+
+    /// <summary>See <see cref="NodeCore.DetailOf"/>.</summary>
+    public ShardDetail Detail(int entries) => new(
+        raft.Role != Role.Leader ? [] : [.. raft.Status.Followers.Select(DetailOf)],
+        [.. raft.Tail(entries).Select(static entry => new EntryDetail(entry.Index, entry.Term, entry.Payload.Length))]);
+
+    /// <summary>Reports how far the log has come, if that has changed.</summary>
+    public void ReportProgress()
+    {
+        if (_progress == (raft.LastIndex, raft.DurableIndex, raft.Commit)) { return; }
+        _progress = (raft.LastIndex, raft.DurableIndex, raft.Commit);
+        node.Progressed(replica.Shard, _progress.Last, _progress.Durable, _progress.Commit);
+    }
+
+    /// <summary>Logs a change of the term, the leader or the role. Returns false if there was none.</summary>
+    public bool ReportRole(out bool hasNewLeader)
+    {
+        bool leaderChanged = raft.Leader != _reported.Leader || raft.Term != _reported.Term;
+        bool roleChanged = raft.Role != _reported.Role;
+        hasNewLeader = leaderChanged && !raft.Leader.IsNone;
+        if (!leaderChanged && !roleChanged) { return false; }
+        if (hasNewLeader) { _leaderChanges++; }
+        _reported = (raft.Term, raft.Leader, raft.Role);
+        (ShardId shard, string detail) = (replica.Shard, $"term={raft.Term} replica={replica.Id}");
+        if (roleChanged && raft.Role == Role.Leader) { node.Report(shard, "became-leader", detail); }
+        else if (hasNewLeader) { node.Report(shard, "follows-leader", $"{detail} leader={raft.Leader}"); }
+        else if (roleChanged && raft.Role == Role.Candidate) { node.Report(shard, "campaigns", detail); }
+        else if (leaderChanged && raft.Role == Role.Follower) { node.Report(shard, "lost-leader", detail); }
+        return true;
+    }
+
+    private FollowerDetail DetailOf(FollowerProgress follower)
+    {
+        NodeId place = replica.PlaceOf(follower.Id);
+        return new(place, follower.Match, follower.Next, follower.State, follower.InflightBytes, node.SilenceOf(place));
+    }
+
+    private ShardStatus MakeStatus(StorageEngine engine, IEnumerable<ReplicaId> standbys)
+    {
+        RaftStatus now = raft.Status;
+        return new(
+            replica.Shard, replica.Id, now.Role, now.Term, now.Leader, replica.PlaceOf(now.Leader), now.Commit,
+            engine.Applied.Index, now.LastIndex, now.Membership.IsLearner(replica.Id) && !replica.IsFull(replica.Id),
+            engine.DiskBytes + engine.UnflushedBytes,
+            [.. now.Membership.All.Select(member => new ReplicaPlace(member, replica.PlaceOf(member)))])
+        {
+            Vote = now.Vote,
+            LeaderChanges = _leaderChanges,
+            HeldBytes = engine.HeldBytes,
+            Checks = check.Counts,
+            ScrubbedBytes = replica.ScrubbedBytes,
+            ScrubDamage = replica.ScrubDamage,
+            Operations = machine.Operations,
+            Revision = replica.IsBlank ? 0 : machine.Revision,
+            WritePressure = engine.Pressure,
+            DebtBytes = engine.DebtBytes,
+            FlushedBytes = engine.FlushedBytes,
+            MergedBytes = engine.MergedBytes,
+            Learners = [.. now.Membership.All.Where(member => !replica.IsFull(member)).Select(replica.PlaceOf)],
+            Standbys = [.. standbys.Select(replica.PlaceOf)],
+        };
+    }
+
+    // All that a status depends on. The log's last entry does not change without its bytes.
+    private readonly record struct StatusKey(
+        Role Role, Term Term, ReplicaId Vote, ReplicaId Leader, LogIndex Commit, long LogBytes, LogIndex Applied,
+        Membership Membership, long DiskBytes, long HeldBytes, long LeaderChanges, int Places, int Pressure,
+        long MergedBytes, CheckCounts Checks, long ScrubbedBytes, long ScrubDamage);
+}
