@@ -219,4 +219,77 @@ internal sealed partial class Replica
         _node.Report(Shard, "membership-changed", $"index={entry.Index} voters={string.Join(',', membership.Voters)} others={string.Join(',', membership.All.Except(membership.Voters))}");
         _isRemoved |= wasMember && !membership.Contains(Id);
     }
+
+    public ProposeOutcome ChangeMembership(MembershipChange change, ImmutableArray<ReplicaPlace> places)
+    {
+        if (IsTombstoned) { return ProposeOutcome.NotLeader; }
+        if (_records.State == ClusterRecordsState.Frozen || _queue.IsRefusalInLog) { return ProposeOutcome.MembershipRefused; }
+        var context = new ByteWriter();
+        HostRecords.WritePlaces(context, places);
+        ProposeOutcome outcome = ProposeChange(change with { Context = context.Detach() }, places);
+        if (outcome == ProposeOutcome.Appended) { MarkDirty(); } // A flush may ask for it, and would do so for ever while it is refused.
+        return outcome;
+    }
+
+    /// <summary>Its members and what they do, as of the last applied entry, in order of id. Who leaves a joint membership votes until it is left; who stands by counts as a voter.</summary>
+    public ImmutableArray<Placement> Placements
+    {
+        get
+        {
+            if (_placements.IsDefault)
+            {
+                Membership now = _raft.Membership;
+                _placements = [.. now.All.Select(replica => new Placement(replica, PlaceOf(replica), IsFull(replica) ? ReplicaPart.Voter : ReplicaPart.Learner))];
+            }
+
+            return _placements;
+        }
+    }
+
+    /// <summary>True if it leads, and no change of its members is under way.</summary>
+    public bool CanChangeMembers => _raft.CanChangeMembership;
+
+    /// <summary>
+    /// True if an entry is committed that was made after the last change of its members: a majority of those that vote now knows of the change, whatever happens to the others. And who
+    /// has lost its vote by it has had the time to hear of it, too: it takes no more commands, and hears what becomes of the last ones.
+    /// </summary>
+    public bool IsMembershipSettled => _changedAt.Term != _raft.Term || (_engine.Applied.Index > _changedAt.Last && Now - _changedTick >= 2 * Config.Raft.HeartbeatTicks);
+
+    /// <summary>As of the last applied entry; see <see cref="CommittedCommand.Voters"/>.</summary>
+    public ImmutableArray<ReplicaPlace> Voters
+    {
+        get
+        {
+            if (_voters.IsDefault)
+            {
+                _voters =
+                [
+                    .. _raft.Membership.Voters.Select(replica => new ReplicaPlace(replica, PlaceOf(replica))).Where(place => place.Node != NodeId.None),
+                ];
+            }
+
+            return _voters;
+        }
+    }
+
+    /// <summary>True if this replica leads and the other one holds at least nine tenths of its log: etcd's measure for a learner that may vote.</summary>
+    public bool IsInSync(ReplicaId other)
+    {
+        RaftStatus status = _raft.Status;
+        foreach (FollowerProgress follower in status.Followers)
+        {
+            if (follower.Id == other) { return (UInt128)follower.Match.Value * 10 >= (UInt128)status.LastIndex.Value * 9; }
+        }
+
+        return false;
+    }
+
+    /// <summary>
+    /// True if the other one is there, and lacks next to nothing: then the group is as strong with its vote in place of another one's. Of a long log, nine tenths are not enough.
+    /// </summary>
+    public bool IsCaughtUp(ReplicaId other)
+    {
+        RaftStatus status = _raft.Status;
+        return IsInSync(other) && IsHeard(other) && status.Followers.Any(follower => follower.Id == other && status.LastIndex - follower.Match <= MostLacking);
+    }
 }
