@@ -18,6 +18,7 @@ internal sealed class MemoryClient : IDisposable
         (Memory, Scheduler, _address, _disconnect) = (memory, scheduler, address, disconnect);
         Requests = new MemoryShare(memory.Requests, this);
         Replies = new MemoryShare(memory.Replies, this);
+        Scratch = new MemoryShare(memory.Scratch, this);
     }
 
     /// <summary>The budget of all doors.</summary>
@@ -31,6 +32,9 @@ internal sealed class MemoryClient : IDisposable
 
     /// <summary>The memory of the reply that it builds or sends.</summary>
     public MemoryShare Replies { get; }
+
+    /// <summary>The memory in which its current read sorts or collects.</summary>
+    public MemoryShare Scratch { get; }
 
     /// <summary>True while the connection waits for memory. Its client then does not count as stalled.</summary>
     public bool IsQueued
@@ -77,6 +81,7 @@ internal sealed class MemoryClient : IDisposable
     {
         Requests.Dispose();
         Replies.Dispose();
+        Scratch.Dispose();
     }
 
     private void NoteBlocked() => Volatile.Write(ref _blockedSince, Scheduler.GetTimestamp());

@@ -22,7 +22,7 @@ internal sealed class ReplyQueue(Replica replica)
     public bool HasHeld => _held.Count > 0;
 
     /// <summary>True if the replies that wait for a publish take much memory.</summary>
-    public bool IsLarge => _bytes.Length > MaxKeptBytes;
+    public bool IsLarge => _bytes.Length > MaxKeptBytes || _large.Count > 0;
 
     /// <summary>Keeps a copy of a reply until <see cref="Send"/>.</summary>
     public void Add(ProposeRequest request, ReadOnlySpan<byte> reply)

@@ -149,7 +149,12 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
             {
                 ReadResult read = await ReadAsync(shard).ConfigureAwait(false);
                 Times = read.Times;
-                if (read.View is not { } view) { return LeaveOrFail(read.Outcome); }
+                if (read.View is not { } view)
+                {
+                    _room.ReturnScratch();
+                    return LeaveOrFail(read.Outcome);
+                }
+
                 if (!_isBrief && _keyspace.Scheduler.HasThreads) { await default(PoolThread); }
                 if (!TryReadView(shard, view, read.Clock, out bool isDone, out bool needsLog))
                 {
@@ -161,6 +166,7 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
                 WriteReplies();
                 await session.Output.FlushAsync().ConfigureAwait(false);
                 await _room.GrowAsync(_reader!.MissingBytes, session.Stops).ConfigureAwait(false);
+                await _room.TakeScratchAsync(_reader.MissingScratch, session.Stops).ConfigureAwait(false);
             }
 
             while (!IsElsewhere)
@@ -319,6 +325,7 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
         }
         finally
         {
+            _room.ReturnScratch();
             view.GiveBack();
         }
     }
@@ -531,7 +538,7 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
                     batch, CollectionsMarshal.AsSpan(group.Specs)[^batch.Count..], session.Database, replies,
                     group.Sent + RedisSession.MostUnsent, out bool isDone);
                 if (isDone) { batch.Clear(); }
-                if (reader.MissingBytes > 0) { group.Refuse(Refusal = GroupReplyRoom.Refusal); }
+                if (reader.LacksRoom) { group.Refuse(Refusal = GroupReplyRoom.Refusal); }
                 group.IsWriting = reader.NeedsLog;
                 group.IsElsewhere = reader.IsElsewhere;
                 Report(reader);

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.Redis.Machine;
@@ -10,10 +11,13 @@ namespace Quorate.Redis.Door;
 /// </summary>
 /// <param name="share">Holds the memory of all parts.</param>
 /// <param name="replies">Gets the replies of this part.</param>
+[SuppressMessage("Design", "CA1001", Justification = "The reader returns the scratch memory after each command.")]
 internal sealed class GroupReplyRoom(MemoryShare share, ByteWriter replies) : IReplyRoom
 {
     /// <summary>The reply to commands that get no room.</summary>
     public const string Refusal = "TRYAGAIN other replies have used up the memory (--request-memory-bytes)";
+
+    private MemoryShare? _scratch;
 
     /// <inheritdoc/>
     public long Bytes { get; private set; } = Math.Max(replies.Capacity, RequestMemory.SmallBytes);
@@ -30,4 +34,11 @@ internal sealed class GroupReplyRoom(MemoryShare share, ByteWriter replies) : IR
         replies.GetMemory((int)size - replies.Length);
         return true;
     }
+
+    /// <inheritdoc/>
+    public bool TryTakeScratch(long bytes) =>
+        (_scratch ??= new MemoryShare(share.Client.Memory.Scratch, share.Client)).TryOverdraw(bytes);
+
+    /// <inheritdoc/>
+    public void ReturnScratch() => _scratch?.Shrink(0);
 }

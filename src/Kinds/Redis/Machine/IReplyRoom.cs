@@ -11,4 +11,10 @@ public interface IReplyRoom
 
     /// <summary>Raises <see cref="Bytes"/> to at least this length, if that needs no wait.</summary>
     bool TryGrow(long bytes);
+
+    /// <summary>Takes memory for what a command collects before it replies, if that needs no wait.</summary>
+    bool TryTakeScratch(long bytes);
+
+    /// <summary>Returns that memory.</summary>
+    void ReturnScratch();
 }

@@ -12,6 +12,7 @@ public sealed class ReplyWriter(ByteWriter to)
     internal const int MostHeadBytes = 32;
 
     private const int LargeBufferBytes = 1024 * 1024;
+    private const int MaxGrownBytes = 4 * 1024 * 1024; // A larger reply is measured first, and allocated once.
 
     private long _end = long.MaxValue; // What would go beyond it is not written.
 
@@ -20,6 +21,9 @@ public sealed class ReplyWriter(ByteWriter to)
 
     /// <inheritdoc cref="Dataset.IsLegacy"/>
     internal bool IsLegacy { get; set; }
+
+    /// <summary>Asked for more room before a reply of ordinary size is given up; null: there is no more.</summary>
+    internal IReplyRoom? Room { get; set; }
 
     /// <summary>Where the bytes go.</summary>
     public ByteWriter Bytes => to;
@@ -226,8 +230,12 @@ public sealed class ReplyWriter(ByteWriter to)
 
     private bool HasRoom(int length)
     {
-        IsOverfull |= to.Length + (long)length > _end;
-        if (IsOverfull) { return false; }
+        long needed = to.Length + (long)length;
+        if (IsOverfull || (needed > _end && !TryGetRoom(needed)))
+        {
+            IsOverfull = true;
+            return false;
+        }
 
         // A large buffer must not double to a size that the reply can never have.
         if (to.Capacity - to.Length < length && to.Capacity > LargeBufferBytes && 2L * to.Capacity > _end)
@@ -235,6 +243,13 @@ public sealed class ReplyWriter(ByteWriter to)
             to.GrowTo((int)Math.Max(_end, to.Capacity + (to.Capacity / 8)));
         }
 
+        return true;
+    }
+
+    private bool TryGetRoom(long needed)
+    {
+        if (needed > MaxGrownBytes || Room is null || !Room.TryGrow(needed)) { return false; }
+        _end = Room.Bytes;
         return true;
     }
 

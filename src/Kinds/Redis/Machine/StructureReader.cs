@@ -15,6 +15,7 @@ public sealed class StructureReader
     private bool _isBlank; // Nothing was written yet.
     private GroupKind _group;
     private int? _lastSlot;
+    private long _scratch; // What the current command has asked for.
     private (int Found, int Missed) _repeated; // Looks of commands whose replies had no room.
 
     /// <param name="view">As fresh as the client demands.</param>
@@ -30,6 +31,7 @@ public sealed class StructureReader
         (_group, _lastSlot) = (group, lastSlot);
         _data = new Dataset(view, HeadOf(view)) { Clock = clock, UnixTime = unixTime };
         _runner = new CommandRunner(_data, seed) { MostReplyBytes = MostReplyBytes, User = UserOf(view, user, isNew) };
+        _data.Memory.HoldsMuch = TakeScratch;
     }
 
     /// <summary>Goes on with another view, and never looks at the last one again.</summary>
@@ -62,6 +64,12 @@ public sealed class StructureReader
 
     /// <summary>The room that the next command of the last batch needs and did not get; 0 if none is missing.</summary>
     public int MissingBytes { get; private set; }
+
+    /// <summary>True if the last batch has stopped because its next command lacks memory.</summary>
+    public bool LacksRoom => MissingBytes > 0 || MissingScratch > 0;
+
+    /// <summary>The scratch memory that the same command needs; 0 if it needs none.</summary>
+    public long MissingScratch { get; private set; }
 
     /// <summary>True if the client may do nothing (<see cref="CommandBatch.IsNobody"/>).</summary>
     public bool IsNobody => _runner.User == AccessUser.Nobody;
@@ -104,7 +112,7 @@ public sealed class StructureReader
     public int Run(CommandBatch batch, ReadOnlySpan<CommandSpec> specs, int database, ReplyWriter reply, int enough, out bool isDone)
     {
         _data.Database = database;
-        (isDone, MissingBytes) = (false, 0);
+        (isDone, MissingBytes, MissingScratch) = (false, 0, 0);
         if (IsElsewhere || NeedsLog) { return database; }
         ReadOnlyMemory<byte> commands = batch.Commands;
         if (batch.Count > 1) { Prefetch(commands, specs); }
@@ -138,9 +146,16 @@ public sealed class StructureReader
         {
             (long before, (int Found, int Missed) looks) = (_runner.ReplySize, Looks);
             _runner.MostReplyBytes = Room?.Bytes ?? MostReplyBytes;
-            _runner.Run(_words, spec, reply);
+            if (!TryRunOnce(spec, reply, out long scratch))
+            {
+                reply.Bytes.Truncate(begin);
+                reply.Allow(long.MaxValue);
+                MissingScratch = scratch;
+                return false;
+            }
+
             long size = _runner.ReplySize - before + ReplyWriter.MostHeadBytes;
-            if (Room is null || begin + size <= _runner.MostReplyBytes || NeedsLog) { return true; }
+            if (Room is null || begin + size <= Room.Bytes || NeedsLog) { return true; }
             if (size > Room.MaxReplyBytes)
             {
                 reply.Replace(
@@ -152,10 +167,38 @@ public sealed class StructureReader
 
             reply.Bytes.Truncate(begin);
             _repeated = (_data.Found - looks.Found, _data.Missed - looks.Missed);
-            if (Room.TryGrow(begin + size)) { continue; }
-            MissingBytes = (int)size;
+            if (Room.TryGrow(begin + size) && (scratch == 0 || Room.TryTakeScratch(scratch))) { continue; }
+            (MissingBytes, MissingScratch) = ((int)size, scratch);
             return false;
         }
+    }
+
+    // Returns false if the command needs scratch memory that is not free.
+    private bool TryRunOnce(CommandSpec spec, ReplyWriter reply, out long scratch)
+    {
+        (_scratch, reply.Room) = (0, Room);
+        try
+        {
+            _runner.Run(_words, spec, reply);
+            return true;
+        }
+        catch (NoScratchException)
+        {
+            return false;
+        }
+        finally
+        {
+            (scratch, reply.Room) = (_scratch, null);
+            Room?.ReturnScratch();
+        }
+    }
+
+    // The command's need is unknown until it ends, so it takes all that it may use.
+    private void TakeScratch()
+    {
+        if (_scratch > 0 || Room is null) { return; }
+        _scratch = _data.Memory.Limit;
+        if (!Room.TryTakeScratch(_scratch)) { throw new NoScratchException(); }
     }
 
     // All keys of a pipeline at once: in a large store each is several misses of the processor's cache, which need not wait for each other.
@@ -214,4 +257,6 @@ public sealed class StructureReader
 
         return _head;
     }
+
+    private sealed class NoScratchException : Exception;
 }

@@ -78,7 +78,7 @@ public sealed class ViewBatch
         reply.U8(0);
         reader.Room = Room;
         int database = reader.Run(_batch, _specs.ToArray(), _database, new ReplyWriter(reply) { Protocol = _protocol }, enough, out bool isDone);
-        LacksRoom = reader.MissingBytes > 0;
+        LacksRoom = reader.LacksRoom;
         int left = isDone ? 0 : _batch.Count;
         if (left == count) { return false; }
         reply.Patch(0, 1)[0] = (byte)(database | (left > 0 ? CommandBatch.Part : 0));

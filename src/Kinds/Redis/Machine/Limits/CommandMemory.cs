@@ -37,6 +37,9 @@ internal sealed class CommandMemory(Dataset data)
     public long Limit => _limit > 0 ? _limit : _limit = long.Parse(
         Settings.Read(data.Store, Settings.CommandMemoryLimit), CultureInfo.InvariantCulture);
 
+    /// <summary>Called over a view whenever a command holds more than <see cref="MinLimit"/>. May throw.</summary>
+    public Action? HoldsMuch { get; set; }
+
     /// <summary>The rows that the commands of one script may read and write.</summary>
     public long MaxScriptRows => Limit / BytesPerScriptRow;
 
@@ -92,7 +95,12 @@ internal sealed class CommandMemory(Dataset data)
 
     private void Check(long bytes)
     {
-        if (Used > MinLimit && IsBounded && Used > Limit) { throw Exceeded(); }
+        if (Used > MinLimit && IsBounded)
+        {
+            if (Used > Limit) { throw Exceeded(); }
+            HoldsMuch?.Invoke();
+        }
+
         data.Pacer?.Spend(bytes / 1024);
     }
 }
