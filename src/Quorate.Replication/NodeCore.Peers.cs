@@ -83,7 +83,7 @@ public sealed partial class NodeCore
         if (frame.Length >= FullFrameBytes)
         {
             _host.Send(node, frame.WrittenMemory);
-            frame.Clear();
+            frame.Clear(mostKept: 2 * FullFrameBytes);
             frame.U64(_directory);
         }
 
@@ -210,7 +210,7 @@ public sealed partial class NodeCore
             ByteWriter frame = _frames.GetValueAtIndex(i);
             if (frame.Length == 0 || (Config.Buggify?.Fires("hold-frame") ?? false)) { continue; }
             _host.Send(_frames.GetKeyAtIndex(i), frame.WrittenMemory);
-            frame.Clear();
+            frame.Clear(mostKept: 2 * FullFrameBytes);
         }
     }
 }

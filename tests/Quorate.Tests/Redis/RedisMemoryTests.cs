@@ -94,7 +94,7 @@ public sealed class RedisMemoryTests
     }
 
     [Theory]
-    [InlineData(FeatureLevel.LargeCommands, 31)]
+    [InlineData(FeatureLevel.LargeCommands, 24)]
     [InlineData(FeatureLevel.LargeCommands - 1, 15)]
     public async Task A_transaction_may_be_as_large_as_all_members_can_propose(int level, int mebibytes)
     {

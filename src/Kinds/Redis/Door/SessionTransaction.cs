@@ -17,7 +17,7 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
     private const int MaxAttempts = 5;
     private const int MaxInsertedBytes = 64 * 1024 * 1024; // Of replies to what the connection itself answers.
     private const int MaxShortReplyBytes = 512;
-    private const int MaxTransactionBytes = 31 * 1024 * 1024; // A command of the log may have 32 MiB.
+    private const int MaxTransactionBytes = 24 * 1024 * 1024; // A leader holds about ten copies of it.
     private const int MaxEarlierTransactionBytes = 15 * 1024 * 1024; // Earlier releases propose at most 16 MiB.
     private const int MaxWatchedBytes = 8 * 1024 * 1024;
     private const int WatchOverheadBytes = 16; // In the command: database, length and version.
