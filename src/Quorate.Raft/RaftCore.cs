@@ -111,6 +111,9 @@ public sealed partial class RaftCore
     /// <summary>Bytes of payload held in the log.</summary>
     public long LogBytes => _log.Bytes;
 
+    /// <summary>The size of a leader's entries that are not committed yet; 0 on other replicas.</summary>
+    public long UncommittedBytes => _uncommittedBytes;
+
     /// <summary>The term of an entry, or null if it is not in the log any more or not yet. Known for the last compacted one too.</summary>
     public Term? TermAt(LogIndex index) => _log.TermAt(index);
 

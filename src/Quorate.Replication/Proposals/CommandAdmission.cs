@@ -8,6 +8,9 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class CommandAdmission
 {
+    /// <summary>Larger commands are admitted one at a time, because a leader holds many copies of each.</summary>
+    public const int HugeBytes = 16 * 1024 * 1024;
+
     private readonly NodeCore _node;
     private readonly Replica _replica;
     private readonly IStateMachine _machine;
@@ -124,6 +127,7 @@ internal sealed class CommandAdmission
     private bool IsTooMuch(long waiting, long large, int more, int command)
     {
         if (waiting + more > Config.MaxWaitingBytes) { return true; }
+        if (command > HugeBytes && large + _queue.UncommittedBytes > HugeBytes) { return true; }
         if (!_throttle.IsSlowed) { return false; }
         long rate = _throttle.SlowedRate;
         return command > LeaderQueue.MaxSmallBytes ? large > rate : waiting - large > rate / 4;

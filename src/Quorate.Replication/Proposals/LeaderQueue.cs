@@ -32,6 +32,9 @@ internal sealed class LeaderQueue(
     /// <summary>The size of those in the queue of large commands.</summary>
     public long LargeBytes { get; private set; }
 
+    /// <summary>The size of the commands that have left the queues and are not committed yet.</summary>
+    public long UncommittedBytes => raft.UncommittedBytes;
+
     /// <summary>True if no command waits, and no refusal is left to send.</summary>
     public bool IsIdle => _small.Count + _large.Count + _members.Count + _refused.Count == 0;
 

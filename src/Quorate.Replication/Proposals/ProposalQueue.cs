@@ -127,9 +127,10 @@ internal sealed class ProposalQueue
         }
     }
 
-    /// <summary>Sends the request again after a heartbeat.</summary>
+    /// <summary>Sends the request again after a heartbeat, or after two if its command is huge.</summary>
     public void SendAgainSoon(ProposeRequest request) =>
-        request.SentTick = _node.Now - ResendTicks + Config.Raft.HeartbeatTicks;
+        request.SentTick = _node.Now - ResendTicks
+            + (Config.Raft.HeartbeatTicks * (1 + (request.Command.Length / CommandAdmission.HugeBytes)));
 
     /// <summary>Sends a command again that every replica has skipped, if its request waits here.</summary>
     public void SendAgain(ulong session, ulong sequence)
