@@ -53,6 +53,20 @@ public sealed class AdmissionTests
         Assert.Equal(RequestOutcome.Done, last);
     }
 
+    [Fact]
+    public void Huge_commands_are_admitted_one_at_a_time()
+    {
+        var host = new Host();
+        using NodeCore core = Open(host);
+        Settle(core, host);
+        var outcomes = new RequestOutcome?[3];
+        core.Propose(new Write(0, 0, outcome => outcomes[0] = outcome, CommandAdmission.HugeBytes));
+        core.Propose(new Write(0, 1, outcome => outcomes[1] = outcome, CommandAdmission.HugeBytes));
+        core.Propose(new Write(0, 2, outcome => outcomes[2] = outcome));
+        Settle(core, host);
+        Assert.Equal([RequestOutcome.Done, RequestOutcome.TooBusy, RequestOutcome.Done], outcomes);
+    }
+
     // Goal: what replicas ask of each other is taken while a disk is nearly full: by some of it copies leave that disk.
     [Fact]
     public void Commands_of_the_host_are_taken_without_space()
