@@ -81,7 +81,9 @@ internal sealed record EndpointStatus(
         }
         catch (RpcFailure e)
         {
-            return new EndpointStatus(endpoint, status, e.Message, 0, e.WasSent)
+            // The status may name the cause, such as a stalled disk.
+            string health = string.Join("; ", [e.Message, .. status is { Leader: > 0 } ? status.Errors : []]);
+            return new EndpointStatus(endpoint, status, health, 0, e.WasSent)
             {
                 NeedsLogin = e.Message.Contains(EtcdErrors.UserNameEmpty.Message, StringComparison.Ordinal),
             };
