@@ -4,7 +4,7 @@ using Quorate.Core;
 namespace Quorate.Node.Files;
 
 /// <summary>
-/// Holds a part of the free space reserve in a file, where no other program can take it. The first write that finds
+/// Holds an emergency reserve in a file, where no other program can take it. The first write that finds
 /// the disk full deletes the file and tries again, so the node can still log, flush and purge a deletion. Any thread.
 /// </summary>
 internal sealed class ReserveFile(string root)
@@ -18,7 +18,7 @@ internal sealed class ReserveFile(string root)
     private readonly Lock _gate = new();
     private long _bytes; // The file of an earlier run counts as empty until it is replaced.
 
-    /// <summary>Enlarges the file if there is room. Returns the room with the file counted as free.</summary>
+    /// <summary>Enlarges the file if there is room. Returns the room that is left beside it.</summary>
     /// <param name="space">The room on the disk now.</param>
     /// <param name="reserveBytes">See <see cref="NodeRuntimeOptions.ReserveBytes"/>.</param>
     public DiskSpace Refill(DiskSpace space, long reserveBytes)
@@ -29,7 +29,7 @@ internal sealed class ReserveFile(string root)
             long wanted = Math.Min(MaxBytes, Math.Min(reserveBytes, space.TotalBytes / 10) / 2) / StepBytes * StepBytes;
             long bytes = Math.Min(wanted, free / 2 / StepBytes * StepBytes);
             if (bytes > _bytes) { Create(bytes); }
-            return space with { FreeBytes = free };
+            return space with { FreeBytes = free - _bytes };
         }
     }
 

@@ -15,16 +15,15 @@ public sealed class ReserveFileTests
         string path = Path.Combine(directory.Path, ReserveFile.FileName);
         var reserve = new ReserveFile(directory.Path);
         var full = new DiskException(DiskFault.Full, "write", "file", "no space");
-        Assert.Equal(100 * MiB, FreeAfterRefill(100));
-        Assert.Equal(10 * MiB, FreeAfterRefill(0)); // Half of a tenth of the disk.
+        Assert.Equal(90 * MiB, FreeAfterRefill(100)); // It has taken half of a tenth of the disk.
+        Assert.Equal(0, FreeAfterRefill(0));
         Assert.False(reserve.TryRelease(new DiskException(DiskFault.Failed, "write", "file", "broken")));
         Assert.True(File.Exists(path));
 
         Assert.True(reserve.TryRelease(full));
         Assert.Equal(MiB, FreeAfterRefill(1));
         Assert.False(reserve.TryRelease(full));
-        Assert.Equal(4 * MiB, FreeAfterRefill(4));
-        Assert.Equal(2 * MiB, FreeAfterRefill(0)); // It has taken half of the room.
+        Assert.Equal(2 * MiB, FreeAfterRefill(4)); // It has taken half of the room.
         Assert.True(new ReserveFile(directory.Path).TryRelease(full)); // The next run can use it before its first look.
 
         long FreeAfterRefill(long free) => reserve.Refill(new(200 * MiB, free * MiB), 256 * MiB).FreeBytes;

@@ -100,6 +100,8 @@ public static class RecordCodec
         };
         while (to.Length < limit)
         {
+            // Doubling up to the limit would need half as much again while the buffer is copied.
+            if (to.Length == to.Capacity && to.Capacity >= limit / 16) { to.GrowTo(limit); }
             Span<byte> room = to.GetSpan(1);
             int read = unpacked.Read(room[..Math.Min(room.Length, limit - to.Length)]);
             if (read == 0) { return true; }
