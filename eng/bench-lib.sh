@@ -26,6 +26,7 @@ finish() {
 trap finish EXIT
 
 # start_node KIND DATA_NAME CLIENT_PORT PEER_PORT NUMBER CLUSTER: starts one process; its id is the last of pids.
+# $server_command is etcd by default; only start takes the flags of Redis and Kafka.
 # With $memory_limit (bytes) set it may not hold more memory than that; with $limit=container files in the page cache count, too.
 start_node() {
   local url="http://127.0.0.1:$3" peer="http://127.0.0.1:$4" program
@@ -34,7 +35,7 @@ start_node() {
   if [ "$1" = etcd ]; then
     program=("${ETCD:-etcd}" "${flags[@]}" ${BENCH_ETCD_FLAGS:-})
   else
-    program=("${quorate[@]}" etcd "${flags[@]}" ${BENCH_QUORATE_FLAGS:-})
+    program=("${quorate[@]}" "${server_command:-etcd}" "${flags[@]}" ${BENCH_QUORATE_FLAGS:-})
   fi
   (
     if [ -n "${memory_limit:-}" ]; then

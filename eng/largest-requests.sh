@@ -12,6 +12,7 @@ limit=${LIMIT:-$([ "$(id -u)" = 0 ] && echo container || echo process)}
 most_wait=1 # Seconds.
 . eng/bench-lib.sh
 url="http://127.0.0.1:$port"
+server_command=start
 BENCH_QUORATE_FLAGS="${BENCH_QUORATE_FLAGS:-} --redis-listen 127.0.0.1:$((port + 1)) --kafka-listen 127.0.0.1:$((port + 2))"
 
 # A Redis collection has a quarter as many members as etcd has keys, because 16 clients rewrite it one after the other.

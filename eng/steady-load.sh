@@ -9,6 +9,7 @@ seconds=${1:-600} memory_limit=$((${2:-512} << 20))
 limit=${LIMIT:-$([ "$(id -u)" = 0 ] && echo container || echo process)}
 . eng/bench-lib.sh
 
+server_command=start
 BENCH_QUORATE_FLAGS="${BENCH_QUORATE_FLAGS:-} --auto-compaction-mode periodic --auto-compaction-retention 20s
   --redis-listen 127.0.0.1:$((port + 1)) --kafka-listen 127.0.0.1:$((port + 2))"
 start_node quorate data "$port" $((port + 10)) 0 "n0=http://127.0.0.1:$((port + 10))"

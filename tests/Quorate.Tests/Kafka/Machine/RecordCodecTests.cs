@@ -1,5 +1,7 @@
 using System.IO.Compression;
 using System.Text;
+using Quorate.Core;
+using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Partitions;
 using Quorate.Kafka.Machine.Records;
 using Xunit;
@@ -48,6 +50,17 @@ public sealed class RecordCodecTests
         }
 
         Assert.False(TryUnpack(1, packed.ToArray(), out _));
+    }
+
+    [Fact]
+    public void Large_records_are_decompressed_without_doubling_their_buffer()
+    {
+        const int Length = 33 * 1024 * 1024;
+        byte[] packed = RecordCodec.Pack((BatchAttributes)CompressionCodec.Gzip, new byte[Length]);
+        var records = new ByteWriter();
+        StreamError error = RecordCodec.Unpack(CompressionCodec.Gzip, packed, records, RecordCodec.MostBytes);
+        Assert.Equal((StreamError.None, Length), (error, records.Length));
+        Assert.InRange(records.Capacity, Length, Length + 1024);
     }
 
     private static bool TryUnpack(int codec, byte[] packed, out byte[] records)

@@ -19,6 +19,7 @@ public static class RecordCodec
     public const int MostBytes = 64 * 1024 * 1024;
 
     private const int PieceBytes = 64 * 1024;
+    private const int MaxDoubledBytes = 4 * 1024 * 1024;
     internal const int MaxSnappyRatio = 32; // The densest element of a block makes 64 bytes of 3.
 
     // What Java's snappy puts in front: its name, its version and the first one that reads it. Blocks follow, each behind its length.
@@ -87,21 +88,33 @@ public static class RecordCodec
         }
     }
 
-    private static bool UnpackStream(CompressionCodec codec, ReadOnlyMemory<byte> packed, ByteWriter to, int limit)
+    /// <summary>Opens a stream of decompressed records, for every codec but Snappy.</summary>
+    internal static Stream Decompress(CompressionCodec codec, ReadOnlyMemory<byte> packed)
     {
         if (!MemoryMarshal.TryGetArray(packed, out ArraySegment<byte> bytes)) { bytes = packed.ToArray(); }
-        using var source = new MemoryStream(bytes.Array!, bytes.Offset, bytes.Count, writable: false);
-        using Stream unpacked = codec switch
+        var source = new MemoryStream(bytes.Array!, bytes.Offset, bytes.Count, writable: false);
+        return codec switch
         {
             CompressionCodec.Gzip => new GZipStream(source, CompressionMode.Decompress),
             CompressionCodec.Lz4 => LZ4Stream.Decode(source),
             CompressionCodec.Zstd => new DecompressionStream(source),
             _ => throw new InvalidDataException($"no codec {codec}"),
         };
+    }
+
+    private static bool UnpackStream(CompressionCodec codec, ReadOnlyMemory<byte> packed, ByteWriter to, int limit)
+    {
+        using Stream unpacked = Decompress(codec, packed);
+        bool isMeasured = false;
         while (to.Length < limit)
         {
-            // Doubling up to the limit would need half as much again while the buffer is copied.
-            if (to.Length == to.Capacity && to.Capacity >= limit / 16) { to.GrowTo(limit); }
+            if (!isMeasured && to.Length >= MaxDoubledBytes)
+            {
+                // Further doubling would hold one and a half times the records at once.
+                isMeasured = true;
+                to.GetSpan(Math.Min(limit, Measure(codec, packed, limit) + 1) - to.Length);
+            }
+
             Span<byte> room = to.GetSpan(1);
             int read = unpacked.Read(room[..Math.Min(room.Length, limit - to.Length)]);
             if (read == 0) { return true; }
@@ -109,6 +122,15 @@ public static class RecordCodec
         }
 
         return unpacked.ReadByte() < 0;
+    }
+
+    private static int Measure(CompressionCodec codec, ReadOnlyMemory<byte> packed, int limit)
+    {
+        using Stream unpacked = Decompress(codec, packed);
+        byte[] piece = new byte[PieceBytes];
+        int length = 0;
+        while (length < limit && unpacked.Read(piece) is > 0 and int read) { length += read; }
+        return length;
     }
 
     // Of Java clients with their header; other clients write one block without any.

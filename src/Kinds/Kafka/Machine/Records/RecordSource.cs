@@ -1,8 +1,5 @@
 using System.Buffers.Binary;
-using System.IO.Compression;
-using K4os.Compression.LZ4.Streams;
 using Snappier;
-using ZstdSharp;
 
 namespace Quorate.Kafka.Machine.Records;
 
@@ -78,15 +75,11 @@ internal sealed class RecordSource : IDisposable
     {
         _stream.Dispose();
         (_stream, _start, _at, _filled, _nextBlock) = (Stream.Null, 0, 0, 0, 0);
-        var packed = new MemoryStream(_packed, 0, _packedLength, writable: false);
         _stream = _codec switch
         {
-            CompressionCodec.None => packed,
-            CompressionCodec.Gzip => new GZipStream(packed, CompressionMode.Decompress),
+            CompressionCodec.None => new MemoryStream(_packed, 0, _packedLength, writable: false),
             CompressionCodec.Snappy => Stream.Null,
-            CompressionCodec.Lz4 => LZ4Stream.Decode(packed),
-            CompressionCodec.Zstd => new DecompressionStream(packed),
-            _ => throw new InvalidDataException($"There is no codec {_codec}."),
+            _ => RecordCodec.Decompress(_codec, _packed.AsMemory(0, _packedLength)),
         };
     }
 
