@@ -60,6 +60,7 @@ public sealed class RedisMemoryTests
         await _client.Do($"SET large {Value}");
         string[] transaction = ["MULTI", .. Enumerable.Repeat("GET large", 5), "EXEC"];
         using var other = new MemoryClient(_memory, _keyspace.Scheduler, "other", static () => { });
+        Assert.True(_memory.TryTake(16 * MiB));
         Assert.True(other.Replies.TryOverdraw(7 * MiB));
         Assert.EndsWith(Value, await _client.DoTogether(transaction), StringComparison.Ordinal);
 
