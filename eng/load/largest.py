@@ -66,6 +66,12 @@ def publish_to_stalled_subscribers() -> None:
     Redis(REDIS)("PUBLISH", "large", LARGE)
 
 
+def publish_much() -> None:
+    client = Redis(REDIS)
+    for _ in range(200):
+        client("PUBLISH", "unheard", b"m" * 500_000)
+
+
 def produce(values: list[bytes], is_compressed: bool, partitions: int) -> Request:
     batch = record_batch(values, is_compressed)
     return lambda: Kafka(KAFKA).produce("large", batch, partitions)
@@ -117,7 +123,7 @@ REQUESTS: dict[str, Callable[[], Request]] = {
     "Redis: GET of 16 MB": redis("GET", "string"),
     "Redis: 100 GETs of 16 MB, never read": lambda: never_read(unread_gets),
     "Redis: SADD of 200,000 members": lambda: redis("SADD", "added", *(f"{i:070}" for i in range(200_000)))(),
-    "Redis: transaction of 30 MB": lambda: many_sets(30_000, is_transaction=True),
+    "Redis: transaction of 24 MB": lambda: many_sets(24_000, is_transaction=True),
     "Redis: pipeline of 30 MB": lambda: many_sets(30_000, is_transaction=False),
     "Redis: LRANGE of 40 MB": redis("LRANGE", "list", 0, 39_999),
     "Redis: LRANGE of 140 MB": redis("LRANGE", "list", 0, -1),
@@ -137,6 +143,7 @@ REQUESTS: dict[str, Callable[[], Request]] = {
     "Redis: COPY and ZREMRANGEBYRANK": lambda: trim_a_copy,
     "Redis: BITOP of 16 MB": redis("BITOP", "NOT", "result", "string"),
     "Redis: PUBLISH of 16 MB, never read": lambda: publish_to_stalled_subscribers,
+    "Redis: 100 MB of messages": lambda: publish_much,
     "Redis: ordinary publishers and subscribers": lambda: subscriber,
     "Kafka: produce of 16 MB": lambda: produce([os.urandom(1_000_000)], False, PARTITIONS),
     "Kafka: produce of 240 MB in gzip": lambda: produce([bytes(1_000_000)] * 60, True, 4),

@@ -4,7 +4,7 @@ using Quorate.Storage.Engine;
 namespace Quorate.Replication;
 
 /// <summary>Runs the rest of a long command on a fiber, one step in each turn of the node.</summary>
-internal sealed class CommandSteps(NodeCore node, Replica replica) : ICommandSteps, IDisposable
+internal sealed class CommandSteps(NodeCore node, Replica replica) : ICommandSteps
 {
     /// <summary>The work of an ordinary step: some milliseconds.</summary>
     public const int DefaultWork = 2048;
@@ -31,6 +31,9 @@ internal sealed class CommandSteps(NodeCore node, Replica replica) : ICommandSte
     public bool IsWaiting => IsEngineBehind(replica.Engine) || WaitsForMemory ||
         (StepWork < DefaultWork && _lastStepTick == node.Now && replica.Buggify("slow-steps"));
 
+    // A step may wait long for a merge. If it waits even longer, the disk is full or hangs.
+    private long MaxStallTicks => 10L * node.Config.RequestTicks;
+
     private bool WaitsForMemory => _needsMemory && node.LargeCommand is { } other && other != this;
 
     /// <inheritdoc/>
@@ -56,7 +59,7 @@ internal sealed class CommandSteps(NodeCore node, Replica replica) : ICommandSte
         _lastStepTick = node.Now;
         if (_fiber!.Run())
         {
-            Dispose();
+            End();
             return true;
         }
 
@@ -67,11 +70,11 @@ internal sealed class CommandSteps(NodeCore node, Replica replica) : ICommandSte
     /// <summary>Counts a tick.</summary>
     public void Tick()
     {
-        if (IsActive && (WaitsForMemory || node.Now - _lastStepTick < node.Config.RequestTicks)) { BusyTicks++; }
+        if (IsActive && (WaitsForMemory || node.Now - _lastStepTick < MaxStallTicks)) { BusyTicks++; }
     }
 
-    /// <summary>Abandons an unfinished command. The engine must not be published afterwards.</summary>
-    public void Dispose()
+    /// <summary>Ends the command. If it is unfinished, the engine must not be published afterwards.</summary>
+    public void End()
     {
         _fiber?.Dispose();
         (_fiber, _needsMemory) = (null, false);

@@ -7,10 +7,13 @@ namespace Quorate.Replication;
 internal sealed class LogRetention(NodeCore node, RaftCore raft)
 {
     private const int EntryOverhead = 64;
+    private const long MinFlushBytes = 1024 * 1024;
 
     private readonly Queue<(LogIndex Index, long Bytes)> _marks = [];
     private readonly int _stepBytes = StepBytes(node.Config);
+    private readonly long _flushBytes = Math.Max(MinFlushBytes, node.Config.Engine.MemTableBytes / 2L * 3);
     private long _markBytes;
+    private long _markedBytes; // Of all marks.
 
     /// <summary>The memory of the payloads of the entries that this replica proposes.</summary>
     public PayloadRoom Payloads { get; } = new(node.SparePieces, StepBytes(node.Config));
@@ -21,8 +24,14 @@ internal sealed class LogRetention(NodeCore node, RaftCore raft)
         _markBytes += EntryOverhead + entry.Payload.Length;
         if (_markBytes < _stepBytes) { return; }
         _marks.Enqueue((entry.Index, _markBytes));
-        _markBytes = 0;
+        (_markedBytes, _markBytes) = (_markedBytes + _markBytes, 0);
     }
+
+    /// <summary>True if the entries that are applied but not flushed take more memory than a memtable does.</summary>
+    public bool IsFlushDue(LogIndex flushed) => UnflushedExceeds(flushed, _flushBytes);
+
+    /// <summary>True if they take so much that large commands must wait for the flush.</summary>
+    public bool IsBacklogged(LogIndex flushed) => UnflushedExceeds(flushed, _flushBytes / 3 * 4);
 
     /// <summary>Drops applied entries up to an index, in steps, until at most so many bytes are left.</summary>
     public void Trim(LogIndex last, long retainedBytes)
@@ -32,6 +41,7 @@ internal sealed class LogRetention(NodeCore node, RaftCore raft)
         while (excess > 0 && _marks.TryPeek(out (LogIndex Index, long Bytes) mark) && mark.Index <= last)
         {
             _marks.Dequeue();
+            _markedBytes -= mark.Bytes;
             excess -= mark.Bytes;
             compactTo = mark.Index;
         }
@@ -53,7 +63,19 @@ internal sealed class LogRetention(NodeCore node, RaftCore raft)
     public void Reset()
     {
         _marks.Clear();
-        _markBytes = 0;
+        (_markedBytes, _markBytes) = (0, 0);
+    }
+
+    private bool UnflushedExceeds(LogIndex flushed, long limit)
+    {
+        long bytes = _markedBytes;
+        foreach ((LogIndex index, long markBytes) in _marks)
+        {
+            if (bytes <= limit || index > flushed) { break; }
+            bytes -= markBytes;
+        }
+
+        return bytes > limit;
     }
 
     private static int StepBytes(NodeConfig config) => (int)Math.Min(256 * 1024, config.LogRetainBytes / 4);

@@ -27,6 +27,13 @@ internal sealed class PayloadRoom(SparePieces spare, int pieceBytes)
         return _piece.AsMemory(_used, _placed);
     }
 
+    /// <summary>In place of <see cref="Place"/>, for a payload that has memory of its own.</summary>
+    public ReadOnlyMemory<byte> Adopt(ReadOnlyMemory<byte> payload)
+    {
+        _placed = 0;
+        return payload;
+    }
+
     /// <summary>The payload placed last is that of this entry: it stays until the entry is forgotten.</summary>
     public void Keep(LogIndex index)
     {

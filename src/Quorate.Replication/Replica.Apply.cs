@@ -95,6 +95,7 @@ internal sealed partial class Replica
 
         if (position != default) { Publish(position); }
         if (_engine.Applied.Index - LogIndex.Max(_engine.Flushed.Index, _flushAskedFor) > Config.FlushEntries || _isFlushWanted || Buggify("flush-early")) { RequestFlush(); }
+        FlushForLog();
         _isFlushWanted = false;
         if (Buggify("compact-all")) { _engine.RequestCompaction(); }
         StartEngineJobs();
@@ -114,6 +115,12 @@ internal sealed partial class Replica
         _flushAskedFor = _engine.Applied.Index;
         _engine.RequestFlush();
         StartEngineJobs();
+    }
+
+    // Commands that write little, such as messages, never fill a memtable. Only a flush lets the log drop them.
+    private void FlushForLog()
+    {
+        if (_log.IsFlushDue(_engine.Flushed.Index)) { RequestFlush(); }
     }
 
     private void Publish(LogPosition position)
@@ -181,7 +188,7 @@ internal sealed partial class Replica
             }
 
             bool isAwaited = _proposals.Find(session, sequence) is not null;
-            if (!ApplyCommand(entry.Index, reader.Stamp, command, reader.Level, mostAtOnce, isAwaited))
+            if (!ApplyCommand(entry, reader.Stamp, command, reader.Level, mostAtOnce, isAwaited))
             {
                 _steppedAt = entry.Index;
                 if (_steps.IsActive) { _deferred = (number, isAwaited); }
@@ -219,8 +226,9 @@ internal sealed partial class Replica
     private void RaiseLevel() => _node.Level = Math.Max(_node.Level, _level);
 
     private bool ApplyCommand(
-        LogIndex index, HybridTime stamp, ReadOnlySpan<byte> command, int level, int mostAtOnce, bool isAwaited)
+        in LogEntry entry, HybridTime stamp, ReadOnlySpan<byte> command, int level, int mostAtOnce, bool isAwaited)
     {
+        LogIndex index = entry.Index;
         _reply.Clear();
         if (HostCommand.Is(command)) { ApplyHostCommand(index, command, level); }
         else if (IsKeptElsewhere(command)) { _cluster!.RefuseElsewhere(_reply); }
@@ -232,6 +240,7 @@ internal sealed partial class Replica
                 MostAtOnce = mostAtOnce,
                 IsAwaited = isAwaited,
                 Steps = _steps,
+                Entry = entry.Payload,
             };
             _machine.Apply(committed, _engine, _reply);
             if (_steps.IsActive) { return false; }
@@ -256,7 +265,7 @@ internal sealed partial class Replica
     // The engine will not be published again, so the commands since the last publish have no known outcome.
     private void AbandonCommand()
     {
-        _steps.Dispose();
+        _steps.End();
         (_deferred, _unpublished) = (default, default);
         _replies.FailUnpublished();
     }

@@ -203,7 +203,7 @@ internal sealed partial class Replica
         {
             _applied.BeginRecord(default);
             bool isAwaited = _proposals.Find(known.Session, known.Sequence) is not null;
-            ApplyCommand(entry.Index, default, known.Command.Span, FeatureLevel.First, int.MaxValue, isAwaited);
+            ApplyCommand(entry, default, known.Command.Span, FeatureLevel.First, int.MaxValue, isAwaited);
             EndCommand(entry.Index, known.Session, known.Sequence, isAwaited);
             _applied.EndRecord(_engine, entry.Index, _clock.Applied);
         }

@@ -182,6 +182,9 @@ internal sealed partial class Replica
     /// <summary>Bytes of its log in memory.</summary>
     public long LogBytes => _raft.LogBytes;
 
+    /// <inheritdoc cref="LogRetention.IsBacklogged"/>
+    public bool IsLogBacklogged => _log.IsBacklogged(_engine.Flushed.Index);
+
     /// <summary>True if this replica leads and somebody else could.</summary>
     public bool HoldsLeadership => !IsTombstoned && _raft.Role == Role.Leader && _raft.Membership.Voters.Length > 1;
 
@@ -639,6 +642,7 @@ internal sealed partial class Replica
 
         _node.Batch.AddRelease(Shard, _engine.Flushed);
         ForgetLog();
+        FlushForLog();
         OfferHalf();
         if (!IsAsleep) { MarkDirty(); }
     }

@@ -1,4 +1,5 @@
 using System.Text;
+using Quorate.Core;
 using Quorate.Redis.Machine;
 using Xunit;
 

@@ -15,6 +15,8 @@ internal sealed class LeaderQueue(
     /// <summary>A command of more bytes is large.</summary>
     public const int MaxSmallBytes = 64 * 1024;
 
+    private const int MaxKeptBytes = 4 * 1024 * 1024;
+
     private readonly Queue<Item> _small = [];
     private readonly Queue<Item> _large = [];
     private readonly Queue<Item> _members = [];
@@ -178,7 +180,7 @@ internal sealed class LeaderQueue(
             // entry. No large command moves a deadline.
             bool isLast = !isLarge && count == queue.Count;
             WriteEntry(queue, count, stamp, withTimer: isLast);
-            ProposeOutcome outcome = raft.Propose(payloads.Place(_entry.Written), out LogPosition position);
+            ProposeOutcome outcome = raft.Propose(PlaceEntry(), out LogPosition position);
             if (outcome == ProposeOutcome.TooMuchUncommitted) { return false; }
             if (outcome != ProposeOutcome.Appended)
             {
@@ -188,7 +190,7 @@ internal sealed class LeaderQueue(
 
             payloads.Keep(position.Index);
             throttle.NoteProposed(_entry.Length, isLarge);
-            _entry.Clear(mostKept: 4 * 1024 * 1024);
+            _entry.Clear(MaxKeptBytes);
             clock.Proposed(position.Index, stamp, withTimer: isLast);
             if (isLast && _isRefusalQueued) { (_isRefusalQueued, _refusedAt) = (false, position.Index); }
             for (int i = 0; i < count; i++)
@@ -206,6 +208,10 @@ internal sealed class LeaderQueue(
 
         return true;
     }
+
+    // A buffer above the kept size is never written again, so the log takes it without a copy.
+    private ReadOnlyMemory<byte> PlaceEntry() =>
+        _entry.Length > MaxKeptBytes ? payloads.Adopt(_entry.WrittenMemory) : payloads.Place(_entry.Written);
 
     private int CountForEntry(Queue<Item> queue, bool isLarge)
     {
@@ -227,7 +233,7 @@ internal sealed class LeaderQueue(
 
     private void WriteEntry(Queue<Item> queue, int count, HybridTime stamp, bool withTimer)
     {
-        _entry.Clear();
+        _entry.Clear(MaxKeptBytes);
         (long elapsed, long due) = clock.TimeForEntry(withTimer);
         int level = replica.Buggify("first-level") ? FeatureLevel.First : node.Level;
         EntryPayload.Begin(_entry, stamp, elapsed, due, level, count);

@@ -39,7 +39,9 @@ internal sealed class WriteThrottle(Replica replica)
     }
 
     /// <summary>True if another entry of small or of large commands may be proposed in this tick.</summary>
-    public bool HasRoom(bool isLarge) => isLarge ? _largeRoom > 0 && Pressure < SmallOnlyFrom : _smallRoom > 0;
+    public bool HasRoom(bool isLarge) => isLarge
+        ? _largeRoom > 0 && Pressure < SmallOnlyFrom && !replica.IsLogBacklogged
+        : _smallRoom > 0;
 
     /// <summary>Counts an entry that was proposed.</summary>
     public void NoteProposed(int bytes, bool isLarge)

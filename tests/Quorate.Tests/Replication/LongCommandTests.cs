@@ -3,7 +3,6 @@ using Quorate.Core;
 using Quorate.Node;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
-using Quorate.Simulation;
 using Quorate.Simulation.Disk;
 using Quorate.StateMachines;
 using Quorate.StateMachines.KeyValue;
@@ -83,6 +82,18 @@ public sealed class LongCommandTests
         Assert.All(requests, static request => Assert.Equal(RequestOutcome.Done, request.Outcome));
         Assert.Equal("$1 6", node.Read("GET runs"));
         Assert.Equal([2, 2, 2], requests.GroupBy(static request => request.Entry).Select(static same => same.Count()));
+    }
+
+    [Fact]
+    public void The_log_drops_large_commands_that_write_nothing()
+    {
+        using var node = new TestNode(new SimDisk());
+        for (int i = 0; i < 100; i++)
+        {
+            Request message = node.Propose($"PUBLISH news {new string('m', 100_000)}");
+            node.RunUntil(() => message.Outcome is not null);
+            Assert.InRange(node.Core.LogBytes, 0, 2_000_000);
+        }
     }
 
     private sealed class Request : ProposeRequest

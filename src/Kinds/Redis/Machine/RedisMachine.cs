@@ -20,7 +20,6 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     private const int MostEnded = 1000; // Keys, in one step of the log.
     private const int MostScriptBytes = 1024 * 1024; // Of those that were sent once; who asks for another one sends it again.
 
-    private readonly ByteWriter _payload = new();
     private readonly KeyCache _cache = new(memory);
     private readonly Dictionary<string, AccessUser> _users = new(StringComparer.Ordinal); // As read last, each as of its version.
     private readonly Dictionary<string, AccessUser> _told = new(StringComparer.Ordinal); // By names and rules.
@@ -65,7 +64,9 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     /// <inheritdoc/>
     protected override void ApplyOwn(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
     {
-        ReadOnlyMemory<byte> payload = Kept(command.Payload);
+        ReadOnlyMemory<byte> payload = command.Entry.Span.Overlaps(command.Payload, out int offset)
+            ? command.Entry.Slice(offset, command.Payload.Length)
+            : command.Payload.ToArray();
         Pacer.Begin(command.Steps);
         Dataset data = Begin(command, store);
         if (payload.Span is [ServingNodes.Format, ..])
@@ -416,13 +417,5 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
 
         _data.ReadAgenda();
         return _data;
-    }
-
-    private ReadOnlyMemory<byte> Kept(ReadOnlySpan<byte> payload)
-    {
-        if (payload.Length > MostKeptBytes) { return payload.ToArray(); }
-        _payload.Clear();
-        _payload.Raw(payload);
-        return _payload.WrittenMemory;
     }
 }
