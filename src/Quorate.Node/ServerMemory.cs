@@ -16,6 +16,7 @@ internal static class ServerMemory
         GCMemoryInfo memory = GC.GetGCMemoryInfo();
         long whole = memory.HighMemoryLoadThresholdBytes / 9 * 10; // The threshold is nine tenths of what there is.
         if (HeapBytes(whole, memory.TotalAvailableMemoryBytes, beside) is not { } heap) { return; }
+        if (OperatingSystem.IsLinux()) { Files.Libc.KeepHeapSmall(); }
         AppContext.SetData("GCHeapHardLimit", (ulong)heap);
         try
         {

@@ -81,5 +81,7 @@ internal sealed class CommandSteps(NodeCore node, Replica replica) : ICommandSte
         if (node.LargeCommand == this) { node.LargeCommand = null; }
     }
 
-    private static bool IsEngineBehind(StorageEngine engine) => engine.IsSpilling && engine.Pressure >= MaxPressure;
+    // Views keep older memtables alive meanwhile, so only one may wait for its flush.
+    private bool IsEngineBehind(StorageEngine engine) => engine.IsSpilling &&
+        (engine.UnflushedBytes >= 2L * node.Config.Engine.MemTableBytes || engine.Pressure >= MaxPressure);
 }

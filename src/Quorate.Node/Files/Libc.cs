@@ -54,6 +54,20 @@ internal static partial class Libc
     [LibraryImport("libc", EntryPoint = "posix_fadvise")]
     public static partial int Advise(SafeFileHandle file, long offset, long length, int advice);
 
+    /// <summary>
+    /// Makes glibc's malloc return large blocks to the system at once, and give new threads no arenas of their own. By
+    /// default each arena keeps the most memory that its threads have ever used.
+    /// </summary>
+    public static unsafe void KeepHeapSmall()
+    {
+        const int MmapThreshold = -3;
+        const int ArenaMax = -8;
+        if (!NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "mallopt", out nint address)) { return; }
+        var set = (delegate* unmanaged<int, int, int>)address;
+        _ = set(MmapThreshold, 512 * 1024);
+        _ = set(ArenaMax, 1);
+    }
+
     /// <summary>Free memory of malloc goes back to the system, also from the middle of its heaps. Only glibc has the call, and needs it.</summary>
     public static unsafe void TrimHeap()
     {
