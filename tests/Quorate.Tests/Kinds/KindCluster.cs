@@ -26,9 +26,6 @@ internal sealed class KindCluster(IReadOnlyList<KindSample> kinds, params string
     /// <summary>The log lines of all members since their last start.</summary>
     public IEnumerable<string> Log => _running.Values.SelectMany(static server => server.Log.Split('\n'));
 
-    /// <summary>Replaces the disk of every member.</summary>
-    public NodeSurroundings? Machine { init => _servers.Machine = value; }
-
     /// <summary>The number of shards of each keyspace. Default: 0, which means one.</summary>
     public int Shards { get; init; }
 
