@@ -174,10 +174,10 @@ table_row() {
     run "$count" "${@:2}"
     check "$1" "$count"
     row+=" | $outcome | $put, $get"
-    if ! kill -0 "$server" 2>/dev/null; then
+    if ! kill -0 "$server" 2>/dev/null || grep -q event=fatal "$work/data-$starts.log"; then
       ((count > 1)) || row+=" | | "
       echo "$row | | has ended |"
-      failures+=("$1, $count at once: the server has ended: $(tail -n 1 "$work"/data-*.log | cut -c1-200)")
+      failures+=("$1, $count at once: the server has ended: $(tail -n 1 "$work/data-$starts.log" | cut -c1-200)")
       return 1
     fi
   done

@@ -15,6 +15,8 @@ public sealed partial class NodeCore : IDisposable
 {
     internal const string WalDirectory = "wal";
 
+    private const long MaxIdleBytes = 10 * 1024 * 1024;
+
     private readonly INodeHost _host;
     private readonly Queue<(WalBatch Batch, AfterPersist After)> _inFlight = [];
     private readonly Stack<(WalBatch Batch, AfterPersist After)> _idle = [];
@@ -24,6 +26,7 @@ public sealed partial class NodeCore : IDisposable
     private List<Replica> _dirtySpare = [];
     private ImmutableSortedDictionary<ShardId, Replica> _replicas = ImmutableSortedDictionary<ShardId, Replica>.Empty; // Other threads look shards up for local reads.
     private AfterPersist _after = new();
+    private long _idleBytes;
     private ulong _streams;
     private bool _isStopping;
     private bool _isClosed;
@@ -246,6 +249,8 @@ public sealed partial class NodeCore : IDisposable
         _stalls.Persisted();
         Release(after);
         batch.Clear();
+        if (_idleBytes + batch.Capacity > MaxIdleBytes) { return; } // A burst leaves many large batches behind.
+        _idleBytes += batch.Capacity;
         _idle.Push((batch, after));
     }
 
@@ -479,6 +484,7 @@ public sealed partial class NodeCore : IDisposable
         _lastInFlight = _after;
         _host.Persist(Batch);
         (Batch, _after) = _idle.TryPop(out (WalBatch, AfterPersist) idle) ? idle : (new(), new());
+        _idleBytes = _idle.Count == 0 ? 0 : _idleBytes - Batch.Capacity;
     }
 
     private static void Release(AfterPersist after)

@@ -22,6 +22,9 @@ public sealed class WalBatch
     /// <summary>Bytes of its records.</summary>
     public int Bytes => _bytes.Length - BatchHeader.Bytes;
 
+    /// <summary>The memory that it keeps for its next use.</summary>
+    public int Capacity => _bytes.Capacity;
+
     internal ReadOnlySpan<WalRecord> Records => _records.AsSpan(0, _count);
 
     /// <summary>An entry. If its index is not beyond the shard's last one, the old suffix from it on is gone.</summary>
