@@ -7,7 +7,7 @@ namespace Quorate.Node;
 /// </remarks>
 internal static class ServerMemory
 {
-    private const long Others = 128L * 1024 * 1024; // Code, stacks, buffers, and what an allocator keeps for later.
+    private const long Others = 80L * 1024 * 1024; // Code, stacks, buffers, and what an allocator keeps for later.
 
     /// <summary>Sets the limit, if there is a container that needs one.</summary>
     /// <param name="beside">Bytes that may lie beside the heap, at most.</param>

@@ -11,6 +11,9 @@ public sealed class RequestMemory
     /// <summary>A connection passes a large reply to its socket in pieces of this size.</summary>
     internal const int PieceBytes = 128 * 1024;
 
+    // The node copies each request into its log and its WAL, and the collector needs room to replace such buffers.
+    private const int HeapPartOfRequests = 12;
+
     private readonly LineLimiter _limiter = new(TimeSpan.FromSeconds(10));
     private long _taken;
 
@@ -18,7 +21,8 @@ public sealed class RequestMemory
     public RequestMemory(long bytes = 256 * 1024 * 1024)
     {
         Bytes = bytes;
-        Requests = new MemoryQueue(this, bytes / 2, holdersMayBlock: true);
+        long heap = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+        Requests = new MemoryQueue(this, Math.Min(bytes / 2, heap / HeapPartOfRequests), holdersMayBlock: true);
         Replies = new MemoryQueue(this, bytes / 2);
         Scratch = new MemoryQueue(this, bytes / 8);
         Pushes = new PushMemory(this, bytes - QueuedBytes);

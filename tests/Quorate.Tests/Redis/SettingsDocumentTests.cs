@@ -26,6 +26,7 @@ public sealed class SettingsDocumentTests
         ["slowlog-log-slower-than"] = ("0", Shows("ECHO word;SLOWLOG GET", "$4 ECHO")),
         ["slowlog-max-len"] = ("0", Shows("CONFIG SET slowlog-log-slower-than 0;PING;SLOWLOG LEN", ":0")),
         ["tracking-table-max-keys"] = ("1", Shows("HELLO 3;CLIENT TRACKING ON;MGET a b", "invalidate")),
+        ["command-memory-limit"] = ("1mb", Shows("EVAL return#string.rep('x',2e6) 0", "command-memory-limit")),
         ["latency-monitor-threshold"] = ("1", NotesLatencyAsync),
         ["notify-keyspace-events"] = ("Eg", PublishesEventsAsync),
     };
