@@ -14,6 +14,7 @@ internal sealed class LogRetention(NodeCore node, RaftCore raft)
     private readonly long _flushBytes = Math.Max(MinFlushBytes, node.Config.Engine.MemTableBytes / 2L * 3);
     private long _markBytes;
     private long _markedBytes; // Of all marks.
+    private LogIndex _lastHuge; // An entry that is flushed before the next large one, since it had many copies.
 
     /// <summary>The memory of the payloads of the entries that this replica proposes.</summary>
     public PayloadRoom Payloads { get; } = new(node.SparePieces, StepBytes(node.Config));
@@ -22,6 +23,7 @@ internal sealed class LogRetention(NodeCore node, RaftCore raft)
     public void Applied(in LogEntry entry)
     {
         _markBytes += EntryOverhead + entry.Payload.Length;
+        if (entry.Payload.Length > _flushBytes / 3) { _lastHuge = entry.Index; }
         if (_markBytes < _stepBytes) { return; }
         _marks.Enqueue((entry.Index, _markBytes));
         (_markedBytes, _markBytes) = (_markedBytes + _markBytes, 0);
@@ -68,6 +70,7 @@ internal sealed class LogRetention(NodeCore node, RaftCore raft)
 
     private bool UnflushedExceeds(LogIndex flushed, long limit)
     {
+        if (_lastHuge > flushed) { return true; }
         long bytes = _markedBytes;
         foreach ((LogIndex index, long markBytes) in _marks)
         {
