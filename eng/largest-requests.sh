@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Sends the largest requests of every protocol to one node with a limit of memory, alone and from many clients at once,
 # beside a small etcd put and get every 20 ms. The Redis and Kafka requests are in eng/load/largest.py.
-# Fails if the server ends, if a small request waits for more than a second, or if a request fails without saying which limit it met. Needs curl, kcat, python3, the .NET SDK.
+# Fails if the server ends, if a small request waits for more than a second, or if a request fails without saying which limit it met.
+# Needs curl, kcat, python3, the .NET SDK.
 #   eng/largest-requests.sh [keys: 1000000] [memory, MiB: 512] [clients: 16] [only requests that match this: all]
 # LIMIT=container (the default for root): files that the system keeps in memory count, too, as in a container with that limit. LIMIT=process: only the process' own.
 # PATIENCE (60) is how many seconds a large request may take.
@@ -13,7 +14,8 @@ most_wait=1 # Seconds.
 . eng/bench-lib.sh
 url="http://127.0.0.1:$port"
 server_command=start
-BENCH_QUORATE_FLAGS="${BENCH_QUORATE_FLAGS:-} --redis-listen 127.0.0.1:$((port + 1)) --kafka-listen 127.0.0.1:$((port + 2))"
+BENCH_QUORATE_FLAGS="${BENCH_QUORATE_FLAGS:-}
+  --redis-listen 127.0.0.1:$((port + 1)) --kafka-listen 127.0.0.1:$((port + 2))"
 
 # A Redis collection has a quarter as many members as etcd has keys, because 16 clients rewrite it one after the other.
 others() { python3 -B eng/load/largest.py $((port + 1)) $((port + 2)) "${MEMBERS:-$((keys / 4))}" "$@"; }

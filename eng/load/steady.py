@@ -88,7 +88,8 @@ def sizes() -> tuple[list[float], list[float]]:
 
 
 with ThreadPoolExecutor(4) as threads:
-    loads = {name: threads.submit(latencies, make()) for name, make in dict(etcd=etcd, Redis=redis, Kafka=kafka).items()}
+    rounds = {"etcd": etcd(), "Redis": redis(), "Kafka": kafka()}
+    loads = {name: threads.submit(latencies, one_round) for name, one_round in rounds.items()}
     columns = dict(zip(("memory, MiB", "disk, MiB"), sizes()))
     columns |= {f"{name} p99, ms": load.result() for name, load in loads.items()}
 

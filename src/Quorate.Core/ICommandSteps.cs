@@ -16,7 +16,9 @@ public interface ICommandSteps
     /// </summary>
     void Defer(Action rest);
 
-    /// <summary>Ends a step of the rest. Throws if the host abandons the command; the machine must not catch that.</summary>
+    /// <summary>
+    /// Ends a step of the rest. Throws if the host abandons the command; the machine must not catch that.
+    /// </summary>
     /// <param name="needsMemory">
     /// True if the command holds much memory, or is about to. Only one such command of a node runs at a time.
     /// </param>

@@ -44,7 +44,9 @@ public readonly ref struct CommittedCommand
     /// </summary>
     public bool IsAwaited { get; init; } = true;
 
-    /// <summary>Memory that holds <see cref="Payload"/> until the command is complete; empty if there is none.</summary>
+    /// <summary>
+    /// Memory that holds <see cref="Payload"/> until the command is complete; empty if there is none.
+    /// </summary>
     public ReadOnlyMemory<byte> Entry { get; init; }
 
     /// <summary>Lets the machine apply the command in steps; null if it must be applied at once.</summary>

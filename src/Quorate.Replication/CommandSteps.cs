@@ -27,7 +27,9 @@ internal sealed class CommandSteps(NodeCore node, Replica replica) : ICommandSte
     /// </summary>
     public long BusyTicks { get; private set; }
 
-    /// <summary>True if the next step must wait for a flush or for memory. A tick or a job's end comes back to it.</summary>
+    /// <summary>
+    /// True if the next step must wait for a flush or for memory. A tick or a job's end comes back to it.
+    /// </summary>
     public bool IsWaiting => IsEngineBehind(replica.Engine) || WaitsForMemory ||
         (StepWork < DefaultWork && _lastStepTick == node.Now && replica.Buggify("slow-steps"));
 

@@ -3,7 +3,9 @@ using Quorate.Raft;
 
 namespace Quorate.Replication;
 
-/// <summary>Drops entries from the log in memory once the files hold them, except for a tail for slow followers.</summary>
+/// <summary>
+/// Drops entries from the log in memory once the files hold them, except for a tail for slow followers.
+/// </summary>
 internal sealed class LogRetention(NodeCore node, RaftCore raft)
 {
     private const int EntryOverhead = 64;

@@ -13,7 +13,9 @@ internal static class RaftRecovery
         (recovered?.HardState ?? default) with { Commit = LogIndex.Zero },
         new SnapshotMeta(LogPosition.Zero, Membership.Empty), [], LogIndex.Zero);
 
-    /// <summary>The state of a replica whose engine stands at its last flush. The log has what came after that.</summary>
+    /// <summary>
+    /// The state of a replica whose engine stands at its last flush. The log has what came after that.
+    /// </summary>
     /// <param name="recovered">What the node's log holds of the replica.</param>
     /// <param name="flushed">The engine's position.</param>
     /// <param name="membership">The members as of that position.</param>

@@ -16,7 +16,9 @@ internal sealed class ReplicaReports(
     /// <summary>The status that was made last; null before the first.</summary>
     public ShardStatus? LastStatus { get; private set; }
 
-    /// <summary>The replica's state. It is the same object until something changes, because a node asks often.</summary>
+    /// <summary>
+    /// The replica's state. It is the same object until something changes, because a node asks often.
+    /// </summary>
     public ShardStatus Status(int places, IEnumerable<ReplicaId> standbys)
     {
         StorageEngine engine = replica.Engine;

@@ -11,7 +11,9 @@ using Xunit;
 
 namespace Quorate.Tests.Replication;
 
-/// <summary>A node applies a long command in steps: atomically, in bounded memory, and beside its other shards.</summary>
+/// <summary>
+/// A node applies a long command in steps: atomically, in bounded memory, and beside its other shards.
+/// </summary>
 public sealed class LongCommandTests
 {
     private const int Members = 12_000;

@@ -36,7 +36,8 @@ internal sealed class ReplyRoom(MemoryShare share, ByteWriter replies) : IReplyR
     public bool TryTakeScratch(long bytes) => share.Client.Scratch.TryGrow(bytes);
 
     /// <summary>Waits for scratch memory, which the next run of the command finds taken.</summary>
-    public ValueTask TakeScratchAsync(long bytes, CancellationToken stop) => share.Client.Scratch.GrowAsync(bytes, stop);
+    public ValueTask TakeScratchAsync(long bytes, CancellationToken stop) =>
+        share.Client.Scratch.GrowAsync(bytes, stop);
 
     /// <inheritdoc/>
     public void ReturnScratch() => share.Client.Scratch.Shrink(0);

@@ -41,7 +41,7 @@ internal static class CommandLengths
         if (isAtomic && words.Count >= spec.ScopeFromWords) { return CommandLength.Unknown; }
 
         // A legacy script is stored before its undo log begins, so it cannot be an attempt. Its own limits are low.
-        if (spec.Length == CommandLength.Unknown) { return spec.Group == "scripting" ? CommandLength.Short : spec.Length; }
+        if (spec.Length == CommandLength.Unknown && spec.Group == "scripting") { return CommandLength.Short; }
         return spec.Name == "xadd" && TrimsExactly(words) ? CommandLength.Unknown : spec.Length;
     }
 

@@ -85,7 +85,9 @@ public sealed class LuaRuntime
     /// <summary>True if it runs the scripts of entries below <see cref="FeatureLevel.Redis8Replies"/>.</summary>
     public bool IsLegacy { get; }
 
-    /// <summary>Gets the instructions and bytes that the running script has used since the last call. May throw.</summary>
+    /// <summary>
+    /// Gets the instructions and bytes that the running script has used since the last call. May throw.
+    /// </summary>
     internal Action<long, long>? Worked { get; set; }
 
     /// <summary>The instructions that the running script has used.</summary>

@@ -6,7 +6,7 @@ namespace Quorate.Redis.Machine;
 /// <summary>Remembers the rows that a transaction or script overwrites, so that it can be undone.</summary>
 /// <param name="store">Gets the writes. Commands must read through this log, which hides deferred deletions.</param>
 /// <param name="head">The group's record as of the beginning.</param>
-/// <param name="memory">Counts what the log holds. Null: the limits below <see cref="FeatureLevel.BoundedRedis"/>.</param>
+/// <param name="memory">Counts what the log holds. Null: the limits of older entries apply.</param>
 internal sealed class UndoLog(IStoreWriter store, StateHead head, CommandMemory? memory) : IStoreWriter
 {
     private const long MostScriptBytes = 64 * 1024 * 1024; // Every write of one script counts.
