@@ -30,6 +30,7 @@ public sealed partial class StorageEngine
     private bool _isFlushing;    // From the job until its edit is durable; the same for the others.
     private bool _isCompacting;
     private bool _isManifestOut;
+    private bool _hasEditFailed;
     private bool _isCleaning;
 
     /// <summary>
@@ -83,7 +84,8 @@ public sealed partial class StorageEngine
     /// <summary>Records in files and in memory, deletions included.</summary>
     public long Records => _tables.Records + _active.Count + _waiting.Sum(static entry => (long)entry.Table.Count);
 
-    private bool PurgesGoFirst => _reclaimer.IsUnderWay && _reclaimer.GoesFirst(Pressure);
+    // A pass cannot advance during a spill, and the command that spills may wait for a merge.
+    private bool PurgesGoFirst => !IsSpilling && _reclaimer.IsUnderWay && _reclaimer.GoesFirst(Pressure);
 
     /// <summary>The next work to be run, or null. Several jobs may be out at once; the engine gives only such as may overlap.</summary>
     /// <exception cref="CorruptFileException">A file that a compaction filter reads is damaged.</exception>
@@ -293,10 +295,13 @@ public sealed partial class StorageEngine
     {
         if (_isManifestOut || _pending.Count == 0) { return null; }
         _isManifestOut = true;
+
+        // A failed edit may be on the disk already, so it must become durable before edits stay in memory.
+        List<TableChange> taken = _pending[..(_hasEditFailed && _spilled.Count > 0 ? 1 : _pending.Count)];
         var change = new TableChange(
-            [.. _pending.SelectMany(change => change.Removed)], [.. _pending.SelectMany(change => change.Added)],
-            _pending.Select(change => change.Position).SingleOrDefault(position => position is not null));
-        _pending.Clear();
+            [.. taken.SelectMany(change => change.Removed)], [.. taken.SelectMany(change => change.Added)],
+            taken.Select(change => change.Position).SingleOrDefault(position => position is not null));
+        _pending.RemoveRange(0, taken.Count);
         return new ManifestJob(_context.Options, _manifest, change, _tables, _nextFile, change.Position ?? Flushed)
         {
             IsDurable = change.Position is null ? _durable is null : !_spilled.Contains(_waiting[0].Table),
@@ -369,7 +374,7 @@ public sealed partial class StorageEngine
     private void CompleteManifest(ManifestJob job, bool failed)
     {
         TableChange change = job.Change;
-        _isManifestOut = false;
+        (_isManifestOut, _hasEditFailed) = (false, failed);
         if (_isDisposed)
         {
             change.ReleaseAdded();
