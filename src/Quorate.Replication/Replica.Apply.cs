@@ -181,7 +181,9 @@ internal sealed partial class Replica
                 continue;
             }
 
-            if (_entryReplyBytes > MaxEntryReplyBytes && !HostCommand.Is(command))
+            // The entry's timer must not overtake a command that moves a deadline.
+            if (_entryReplyBytes > MaxEntryReplyBytes && !HostCommand.Is(command) &&
+                _machine.UrgencyOf(command) != CommandUrgency.MovesDeadline)
             {
                 _proposals.SendAgain(session, sequence);
                 continue;
