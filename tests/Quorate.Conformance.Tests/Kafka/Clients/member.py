@@ -58,7 +58,8 @@ def with_librdkafka():
     consumer.subscribe([topic], on_assign=lambda _, parts: given(parts))
     is_committed = True
     while not stop.is_set():
-        records = [record for record in consumer.consume(500, timeout=0.2) if record.error() is None]
+        # consume() of librdkafka before 2.1 skips records during a cooperative rebalance.
+        records = [record for record in iter(lambda: consumer.poll(0.2), None) if record.error() is None]
         for record in records:
             print(record.value().decode(), flush=True)
         if records or not is_committed:
