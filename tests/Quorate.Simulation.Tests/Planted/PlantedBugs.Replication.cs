@@ -28,7 +28,7 @@ internal static partial class PlantedBugs
     private static ImmutableArray<PlantedBug> InReplicaReads =>
     [
         new("linearizable-read-from-the-local-store", 5, "ReadQueue.Read",
-            "request.DeadlineTick = node.Now + node.Config.RequestTicks;",
+            "request.DeadlineTick = replica.RequestTick + node.Config.RequestTicks;",
             "request.Complete(RequestOutcome.Done, replica.Engine.OpenReadView());\nif (node.Now >= 0) { return; }")
         { Scenario = "isolation" },
         new("read-before-it-is-applied", 5, "ReadQueue.Serve",

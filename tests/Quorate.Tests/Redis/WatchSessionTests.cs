@@ -40,6 +40,11 @@ public sealed class WatchSessionTests
     }
 
     [Fact]
+    public async Task Exec_returns_the_replies_of_the_connection_among_those_of_the_log() => Assert.Equal(
+        "+OK +QUEUED +QUEUED +QUEUED *3 :1 +PONG :2",
+        await _client.DoTogether("MULTI", "INCR n", "PING", "INCR n", "EXEC"));
+
+    [Fact]
     public async Task Exec_does_nothing_after_a_watch_that_was_refused()
     {
         _node.Outcome = RequestOutcome.TooBusy;

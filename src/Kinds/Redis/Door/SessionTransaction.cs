@@ -264,13 +264,14 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
             return;
         }
 
+        int count = transaction.Count; // The runner empties the batch.
         session.Tracking.Begin(batch, isTransaction: true);
         await session.Runner.RunTransactionAsync(batch, slot).ConfigureAwait(false);
         if (transaction.ChangesSettings) { await _keyspace.RefreshEverywhereAsync().ConfigureAwait(false); }
         if (transaction.Verbs.Count > 0 && !session.IsClosing &&
             _bytes.Written[0] == (byte)'*' && !_bytes.Written.StartsWith("*-1"u8))
         {
-            await InsertVerbsAsync(transaction).ConfigureAwait(false);
+            await InsertVerbsAsync(transaction, count).ConfigureAwait(false);
         }
     }
 
@@ -306,14 +307,14 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
     }
 
     // What the connection answers has its place among the replies of the log.
-    private async ValueTask InsertVerbsAsync(Transaction transaction)
+    private async ValueTask InsertVerbsAsync(Transaction transaction, int count)
     {
         byte[] replies = _bytes.ToArray();
         int at = RespScan.EndOfLine(replies, 0);
         _bytes.Clear();
-        reply.Array(transaction.Count);
+        reply.Array(count);
         var verbs = new Queue<(int Place, DoorVerb Verb, Arguments Words)>(transaction.Verbs);
-        for (int place = 0; place < transaction.Count; place++)
+        for (int place = 0; place < count; place++)
         {
             if (verbs.TryPeek(out (int Place, DoorVerb Verb, Arguments Words) next) && next.Place == place)
             {
