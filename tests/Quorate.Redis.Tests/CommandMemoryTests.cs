@@ -98,6 +98,14 @@ public sealed class CommandMemoryTests
     }
 
     [Fact]
+    public void A_script_cannot_write_without_end()
+    {
+        const string Script = "local s = string.rep('x', 4e5) for i = 1, 400 do redis.call('set', 'k', s) end";
+        Assert.StartsWith("-ERR script wrote more than", _redis.Do("EVAL", Script, "0"), StringComparison.Ordinal);
+        Assert.Equal(":0", _redis.Do("DBSIZE"));
+    }
+
+    [Fact]
     public void A_script_deletes_and_creates_more_than_it_may_hold()
     {
         Fill();

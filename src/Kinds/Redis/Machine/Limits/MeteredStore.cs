@@ -14,9 +14,13 @@ internal sealed class MeteredStore(IStoreWriter store, Pacer pacer) : IStoreWrit
     /// </summary>
     public long Rows { get; private set; }
 
+    /// <summary>The bytes of the rows that were put so far, which every replica counts alike.</summary>
+    public long WrittenBytes { get; private set; }
+
     /// <inheritdoc/>
     public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
+        WrittenBytes += key.Length + value.Length;
         Count(key.Length + value.Length);
         store.Put(key, value);
     }

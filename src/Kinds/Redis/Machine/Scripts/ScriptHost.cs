@@ -14,6 +14,7 @@ internal sealed class ScriptHost
     private const int MostKept = 1000; // Compiled scripts in memory.
     private const long MostKeptBytes = 16 * 1024 * 1024; // Of their sources.
     private const long StepsOfCall = 200; // What a command costs at least, in instructions of Lua.
+    private const long MaxWrittenBytes = 128 * 1024 * 1024; // So that a short loop cannot use up the disk's reserve.
     private const int StepsPerUnit = 64; // Of the pacer's work.
     private const int ArgumentOverhead = 72; // A Lua string and its place in KEYS or ARGV.
     private const int CompileFactor = 16; // The compiler's memory for each byte of source.
@@ -30,7 +31,7 @@ internal sealed class ScriptHost
     private readonly ReplyWriter _reply;
     private CommandRunner? _runner; // Of the script that runs.
     private Pacer? _pacer;
-    private long _rowsBefore;
+    private (long Rows, long WrittenBytes) _before;
     private bool _isReadOnly;
     private long _keptBytes;
     private Action<LibraryFunction, LuaValue>? _register; // While a library runs.
@@ -103,7 +104,7 @@ internal sealed class ScriptHost
         LuaValue[] arguments = [.. Enumerable.Range(start + count, call.Count - start - count).Select(i => new LuaValue(call[i]))];
         (CommandRunner? before, bool wasReadOnly, int database, CommandContext context, bool isAwaited) = (_runner, _isReadOnly, call.Data.Database, call.Runner.Context, call.Runner.IsAwaited);
         (_runner, _isReadOnly) = (call.Runner, isReadOnly);
-        (_pacer, _rowsBefore) = (call.Data.Pacer, call.Data.Rows);
+        (_pacer, _before) = (call.Data.Pacer, call.Data.Counts);
         call.Runner.Context = CommandContext.Script;
         call.Runner.IsAwaited = true; // The script waits, on every member alike.
         _reply.Protocol = 2;
@@ -374,7 +375,12 @@ internal sealed class ScriptHost
     // The script may allocate what its commands have left, less the buffer of the reply that it is about to copy.
     private void CheckLimits(Dataset data, CommandMemory memory)
     {
-        if (data.Rows - _rowsBefore > memory.MaxScriptRows)
+        if (data.Counts.WrittenBytes - _before.WrittenBytes > MaxWrittenBytes)
+        {
+            throw new LimitReachedException("ERR script wrote more than its limit of 128 MiB");
+        }
+
+        if (data.Counts.Rows - _before.Rows > memory.MaxScriptRows)
         {
             throw CommandMemory.Exceeded($"reads or writes more than {memory.MaxScriptRows} elements in one script");
         }

@@ -52,8 +52,9 @@ internal sealed class Dataset(IStoreReader store, StateHead head)
     /// <summary>Gets the work of commands; null over a view.</summary>
     public Pacer? Pacer { get; init; }
 
-    /// <inheritdoc cref="MeteredStore.Rows"/>
-    public long Rows => (_writer as MeteredStore)?.Rows ?? 0;
+    /// <summary>The counts of <see cref="MeteredStore"/> so far.</summary>
+    public (long Rows, long WrittenBytes) Counts =>
+        _writer is MeteredStore meter ? (meter.Rows, meter.WrittenBytes) : default;
 
     /// <summary>True if this is the log's turn, not a view.</summary>
     public bool CanWrite => _writer is not null;
