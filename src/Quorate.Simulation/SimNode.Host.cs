@@ -333,8 +333,18 @@ public sealed partial class SimNode
     // Other threads than the loop; a pause stops them too.
     private void OnThread(Action action)
     {
-        if (IsPaused) { _threads.Add(() => OnThread(action)); }
+        if (IsPaused) { HoldUntilResumed(action); }
         else { Guarded(action); }
+    }
+
+    // An action that was held before this one may end the node's life.
+    private void HoldUntilResumed(Action action)
+    {
+        long life = _life;
+        _threads.Add(() =>
+        {
+            if (life == _life) { OnThread(action); }
+        });
     }
 
     private long JobMicros(NodeJob job)
