@@ -87,6 +87,11 @@ outcomes() {
     sed 's/.* testName="\([^"(]*\).*/\1/'
 }
 
+# Repeats the start of each failure's message, so that the end of a long log explains the result.
+failure_messages() {
+  grep -h -A 8 '<ErrorInfo>' "$results"/*.trx 2>/dev/null | grep -v '<ErrorInfo>' | cut -c1-300 | head -n 60
+}
+
 # Runs each failed test once more, alone. This only labels the failure: a test that fails sometimes may show a real bug.
 label_failures() {
   local name binary
@@ -107,7 +112,8 @@ finish() {
   local passed failed skipped=0 name
   echo "== the slowest tests, in hours:minutes:seconds"
   grep -ho '<UnitTestResult [^>]*' "$results"/*.trx 2>/dev/null |
-    sed -n 's/.* testName="\([^"]*\)".* duration="\([0-9:]*\).*/\2 \1/p' | sort -r | head -n 25
+    sed -n 's/.* testName="\([^"]*\)".* duration="\([0-9:]*\).*/\2 \1/p' | sort -r | head -n 10
+  failure_messages
   label_failures
   passed=$({ outcomes Passed; cat "$results/passed-steps" 2>/dev/null; } | wc -l)
   failed=$(outcomes '\(Failed\|Error\|Timeout\|Aborted\)' | wc -l)

@@ -26,7 +26,9 @@ public sealed class WorkflowTests(Site site)
         try
         {
             await engine.StartAsync(orders, "order-17", new Order("socks", 2));
-            await page.GetByRole(AriaRole.Link, new() { Name = "workflows" }).ClickAsync();
+            await page.GotoAsync(site.Origin + "#/keys?prefix=workflows/");
+            await Expect(page.GetByRole(AriaRole.Table, new() { Name = "Keys" })).ToContainTextAsync("order-17");
+            await page.GetByRole(AriaRole.Link, new() { Name = "workflows", Exact = true }).ClickAsync();
             ILocator active = page.GetByRole(AriaRole.Table, new() { Name = "Under way" });
             await Expect(active.Locator("[data-title=step]")).ToHaveTextAsync("pay");
             await Expect(active.Locator("[data-title=because]")).ToContainTextAsync(Reason);
