@@ -15,7 +15,7 @@ public sealed class ByteWriter : IBufferWriter<byte>
 
     /// <summary>Creates an empty writer.</summary>
     /// <param name="capacity">First size of the buffer in bytes; it doubles as needed.</param>
-    public ByteWriter(int capacity = 256) => _buffer = new byte[Math.Max(16, capacity)];
+    public ByteWriter(int capacity = 256) => _buffer = ByteArrays.Allocate(Math.Max(16, capacity));
 
     /// <summary>Bytes written.</summary>
     public int Length { get; private set; }
@@ -36,7 +36,7 @@ public sealed class ByteWriter : IBufferWriter<byte>
     public void GrowTo(int capacity)
     {
         BeforeGrowth?.Invoke(capacity);
-        Array.Resize(ref _buffer, capacity);
+        _buffer = ByteArrays.Grow(_buffer, capacity);
     }
 
     /// <summary>Forgets what was written and keeps the buffer.</summary>
@@ -60,13 +60,13 @@ public sealed class ByteWriter : IBufferWriter<byte>
     public ReadOnlyMemory<byte> Detach()
     {
         ReadOnlyMemory<byte> written = _buffer.AsMemory(0, Length);
-        _buffer = new byte[_buffer.Length];
+        _buffer = ByteArrays.Allocate(_buffer.Length);
         Length = 0;
         return written;
     }
 
     /// <summary>A copy of what was written.</summary>
-    public byte[] ToArray() => Written.ToArray();
+    public byte[] ToArray() => ByteArrays.Copy(Written);
 
     /// <summary>Room for <paramref name="count"/> bytes, counted as written; the caller fills all of it.</summary>
     public Span<byte> Reserve(int count)

@@ -20,7 +20,9 @@ internal sealed class PayloadRoom(SparePieces spare, int pieceBytes)
     public ReadOnlyMemory<byte> Place(ReadOnlySpan<byte> payload)
     {
         _placed = 0;
-        if (payload.Length > pieceBytes / 2) { return payload.ToArray(); } // It would leave too much of a piece unused.
+
+        // A large payload would leave too much of a piece unused.
+        if (payload.Length > pieceBytes / 2) { return ByteArrays.Copy(payload); }
         if (payload.Length > _piece.Length - _used) { BeginPiece(payload.Length); }
         _placed = payload.Length;
         payload.CopyTo(_piece.AsSpan(_used));

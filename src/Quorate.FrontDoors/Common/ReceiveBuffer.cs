@@ -142,7 +142,7 @@ internal sealed class ReceiveBuffer(MemoryClient client) : IDisposable
         (arrayBytes > SmallBytes ? arrayBytes : 0) + (kept > SmallBytes ? (long)CopiesPerRequest * kept : 0);
 
     private static byte[] Allocate(int size) =>
-        size > MaxPooledBytes ? GC.AllocateUninitializedArray<byte>(size) : ArrayPool<byte>.Shared.Rent(size);
+        size > MaxPooledBytes ? ByteArrays.Allocate(size) : ArrayPool<byte>.Shared.Rent(size);
 
     // Extends Held by at most this many bytes, and returns them for the caller to fill.
     private Span<byte> Append(long wanted, bool isTrusted, int expected)

@@ -152,7 +152,7 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
 
     private ReadOnlyMemory<byte> Kept(ReadOnlySpan<byte> reply)
     {
-        if (_buffers is null) { return reply.ToArray(); }
+        if (_buffers is null) { return ByteArrays.Copy(reply); }
         _buffers.Reply.Clear(mostKept: 64 * 1024);
         _buffers.Reply.Raw(reply);
         return _buffers.Reply.WrittenMemory;

@@ -140,7 +140,7 @@ internal sealed class LinkFrameReader(Stream stream)
         int filled = 0;
         while (filled < length)
         {
-            if (filled == bytes.Length) { Array.Resize(ref bytes, (int)Math.Min(length, bytes.Length * 8L)); }
+            if (filled == bytes.Length) { bytes = ByteArrays.Grow(bytes, (int)Math.Min(length, bytes.Length * 8L)); }
             int buffered = Math.Min(_end - _start, bytes.Length - filled);
             if (buffered > 0)
             {

@@ -76,7 +76,7 @@ internal sealed class LeaderQueue(
         if (raft.Role != Role.Leader || replica.IsHalted || !order.Allows(command)) { return false; }
 
         // The frame's buffer is the connection's; the command waits longer than that.
-        if (!order.Has(command)) { Enqueue(command with { Command = command.Command.ToArray() }, origin); }
+        if (!order.Has(command)) { Enqueue(command with { Command = ByteArrays.Copy(command.Command.Span) }, origin); }
         return true;
     }
 

@@ -29,7 +29,7 @@ internal sealed class ReplyQueue(Replica replica)
     {
         if (reply.Length > MaxSmallBytes)
         {
-            _large.Enqueue((request, request.AdmitsReply(reply.Length) ? reply.ToArray() : null));
+            _large.Enqueue((request, request.AdmitsReply(reply.Length) ? ByteArrays.Copy(reply) : null));
             return;
         }
 
@@ -43,7 +43,7 @@ internal sealed class ReplyQueue(Replica replica)
         foreach ((ProposeRequest request, int start, int length) in _unpublished)
         {
             ReadOnlySpan<byte> reply = _bytes.Written.Slice(start, length);
-            if (replica.HoldsReplies) { _held.Add((request, reply.ToArray())); }
+            if (replica.HoldsReplies) { _held.Add((request, ByteArrays.Copy(reply))); }
             else { request.Complete(RequestOutcome.Done, reply); }
         }
 

@@ -167,7 +167,7 @@ internal sealed class PointReader(EngineKeys keys)
         _best.Clear();
         _best.Raw(found ? cursor.Key : default);
         key = _best.Written;
-        value = found ? cursor.Value.ToArray() : default;
+        value = found ? ByteArrays.Copy(cursor.Value) : default;
         return found;
     }
 
@@ -204,7 +204,7 @@ internal sealed class PointReader(EngineKeys keys)
         ReadOnlySpan<byte> value = _cursor.Value;
         Block block = _cursor.Block;
         if (value.IsEmpty || _held.AsSpan(0, _heldCount).Contains(block)) { return value; }
-        if (_heldCount == MostHeld) { return value.ToArray(); }
+        if (_heldCount == MostHeld) { return ByteArrays.Copy(value); }
         block.Acquire();
         _held[_heldCount++] = block;
         return value;
@@ -221,7 +221,7 @@ internal sealed class PointReader(EngineKeys keys)
             return value;
         }
 
-        value = value.ToArray();
+        value = ByteArrays.Copy(value);
         block.Release();
         return value;
     }

@@ -20,7 +20,7 @@ internal sealed class ReadAhead
         if (file != _file || offset < _offset || offset + length > _offset + _count)
         {
             int room = (int)Math.Min(Bytes, file.Length);
-            if (_bytes.Length < room) { _bytes = new byte[room]; }
+            if (_bytes.Length < room) { _bytes = ByteArrays.Allocate(room); }
             _file = null;
             try { _count = file.Read(offset, _bytes); }
             catch (DiskException) { return false; } // What cannot be read may lie behind what is asked for.

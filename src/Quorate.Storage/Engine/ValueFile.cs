@@ -169,7 +169,7 @@ internal sealed class ValueScan(IFile file, ulong number, long length, long offs
         {
             int most = (int)Math.Min(Math.Max(bytes, PartBytes), length - Offset);
             Wanted = most;
-            if (_bytes.Length < most) { _bytes = new byte[most]; }
+            if (_bytes.Length < most) { _bytes = ByteArrays.Allocate(most); }
             _count = file.Read(Offset, _bytes.AsSpan(0, most));
             _from = Offset;
             if (_count < bytes) { return default; }

@@ -319,7 +319,7 @@ internal sealed class ReplayedEntries
     }
 
     private static LogEntry Entry(in WalRecord record, ReadOnlySpan<byte> payload) => new(
-        record.Index, record.Term, (EntryKind)record.Extra, payload.IsEmpty ? default : payload.ToArray());
+        record.Index, record.Term, (EntryKind)record.Extra, payload.IsEmpty ? default : ByteArrays.Copy(payload));
 
     private void DropFrom(LogIndex index)
     {

@@ -49,7 +49,7 @@ internal sealed class SegmentReader : IDisposable
         if (offset < _start || offset + count > _start + _count)
         {
             int want = (int)Math.Min(Math.Max(WindowBytes, count), Length - offset);
-            if (_window.Length < want) { _window = new byte[want]; }
+            if (_window.Length < want) { _window = ByteArrays.Allocate(want); }
             _start = offset;
             _count = _file.Read(offset, _window.AsSpan(0, want));
             count = Math.Min(count, _count);

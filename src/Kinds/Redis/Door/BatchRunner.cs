@@ -165,6 +165,12 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
                 if (needsLog || IsElsewhere) { break; } // Only the log decides what has expired.
                 WriteReplies();
                 await session.Output.FlushAsync().ConfigureAwait(false);
+                if (session.Output.IsEnded)
+                {
+                    session.IsClosing = true; // Large replies for a client that is gone would only displace others.
+                    return false;
+                }
+
                 await _room.GrowAsync(_reader!.MissingBytes, session.Stops).ConfigureAwait(false);
                 await _room.TakeScratchAsync(_reader.MissingScratch, session.Stops).ConfigureAwait(false);
             }

@@ -358,7 +358,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle, IChangeListener
     /// <inheritdoc/>
     public void Published(ReadOnlySpan<byte> channel, ReadOnlySpan<byte> message, bool isSharded)
     {
-        if (HasSubscribers) { Post(channel.ToArray(), message.ToArray(), isSharded); }
+        if (HasSubscribers) { Post(channel.ToArray(), ByteArrays.Copy(message), isSharded); }
     }
 
     /// <inheritdoc/>

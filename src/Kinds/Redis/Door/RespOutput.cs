@@ -48,6 +48,9 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
     /// <summary>True if the session must call <see cref="FlushAsync"/> before it runs more commands.</summary>
     public bool MustFlush => Volatile.Read(ref _replyBytes) > SmallBytes || client.Replies.Bytes > 0;
 
+    /// <summary>True if the client is gone, so that no reply can reach it.</summary>
+    public bool IsEnded => Volatile.Read(ref _isEnded);
+
     /// <inheritdoc/>
     public long PushedBytes => Volatile.Read(ref _pushedBytes);
 

@@ -114,7 +114,7 @@ public sealed class Arguments
     {
         int length = 0;
         for (int i = 0; i < Count; i++) { length += _parts[i].Length; }
-        byte[] bytes = new byte[length];
+        byte[] bytes = ByteArrays.Allocate(length);
         var clone = new Arguments { _parts = new (int, int)[Math.Max(1, Count)] };
         clone.Clear(bytes);
         int at = 0;

@@ -97,7 +97,7 @@ public sealed class CommandBatch
     internal void Skip(int count, int length)
     {
         Count -= count;
-        byte[] rest = _commands.Written[length..].ToArray();
+        byte[] rest = ByteArrays.Copy(_commands.Written[length..]);
         _commands.Clear();
         _commands.Raw(rest);
     }

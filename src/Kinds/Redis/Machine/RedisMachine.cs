@@ -306,6 +306,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         if (!runner.IsAwaited && reply.Length > CommittedCommand.ShortReplyBytes) { reply.Clear(MostKeptBytes); }
         ReplyBytes = data.Memory.IsBounded ? runner.ReplySize : 0;
         _due = data.NextDeadline;
+        data.ReleaseKeys();
     }
 
     // In whose name a command comes, with the rights that he has now. Null: he may do everything.

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Quorate.Core;
 using Snappier;
 
 namespace Quorate.Kafka.Machine.Records;
@@ -32,7 +33,7 @@ internal sealed class RecordSource : IDisposable
     /// <summary>Begins with the records of another batch, and copies them.</summary>
     public void Open(CompressionCodec codec, ReadOnlySpan<byte> packed)
     {
-        if (_packed.Length < packed.Length) { _packed = new byte[packed.Length]; }
+        if (_packed.Length < packed.Length) { _packed = ByteArrays.Allocate(packed.Length); }
         packed.CopyTo(_packed);
         (_codec, _packedLength) = (codec, packed.Length);
         Restart();
@@ -116,7 +117,7 @@ internal sealed class RecordSource : IDisposable
             throw new InvalidDataException("A block has a wrong length.");
         }
 
-        if (_block.Length < length) { _block = new byte[length]; }
+        if (_block.Length < length) { _block = ByteArrays.Allocate(length); }
         if (Snappy.Decompress(block, _block.AsSpan(0, length)) != length)
         {
             throw new InvalidDataException("A block is cut off.");

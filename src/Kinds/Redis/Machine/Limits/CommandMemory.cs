@@ -75,7 +75,7 @@ internal sealed class CommandMemory(Dataset data)
     public byte[] Copy(ReadOnlySpan<byte> element)
     {
         Take(element.Length + ElementOverhead);
-        return element.ToArray();
+        return ByteArrays.Copy(element);
     }
 
     /// <summary>Counts bytes until the transaction or script ends.</summary>

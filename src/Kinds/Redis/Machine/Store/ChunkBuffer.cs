@@ -39,7 +39,7 @@ internal sealed class ChunkBuffer
     /// <summary>Returns the chunks as one string of a given length.</summary>
     public byte[] ToArray(int length)
     {
-        byte[] whole = new byte[length];
+        byte[] whole = ByteArrays.Allocate(length);
         foreach ((int index, byte[] chunk) in _chunks)
         {
             Within(length, index, chunk).CopyTo(whole.AsSpan(index * ChunkBytes));

@@ -217,6 +217,16 @@ internal sealed class Dataset(IStoreReader store, StateHead head)
         _used.Clear();
     }
 
+    /// <summary>Ends a command of the log. A key is a slice of the log entry, and would keep all of it alive.</summary>
+    public void ReleaseKeys()
+    {
+        Begin();
+        foreach (Entry entry in _spare)
+        {
+            if (!entry.ReleaseKey()) { break; } // The entries below it were not used since the last call.
+        }
+    }
+
     /// <summary>Looks a key up in the current database.</summary>
     /// <param name="key">Unchanged until the command is done.</param>
     public Entry Open(ReadOnlyMemory<byte> key) => Open(Database, key);

@@ -50,6 +50,14 @@ internal sealed class Entry(Dataset data)
         Clear();
     }
 
+    /// <summary>Drops the reference to the key's buffer. Returns false if there was none.</summary>
+    public bool ReleaseKey()
+    {
+        if (_key.Equals(default)) { return false; }
+        _key = default;
+        return true;
+    }
+
     /// <summary>Takes what the store has.</summary>
     public void Set(ReadOnlySpan<byte> record)
     {

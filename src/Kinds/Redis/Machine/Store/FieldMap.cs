@@ -164,7 +164,7 @@ internal sealed partial class FieldMap(Dataset data, Entry entry)
 
         // The value's length stands before it: both are written anew.
         byte[] rest = _body.Written[end..].ToArray();
-        byte[] copy = value.ToArray(); // It may lie in what is cut off.
+        byte[] copy = ByteArrays.Copy(value); // It may lie in what is cut off.
         _body.Truncate(start - LengthOfLength(length));
         _body.Bytes(copy);
         _body.Raw(rest);

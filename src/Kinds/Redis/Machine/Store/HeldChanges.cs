@@ -1,3 +1,5 @@
+using Quorate.Core;
+
 namespace Quorate.Redis.Machine;
 
 /// <summary>Keeps the events of a transaction or script until its changes are sure to stay.</summary>
@@ -22,7 +24,7 @@ internal sealed class HeldChanges(IChangeListener next) : IChangeListener
     /// <inheritdoc/>
     public void Published(ReadOnlySpan<byte> channel, ReadOnlySpan<byte> message, bool isSharded)
     {
-        (byte[] channelCopy, byte[] messageCopy) = (channel.ToArray(), message.ToArray());
+        (byte[] channelCopy, byte[] messageCopy) = (channel.ToArray(), ByteArrays.Copy(message));
         _held.Add(listener => listener.Published(channelCopy, messageCopy, isSharded));
     }
 

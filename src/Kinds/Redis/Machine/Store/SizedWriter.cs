@@ -13,7 +13,7 @@ internal sealed class SizedWriter(IStoreWriter store, MemoryLimit limit) : IStor
     /// <inheritdoc/>
     public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
-        byte[] copy = value.ToArray(); // It may be memory of the store, which is looked at and written to before it.
+        byte[] copy = ByteArrays.Copy(value); // It may be memory of the store, which the next write invalidates.
         limit.NoteRow(store, key, copy.Length);
         store.Put(key, copy);
     }

@@ -30,7 +30,7 @@ internal sealed class StringEdit
             return;
         }
 
-        _whole = new byte[Length];
+        _whole = ByteArrays.Allocate(Length);
         old.Body.CopyTo(_whole);
     }
 

@@ -84,7 +84,7 @@ internal readonly ref struct StringValue
         int count = Math.Min(Length, maxBytes);
         if (!IsChunked) { return Body[..count]; }
         Charge(count);
-        byte[] bytes = new byte[count];
+        byte[] bytes = ByteArrays.Allocate(count);
         Copy(0, bytes);
         return bytes;
     }

@@ -43,7 +43,7 @@ internal sealed class UndoLog(IStoreWriter store, StateHead head, CommandMemory?
             return;
         }
 
-        byte[] copy = value.ToArray(); // It may be memory of the store.
+        byte[] copy = ByteArrays.Copy(value); // It may be memory of the store.
         Note(key.ToArray());
         _scriptBytes += copy.Length; // The memory for it is given back only when the script is done.
         _deferred.Reveal(key);

@@ -16,7 +16,7 @@ internal sealed class ByteWriter(LuaRuntime runtime)
         {
             long size = Math.Max(Length + (long)count, _bytes.Length * 2L);
             runtime.TakeString(size);
-            Array.Resize(ref _bytes, (int)size);
+            _bytes = Core.ByteArrays.Grow(_bytes, (int)size);
         }
 
         Length += count;

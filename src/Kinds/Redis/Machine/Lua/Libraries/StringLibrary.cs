@@ -63,7 +63,7 @@ internal static class StringLibrary
         long count = Math.Max(call.Whole(1), 0);
         if (text.Length == 0 || count == 0) { return call.Return(ReadOnlySpan<byte>.Empty); }
         call.Runtime.TakeString((long)Math.Min((double)text.Length * count, long.MaxValue / 2));
-        byte[] repeated = new byte[text.Length * count];
+        byte[] repeated = Core.ByteArrays.Allocate(checked((int)(text.Length * count)));
         text.CopyTo(repeated, 0);
         for (int filled = text.Length; filled < repeated.Length; filled *= 2)
         {

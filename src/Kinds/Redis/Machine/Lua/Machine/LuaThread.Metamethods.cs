@@ -158,7 +158,7 @@ internal sealed partial class LuaThread
     private LuaValue Join(int first, int last, long most)
     {
         Runtime.TakeString(most);
-        byte[] joined = new byte[most];
+        byte[] joined = Core.ByteArrays.Allocate(checked((int)most));
         int length = 0;
         foreach (ref readonly LuaValue value in Stack.AsSpan(first, last - first + 1))
         {
