@@ -91,7 +91,7 @@ fill() {
 
 # probe PATH JSON OUTPUT: a small request every 20 ms on one connection, until it is killed; writes the seconds of each.
 probe() {
-  exec curl -s --rate 50/s -o /dev/null -d "$2" -w '%{stderr}%{time_total}\n' "$url$1#[1-1000000]" 2>"$3"
+  exec curl -s --rate 50/s -o /dev/null -d "$2" -w '%{stderr}%{time_total}\n' "$url$probed$1#[1-1000000]" 2>"$3"
 }
 
 # How many seconds a request may take. A watch is never over: what counts is that it goes on.
@@ -118,6 +118,7 @@ start() {
   server=${pids[-1]}
   wait_ready "$url" 60 >/dev/null
   wait_for_log "data-$starts" event=ready
+  quorate keyspace create other --endpoints "$url" >/dev/null
 }
 
 # call_etcd CLIENTS RPC BODY: prints the outcomes, as "judge" does.
@@ -202,11 +203,13 @@ echo "| --- | --- | --- | --- | --- | --- | --- |"
 while IFS='|' read -r name rpc body <&3; do
   [[ $name =~ $only ]] || continue
   [ -n "$is_filled" ] || { fill; is_filled=yes; }
+  # Small requests go to the same keyspace, except that a delete of all keys makes the requests of its keyspace wait.
+  probed=$([ "$name" != "delete of all keys" ] || echo /keyspaces/other)
   table_row "$name" call_etcd "$rpc" "$body" || restart
   case $name in delete*) is_filled= ;; esac
 done 3<"$work/requests"
 
-is_filled=
+is_filled= probed=
 while read -r name <&3; do
   [[ $name =~ $only ]] || continue
   [ -n "$is_filled" ] || { others fill; is_filled=yes; }

@@ -54,6 +54,17 @@ public sealed class CommandMemoryTests
     }
 
     [Fact]
+    public void The_machine_keeps_no_log_entry_alive()
+    {
+        var redis = new StructuresHarness();
+        string[] lines = ["SINTERSTORE to a b c", "RENAMENX a b", "SADD a x", "SET b 1", "EVAL return(1) 1 a"];
+        WeakReference[] entries = [.. lines.Select(redis.DoInEntry)];
+        GC.Collect();
+        Assert.All(entries, static entry => Assert.False(entry.IsAlive));
+        Assert.Equal(redis.Do("SCARD a"), redis.Do("STRLEN b"));
+    }
+
+    [Fact]
     public void The_limit_survives_a_restart_and_applies_to_reads()
     {
         Fill();

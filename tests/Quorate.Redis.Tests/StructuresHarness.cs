@@ -75,6 +75,20 @@ internal sealed class StructuresHarness
         return Apply(isTransaction: false);
     }
 
+    /// <summary>Runs a command that lies in a log entry, and returns a weak reference to the entry's bytes.</summary>
+    [System.Runtime.CompilerServices.MethodImpl(System.Runtime.CompilerServices.MethodImplOptions.NoInlining)]
+    public WeakReference DoInEntry(string line)
+    {
+        var command = new ByteWriter();
+        _batch.Clear();
+        _batch.Add(Words(line.Split(' ')));
+        _batch.Write(command, Database, Protocol, isTransaction: false, User, IsNew);
+        byte[] entry = command.ToArray();
+        Machine.Apply(Next(entry, entry), Store, new ByteWriter());
+        Machine.Finish(Store);
+        return new WeakReference(entry);
+    }
+
     /// <summary>Runs commands as MULTI and EXEC do.</summary>
     public string Transaction(params string[] lines)
     {
@@ -174,9 +188,10 @@ internal sealed class StructuresHarness
         return Text(LastReply);
     }
 
-    private CommittedCommand Next(ReadOnlySpan<byte> command) =>
+    private CommittedCommand Next(ReadOnlySpan<byte> command, ReadOnlyMemory<byte> entry = default) =>
         new(new LogIndex(++_index), HybridTime.FromUnixMilliseconds(UnixTime), command, Clock)
         {
+            Entry = entry,
             Level = Level,
             IsAwaited = IsAwaited,
             Steps = Steps,

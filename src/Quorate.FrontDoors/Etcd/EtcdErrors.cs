@@ -255,6 +255,13 @@ internal static class EtcdErrors
         $"the answer does not fit into the memory{(bytes is null ? "" : $" of {bytes} bytes")} that all requests of this member share (--request-memory-bytes); "
         + "ask for less at once, or again later");
 
+    /// <summary>A large request found no room while it arrived. It has not run.</summary>
+    /// <param name="bytes">The size of the budget.</param>
+    public static EtcdError NoRequestMemory(long bytes) => Of(
+        GrpcStatus.ResourceExhausted,
+        $"other requests use all {bytes} bytes of this member's request memory (--request-memory-bytes); "
+        + "send the request again later");
+
     /// <summary>Each member would have to do it, whatever memory it has.</summary>
     public static readonly EtcdError TooMuch = Of(
         GrpcStatus.ResourceExhausted,

@@ -55,6 +55,7 @@ public sealed class EtcdServer : IShardDoor
         {
             MaxStreams = options.MaxStreamsPerConnection,
             MaxRequestBytes = options.MaxRequestBytes + KeyspaceDoor.OverheadBytes + Http2Connection.GrpcPrefixBytes,
+            Memory = options.Memory,
             PingAfter = options.KeepAliveInterval,
             PingTimeout = options.KeepAliveTimeout,
         };

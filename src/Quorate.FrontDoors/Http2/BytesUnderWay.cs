@@ -3,7 +3,8 @@ namespace Quorate.FrontDoors.Http2;
 /// <summary>Counts what is held for calls to another member: requests until they are answered, and answers until they are passed on. Any thread.</summary>
 /// <param name="most">From here on nothing is begun.</param>
 /// <param name="all">Counts the same for all members together; null: this one does.</param>
-internal sealed class BytesUnderWay(long most, BytesUnderWay? all = null)
+/// <param name="memory">The budget that the bytes count against, if any.</param>
+internal sealed class BytesUnderWay(long most, BytesUnderWay? all = null, Common.RequestMemory? memory = null)
 {
     private long _bytes;
 
@@ -18,5 +19,6 @@ internal sealed class BytesUnderWay(long most, BytesUnderWay? all = null)
     {
         Interlocked.Add(ref _bytes, bytes);
         all?.Add(bytes);
+        memory?.Add(bytes);
     }
 }

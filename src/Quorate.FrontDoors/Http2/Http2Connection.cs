@@ -38,12 +38,12 @@ internal sealed partial class Http2Connection
     private readonly TaskCompletionSource _quiet = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     // The reading loop's.
+    private readonly PartialBodies _partial;
     private ArrayBufferWriter<byte>? _headerBlock; // Of headers that go on in CONTINUATION frames.
     private int _headerStream;
     private bool _headerEndsStream;
     private int _lastStream;
     private int _uncredited;
-    private int _partialBytes;
     private long _idleSecond;
     private int _idleFrames;
     private bool _hasSettings;
@@ -62,7 +62,7 @@ internal sealed partial class Http2Connection
         _context = context;
         _inline = context.Features.Get<IInlineSocket>();
         _server = server;
-        _limits = limits;
+        (_limits, _partial) = (limits, new PartialBodies(limits));
         _headers = new HpackDecoder(limits.MaxHeaderBytes);
         _output = context.Transport.Output;
         Port = context.Features.Get<DoorPort>();
@@ -223,6 +223,7 @@ internal sealed partial class Http2Connection
             if (!stream.IsDispatched) { Release(stream); }
         }
 
+        _partial.Clear();
         if (!isQuiet) { await _quiet.Task.ConfigureAwait(false); }
         foreach (Http2Stream stream in left) { stream.DropBody(); }
         if (IsFlushPending())
@@ -414,7 +415,7 @@ internal sealed partial class Http2Connection
     // After its first headers a client may send others to end its request.
     private void OnTrailers(int id, ReadOnlySpan<byte> block)
     {
-        HeaderVerdict verdict = _headers.Decode(block, Nowhere.Instance);
+        HeaderVerdict verdict = _headers.Decode(block, IgnoredHeaders.Instance);
         CountIdle();
         if (!_headerEndsStream || verdict != HeaderVerdict.Good)
         {
@@ -494,9 +495,8 @@ internal sealed partial class Http2Connection
         ReadOnlySequence<byte> body = payload;
         if (stream.BodyBytes > 0)
         {
-            stream.Append(payload);
+            _partial.Append(stream, payload);
             body = new ReadOnlySequence<byte>(stream.Body);
-            _partialBytes += (int)payload.Length;
         }
 
         if (body.Length >= GrpcPrefixBytes)
@@ -505,9 +505,7 @@ internal sealed partial class Http2Connection
             body.Slice(0, GrpcPrefixBytes).CopyTo(prefix);
             if (!stream.Call!.MayBegin(stream, prefix, out int length))
             {
-                _partialBytes -= stream.DropBody();
-                stream.IsDispatched = true;
-                Release(stream);
+                DropRefused(stream);
                 return;
             }
 
@@ -524,14 +522,20 @@ internal sealed partial class Http2Connection
             return;
         }
 
-        if (stream.BodyBytes == 0)
+        if (stream.BodyBytes == 0) { _partial.Append(stream, payload); }
+        if (_partial.IsOverLimit) { Abandon(stream.Id, Http2Error.EnhanceYourCalm); }
+        else if (_partial.LacksMemory(stream))
         {
-            stream.Append(payload);
-            _partialBytes += (int)payload.Length;
+            Etcd.GrpcAdaptor.Refuse(stream, Etcd.EtcdErrors.NoRequestMemory(_limits.Memory!.Bytes));
+            DropRefused(stream);
         }
+    }
 
-        if (_partialBytes <= _limits.MaxPartialBytes) { return; }
-        Abandon(stream.Id, Http2Error.EnhanceYourCalm);
+    private void DropRefused(Http2Stream stream)
+    {
+        _partial.Drop(stream);
+        stream.IsDispatched = true;
+        Release(stream);
     }
 
     private void Dispatch(Http2Stream stream, in ReadOnlySequence<byte> message, bool isWhole, bool hasMore)
@@ -539,7 +543,7 @@ internal sealed partial class Http2Connection
         stream.IsDispatched = true;
         stream.Call!.Start(stream, message, isWhole, othersWait: hasMore);
         // From here on the stream may be another call's; its body was the loop's alone.
-        if (stream.BodyBytes > 0) { _partialBytes -= stream.DropBody(); }
+        if (stream.BodyBytes > 0) { _partial.Drop(stream); }
     }
 
     private void OnReset(int id, in ReadOnlySequence<byte> payload)
@@ -568,7 +572,7 @@ internal sealed partial class Http2Connection
 
         stream.Abort();
         if (stream.IsDispatched) { return; } // Whoever serves it releases it.
-        _partialBytes -= stream.DropBody();
+        _partial.Drop(stream);
         Release(stream);
     }
 
@@ -682,17 +686,4 @@ internal sealed partial class Http2Connection
         e is IOException or OperationCanceledException or SocketException or ObjectDisposedException or InvalidOperationException or NotSupportedException;
 
     private static Http2Exception Broken(string what) => new(Http2Error.Protocol, what);
-
-    private sealed class Nowhere : IHeaderSink
-    {
-        public static readonly Nowhere Instance = new();
-
-        public void Take(HeaderName name, string value)
-        {
-        }
-
-        public void TakeOther(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
-        {
-        }
-    }
 }

@@ -42,13 +42,16 @@ internal sealed class CallRouter : IAsyncDisposable
     /// <param name="doors">This node's own.</param>
     /// <param name="maxMessageBytes">Of a request.</param>
     /// <param name="reportBug">Takes the RPC and the exception of a failure that must not happen.</param>
-    public CallRouter(INodeClient node, ICallConnections connections, DoorHost host, IHttp2Server doors, int maxMessageBytes, Action<string, Exception> reportBug)
+    /// <param name="memory">The budget that forwarded requests and their replies count against.</param>
+    public CallRouter(
+        INodeClient node, ICallConnections connections, DoorHost host, IHttp2Server doors, int maxMessageBytes,
+        Action<string, Exception> reportBug, Common.RequestMemory memory)
     {
         _node = node;
         _search = new HolderSearch(node, () => connections.Peers);
         _unary = new GrpcRouting(this, doors, isStreaming: false, maxMessageBytes);
         _streaming = new GrpcRouting(this, doors, isStreaming: true, maxMessageBytes);
-        Callers = new MemberCallers(connections, host);
+        Callers = new MemberCallers(connections, host, memory);
         ReportBug = reportBug;
     }
 

@@ -7,7 +7,8 @@ using Quorate.Node.Peers;
 namespace Quorate.FrontDoors.Routing;
 
 /// <summary>This node's connections to others for calls: one to each, made when the first call needs it, and closed when none has for a while.</summary>
-internal sealed class MemberCallers(ICallConnections connections, DoorHost host) : IAsyncDisposable
+internal sealed class MemberCallers(ICallConnections connections, DoorHost host, Common.RequestMemory memory)
+    : IAsyncDisposable
 {
     private const long MostBytes = 64 * 1024 * 1024;
     private const long MostBytesOfOne = 16 * 1024 * 1024;
@@ -15,7 +16,7 @@ internal sealed class MemberCallers(ICallConnections connections, DoorHost host)
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500); // After a failure: others are asked meanwhile.
 
-    private readonly BytesUnderWay _underWay = new(MostBytes);
+    private readonly BytesUnderWay _underWay = new(MostBytes, memory: memory);
     private readonly ConcurrentDictionary<NodeId, Place> _places = new();
     private volatile bool _isEnding;
 

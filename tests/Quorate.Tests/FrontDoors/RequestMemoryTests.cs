@@ -72,6 +72,25 @@ public sealed class RequestMemoryTests
         await Eventually.TrueAsync(() => memory.Taken == 0);
     }
 
+    [Fact]
+    public async Task A_large_request_is_refused_while_others_use_all_memory()
+    {
+        var memory = new RequestMemory(Megabyte);
+        await using EtcdDoor door = await EtcdDoor.Open(options => options with { Memory = memory });
+        var put = new PutRequest { Key = Zero, Value = ByteString.CopyFrom(new byte[1_400_000]) };
+        await door.Call(Rpcs.Put, put); // Alone, it may exceed the budget.
+
+        memory.Add(2 * Megabyte);
+        string error = await door.ErrorOf(Rpcs.Put, put);
+        Assert.StartsWith("ResourceExhausted: etcdserver: ", error, StringComparison.Ordinal);
+        Assert.Contains("--request-memory-bytes", error, StringComparison.Ordinal);
+        await door.Put("small", new string('v', 50_000));
+
+        memory.Add(-2 * Megabyte);
+        await door.Call(Rpcs.Put, put);
+        await Eventually.TrueAsync(() => memory.Taken == 0);
+    }
+
     // Goal: should memory be short in spite of the budget, that is said, and neither a bug nor nothing.
     [Fact]
     public async Task Want_of_memory_is_told_as_that()

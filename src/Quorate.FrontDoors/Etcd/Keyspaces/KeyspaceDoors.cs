@@ -36,7 +36,10 @@ internal sealed class KeyspaceDoors : IHttp2Server, IAsyncDisposable
     /// <param name="host">Carries the connections to other members.</param>
     public KeyspaceDoors(EtcdServerOptions options, INodeLog log, Action<string, Exception> reportBug, DoorHost host)
     {
-        _router = options.Node.Calls is { } calls ? new(options.Node, calls, host, this, options.MaxRequestBytes + KeyspaceDoor.OverheadBytes, reportBug) : null;
+        int maxMessageBytes = options.MaxRequestBytes + KeyspaceDoor.OverheadBytes;
+        _router = options.Node.Calls is { } calls
+            ? new(options.Node, calls, host, this, maxMessageBytes, reportBug, options.Memory)
+            : null;
         Connections = _router is null ? null : new(_router, options.Node, host);
         _commands = _router is null ? null : new(_router, options.Node);
         _shards = _router is null ? null : new(_router, options.Node, host);

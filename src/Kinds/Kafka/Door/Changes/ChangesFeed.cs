@@ -55,7 +55,8 @@ internal sealed class ChangesFeed(INodeClient node, ShardId shard, MachineKind k
     public StateReading Begin(KafkaSession session, IReadView view)
     {
         End(session);
-        return _readings[session] = new StateReading(view, others: _readings.Count, () => End(session));
+        return _readings[session] =
+            new StateReading(view, others: _readings.Count, session.Keyspace.Memory, () => End(session));
     }
 
     /// <summary>A consumer has all of that, or is gone.</summary>

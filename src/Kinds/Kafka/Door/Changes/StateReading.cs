@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
 using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.Kafka.Door.Changes;
@@ -19,18 +20,24 @@ internal sealed class StateReading : IDisposable
     private readonly IReadView _view;
     private readonly long _dropped;
     private readonly KvStateReader _state;
+    private readonly RequestMemory _memory;
+    private readonly int _bytes;
     private readonly Timer _idle;
     private readonly long _until = Environment.TickCount64 + (long)Longest.TotalMilliseconds;
     private bool _isDisposed;
 
     /// <param name="view">From now on this one's.</param>
     /// <param name="others">How many share the memory.</param>
+    /// <param name="memory">The budget. A reading with less memory takes more passes over the keys.</param>
     /// <param name="ended">Called when nobody has asked for long.</param>
-    public StateReading(IReadView view, int others, Action ended)
+    public StateReading(IReadView view, int others, RequestMemory memory, Action ended)
     {
         _view = view;
         _dropped = KvQueries.DroppedBelow(view);
-        _state = new KvStateReader(view, _dropped, Math.Max(LeastBytes, MostBytes / (others + 1)));
+        long free = memory.QueuedBytes - memory.Taken;
+        (_memory, _bytes) = (memory, (int)Math.Max(LeastBytes, Math.Min(MostBytes / (others + 1), free / 4)));
+        _state = new KvStateReader(view, _dropped, _bytes);
+        memory.Add(_bytes);
         _idle = new Timer(_ => ended(), null, MostIdle, Timeout.InfiniteTimeSpan);
     }
 
@@ -64,6 +71,7 @@ internal sealed class StateReading : IDisposable
         {
             if (_isDisposed) { return; }
             _isDisposed = true;
+            _memory.Add(-_bytes);
             _idle.Dispose();
             _view.Dispose();
         }

@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
 
 namespace Quorate.Redis.Door;
 
@@ -21,15 +22,22 @@ internal sealed class MemberOutbox(RedisKeyspace keyspace, NodeId member, Action
     {
         lock (_gate)
         {
-            _hasOverflowed |= _bytes > RespOutput.MostPushed;
+            _hasOverflowed |= _bytes > RespOutput.MostPushed
+                || (_bytes > MemoryQueue.OrdinaryBytes && keyspace.Memory.Taken - _bytes > keyspace.Memory.Bytes);
             if (_hasOverflowed) { return; }
             _items.Enqueue(item);
-            _bytes += item.Length;
+            Count(item.Length);
             if (_isSending) { return; }
             _isSending = true;
         }
 
         keyspace.Scheduler.Begin(() => _ = keyspace.Node.Supervisor.RunAsync("redis-feeds", SendAsync));
+    }
+
+    private void Count(int bytes)
+    {
+        _bytes += bytes;
+        keyspace.Memory.Add(bytes);
     }
 
     private async Task SendAsync()
@@ -53,7 +61,7 @@ internal sealed class MemberOutbox(RedisKeyspace keyspace, NodeId member, Action
             call.U8((byte)MemberQuestion.Feed);
             do
             {
-                _bytes -= _items.Peek().Length;
+                Count(-_items.Peek().Length);
                 call.Raw(_items.Dequeue().Span);
             }
             while (_items.Count > 0 && call.Length + _items.Peek().Length <= FullCallBytes);
