@@ -398,6 +398,8 @@ public sealed class NodeRuntime : INodeClient, IReaderThread, IAsyncDisposable
 
     private void Persisted(List<WalBatch> batches)
     {
+        foreach (WalBatch batch in batches) { _space.NoteWritten(batch.Bytes); }
+
         // A door's thread runs the turn once the log is free again: what its clients read from the disk must not hold up the next write.
         if (_inbox.PostPersisted(batches) && !DoorThread.TryOwe(_loop)) { _loop.Help(); }
     }

@@ -27,6 +27,9 @@ internal sealed class MemoryClient : IDisposable
     /// <summary>Resumes the connection after a wait for memory, and provides the clock.</summary>
     public DoorScheduler Scheduler { get; }
 
+    /// <summary>Its <see cref="ConnectionAllowance"/>. The door sets it before it creates a buffer.</summary>
+    public int SmallBytes { get; set; } = RequestMemory.SmallBytes;
+
     /// <summary>The memory of its <see cref="ReceiveBuffer"/>.</summary>
     public MemoryShare Requests { get; }
 

@@ -14,21 +14,18 @@ namespace Quorate.FrontDoors.Common;
 /// <param name="client">The connection.</param>
 internal sealed class ReceiveBuffer(MemoryClient client) : IDisposable
 {
-    private const int SmallBytes = RequestMemory.SmallBytes;
+    private const int ProgressBytes = RequestMemory.SmallBytes;
     private const int MinBytes = 4096;
     private const int MaxTakeBytes = 4 * 1024 * 1024;
     private const int MaxPooledBytes = 2 * 1024 * 1024; // The pool keeps arrays for each thread, outside the budget.
     private const int CopiesPerRequest = 2; // The door's own, and the command for the log.
-
-    // Under contention, so little is taken at a time that the bytes behind a large request fit into a small buffer.
-    private const int StepBytes = SmallBytes / 2;
 
     private readonly MemoryShare _share = client.Requests;
     private byte[] _bytes = [];
     private int _start;
     private int _end;
     private int _progress; // Bytes that a large buffer has received since it last reported progress.
-    private int _kept = SmallBytes; // The bytes of requests that the door may hold copies of.
+    private int _kept = client.SmallBytes; // The bytes of requests that the door may hold copies of.
     private ReadOnlyMemory<byte> _adopted;
 
     /// <summary>The number of bytes in <see cref="Held"/>.</summary>
@@ -42,6 +39,11 @@ internal sealed class ReceiveBuffer(MemoryClient client) : IDisposable
 
     /// <summary>True if the next bytes must come from <see cref="TakeAdopted"/> and not from the pipe.</summary>
     public bool HasAdopted => !_adopted.IsEmpty;
+
+    private int SmallBytes { get; } = client.SmallBytes;
+
+    // Under contention, so little is taken at a time that the bytes behind a large request fit into a small buffer.
+    private int StepBytes => SmallBytes / 2;
 
     private bool IsLarge => _bytes.Length > SmallBytes;
 
@@ -138,7 +140,7 @@ internal sealed class ReceiveBuffer(MemoryClient client) : IDisposable
 
     private static int SizeFor(int bytes) => (int)BitOperations.RoundUpToPowerOf2((uint)Math.Max(bytes, MinBytes));
 
-    private static long ShareFor(int arrayBytes, int kept) =>
+    private long ShareFor(int arrayBytes, int kept) =>
         (arrayBytes > SmallBytes ? arrayBytes : 0) + (kept > SmallBytes ? (long)CopiesPerRequest * kept : 0);
 
     private static byte[] Allocate(int size) =>
@@ -161,7 +163,7 @@ internal sealed class ReceiveBuffer(MemoryClient client) : IDisposable
             length = Math.Min(length, _bytes.Length - _end);
         }
 
-        if (IsLarge && (_progress += length) >= SmallBytes)
+        if (IsLarge && (_progress += length) >= ProgressBytes)
         {
             _progress = 0;
             _share.NoteProgress();

@@ -16,6 +16,7 @@ public sealed class RequestMemory
 
     private readonly LineLimiter _limiter = new(TimeSpan.FromSeconds(10));
     private long _taken;
+    private long _registered;
 
     /// <summary>Creates a budget of this size. Default: 256 MiB.</summary>
     public RequestMemory(long bytes = 256 * 1024 * 1024)
@@ -61,6 +62,9 @@ public sealed class RequestMemory
     /// <summary>The largest reply that a door builds in one piece.</summary>
     internal int MaxReplyBytes => (int)Math.Clamp(Bytes, 32 * 1024 * 1024, 256 * 1024 * 1024);
 
+    /// <summary>The limit for what clients register for as long as they are connected, such as subscriptions.</summary>
+    internal long MaxRegisteredBytes => Math.Max(Bytes / 2, 16 * 1024 * 1024);
+
     /// <summary>Takes so much, or nothing if that is not there.</summary>
     public bool TryTake(long amount)
     {
@@ -81,6 +85,19 @@ public sealed class RequestMemory
 
     /// <summary>Counts bytes that have a limit of their own, or with a negative number releases them.</summary>
     internal void Add(long amount) => Interlocked.Add(ref _taken, amount);
+
+    /// <summary>Counts a registration, or with a negative number releases it. False if it does not fit.</summary>
+    internal bool TryRegister(long amount)
+    {
+        if (Interlocked.Add(ref _registered, amount) > MaxRegisteredBytes && amount > 0)
+        {
+            Interlocked.Add(ref _registered, -amount);
+            return false;
+        }
+
+        Add(amount);
+        return true;
+    }
 
     /// <summary>Logs that a connection ends for lack of memory.</summary>
     internal void ReportDisconnect(string client, string reason)

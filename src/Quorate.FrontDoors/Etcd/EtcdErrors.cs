@@ -256,11 +256,11 @@ internal static class EtcdErrors
         + "ask for less at once, or again later");
 
     /// <summary>A large request found no room while it arrived. It has not run.</summary>
-    /// <param name="bytes">The size of the budget.</param>
+    /// <param name="bytes">The limit for the requests of one connection.</param>
     public static EtcdError NoRequestMemory(long bytes) => Of(
         GrpcStatus.ResourceExhausted,
-        $"other requests use all {bytes} bytes of this member's request memory (--request-memory-bytes); "
-        + "send the request again later");
+        $"the other requests of this connection exceed {bytes} bytes, its part of --request-memory-bytes; "
+        + "send fewer large requests at once");
 
     /// <summary>Each member would have to do it, whatever memory it has.</summary>
     public static readonly EtcdError TooMuch = Of(

@@ -18,7 +18,7 @@ internal sealed record ConnectionLimits
     /// <summary>Bytes of unary requests that are not whole yet, all calls of a connection together.</summary>
     public int MaxPartialBytes { get; init; } = 64 * 1024 * 1024;
 
-    /// <summary>The budget that unfinished unary requests of all connections count against. Null: none.</summary>
+    /// <summary>The budget that large unary requests of all connections count against. Null: none.</summary>
     public Common.RequestMemory? Memory { get; init; }
 
     /// <summary>Bytes of one request's headers (RFC 9113, 6.5.2).</summary>

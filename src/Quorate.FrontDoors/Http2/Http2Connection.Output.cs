@@ -267,6 +267,7 @@ internal sealed partial class Http2Connection
     /// <summary>Whoever served the call is done with it, and with the object. Every call that was opened is released once.</summary>
     public void Release(Http2Stream stream)
     {
+        _partial.End(stream);
         bool ends;
         lock (_gate)
         {

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using System.Diagnostics.CodeAnalysis;
 using System.IO.Pipelines;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
@@ -19,6 +20,7 @@ namespace Quorate.FrontDoors.Http2;
 /// A mistake in one request ends its stream, since a proxy sends the calls of many by one connection; the connection ends only where both sides would
 /// disagree afterwards. Nothing that is sent is held without one of <see cref="ConnectionLimits"/>.
 /// </remarks>
+[SuppressMessage("Design", "CA1001", Justification = "The reading loop disposes of the bodies when it ends.")]
 internal sealed partial class Http2Connection
 {
     private const int ConnectionWindow = 4 * 1024 * 1024;
@@ -62,12 +64,13 @@ internal sealed partial class Http2Connection
         _context = context;
         _inline = context.Features.Get<IInlineSocket>();
         _server = server;
-        (_limits, _partial) = (limits, new PartialBodies(limits));
+        _limits = limits;
         _headers = new HpackDecoder(limits.MaxHeaderBytes);
         _output = context.Transport.Output;
         Port = context.Features.Get<DoorPort>();
         User = context.Features.Get<CertificateUser>()?.Name;
         IsOfMember = context.Features.Get<CallingMember>() is not null;
+        _partial = new PartialBodies(context, IsOfMember ? null : limits.Memory);
     }
 
     /// <summary>The port it came in by.</summary>
@@ -102,6 +105,7 @@ internal sealed partial class Http2Connection
             _context.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? default;
         using CancellationTokenRegistration closing = stops.UnsafeRegister(static self => ((Http2Connection)self!).Close(), this);
         using Timer pings = StartPings();
+        using PartialBodies partial = _partial;
         bool hasPreface = false;
         bool isOrderly = true;
         try
@@ -132,6 +136,7 @@ internal sealed partial class Http2Connection
                 }
 
                 if (read.IsCompleted || IsFinished()) { break; }
+                await partial.ReserveAsync().ConfigureAwait(false);
             }
         }
         catch (Http2Exception broken)
@@ -223,7 +228,6 @@ internal sealed partial class Http2Connection
             if (!stream.IsDispatched) { Release(stream); }
         }
 
-        _partial.Clear();
         if (!isQuiet) { await _quiet.Task.ConfigureAwait(false); }
         foreach (Http2Stream stream in left) { stream.DropBody(); }
         if (IsFlushPending())
@@ -523,10 +527,10 @@ internal sealed partial class Http2Connection
         }
 
         if (stream.BodyBytes == 0) { _partial.Append(stream, payload); }
-        if (_partial.IsOverLimit) { Abandon(stream.Id, Http2Error.EnhanceYourCalm); }
-        else if (_partial.LacksMemory(stream))
+        if (_partial.Bytes > _limits.MaxPartialBytes) { Abandon(stream.Id, Http2Error.EnhanceYourCalm); }
+        else if (_partial.Exceeds(stream))
         {
-            Etcd.GrpcAdaptor.Refuse(stream, Etcd.EtcdErrors.NoRequestMemory(_limits.Memory!.Bytes));
+            Etcd.GrpcAdaptor.Refuse(stream, Etcd.EtcdErrors.NoRequestMemory(_partial.MaxHeldBytes));
             DropRefused(stream);
         }
     }

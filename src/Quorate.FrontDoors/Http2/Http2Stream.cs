@@ -113,6 +113,8 @@ internal sealed class Http2Stream : IHeaderSink
 
     internal int BodyBytes { get; private set; }
 
+    internal int HeldBytes { get; set; } // What the request counts against the budget, until the call ends.
+
     internal ReadOnlyMemory<byte> Body => _body.AsMemory(0, BodyBytes);
 
     /// <summary>Ends the call's time after a while, unless it has ended by then.</summary>

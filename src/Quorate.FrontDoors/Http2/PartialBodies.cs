@@ -1,43 +1,80 @@
 using System.Buffers;
+using Microsoft.AspNetCore.Connections;
 using Quorate.FrontDoors.Common;
 
 namespace Quorate.FrontDoors.Http2;
 
 /// <summary>
 /// Collects the unary requests of one connection that arrive in several frames, and counts them against the memory
-/// budget. Only the connection's reading loop uses it.
+/// budget until their calls end. Any thread may call <see cref="End"/>; the rest is for the reading loop.
 /// </summary>
-/// <param name="limits">Has the connection's own limit, and the budget.</param>
-internal sealed class PartialBodies(ConnectionLimits limits)
+/// <param name="context">The connection.</param>
+/// <param name="memory">The budget. Null for another member's connection, whose clients that member limits.</param>
+internal sealed class PartialBodies(ConnectionContext context, RequestMemory? memory) : IDisposable
 {
-    private int _bytes;
+    private const int Copies = 3; // The frames, the parsed message, and the command for the log.
+    private const int MinLimitBytes = 32 * 1024 * 1024;
 
-    /// <summary>True if the connection holds more than its own limit.</summary>
-    public bool IsOverLimit => _bytes > limits.MaxPartialBytes;
+    private readonly Lock _gate = new();
+    private MemoryClient? _client;
+    private long _heldBytes; // Of requests that arrive or run.
+    private bool _hasGrown;
 
-    private int Charged => Math.Max(0, _bytes - RequestMemory.SmallBytes);
+    /// <summary>The bytes of the requests that are not whole yet.</summary>
+    public int Bytes { get; private set; }
 
-    /// <summary>True if other requests have used up the budget. A request alone may exceed it.</summary>
-    public bool LacksMemory(Http2Stream stream) =>
-        Charged > 0 && limits.Memory is { } memory && memory.Taken - stream.BodyBytes > memory.Bytes;
+    /// <summary>The limit for one connection, which may hold the overdraft of its queue.</summary>
+    public long MaxHeldBytes => memory is null ? long.MaxValue : Math.Max(MinLimitBytes, memory.Bytes / Copies);
+
+    private long Needed => Copies * Math.Max(0, _heldBytes - RequestMemory.SmallBytes);
+
+    /// <summary>True if the other requests of the connection leave no room for this one.</summary>
+    public bool Exceeds(Http2Stream stream) => Volatile.Read(ref _heldBytes) - stream.HeldBytes > MaxHeldBytes;
 
     /// <summary>Adds the payload of a frame to its request.</summary>
     public void Append(Http2Stream stream, in ReadOnlySequence<byte> payload)
     {
-        Count((int)payload.Length);
+        int length = (int)payload.Length;
         stream.Append(payload);
+        (Bytes, stream.HeldBytes, _hasGrown) = (Bytes + length, stream.HeldBytes + length, true);
+        lock (_gate) { _heldBytes += length; }
     }
 
-    /// <summary>Releases what has arrived of a request.</summary>
-    public void Drop(Http2Stream stream) => Count(-stream.DropBody());
+    /// <summary>Releases the frames of a request.</summary>
+    public void Drop(Http2Stream stream) => Bytes -= stream.DropBody();
 
-    /// <summary>Returns all memory to the budget, when the connection ends.</summary>
-    public void Clear() => Count(-_bytes);
+    /// <summary>Takes memory for what has arrived. The connection reads nothing more until it has that memory.</summary>
+    public ValueTask ReserveAsync() => _hasGrown && memory is not null ? GrowAsync(memory) : default;
 
-    private void Count(int bytes)
+    /// <summary>Returns the memory of a call that has ended.</summary>
+    public void End(Http2Stream stream)
     {
-        int before = Charged;
-        _bytes += bytes;
-        if (Charged != before) { limits.Memory?.Add(Charged - before); }
+        if (stream.HeldBytes == 0) { return; }
+        lock (_gate)
+        {
+            (_heldBytes, stream.HeldBytes) = (_heldBytes - stream.HeldBytes, 0);
+            _client?.Requests.Shrink(Needed);
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => _client?.Dispose();
+
+    private async ValueTask GrowAsync(RequestMemory budget)
+    {
+        _hasGrown = false;
+        long needed;
+        MemoryShare share;
+        lock (_gate)
+        {
+            if ((needed = Needed) == 0) { return; }
+            _client ??= new(budget, DoorScheduler.Pool, $"{context.RemoteEndPoint}", context.Abort);
+            share = _client.Requests;
+        }
+
+        if (!share.TryGrow(needed)) { await share.GrowAsync(needed, context.ConnectionClosed).ConfigureAwait(false); }
+        share.NoteProgress();
+        if (Bytes > 0) { share.NoteWaitForClient(); }
+        lock (_gate) { share.Shrink(Needed); } // Calls may have ended meanwhile.
     }
 }

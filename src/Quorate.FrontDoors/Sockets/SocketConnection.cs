@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
+using Quorate.FrontDoors.Common;
 using Quorate.Node;
 using Quorate.Node.Sockets;
 using ReadResult = System.IO.Pipelines.ReadResult;
@@ -25,8 +26,9 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
     private const int LeastRoom = 2048;
     private const uint Served = 1u << 30; // No event of epoll.
     private const int MostReceivesAtOnce = 8; // Then others have their turn.
-    private const int MostUnread = 256 * 1024; // Outside the memory budget. The kernel buffers what follows.
-    private const int MostUnsent = 64 * 1024;
+    private const int UnreadAllowances = 4; // Outside the memory budget. The kernel buffers what follows.
+
+    private static int _open; // The connections of the process, which share its heap.
 
     private readonly Socket _socket;
     private readonly SocketThreads _threads;
@@ -44,6 +46,7 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
     private volatile bool _isPaused; // Until the reader has caught up.
     private volatile bool _isEnding; // The end stands behind what is to be received.
     private bool _hasEnded; // Nothing more is received.
+    private bool _isDisposed;
     private Exception? _abortReason;
 
     /// <summary>Takes a connected socket over.</summary>
@@ -53,8 +56,11 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
         MemoryPool = memory;
         _socket = socket;
         _threads = threads;
-        _input = new Pipe(Options(_reading, MostUnread, memory));
-        _output = new Pipe(Options(_sending, MostUnsent, memory));
+        var allowance = ConnectionAllowance.For(
+            Volatile.Read(ref _open), GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
+        _input = new Pipe(Options(_reading, UnreadAllowances * allowance.Bytes, memory));
+        _output = new Pipe(Options(_sending, allowance.Bytes, memory));
+        Features.Set(allowance);
         Transport = new Ends(_input.Reader, _output.Writer);
         LocalEndPoint = socket.LocalEndPoint;
         RemoteEndPoint = socket.RemoteEndPoint;
@@ -63,6 +69,7 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
         Features.Set<IMemoryPoolFeature>(this);
         _id = threads.Add(this); // Last: what throws before it, as for a client that is gone already, leaves nothing behind.
         ConnectionId = $"socket {_id}";
+        Interlocked.Increment(ref _open);
     }
 
     /// <inheritdoc/>
@@ -121,6 +128,7 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
         await _hasSentAll.ConfigureAwait(false);
         await _hasReceivedAll.Task.ConfigureAwait(false);
         _threads.Remove(_id);
+        if (!Interlocked.Exchange(ref _isDisposed, true)) { Interlocked.Decrement(ref _open); }
         _socket.Dispose();
         _closed.Dispose();
         await base.DisposeAsync().ConfigureAwait(false);

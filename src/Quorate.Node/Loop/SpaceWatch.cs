@@ -6,11 +6,14 @@ using Quorate.Node.Logging;
 namespace Quorate.Node.Loop;
 
 /*
- * Looks once a second how much room the disk has. Below the reserve commands are refused, so that the log can still end
+ * Looks how much room the disk has, once a second and as the log grows.
+ * Below the reserve commands are refused, so that the log can still end
  * segments and flushes can still finish; a quarter more than the reserve is needed to go back, so that it does not flap.
  */
 internal sealed class SpaceWatch : IDisposable
 {
+    private const long MinBytesPerLook = 512 * 1024;
+
     private readonly long _reserve;
     private readonly Func<DiskSpace> _measure;
     private readonly Action<bool> _changed;
@@ -20,6 +23,8 @@ internal sealed class SpaceWatch : IDisposable
     private IDisposable? _timer;
     private long _freeBytes = -1;
     private long _totalBytes;
+    private long _writtenBytes; // To the log, since the last look that it has caused.
+    private volatile bool _isDisposed;
     private volatile bool _isNearlyFull;
 
     public SpaceWatch(long reserveBytes, Func<DiskSpace> measure, INodeLog log, Action<bool> changed)
@@ -43,11 +48,21 @@ internal sealed class SpaceWatch : IDisposable
         _timer = supervisor.Every("space-watch", period, Look);
     }
 
+    // A fast writer fills the reserve of a small disk in less than a period. One thread at a time calls this.
+    public void NoteWritten(long bytes)
+    {
+        _writtenBytes += bytes;
+        if (_writtenBytes < Math.Max(MinBytesPerLook, (FreeBytes - _reserve) / 8)) { return; }
+        _writtenBytes = 0;
+        ThreadPool.UnsafeQueueUserWorkItem(static watch => watch.Look(), this, preferLocal: false);
+    }
+
     public void Look()
     {
         if (!_gate.TryEnter()) { return; } // A disk that hangs must not gather threads.
         try
         {
+            if (_isDisposed) { return; } // A look may create the reserve file.
             DiskSpace space = _measure();
             Volatile.Write(ref _freeBytes, space.FreeBytes);
             Volatile.Write(ref _totalBytes, space.TotalBytes);
@@ -76,5 +91,9 @@ internal sealed class SpaceWatch : IDisposable
         }
     }
 
-    public void Dispose() => _timer?.Dispose();
+    public void Dispose()
+    {
+        _isDisposed = true;
+        _timer?.Dispose();
+    }
 }

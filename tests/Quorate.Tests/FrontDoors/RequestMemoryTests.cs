@@ -72,24 +72,40 @@ public sealed class RequestMemoryTests
         await Eventually.TrueAsync(() => memory.Taken == 0);
     }
 
-    [Fact]
-    public async Task A_large_request_is_refused_while_others_use_all_memory()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_large_request_waits_while_others_use_all_memory(bool isJson)
     {
         var memory = new RequestMemory(Megabyte);
         await using EtcdDoor door = await EtcdDoor.Open(options => options with { Memory = memory });
-        var put = new PutRequest { Key = Zero, Value = ByteString.CopyFrom(new byte[1_400_000]) };
-        await door.Call(Rpcs.Put, put); // Alone, it may exceed the budget.
-
-        memory.Add(2 * Megabyte);
-        string error = await door.ErrorOf(Rpcs.Put, put);
-        Assert.StartsWith("ResourceExhausted: etcdserver: ", error, StringComparison.Ordinal);
-        Assert.Contains("--request-memory-bytes", error, StringComparison.Ordinal);
+        using var other = new MemoryClient(memory, DoorScheduler.Pool, "other", static () => { });
+        await other.Requests.GrowAsync(2 * Megabyte, CancellationToken.None);
         await door.Put("small", new string('v', 50_000));
 
-        memory.Add(-2 * Megabyte);
-        await door.Call(Rpcs.Put, put);
-        await Eventually.TrueAsync(() => memory.Taken == 0);
+        byte[] value = new byte[1_400_000];
+        using var http = new HttpClient();
+        using var json = new StringContent($$"""{"key":"AA==","value":"{{Convert.ToBase64String(value)}}"}""");
+        Task put = isJson
+            ? http.PostAsync($"http://{door.Address}/v3/kv/put", json)
+            : door.Call(Rpcs.Put, new PutRequest { Key = Zero, Value = ByteString.CopyFrom(value) });
+        await Eventually.TrueAsync(() => memory.Requests.HasQueue);
+        Assert.False(put.IsCompleted);
+
+        other.Dispose();
+        await put;
+        RangeResponse stored = await door.Call(Rpcs.Range, new RangeRequest { Key = Zero, CountOnly = true });
+        Assert.Equal(1, stored.Count);
+        await Eventually.TrueAsync(() => memory.Taken == 0 && memory.Overdrawn == 0);
     }
+
+    [Theory]
+    [InlineData(0, 65_536)]
+    [InlineData(47, 65_536)]
+    [InlineData(48, 32_768)]
+    [InlineData(10_000, 4096)]
+    public void The_allowance_shrinks_with_the_number_of_connections(int open, int expected) =>
+        Assert.Equal(expected, ConnectionAllowance.For(open, heapBytes: 288 * Megabyte).Bytes);
 
     // Goal: should memory be short in spite of the budget, that is said, and neither a bug nor nothing.
     [Fact]

@@ -97,6 +97,14 @@ public sealed class InboxTests
     }
 
     [Fact]
+    public async Task A_growing_log_causes_a_look_at_the_disk()
+    {
+        using var watch = new SpaceWatch(1000, static () => new(100_000, 999), new RecordingLog(), static _ => { });
+        watch.NoteWritten(1024 * 1024);
+        await Eventually.TrueAsync(() => watch.IsNearlyFull);
+    }
+
+    [Fact]
     public void On_a_small_disk_the_reserve_is_a_tenth_of_it()
     {
         using var watch = new SpaceWatch(1_000_000, static () => new DiskSpace(5000, 501), new RecordingLog(), static _ => { });

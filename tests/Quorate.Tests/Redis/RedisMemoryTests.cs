@@ -45,6 +45,21 @@ public sealed class RedisMemoryTests
     }
 
     [Fact]
+    public async Task Subscriptions_have_a_limit_and_return_their_memory()
+    {
+        string first = new('a', 3 * MiB), second = new('b', 3 * MiB);
+        Assert.EndsWith(":1", await _client.Do($"SUBSCRIBE {first}"), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "-ERR the subscriptions of this member exceed the limit of 16777216 bytes",
+            await _client.Do($"SUBSCRIBE {second}"), StringComparison.Ordinal);
+        Assert.EndsWith(":2", await _client.Do("SUBSCRIBE small small"), StringComparison.Ordinal);
+        await _client.Do($"UNSUBSCRIBE {first}");
+        Assert.EndsWith(":2", await _client.Do($"SUBSCRIBE {second}"), StringComparison.Ordinal);
+        await _client.Do("UNSUBSCRIBE");
+        Assert.Equal(0, _memory.Taken);
+    }
+
+    [Fact]
     public async Task A_reply_above_the_limit_is_refused_with_the_limit()
     {
         await _client.Do($"SET large {Value}");

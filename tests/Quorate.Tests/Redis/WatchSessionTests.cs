@@ -58,5 +58,6 @@ public sealed class WatchSessionTests
             await _client.Do($"WATCH {many}"));
         Assert.Equal("+OK +QUEUED *-1", await _client.DoTogether("MULTI", "SET a 1", "EXEC"));
         Assert.Equal("+OK +QUEUED *1 +OK", await _client.DoTogether("MULTI", "SET a 1", "EXEC"));
+        Assert.Equal("+OK", await _client.Do($"WATCH {string.Join(' ', Enumerable.Range(0, 10_000))}"));
     }
 }

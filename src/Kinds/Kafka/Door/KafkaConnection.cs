@@ -84,6 +84,7 @@ internal sealed class KafkaConnection
         try
         {
             using MemoryClient memory = session.Memory;
+            memory.SmallBytes = ConnectionAllowance.Of(connection);
             using var buffer = new ReceiveBuffer(memory);
             var served = new KafkaConnection(session, connection.Transport, buffer, mostBytes);
             if (!known.IsEmpty) { buffer.Adopt(session.GoOn(known)); }

@@ -112,8 +112,8 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
     /// <summary>Empties the batch.</summary>
     public void Forget()
     {
-        Batch.Clear();
-        _buffers.Command.Clear(mostKept: RequestMemory.SmallBytes);
+        Batch.Clear(session.Output.SmallBytes);
+        _buffers.Command.Clear(mostKept: session.Output.SmallBytes);
         _specs.Clear();
         _riding = 0;
         _isBrief = true;
@@ -179,6 +179,7 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
             {
                 WriteCommand(Batch, isTransaction: false);
                 ProposeResult result = await ProposeAsync(shard).ConfigureAwait(false);
+                if (MayWait(result)) { result = await ProposeAsync(shard).ConfigureAwait(false); }
                 Times = result.Times;
                 if (result.Outcome != RequestOutcome.Done) { return LeaveOrFail(result.Outcome); }
                 if (!TakeReply(result.Reply.Span, out int part)) { return false; }
@@ -237,7 +238,7 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
         else { session.Tracking.ForgetUnreadScriptKeys(); }
         IsElsewhere = isPart && part == 0;
         _bytes.Raw(isPart ? answer[1..^4] : answer[1..]);
-        _buffers.Reply.Clear(mostKept: RequestMemory.SmallBytes);
+        _buffers.Reply.Clear(mostKept: session.Output.SmallBytes);
         return true;
     }
 
@@ -285,10 +286,18 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
 
     private ValueTask<ProposeResult> ProposeAsync(ShardId shard) => _keyspace.ProposeAsync(shard, _buffers, this);
 
+    // A small command gets an order only when the replica is busy, so that the usual case allocates nothing.
+    private bool MayWait(in ProposeResult result)
+    {
+        if (result.Outcome != RequestOutcome.TooBusy || _buffers.Order is not null) { return false; }
+        _buffers.Order = new ProposalOrder();
+        return true;
+    }
+
     private void WriteCommand(CommandBatch batch, bool isTransaction)
     {
         SessionAccess access = session.Access;
-        _buffers.Command.Clear(mostKept: 64 * 1024);
+        _buffers.Command.Clear(mostKept: session.Output.SmallBytes);
         batch.Origin = session.Tracking.Origin;
         batch.Write(_buffers.Command, session.Database, session.Protocol, isTransaction, access.Caller, access.IsNew);
 
@@ -354,7 +363,7 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
     private void WriteReplies()
     {
         if (!session.IsMute) { session.Output.Take(_bytes); }
-        _bytes.Clear(mostKept: RequestMemory.SmallBytes);
+        _bytes.Clear(mostKept: session.Output.SmallBytes);
     }
 
     private void RefuseAll(string error, int replies)
@@ -389,7 +398,8 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
         WriteCommand(transaction, isTransaction: true);
         if (spread is null) { transaction.Clear(); } // Only a sharded keyspace may need the commands again.
         ProposeResult result = await ProposeAsync(shard).ConfigureAwait(false);
-        _buffers.Command.Clear(mostKept: RequestMemory.SmallBytes);
+        if (MayWait(result)) { result = await ProposeAsync(shard).ConfigureAwait(false); }
+        _buffers.Command.Clear(mostKept: session.Output.SmallBytes);
         if (result.Outcome != RequestOutcome.Done)
         {
             Fail(result.Outcome, replies: 1);

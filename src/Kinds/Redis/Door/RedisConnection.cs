@@ -44,6 +44,7 @@ internal static class RedisConnection
             session!.IsClosing = true;
             session.Kill();
         });
+        client.SmallBytes = ConnectionAllowance.Of(connection);
         var output = new RespOutput(connection.Transport.Output, client) { Input = input };
         session = new RedisSession(keyspace, output, address, Text(connection.LocalEndPoint), gone.Token)
         {

@@ -278,7 +278,7 @@ internal sealed class RedisSession
         bool isSkipped = Skipped > 0;
         if (isSkipped) { Skipped--; }
         if (Subscriptions.IsConfirming || (!IsMute && !isSkipped)) { Output.Take(_bytes); }
-        _bytes.Clear(mostKept: 64 * 1024);
+        _bytes.Clear(mostKept: Output.SmallBytes);
         Tracking.End();
         Subscriptions.NoteSent();
     }

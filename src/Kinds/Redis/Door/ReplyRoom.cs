@@ -11,7 +11,7 @@ namespace Quorate.Redis.Door;
 internal sealed class ReplyRoom(MemoryShare share, ByteWriter replies) : IReplyRoom
 {
     /// <inheritdoc/>
-    public long Bytes => Math.Max(share.Bytes, RequestMemory.SmallBytes);
+    public long Bytes => Math.Max(share.Bytes, share.Client.SmallBytes);
 
     /// <inheritdoc/>
     public int MaxReplyBytes => share.Client.Memory.MaxReplyBytes;
@@ -45,7 +45,7 @@ internal sealed class ReplyRoom(MemoryShare share, ByteWriter replies) : IReplyR
     /// <summary>Releases the memory if the replies have turned out to be small.</summary>
     public void Trim()
     {
-        if (replies.Length <= RequestMemory.SmallBytes) { share.Shrink(0); }
+        if (replies.Length <= share.Client.SmallBytes) { share.Shrink(0); }
     }
 
     /// <summary>The room to make for replies of a size. A reply may be larger when its command runs again.</summary>

@@ -16,7 +16,6 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
     /// <summary>The limit for messages that wait for one client, as Redis' client-output-buffer-limit.</summary>
     public const int MostPushed = 32 * 1024 * 1024;
 
-    private const int SmallBytes = RequestMemory.SmallBytes;
     private const int MinSharedBytes = 512; // A smaller message is cheaper to copy than to queue.
 
     private readonly Lock _gate = new();
@@ -38,6 +37,9 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
 
     /// <summary>The connection's memory.</summary>
     public MemoryClient Client => client;
+
+    /// <summary>The size up to which the connection's buffers are outside the budget, and are kept for reuse.</summary>
+    public int SmallBytes { get; } = client.SmallBytes;
 
     /// <summary>Bytes that wait to be sent.</summary>
     public long Waiting

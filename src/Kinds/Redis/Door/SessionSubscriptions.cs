@@ -32,11 +32,20 @@ internal sealed class SessionSubscriptions(RedisSession session)
     /// <summary>Begins to listen, and confirms each name.</summary>
     public void Subscribe(ChannelKind kind, Arguments words, ReplyWriter reply)
     {
+        if (!_keyspace.Memory.TryRegister(CostOf(words.Count - 1, words.Length - words[0].Length)))
+        {
+            reply.Error(
+                $"ERR the subscriptions of this member exceed the limit of {_keyspace.Memory.MaxRegisteredBytes} " +
+                "bytes: unsubscribe from others, or raise --request-memory-bytes");
+            return;
+        }
+
         HoldUntilRegistered();
         for (int i = 1; i < words.Count; i++)
         {
             string name = Encoding.Latin1.GetString(words[i]);
             if (_subscriptions[(int)kind].Add(name)) { _toListen.Add((kind, name)); }
+            else { ReleaseMemory(name); }
             Confirm(kind, isSubscribed: true, words[i], reply);
         }
     }
@@ -49,7 +58,7 @@ internal sealed class SessionSubscriptions(RedisSession session)
         string[] names = words.Count > 1 ? [.. Enumerable.Range(1, words.Count - 1).Select(i => Encoding.Latin1.GetString(words[i]))] : [.. mine];
         foreach (string name in names)
         {
-            if (mine.Remove(name)) { _keyspace.Channels.Remove(kind, name, session); }
+            if (mine.Remove(name)) { Remove(kind, name); }
             Confirm(kind, isSubscribed: false, Encoding.Latin1.GetBytes(name), reply);
         }
 
@@ -62,11 +71,7 @@ internal sealed class SessionSubscriptions(RedisSession session)
         if (HasAny) { HoldUntilRegistered(); }
         for (int kind = 0; kind < _subscriptions.Length; kind++)
         {
-            foreach (string name in _subscriptions[kind])
-            {
-                _keyspace.Channels.Remove((ChannelKind)kind, name, session);
-            }
-
+            foreach (string name in _subscriptions[kind]) { Remove((ChannelKind)kind, name); }
             _subscriptions[kind].Clear();
         }
     }
@@ -89,6 +94,17 @@ internal sealed class SessionSubscriptions(RedisSession session)
     {
         IsConfirming = false;
         if (_toListen.Count > 0) { BeginToListen(); }
+    }
+
+    // The name is a string here, and bytes in the log. It has entries in the session, the channels and the registry.
+    private static long CostOf(int names, long bytes) => (320L * names) + (3 * bytes);
+
+    private void ReleaseMemory(string name) => _keyspace.Memory.TryRegister(-CostOf(1, name.Length));
+
+    private void Remove(ChannelKind kind, string name)
+    {
+        _keyspace.Channels.Remove(kind, name, session);
+        ReleaseMemory(name);
     }
 
     private void HoldUntilRegistered()

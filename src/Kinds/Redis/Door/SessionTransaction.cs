@@ -112,7 +112,7 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
             return;
         }
 
-        if (_watched.Count + words.Count > MaxWatched || _watchedBytes + words.Length > MaxWatchedBytes)
+        if (_watched.Count + words.Count - 1 > MaxWatched || _watchedBytes + words.Length > MaxWatchedBytes)
         {
             FailWatch(words);
             reply.Error($"ERR too many keys are watched: the limit is {MaxWatched} keys and {MaxWatchedBytes} bytes");

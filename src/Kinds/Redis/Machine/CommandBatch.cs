@@ -66,11 +66,12 @@ public sealed class CommandBatch
     internal ReadOnlyMemory<byte> Commands => _commands.WrittenMemory;
 
     /// <summary>Forgets all of it.</summary>
-    public void Clear()
+    /// <param name="maxKeptBytes">A larger buffer is released.</param>
+    public void Clear(int maxKeptBytes = 64 * 1024)
     {
         _watched.Clear();
         _watchedCount = 0;
-        _commands.Clear(mostKept: 64 * 1024);
+        _commands.Clear(mostKept: maxKeptBytes);
         Count = 0;
         LastSlot = null;
     }

@@ -7,6 +7,7 @@ using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
+using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Dashboard.Reports;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Http;
@@ -18,6 +19,8 @@ namespace Quorate.FrontDoors.Etcd;
 /// <summary>The JSON face of the RPCs: POST of a request's message as JSON, in the shape of etcd's grpc-gateway.</summary>
 internal sealed class JsonGateway
 {
+    private const int BodyCopies = 3; // The text, the parsed message, and the command for the log.
+
     private readonly EtcdService _service;
     private readonly int _maxBodyBytes;
     private readonly RequestTraces? _traces;
@@ -94,7 +97,11 @@ internal sealed class JsonGateway
         EtcdResult result;
         try
         {
-            StreamRead read = await ReadMessage(context.Request, rpc, call.Stop);
+            using var memory = new MemoryClient(
+                _service.Served.Options.Memory, DoorScheduler.Pool, $"{context.Connection.RemoteIpAddress}",
+                context.Abort);
+            StreamRead read = await ReadMessage(context.Request, rpc, memory.Requests, call.Stop);
+            memory.Requests.NoteProgress();
             subject = new MessageSubject(read.Request);
             result = read.Request is null ? read.Error! : await _service.Serve(rpc, read.Request, call with { Subject = subject });
         }
@@ -178,7 +185,8 @@ internal sealed class JsonGateway
         }
     }
 
-    private async ValueTask<StreamRead> ReadMessage(HttpRequest request, EtcdRpc rpc, CancellationToken stop)
+    private async ValueTask<StreamRead> ReadMessage(
+        HttpRequest request, EtcdRpc rpc, MemoryShare memory, CancellationToken stop)
     {
         EtcdError tooLarge = EtcdErrors.MessageTooLarge((uint)Math.Min(request.ContentLength ?? 0, uint.MaxValue), _maxBodyBytes);
         if (request.ContentLength > _maxBodyBytes) { return new(null, tooLarge); }
@@ -190,6 +198,12 @@ internal sealed class JsonGateway
             {
                 body.AdvanceTo(read.Buffer.End);
                 return new(null, tooLarge);
+            }
+
+            if (read.Buffer.Length > RequestMemory.SmallBytes)
+            {
+                await memory.GrowAsync(BodyCopies * (request.ContentLength ?? _maxBodyBytes), stop);
+                memory.NoteWaitForClient();
             }
 
             if (read.IsCompleted)
