@@ -23,7 +23,12 @@ internal static partial class PlantedBugs
         new("watch-misses-a-key-that-came-and-went", 0, "Dataset.Save",
             "if (old.Type == KeyType.None) { Watches?.NoteCreated(this, entry); }", "") { Scenario = "redis" },
         new("a-pipeline-does-not-wait-for-its-answers", 0, "BatchRunner.RunAsync",
-            "ProposeResult result = await ProposeAsync(shard).ConfigureAwait(false);\nTimes = result.Times;\nif (result.Outcome != RequestOutcome.Done) { return LeaveOrFail(result.Outcome); }",
+            """
+            ProposeResult result = await ProposeAsync(shard).ConfigureAwait(false);
+            if (MayWait(result)) { result = await ProposeAsync(shard).ConfigureAwait(false); }
+            Times = result.Times;
+            if (result.Outcome != RequestOutcome.Done) { return LeaveOrFail(result.Outcome); }
+            """,
             """
             var underWay = new List<ValueTask<ProposeResult>>();
             Batch.ForEach(words =>

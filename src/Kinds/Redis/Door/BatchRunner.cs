@@ -65,7 +65,8 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
     {
         RequestOutcome.NoLeader => "NOREPLICAS Not enough good replicas to write.",
         RequestOutcome.TooBusy => "TRYAGAIN too much waits on this node already",
-        RequestOutcome.NoSpace => "OOM command not allowed when used memory > 'maxmemory'.",
+        RequestOutcome.NoSpace => "OOM command not allowed when used memory > 'maxmemory'. The disk of this member is "
+            + "nearly full: delete keys, or add space.",
         RequestOutcome.OverQuota => "OOM command not allowed when used memory > 'maxmemory'. The keyspace has reached "
             + "its quota: delete keys, or raise it with quorate keyspace update NAME --quota-bytes BYTES.",
         RequestOutcome.NoShard => "LOADING Redis is loading the dataset in memory",
