@@ -160,6 +160,7 @@ public sealed class AtomicityTests
     [InlineData("SADD key", "SPOP key 9", "SCARD key", ":9")]
     [InlineData("ZADD key 1", "ZPOPMIN key 9", "ZCARD key", ":9", TooLargeToUndo)] // Members are part of row keys.
     [InlineData("XADD key * field", "XREADGROUP GROUP g c STREAMS key >", "XPENDING key g", "*4 :0 $-1 $-1 *-1")]
+    [Trait("Category", "Long")]
     public void A_command_does_not_take_what_it_cannot_return(
         string add, string take, string count, string expected, string error = TooLarge)
     {

@@ -118,6 +118,7 @@ public sealed class ScriptTests
     [InlineData("local f,s=redis.sha1hex,string.rep('x',1e7) for i=1,5e6 do f(s) end")]
     [InlineData("redis.call('setrange','k',16777000,'x') for i=1,1e5 do redis.call('bitop','not',i,'k') end")]
     [InlineData("redis.call('set','a',string.rep('a',8000)) for i=1,1e5 do redis.call('lcs','a','a','len') end")]
+    [Trait("Category", "Long")]
     public void Scripts_that_ask_for_too_much_end(string script)
     {
         _redis.Do("EVAL", script, "0");

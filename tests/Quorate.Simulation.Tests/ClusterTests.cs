@@ -79,6 +79,7 @@ public sealed class ClusterTests
 
     // Goal: what is written while a snapshot takes long is kept for the follower that gets it, or it would need the next one at once, for ever.
     [Fact]
+    [Trait("Category", "Long")]
     public void A_snapshot_that_takes_long_is_the_last_one()
     {
         using var cluster = SimCluster.Start(11, new SimOptions { LogRetainBytes = 1_000, FlushEntries = 20, CatchUpLogBytes = 64 * 1024 * 1024 });
@@ -230,6 +231,7 @@ public sealed class ClusterTests
     [InlineData("swarm", 42)]
     [InlineData("swarm", 4711)]
     [InlineData("groups", 2)]
+    [Trait("Category", "Long")]
     public void The_same_seed_gives_the_same_trace(string scenario, int seed)
     {
         Scenario named = Scenarios.All.Single(known => known.Name == scenario);

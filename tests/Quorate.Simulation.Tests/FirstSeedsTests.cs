@@ -21,6 +21,7 @@ public sealed class FirstSeedsTests
     [InlineData("groups", 4)]
     [InlineData("order", 8)]
     [InlineData("routing", 4)]
+    [Trait("Category", "Long")]
     public void They_hold(string scenario, int seeds)
     {
         Scenario named = Scenarios.All.Single(known => known.Name == scenario);
@@ -47,6 +48,7 @@ public sealed class FirstSeedsTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void Those_of_scale_out_that_failed_hold() =>
         Assert.All(Seeds.ScaleOut, static failed => Assert.Null(SimRun.Execute(Scenarios.All.Single(known => known.Name == failed.Scenario).Plan(failed.Seed)).Failure));
 

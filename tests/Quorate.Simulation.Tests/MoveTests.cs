@@ -8,6 +8,7 @@ public sealed class MoveTests
 {
     // Goal: commands that were under way when their replica left go on elsewhere, once: the histories hold, and there were such commands.
     [Fact]
+    [Trait("Category", "Long")]
     public void What_was_under_way_goes_on_elsewhere()
     {
         CodeProbe[] probes = [.. CodeProbes.All.Where(static probe => probe.Name is

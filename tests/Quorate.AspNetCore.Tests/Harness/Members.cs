@@ -3,6 +3,7 @@ using Xunit;
 
 // Each test is an application with several instances; two cores are shared by all of them.
 [assembly: CollectionBehavior(DisableTestParallelization = true)]
+[assembly: Trait("Category", "Long")]
 [assembly: AssemblyFixture(typeof(Quorate.AspNetCore.Tests.Members))]
 
 namespace Quorate.AspNetCore.Tests;

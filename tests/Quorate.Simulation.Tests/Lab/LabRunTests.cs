@@ -15,6 +15,7 @@ public sealed class LabRunTests
     [InlineData("answers-at-once")]
     [InlineData("disks-that-only-say")]
     [InlineData("expiry-by-wall-clock")]
+    [Trait("Category", "Long")]
     public void Only_with_a_model_of_others_a_promise_breaks(string name)
     {
         LabModel model = LabModel.All.Single(one => one.Name == name);

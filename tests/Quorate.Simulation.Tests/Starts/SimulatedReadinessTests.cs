@@ -19,6 +19,7 @@ public sealed class SimulatedReadinessTests
     [InlineData(5, 3, StartFault.Late)]
     [InlineData(5, 3, StartFault.Crash)]
     [InlineData(5, 3, StartFault.CutOff)]
+    [Trait("Category", "Long")]
     public void Members_become_ready_in_time_and_then_serve_everything(int members, int replicas, StartFault fault)
     {
         var options = new SimOptions

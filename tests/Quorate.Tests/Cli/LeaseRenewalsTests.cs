@@ -32,6 +32,7 @@ public sealed class LeaseRenewalsTests
 
     // Goal: a server that takes the call and never answers does not use up the whole time.
     [Fact]
+    [Trait("Category", "Long")]
     public async Task An_endpoint_that_hangs_is_passed_over()
     {
         await using EtcdDoor door = await EtcdDoor.Open();

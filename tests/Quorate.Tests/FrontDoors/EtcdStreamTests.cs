@@ -21,6 +21,7 @@ public class EtcdStreamTests
     [InlineData(500, false, false)]
     [InlineData(0, true, false)]
     [InlineData(3, false, true)]
+    [Trait("Category", "Long")]
     public async Task The_parts_of_a_range_are_the_range(long limit, bool keysOnly, bool countOnly)
     {
         await using EtcdDoor door = await EtcdDoor.Open();

@@ -23,6 +23,7 @@ public class WatchHubTests
     [InlineData(6)]
     [InlineData(7)]
     [InlineData(8)]
+    [Trait("Category", "Long")]
     public void A_watch_is_told_what_the_model_says(int seed)
     {
         var run = new Run((ulong)seed);

@@ -27,6 +27,7 @@ public sealed class KindHealthTests
 
     // Each keyspace has one replica, so two of the three members forward the requests.
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Every_member_refuses_writes_over_the_quota_until_it_is_raised()
     {
         await using var cluster = new KindCluster(KindSample.All, Three);
@@ -75,6 +76,7 @@ public sealed class KindHealthTests
     // One list lies in one shard, and may use the quota of all of them.
     [Theory]
     [MemberData(nameof(HostedQuotas))]
+    [Trait("Category", "Long")]
     public async Task Writes_stop_near_the_quota_and_resume_after_a_deletion(string name, int shards)
     {
         const int ValueBytes = 100_000, QuotaValues = 20;
@@ -126,6 +128,7 @@ public sealed class KindHealthTests
 
     // The write may block the thread that serves all sockets, and the pages must answer nevertheless.
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_stalled_disk_fails_health_but_not_liveness()
     {
         using var answers = new ManualResetEventSlim(initialState: true);

@@ -218,6 +218,7 @@ public sealed class PeerLinkTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void What_does_not_fit_is_dropped_and_told_once()
     {
         using var one = new PeerEnd(1, static o => o with { MaxFrameBytes = 64 * 1024, SendQueueBytes = 64 * 1024 });
@@ -255,6 +256,7 @@ public sealed class PeerLinkTests
 
     // Goal: little frames are written by whoever sends them; what the socket does not take, whole or in part, goes out in its place.
     [Fact]
+    [Trait("Category", "Long")]
     public void Little_frames_stay_in_order_where_the_socket_fills_up()
     {
         using var one = new PeerEnd(1);

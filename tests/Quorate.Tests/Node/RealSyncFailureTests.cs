@@ -32,6 +32,7 @@ public sealed class RealSyncFailureTests
     [Theory]
     [InlineData("EIO")]
     [InlineData("ENOSPC")]
+    [Trait("Category", "Long")]
     public void A_node_whose_log_cannot_be_synced_stops_and_acknowledges_nothing_after_it(string errno)
     {
         string report = RunChild($"fdatasync:error={errno}:when=40+", nameof(Child_node_that_commits_until_it_dies));

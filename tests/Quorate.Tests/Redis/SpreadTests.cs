@@ -78,6 +78,7 @@ public sealed class SpreadTests
 
     // Goal: if one group holds too much to become a cache, the others let no key go either: the client was told that nothing has happened.
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_limit_that_one_group_refuses_is_none()
     {
         var client = new DoorClient(_keyspace);
@@ -90,6 +91,7 @@ public sealed class SpreadTests
 
     // Goal: a large answer is not gathered whole before it is sent, and every part of it comes.
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Large_answers_of_several_groups_are_whole()
     {
         var client = new DoorClient(_keyspace);

@@ -49,6 +49,7 @@ public sealed class LongCommandTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void A_crash_at_any_step_leaves_all_or_nothing_and_the_log_completes_the_command()
     {
         ulong? expected = null;

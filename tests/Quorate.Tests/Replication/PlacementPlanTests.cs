@@ -13,6 +13,7 @@ public sealed class PlacementPlanTests
     // Goal: whatever a cluster looks like, plans come to an end, in which every shard has its copies, on members that are to hold them; no step is taken back, and the
     // same facts give the same plan.
     [Fact]
+    [Trait("Category", "Long")]
     public void A_cluster_comes_to_rest_with_all_copies_where_they_belong()
     {
         for (ulong seed = 1; seed <= 300; seed++)

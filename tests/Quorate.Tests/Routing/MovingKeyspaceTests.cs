@@ -38,6 +38,7 @@ public sealed class MovingKeyspaceTests : IDisposable
     // Goal: clients notice latency and nothing else. Each write comes to pass once and is answered, reads see it, watches miss and repeat nothing, leases live, and who waits for a
     // lock keeps his place.
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Clients_notice_nothing_but_time()
     {
         ShardId shard = await Start();

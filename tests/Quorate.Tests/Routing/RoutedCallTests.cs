@@ -182,6 +182,7 @@ public sealed class RoutedCallTests
 
     // Goal: a write whose member dies is never sent again, and its client hears that nobody knows; a read is asked of another one.
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_write_is_sent_once_and_a_read_until_it_is_answered()
     {
         await using MemberDoors members = await MemberDoors.Open(3);
@@ -327,6 +328,7 @@ public sealed class RoutedCallTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Category", "Long")]
     public async Task A_watch_goes_on_at_another_member(bool isOrderly)
     {
         await using MemberDoors members = await MemberDoors.Open(3);
@@ -348,6 +350,7 @@ public sealed class RoutedCallTests
 
     // Goal: etcdctl and Kubernetes ask for a leader with each watch, and end it where there is none. The death of the one that served it must not end it: the next one is elected in a moment.
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_watch_that_wants_a_leader_outlives_the_one_that_served_it()
     {
         await using MemberDoors members = await MemberDoors.Open(3);
@@ -403,6 +406,7 @@ public sealed class RoutedCallTests
 
     // Goal: a watch that the next member refuses does not fall silent: its stream ends, and the client asks anew.
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_watch_that_the_next_member_refuses_ends()
     {
         await using MemberDoors members = await MemberDoors.Open(3);

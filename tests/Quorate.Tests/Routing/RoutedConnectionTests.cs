@@ -18,6 +18,7 @@ public sealed class RoutedConnectionTests
 {
     // Goal: all that a client sends and gets goes by another member, in pieces of any size, until either side hangs up.
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_redis_client_is_served_by_a_member_that_has_the_keyspace()
     {
         await using MemberDoors members = await OpenRedis(2);
@@ -43,6 +44,7 @@ public sealed class RoutedConnectionTests
     }
 
     [Fact(Timeout = 120_000)]
+    [Trait("Category", "Long")]
     public async Task A_pipeline_that_is_sent_before_it_is_read_ends_with_the_member_that_serves_it()
     {
         await using MemberDoors members = await OpenRedis(2);

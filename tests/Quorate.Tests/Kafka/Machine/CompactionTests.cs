@@ -173,6 +173,7 @@ public sealed class CompactionTests
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]
+    [Trait("Category", "Long")]
     public void A_batch_that_expands_is_compacted_in_bounded_memory(int codec)
     {
         _streams.Create("t", 1, ("cleanup.policy", "compact"), ("max.message.bytes", "4000000"));

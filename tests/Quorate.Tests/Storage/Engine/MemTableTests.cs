@@ -44,6 +44,7 @@ public sealed class MemTableTests
     [InlineData("")]
     [InlineData("they all")]
     [InlineData("they all begin")]
+    [Trait("Category", "Long")]
     public unsafe void Inserts_in_several_places_at_once_keep_the_order(string beginning)
     {
         var random = new Prng(5);

@@ -16,6 +16,7 @@ public sealed class WalCrashTests
     // first, second, third ... change; after each, recovery must give the last synced state or a later written one.
     [Theory]
     [MemberData(nameof(Outcomes))]
+    [Trait("Category", "Long")]
     public void A_power_cut_in_any_change_loses_nothing_that_was_synced(string outcome)
     {
         long cut = 1;
@@ -60,6 +61,7 @@ public sealed class WalCrashTests
 
     [Theory]
     [MemberData(nameof(Outcomes))]
+    [Trait("Category", "Long")]
     public void A_refusal_of_any_call_is_final_and_loses_nothing_that_was_synced(string outcome)
     {
         long failing = 1;
