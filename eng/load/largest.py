@@ -113,6 +113,12 @@ def subscriber() -> None:
         client.send(b"")
 
 
+def pipelines() -> None:
+    encoded = b"".join(command("SET", f"page:{i}", b"p" * 50_000) for i in range(16))
+    with ThreadPoolExecutor(10) as threads:
+        list(threads.map(lambda client: client.send(encoded, 16), [Redis(REDIS) for _ in range(10)]))
+
+
 def script(source: str) -> Callable[[], Request]:
     return redis("EVAL", source, 0)
 
@@ -145,6 +151,7 @@ REQUESTS: dict[str, Callable[[], Request]] = {
     "Redis: PUBLISH of 16 MB, never read": lambda: publish_to_stalled_subscribers,
     "Redis: 100 MB of messages": lambda: publish_much,
     "Redis: ordinary publishers and subscribers": lambda: subscriber,
+    "Redis: ordinary pipelines of 800 KB, 10 connections each": lambda: pipelines,
     "Kafka: produce of 16 MB": lambda: produce([os.urandom(1_000_000)], False, PARTITIONS),
     "Kafka: produce of 240 MB in gzip": lambda: produce([bytes(1_000_000)] * 60, True, 4),
     "Kafka: fetch of 2 GiB": kafka(1, 4, fetch_all("large", PARTITIONS)),
