@@ -26,7 +26,8 @@ internal sealed class PartialBodies(ConnectionContext context, RequestMemory? me
     /// <summary>The limit for one connection, which may hold the overdraft of its queue.</summary>
     public long MaxHeldBytes => memory is null ? long.MaxValue : Math.Max(MinLimitBytes, memory.Bytes / Copies);
 
-    private long Needed => Copies * Math.Max(0, _heldBytes - RequestMemory.SmallBytes);
+    // Growth restarts the stall timeout, so the share grows in steps that a client which only trickles does not reach.
+    private long Needed => _heldBytes / RequestMemory.SmallBytes * RequestMemory.SmallBytes * Copies;
 
     /// <summary>True if the other requests of the connection leave no room for this one.</summary>
     public bool Exceeds(Http2Stream stream) => Volatile.Read(ref _heldBytes) - stream.HeldBytes > MaxHeldBytes;
@@ -73,8 +74,8 @@ internal sealed class PartialBodies(ConnectionContext context, RequestMemory? me
         }
 
         if (!share.TryGrow(needed)) { await share.GrowAsync(needed, context.ConnectionClosed).ConfigureAwait(false); }
-        share.NoteProgress();
         if (Bytes > 0) { share.NoteWaitForClient(); }
+        else { share.NoteProgress(); }
         lock (_gate) { share.Shrink(Needed); } // Calls may have ended meanwhile.
     }
 }

@@ -95,5 +95,6 @@ internal sealed class SpaceWatch : IDisposable
     {
         _isDisposed = true;
         _timer?.Dispose();
+        if (_gate.TryEnter(TimeSpan.FromSeconds(1))) { _gate.Exit(); } // Waits for a look, unless the disk hangs.
     }
 }

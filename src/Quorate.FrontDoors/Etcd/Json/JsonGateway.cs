@@ -191,6 +191,7 @@ internal sealed class JsonGateway
         EtcdError tooLarge = EtcdErrors.MessageTooLarge((uint)Math.Min(request.ContentLength ?? 0, uint.MaxValue), _maxBodyBytes);
         if (request.ContentLength > _maxBodyBytes) { return new(null, tooLarge); }
         PipeReader body = request.BodyReader;
+        long progress = 0;
         while (true)
         {
             ReadResult read = await body.ReadAsync(stop);
@@ -200,8 +201,9 @@ internal sealed class JsonGateway
                 return new(null, tooLarge);
             }
 
-            if (read.Buffer.Length > RequestMemory.SmallBytes)
+            if (read.Buffer.Length - progress > RequestMemory.SmallBytes)
             {
+                progress = read.Buffer.Length; // The stall timeout restarts only after so many bytes.
                 await memory.GrowAsync(BodyCopies * (request.ContentLength ?? _maxBodyBytes), stop);
                 memory.NoteWaitForClient();
             }
