@@ -11,6 +11,7 @@ namespace Quorate.Conformance.Tests;
 public sealed class KillTests(ITestOutputHelper output)
 {
     [Fact]
+    [Trait("Category", "Long")]
     public Task Acknowledged_writes_survive_kill_9() => KillAsync(rounds: 2);
 
     [Fact]

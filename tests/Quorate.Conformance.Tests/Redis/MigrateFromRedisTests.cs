@@ -78,6 +78,7 @@ public sealed class MigrateFromRedisTests
 
     // Goal: with TLS and a password, and where no replica is allowed, all kinds of values come over all the same, large ones in pieces; a wrong password changes nothing.
     [Fact]
+    [Trait("Category", "Long")]
     public void A_redis_that_allows_no_replica_is_copied()
     {
         string certs = System.IO.Directory.CreateTempSubdirectory("quorate-redis-certs-").FullName;

@@ -7,6 +7,7 @@ namespace Quorate.Conformance.Tests.Redis;
 public sealed class OneRedisTests
 {
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Clients_of_three_members_see_one_server()
     {
         using var redis = new RedisCluster(3);

@@ -75,6 +75,7 @@ public sealed class RedisDoorTests
 
     // Goal: clients of a cluster find all nodes, and are never sent elsewhere; and who can do with what a node has is served while there is no leader.
     [Fact]
+    [Trait("Category", "Long")]
     public void Clients_of_a_cluster_are_served_by_every_node()
     {
         using var redis = new RedisCluster(3);

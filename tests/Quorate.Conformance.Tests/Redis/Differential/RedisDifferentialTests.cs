@@ -12,6 +12,7 @@ public sealed class RedisDifferentialTests
     private const int LongestPipeline = 20;
 
     [Fact]
+    [Trait("Category", "Long")]
     public void Generated_commands_and_scripts_get_the_replies_of_Redis_8_and_leave_its_data()
     {
         using RealRedis redis = RealRedis.StartVersion8("--hz", "500", "--locale-collate", "C");
