@@ -8,6 +8,7 @@ internal sealed class MemoryClient : IDisposable
     private long _blockedSince;
     private volatile bool _isBlocked;
     private volatile bool _isQueued;
+    private volatile bool _isWriting;
 
     /// <param name="memory">The budget of all doors.</param>
     /// <param name="scheduler">Resumes the connection after a wait for memory, and provides the clock.</param>
@@ -48,6 +49,16 @@ internal sealed class MemoryClient : IDisposable
             _isQueued = value;
             if (_isBlocked) { NoteBlocked(); }
         }
+    }
+
+    /// <summary>
+    /// True while a write of the connection waits for the node. That wait ends by itself, and a second large write
+    /// would only add to the load, so the connection keeps the overdraft.
+    /// </summary>
+    public bool IsWriting
+    {
+        get => _isWriting;
+        set => _isWriting = value;
     }
 
     /// <summary>True while the connection cannot send, because its client does not read.</summary>

@@ -110,7 +110,8 @@ internal sealed class MemoryQueue(RequestMemory memory, long maxBytes, bool hold
             stalled = [.. _holders.Where(static holder => holder.IsStalled)];
 
             // A command that blocks keeps its memory, but must not hold up the queue. Few may do so beyond the budget.
-            if (holdersMayBlock && _overdraft is { IsOverdue: true, IsStalled: false, Client.IsQueued: false } blocked)
+            if (holdersMayBlock && _overdraft is { IsOverdue: true, IsStalled: false } blocked
+                && blocked.Client is { IsQueued: false, IsWriting: false })
             {
                 if (_overdrawn - blocked.Overdrawn > maxBytes) { stalled.Add(blocked); }
                 _overdraft = null;

@@ -100,7 +100,10 @@ public sealed class ReceiveBufferTests : IDisposable
         blocked.Serving = new TaskCompletionSource().Task;
         blocked.Send(MiB);
         Client waiting = Connect(MiB).Send(MiB);
+        blocked.Memory.IsWriting = true; // A write that takes long keeps the overdraft.
+        _scheduler.Advance(MemoryQueue.StallTimeout);
         Assert.Equal(0, waiting.Served);
+        blocked.Memory.IsWriting = false;
         _scheduler.Advance(MemoryQueue.StallTimeout);
         Assert.Equal((false, 1), (blocked.IsDisconnected, waiting.Served));
     }
@@ -203,9 +206,12 @@ public sealed class ReceiveBufferTests : IDisposable
         public Client(RequestMemory memory, Scheduler scheduler, int requestBytes)
         {
             _scheduler = scheduler;
-            Buffer = new ReceiveBuffer(new(memory, scheduler, "client", Dispose));
+            Memory = new(memory, scheduler, "client", Dispose);
+            Buffer = new ReceiveBuffer(Memory);
             _reading = ReadAsync(requestBytes);
         }
+
+        public MemoryClient Memory { get; }
 
         public ReceiveBuffer Buffer { get; }
 

@@ -114,7 +114,7 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
     public void Forget()
     {
         Batch.Clear(session.Output.SmallBytes);
-        _buffers.Command.Clear(mostKept: session.Output.SmallBytes);
+        ReleaseCommand();
         _specs.Clear();
         _riding = 0;
         _isBrief = true;
@@ -285,7 +285,17 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
         return _keyspace.ReadAsync(shard, level, _isBrief ? this : null);
     }
 
-    private ValueTask<ProposeResult> ProposeAsync(ShardId shard) => _keyspace.ProposeAsync(shard, _buffers, this);
+    private ValueTask<ProposeResult> ProposeAsync(ShardId shard)
+    {
+        session.Output.Client.IsWriting = true; // Until the command is released.
+        return _keyspace.ProposeAsync(shard, _buffers, this);
+    }
+
+    private void ReleaseCommand()
+    {
+        _buffers.Command.Clear(mostKept: session.Output.SmallBytes);
+        session.Output.Client.IsWriting = false;
+    }
 
     // A small command gets an order only when the replica is busy, so that the usual case allocates nothing.
     private bool MayWait(in ProposeResult result)
@@ -400,7 +410,7 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
         if (spread is null) { transaction.Clear(); } // Only a sharded keyspace may need the commands again.
         ProposeResult result = await ProposeAsync(shard).ConfigureAwait(false);
         if (MayWait(result)) { result = await ProposeAsync(shard).ConfigureAwait(false); }
-        _buffers.Command.Clear(mostKept: session.Output.SmallBytes);
+        ReleaseCommand();
         if (result.Outcome != RequestOutcome.Done)
         {
             Fail(result.Outcome, replies: 1);
