@@ -47,8 +47,8 @@ public sealed class FullDiskTests : IDisposable
     }
 
     // Goal: a disk that is really full stops the process with a line that says so; with room again a restart has every
-    // acknowledged write. Method: the disk is filled to the last byte, and writes that need a new log segment
-    // each come faster than the look at the disk once a second.
+    // acknowledged write. Method: the filler takes the last byte and the room of the reserve file, with which the node
+    // would survive. A write that needs a new log segment then comes before the next look at the disk.
     [Fact]
     public async Task A_log_that_cannot_be_written_stops_the_node_and_loses_nothing()
     {
@@ -62,6 +62,7 @@ public sealed class FullDiskTests : IDisposable
         for (int round = 0; round < 5 && !hasStopped; round++)
         {
             int before = server.Log.Length;
+            File.Delete(Path.Combine(cluster.DataDirectoryOf(0), "RESERVE"));
             Fill(leaveBytes: 0);
             hasStopped = !await PutsLargeAsync(client);
             if (hasStopped) { continue; }
