@@ -1,4 +1,4 @@
-# What should wake or bother somebody. Job names are those of prometheus.yml; docs/metrics.md says what each series means.
+# What should wake or bother somebody. Job names are those of prometheus.yml; docs/operations/metrics.md says what each series means.
 groups:
   - name: quorate
     rules:

@@ -5,7 +5,7 @@ using Quorate.Client;
 
 namespace Quorate.AspNetCore;
 
-/// <summary>Where the keys of an application lie, and the client that reaches them; one per client. The layout is a contract: docs/aspnetcore.md.</summary>
+/// <summary>Where the keys of an application lie, and the client that reaches them; one per client. The layout is a contract: docs/dotnet/aspnetcore.md.</summary>
 internal sealed class AppSpace
 {
     // Longer than an election takes.

@@ -28,7 +28,7 @@ public sealed class DataProtectionTests(Members members)
         Assert.Equal("ann", await WhoAsync(apps[0], cookies[1]));
         Assert.Equal("ann", await WhoAsync(apps[1], cookies[0]));
         Assert.Equal("", await WhoAsync(apps[1], "nobody"));
-        Assert.Contains(apps, static app => app.Log.Of(LogLevel.Warning, "No XML encryptor configured").Length > 0); // docs/aspnetcore.md says so.
+        Assert.Contains(apps, static app => app.Log.Of(LogLevel.Warning, "No XML encryptor configured").Length > 0); // docs/dotnet/aspnetcore.md says so.
         foreach (Instance app in apps) { await app.DisposeAsync(); }
 
         await using Instance again = await StartAsync();

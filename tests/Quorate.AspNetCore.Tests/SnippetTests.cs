@@ -6,5 +6,5 @@ namespace Quorate.AspNetCore.Tests;
 public sealed class SnippetTests
 {
     [Fact]
-    public void Code_in_documents_compiles() => Documents.AreCompiled("docs/aspnetcore.md", atLeast: 10);
+    public void Code_in_documents_compiles() => Documents.AreCompiled("docs/dotnet/aspnetcore.md", atLeast: 10);
 }

@@ -8,7 +8,7 @@ using Quorate.ServiceDiscovery;
 
 namespace Quorate.AspNetCore.Tests;
 
-/// <summary>The code of docs/aspnetcore.md, compiled and not run.</summary>
+/// <summary>The code of docs/dotnet/aspnetcore.md, compiled and not run.</summary>
 internal static class Snippets
 {
     public static IQuorateBuilder Add(WebApplicationBuilder builder)

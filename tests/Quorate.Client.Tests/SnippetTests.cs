@@ -6,8 +6,8 @@ namespace Quorate.Client.Tests;
 public sealed class SnippetTests
 {
     [Theory]
-    [InlineData("docs/client.md", 10, "Snippets.cs")]
-    [InlineData("docs/workflows.md", 3, "WorkflowSnippets.cs")]
+    [InlineData("docs/dotnet/client.md", 10, "Snippets.cs")]
+    [InlineData("docs/dotnet/workflows.md", 3, "WorkflowSnippets.cs")]
     [InlineData("src/Quorate.Workflows/README.md", 1, "../../samples/Workflow/Program.cs")]
     public void Code_in_documents_compiles(string document, int atLeast, string source) => Documents.AreCompiled(document, atLeast, source);
 }

@@ -3,7 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Quorate.Client.Tests;
 
-/// <summary>The code of docs/client.md, so that it compiles. <see cref="SnippetTests"/> compares.</summary>
+/// <summary>The code of docs/dotnet/client.md, so that it compiles. <see cref="SnippetTests"/> compares.</summary>
 internal static class Snippets
 {
     public static void Host(IServiceCollection services, IConfigurationBuilder builder, string password)

@@ -4,7 +4,7 @@ using Quorate.Workflows;
 
 namespace Quorate.Client.Tests;
 
-/// <summary>The code of docs/workflows.md, so that it compiles. <see cref="SnippetTests"/> compares.</summary>
+/// <summary>The code of docs/dotnet/workflows.md, so that it compiles. <see cref="SnippetTests"/> compares.</summary>
 internal static class WorkflowSnippets
 {
     public static async Task Guide(QuorateClient client, Shop shop)

@@ -8,7 +8,7 @@ using Xunit;
 
 namespace Quorate.Conformance.Tests.ScaleOut;
 
-/// <summary>An operator follows docs/scale-out.md, with the command line and the metrics.</summary>
+/// <summary>An operator follows docs/operations/scaling.md, with the command line and the metrics.</summary>
 [Trait("Category", "Long")]
 public sealed class ManualTests(ITestOutputHelper output) : IDisposable
 {

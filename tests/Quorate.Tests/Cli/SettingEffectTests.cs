@@ -53,7 +53,7 @@ public sealed class SettingEffectTests
         string flag = "--" + idle.Split('=')[0];
         Assert.Contains(Build(idle.Split(' ')).Warnings(), IsAboutFlag);
         Assert.DoesNotContain(Build(effective.Split(' ')).Warnings(), IsAboutFlag);
-        string guide = File.ReadAllText(House.Repository.Path("docs", "operations.md"));
+        string guide = File.ReadAllText(House.Repository.Path("docs", "operations", "configuration.md"));
         Assert.Contains($"`{flag}`", guide.Split("## Settings that have no effect")[1], StringComparison.Ordinal);
 
         bool IsAboutFlag(string warning) => warning.StartsWith($"{flag} has no effect", StringComparison.Ordinal);

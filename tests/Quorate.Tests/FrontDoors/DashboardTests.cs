@@ -9,7 +9,7 @@ using Xunit;
 
 namespace Quorate.Tests.FrontDoors;
 
-/// <summary>What etcd's Grafana dashboard and alert rules ask for, as docs/metrics.md lists it.</summary>
+/// <summary>What etcd's Grafana dashboard and alert rules ask for, as docs/operations/metrics.md lists it.</summary>
 public sealed partial class DashboardTests
 {
     // From the expressions of contrib/mixin (main), and of grafana.json and etcd3_alert.rules.yml of 3.4 and 3.5, with the labels that they select or sum by.
@@ -34,7 +34,7 @@ public sealed partial class DashboardTests
     {
         await using EtcdDoor door = await EtcdDoor.Open(o => o with { MeasuresCalls = true, Counters = Counters });
         string page = await door.Get("/metrics");
-        string[] docs = (await File.ReadAllTextAsync(Repository.Path("docs", "metrics.md"))).Split("## Not served");
+        string[] docs = (await File.ReadAllTextAsync(Repository.Path("docs", "operations", "metrics.md"))).Split("## Not served");
         string[] served = [.. Listed(docs[0])];
         string[] absent = [.. Listed(docs[1])];
 

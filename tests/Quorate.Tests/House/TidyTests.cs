@@ -47,7 +47,7 @@ public sealed partial class TidyTests
         Assert.Equal([1, 7], TooLong([words, "| " + words, "```", words, "```", "    " + words, "- " + words]));
         Assert.Equal(
             ["nowhere.md", "README.md#nothing", "#nothing"],
-            BadLinks("README.md", "# A `b`, c\n[a](nowhere.md) [b](README.md#nothing) [c](#nothing) [d](docs/verbs.md#exit-codes) [e](#a-b-c) [f](https://example.org)"));
+            BadLinks("README.md", "# A `b`, c\n[a](nowhere.md) [b](README.md#nothing) [c](#nothing) [d](docs/operations/command-line.md#exit-codes) [e](#a-b-c) [f](https://example.org)"));
     }
 
     // Numbers of the lines that are neither table nor code, and too long.

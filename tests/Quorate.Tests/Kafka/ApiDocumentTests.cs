@@ -12,7 +12,7 @@ public sealed class ApiDocumentTests
     [Fact]
     public void The_page_of_requests_is_that_of_the_door()
     {
-        string page = Path.Combine(Repository.Root, "docs", "protocols", "kafka.md");
+        string page = Path.Combine(Repository.Root, "docs", "protocols", "kafka-reference.md");
         string text = File.ReadAllText(page);
         int begin = text.IndexOf("\n| request", StringComparison.Ordinal);
         string expected = (begin < 0 ? text.TrimEnd('\n') + "\n" : text[..begin]) + "\n" + Table();

@@ -58,7 +58,7 @@ public sealed class SettingsGuideTests
 
     // The names in the first column of the table under a heading.
     private static IEnumerable<string> Listed(string heading) =>
-        File.ReadLines(Path.Combine(Repository.Root, "docs", "kafka.md"))
+        File.ReadLines(Path.Combine(Repository.Root, "docs", "protocols", "kafka.md"))
             .SkipWhile(line => line != $"### {heading}").Skip(1).TakeWhile(static line => !line.StartsWith('#'))
             .Where(static line => line.StartsWith("| `", StringComparison.Ordinal))
             .SelectMany(static line => line.Split('|')[1].Split(',')).Select(static name => name.Trim(' ', '`'))

@@ -289,8 +289,8 @@ public sealed class KindContractTests
         KindSample kind = Sample(name);
         Verb[] verbs = [.. kind.Verbs];
         Assert.Contains(verbs, static verb => verb is { IsBeforeLogin: false, Row: not null });
-        string[] rows =
-            [.. File.ReadLines(Repository.Path($"docs/protocols/{name}.md")).Where(static line => line is ['|', ..])];
+        string page = Repository.Path($"docs/protocols/{name}-reference.md");
+        string[] rows = [.. File.ReadLines(page).Where(static line => line is ['|', ..])];
         Assert.DoesNotContain(
             verbs, verb => verb.Row is { } text && !rows.Any(row => row.Contains(text, StringComparison.Ordinal)));
 

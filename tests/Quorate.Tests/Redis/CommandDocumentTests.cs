@@ -15,7 +15,7 @@ public sealed class CommandDocumentTests
     [Fact]
     public void The_page_of_commands_is_that_of_the_door()
     {
-        string page = Path.Combine(Repository.Root, "docs", "protocols", "redis.md");
+        string page = Path.Combine(Repository.Root, "docs", "protocols", "redis-reference.md");
         string text = File.ReadAllText(page);
         int begin = text.IndexOf("\n| group", StringComparison.Ordinal);
         string expected = (begin < 0 ? text.TrimEnd('\n') + "\n" : text[..begin]) + "\n" + Table();

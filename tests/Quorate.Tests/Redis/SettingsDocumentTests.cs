@@ -117,7 +117,7 @@ public sealed class SettingsDocumentTests
 
     // The names in the first column of the table under a heading.
     private static IEnumerable<string> Listed(string heading) =>
-        File.ReadLines(Path.Combine(Repository.Root, "docs", "redis.md"))
+        File.ReadLines(Path.Combine(Repository.Root, "docs", "protocols", "redis.md"))
             .SkipWhile(line => line != "### " + heading).Skip(1).TakeWhile(static line => !line.StartsWith('#'))
             .Where(static line => line.StartsWith('|'))
             .SelectMany(static row => Regex.Matches(row.Split('|')[1], "`([^`]+)`"))
