@@ -4,6 +4,7 @@ using Quorate.Core;
 using Quorate.FrontDoors.Host;
 using Quorate.Settings;
 using Quorate.StateMachines.Common;
+using Xunit;
 
 namespace Quorate.Tests.Cli;
 
@@ -28,7 +29,7 @@ public sealed class ValueTextTests
     [InlineData("-1", null)]
     [InlineData("GB", null)]
     [InlineData("", null)]
-    public void SizesAreParsed(string text, long? expected) =>
+    public void Sizes_are_parsed(string text, long? expected) =>
         Assert.Equal(expected, SizeText.TryParse(text, out long bytes) ? bytes : null);
 
     [Theory]
@@ -43,7 +44,7 @@ public sealed class ValueTextTests
     [InlineData("-1s", null)]
     [InlineData("99999999999d", null)]
     [InlineData("", null)]
-    public void DurationsAreParsed(string text, double? milliseconds) =>
+    public void Durations_are_parsed(string text, double? milliseconds) =>
         Assert.Equal(milliseconds, DurationText.TryParse(text, out TimeSpan time) ? time.TotalMilliseconds : null);
 
     [Theory]
@@ -53,7 +54,7 @@ public sealed class ValueTextTests
     [InlineData("-1", null)]
     [InlineData("NaN", null)]
     [InlineData("Infinity", null)]
-    public void ABareNumberHasTheUnitOfItsFlag(string text, double? seconds) => Assert.Equal(
+    public void A_bare_number_has_the_unit_of_its_flag(string text, double? seconds) => Assert.Equal(
         seconds, DurationText.TryParse(text, TimeSpan.FromSeconds(1), out TimeSpan time) ? time.TotalSeconds : null);
 
     [Theory]
@@ -71,7 +72,7 @@ public sealed class ValueTextTests
     [InlineData("http://host:1", null)]
     [InlineData("host:1/path", null)]
     [InlineData("", null)]
-    public void AddressesAreCompleted(string text, string? expected) =>
+    public void Addresses_are_completed(string text, string? expected) =>
         Assert.Equal(expected, AddressText.TryParse("--x", text, Other, out ServerUrl? url, out _) ? url.Text : null);
 
     [Theory]
@@ -79,7 +80,7 @@ public sealed class ValueTextTests
     [InlineData("other://me:hunter2,x@host:1")]
     [InlineData("host:1,password=hunter2")]
     [InlineData("wrong://host:1?auth=hunter2")]
-    public void AnErrorNeverShowsAPassword(string text)
+    public void An_error_never_shows_a_password(string text)
     {
         Assert.False(AddressText.TryParseList("--x", text, Other, out _, out string? problem));
         Assert.StartsWith("--x contains a user name, a password or options", problem, StringComparison.Ordinal);
@@ -87,7 +88,7 @@ public sealed class ValueTextTests
     }
 
     [Fact]
-    public void FormattedValuesParseToThemselves()
+    public void Formatted_values_parse_to_themselves()
     {
         var random = new Prng(1);
         for (int i = 0; i < Rounds; i++)
@@ -102,7 +103,7 @@ public sealed class ValueTextTests
     }
 
     [Fact]
-    public void SizesMeanWhatTheyMeanInRedis()
+    public void Sizes_mean_what_they_mean_in_Redis()
     {
         var random = new Prng(2);
         string[] units = ["", "b", "k", "kb", "m", "MB", "G", "gb"];
@@ -116,7 +117,7 @@ public sealed class ValueTextTests
     }
 
     [Fact]
-    public void RandomTextGivesAValueThatParsesAgainOrAnErrorWithWorkingAdvice()
+    public void Random_text_gives_a_value_that_parses_again_or_an_error_with_working_advice()
     {
         var random = new Prng(3);
         string[] pieces =
