@@ -4,7 +4,7 @@ using System.Text;
 
 namespace Quorate.Conformance.Tests.Differential;
 
-/// <summary>The generated part of docs/protocols/etcd.md.</summary>
+/// <summary>The generated part of docs/protocols/etcd-reference.md.</summary>
 internal static class DifferenceTable
 {
     public const string Begin = "<!-- Generated: begin. Do not edit. -->";
@@ -13,13 +13,14 @@ internal static class DifferenceTable
     private const int LongestValue = 90;
 
     /// <summary>The page, between the two marks above.</summary>
-    public static string Page => Path.Combine(Sources.Directory, "docs", "protocols", "etcd.md");
+    public static string Page => Path.Combine(Sources.Directory, "docs", "protocols", "etcd-reference.md");
 
     /// <summary>All that the suite found: masks, and a row for each answer that differs, with the reason.</summary>
     public static string Text(DifferentialFindings findings, ImmutableArray<KnownDifference> known)
     {
         var text = new StringBuilder();
-        text.AppendLine(CultureInfo.InvariantCulture, $"{findings.Cases} cases, {findings.Answers} answers compared with etcd 3.4.23's, field by field. Not compared as they stand:")
+        text.Append(CultureInfo.InvariantCulture, $"The test compares {findings.Answers} responses ")
+            .AppendLine(CultureInfo.InvariantCulture, $"in {findings.Cases} cases with etcd 3.4.23. It masks:")
             .AppendLine()
             .AppendLine("| masked | why |")
             .AppendLine("|---|---|");

@@ -18,16 +18,19 @@ internal static partial class Masks
 
     public static readonly ImmutableArray<Mask> All =
     [
-        new(Cluster(), Hidden, "`cluster_id`, `member_id`, `raft_term` of a header", "they name this cluster, this member and its past"),
-        new(Ids(), Hidden, "ids of members", "they name this cluster's members"),
+        new(Cluster(), Hidden,
+            "`cluster_id`, `member_id`, `raft_term` of a header", "specific to the cluster and the member"),
+        new(Ids(), Hidden, "member ids", "specific to the cluster"),
         new(Ports(), static v => PortNumber().Replace(v, ":*"), "ports in URLs", "the system chooses them"),
-        new(TimeLeft(), static v => v.Trim('"').Length < 3 ? v : "*", "what is left of a lease, from 100 s", "time passes between requests"),
+        new(TimeLeft(), static v => v.Trim('"').Length < 3 ? v : "*",
+            "a remaining TTL of 100 s or more", "time passes between requests"),
         new(Lease(), static v => v.Trim('"').Length > ChosenDigits ? "chosen" : v, "ids of leases that the server chose", "random"),
         new(QueueKey(), static v => ChosenLease().Replace(v, "/chosen"), "such an id in the key of a lock or an election", "random"),
-        new(EventHeader(), Hidden, "the header's revision where a watch tells events", "the store may have moved on by then"),
-        new(Figures(), Hidden, "figures in `Status`, and its version", "they tell of this member's files and log, and of the program"),
-        new(AuthRevision(), Hidden, "the revision of users and roles", "it counts all that was changed before the case"),
-        new(Content(), Hidden, "hashes, a snapshot's bytes and their number, tokens", "each server's own format; random"),
+        new(EventHeader(), Hidden,
+            "the header's revision in a watch response with events", "the store may have advanced"),
+        new(Figures(), Hidden, "figures and version in `Status`", "specific to the member and the program"),
+        new(AuthRevision(), Hidden, "the revision of users and roles", "it depends on earlier cases"),
+        new(Content(), Hidden, "hashes, snapshot contents and size, tokens", "random, or in each server's own format"),
     ];
 
     private static string Hidden(string value) => "*";

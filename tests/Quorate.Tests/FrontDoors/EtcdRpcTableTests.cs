@@ -30,7 +30,7 @@ public partial class EtcdRpcTableTests
     [Fact]
     public void The_page_about_etcd_lists_what_is_served_and_nothing_else()
     {
-        string page = File.ReadAllText(Path.Combine(Repository(), "docs", "protocols", "etcd.md"));
+        string page = File.ReadAllText(Path.Combine(Repository(), "docs", "protocols", "etcd-reference.md"));
         IEnumerable<string> listed = Row().Matches(page).Select(match => $"{match.Groups[1].Value} {match.Groups[2].Value}");
         IEnumerable<string> served = EtcdRpcs.All.Select(rpc => $"{rpc.Path} {rpc.JsonPath ?? "-"}")
             .Concat(EtcdRpcs.Streams.Select(rpc => $"{rpc.Path} {rpc.JsonPath ?? "-"}"));
