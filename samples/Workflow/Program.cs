@@ -22,7 +22,7 @@ await running;
 
 static async Task<Trip> BookHotelAsync(Trip trip, StepContext step)
 {
-    await Task.Delay(1000, step.Stop); // Here a hotel is asked. It gets step.Key, and books once for each key.
+    await Task.Delay(1000, step.Stop); // Call the hotel here, with step.Key as the idempotency key.
     Console.WriteLine($"hotel in {trip.To} booked, key {step.Key}");
     return trip with { Hotel = "room 17" };
 }
@@ -46,5 +46,5 @@ static Task<Trip> CancelFlightAsync(Trip trip, StepContext step)
     return Task.FromResult(trip with { Flight = null });
 }
 
-/// <summary>What the steps hand on.</summary>
+/// <summary>The state that each step passes to the next.</summary>
 internal sealed record Trip(string To, string? Hotel = null, string? Flight = null);

@@ -16,8 +16,6 @@ internal static class Snippets
         IQuorateBuilder quorate = builder.AddQuorate();
         builder.AddQuorate("cache", static options => options.Keyspace = "cache").AddDistributedCache().AddHybridCache();
         builder.Services.AddDataProtection().SetApplicationName("shop").PersistKeysToQuorate();
-        builder.Services.AddRateLimiter(static options => options.AddPolicy(
-            "api", static http => QuorateLimit.FixedWindow(http, key: http.User.Identity?.Name ?? "", permits: 100, window: TimeSpan.FromSeconds(10))));
         quorate.Register("shop");
         quorate.AddConfiguration("config/shop/", static source => source.CacheFile = "/var/lib/shop/settings.json");
         return quorate;
@@ -27,6 +25,20 @@ internal static class Snippets
     {
         builder.Services.AddHealthChecks().AddQuorate();
         app.MapHealthChecks("/health/ready", new HealthCheckOptions { Predicate = static check => check.Tags.Contains("ready") });
+    }
+
+    public static void Limit(WebApplicationBuilder builder)
+    {
+        builder.Services.AddRateLimiter(static options =>
+        {
+            options.RejectionStatusCode = 429;
+            options.AddPolicy("api", static http => QuorateLimit.FixedWindow(
+                http, key: http.User.Identity?.Name ?? "", permits: 100, window: TimeSpan.FromSeconds(10)));
+        });
+
+        WebApplication app = builder.Build();
+        app.UseRateLimiter();
+        app.MapGet("/orders", static () => "ok").RequireRateLimiting("api");
     }
 
     public static void Discover(WebApplicationBuilder builder)
