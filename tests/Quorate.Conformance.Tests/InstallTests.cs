@@ -25,6 +25,19 @@ public sealed class InstallTests(NewMachine machine) : IClassFixture<NewMachine>
         Assert.Equal("locked\n", Tool.Run(quorate, ["lock", "job", .. cluster, "--", "echo", "locked"]).Succeeded());
     }
 
+    // Goal: the README's commands work in a fresh clone exactly as printed. FirstStepsTests runs its "dev".
+    [Fact]
+    public void The_commands_of_the_readme_run_in_a_clone()
+    {
+        ILookup<string, Page.Step> sections = Page.Steps("README.md").ToLookup(static step => step.Heading);
+        Page.Step use = sections["Run"].Last();
+        Assert.EndsWith(use.Output, machine.Shell(use.Commands), StringComparison.Ordinal);
+
+        machine.Shell(Assert.Single(sections["Install"]).Commands);
+        string installed = Path.Combine(machine.Home, ".dotnet", "tools", "quorate");
+        Assert.Equal("greeting\nhello\n", machine.Shell($"{installed} kv get greeting"));
+    }
+
     // Goal: the first program in each package's README runs as it stands there, with the package and with the project in a clone.
     [Theory]
     [InlineData(Source.Packages)]

@@ -74,6 +74,11 @@ public sealed class NewMachine : IDisposable
     /// <summary>Runs the SDK as a new user.</summary>
     internal string Dotnet(string arguments) => Run(New, "dotnet " + arguments).Succeeded();
 
+    /// <summary>Runs shell commands in the clone, against the cluster, and returns their output.</summary>
+    internal string Shell(string commands) => Tool.Run(
+        "/usr/bin/env", [$"QUORATE_ENDPOINTS={Cluster}", .. Command(Clone, "bash -ec"), commands], seconds: 900)
+        .Succeeded();
+
     /// <summary>Builds with what the packages were built with, so that nothing in the clone is compiled again.</summary>
     internal Tool.Result Build(string project, string more = "") =>
         Run(New, $"dotnet build {project} -c Release --artifacts-path {Work} -v quiet -nologo -p:Version={Version} -p:ContinuousIntegrationBuild=true -p:RunAnalyzers=false{more}");

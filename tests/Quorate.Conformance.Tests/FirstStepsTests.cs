@@ -1,0 +1,113 @@
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using Xunit;
+
+namespace Quorate.Conformance.Tests;
+
+/// <summary>
+/// Runs the commands of the README and of the getting-started page, and compares their output with the page. Programs
+/// that are already built replace "dotnet run", and free ports replace the usual ones.
+/// </summary>
+[Trait("Category", "Long")]
+public sealed partial class FirstStepsTests : IDisposable
+{
+    private const string Guide = "docs/getting-started.md";
+
+    // Without a terminal, redis-cli prints another format. An election on a busy machine outlasts etcdctl's timeouts.
+    private const string Terminal = """
+        set -eo pipefail
+        shopt -s expand_aliases
+        redis-cli() { command redis-cli --no-raw "$@"; }
+        export ETCDCTL_DIAL_TIMEOUT=60s ETCDCTL_COMMAND_TIMEOUT=60s
+
+        """;
+
+    private readonly string _directory = Directory.CreateTempSubdirectory("quorate-first-steps-").FullName;
+
+    public void Dispose() => Directory.Delete(_directory, recursive: true);
+
+    [Fact]
+    public void The_commands_of_the_readme_print_what_it_shows()
+    {
+        ILookup<string, Page.Step> sections = Page.Steps("README.md").ToLookup(static step => step.Heading);
+        Assert.Equal(["Run", "Install", "Test"], sections.Select(static section => section.Key));
+        Follow([.. sections["Run"]]);
+
+        // InstallTests runs the second section, and .ci/run the third.
+        Assert.Equal("dotnet test\n", Assert.Single(sections["Test"]).Commands);
+    }
+
+    [Fact]
+    public void The_commands_of_getting_started_print_what_it_shows()
+    {
+        foreach (string client in (string[])["etcdctl", "redis-cli", "kcat"]) { Tool.Find(client); }
+        Follow(Page.Steps(Guide));
+    }
+
+    [Fact]
+    public void The_programs_of_getting_started_are_the_samples_that_it_runs()
+    {
+        string[] samples =
+        [
+            .. from step in Page.Steps(Guide)
+               from Match run in DotnetRun().Matches(step.Commands)
+               where run.Groups["sample"].Success
+               select File.ReadAllText(Path.Combine(Sources.Directory, run.Groups["project"].Value, "Program.cs")),
+        ];
+        Assert.Equal(3, samples.Length);
+        Assert.Equal(samples, Page.Programs(Guide));
+    }
+
+    // The first step starts the cluster, and the others run in a second terminal.
+    private void Follow(Page.Step[] steps)
+    {
+        Assert.Contains(steps, static step => step.Output.Length > 0);
+        Assert.EndsWith(" dev\n", steps[0].Commands, StringComparison.Ordinal);
+        ServerProcess.ChooseDevPorts(_directory);
+        using var dev = new RunningTool(
+            "/bin/bash", "-c", $"exec {Built(steps[0].Commands).TrimEnd()} --no-keys --data-dir \"{_directory}\"");
+        Eventually.True(
+            () => dev.Output.Contains("  clients http://", StringComparison.Ordinal),
+            detail: () => dev.Output + dev.Error);
+
+        Dictionary<string, string> ports = Ports();
+        string terminal = $"{Terminal}export QUORATE_ENDPOINTS=http://127.0.0.1:{ports["2379"]}\n";
+        foreach (Page.Step step in steps[1..])
+        {
+            string commands = Built(Address().Replace(step.Commands, port => ports[port.Value]));
+            Assert.Equal(step.Output, Tool.Run("/bin/bash", ["-c", terminal + commands]).Succeeded());
+            if (commands.StartsWith("alias ", StringComparison.Ordinal)) { terminal += commands; }
+        }
+
+        dev.Terminate();
+        Assert.Equal(0, dev.WaitForExit());
+    }
+
+    // Maps the ports that "dev" prefers to those that this cluster has.
+    private Dictionary<string, string> Ports()
+    {
+        JsonNode nodes = JsonNode.Parse(File.ReadAllText(Path.Combine(_directory, "dev.json")))!;
+        (string Name, int Port)[] protocols = [("client", 2379), ("redis", 6379), ("kafka", 9092)];
+        int[] offsets = [0, 20_000, 30_000];
+        return protocols
+            .SelectMany(protocol => offsets.Select((offset, node) =>
+                ($"{protocol.Port + offset}", nodes[node]![protocol.Name]!.ToJsonString())))
+            .ToDictionary();
+    }
+
+    // The samples are built with these tests, in the same configuration.
+    private static string Built(string commands) => DotnetRun().Replace(commands, static run =>
+    {
+        if (!run.Groups["sample"].Success) { return $"\"{ServerProcess.Binary}\""; }
+        var ours = new DirectoryInfo(AppContext.BaseDirectory);
+        string output = Path.Combine(run.Groups["project"].Value, "bin", ours.Parent!.Name, ours.Name);
+        return $"dotnet \"{Path.Combine(Sources.Directory, output, run.Groups["sample"].Value)}.dll\"";
+    });
+
+    [GeneratedRegex(
+        @"dotnet run --project (src/Quorate -c Release( --no-build)?|(?<project>samples/(?<sample>\w+))) --(?=[ '])")]
+    private static partial Regex DotnetRun();
+
+    [GeneratedRegex(@"(?<=127\.0\.0\.1:|-p )\d+")]
+    private static partial Regex Address();
+}
