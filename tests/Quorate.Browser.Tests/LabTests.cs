@@ -12,7 +12,7 @@ public sealed class LabTests(Site site)
     [Fact]
     public Task A_leader_that_is_cut_off_leads_beside_the_next_one_for_a_moment() => site.SeeAsync("lab", async page =>
     {
-        ILocator both = page.Locator(".now").GetByText("both say that they lead");
+        ILocator both = page.Locator(".now").GetByText("both claim to be the leader");
         bool wereTwo = false;
         for (int attempt = 0; !wereTwo && attempt < 20; attempt++) // The old one may notice as soon as the others have chosen.
         {
@@ -32,7 +32,7 @@ public sealed class LabTests(Site site)
         Assert.True(wereTwo, "two leaders were never seen");
         await Expect(page.Locator(".member.leader")).ToHaveCountAsync(1);
 
-        await page.GetByRole(AriaRole.Button, new() { Name = "mend all" }).ClickAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "heal all" }).ClickAsync();
         await Expect(page.Locator(".tie.cut")).ToHaveCountAsync(0);
         await Expect(page.Locator(".truth")).ToContainTextAsync("linearizable so far");
     });
@@ -45,12 +45,12 @@ public sealed class LabTests(Site site)
         await page.GetByText("eventual", new() { Exact = true }).ClickAsync();
         await page.GetByRole(AriaRole.Button, new() { Name = "isolate" }).ClickAsync();
         await Expect(page.Locator(".truth .old")).ToBeVisibleAsync();
-        await page.GetByRole(AriaRole.Button, new() { Name = "judge them as linearizable" }).ClickAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "check as linearizable" }).ClickAsync();
 
-        ILocator picture = page.GetByRole(AriaRole.Region, new() { Name = "How it was broken" });
+        ILocator picture = page.GetByRole(AriaRole.Region, new() { Name = "Counterexample" });
         await Expect(picture.Locator(".operation.odd")).ToContainTextAsync("read");
         Assert.InRange(await picture.Locator(".operation").CountAsync(), 2, 8);
-        await Expect(picture).ToContainTextAsync("The order that cannot be");
+        await Expect(picture).ToContainTextAsync("Why no valid order exists");
         await Expect(page.Locator(".truth")).ToContainTextAsync("linearizable so far");
         await page.GetByText("linearizable", new() { Exact = true }).ClickAsync();
     });
@@ -86,13 +86,46 @@ public sealed class LabTests(Site site)
         Assert.False(await page.EvaluateAsync<bool>("document.documentElement.scrollWidth > innerWidth"), "the lab is wider than a phone");
     }, Screen.Phone);
 
+    // Goal: the result of the reads after healing disappears with the next fault, because it is then out of date.
+    [Fact]
+    public Task Verified_keys_are_shown_only_until_the_next_fault() => site.SeeAsync("lab", async page =>
+    {
+        await BeginAsync(page);
+        await Expect(page.Locator(".answers path.ok[d^=M]").First).ToBeAttachedAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "heal all" }).ClickAsync();
+        await Expect(page.Locator(".truth")).ToContainTextAsync("keys verified after healing");
+        await page.GetByRole(AriaRole.Button, new() { Name = "isolate" }).ClickAsync();
+        await Expect(page.Locator(".tie.cut")).ToHaveCountAsync(2);
+        await Expect(page.Locator(".truth")).Not.ToContainTextAsync("keys verified after healing");
+    });
+
+    // Goal: a lesson counts the operations of its own run, whatever the page showed when the lesson started.
+    [Fact]
+    public Task A_lesson_counts_only_the_operations_of_its_run() => site.SeeAsync("lessons", async page =>
+    {
+        string[] counts = await page.EvaluateAsync<string[]>(
+            """
+            async () => {
+              const { html, render } = await import("./view.js");
+              const { useFacts } = await import("./parts/lab/facts.js");
+              const Count = ({ scene }) => useFacts(scene, true).operations;
+              const root = document.createElement("p");
+              return [[undefined, 9000], [undefined, 9500], [undefined, 30], [1, 400], [2, 700]].map(([branch, n]) => {
+                render(html`<${Count} scene=${{ time: { branch }, verdict: { operations: n } }} />`, root);
+                return root.textContent;
+              });
+            }
+            """);
+        Assert.Equal(["0", "500", "30", "400", "700"], counts);
+    });
+
     // Whatever the test before has left is mended, and clients ask.
     private static async Task BeginAsync(IPage page)
     {
-        await page.GetByRole(AriaRole.Button, new() { Name = "mend all" }).ClickAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "heal all" }).ClickAsync();
         await Expect(page.Locator(".member.follower")).ToHaveCountAsync(2);
         await Expect(page.Locator(".member.leader")).ToHaveCountAsync(1);
-        ILocator start = page.Locator(".load").GetByRole(AriaRole.Button, new() { Name = "send load" });
+        ILocator start = page.Locator(".load").GetByRole(AriaRole.Button, new() { Name = "start load" });
         if (await start.IsVisibleAsync()) { await start.ClickAsync(); }
         await Expect(page.Locator(".truth")).ToContainTextAsync("linearizable so far");
     }

@@ -3,6 +3,7 @@ using System.IO.Compression;
 using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
+using Quorate.Client;
 using Xunit;
 
 namespace Quorate.Conformance.Tests;
@@ -42,6 +43,46 @@ public sealed partial class LabTests
         await using Stream run = await zip.GetEntry("run.json")!.OpenAsync(TestContext.Current.CancellationToken);
         Assert.Equal(
             ["load", "kill", "mend", "isolate", "load"], (await JsonNode.ParseAsync(run, cancellationToken: TestContext.Current.CancellationToken))!["steps"]!.AsArray().Select(static step => (string?)step!["do"]));
+    }
+
+    // Goal: once the load has stopped, the lab verifies and deletes its keys, and only those. A later load, which must
+    // not read the deleted keys again, is still linearizable.
+    [Fact]
+    public async Task The_load_deletes_its_keys_when_it_stops()
+    {
+        using var client = new QuorateClient([.. _dev.ClientUrls]);
+        await Eventually.TrueAsync(() => SucceedsAsync(() => client.Kv.PutAsync("lab/mine", "1")));
+        for (int round = 0; round < 2; round++)
+        {
+            int written = Written(await StateAsync());
+            await AskAsync("lab/load", """{"on":true}""");
+            await UntilAsync("keys are written", state => Written(state) > written + 20);
+            await AskAsync("lab/load", """{"on":false}""");
+            string[] keys = [];
+            await Eventually.TrueAsync(
+                async () => await SucceedsAsync(ListAsync) && keys is ["lab/mine"],
+                "the keys of the load to be deleted",
+                () => string.Join(' ', keys));
+            JsonNode verdict = (await StateAsync())["verdict"]!;
+            Assert.Equal("legal", (string?)verdict["kind"]);
+            Assert.InRange((int)verdict["again"]![0]!, 1, int.MaxValue);
+
+            async Task ListAsync() =>
+                keys = [.. (await client.Kv.RangeAsync(KeyRange.Prefix("lab/"))).Items.Select(static k => $"{k.Key}")];
+        }
+
+        static async Task<bool> SucceedsAsync(Func<Task> call)
+        {
+            try
+            {
+                await call();
+                return true;
+            }
+            catch (QuorateException)
+            {
+                return false; // A busy machine may cause an election.
+            }
+        }
     }
 
     private static int Written(JsonNode state) => (int?)state["load"]?["by"]?["write"]?["ok"] ?? 0;

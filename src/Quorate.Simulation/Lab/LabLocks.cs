@@ -41,7 +41,7 @@ internal sealed class LabLocks
     public bool IsViolated => _two is not null;
 
     /// <summary>How it stands, in a sentence.</summary>
-    public string Sentence => IsViolated ? "VIOLATED: two holders" : $"the lock was taken {_taken} times, by one at a time";
+    public string Sentence => IsViolated ? "VIOLATED: two holders" : $"{_taken} lock acquisitions, no overlap";
 
     private long Now => _cluster.Now - _began;
 
@@ -55,12 +55,12 @@ internal sealed class LabLocks
         if (_two is not { } two) { return null; }
         string[] order =
         [
-            $"{NameOf(two.Had)} was told that it has the lock, and has not given it back.",
-            $"{NameOf(two.Has)} was told the same while that still held.",
+            $"{NameOf(two.Had)} acquired the lock and had not released it.",
+            $"{NameOf(two.Has)} acquired the same lock before the first grant expired.",
         ];
         return new JsonObject
         {
-            ["sentence"] = $"{NameOf(two.Had)} and {NameOf(two.Has)} had the lock at the same time.",
+            ["sentence"] = $"{NameOf(two.Had)} and {NameOf(two.Has)} held the lock at the same time.",
             ["operations"] = new JsonArray(Bar(NameOf(two.Had), two.HadFrom, two.HadUntil, isOdd: false), Bar(NameOf(two.Has), two.From, two.Until, isOdd: true)),
             ["faults"] = new JsonArray([.. faults.Where(fault => fault.From <= two.From && fault.To >= two.HadFrom).Select(static fault =>
             {
@@ -75,7 +75,7 @@ internal sealed class LabLocks
     private static JsonObject Bar(string client, long from, long to, bool isOdd) => new JsonObject
     {
         ["client"] = client,
-        ["text"] = "has the lock",
+        ["text"] = "holds the lock",
         ["from"] = LoadFigures.Seconds(from),
         ["to"] = LoadFigures.Seconds(to),
         ["isOdd"] = isOdd,

@@ -59,13 +59,16 @@ public sealed record LabSettings
 public sealed record LabModel(string Name, string Sentence)
 {
     /// <summary>See its sentence.</summary>
-    public static readonly LabModel AnswersAtOnce = new("answers-at-once", "A client is told OK as soon as the leader has its write; copies follow later.");
+    public static readonly LabModel AnswersAtOnce = new(
+        "answers-at-once", "The leader acknowledges a write at once and replicates it asynchronously.");
 
     /// <summary>See its sentence.</summary>
-    public static readonly LabModel DisksThatOnlySay = new("disks-that-only-say", "Disks say that they have synced, and write once a second: a power cut takes what came since.");
+    public static readonly LabModel DisksThatOnlySay = new(
+        "disks-that-only-say", "Disks ignore fsync and flush once per second, so a power loss discards recent writes.");
 
     /// <summary>See its sentence.</summary>
-    public static readonly LabModel ExpiryByWallClock = new("expiry-by-wall-clock", "Locks end when the wall clock of the node that is asked says so.");
+    public static readonly LabModel ExpiryByWallClock = new(
+        "expiry-by-wall-clock", "Locks expire by the wall clock of the node that receives the request.");
 
     /// <summary>All there are.</summary>
     public static readonly ImmutableArray<LabModel> All = [AnswersAtOnce, DisksThatOnlySay, ExpiryByWallClock];

@@ -102,11 +102,12 @@ public sealed class LiveVerdict(Func<IReadOnlyList<LoadFault>> faults)
     }
 
     /// <summary>The keys that are to be read once more when all is mended, and at the end (<see cref="LoadPlan.ReadAgain"/>): if an acknowledged write is gone by then, it shows.</summary>
-    public ImmutableArray<int> KeysToReadAgain()
+    /// <param name="firstKey">Keys below this number are left out, because the load has deleted them.</param>
+    public ImmutableArray<int> KeysToReadAgain(int firstKey = 0)
     {
         lock (_gate)
         {
-            ImmutableArray<int> keys = [.. _sets.Values.SelectMany(static set => set.Keys)];
+            ImmutableArray<int> keys = [.. _sets.Values.SelectMany(static set => set.Keys).Where(k => k >= firstKey)];
             _again = (0, keys.Length);
             return keys;
         }

@@ -48,7 +48,7 @@ public sealed record LoadSettings
     {
         if (changes.ValueKind != JsonValueKind.Object)
         {
-            problems.Add("load is an object: {\"clients\":8,\"rate\":50,\"reads\":\"linearizable\",\"ask\":\"any\"}.");
+            problems.Add("'load' must be an object, such as {\"clients\":8,\"rate\":50,\"reads\":\"linearizable\"}.");
             return this;
         }
 
@@ -74,7 +74,7 @@ public sealed record LoadSettings
                     changed = changed with { Rate = rate };
                     break;
                 case "rate":
-                    Wrong($"a whole number from 1 to {MostRate}, a second and client");
+                    Wrong($"a whole number from 1 to {MostRate} (requests per second per client)");
                     break;
                 case "reads" when IsText("linearizable") || IsText("eventual"):
                     changed = changed with { HasEventualReads = IsText("eventual") };
@@ -86,12 +86,13 @@ public sealed record LoadSettings
                     changed = changed with { Ask = value.GetString()! };
                     break;
                 case "ask":
-                    Wrong($"{AnyNode}, {string.Join(", ", nodes)}");
+                    Wrong($"one of {AnyNode}, {string.Join(", ", nodes)}");
                     break;
                 case "at" or "do" or "in": // Of a step, and of a request.
                     break;
                 default:
-                    problems.Add($"load: there is no '{Shortened(member.Name)}'; there are on, clients, rate, reads and ask.");
+                    problems.Add(
+                        $"load: unknown field '{Shortened(member.Name)}'. Use on, clients, rate, reads or ask.");
                     break;
             }
 

@@ -51,7 +51,12 @@ internal static class ViolationPicture
                 if (EndAndBegin(other, one) is not { } back) { continue; }
                 if (one.Key == Values.None)
                 {
-                    return (back.Later, ["At first the key held nothing, and nobody deletes it.", Sentence(back, "a value was there"), "So the read had to find one."]);
+                    return (back.Later,
+                    [
+                        "The key did not exist at first, and no client deletes it.",
+                        Sentence(back, "the key had a value"),
+                        "The read therefore had to return a value.",
+                    ]);
                 }
 
                 if (EndAndBegin(one, other) is { } forth && forth.Later.Invoked <= back.Later.Invoked)
@@ -60,7 +65,7 @@ internal static class ViolationPicture
                     [
                         Sentence(forth, $"{one.Key} came before {other.Key}"),
                         Sentence(back, $"{other.Key} came before {one.Key}"),
-                        "Each value was written once, so both cannot be.",
+                        "Each value was written once, so both orders cannot be true.",
                     ]);
                 }
             }

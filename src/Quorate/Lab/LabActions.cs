@@ -2,66 +2,117 @@ using System.Collections.Immutable;
 
 namespace Quorate.Lab;
 
-/// <summary>All that can be done in the lab. To add one: a line here, and its case in the labs that can do it. Buttons, keys, help and files come from this table.</summary>
+/// <summary>
+/// The actions of the lab. Buttons, shortcuts, help texts and run files all come from this table. To add an action,
+/// define it here and implement it in each lab that supports it. Run files store the first argument, so it is fixed.
+/// </summary>
 internal static class LabActions
 {
-    public static readonly LabAction Kill = new("kill", "kill", LabTarget.Node, "The process ends at once, as in a crash. Its disk stays.") { Key = 'k' };
+    public static readonly LabAction Kill = new(
+        "kill", "kill", LabTarget.Node, "Ends the process at once, as in a crash. Its data stays on disk.")
+    {
+        Key = 'k',
+    };
 
-    public static readonly LabAction Restart = new("restart", "restart", LabTarget.Node, "A dead node starts again, with what is on its disk.") { Key = 'r' };
+    public static readonly LabAction Restart = new(
+        "restart", "restart", LabTarget.Node, "Starts a stopped node with the data on its disk.")
+    {
+        Key = 'r',
+        IsRepair = true,
+    };
 
-    public static readonly LabAction Pause = new("pause", "pause", LabTarget.Node, "The process stands still and does not know it, as in a long garbage collection.") { Key = 'p' };
+    public static readonly LabAction Pause = new(
+        "pause", "pause", LabTarget.Node, "Freezes the process, like a long garbage collection pause.")
+    {
+        Key = 'p',
+    };
 
-    public static readonly LabAction Resume = new("resume", "go on", LabTarget.Node, "A paused node goes on.") { Key = 'p' };
+    public static readonly LabAction Resume = new("resume", "resume", LabTarget.Node, "Resumes a paused node.")
+    {
+        Key = 'p',
+        IsRepair = true,
+    };
 
-    public static readonly LabAction Cut = new("cut", "cut", LabTarget.Link, "Nothing gets from one node to the other.") { Key = 'c', CanBeOneWay = true };
+    public static readonly LabAction Cut = new("cut", "cut", LabTarget.Link, "Blocks all traffic on the link.")
+    {
+        Key = 'c',
+        CanBeOneWay = true,
+    };
 
-    public static readonly LabAction Isolate = new("isolate", "isolate", LabTarget.Node, "All links to the other nodes are cut; clients still reach it.") { Key = 'i' };
+    public static readonly LabAction Isolate = new(
+        "isolate", "isolate", LabTarget.Node, "Partitions the node from its peers. Clients can still reach it.")
+    {
+        Key = 'i',
+    };
 
-    public static readonly LabAction Slow = new("slow", "slow", LabTarget.Link, "All that is sent arrives later.")
+    public static readonly LabAction Slow = new(
+        "slow", "add latency", LabTarget.Link, "Delays all traffic on the link.")
     {
         Unit = "ms",
         Range = (100, 1, 10_000),
         CanBeOneWay = true,
     };
 
-    public static readonly LabAction Thin = new("thin", "thin", LabTarget.Link, "Only so many bytes a second get through.")
+    public static readonly LabAction Thin = new("thin", "throttle", LabTarget.Link, "Limits the bandwidth of the link.")
     {
         Unit = "bytes/s",
         Range = (10_000, 100, 1_000_000_000),
         CanBeOneWay = true,
     };
 
-    public static readonly LabAction Reset = new("reset", "reset", LabTarget.Link, "The connection breaks; the nodes make a new one.");
+    public static readonly LabAction Reset = new(
+        "reset", "reset", LabTarget.Link, "Resets the connection. The nodes reconnect.");
 
-    public static readonly LabAction LoseAnswers = new("lose-answers", "lose answers", LabTarget.Node, "Clients' requests arrive, but what the node answers is lost.");
+    public static readonly LabAction LoseAnswers = new(
+        "lose-answers", "drop replies", LabTarget.Node,
+        "Drops the node's replies to the lab's clients. Their requests still arrive.");
 
-    public static readonly LabAction SlowDisk = new("slow-disk", "slow disk", LabTarget.Node, "Each sync of its log takes longer. 0: as usual.")
+    public static readonly LabAction SlowDisk = new(
+        "slow-disk", "slow disk", LabTarget.Node, "Delays each fsync of the node's log. 0 removes the delay.")
     {
         Unit = "ms",
         Range = (200, 0, 10_000),
     };
 
-    public static readonly LabAction Clock = new("clock", "turn clock", LabTarget.Node, "Its wall clock jumps: so far ahead of the others. 0: right again.")
+    public static readonly LabAction Clock = new(
+        "clock", "skew clock", LabTarget.Node, "Sets the node's wall clock ahead by this much. 0 corrects it.")
     {
         Unit = "ms",
         Range = (3_600_000, -86_400_000, 86_400_000),
     };
 
-    public static readonly LabAction ClockRate = new("clock-rate", "clock speed", LabTarget.Node, "Its clocks run fast or slow.")
+    public static readonly LabAction ClockRate = new(
+        "clock-rate", "clock rate", LabTarget.Node, "Makes the node's clocks run fast or slow.")
     {
         Unit = "%",
         Range = (150, 50, 200),
     };
 
-    public static readonly LabAction PowerCut = new("power-cut", "power cut", LabTarget.Node, "It ends, and what was not synced to its disk is gone.");
+    public static readonly LabAction PowerCut = new(
+        "power-cut", "cut power", LabTarget.Node, "Stops the node and discards the data that was not flushed to disk.");
 
-    public static readonly LabAction PowerCutAll = new("power-cut-all", "power cut of all", LabTarget.All, "All nodes end at once, and what was not synced is gone. They start again.");
+    public static readonly LabAction PowerCutAll = new(
+        "power-cut-all", "cut all power", LabTarget.All,
+        "Stops all nodes at once, discards the data that was not flushed to disk, and restarts them.");
 
-    public static readonly LabAction MendNode = new("mend-node", "mend", LabTarget.Node, "Its links, disk and clock are whole again; it goes on, or starts.");
+    public static readonly LabAction MendNode = new(
+        "mend-node", "heal", LabTarget.Node, "Removes the faults of the node and its links. Resumes or restarts it.")
+    {
+        IsRepair = true,
+    };
 
-    public static readonly LabAction MendLink = new("mend-link", "mend", LabTarget.Link, "It is whole again, both ways.");
+    public static readonly LabAction MendLink = new(
+        "mend-link", "heal", LabTarget.Link, "Removes the faults of the link in both directions.")
+    {
+        IsRepair = true,
+    };
 
-    public static readonly LabAction Mend = new("mend", "mend all", LabTarget.All, "All links, disks and clocks are whole again; paused nodes go on, dead ones start.") { Key = 'm' };
+    public static readonly LabAction Mend = new(
+        "mend", "heal all", LabTarget.All, "Removes all faults, resumes paused nodes and restarts stopped ones.")
+    {
+        Key = 'm',
+        IsRepair = true,
+    };
 
     /// <summary>In the order in which the page shows them.</summary>
     public static readonly ImmutableArray<LabAction> All =

@@ -79,7 +79,7 @@ internal sealed class LabHost : IDashboardSource, IAsyncDisposable
     private ValueTask<DashboardAnswer> Ask(string path, DashboardRequest request) => Find(request) is not { } place
         ? new(NoSuchLab())
         : place.Routes.FirstOrDefault(route => route.Path == path) is { } route ? route.Serve(request)
-        : new(DashboardAnswer.Refuse(StatusCodes.Status409Conflict, $"{path} is not for {place.Name}."));
+        : new(DashboardAnswer.Refuse(StatusCodes.Status409Conflict, $"{path} does not apply to '{place.Name}'."));
 
     private Place? Find(DashboardRequest request)
     {

@@ -35,6 +35,9 @@ internal sealed record LabAction(string Do, string Title, LabTarget Target, stri
 
     /// <summary>A link can be cut, or slowed, in one direction alone.</summary>
     public bool CanBeOneWay { get; init; }
+
+    /// <summary>The action removes faults instead of injecting one.</summary>
+    public bool IsRepair { get; init; }
 }
 
 /// <summary>One thing done, as the page sends it and a file keeps it: <c>{"at":5,"do":"isolate","node":"leader"}</c>.</summary>
@@ -46,8 +49,25 @@ internal sealed record LabAction(string Do, string Title, LabTarget Target, stri
 /// <param name="IsOneWay">Only what the node sends to the other end.</param>
 internal sealed record LabStep(LabAction Action, double At = 0, string? Node = null, string? To = null, double Value = 0, bool IsOneWay = false)
 {
-    // What a step may say. The last three are no part of it: which lab, and what came of it when it was done.
+    private const string Leader = "leader";
+
+    // The fields of a step. The last three are added by the lab: which lab ran the step, and its result.
     private static readonly ImmutableArray<string> Members = ["at", "do", "node", "to", "value", "oneWay", "in", "was", "text"];
+
+    /// <summary>The node that <c>leader</c> stood for when the step was recorded, or null if that is unknown.</summary>
+    public string? RecordedLeader { get; init; }
+
+    /// <summary>
+    /// Returns the step as it is recorded. A fault on the current leader is recorded as a fault on <c>leader</c>, so
+    /// that a replay applies it to the leader too.
+    /// </summary>
+    /// <param name="leader">The name of the current leader, or null if there is none.</param>
+    public LabStep ByRole(string? leader)
+    {
+        if (leader is null || Action.IsRepair) { return this; }
+        LabStep step = this with { Node = Node == leader ? Leader : Node, To = To == leader ? Leader : To };
+        return (step.Node == Leader) == (step.To == Leader) ? this : step with { RecordedLeader = leader };
+    }
 
     /// <summary>As a file has it.</summary>
     public JsonObject ToJson()
@@ -57,6 +77,12 @@ internal sealed record LabStep(LabAction Action, double At = 0, string? Node = n
         if (To is not null) { json["to"] = To; }
         if (Action.Unit is not null) { json["value"] = Value; }
         if (IsOneWay) { json["oneWay"] = true; }
+        if (RecordedLeader is not null)
+        {
+            IEnumerable<string> names = new[] { Node, To }.OfType<string>();
+            json["was"] = new JsonArray([.. names.Select(name => (JsonNode)(name == Leader ? RecordedLeader : name))]);
+        }
+
         return json;
     }
 
@@ -69,19 +95,20 @@ internal sealed record LabStep(LabAction Action, double At = 0, string? Node = n
         int before = problems.Count;
         if (json.ValueKind != JsonValueKind.Object)
         {
-            problems.Add("A step is an object: {\"at\":5,\"do\":\"kill\",\"node\":\"leader\"}.");
+            problems.Add("A step must be an object, such as {\"at\":5,\"do\":\"kill\",\"node\":\"leader\"}.");
             return null;
         }
 
         foreach (string unknown in json.EnumerateObject().Select(static member => member.Name).Except(Members))
         {
-            problems.Add($"'{unknown}' means nothing in a step; there are {string.Join(", ", Members[..6])}.");
+            problems.Add($"Unknown field '{unknown}'. A step has the fields {string.Join(", ", Members[..6])}.");
         }
 
         string? name = Text(json, "do", problems);
         if (LabActions.All.FirstOrDefault(one => one.Do == name) is not { } action)
         {
-            problems.Add($"'do' is {(name is null ? "missing" : $"'{name}'")}; there are {string.Join(", ", LabActions.All.Select(static one => one.Do))}.");
+            string actions = string.Join(", ", LabActions.All.Select(static one => one.Do));
+            problems.Add($"'do' is {(name is null ? "missing" : $"'{name}'")}; it must be one of {actions}.");
             return null;
         }
 
@@ -97,9 +124,24 @@ internal sealed record LabStep(LabAction Action, double At = 0, string? Node = n
         double at = Number(json, "at", 0, problems);
         if (at is not (>= 0 and <= 86_400)) { problems.Add($"{action.Do}: 'at' is {at}; it must be 0 to 86400 seconds."); }
         bool isOneWay = Switch(json, "oneWay", problems);
-        if (isOneWay && !action.CanBeOneWay) { problems.Add($"{action.Do}: 'oneWay' is for links that can be cut or slowed in one direction."); }
-        return problems.Count == before ? new LabStep(action, at, node, to, action.Unit is null ? 0 : value, isOneWay) : null;
+        if (isOneWay && !action.CanBeOneWay)
+        {
+            problems.Add($"{action.Do}: 'oneWay' applies only to the actions cut, slow and thin.");
+        }
+
+        if (problems.Count > before) { return null; }
+        return new LabStep(action, at, node, to, action.Unit is null ? 0 : value, isOneWay)
+        {
+            RecordedLeader = node == Leader ? Was(json, 0, nodes) : to == Leader ? Was(json, 1, nodes) : null,
+        };
     }
+
+    // Earlier releases accepted any value of 'was', so a value that names no node is ignored.
+    private static string? Was(JsonElement json, int index, ImmutableArray<string> nodes) =>
+        json.TryGetProperty("was", out JsonElement was) && was.ValueKind == JsonValueKind.Array
+        && index < was.GetArrayLength() && was[index].ValueKind == JsonValueKind.String
+            ? nodes.FirstOrDefault(name => was[index].ValueEquals(name))
+            : null;
 
     private static string? NodeName(JsonElement json, string member, LabAction action, ImmutableArray<string> nodes, ICollection<string> problems)
     {
@@ -114,14 +156,18 @@ internal sealed record LabStep(LabAction Action, double At = 0, string? Node = n
     {
         if (!json.TryGetProperty(member, out JsonElement value)) { return null; }
         if (value.ValueKind == JsonValueKind.String) { return value.GetString(); }
-        problems.Add($"'{member}' is not a text.");
+        problems.Add($"'{member}' must be a string.");
         return null;
     }
 
     private static bool Switch(JsonElement json, string member, ICollection<string> problems)
     {
         if (!json.TryGetProperty(member, out JsonElement value)) { return false; }
-        if (value.ValueKind is not (JsonValueKind.True or JsonValueKind.False)) { problems.Add($"'{member}' is neither true nor false."); }
+        if (value.ValueKind is not (JsonValueKind.True or JsonValueKind.False))
+        {
+            problems.Add($"'{member}' must be true or false.");
+        }
+
         return value.ValueKind == JsonValueKind.True;
     }
 
@@ -129,7 +175,7 @@ internal sealed record LabStep(LabAction Action, double At = 0, string? Node = n
     {
         if (!json.TryGetProperty(member, out JsonElement value)) { return usual; }
         if (value.ValueKind == JsonValueKind.Number && value.TryGetDouble(out double number) && double.IsFinite(number)) { return number; }
-        problems.Add($"'{member}' is not a number.");
+        problems.Add($"'{member}' must be a number.");
         return usual;
     }
 }

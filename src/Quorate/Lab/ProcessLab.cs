@@ -14,14 +14,15 @@ namespace Quorate.Lab;
 /// <summary>The real processes of <c>dev</c>, seen from above, so that both sides of a cut are told. One step at a time, whoever asks for it: the page, a key or a file.</summary>
 internal sealed class ProcessLab : ILab, IAsyncDisposable
 {
-    private const string OneMachine = "The nodes share this machine, its clocks and its memory: try it in the simulation.";
+    private const string OneMachine =
+        "Only the simulation can inject this fault, because real nodes share this machine's clocks and memory.";
 
     private static readonly TimeSpan AskEvery = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan AskTimeout = TimeSpan.FromMilliseconds(400); // Who is killed or stands still is to be seen within a second.
 
     private readonly DevCluster _cluster;
     private readonly ReportCollector _reports;
-    private readonly FrozenDictionary<LabAction, Func<LabStep, DevNode, DevNode, LabOutcome>> _can;
+    private readonly FrozenDictionary<LabAction, Action<LabStep, DevNode, DevNode>> _can;
     private readonly SemaphoreSlim _turn = new(1, 1);
     private readonly DateTimeOffset _began = DateTimeOffset.UtcNow;
     private volatile ImmutableList<DoneStep> _steps = [];
@@ -35,28 +36,33 @@ internal sealed class ProcessLab : ILab, IAsyncDisposable
             () => [.. cluster.Nodes.Select(static node => new ReportedNode(node.Name, new PeerAddress(NodeId.None, "127.0.0.1", node.PeerPort)))],
             ReportCollector.OverPeerPort(AskTimeout), AskEvery);
         Nodes = [.. cluster.Nodes.Select(static node => node.Name)];
-        _can = new Dictionary<LabAction, Func<LabStep, DevNode, DevNode, LabOutcome>>
+        _can = new Dictionary<LabAction, Action<LabStep, DevNode, DevNode>>
         {
-            [LabActions.Kill] = (_, node, _) => Kill(node),
-            [LabActions.Restart] = (_, node, _) => Start(node),
-            [LabActions.Pause] = (_, node, _) => Pause(node),
-            [LabActions.Resume] = (_, node, _) => Resume(node),
-            [LabActions.Isolate] = (_, node, _) => Isolate(node),
-            [LabActions.SlowDisk] = (step, node, _) => SlowDisk(node, (int)step.Value),
-            [LabActions.Clock] = (step, node, _) => TurnClock(node, (long)step.Value),
-            [LabActions.LoseAnswers] = (_, node, _) => LoseAnswers(node),
+            [LabActions.Kill] = static (_, node, _) => node.Kill(),
+            [LabActions.Restart] = static (_, node, _) => node.Start(),
+            [LabActions.Pause] = static (_, node, _) => node.Pause(),
+            [LabActions.Resume] = static (_, node, _) => node.Resume(),
+            [LabActions.Isolate] = (_, node, _) => ChangeAll(node, static fault => fault with { IsCut = true }),
+            [LabActions.SlowDisk] = static (step, node, _) => node.SlowDisk((int)step.Value),
+            [LabActions.Clock] = static (step, node, _) => node.TurnClock((long)step.Value),
+            [LabActions.LoseAnswers] = static (_, node, _) => node.LoseAnswers(true),
             [LabActions.MendNode] = (_, node, _) => MendNode(node),
-            [LabActions.Cut] = (step, from, to) => Change(step, from, to, "cut", static fault => fault with { IsCut = true }),
-            [LabActions.Slow] = (step, from, to) => Change(step, from, to, $"slower by {Text(step)}", fault => fault with { Delay = TimeSpan.FromMilliseconds(step.Value) }),
-            [LabActions.Thin] = (step, from, to) => Change(step, from, to, $"thin, {Text(step)}", fault => fault with { BytesPerSecond = step.Value }),
-            [LabActions.Reset] = (_, from, to) => Reset(from, to),
-            [LabActions.MendLink] = (step, from, to) => Change(step, from, to, "whole again", static _ => null),
+            [LabActions.Cut] = (step, from, to) => Change(step, from, to, static fault => fault with { IsCut = true }),
+            [LabActions.Slow] = (step, from, to) =>
+                Change(step, from, to, fault => fault with { Delay = TimeSpan.FromMilliseconds(step.Value) }),
+            [LabActions.Thin] = (step, from, to) =>
+                Change(step, from, to, fault => fault with { BytesPerSecond = step.Value }),
+            [LabActions.Reset] = (_, from, to) => _cluster.Links!.Reset(IndexOf(from), IndexOf(to)),
+            [LabActions.MendLink] = (step, from, to) => Change(step, from, to, static _ => null),
             [LabActions.Mend] = (_, _, _) => MendAll(),
         }.ToFrozenDictionary();
     }
 
     /// <inheritdoc/>
     public ImmutableArray<string> Nodes { get; }
+
+    /// <summary>The name of the current leader, or null if there is none.</summary>
+    public string? Leader => _cluster.Leader?.Name;
 
     /// <summary>What was done since <see cref="Began"/>, in this order.</summary>
     public ImmutableList<DoneStep> Steps => _steps;
@@ -74,11 +80,15 @@ internal sealed class ProcessLab : ILab, IAsyncDisposable
     public string? CannotDo(LabAction action)
     {
         if (!_can.ContainsKey(action)) { return OneMachine; }
-        if (OperatingSystem.IsWindows() && (action == LabActions.Pause || action == LabActions.Resume)) { return "Windows has no signal that makes a process stand still."; }
+        if (OperatingSystem.IsWindows() && (action == LabActions.Pause || action == LabActions.Resume))
+        {
+            return "Windows has no signal that pauses a process. Use the simulation.";
+        }
+
         bool needsLinks = action.Target == LabTarget.Link || action == LabActions.Isolate;
         return !needsLinks || _cluster.Links is not null ? null
-            : Nodes.Length == 1 ? "There is one node, so there are no links: dev --nodes 3."
-            : "With --direct there is nothing between the nodes that could be cut.";
+            : Nodes.Length == 1 ? "A single node has no links. Start the cluster with 'quorate dev --nodes 3'."
+            : "Link faults need the relays between the nodes. Start 'quorate dev' without --direct.";
     }
 
     /// <inheritdoc/>
@@ -98,14 +108,20 @@ internal sealed class ProcessLab : ILab, IAsyncDisposable
         {
             DevNode? node = step.Action.Target == LabTarget.All ? _cluster.Nodes[0] : Find(step.Node, other: null);
             DevNode? to = step.Action.Target == LabTarget.Link ? Find(step.To, node) : node;
-            if (node is null || to is null) { return new(false, $"There is no {(node is null ? step.Node : step.To)} now."); }
+            if (node is null || to is null)
+            {
+                return new(false, LabWords.NoSuchNode(node is null ? step.Node : step.To));
+            }
+
+            if (Refusal(step.Action, node) is { } refusal) { return new(false, refusal); }
             DateTimeOffset now = DateTimeOffset.UtcNow;
-            LabOutcome outcome = _can[step.Action](step, node, to);
+            string? leader = Leader;
+            _can[step.Action](step, node, to);
+            string sentence = LabWords.Done(step, node.Name, to.Name, isLeader: node.Name == leader);
             ImmutableArray<string> who = step.Action.Target switch { LabTarget.All => [], LabTarget.Node => [node.Name], _ => [node.Name, to.Name] };
-            if (!outcome.IsDone) { return outcome; }
-            _steps = _steps.Add(new(step with { At = (now - _began).TotalSeconds }, who, outcome.Sentence, now));
-            _reports.Add(string.Join(' ', who), step.Action.Do, outcome.Sentence);
-            return outcome;
+            _steps = _steps.Add(new(step.ByRole(leader) with { At = (now - _began).TotalSeconds }, who, sentence, now));
+            _reports.Add(string.Join(' ', who), step.Action.Do, sentence);
+            return new(true, sentence);
         }
         finally
         {
@@ -167,76 +183,21 @@ internal sealed class ProcessLab : ILab, IAsyncDisposable
         _ => _cluster.Nodes.FirstOrDefault(node => node.Name == name),
     };
 
-    private LabOutcome Kill(DevNode node)
+    // Returns why an action would have no effect on a node, or null.
+    private static string? Refusal(LabAction action, DevNode node) => action.Do switch
     {
-        string what = _cluster.Leader == node ? $"{node.Name}, the leader" : node.Name;
-        if (!node.IsRunning) { return Not($"{node.Name} does not run."); }
-        int process = node.Pid;
-        node.Kill();
-        return Done(string.Create(CultureInfo.InvariantCulture, $"kill -9 {process} ({what})"));
-    }
+        "kill" or "pause" when !node.IsRunning => LabWords.NotRunning(node.Name),
+        "pause" when node.IsPaused => $"{node.Name} is already paused.",
+        "restart" when node.IsRunning => LabWords.AlreadyRunning(node.Name),
+        "resume" when !node.IsPaused => LabWords.NotPaused(node.Name),
+        "lose-answers" when node.LosesAnswers => $"The replies of {node.Name} are already being dropped.",
+        _ => null,
+    };
 
-    private static LabOutcome Start(DevNode node)
-    {
-        if (node.IsRunning) { return Not($"{node.Name} runs."); }
-        node.Start();
-        return Done($"restarting {node.Name}");
-    }
-
-    private LabOutcome Pause(DevNode node)
-    {
-        if (!node.IsRunning || node.IsPaused) { return Not($"{node.Name} does not run."); }
-        string what = _cluster.Leader == node ? $"{node.Name}, the leader," : node.Name;
-        node.Pause();
-        return Done($"{what} stands still");
-    }
-
-    private static LabOutcome Resume(DevNode node)
-    {
-        if (!node.IsPaused) { return Not($"{node.Name} does not stand still."); }
-        node.Resume();
-        return Done($"{node.Name} goes on");
-    }
-
-    private LabOutcome Isolate(DevNode node)
-    {
-        string what = _cluster.Leader == node ? $"{node.Name}, the leader," : node.Name;
-        ChangeAll(node, static fault => fault with { IsCut = true });
-        return Done($"{what} is cut off from the others");
-    }
-
-    private static LabOutcome SlowDisk(DevNode node, int milliseconds)
-    {
-        node.SlowDisk(milliseconds);
-        return Done(milliseconds == 0 ? $"{node.Name}: its disk is as usual" : string.Create(CultureInfo.InvariantCulture, $"{node.Name}: each sync takes {milliseconds} ms longer"));
-    }
-
-    private static LabOutcome TurnClock(DevNode node, long milliseconds)
-    {
-        node.TurnClock(milliseconds);
-        return Done(milliseconds == 0
-            ? $"{node.Name}: its clock is right again"
-            : string.Create(CultureInfo.InvariantCulture, $"{node.Name}: its clock is {Math.Abs(milliseconds) / 1000.0} s {(milliseconds > 0 ? "ahead" : "behind")}"));
-    }
-
-    private static LabOutcome LoseAnswers(DevNode node)
-    {
-        if (node.LosesAnswers) { return Not($"{node.Name}'s answers are lost already."); }
-        node.LoseAnswers(true);
-        return Done($"{node.Name}: what it answers to the lab's load is lost");
-    }
-
-    private LabOutcome Reset(DevNode from, DevNode to)
-    {
-        _cluster.Links!.Reset(IndexOf(from), IndexOf(to));
-        return Done($"the connection of {from.Name} and {to.Name} broke");
-    }
-
-    private LabOutcome Change(LabStep step, DevNode from, DevNode to, string what, Func<WayFault, WayFault?> change)
+    private void Change(LabStep step, DevNode from, DevNode to, Func<WayFault, WayFault?> change)
     {
         Change(IndexOf(from), IndexOf(to), change);
         if (!step.IsOneWay) { Change(IndexOf(to), IndexOf(from), change); }
-        return Done($"{from.Name} {(step.IsOneWay ? "to" : "and")} {to.Name}: {what}");
     }
 
     private void ChangeAll(DevNode node, Func<WayFault, WayFault?> change)
@@ -254,18 +215,16 @@ internal sealed class ProcessLab : ILab, IAsyncDisposable
         way.Fault = change(way.Fault ?? new());
     }
 
-    private LabOutcome MendNode(DevNode node)
+    private void MendNode(DevNode node)
     {
         if (_cluster.Links is not null) { ChangeAll(node, static _ => null); }
         MendAlone(node);
-        return Done($"{node.Name} is mended");
     }
 
-    private LabOutcome MendAll()
+    private void MendAll()
     {
         _cluster.Links?.Mend();
         foreach (DevNode node in _cluster.Nodes) { MendAlone(node); }
-        return Done("all is mended");
     }
 
     private static void MendAlone(DevNode node)
@@ -278,17 +237,10 @@ internal sealed class ProcessLab : ILab, IAsyncDisposable
     }
 
     private int IndexOf(DevNode node) => Array.IndexOf(_cluster.Nodes, node);
-
-    private static string Text(LabStep step) => string.Create(CultureInfo.InvariantCulture, $"{step.Value} {step.Action.Unit}");
-
-    private static LabOutcome Done(string sentence) => new(true, sentence);
-
-    // Nothing would change by it.
-    private static LabOutcome Not(string reason) => new(false, reason);
 }
 
 /// <summary>A step that was done.</summary>
-/// <param name="Step">As it was asked for: <c>leader</c> stays so, and means whoever leads when it is done again.</param>
+/// <param name="Step">The step as it is recorded (<see cref="LabStep.ByRole"/>).</param>
 /// <param name="Who">The nodes that it turned out to be.</param>
 /// <param name="Sentence">What happened.</param>
 /// <param name="When">The moment.</param>

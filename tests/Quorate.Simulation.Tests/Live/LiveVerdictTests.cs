@@ -109,7 +109,7 @@ public sealed class LiveVerdictTests
             [
                 "'write 5' of client 1 had ended before 'write 7' of client 2 began: 5 came before 7.",
                 "'write 7' of client 2 had ended before 'read: 5' of client 3 began: 7 came before 5.",
-                "Each value was written once, so both cannot be.",
+                "Each value was written once, so both orders cannot be true.",
             ],
             picture["order"]!.AsArray().Select(static one => (string?)one));
         Assert.Equal(

@@ -65,6 +65,36 @@ public sealed class SimStageTests
         Assert.Equal(stage.Shown.Deeds.Select(static deed => deed.Text), again.Deeds.Select(static deed => deed.Text));
     }
 
+    // Goal: a replay that elects another leader kills that leader, restarts the same node, and moves the load with it.
+    [Fact]
+    public void A_replay_with_another_leader_applies_the_steps_to_that_leader()
+    {
+        using var stage = new SimStage(Start);
+        GoTo(stage, 1);
+        string recorded = SimSteps.LeaderOf(stage.Shown.Run)!;
+        Assert.True(stage.Do(at => new RunStep(at, null, Start.Load with { Ask = recorded })).IsDone);
+        Do(stage, LabActions.Kill, recorded);
+        GoTo(stage, 2);
+        Do(stage, LabActions.Restart, recorded);
+        RunFile file = Reread(stage.Export());
+
+        var leaders = new HashSet<string>();
+        for (ulong seed = 1; seed <= 8; seed++)
+        {
+            using var replay = new SimPlay(file with { Seed = seed });
+            replay.Run.RunTo(999_000);
+            string leader = SimSteps.LeaderOf(replay.Run)!;
+            leaders.Add(leader);
+            replay.Run.RunTo(2_100_000);
+            Assert.Equal(
+                [$"{leader} (the leader) was killed", $"{leader} is restarting"],
+                replay.Deeds.Skip(1).Select(static deed => deed.Text));
+            Assert.Equal(leader, replay.Run.Load.Ask);
+        }
+
+        Assert.Contains(leaders, leader => leader != recorded);
+    }
+
     // Goal: back in time all is as it was; whoever acts there begins another run, and the first stays.
     [Fact]
     public void Acting_in_the_past_begins_another_run_and_the_old_one_stays()

@@ -67,8 +67,11 @@ internal sealed class LessonRoutes(ImmutableArray<DashboardRoute> lab, Immutable
                 }
                 catch (Exception e) when (e is RpcFailure or QuorateException or OperationCanceledException && !request.Stop.IsCancellationRequested)
                 {
-                    string why = e is OperationCanceledException ? $"it took longer than {LongestTrial.TotalSeconds:0} seconds" : e.Message;
-                    return DashboardAnswer.Refuse(StatusCodes.Status409Conflict, $"The nodes did not do what this step asks of them: {why}. Mend all, and take the step again.");
+                    string why = e is OperationCanceledException
+                        ? $"it timed out after {LongestTrial.TotalSeconds:0} seconds"
+                        : e.Message;
+                    return DashboardAnswer.Refuse(
+                        StatusCodes.Status409Conflict, $"The step failed: {why}. Heal all faults and run it again.");
                 }
             }
 

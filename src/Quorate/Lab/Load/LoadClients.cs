@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Quorate.Bench;
 using Quorate.Core;
+using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Simulation.Live;
 
 namespace Quorate.Lab.Load;
@@ -21,6 +22,7 @@ internal sealed class LoadClients : IDisposable
     private readonly LiveVerdict _verdict;
     private readonly long _began;
     private readonly LoadPlan _plan;
+    private readonly LoadRequests _requests;
     private readonly Prng _random;
     private readonly List<LoadClient> _clients = [];
     private readonly ImmutableArray<LoadLink> _links;
@@ -29,6 +31,9 @@ internal sealed class LoadClients : IDisposable
     private readonly Thread _thread;
     private LoadSettings _settings = new();
     private long _lastReadsUntil;
+    private volatile int _firstKey; // Keys below this number are retired.
+    private volatile int _keyLimit; // No key from this number on has been used.
+    private volatile bool _changesKeys;
     private volatile bool _beginsAnew;
     private volatile bool _isBusy;
     private volatile bool _isEnding;
@@ -42,8 +47,8 @@ internal sealed class LoadClients : IDisposable
         long seed = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         _random = new Prng((ulong)seed);
         _plan = new LoadPlan(_random.Split(1));
-        var requests = new LoadRequests(seed.ToString("x", CultureInfo.InvariantCulture));
-        _links = [.. nodes.Select(node => new LoadLink(node.Name, node.Url, requests, _clients, Ended))];
+        _requests = new LoadRequests(seed.ToString("x", CultureInfo.InvariantCulture));
+        _links = [.. nodes.Select(node => new LoadLink(node.Name, node.Url, _requests, _clients, Ended))];
         _thread = new Thread(Run) { Name = "lab-load", IsBackground = true };
         _thread.Start();
     }
@@ -53,6 +58,9 @@ internal sealed class LoadClients : IDisposable
 
     /// <summary>No question is open, and none is due.</summary>
     public bool IsIdle => !_isBusy && !Settings.IsOn && _again.IsEmpty;
+
+    /// <summary>The clients have used keys that are not retired.</summary>
+    public bool HasKeys => _keyLimit > _firstKey;
 
     /// <summary>Microseconds since the run began.</summary>
     public long Now => Micros(BenchClock.Now());
@@ -67,11 +75,20 @@ internal sealed class LoadClients : IDisposable
         _wake.Set();
     }
 
-    /// <summary>All keys so far are read once more.</summary>
+    /// <summary>Reads all keys again that are not retired.</summary>
     public void ReadAgain()
     {
-        _again.Enqueue(_verdict.KeysToReadAgain());
+        _again.Enqueue(_verdict.KeysToReadAgain(_firstKey));
         _wake.Set();
+    }
+
+    /// <summary>Ends the use of all keys so far. Call it only while the clients are idle.</summary>
+    /// <returns>The request that deletes them. It covers no later key, so it may arrive late.</returns>
+    public DeleteRangeRequest RetireKeys()
+    {
+        _changesKeys = true;
+        _firstKey = _keyLimit;
+        return _requests.DeleteBelow(_firstKey);
     }
 
     /// <inheritdoc/>
@@ -108,6 +125,12 @@ internal sealed class LoadClients : IDisposable
 
     private void TakeOrders()
     {
+        if (_changesKeys)
+        {
+            _changesKeys = false;
+            _plan.ChangeKeys();
+        }
+
         if (_beginsAnew)
         {
             _beginsAnew = false;
@@ -175,6 +198,7 @@ internal sealed class LoadClients : IDisposable
         }
 
         LoadQuestion question = _plan.Next(client.Number, settings, now);
+        _keyLimit = Math.Max(_keyLimit, ((question.Key / LoadPlan.Keys) + 1) * LoadPlan.Keys);
         string name = settings.NodeFor(question);
         LoadLink[] wanted = [.. _links.Where(link => name == LoadSettings.AnyNode || link.Name == name)];
         LoadLink[] up = [.. wanted.Where(static link => link.Socket is not null)];

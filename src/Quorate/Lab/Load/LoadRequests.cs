@@ -14,6 +14,7 @@ internal sealed class LoadRequests
 {
     private const int Digits = 10;
 
+    private readonly string _prefix;
     private readonly BenchStep _write;
     private readonly BenchStep _linearizable;
     private readonly BenchStep _eventual;
@@ -21,7 +22,8 @@ internal sealed class LoadRequests
     /// <param name="run">What no other run is called: its keys are new ones, also in a directory that is kept.</param>
     public LoadRequests(string run)
     {
-        ByteString folder = ByteString.CopyFromUtf8($"lab/{run}/");
+        _prefix = $"lab/{run}/";
+        ByteString folder = ByteString.CopyFromUtf8(_prefix);
         var plan = new BenchPlan { Workload = BenchWorkload.Put, Endpoints = [], KeyBytes = Digits, ValueBytes = Digits };
         _write = Step(new("write", Rpcs.Put.Path, (fields, _) => new PutRequest { Key = In(fields), Value = fields.Value }, NoJudge));
         _linearizable = Step(new("read", Rpcs.Range.Path, (fields, _) => new RangeRequest { Key = In(fields) }, NoJudge));
@@ -31,6 +33,13 @@ internal sealed class LoadRequests
         ByteString In(RequestFields fields) => ByteString.CopyFrom([.. folder.Span, .. fields.Key.Span]);
         static string? NoJudge(ReadOnlySpan<byte> answer, in BenchTicket ticket) => null;
     }
+
+    /// <summary>Creates the request that deletes the keys with numbers below a limit. Thread-safe.</summary>
+    public DeleteRangeRequest DeleteBelow(int key) => new()
+    {
+        Key = ByteString.CopyFromUtf8(_prefix),
+        RangeEnd = ByteString.CopyFromUtf8(_prefix + key.ToString("D10", CultureInfo.InvariantCulture)),
+    };
 
     /// <summary>How a question is sent.</summary>
     public BenchStep StepOf(in LoadQuestion question) => question.Kind switch { LoadKind.Write => _write, LoadKind.Linearizable => _linearizable, _ => _eventual };

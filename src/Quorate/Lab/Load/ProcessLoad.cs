@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Quorate.Bench;
+using Quorate.Client.Calls;
 using Quorate.FrontDoors.Dashboard;
+using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Simulation.Live;
 
 namespace Quorate.Lab.Load;
@@ -12,6 +13,7 @@ namespace Quorate.Lab.Load;
 internal sealed class ProcessLoad : ILabPart, IAsyncDisposable
 {
     private static readonly TimeSpan JudgeEvery = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan DeleteTimeout = TimeSpan.FromSeconds(3);
 
     private readonly ProcessLab _lab;
     private readonly LoadClients _clients;
@@ -19,6 +21,9 @@ internal sealed class ProcessLoad : ILabPart, IAsyncDisposable
     private readonly ManualResetEvent _end = new(false);
     private readonly Thread _judge;
     private ImmutableList<(long At, LoadSettings Load)> _changes = [];
+    private DeleteRangeRequest? _pendingDelete;
+    private Task _deleting = Task.CompletedTask;
+    private bool _needsFinalReads;
     private int _stepsSeen;
     private bool _judgesEventualReads;
 
@@ -55,6 +60,7 @@ internal sealed class ProcessLoad : ILabPart, IAsyncDisposable
         {
             if (settings == _clients.Settings) { return; }
             _changes = _changes.Add((_clients.Now, settings));
+            _needsFinalReads |= settings.IsOn;
             _clients.Change(settings, isNew: settings.IsOn && Verdict.IsViolated);
         }
     }
@@ -65,7 +71,7 @@ internal sealed class ProcessLoad : ILabPart, IAsyncDisposable
     public async Task<bool> FinishAsync(TimeSpan within)
     {
         Change(_clients.Settings with { IsOn = false });
-        _clients.ReadAgain();
+        ReadAgain();
         for (DateTimeOffset until = DateTimeOffset.UtcNow + within; !_clients.IsIdle && DateTimeOffset.UtcNow < until;) { await Task.Delay(20); }
         Verdict.Judge();
         return _clients.IsIdle;
@@ -87,13 +93,14 @@ internal sealed class ProcessLoad : ILabPart, IAsyncDisposable
     }
 
     /// <inheritdoc/>
-    public ValueTask DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _end.Set();
         _judge.Join();
         _end.Dispose();
         _clients.Dispose();
-        return ValueTask.CompletedTask;
+        await _deleting;
+        if (_clients.HasKeys || _pendingDelete is not null) { await DeleteAsync(_clients.RetireKeys()); }
     }
 
     private void Judge()
@@ -102,13 +109,54 @@ internal sealed class ProcessLoad : ILabPart, IAsyncDisposable
         {
             Verdict.Judge();
             if (Verdict.IsViolated) { Change(_clients.Settings with { IsOn = false }); }
+            CleanUp();
 
             // Nodes that were dead need a moment.
             ImmutableList<DoneStep> steps = _lab.Steps;
             DoneStep? last = steps.Skip(_stepsSeen).LastOrDefault();
             if (last is null || DateTimeOffset.UtcNow - last.When < JudgeEvery) { continue; }
             _stepsSeen = steps.Count;
-            if (last.Step.Action == LabActions.Mend) { _clients.ReadAgain(); }
+            if (last.Step.Action == LabActions.Mend) { ReadAgain(); }
+        }
+    }
+
+    private void ReadAgain()
+    {
+        lock (_gate)
+        {
+            _needsFinalReads = _clients.Settings.IsOn;
+            _clients.ReadAgain();
+        }
+    }
+
+    // The load shares the keyspace "default" with the user. Once the load has stopped and all faults are healed, its
+    // keys are read a last time and then deleted. After a violation they stay, so that the user can inspect them.
+    private void CleanUp()
+    {
+        lock (_gate)
+        {
+            if (!_clients.IsIdle || !Verdict.IsSettled || Verdict.IsViolated) { return; }
+            if (Faults().Any(static fault => fault.To == long.MaxValue)) { return; }
+            if (_needsFinalReads) { ReadAgain(); }
+            else if (_clients.HasKeys) { _pendingDelete = _clients.RetireKeys(); }
+        }
+
+        if (_deleting.IsCompleted && Interlocked.Exchange(ref _pendingDelete, null) is { } request)
+        {
+            _deleting = DeleteAsync(request);
+        }
+    }
+
+    private async Task DeleteAsync(DeleteRangeRequest request)
+    {
+        using var client = new RpcClient(_lab.LoadUrls);
+        try
+        {
+            await client.CallAsync(Rpcs.DeleteRange, request, DeleteTimeout);
+        }
+        catch (RpcFailure)
+        {
+            Interlocked.CompareExchange(ref _pendingDelete, request, null); // The next attempt uses it.
         }
     }
 
@@ -121,7 +169,7 @@ internal sealed class ProcessLoad : ILabPart, IAsyncDisposable
         LoadSettings settings = _clients.Settings.With(request.Body, _lab.Nodes, problems);
         if (problems.Count > 0) { return new(DashboardAnswer.Refuse(StatusCodes.Status400BadRequest, string.Join(' ', problems))); }
         Change(settings);
-        return new(DashboardAnswer.Json(new JsonObject { ["done"] = Describe(settings) }));
+        return new(DashboardAnswer.Json(new JsonObject { ["done"] = LabWords.Of(settings) }));
     }
 
     private ValueTask<DashboardAnswer> JudgeEventualReads(DashboardRequest request)
@@ -133,10 +181,4 @@ internal sealed class ProcessLoad : ILabPart, IAsyncDisposable
 
     private ValueTask<DashboardAnswer> Export(DashboardRequest request) =>
         new(new DashboardAnswer(StatusCodes.Status200OK, "application/zip", RunExport.Create(ToFile(), Verdict), "run.zip"));
-
-    /// <summary>A load in words.</summary>
-    public static string Describe(LoadSettings load) => !load.IsOn ? "no load" : string.Create(
-        CultureInfo.InvariantCulture,
-        $"load: {load.Clients} clients, {load.Rate} questions a second each, {(load.HasEventualReads ? "eventual" : "linearizable")} reads, asking {load.Ask}"
-        + $"{(load.Ask == LoadSettings.AnyNode ? " node" : "")}");
 }

@@ -42,28 +42,28 @@ internal static class RunExport
     private static string Readme(RunFile run, string verdict, string command, bool hasEventualReads)
     {
         string again = run.Mode == RunFile.Simulation
-            ? $"The same run, event by event:\n\n  {command}\n"
-            : $"The same steps on new processes, though not the same interleaving:\n\n  {command}\n\n"
-              + "The same steps in the simulator, under 100 seeds:\n\n  quorate sim --steps run.json --seeds 1..100\n";
+            ? $"Replay the run exactly, event by event:\n\n  {command}\n"
+            : $"Replay the steps on new processes (the timing will differ):\n\n  {command}\n\n"
+              + "Replay the steps in the simulator with 100 seeds:\n\n  quorate sim --steps run.json --seeds 1..100\n";
         string eventual = hasEventualReads
-            ? $"\nThe same with the eventual reads, as if they promised as much as the others:\n\n  quorate check {EventualHistory}\n"
+            ? $"\nCheck the eventual reads too, as if they were linearizable:\n\n  quorate check {EventualHistory}\n"
             : "";
-        return $"A run of Quorate's lab. Its verdict: {verdict}.\n\n{again}\n"
-            + "It ends with exit code 0 if all promises held, and with 12 if one was broken.\n\n"
-            + $"What the clients asked and heard, judged without the lab:\n\n  quorate check {History}\n{eventual}\n"
-            + "test.sh and RunTests.cs run the first command as a test, in a shell and with xUnit.\n";
+        return $"This is a run of Quorate's failure lab. Its verdict was \"{verdict}\".\n\n{again}\n"
+            + "The exit code is 0 if all guarantees held, and 12 if one was violated.\n\n"
+            + $"Check the recorded history without a cluster:\n\n  quorate check {History}\n{eventual}\n"
+            + "test.sh (shell) and RunTests.cs (xUnit) run the first command as a test.\n";
     }
 
     private static string ShellTest(string command) => $"""
         #!/bin/sh
-        # Fails if the cluster breaks a promise under these steps.
+        # Fails if the cluster violates a guarantee under these steps.
         cd "$(dirname "$0")" || exit 2
         {command}
         code=$?
         case $code in
-          0) echo "all promises held" ;;
-          12) echo "a promise was broken"; exit 1 ;;
-          *) echo "the run itself failed, with code $code"; exit 2 ;;
+          0) echo "all guarantees held" ;;
+          12) echo "a guarantee was violated"; exit 1 ;;
+          *) echo "the replay failed with exit code $code"; exit 2 ;;
         esac
 
         """;
@@ -74,14 +74,15 @@ internal static class RunExport
 
         public sealed class RunTests
         {
-            // run.json lies beside the test's assembly: <None Update="run.json" CopyToOutputDirectory="PreserveNewest" />
+            // Copy run.json next to the test assembly:
+            // <None Update="run.json" CopyToOutputDirectory="PreserveNewest" />
             [Fact]
-            public async Task All_promises_hold_under_these_steps()
+            public async Task All_guarantees_hold_under_these_steps()
             {
                 var start = new ProcessStartInfo("quorate", "{{command["quorate ".Length..]}}") { WorkingDirectory = AppContext.BaseDirectory };
                 using Process run = Process.Start(start)!;
                 await run.WaitForExitAsync();
-                Assert.Equal(0, run.ExitCode); // 12: a promise was broken.
+                Assert.Equal(0, run.ExitCode); // 12 means that a guarantee was violated.
             }
         }
 

@@ -17,8 +17,6 @@ internal static class RunFaults
     // What makes good again what others have done to the same nodes.
     private static readonly ImmutableArray<(string Does, string Ends)> Pairs = [("restart", "kill"), ("restart", "power-cut"), ("resume", "pause")];
 
-    private static readonly ImmutableArray<string> Mending = ["restart", "resume", "mend", "mend-node", "mend-link"];
-
     /// <summary>The faults that some deeds come to.</summary>
     /// <param name="deeds">Earliest first.</param>
     public static ImmutableArray<LoadFault> Of(IEnumerable<RunDeed> deeds)
@@ -32,7 +30,8 @@ internal static class RunFaults
             }
 
             bool isUsualAgain = deed.Action == LabActions.SlowDisk && deed.Value == 0;
-            if (!isUsualAgain && !Mending.Contains(deed.Action.Do)) { faults.Add((deed, deed.Action == LabActions.Reset ? deed.At : long.MaxValue)); }
+            if (isUsualAgain || deed.Action.IsRepair) { continue; }
+            faults.Add((deed, deed.Action == LabActions.Reset ? deed.At : long.MaxValue));
         }
 
         return [.. faults.Select(static fault => new LoadFault(fault.Deed.Text, fault.Deed.At, fault.To))];

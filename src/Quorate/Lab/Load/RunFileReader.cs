@@ -20,7 +20,7 @@ internal static class RunFileReader
     {
         if (bytes.Length > MostBytes)
         {
-            problems.Add($"It has {bytes.Length} bytes; a run has {MostBytes} at most.");
+            problems.Add($"The file has {bytes.Length} bytes. The maximum is {MostBytes}.");
             return null;
         }
 
@@ -30,15 +30,15 @@ internal static class RunFileReader
         {
             using JsonDocument document = JsonDocument.Parse(bytes, Strict);
             if (document.RootElement.ValueKind == JsonValueKind.Object) { run = Read(document.RootElement, found); }
-            else { found.Add("It is not a JSON object: {\"lab\":1,\"mode\":\"processes\",\"steps\":[]}."); }
+            else { found.Add("The file must contain a JSON object, such as {\"lab\":1,\"steps\":[]}."); }
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException) // The second: a text that is not Unicode.
         {
-            found.Add($"It is not JSON: {e.Message}");
+            found.Add($"The file is not valid JSON: {e.Message}");
         }
 
         foreach (string problem in found.Take(MostShown)) { problems.Add(Clean(problem)); }
-        if (found.Count > MostShown) { problems.Add($"And {found.Count - MostShown} more."); }
+        if (found.Count > MostShown) { problems.Add($"{found.Count - MostShown} more errors are not shown."); }
         return found.Count == 0 ? run : null;
     }
 
@@ -59,7 +59,7 @@ internal static class RunFileReader
             {
                 case "nodes": break;
                 case "lab" when value.ValueKind == JsonValueKind.Number && value.TryGetInt32(out int version) && version == RunFile.Version: break;
-                case "lab": problems.Add(Wrong("lab", value, $"{RunFile.Version}, the version of the format that this program knows")); break;
+                case "lab": problems.Add(Wrong("lab", value, $"{RunFile.Version}, the supported version")); break;
                 case "mode" when IsText(value, RunFile.Processes) || IsText(value, RunFile.Simulation): run = run with { Mode = value.GetString()! }; break;
                 case "mode": problems.Add(Wrong("mode", value, $"{RunFile.Processes} or {RunFile.Simulation}")); break;
                 case "seed" when value.ValueKind == JsonValueKind.Number && value.TryGetUInt64(out ulong seed): run = run with { Seed = seed }; break;
@@ -67,7 +67,7 @@ internal static class RunFileReader
                 case "seconds" when TryNumber(value, 0, MostSeconds, out double seconds): run = run with { Seconds = seconds }; break;
                 case "seconds": problems.Add(Wrong("seconds", value, $"0 to {MostSeconds}")); break;
                 case "judge" when IsText(value, "linearizable"): run = run with { JudgesEventualReads = true }; break;
-                case "judge": problems.Add(Wrong("judge", value, "linearizable: eventual reads are judged as if they were")); break;
+                case "judge": problems.Add(Wrong("judge", value, "linearizable")); break;
                 case "slowTimers" when IsFlag(value): run = run with { HasSlowTimers = value.GetBoolean() }; break;
                 case "locks" when IsFlag(value): run = run with { HasLocks = value.GetBoolean() }; break;
                 case "slowTimers" or "locks": problems.Add(Wrong(member.Name, value, "true or false")); break;
@@ -77,7 +77,7 @@ internal static class RunFileReader
                 case "models": problems.Add(Wrong("models", value, "a list of names")); break;
                 case "load": run = run with { Load = (run.Load with { IsOn = true }).With(value, run.NodeNames, problems) }; break;
                 case "steps": break;
-                default: problems.Add($"'{Shortened(member.Name)}' is nothing that a run has."); break;
+                default: problems.Add($"Unknown field '{Shortened(member.Name)}'."); break;
             }
         }
 
@@ -88,7 +88,7 @@ internal static class RunFileReader
     {
         if (json.ValueKind != JsonValueKind.Array)
         {
-            problems.Add(Wrong("steps", json, "a list: [{\"at\":5,\"do\":\"kill\",\"node\":\"leader\"}]"));
+            problems.Add(Wrong("steps", json, "a list, such as [{\"at\":5,\"do\":\"kill\",\"node\":\"leader\"}]"));
             return [];
         }
 

@@ -21,9 +21,11 @@ internal sealed class RunReplay : IDisposable
     private readonly RunFile _run;
     private readonly ProcessLab _lab;
     private readonly ProcessLoad _load;
+    private readonly ReplayNames _names = new();
     private readonly Stopwatch _watch = Stopwatch.StartNew();
     private readonly CancellationTokenSource _stop = new();
     private readonly Task<ExitCode> _playing;
+    private LoadSettings _recordedLoad = new();
 
     /// <param name="run">What to do.</param>
     /// <param name="lab">The nodes.</param>
@@ -59,7 +61,8 @@ internal sealed class RunReplay : IDisposable
         var problems = new List<string>();
         RunFile? run = RunFileReader.Read(bytes, problems);
         if (run is not null && alsoWrong is not null) { problems.AddRange(alsoWrong(run)); }
-        return problems.Count == 0 ? run! : throw new CliException(ExitCode.Usage, $"{path} is not a run:\n  {string.Join("\n  ", problems)}");
+        if (problems.Count == 0) { return run!; }
+        throw new CliException(ExitCode.Usage, $"{path} is not a valid run file:\n  {string.Join("\n  ", problems)}");
     }
 
     /// <summary>Names the steps that processes cannot do.</summary>
@@ -68,7 +71,8 @@ internal sealed class RunReplay : IDisposable
     {
         string[] problems = [.. run.Steps.Select(static step => step.Do?.Action).OfType<LabAction>().Distinct()
             .Select(action => lab.CannotDo(action) is { } reason ? $"\n  {action.Do}: {reason}" : null).OfType<string>()];
-        if (problems.Length > 0) { throw new CliException(ExitCode.Usage, $"Some steps cannot be done with processes:{string.Concat(problems)}"); }
+        if (problems.Length == 0) { return; }
+        throw new CliException(ExitCode.Usage, $"These steps cannot run on real processes:{string.Concat(problems)}");
     }
 
     /// <summary>Ends it, if it is not over yet.</summary>
@@ -113,20 +117,23 @@ internal sealed class RunReplay : IDisposable
         _load.AddTo(scene);
         if (scene["verdict"] is not { } verdict)
         {
-            Lines.Enqueue("No client asked anything, so there is no verdict; the file's member 'load' says what they do.");
+            Lines.Enqueue("There is no verdict, because no request was sent. Add the field 'load' to the run file.");
             return ExitCode.Failed;
         }
 
         if ((int)verdict["old"]! > 0)
         {
-            Lines.Enqueue(string.Create(CultureInfo.InvariantCulture, $"eventual reads: {verdict["old"]} old, up to {(long)verdict["oldest"]! / 1000.0:0.0} s"));
+            double seconds = (long)verdict["oldest"]! / 1000.0;
+            Lines.Enqueue(string.Create(
+                CultureInfo.InvariantCulture, $"eventual reads: {verdict["old"]} stale, by up to {seconds:0.0} s"));
         }
 
         if (_load.Verdict.Explanation is { } explanation)
         {
             string path = Path.Combine(Path.GetTempPath(), string.Create(CultureInfo.InvariantCulture, $"quorate-{DateTimeOffset.UtcNow:yyyyMMdd-HHmmss}.zip"));
             File.WriteAllBytes(path, RunExport.Create(_load.ToFile(), _load.Verdict));
-            Lines.Enqueue($"{_load.Verdict.Sentence}\n{explanation}\nThis is a bug in Quorate. {path} has what a report needs.");
+            Lines.Enqueue($"{_load.Verdict.Sentence}\n{explanation}");
+            Lines.Enqueue($"This is a bug in Quorate. Please report it and attach {path}.");
             return ExitCode.Integrity;
         }
 
@@ -140,31 +147,35 @@ internal sealed class RunReplay : IDisposable
                 Lines.Enqueue(string.Create(CultureInfo.InvariantCulture, $"  {(double)one!["from"]!:0.0000} s  {one["client"]}  {one["text"]}"));
             }
 
-            Lines.Enqueue("Eventual reads do not promise more; the file asks to judge them as if they did.");
+            Lines.Enqueue("Eventual reads may be stale. The run file's field 'judge' checks them as linearizable.");
             return ExitCode.Integrity;
         }
 
-        if (!isComplete) { Lines.Enqueue("Not all keys could be read once more at the end, so writes may be lost."); }
+        if (!isComplete) { Lines.Enqueue("The final reads did not finish, so lost writes cannot be ruled out."); }
         return isComplete && (string?)verdict["kind"] == "legal" && (int)verdict["operations"]! > 0 ? ExitCode.Ok : ExitCode.Failed;
     }
 
     private void Change(LoadSettings settings)
     {
-        _load.Change(settings);
-        Tell(ProcessLoad.Describe(settings));
+        _recordedLoad = settings;
+        _load.Change(_names.Map(settings));
+        Tell(LabWords.Of(_names.Map(settings)));
     }
 
     private async Task DoAsync(LabStep step, CancellationToken stop)
     {
         TimeSpan until = _watch.Elapsed + Patience;
-        LabOutcome outcome = await _lab.DoQuietlyAsync(step);
-        while (!outcome.IsDone && step.Node is "leader" or "follower" && _watch.Elapsed < until)
+        LoadSettings load = _names.Map(_recordedLoad);
+        bool namesRole = step.Node is "leader" or "follower" || step.To is "leader";
+        LabOutcome outcome = await _lab.DoQuietlyAsync(_names.Map(step, _lab.Leader));
+        while (!outcome.IsDone && namesRole && _watch.Elapsed < until)
         {
             await Task.Delay(50, stop);
-            outcome = await _lab.DoQuietlyAsync(step);
+            outcome = await _lab.DoQuietlyAsync(_names.Map(step, _lab.Leader));
         }
 
-        Tell(outcome.IsDone ? outcome.Sentence : $"not done, {step.Action.Title}: {outcome.Sentence}");
+        Tell(outcome.IsDone ? outcome.Sentence : $"skipped '{step.Action.Do}': {outcome.Sentence}");
+        if (_names.Map(_recordedLoad) != load) { Change(_recordedLoad); }
     }
 
     private void Tell(string text) => Lines.Enqueue(string.Create(CultureInfo.InvariantCulture, $"{_watch.Elapsed.TotalSeconds,6:0.0} s  {text}"));

@@ -13,6 +13,8 @@ namespace Quorate.Lab.Simulation;
 /// </summary>
 internal sealed class SimLab : ILab, IAsyncDisposable
 {
+    private const string NoRun = "No simulation is running. Start a new run first.";
+
     private static readonly TimeSpan ShowEvery = TimeSpan.FromMilliseconds(200);
 
     private readonly object _gate = new();
@@ -42,7 +44,8 @@ internal sealed class SimLab : ILab, IAsyncDisposable
     public string? CannotDo(LabAction action) => null;
 
     /// <inheritdoc/>
-    public Task<LabOutcome> DoAsync(LabStep step) => AskAsync(stage => stage.Do(at => new RunStep(at, step with { At = at })), new(false, "There is no simulation; begin a run."));
+    public Task<LabOutcome> DoAsync(LabStep step) =>
+        AskAsync(stage => stage.Do(at => new RunStep(at, step with { At = at })), new(false, NoRun));
 
     /// <inheritdoc/>
     public JsonObject? Scene() => _scene?.DeepClone().AsObject();
@@ -87,10 +90,10 @@ internal sealed class SimLab : ILab, IAsyncDisposable
         if (begun is not null)
         {
             Begin(begun);
-            return Done("a run begins");
+            return Done("a new run has started");
         }
 
-        string? problem = await AskAsync(change!, "There is no simulation; begin a run.");
+        string? problem = await AskAsync(change!, NoRun);
         return problem is null ? Done("") : DashboardAnswer.Refuse(StatusCodes.Status409Conflict, problem);
     }
 
@@ -104,18 +107,18 @@ internal sealed class SimLab : ILab, IAsyncDisposable
                 var load = stage.Shown.Run.Load.With(body, stage.File.NodeNames, problems);
                 return problems.Count > 0 ? default : stage.Do(at => new RunStep(at, null, load));
             },
-            new(false, "There is no simulation; begin a run."));
+            new(false, NoRun));
         return problems.Count > 0 ? DashboardAnswer.Refuse(StatusCodes.Status400BadRequest, string.Join(' ', problems))
             : outcome.IsDone ? Done(outcome.Sentence) : DashboardAnswer.Refuse(StatusCodes.Status409Conflict, outcome.Sentence);
     }
 
     private async ValueTask<DashboardAnswer> JudgeAsync(DashboardRequest request) => await AskAsync(static stage => stage.Shown.Run.Verdict, null) is { } verdict
         ? DashboardAnswer.Json(verdict.JudgeEventualReads())
-        : DashboardAnswer.Refuse(StatusCodes.Status409Conflict, "There is no simulation; begin a run.");
+        : DashboardAnswer.Refuse(StatusCodes.Status409Conflict, NoRun);
 
     private async ValueTask<DashboardAnswer> ExportAsync(DashboardRequest request) => await AskAsync(static stage => RunExport.Create(stage.Export(), stage.Shown.Run.Verdict), null) is { } zip
         ? new DashboardAnswer(StatusCodes.Status200OK, "application/zip", zip, "run.zip")
-        : DashboardAnswer.Refuse(StatusCodes.Status409Conflict, "There is no simulation; begin a run.");
+        : DashboardAnswer.Refuse(StatusCodes.Status409Conflict, NoRun);
 
     private static DashboardAnswer Done(string what) => DashboardAnswer.Json(new JsonObject { ["done"] = what });
 

@@ -9,13 +9,16 @@ namespace Quorate.Lab.Simulation;
 /// <summary>A run of the lab as its file has it, in the simulator. Live steps and those of the file go the same way, so both come to the same trace hash.</summary>
 internal sealed class SimPlay : IDisposable
 {
+    private readonly ReplayNames _names = new();
     private volatile ImmutableList<SimDeed> _deeds = []; // The verdict asks for it from another thread.
+    private LoadSettings _load; // With the names of the recorded run.
 
     /// <param name="file">What it begins with, and what is done.</param>
     /// <param name="observer">Looks on, if given.</param>
     /// <param name="trace">Gets all that happens, if given.</param>
     public SimPlay(RunFile file, SimObserver? observer = null, TextWriter? trace = null)
     {
+        _load = file.Load;
         Run = new LabRun(SettingsOf(file), () => Faults(), observer, trace);
         Run.Plan(file.Steps.Select(step => (MicrosOf(step.At), (Action<LabRun>)(_ => Do(step)))));
     }
@@ -28,7 +31,8 @@ internal sealed class SimPlay : IDisposable
 
     /// <summary>Names the models that nobody knows.</summary>
     public static IEnumerable<string> ProblemsOf(RunFile file) => file.Models.Where(static name => LabModel.All.All(model => model.Name != name))
-        .Select(static name => $"'{name}' is no model; there are {string.Join(", ", LabModel.All.Select(static model => model.Name))}.");
+        .Select(static name =>
+            $"Unknown model '{name}'. The models are {string.Join(", ", LabModel.All.Select(static m => m.Name))}.");
 
     /// <summary>Microseconds of a time in a file, which has whole milliseconds.</summary>
     public static long MicrosOf(double seconds) => (long)Math.Round(seconds * 1000) * 1000;
@@ -36,7 +40,7 @@ internal sealed class SimPlay : IDisposable
     /// <summary>Does a step now, or changes the load.</summary>
     public LabOutcome Do(RunStep step)
     {
-        (LabOutcome outcome, ImmutableArray<string> who) = step.Do is { } one ? SimSteps.Do(Run, one) : (Change(step.Load!), []);
+        (LabOutcome outcome, ImmutableArray<string> who) = step.Do is { } one ? Do(one) : (Change(step.Load!), []);
         if (outcome.IsDone) { _deeds = _deeds.Add(new(step, who, outcome.Sentence, Run.Now)); }
         return outcome;
     }
@@ -44,11 +48,21 @@ internal sealed class SimPlay : IDisposable
     /// <inheritdoc/>
     public void Dispose() => Run.Dispose();
 
-    // Whoever turns on what is on, or was off, begins anew with other keys: as after a violation.
-    private LabOutcome Change(LoadSettings load)
+    private (LabOutcome Outcome, ImmutableArray<string> Who) Do(LabStep recorded)
     {
+        LabStep step = _names.Map(recorded, SimSteps.LeaderOf(Run));
+        string ask = _names.Map(_load).Ask;
+        if (ask != Run.Load.Ask) { Run.ChangeLoad(Run.Load with { Ask = ask }, isNew: false); }
+        return SimSteps.Do(Run, step);
+    }
+
+    // Whoever turns on what is on, or was off, begins anew with other keys: as after a violation.
+    private LabOutcome Change(LoadSettings recorded)
+    {
+        _load = recorded;
+        LoadSettings load = _names.Map(recorded);
         Run.ChangeLoad(load, isNew: load.IsOn && (!Run.Load.IsOn || load == Run.Load));
-        return new(true, load.IsOn ? $"{load.Clients} clients ask" : "the clients stop");
+        return new(true, LabWords.Of(load));
     }
 
     private ImmutableArray<LoadFault> Faults() =>

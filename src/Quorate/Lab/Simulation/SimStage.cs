@@ -134,7 +134,7 @@ internal sealed class SimStage : IDisposable
     public LabOutcome Do(Func<double, RunStep> step)
     {
         Finish();
-        if (_broken is not null) { return new(false, "This run has ended; begin a new one, or go back."); }
+        if (_broken is not null) { return new(false, "This run has ended. Start a new run, or go back in time."); }
         long at = (Now + 999) / 1000 * 1000; // Files have whole milliseconds.
         SimBranch branch = _branch;
         if (Now < _branch.End)
@@ -153,6 +153,7 @@ internal sealed class SimStage : IDisposable
         Try(() =>
         {
             _play.Run.RunTo(at);
+            one = one with { Do = one.Do?.ByRole(SimSteps.LeaderOf(_play.Run)) };
             outcome = _play.Do(one);
         });
         if (_broken is not null) { return new(false, _broken); }
@@ -269,7 +270,7 @@ internal sealed class SimStage : IDisposable
         }
         catch (SimulationException found)
         {
-            _broken = $"the simulator's own checks ended this run ({found.Net}): {found.Message.Split('\n')[0]}";
+            _broken = $"An invariant check failed and ended this run ({found.Net}): {found.Message.Split('\n')[0]}";
         }
     }
 

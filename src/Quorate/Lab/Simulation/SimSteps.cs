@@ -17,70 +17,66 @@ internal static class SimSteps
         LabTarget target = step.Action.Target;
         SimNode? node = target == LabTarget.All ? run.Cluster.Nodes[0] : Find(run.Cluster, step.Node, other: null);
         SimNode? to = target == LabTarget.Link ? Find(run.Cluster, step.To, node) : node;
-        if (node is null || to is null) { return (Not($"There is no {(node is null ? step.Node : step.To)} now."), []); }
+        if (node is null || to is null)
+        {
+            return (new(false, LabWords.NoSuchNode(node is null ? step.Node : step.To)), []);
+        }
+
         ImmutableArray<string> who = target switch { LabTarget.All => [], LabTarget.Node => [NameOf(node)], _ => [NameOf(node), NameOf(to)] };
-        LabOutcome outcome = default;
-        run.Do(cluster => outcome = Do(run, cluster, step, node, to));
-        return (outcome, who);
+        string done = LabWords.Done(step, NameOf(node), NameOf(to), isLeader: NameOf(node) == LeaderOf(run));
+        string? refusal = null;
+        run.Do(cluster => refusal = Do(run, cluster, step, node, to));
+        return (new(refusal is null, refusal ?? done), who);
     }
+
+    /// <summary>The name of the current leader, or null if there is none.</summary>
+    public static string? LeaderOf(LabRun run) => run.Cluster.LeaderOf(ShardId.First) is { } node ? NameOf(node) : null;
 
     /// <summary>What a node is called.</summary>
     public static string NameOf(SimNode node) => string.Create(CultureInfo.InvariantCulture, $"n{node.Index + 1}");
 
-    private static LabOutcome Do(LabRun run, SimCluster cluster, LabStep step, SimNode node, SimNode to)
+    // Returns why the step has no effect, or null if it was done.
+    private static string? Do(LabRun run, SimCluster cluster, LabStep step, SimNode node, SimNode to)
     {
-        string name = cluster.LeaderOf(ShardId.First) == node ? $"{NameOf(node)}, the leader," : NameOf(node);
-        string amount = string.Create(CultureInfo.InvariantCulture, $"{step.Value} {step.Action.Unit}");
         switch (step.Action.Do)
         {
-            case "kill" or "power-cut" or "pause" when node.Core is null: return Not($"{NameOf(node)} does not run.");
-            case "restart" when node.Core is not null: return Not($"{NameOf(node)} runs.");
-            case "resume" when !node.IsPaused: return Not($"{NameOf(node)} does not stand still.");
-            case "reset" when !cluster.Network.Reset(node.Index, to.Index): return Not($"{NameOf(node)} and {NameOf(to)} have no connection.");
-            case "kill": node.Kill(); return Done($"{name} was killed");
-            case "power-cut": node.Crash(SimCrash.LoseUnsynced); return Done($"{name} lost its power");
-            case "power-cut-all": run.CutAllPower(); return Done("all lost their power");
-            case "restart": node.Start(); return Done($"{NameOf(node)} starts");
-            case "pause": node.Pause(); return Done($"{name} stands still");
-            case "resume": node.Resume(); return Done($"{NameOf(node)} goes on");
-            case "reset": return Done($"the connection of {NameOf(node)} and {NameOf(to)} broke");
+            case "kill" or "power-cut" or "pause" when node.Core is null: return LabWords.NotRunning(NameOf(node));
+            case "restart" when node.Core is not null: return LabWords.AlreadyRunning(NameOf(node));
+            case "resume" when !node.IsPaused: return LabWords.NotPaused(NameOf(node));
+            case "reset":
+                bool wasConnected = cluster.Network.Reset(node.Index, to.Index);
+                return wasConnected ? null : $"{NameOf(node)} and {NameOf(to)} are not connected.";
+            case "kill": node.Kill(); break;
+            case "power-cut": node.Crash(SimCrash.LoseUnsynced); break;
+            case "power-cut-all": run.CutAllPower(); break;
+            case "restart": node.Start(); break;
+            case "pause": node.Pause(); break;
+            case "resume": node.Resume(); break;
             case "isolate":
                 foreach (SimNode other in cluster.Nodes) { EachWay(isOneWay: false, node, other, (a, b) => cluster.Network.Cut(a, b, isCut: true)); }
-                return Done($"{name} is cut off from the others");
-            case "cut": return Change("cut", (a, b) => cluster.Network.Cut(a, b, isCut: true));
-            case "slow": return Change($"slower by {amount}", (a, b) => cluster.Network.Delay(a, b, (long)(step.Value * 1000)));
-            case "thin": return Change($"thin, {amount}", (a, b) => cluster.Network.Limit(a, b, (long)step.Value));
-            case "mend-link": return Change("whole again", (a, b) => Mend(cluster, a, b));
-            case "slow-disk":
-                node.ExtraSyncMicros = (long)(step.Value * 1000);
-                return Done(step.Value == 0 ? $"{NameOf(node)}: its disk is as usual" : $"{NameOf(node)}: each sync takes {amount} longer");
-            case "clock":
-                node.Clock.OffsetMillis = (long)step.Value;
-                return Done(step.Value == 0
-                    ? $"{NameOf(node)}: its clock is right again"
-                    : string.Create(CultureInfo.InvariantCulture, $"{NameOf(node)}: its clock is {Math.Abs(step.Value) / 1000} s {(step.Value > 0 ? "ahead" : "behind")}"));
-            case "clock-rate":
-                node.Clock.RatePercent = (int)step.Value;
-                return Done($"{NameOf(node)}: its clocks run at {amount}");
-            case "lose-answers":
-                run.LoseAnswers(node.Index, areLost: true);
-                return Done($"{NameOf(node)}: what it answers is lost");
+                break;
+            case "cut": Change((a, b) => cluster.Network.Cut(a, b, isCut: true)); break;
+            case "slow": Change((a, b) => cluster.Network.Delay(a, b, (long)(step.Value * 1000))); break;
+            case "thin": Change((a, b) => cluster.Network.Limit(a, b, (long)step.Value)); break;
+            case "mend-link": Change((a, b) => Mend(cluster, a, b)); break;
+            case "slow-disk": node.ExtraSyncMicros = (long)(step.Value * 1000); break;
+            case "clock": node.Clock.OffsetMillis = (long)step.Value; break;
+            case "clock-rate": node.Clock.RatePercent = (int)step.Value; break;
+            case "lose-answers": run.LoseAnswers(node.Index, areLost: true); break;
             case "mend-node":
                 foreach (SimNode other in cluster.Nodes) { EachWay(isOneWay: false, node, other, (a, b) => Mend(cluster, a, b)); }
                 (node.ExtraSyncMicros, node.Clock.OffsetMillis, node.Clock.RatePercent) = (0, 0, 100);
                 run.LoseAnswers(node.Index, areLost: false);
                 node.Resume();
                 node.Start();
-                return Done($"{NameOf(node)} is mended");
-            case "mend": run.Mend(); return Done("all is mended");
-            default: return Not($"Nobody can do '{step.Action.Do}' to a simulation.");
+                break;
+            case "mend": run.Mend(); break;
+            default: return $"The simulation does not support the action '{step.Action.Do}'.";
         }
 
-        LabOutcome Change(string what, Action<int, int> change)
-        {
-            EachWay(step.IsOneWay, node, to, change);
-            return Done($"{NameOf(node)} {(step.IsOneWay ? "to" : "and")} {NameOf(to)}: {what}");
-        }
+        return null;
+
+        void Change(Action<int, int> change) => EachWay(step.IsOneWay, node, to, change);
     }
 
     private static void EachWay(bool isOneWay, SimNode node, SimNode to, Action<int, int> change)
@@ -107,9 +103,4 @@ internal static class SimSteps
             _ => cluster.Nodes.FirstOrDefault(node => NameOf(node) == name),
         };
     }
-
-    private static LabOutcome Done(string sentence) => new(true, sentence);
-
-    // Nothing would change by it.
-    private static LabOutcome Not(string reason) => new(false, reason);
 }

@@ -9,7 +9,7 @@ internal static class SimTime
     private const double Slowest = 0.01;
     private const double Fastest = 100;
     private const double Longest = 3600;
-    private const string Rule = "One of paused, speed, step, to, branch and new must be there.";
+    private const string Rule = "The request must have exactly one of paused, speed, step, to, branch and new.";
 
     /// <summary>Reads a call.</summary>
     /// <param name="json">Its body.</param>
@@ -37,7 +37,7 @@ internal static class SimTime
             case "to": return Number(one.Value, 0, Longest) is { } seconds ? Always(stage => stage.GoTo((long)(seconds * 1e6))) : Wrong("to", 0, Longest);
             case "branch":
                 return Number(one.Value, 1, int.MaxValue) is { } number
-                    ? stage => stage.Show((int)number) ? null : $"There is no run {(int)number} any more."
+                    ? stage => stage.Show((int)number) ? null : $"Run {(int)number} does not exist."
                     : Wrong("branch", 1, int.MaxValue);
             case "new":
                 begun = ReadNew(one.Value, problems);
@@ -57,7 +57,7 @@ internal static class SimTime
     {
         if (json.ValueKind != JsonValueKind.Object)
         {
-            problems.Add("'new' must be an object: {\"seed\":1,\"nodes\":3,\"slowTimers\":true}.");
+            problems.Add("'new' must be an object, such as {\"seed\":1,\"nodes\":3,\"slowTimers\":true}.");
             return null;
         }
 

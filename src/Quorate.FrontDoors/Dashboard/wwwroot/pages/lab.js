@@ -19,10 +19,10 @@ export function Lab({ state, route }) {
   const head = html`
     <div class="modes">
       <h1 class="unseen">Lab</h1>
-      <div class="choice" role="group" aria-label="What is broken">${Object.entries(modes).map(([name, title]) => html`
+      <div class="choice" role="group" aria-label="Lab mode">${Object.entries(modes).map(([name, title]) => html`
         <a key=${name} href=${link("lab", [name])} aria-current=${name === mode ? "true" : undefined}><span>${title}</span></a>`)}</div>
       <${Export} mode=${mode} />
     </div>`;
   return scene ? html`<${Bench} key=${mode} scene=${scene} mode=${mode} head=${head} />`
-    : html`<div class="bench">${head}<p role="status">${problem || "The simulation begins…"}</p></div>`;
+    : html`<div class="bench">${head}<p role="status">${problem || "Starting the simulation…"}</p></div>`;
 }

@@ -23,8 +23,8 @@ function List({ lessons, problem }) {
   const right = done.filter((lesson) => predictionOf(lesson).answer === lesson.right);
   return html`
     <div class="head"><h1>Lessons</h1>${done.length > 0 && html`
-      <span class="quiet">${done.length} of ${lessons.length} done, ${right.length} predicted right</span>`}</div>
-    <p>Guess first, then break it and see. A few minutes each.</p>
+      <span class="quiet">${done.length} of ${lessons.length} done, ${right.length} predicted correctly</span>`}</div>
+    <p>Predict what a failure does, then inject it and watch the result. Each lesson takes a few minutes.</p>
     ${problem && html`<p class="bad" role="alert">${problem}</p>`}
     <ol class="lesson-list">${lessons.map((lesson) => html`<li key=${lesson.lesson}><${Entry} lesson=${lesson} /></li>`)}</ol>`;
 }
@@ -35,7 +35,8 @@ function Entry({ lesson }) {
     <a class="card" href=${link("lessons", [lesson.lesson])}>
       <b class="count">${lesson.lesson}</b>
       <span><b>${lesson.title}</b><br />${lesson.question}</span>
-      ${isDone ? html`<span class="good">✓ done, predicted ${answer === lesson.right ? "right" : "wrong"}</span>`
-      : html`<span class="quiet">${lesson.minutes} min, ${lesson.in}</span>`}
+      ${isDone
+      ? html`<span class="good">✓ done, ${answer === lesson.right ? "correct" : "incorrect"} prediction</span>`
+      : html`<span class="quiet">${lesson.minutes} min${lesson.in === "simulation" && ", simulated"}</span>`}
     </a>`;
 }

@@ -37,6 +37,7 @@ internal static class Counting
             }
 
             long counter = Trial.NumberOf(await SureAsync(kv => kv.GetAsync(Key, cancellationToken: stop)));
+            await SureAsync(kv => kv.DeleteAsync(Key, cancellationToken: stop));
             return new JsonObject { [way == "again" ? "counter" : "counterWithCompare"] = counter, ["counted"] = Times };
 
             // Whether an answer came. Nobody else changes the counter: that the comparison fails says that it has happened before.

@@ -31,6 +31,7 @@ internal static class OwnWrites
             if (read.Items.IsEmpty || read.Items[0].ModRevision < written.Revision) { missed++; }
         }
 
+        await writer.Kv.DeleteAsync(Key, cancellationToken: stop);
         return new JsonObject { [way == "with-revision" ? "missedWithRevision" : "missed"] = missed, ["writes"] = Times };
     }
 }

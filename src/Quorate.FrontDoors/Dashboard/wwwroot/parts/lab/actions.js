@@ -14,6 +14,11 @@ export function fits(action, scene, target) {
   return action.do !== "restart" && action.do !== (condition === "paused" ? "pause" : "resume");
 }
 
+function linkWord(scene, { node, to }) {
+  const { state } = linkOf(scene, node, to);
+  return state === "thin" ? "throttled" : state;
+}
+
 /** These take each other's place, and the focus. */
 const places = { restart: "kill", resume: "pause" };
 
@@ -22,10 +27,10 @@ export function Actions({ scene, mode, table, chosen, perform, said }) {
   const [way, setWay] = useState("both");
   const leader = leadersOf(scene)[0];
   const target = chosen ?? (leader && { node: leader.name });
-  const [name, word] = target?.to ? [`${target.node} – ${target.to}`, `link, ${linkOf(scene, target.node, target.to).state}`]
+  const [name, word] = target?.to ? [`${target.node} – ${target.to}`, `link, ${linkWord(scene, target)}`]
     : chosen ? [target.node, nodeOf(scene, target.node).word]
-    : target ? [target.node, "leader. Choose others in the drawing"]
-    : ["No leader", "choose a node"];
+    : target ? [target.node, "leader (or select a node or link)"]
+    : ["No leader", "select a node or link"];
   const ways = { both: target, there: { ...target, oneWay: true }, back: { node: target?.to, to: target?.node, oneWay: true } };
   const run = (action, value) => {
     const whom = action.target === "all" ? {} : action.canBeOneWay ? ways[way] : target;
@@ -39,7 +44,7 @@ export function Actions({ scene, mode, table, chosen, perform, said }) {
     <section class="toolbox card" aria-label="Actions">
       <h2>${name} <span class="quiet">${word}</span></h2>
       ${target?.to && html`<${Choice} label="direction" value=${way} choose=${setWay}
-        of=${{ both: "both ways", there: `${target.node} → ${target.to}`, back: `${target.to} → ${target.node}` }} />`}
+        of=${{ both: "both", there: `${target.node} → ${target.to}`, back: `${target.to} → ${target.node}` }} />`}
       <div class="tools">${buttons(usable.filter((action) => action.target !== "all"))}</div>
       <div class="tools all">${buttons(usable.filter((action) => action.target === "all"))}</div>
       <p class=${said?.isError && !help ? "help bad" : "help"} role="status">${help || said?.text}</p>

@@ -21,7 +21,8 @@ export function Answers({ scene, table }) {
   const spans = all.filter((one) => one.at >= start);
   const steps = Object.values(scene.steps ?? {}).filter((step) => step.at >= start && step.at <= end);
   const gaps = Object.values(scene.load?.gaps ?? {}).map(([from, to = now]) => ({ from, to })).filter((gap) => gap.to >= start && gap.from <= now);
-  const label = `Answers of the last minute, by node. ${gaps.map((gap) => `None for ${(gap.to - gap.from).toFixed(1)} s.`).join(" ")}`;
+  const outages = gaps.map((gap) => `Writes were unavailable for ${(gap.to - gap.from).toFixed(1)} s.`);
+  const label = ["Replies in the last minute, by node.", ...outages].join(" ");
   return html`
     <div class="answers" ref=${ref}>
       ${width > 0 && html`<svg width=${width} height=${bottom + 16} role="img" aria-label=${label}>

@@ -32,7 +32,8 @@ export function Bench({ scene: told, mode, head, aside }) {
   const [judged, setJudged] = useState(null);
   const [isOpen, open] = useState(true);
   const [table, setTable] = useState([]);
-  const report = (problem) => say({ text: problem instanceof TypeError ? "The lab does not answer." : problem.message, isError: true });
+  const report = (problem) =>
+    say({ text: problem instanceof TypeError ? "The lab is unreachable." : problem.message, isError: true });
   useEffect(() => { ask("lab/actions").then(setTable, report); }, []);
 
   const call = (path, body) => act(path, mode === "simulation" ? { ...body, in: mode } : body);
@@ -60,14 +61,14 @@ export function Bench({ scene: told, mode, head, aside }) {
         ${head}
       </div>
       ${models.map(([name, sentence]) => html`
-        <p key=${name} class="model"><b>Not Quorate, but a model of what others do:</b> ${sentence}</p>`)}
+        <p key=${name} class="model"><b>This models another system, not Quorate:</b> ${sentence}</p>`)}
       ${mode === "simulation" && html`<${Time} time=${scene.time} change=${change("lab/time")} />`}
       <div class="ground">
         ${aside?.({ scene, judge, report })}
-        <section class="sight card" aria-label="The cluster">
+        <section class="sight card" aria-label="Cluster">
           ${shown
-            ? html`<${Picture} picture=${shown.picture} title=${judged && "If eventual reads had to be linearizable"} isBug=${isBug}
-                close=${() => show(false)} />`
+            ? html`<${Picture} picture=${shown.picture} title=${judged && "Eventual reads, checked as linearizable"}
+                isBug=${isBug} close=${() => show(false)} />`
             : html`
               <p class="now">${story}</p>
               <${Cluster} scene=${scene} chosen=${chosen} choose=${choose} /><${StillMessages} scene=${scene} />

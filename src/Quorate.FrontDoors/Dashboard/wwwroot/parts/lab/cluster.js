@@ -32,11 +32,11 @@ function Node({ scene, name, places, choice }) {
   const { width, height } = cardOf(Object.keys(places).length);
   const more = [
     node.term > 0 && `term ${node.term}`,
-    node.isLeader && !hasMajority(scene, name) && "no majority",
-    slowDisk && `disk +${span(slowDisk)}`,
+    node.isLeader && !hasMajority(scene, name) && "no quorum",
+    slowDisk && `fsync +${span(slowDisk)}`,
     clock && `clock ${shift(clock)}`,
     clockRate && `clock at ${clockRate} %`,
-    losesAnswers && "answers lost",
+    losesAnswers && "drops replies",
   ];
   return html`
     <button class=${`member ${node.condition || node.role} ${termClass(node.term)}`} ...${choice}
@@ -47,18 +47,22 @@ function Node({ scene, name, places, choice }) {
 
 function Link({ scene, a, b, places, choice }) {
   const [there, back] = [linkOf(scene, a, b), linkOf(scene, b, a)];
-  const words = wordsOf(there, back, a, b);
+  const text = wordsOf(there, back, a, b);
   const part = Object.keys(places).length === 4 ? 0.4 : 0.5; // Two links cross in the middle of four nodes.
   const [left, top] = ["x", "y"].map((axis) => places[a][axis] + (places[b][axis] - places[a][axis]) * part);
   return html`
-    <button class=${`tie ${there.state === "up" ? back.state : there.state}`} ...${choice} aria-label=${`link ${a} to ${b}: ${words}`} style=${{ left, top }}>
-      ${words}</button>`;
+    <button class=${`tie ${there.state === "up" ? back.state : there.state}`} ...${choice}
+      aria-label=${`link ${a} to ${b}: ${text}`} style=${{ left, top }}>
+      ${text}</button>`;
 }
+
+const words = { cut: "✕ cut", thin: "throttled" };
 
 /** What is the matter with a link, or how quick it is. */
 function wordsOf(there, back, a, b) {
   const [one, other] = [there, back].map(({ state, delay, rate }) =>
-    (state === "slow" && delay ? `+${span(delay)}` : state === "thin" && rate ? amount(rate, "bytes/s") : state === "cut" ? "✕ cut" : state));
+    (state === "slow" && delay ? `+${span(delay)}`
+    : state === "thin" && rate ? amount(rate, "bytes/s") : words[state] ?? state));
   if (there.state === "up" && back.state === "up") return there.roundTrip === undefined ? "up" : span(there.roundTrip);
   if (there.state === "down" || back.state === "down") return "down";
   if (one === other) return one;

@@ -2,26 +2,26 @@
 import { html, useRef, useState } from "../../view.js";
 
 const shell = (command) => `#!/bin/sh
-# Fails if these steps break a promise.
+# Fails if these steps violate a guarantee.
 ${command}
 case $? in
-  0) echo "all promises held" ;;
-  12) echo "a promise broke"; exit 1 ;;
-  *) echo "the run itself failed"; exit 2 ;;
+  0) echo "all guarantees held" ;;
+  12) echo "a guarantee was violated"; exit 1 ;;
+  *) echo "the replay failed"; exit 2 ;;
 esac`;
 
 const xunit = (command) => `[Fact]
-public async Task Promises_hold()
+public async Task All_guarantees_hold()
 {
     using var run = Process.Start(
         "quorate", "${command.replace("quorate ", "")}");
     await run.WaitForExitAsync();
-    Assert.Equal(0, run.ExitCode); // 12: broken
+    Assert.Equal(0, run.ExitCode); // 12: violated
 }`;
 
 const again = {
-  simulation: ["quorate sim --steps run.json", "the same run, event by event"],
-  processes: ["quorate dev --steps run.json --no-keys", "the same steps on new processes; not the same interleaving"],
+  simulation: ["quorate sim --steps run.json", "Replay the run exactly, event by event"],
+  processes: ["quorate dev --steps run.json --no-keys", "Replay the steps on new processes (the timing will differ)"],
 };
 
 export function Export({ mode }) {
@@ -31,14 +31,18 @@ export function Export({ mode }) {
     <button onClick=${() => dialog.current.showModal()}>export</button>
     <dialog ref=${dialog} class="export" aria-label="Export">
       <div>
-        <div class="head"><h2>Keep this run</h2><button onClick=${() => dialog.current.close()}>close</button></div>
-        <p><a class="button main" href=${`api/lab/export?in=${mode}`} download>run.zip</a> has the steps, all that clients did, and these commands.</p>
+        <div class="head"><h2>Export this run</h2><button onClick=${() => dialog.current.close()}>close</button></div>
+        <p><a class="button main" href=${`api/lab/export?in=${mode}`} download>run.zip</a>
+          ${" "}contains the steps, the history of all requests, and these commands.</p>
         <${Copy} text=${command} meaning=${meaning} />
         ${mode === "processes" && html`
-          <${Copy} text="quorate sim --steps run.json --seeds 1..100" meaning="the same steps in the simulator, under 100 seeds" />`}
-        <${Copy} text="quorate check history.jsonl" meaning="the verdict, without the lab" />
-        <h3>As a test</h3>
-        <div class="tests"><${Copy} text=${shell(command)} meaning="shell" /><${Copy} text=${xunit(command)} meaning="xUnit" /></div>
+          <${Copy} text="quorate sim --steps run.json --seeds 1..100"
+            meaning="Replay the steps with 100 simulator seeds" />`}
+        <${Copy} text="quorate check history.jsonl" meaning="Check the recorded history without a cluster" />
+        <h3>Run it as a test</h3>
+        <div class="tests">
+          <${Copy} text=${shell(command)} meaning="Shell" /><${Copy} text=${xunit(command)} meaning="xUnit" />
+        </div>
       </div>
     </dialog>`;
 }

@@ -1,7 +1,7 @@
 // What the page has seen since a lesson began, for the holes in the lesson's text.
 import { useRef } from "../../view.js";
 import { count } from "../format.js";
-import { leadersOf, namesOf, nodeOf } from "./scene.js";
+import { leadersOf, namesOf, nodeOf, runOf } from "./scene.js";
 
 export function useFacts(scene, isOn) {
   const first = useRef(null);
@@ -10,7 +10,14 @@ export function useFacts(scene, isOn) {
   const { operations = 0, old = 0 } = scene.verdict ?? {};
   const term = Math.max(...namesOf(scene).map((name) => nodeOf(scene, name).term));
   const gaps = scene.load?.gaps ?? {};
-  first.current ??= { operations, old, term, gaps };
+  const run = runOf(scene);
+  // A simulated run starts with the lesson or with one of its steps, so all of its operations count.
+  if (first.current?.run !== run) {
+    first.current = run === "processes" ? { run, operations, old, term, gaps } : { run, term, gaps: {} };
+  }
+
+  // The counters of the verdict start again after a violation.
+  if (!(operations >= first.current.operations)) Object.assign(first.current, { operations: 0, old: 0 });
   const lengths = Object.entries(gaps).filter(([number, gap]) => !(number in first.current.gaps) && gap.length === 2).map(([, [from, to]]) => to - from);
   most.current = { gap: Math.max(most.current.gap, ...lengths), leaders: Math.max(most.current.leaders, leadersOf(scene).length) };
   return {

@@ -4,6 +4,7 @@ import { link } from "../../route.js";
 import { html, useEffect, useRef, useState } from "../../view.js";
 import { kept } from "../kept.js";
 import { useFacts } from "./facts.js";
+import { runOf } from "./scene.js";
 
 /** What this browser remembers of a lesson: `answer`, and whether it `isDone`. */
 export const predictionOf = ({ lesson }) => JSON.parse(kept.get(`lesson.${lesson}`, "null"));
@@ -24,7 +25,7 @@ export function Lesson({ lesson, next, scene, judge, report }) {
   };
   return html`
     <section class="lesson card" aria-label=${`Lesson ${lesson.lesson}`}>
-      <p class="quiet"><a href=${link("lessons")}>Lessons</a> ${lesson.lesson}</p>
+      <p class="quiet"><a href=${link("lessons")}>Lessons</a> / ${lesson.lesson}</p>
       <h1 ref=${title} tabindex="-1">${lesson.title}</h1>
       ${step < 0 ? html`<${Question} lesson=${lesson} answer=${answer} choose=${setAnswer} begin=${begin} />`
       : step < lesson.steps.length ? html`<${Step} key=${step} lesson=${lesson} number=${step} scene=${scene} judge=${judge} report=${report} go=${go}
@@ -36,9 +37,9 @@ export function Lesson({ lesson, next, scene, judge, report }) {
 function Question({ lesson, answer, choose, begin }) {
   return html`
     <p class="question">${lesson.question}</p>
-    <fieldset><legend>What do you think?</legend>${lesson.answers.map((text, i) => html`
+    <fieldset><legend>Your prediction</legend>${lesson.answers.map((text, i) => html`
       <label key=${i}><input type="radio" name="answer" checked=${answer === i} onChange=${() => choose(i)} /> <span>${text}</span></label>`)}</fieldset>
-    <button class="main" disabled=${answer === null} onClick=${begin}>${answer === null ? "choose one, then see" : "see what happens"}</button>`;
+    <button class="main" disabled=${answer === null} onClick=${begin}>start lesson</button>`;
 }
 
 const lastNumber = (steps = {}) => Math.max(0, ...Object.keys(steps).map(Number));
@@ -47,6 +48,8 @@ const lastNumber = (steps = {}) => Math.max(0, ...Object.keys(steps).map(Number)
 function Step({ lesson, number, scene, judge, report, go, fill, learn }) {
   const { text, see, wait = 0, do: todo = [], new: begins, judge: isJudged } = lesson.steps[number];
   const before = useRef(lastNumber(scene.steps));
+  const shownRun = useRef(runOf(scene));
+  if (shownRun.current !== runOf(scene)) [shownRun.current, before.current] = [runOf(scene), 0];
   const [phase, setPhase] = useState("to do"); // then: busy, done, seen
   const last = todo.at(-1)?.do;
   const isByHand = phase === "to do" && !begins && last && Object.entries(scene.steps ?? {}).some(([key, step]) => Number(key) > before.current && step.do === last);
@@ -72,18 +75,21 @@ function Step({ lesson, number, scene, judge, report, go, fill, learn }) {
   return html`
     <p class="quiet">Step ${number + 1} of ${lesson.steps.length}</p>
     <p class="task">${text}</p>
-    ${phase === "to do" && html`<button class="main" onClick=${run}>do it for me</button>`}
-    <p role="status">${phase === "seen" ? fill(see) : phase === "to do" ? "" : "Watch…"}</p>
-    ${phase === "seen" && html`<button class="main" onClick=${go}>${number + 1 < lesson.steps.length ? "next step" : "so what happened?"}</button>`}`;
+    ${phase === "to do" && html`<button class="main" onClick=${run}>run this step</button>`}
+    <p role="status">${phase === "seen" ? fill(see) : phase === "to do" ? "" : "Running…"}</p>
+    ${phase === "seen" && html`
+      <button class="main" onClick=${go}>${number + 1 < lesson.steps.length ? "next step" : "show result"}</button>`}`;
 }
 
 function Outcome({ lesson, answer, fill, next }) {
   const isRight = answer === lesson.right;
   const { text, url } = lesson.read;
   return html`
-    <h2>You said</h2><p class=${isRight ? "good" : "bad"}>${isRight ? "✓" : "✗"} ${lesson.answers[answer]}</p>
-    <h2>What happened</h2><p>${fill(lesson.happened)}</p>
-    <h2>Why</h2>${lesson.why.map((sentence, i) => html`<p key=${i}>${sentence}</p>`)}
-    <p>Read next: ${url ? html`<a href=${url} target="_blank" rel="noreferrer">${text}</a>` : text}.</p>
+    <h2>Your prediction</h2>
+    <p class=${isRight ? "good" : "bad"}>${isRight ? "✓" : "✗"} ${lesson.answers[answer]}</p>
+    ${!isRight && html`<h2>Correct answer</h2><p>${lesson.answers[lesson.right]}</p>`}
+    <h2>Result</h2><p>${fill(lesson.happened)}</p>
+    <h2>Explanation</h2>${lesson.why.map((sentence, i) => html`<p key=${i}>${sentence}</p>`)}
+    <p>Further reading: ${url ? html`<a href=${url} target="_blank" rel="noreferrer">${text}</a>` : text}.</p>
     <p><a class="button" href=${link("lessons", next && [next.lesson])}>${next ? `next: ${next.title}` : "all lessons"}</a></p>`;
 }

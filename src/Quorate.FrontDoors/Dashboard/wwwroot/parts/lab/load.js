@@ -13,16 +13,18 @@ export function Load({ scene, change }) {
   const { p50, p99 } = load.by?.[load.reads] ?? {};
   return html`
     <div class="load">
-      <button aria-pressed=${load.on === true} onClick=${() => change({ on: !load.on })}>${load.on ? "stop load" : "send load"}</button>
-      <label>${number("clients", 64)} clients ×</label> <label>${number("rate", 1000)} a second</label>
+      <button aria-pressed=${load.on === true} onClick=${() => change({ on: !load.on })}>
+        ${load.on ? "stop load" : "start load"}</button>
+      <label>${number("clients", 64)} clients ×</label> <label>${number("rate", 1000)} req/s</label>
       <${Choice} label="reads" of=${levels} value=${load.reads} choose=${(reads) => change({ reads })} />
-      <select aria-label="whom they ask" value=${load.ask} onChange=${(event) => change({ ask: event.target.value })}>
-        <option value="any">ask any node</option>
-        ${namesOf(scene).map((name) => html`<option key=${name} value=${name}>ask ${name}</option>`)}
+      <select aria-label="target node" value=${load.ask} onChange=${(event) => change({ ask: event.target.value })}>
+        <option value="any">to any node</option>
+        ${namesOf(scene).map((name) => html`<option key=${name} value=${name}>to ${name}</option>`)}
       </select>
     </div>
     <p class="legend">
-      <i class="ok" /> answered ${load.reads === "eventual" && html`<i class="old" /> old`} <i class="refused" /> refused <i class="unknown" /> no answer
-      ${p50 !== undefined && html`<span>half within ${span(p50)}, 99 of 100 within ${span(p99)}</span>`}
+      <i class="ok" /> succeeded ${load.reads === "eventual" && html`<i class="old" /> stale`}
+      ${" "}<i class="refused" /> failed <i class="unknown" /> no reply
+      ${p50 !== undefined && html`<span>latency p50 ${span(p50)}, p99 ${span(p99)}</span>`}
     </p>`;
 }

@@ -15,8 +15,9 @@ export function Logs({ scene, nodes = namesOf(scene).map((name) => nodeOf(scene,
   return html`
     <section class="lanes" aria-label="Logs">
       <table>
-        <thead><tr><th scope="col">log</th><th scope="col" class="lane"><div ref=${ref}><i class="committed" /> committed <i /> not yet</div></th>
-          <th scope="col">last</th><th scope="col">committed</th></tr></thead>
+        <thead><tr><th scope="col">log</th>
+          <th scope="col" class="lane"><div ref=${ref}><i class="committed" /> committed <i /> uncommitted</div></th>
+          <th scope="col">last</th><th scope="col">commit</th></tr></thead>
         <tbody>${nodes.map((node) => html`
           <tr key=${node.name} class=${node.condition}>
             <th scope="row">${node.name}</th><td class="lane"><${Lane} node=${node} start=${end - cells + 1} cells=${cells} /></td>
@@ -28,7 +29,7 @@ export function Logs({ scene, nodes = namesOf(scene).map((name) => nodeOf(scene,
 
 function Lane({ node, start, cells }) {
   const behind = start + cells - 1 - node.last;
-  if (behind >= cells) return html`<span class="behind">◂ ${count(behind)} behind</span>`;
+  if (behind >= cells) return html`<span class="behind">◂ ${count(behind)} entries behind</span>`;
   const entries = node.tail.filter(([index]) => index >= start);
   const shapes = new Map();
   for (const [index, term] of entries) {

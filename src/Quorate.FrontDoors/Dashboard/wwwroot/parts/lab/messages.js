@@ -35,10 +35,12 @@ export const StillMessages = ({ scene }) => still.matches && scene.messages && h
 
 function List({ scene: { time: { now }, messages } }) {
   const underWay = Object.entries(messages).filter(([, { sent, arrives = Infinity }]) => sent <= now && arrives > now);
-  return html`<ul class="messages" aria-label="Messages on their way">${underWay.slice(0, 5).map(([number, one]) => html`
+  return html`<ul class="messages" aria-label="Messages in flight">${underWay.slice(0, 5).map(([number, one]) => html`
     <li key=${number}>
-      ${one.from} → ${one.to}: ${one.kind}, term ${one.term}${one.lost ? ", will be lost" : one.arrives === undefined ? ", held" : ""}</li>`)}</ul>`;
+      ${one.from} → ${one.to}: ${one.kind}, term ${one.term}${fateOf(one)}</li>`)}</ul>`;
 }
+
+const fateOf = ({ lost, arrives }) => (lost ? ", will be dropped" : arrives === undefined ? ", blocked" : "");
 
 const shownBy = ({ from, to, since }, time) => from + (to - from) * Math.min(1, Math.max(0, (time - since) / lateness));
 

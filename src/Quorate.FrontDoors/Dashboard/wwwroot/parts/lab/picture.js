@@ -21,11 +21,11 @@ export function Picture({ title, picture, isBug, close }) {
   const inside = (time) => Math.max(margin, ...times.filter((one) => one <= time).map((one) => x.get(one)));
   const height = bottom + faults.length * 24 + 22;
   return html`
-    <section class="picture" aria-label="How it was broken">
-      ${title && html`<div class="head"><h2>${title}</h2><button onClick=${close}>back to the nodes</button></div>`}
+    <section class="picture" aria-label="Counterexample">
+      ${title && html`<div class="head"><h2>${title}</h2><button onClick=${close}>show cluster</button></div>`}
       <p class="sentence">${sentence}</p>
       ${isBug && html`
-        <p class="bad">Linearizable reads must never show this: it is a bug in Quorate. Please export the run, and report it with those files.</p>`}
+        <p class="bad">This violation is a bug in Quorate. Please export the run and report it.</p>`}
       <div class="scroll" ref=${ref} tabindex="0" role="img" aria-label=${operations.map((one) => `${one.client}: ${one.text}`).join("; ")}>
         <svg width=${end + 2} height=${height}>
           ${clients.map((client, i) => html`
@@ -40,8 +40,9 @@ export function Picture({ title, picture, isBug, close }) {
           <text class="time end" x=${end} y=${height - 4}>${moment(times.at(-1))}</text>
         </svg>
       </div>
-      ${order.length > 0 && html`<h3>The order that cannot be</h3><ol>${order.map((one, i) => html`<li key=${i}>${one}</li>`)}</ol>`}
-      <p class="quiet">Bars are from request to answer. Their order is exact, their length is not.</p>
+      ${order.length > 0 && html`
+        <h3>Why no valid order exists</h3><ol>${order.map((one, i) => html`<li key=${i}>${one}</li>`)}</ol>`}
+      <p class="quiet">Each bar runs from request to reply. The order is exact, but the lengths are not to scale.</p>
     </section>`;
 }
 
@@ -49,7 +50,8 @@ function Bar({ one, x, to, y }) {
   return html`
     <g class=${`operation ${one.isOdd ? "odd" : ""} ${one.to === undefined ? "open" : ""}`}>
       <rect x=${x} y=${y} width=${to - x} height="26" rx="4" />
-      <text x=${x + 7} y=${y + 18}>${one.isOdd ? "✗ " : ""}${one.text}${one.to === undefined ? " … no answer" : ""}</text>
+      <text x=${x + 7} y=${y + 18}>
+        ${one.isOdd ? "✗ " : ""}${one.text}${one.to === undefined ? " … no reply" : ""}</text>
     </g>`;
 }
 

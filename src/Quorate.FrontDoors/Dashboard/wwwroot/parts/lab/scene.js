@@ -6,13 +6,17 @@ const group = "1";
 
 export const namesOf = (scene) => Object.keys(scene.nodes ?? {}).sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
 
+/** Identifies the run that a scene shows. Counters and step numbers are only comparable within one run. */
+export const runOf = (scene) => scene.time?.branch ?? "processes";
+
 /** A node with its log. `isLeader`: it says so itself, and is there to say it. */
 export function nodeOf(scene, name) {
   const { up, faults = {}, groups } = scene.nodes[name];
   const known = groups?.[group] ?? {};
   const log = { role: "", term: 0, last: known.applied ?? 0, commit: known.applied ?? 0, tail: [], ...known };
   const condition = faults.paused ? "paused" : up ? "" : "dead";
-  return { ...log, name, faults, condition, isLeader: !condition && log.role === "leader", word: condition || log.role || "starting" };
+  const word = condition === "dead" ? "down" : condition || log.role || "starting";
+  return { ...log, name, faults, condition, isLeader: !condition && log.role === "leader", word };
 }
 
 const nodesOf = (scene) => namesOf(scene).map((name) => nodeOf(scene, name));
@@ -46,13 +50,15 @@ export function storyOf(scene) {
   const [newest, ...older] = leaders;
   if (older.length > 0) {
     const names = leaders.map((node) => `${node.name} (term ${node.term})`).reverse().join(" and ");
-    return `${names} both say that they lead. Only ${newest.name} can still commit: it has the majority.`;
+    return `${names} both claim to be the leader. Only ${newest.name} has a quorum and can commit.`;
   }
-  if (alive.length <= nodes.length / 2) return `${alive.length} of ${nodes.length} nodes are no majority: nobody can lead, and nothing can be written.`;
-  if (!newest) return "No leader. The others wait for about a second, then they vote.";
+  if (alive.length <= nodes.length / 2) {
+    return `Quorum is lost, with ${alive.length} of ${nodes.length} nodes running. Writes are unavailable.`;
+  }
+  if (!newest) return "There is no leader. The nodes hold an election after the election timeout.";
   return hasMajority(scene, newest.name)
-    ? `${newest.name} leads, in term ${newest.term}.`
-    : `${newest.name} still says that it leads, but it reaches no majority and cannot commit. The others will vote.`;
+    ? `${newest.name} is the leader in term ${newest.term}.`
+    : `${newest.name} still claims to be the leader, but it has no quorum and cannot commit.`;
 }
 
 /** Seconds since the run began: `12.3 s`, `4:05`. */
@@ -66,7 +72,7 @@ export function moment(seconds) {
 /** Terms that follow each other have different colours. */
 export const termClass = (term) => `term-${term % 5}`;
 
-/** A step as a sentence: `slow n1 → n2, 100 ms`. */
+/** A step as a sentence: `add latency n1 → n2, 100 ms`. */
 export function stepText(step, table) {
   const action = table.find((one) => one.do === step.do);
   if (!action) return step.text ?? step.do; // Changes of the load stand there too.

@@ -8,7 +8,8 @@ export function useLabShortcuts({ scene, mode, table, chosen, choose, perform, t
   const from = chosen?.node ?? leadersOf(scene)[0]?.name;
   const target = chosen ?? (from && { node: from });
   const word = chosen ? `${chosen.node}${chosen.to ? ` – ${chosen.to}` : ""}` : "the leader";
-  const list = names.map((name, i) => ({ keys: `${i + 1}`, text: `choose ${name}`, run: () => choose({ node: name }) }));
+  const list = names.map((name, i) =>
+    ({ keys: `${i + 1}`, text: `select ${name}`, run: () => choose({ node: name }) }));
   for (const action of table.filter((one) => one.key && !one.cannot?.[mode] && fits(one, scene, target))) {
     const isForAll = action.target === "all";
     list.push({ keys: action.key, text: isForAll ? action.title : `${action.title} ${word}`, run: () => perform(action, isForAll ? {} : target) });
@@ -20,6 +21,6 @@ export function useLabShortcuts({ scene, mode, table, chosen, choose, perform, t
     list.push({ keys: `c ${i + 1}`, text: `cut ${from} – ${name}`, run: () => perform(cut, { node: from, to: name }) });
   }
 
-  if (toggleTime) list.push({ keys: "space", text: "stop time, or let it go on", run: toggleTime });
-  useShortcuts([...list, { keys: "Escape", text: "choose nothing", run: () => choose(null) }]);
+  if (toggleTime) list.push({ keys: "space", text: "pause or resume the simulation", run: toggleTime });
+  useShortcuts([...list, { keys: "Escape", text: "clear the selection", run: () => choose(null) }]);
 }

@@ -10,7 +10,8 @@ export function Time({ time, change }) {
   const { now = 0, end = 0, speed = 1, paused, seed, branch, branches = {}, slowTimers } = time;
   return html`
     <div class="clock">
-      <button class="main" onClick=${() => change({ paused: !paused })}>${paused ? "let time go on" : "stop time"} <kbd>space</kbd></button>
+      <button class="main" onClick=${() => change({ paused: !paused })}>
+        ${paused ? "play" : "stop"} <kbd>space</kbd></button>
       <button onClick=${() => change({ step: true })}>next message</button>
       <button disabled=${now <= 0} onClick=${() => change({ to: Math.max(0, now - 5) })}>back 5 s</button>
       <${Select} label="speed" value=${speed} choose=${(value) => change({ speed: Number(value) })}
@@ -18,7 +19,8 @@ export function Time({ time, change }) {
       <${Line} now=${now} end=${Math.max(end, now, 1)} branch=${branch} branches=${branches} go=${(to) => change({ to })} />
       <output>${moment(now)}</output>
       ${Object.keys(branches).length > 1 && html`<${Select} label="run" value=${branch} choose=${(value) => change({ branch: Number(value) })}
-        of=${Object.entries(branches).map(([number, { from, at }]) => [number, from === undefined ? number : `${number}, from ${moment(at)} of ${from}`])} />`}
+        of=${Object.entries(branches).map(([number, { from, at }]) =>
+          [number, from === undefined ? number : `${number} (forks ${from} at ${moment(at)})`])} />`}
       <${Anew} seed=${seed} slowTimers=${slowTimers} begin=${(settings) => change({ new: settings })} />
     </div>`;
 }
@@ -39,7 +41,7 @@ function Line({ now, end, branch, branches, go }) {
     <span class="line" ref=${ref}>
       <svg aria-hidden="true" width=${width} height="30">${runs.map(([number, one]) => html`
         <path key=${number} class=${number === String(branch) ? "shown" : ""} d=${path(number, one)} />`)}</svg>
-      <input type="range" aria-label="moment" min="0" max=${end} step="0.01" value=${held ?? now}
+      <input type="range" aria-label="simulation time" min="0" max=${end} step="0.01" value=${held ?? now}
         onInput=${(event) => hold(Number(event.target.value))}
         onChange=${(event) => { hold(null); go(Number(event.target.value)); }} />
     </span>`;
@@ -59,8 +61,8 @@ function Anew({ seed = 1, slowTimers = true, begin }) {
         <label>seed <input type="number" min="0" required value=${settings.seed} onInput=${(event) => set("seed", Number(event.target.value))} /></label>
         <${Select} label="nodes" value=${settings.nodes} choose=${(value) => set("nodes", Number(value))} of=${[1, 2, 3, 4, 5].map((one) => [one, one])} />
         <label><input type="checkbox" checked=${settings.slowTimers} onChange=${(event) => set("slowTimers", event.target.checked)} />
-          slow timers: links take 50 to 150 ms, so that messages can be seen</label>
-        <button class="main">begin a new run</button>
+          slow motion: links have 50 to 150 ms of latency, so that messages are visible</label>
+        <button class="main">start new run</button>
       </form>
     </details>`;
 }

@@ -4,23 +4,29 @@ import { count, span } from "../format.js";
 
 const marks = { legal: "✓", violated: "✗", undecided: "?" };
 
+/** The keys are read again after "heal all". That result is out of date as soon as the next fault is injected. */
+const isHealed = (scene) => Object.values(scene.steps ?? {}).findLast((step) => step.do !== "load")?.do === "mend";
+
 export function Verdict({ scene, start, judge, isShown, show }) {
   const { kind = "none", text, unknown = 0, old = 0, oldest, again, picture } = scene.verdict ?? {};
   const more = [
-    kind === "none" && "Clients will show whether the cluster tells the truth.",
-    kind === "legal" && "clients see one copy of the data",
-    unknown > 0 && `${count(unknown)} unanswered`,
-    again && `since all was mended, ${count(again[0])} of ${count(again[1])} older keys were read once more`,
+    kind === "none" && "Start the load to check the cluster for linearizability.",
+    kind === "undecided" && "the checker reached its search limit",
+    unknown > 0 && `${count(unknown)} with unknown outcome`,
+    again && isHealed(scene) && `${count(again[0])} of ${count(again[1])} keys verified after healing`,
   ];
   return html`
     <section class=${`truth ${kind}`} aria-label="Verdict">
       <p>
-        <b>${marks[kind] && html`<i aria-hidden="true">${marks[kind]}</i> `}${text ?? "Nothing to judge yet."}</b>
+        <b>${marks[kind] && html`<i aria-hidden="true">${marks[kind]}</i> `}${text ?? "No verdict yet."}</b>
         ${" "}<small>${more.filter(Boolean).join("; ")}</small>
       </p>
-      ${picture && html`<button aria-expanded=${isShown} onClick=${() => show(!isShown)}>${isShown ? "back to the nodes" : "show how"}</button>`}
-      ${!scene.load?.on && html`<button class="main" onClick=${start}>${kind === "violated" ? "begin anew" : "send load"}</button>`}
+      ${picture && html`<button aria-expanded=${isShown} onClick=${() => show(!isShown)}>
+        ${isShown ? "show cluster" : "show counterexample"}</button>`}
+      ${!scene.load?.on && html`
+        <button class="main" onClick=${start}>${kind === "violated" ? "restart load" : "start load"}</button>`}
       ${old > 0 && html`
-        <p class="old"><b>eventual reads: ${count(old)} old</b>, by up to ${span(oldest)} <button onClick=${judge}>judge them as linearizable</button></p>`}
+        <p class="old"><b>eventual reads: ${count(old)} stale</b>, by up to ${span(oldest)}
+          ${" "}<button onClick=${judge}>check as linearizable</button></p>`}
     </section>`;
 }
