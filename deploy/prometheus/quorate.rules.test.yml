@@ -15,23 +15,23 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: quorate, instance: b}
             exp_annotations:
-              summary: b does not answer
-              description: The others go on. Until it is back, fewer failures can be survived.
+              summary: b is down
+              description: The other members keep serving. The cluster tolerates fewer failures until this member is back.
       - {eval_time: 9m, alertname: QuorateMembersDown}
       - eval_time: 12m
         alertname: QuorateMembersDown
         exp_alerts:
           - exp_labels: {severity: critical, job: quorate}
             exp_annotations:
-              summary: "2 members of quorate are down: no majority is left"
+              summary: "2 members of quorate are down: quorum is lost"
               description: Start one of them with its data directory. If all disks are lost, restore the last backup.
       - eval_time: 12m
         alertname: QuorateNoLeader
         exp_alerts:
           - exp_labels: {severity: critical, job: quorate, instance: a}
             exp_annotations:
-              summary: a knows no leader
-              description: Writes and linearizable reads through this member fail. Are most members up, and can they reach each other?
+              summary: a has no leader
+              description: Writes and linearizable reads through this member fail. Check that a quorum of members is running, and that they can reach each other.
   - interval: 1m
     input_series:
       - {series: 'quorate_stream_group_lag{job="quorate", instance="a", keyspace="kafka", group="billing", topic="orders"}', values: '0+100x60'}
@@ -43,7 +43,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: quorate, keyspace: kafka, group: billing, topic: orders}
             exp_annotations:
-              summary: billing reads orders more slowly than others write it
+              summary: the lag of consumer group billing on orders is growing
   - interval: 1m
     input_series:
       - {series: 'quorate_requests_total{job="quorate", instance="a", door="etcd", call="Put", outcome="ok"}', values: '0+1000x20'}
@@ -56,7 +56,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: quorate, instance: a, door: etcd}
             exp_annotations:
-              summary: more than 1 % of the etcd requests to a fail
+              summary: more than 1% of the etcd requests to a fail
   - interval: 1m
     input_series:
       - {series: 'quorate_shards_without_majority{job="quorate", instance="a"}', values: '0x19 2x10'}
@@ -72,16 +72,16 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: quorate}
             exp_annotations:
-              summary: 2 groups of quorate have no majority, and stand still
-              description: quorate cluster status shows which, and who holds them. Start those members with their data directories.
+              summary: 2 shards of quorate have lost quorum and are unavailable
+              description: quorate cluster status lists the shards and their members. Start those members with their data directories.
       - {eval_time: 18m, alertname: QuorateShardsUnderReplicated}
       - eval_time: 21m
         alertname: QuorateShardsUnderReplicated
         exp_alerts:
           - exp_labels: {severity: warning, job: quorate}
             exp_annotations:
-              summary: 5 groups of quorate lack copies
-              description: quorate cluster status shows what is on its way, and quorate cluster plan what is next. Bring silent members back, or replace them.
+              summary: 5 shards of quorate are under-replicated
+              description: quorate cluster status shows the moves in progress, and quorate cluster plan the next ones. Restart the unreachable members, or replace them.
   - interval: 1m
     input_series:
       - {series: 'quorate_health_check_failing{job="quorate", instance="a", check="disk_sync"}', values: '0x4 1x5'}

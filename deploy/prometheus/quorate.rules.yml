@@ -1,4 +1,4 @@
-# What should wake or bother somebody. Job names are those of prometheus.yml; docs/operations/metrics.md says what each series means.
+# Alerting rules. Job names are those of prometheus.yml; docs/operations/metrics.md says what each series means.
 groups:
   - name: quorate
     rules:
@@ -7,44 +7,44 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} knows no leader"
-          description: Writes and linearizable reads through this member fail. Are most members up, and can they reach each other?
+          summary: "{{ $labels.instance }} has no leader"
+          description: Writes and linearizable reads through this member fail. Check that a quorum of members is running, and that they can reach each other.
       - alert: QuorateMembersDown
         expr: count by (job) (up{job=~".*quorate.*"} == 0) >= count by (job) (up{job=~".*quorate.*"}) / 2
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} members of {{ $labels.job }} are down: no majority is left"
+          summary: "{{ $value }} members of {{ $labels.job }} are down: quorum is lost"
           description: Start one of them with its data directory. If all disks are lost, restore the last backup.
       - alert: QuorateMemberDown
         expr: up{job=~".*quorate.*"} == 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
-          description: The others go on. Until it is back, fewer failures can be survived.
-      # Each member tells of the whole cluster, and one that is cut off misses everybody: so the median counts.
+          summary: "{{ $labels.instance }} is down"
+          description: The other members keep serving. The cluster tolerates fewer failures until this member is back.
+      # Every member reports on the whole cluster, and a partitioned member sees all others as down, so use the median.
       - alert: QuorateShardsWithoutMajority
         expr: ceil(quantile by (job) (0.5, quorate_shards_without_majority)) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} groups of {{ $labels.job }} have no majority, and stand still"
-          description: quorate cluster status shows which, and who holds them. Start those members with their data directories.
+          summary: "{{ $value }} shards of {{ $labels.job }} have lost quorum and are unavailable"
+          description: quorate cluster status lists the shards and their members. Start those members with their data directories.
       - alert: QuorateShardsUnderReplicated
         expr: ceil(quantile by (job) (0.5, quorate_shards_under_replicated)) > 0
-        for: 15m # Longer than --replace-after, 10 minutes by default: only then are copies made anew.
+        for: 15m # Longer than --replace-after, 10 minutes by default: replicas are rebuilt only after that.
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} groups of {{ $labels.job }} lack copies"
-          description: quorate cluster status shows what is on its way, and quorate cluster plan what is next. Bring silent members back, or replace them.
+          summary: "{{ $value }} shards of {{ $labels.job }} are under-replicated"
+          description: quorate cluster status shows the moves in progress, and quorate cluster plan the next ones. Restart the unreachable members, or replace them.
       - alert: QuorateDiskNearlyFull
         expr: quorate_disk_nearly_full == 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} refuses writes, since its disk is nearly full"
-          description: Compact history, delete keys, or give it more room.
+          summary: "{{ $labels.instance }} refuses writes because its disk is nearly full"
+          description: Compact history, delete keys, or add disk space.
       # The next three rules, and the one before, fire for what quorate health and /health report.
       - alert: QuorateDiskStalled
         expr: quorate_health_check_failing{check="disk_sync"} == 1
@@ -72,47 +72,47 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "the disk of {{ $labels.instance }} is full within a day, if it goes on like this"
+          summary: "the disk of {{ $labels.instance }} will be full within a day at the current rate"
       - alert: QuorateSlowDisk
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(etcd_disk_wal_fsync_duration_seconds_bucket{job=~".*quorate.*"}[5m]))) > 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "one sync in a hundred of {{ $labels.instance }} takes {{ $value | humanizeDuration }}"
-          description: Each write waits for the syncs of a majority. Does something else use the disk?
+          summary: "the p99 fsync latency of {{ $labels.instance }} is {{ $value | humanizeDuration }}"
+          description: Each write waits for an fsync on a quorum of members. Check whether another process uses the disk.
       - alert: QuorateWritesSlowed
         expr: quorate_write_pressure >= 0.5
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} slows writes down, since its merges are behind"
+          summary: "{{ $labels.instance }} throttles writes because its LSM compactions are behind"
       - alert: QuorateLeaderChanges
         expr: increase(etcd_server_leader_changes_seen_total{job=~".*quorate.*"}[15m]) >= 4
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} saw {{ $value | humanize }} leaders in 15 minutes"
-          description: Slow disks, busy processors or a bad network make leaders late. Look at syncs and round trips.
+          summary: "{{ $labels.instance }} saw {{ $value | humanize }} leader changes in 15 minutes"
+          description: Slow disks, busy processors or network problems delay the heartbeats of the leader. Check the fsync latency and the peer round-trip time.
       - alert: QuorateRequestsFail
         expr: sum by (job, instance, door) (rate(quorate_requests_total{outcome=~"unavailable|failed"}[5m])) > 0.01 * sum by (job, instance, door) (rate(quorate_requests_total[5m]))
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "more than 1 % of the {{ $labels.door }} requests to {{ $labels.instance }} fail"
+          summary: "more than 1% of the {{ $labels.door }} requests to {{ $labels.instance }} fail"
       - alert: QuorateGroupFallsBehind
         expr: sum by (job, keyspace, group, topic) (quorate_stream_group_lag) > 1000 and sum by (job, keyspace, group, topic) (quorate_stream_group_lag) > 1.1 * sum by (job, keyspace, group, topic) (quorate_stream_group_lag offset 10m)
         for: 20m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.group }} reads {{ $labels.topic }} more slowly than others write it"
+          summary: "the lag of consumer group {{ $labels.group }} on {{ $labels.topic }} is growing"
       - alert: QuorateMembersDiffer
         expr: increase(quorate_replica_repairs_total[1d]) > 0 or increase(quorate_replica_check_undecided_total[1d]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} was found to differ from the others, or its files to be damaged"
-          description: It is filled anew by itself if most members agree. A disk that does this should be replaced.
+          summary: "{{ $labels.instance }} has a replica that diverged from the others or has damaged files"
+          description: The replica is rebuilt automatically if a majority of replicas agree. Replace a disk that corrupts data.
       - alert: QuorateFileDescriptors
         expr: process_open_fds{job=~".*quorate.*"} / process_max_fds{job=~".*quorate.*"} > 0.8
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of the files open that it may"
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its open file limit"

@@ -4,13 +4,18 @@ using Quorate.Client;
 
 namespace Quorate.AspNetCore;
 
-/// <summary>A cluster in an application's services, as <c>AddQuorate</c> gives it. What the application keeps there is added to it, piece by piece.</summary>
+/// <summary>
+/// The builder that <c>AddQuorate</c> returns. Its extension methods add features that use the cluster.
+/// </summary>
 public interface IQuorateBuilder
 {
     /// <summary>The application's services.</summary>
     IServiceCollection Services { get; }
 
-    /// <summary>What <c>AddQuorate</c> was given: the key of the client's service. Null: the client without a key.</summary>
+    /// <summary>
+    /// The name given to <c>AddQuorate</c>, which is the service key of the client. It is null for the client without a
+    /// key.
+    /// </summary>
     string? Name { get; }
 }
 

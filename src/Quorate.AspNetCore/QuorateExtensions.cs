@@ -6,21 +6,27 @@ using Quorate.Client;
 
 namespace Quorate.AspNetCore;
 
-/// <summary>Adds a cluster to an application, and pieces of the platform that use it. Each piece is in a file of its own.</summary>
+/// <summary>
+/// Extension methods that add a cluster, and the ASP.NET Core features that use it, to an application.
+/// </summary>
 public static partial class QuorateExtensions
 {
-    /// <summary>Adds a <see cref="QuorateClient"/> and a <see cref="ServiceRegistry"/>, set up by the application's configuration.</summary>
+    /// <summary>
+    /// Adds a <see cref="QuorateClient"/> and a <see cref="ServiceRegistry"/>, configured from the application's
+    /// configuration.
+    /// </summary>
     /// <remarks>
     /// <para>
-    /// Settings are the members of <see cref="QuorateClientOptions"/> in the section <c>Quorate</c>; endpoints may also be the connection string
-    /// <c>quorate</c>, separated by commas. A client with a name has the section <c>Quorate:NAME</c> and the connection string <c>NAME</c>; if neither
-    /// says endpoints, it begins with the settings of <c>Quorate</c>: another keyspace of the same cluster.
+    /// The section <c>Quorate</c> holds the properties of <see cref="QuorateClientOptions"/>. The endpoints can also
+    /// come from the connection string <c>quorate</c>, separated by commas. A named client uses the section
+    /// <c>Quorate:NAME</c> and the connection string <c>NAME</c>. If neither sets endpoints, the client inherits the
+    /// settings of <c>Quorate</c>, which suits another keyspace of the same cluster.
     /// </para>
-    /// <para>Wrong options stop the host at its start, with a message that says where they are set.</para>
+    /// <para>If the options are invalid, the host fails to start, and the message says where to set them.</para>
     /// </remarks>
     /// <param name="builder">The application's builder.</param>
-    /// <param name="name">The key of both services; null: none.</param>
-    /// <param name="configure">Has the last word on the options.</param>
+    /// <param name="name">The service key of both services, or null for none.</param>
+    /// <param name="configure">Overrides the options from the configuration.</param>
     public static IQuorateBuilder AddQuorate(
         this IHostApplicationBuilder builder, string? name = null, Action<QuorateClientOptions>? configure = null)
     {

@@ -3,7 +3,7 @@ using Google.Protobuf;
 
 namespace Quorate.Client;
 
-/// <summary>A key or a value: any bytes, never changed. Text becomes one as UTF-8, and <see cref="ToString"/> reads it as such.</summary>
+/// <summary>An immutable key or value of arbitrary bytes. Strings are converted to and from UTF-8.</summary>
 [SuppressMessage("Usage", "CA2225", Justification = "FromMemory, Memory and ToString are the named forms.")]
 public readonly struct Blob : IEquatable<Blob>, IComparable<Blob>
 {
@@ -11,34 +11,34 @@ public readonly struct Blob : IEquatable<Blob>, IComparable<Blob>
 
     internal Blob(ByteString bytes) => _bytes = bytes;
 
-    /// <summary>The bytes; not copied.</summary>
+    /// <summary>The bytes. They are not copied.</summary>
     public ReadOnlyMemory<byte> Memory => Bytes.Memory;
 
-    /// <summary>How many bytes.</summary>
+    /// <summary>The length in bytes.</summary>
     public int Length => Bytes.Length;
 
     internal ByteString Bytes => _bytes ?? ByteString.Empty;
 
-    /// <summary>Wraps bytes without copying: leave them unchanged from now on.</summary>
+    /// <summary>Wraps bytes without copying them. The caller must not change them afterwards.</summary>
     public static Blob FromMemory(ReadOnlyMemory<byte> bytes) => new(UnsafeByteOperations.UnsafeWrap(bytes));
 
-    /// <summary>The text as UTF-8.</summary>
+    /// <summary>Encodes a string as UTF-8.</summary>
     public static implicit operator Blob(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
         return new(ByteString.CopyFromUtf8(text));
     }
 
-    /// <summary>A copy of the bytes.</summary>
+    /// <summary>Copies the bytes into a new blob.</summary>
     public static implicit operator Blob(byte[] bytes) => new(ByteString.CopyFrom(bytes));
 
-    /// <summary>Same bytes.</summary>
+    /// <summary>Returns true if both blobs have the same bytes.</summary>
     public static bool operator ==(Blob left, Blob right) => left.Equals(right);
 
-    /// <summary>Other bytes.</summary>
+    /// <summary>Returns true if the blobs have different bytes.</summary>
     public static bool operator !=(Blob left, Blob right) => !left.Equals(right);
 
-    /// <summary>The bytes as UTF-8; what is not valid becomes U+FFFD.</summary>
+    /// <summary>Decodes the bytes as UTF-8. Invalid sequences become U+FFFD.</summary>
     public override string ToString() => Bytes.ToStringUtf8();
 
     /// <inheritdoc/>
@@ -50,7 +50,7 @@ public readonly struct Blob : IEquatable<Blob>, IComparable<Blob>
     /// <inheritdoc/>
     public override int GetHashCode() => Bytes.GetHashCode();
 
-    /// <summary>The store's order: byte by byte, unsigned.</summary>
+    /// <summary>Compares in the sort order of the store: byte by byte, unsigned.</summary>
     public int CompareTo(Blob other) => Bytes.Span.SequenceCompareTo(other.Bytes.Span);
 
     internal bool StartsWith(Blob prefix) => Bytes.Span.StartsWith(prefix.Bytes.Span);

@@ -3,7 +3,7 @@ using Google.Protobuf;
 
 namespace Quorate.Client;
 
-/// <summary>One key, or all keys between two. A text or a <see cref="Blob"/> stands for the one key.</summary>
+/// <summary>A single key or a range of keys. A string or a <see cref="Blob"/> converts to a single key.</summary>
 [SuppressMessage("Usage", "CA2225", Justification = "Of is the named form.")]
 public readonly record struct KeyRange
 {
@@ -11,24 +11,27 @@ public readonly record struct KeyRange
 
     private KeyRange(Blob start, Blob end) => (Start, End) = (start, end);
 
-    /// <summary>Every key there is.</summary>
+    /// <summary>The range of all keys.</summary>
     public static KeyRange All { get; } = new(Zero, Zero);
 
     /// <summary>The first key.</summary>
     public Blob Start { get; }
 
-    /// <summary>As etcd writes it: empty for the one key; a single zero byte for no end; else the first key that is not in it.</summary>
+    /// <summary>
+    /// The end of the range, in etcd's encoding. It is empty for a single key, one zero byte for an unbounded range,
+    /// and otherwise the first key after the range.
+    /// </summary>
     public Blob End { get; }
 
-    /// <summary>It is one key.</summary>
+    /// <summary>True if the range is a single key.</summary>
     public bool IsSingle => End.Length == 0;
 
     private bool HasNoEnd => End == Zero;
 
-    /// <summary>One key.</summary>
+    /// <summary>Returns the range of a single key.</summary>
     public static KeyRange Of(Blob key) => new(key, default);
 
-    /// <summary>All keys that begin so; an empty prefix is <see cref="All"/>.</summary>
+    /// <summary>Returns the range of all keys with a prefix. An empty prefix gives <see cref="All"/>.</summary>
     public static KeyRange Prefix(Blob prefix)
     {
         ReadOnlySpan<byte> bytes = prefix.Memory.Span;
@@ -39,24 +42,31 @@ public readonly record struct KeyRange
         return new(prefix, Blob.FromMemory(end));
     }
 
-    /// <summary>That key and all behind it.</summary>
+    /// <summary>Returns the range of all keys that are greater than or equal to a key.</summary>
     public static KeyRange From(Blob key) => new(key.Length == 0 ? Zero : key, Zero);
 
-    /// <summary>From one key on, up to but without another.</summary>
-    /// <exception cref="ArgumentException"><paramref name="end"/> is not behind <paramref name="start"/>.</exception>
+    /// <summary>Returns the range from a start key (inclusive) to an end key (exclusive).</summary>
+    /// <exception cref="ArgumentException">
+    /// <paramref name="end"/> is not greater than <paramref name="start"/>.
+    /// </exception>
     public static KeyRange Between(Blob start, Blob end)
     {
-        if (start.CompareTo(end) >= 0) { throw new ArgumentException($"the range ends at '{end}', which is not behind its start '{start}'", nameof(end)); }
+        if (start.CompareTo(end) >= 0)
+        {
+            throw new ArgumentException(
+                $"the end of the range, '{end}', must be greater than its start, '{start}'", nameof(end));
+        }
+
         return new(start, end);
     }
 
-    /// <summary>The one key.</summary>
+    /// <summary>Converts a key to the range of that single key.</summary>
     public static implicit operator KeyRange(string key) => Of(key);
 
-    /// <summary>The one key.</summary>
+    /// <summary>Converts a key to the range of that single key.</summary>
     public static implicit operator KeyRange(Blob key) => Of(key);
 
-    /// <summary>Whether a key lies in it.</summary>
+    /// <summary>Returns true if the range contains the key.</summary>
     public bool Contains(Blob key) =>
         IsSingle ? key == Start : key.CompareTo(Start) >= 0 && (HasNoEnd || key.CompareTo(End) < 0);
 

@@ -2,7 +2,10 @@ using Quorate.Client.Calls;
 
 namespace Quorate.Client;
 
-/// <summary>A client of a Quorate or etcd v3 cluster. Any thread; one for the whole process is right. Connects at the first call.</summary>
+/// <summary>
+/// A client for a Quorate or etcd v3 cluster. It is thread-safe, so use one instance for the whole process. It connects
+/// on the first call.
+/// </summary>
 public sealed class QuorateClient : IDisposable
 {
     /// <summary>Of locks, leaderships and registrations: several renewals may fail, and a death is noticed soon.</summary>
@@ -11,14 +14,14 @@ public sealed class QuorateClient : IDisposable
     private readonly ITransport _transport;
     private readonly TokenKeeper _tokens;
 
-    /// <summary>Creates one.</summary>
-    /// <exception cref="ArgumentException">The options are wrong; the message says all that is.</exception>
+    /// <summary>Creates a client.</summary>
+    /// <exception cref="ArgumentException">The options are invalid. The message lists all problems.</exception>
     public QuorateClient(QuorateClientOptions options)
         : this(Checked(options), new GrpcTransport(options), checksCluster: true)
     {
     }
 
-    /// <summary>Creates one with default options.</summary>
+    /// <summary>Creates a client with default options.</summary>
     /// <param name="endpoints">The members' client URLs.</param>
     public QuorateClient(params ReadOnlySpan<string> endpoints)
         : this(OptionsOf(endpoints))
@@ -35,36 +38,48 @@ public sealed class QuorateClient : IDisposable
         Leases = new LeaseClient(Calls);
     }
 
-    /// <summary>Keys: reads, writes, transactions.</summary>
+    /// <summary>Reads and writes keys, and runs transactions.</summary>
     public KvClient Kv { get; }
 
-    /// <summary>Leases.</summary>
+    /// <summary>Grants, renews and revokes leases.</summary>
     public LeaseClient Leases { get; }
 
     internal CallPipeline Calls { get; }
 
-    /// <summary>Follows the changes of keys until it is stopped, across broken connections, dead members and changes of leader.</summary>
+    /// <summary>
+    /// Watches keys for changes until it is canceled. The watch resumes after broken connections, member failures and
+    /// leader changes.
+    /// </summary>
     /// <remarks>
-    /// Every event comes once, in the order of revisions. Each watch has a stream of its own: one that is read slowly holds up no other.
+    /// Every event is delivered exactly once, in revision order. Each watch has its own stream, so a slow consumer does
+    /// not delay other watches.
     /// </remarks>
-    /// <param name="keys">Which.</param>
-    /// <param name="options">From which revision on, and what to tell.</param>
-    /// <param name="cancellationToken">Stops it.</param>
-    /// <exception cref="CompactedException">Events that were not told yet are compacted.</exception>
+    /// <param name="keys">The keys to watch.</param>
+    /// <param name="options">The start revision and the events to deliver.</param>
+    /// <param name="cancellationToken">Stops the watch.</param>
+    /// <exception cref="CompactedException">Events were compacted before they were delivered.</exception>
     /// <exception cref="AccessDeniedException">The user may not read these keys.</exception>
     public IAsyncEnumerable<WatchBatch> WatchAsync(KeyRange keys, WatchOptions? options = null, CancellationToken cancellationToken = default) =>
         WatchCursor.BatchesAsync(Calls, keys, options ?? new(), cancellationToken);
 
-    /// <summary>All keys of a range as they are, then again after each change, for as long as it is read. Held in memory: for small ranges.</summary>
-    /// <exception cref="UnavailableException">They could not be read at first; later it waits for the cluster.</exception>
+    /// <summary>
+    /// Yields all keys of a range, first as they are now and then after each change. The keys are held in memory, so
+    /// use it only for small ranges.
+    /// </summary>
+    /// <exception cref="UnavailableException">
+    /// The initial read failed. After the initial read, the mirror waits for the cluster instead.
+    /// </exception>
     public IAsyncEnumerable<MirrorState> MirrorAsync(KeyRange keys, CancellationToken cancellationToken = default) =>
         Mirror.RunAsync(this, keys, cancellationToken);
 
-    /// <summary>Takes a lock; waits in a fair queue, which it shares with <c>etcdctl lock</c>, <c>quorate lock</c> and etcd's client libraries.</summary>
-    /// <param name="name">Of the lock; its keys begin with <c>name/</c>.</param>
-    /// <param name="timeToLive">How long after the holder's death the lock passes on; default 15 s.</param>
-    /// <param name="cancellationToken">Gives up; the place in the queue is left.</param>
-    /// <exception cref="LeaseLostException">The cluster was out of reach for too long while waiting.</exception>
+    /// <summary>
+    /// Acquires a distributed lock. Waiters form a fair queue, which is shared with <c>etcdctl lock</c>,
+    /// <c>quorate lock</c> and etcd's client libraries.
+    /// </summary>
+    /// <param name="name">The name of the lock. Its keys begin with <c>name/</c>.</param>
+    /// <param name="timeToLive">How long after the holder dies the lock is released. Default: 15 s.</param>
+    /// <param name="cancellationToken">Cancels the wait and leaves the queue.</param>
+    /// <exception cref="LeaseLostException">The cluster was unreachable for too long during the wait.</exception>
     public async Task<LockHandle> LockAsync(string name, TimeSpan? timeToLive = null, CancellationToken cancellationToken = default)
     {
         QueuePlace place = await QueuePlace.EnterAsync(this, name, default, timeToLive ?? DefaultTimeToLive, cancellationToken).ConfigureAwait(false);
@@ -80,7 +95,7 @@ public sealed class QuorateClient : IDisposable
         }
     }
 
-    /// <summary>Takes a lock if nobody has it or waits for it; null otherwise.</summary>
+    /// <summary>Acquires a lock if it has no holder and no waiter. Returns null otherwise.</summary>
     /// <inheritdoc cref="LockAsync" path="/param"/>
     public async Task<LockHandle?> TryLockAsync(string name, TimeSpan? timeToLive = null, CancellationToken cancellationToken = default)
     {
@@ -97,18 +112,20 @@ public sealed class QuorateClient : IDisposable
         }
     }
 
-    /// <summary>An election of that name; nothing is sent yet.</summary>
+    /// <summary>Returns the leader election with this name. The method sends no request.</summary>
     public LeaderElection Election(string name) => new(this, name);
 
-    /// <summary>Opens a session whose transactions may be repeated after an unknown outcome, and happen once.</summary>
-    /// <param name="prefix">Where the session's key lies; the user must be allowed to write there.</param>
-    /// <param name="timeToLive">How long it may be cut off; default 60 s.</param>
-    /// <param name="cancellationToken">Stops it.</param>
+    /// <summary>
+    /// Opens a session that applies transactions exactly once, so that they can be retried after an unknown outcome.
+    /// </summary>
+    /// <param name="prefix">The prefix of the session's key. The user needs write permission for it.</param>
+    /// <param name="timeToLive">How long the session survives while the cluster is unreachable. Default: 60 s.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
     public Task<WriteSession> OpenWriteSessionAsync(
         string prefix = "quorate/sessions/", TimeSpan? timeToLive = null, CancellationToken cancellationToken = default) =>
         WriteSession.OpenAsync(this, prefix, timeToLive ?? TimeSpan.FromSeconds(60), cancellationToken);
 
-    /// <summary>Closes all connections. What is under way fails.</summary>
+    /// <summary>Closes all connections. Calls in progress fail.</summary>
     public void Dispose()
     {
         _transport.Dispose();

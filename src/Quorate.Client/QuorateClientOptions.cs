@@ -3,49 +3,69 @@ using Quorate.Client.Calls;
 
 namespace Quorate.Client;
 
-/// <summary>How a client reaches its cluster. Read once, when the client is made.</summary>
+/// <summary>The connection options of a client. They are read once, when the client is created.</summary>
 public sealed class QuorateClientOptions
 {
     // etcd's default (--grpc-keepalive-min-time 5 s): it ends connections that ping more often.
     private static readonly TimeSpan LeastPingDelay = TimeSpan.FromSeconds(5);
 
-    /// <summary>The members' client URLs, <c>http://host:2379</c> or <c>https://</c>. Calls take turns; one that failed is left out for a while.</summary>
+    /// <summary>
+    /// The members' client URLs, as <c>http://host:2379</c> or <c>https://host:2379</c>. Calls are distributed
+    /// round-robin, and an endpoint that failed is skipped for a while.
+    /// </summary>
     public IList<Uri> Endpoints { get; } = [];
 
-    /// <summary>Certificates, for https.</summary>
+    /// <summary>The certificates for <c>https://</c> endpoints.</summary>
     public TlsOptions Tls { get; } = new();
 
-    /// <summary>User name; null: nobody is logged in.</summary>
+    /// <summary>The user name, or null to connect without authentication.</summary>
     public string? User { get; set; }
 
     /// <summary>The user's password.</summary>
     public string? Password { get; set; }
 
-    /// <summary>The keyspace that all calls are for, a store of its own in the same cluster; null: that of the endpoints' ports. Not for etcd.</summary>
+    /// <summary>
+    /// The keyspace for all calls. A keyspace is a separate store within the cluster. Null selects the keyspace of the
+    /// endpoints' ports. etcd does not support this option.
+    /// </summary>
     public string? Keyspace { get; set; }
 
-    /// <summary>Time for a call with all its attempts. Default: 10 s, a little more than a server waits for its cluster (7 s).</summary>
+    /// <summary>
+    /// The timeout for a call, including all retries. Default: 10 s, slightly more than the 7 s that a server waits for
+    /// its cluster.
+    /// </summary>
     public TimeSpan CallTimeout { get; set; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>Time for one attempt of what may be repeated; then another endpoint is asked. Default: 3 s, longer than an election takes.</summary>
+    /// <summary>
+    /// The timeout for one attempt of a retryable call, after which the client tries another endpoint. Default: 3 s,
+    /// which is longer than an election takes.
+    /// </summary>
     public TimeSpan AttemptTimeout { get; set; } = TimeSpan.FromSeconds(3);
 
-    /// <summary>Time to connect. Default: 2 s, as etcdctl's.</summary>
+    /// <summary>The timeout for establishing a connection. Default: 2 s, as in etcdctl.</summary>
     public TimeSpan ConnectTimeout { get; set; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>Silence on a connection in use before it is pinged. Default: 10 s; the least is 5 s, else etcd hangs up.</summary>
+    /// <summary>
+    /// How long a connection in use may be idle before the client sends a keepalive ping. Default: 10 s. The minimum is
+    /// 5 s, because etcd closes connections that ping more often.
+    /// </summary>
     public TimeSpan KeepAlivePingDelay { get; set; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>Time for the answer to a ping; then the connection is given up. Default: 5 s.</summary>
+    /// <summary>
+    /// How long the client waits for the response to a ping before it closes the connection. Default: 5 s.
+    /// </summary>
     public TimeSpan KeepAlivePingTimeout { get; set; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>How old a token may become before a new one is fetched. Default: 4 minutes; etcd's simple tokens live for 5 without use.</summary>
+    /// <summary>
+    /// The age at which an authentication token is replaced. Default: 4 minutes, because etcd's simple tokens expire
+    /// after 5 minutes without use.
+    /// </summary>
     public TimeSpan TokenAge { get; set; } = TimeSpan.FromMinutes(4);
 
-    /// <summary>The largest answer taken, in bytes. Default: 64 MiB.</summary>
+    /// <summary>The maximum size of a response, in bytes. Default: 64 MiB.</summary>
     public int MaxAnswerBytes { get; set; } = 64 * 1024 * 1024;
 
-    /// <summary>Time and timers; tests bring their own.</summary>
+    /// <summary>The source of time and timers. Tests can replace it.</summary>
     public TimeProvider Time { get; set; } = TimeProvider.System;
 
     /// <summary>How patient calls are; null: as <see cref="AttemptTimeout"/> says, and until <see cref="CallTimeout"/>.</summary>
@@ -54,7 +74,7 @@ public sealed class QuorateClientOptions
     /// <summary>In place of <see cref="Tls"/>.</summary>
     internal SslClientAuthenticationOptions? Ssl { get; set; }
 
-    /// <summary>What is wrong with these options, all of it. Empty if nothing is.</summary>
+    /// <summary>Validates the options and returns all problems. The result is empty if the options are valid.</summary>
     public IEnumerable<string> Problems()
     {
         if (Endpoints.Count == 0) { yield return "Endpoints is empty; name at least one member, e.g. http://127.0.0.1:2379."; }
@@ -66,13 +86,18 @@ public sealed class QuorateClientOptions
             }
         }
 
-        if (User is null != Password is null) { yield return "User and Password go together; only one is set."; }
-        if (KeepAlivePingDelay < LeastPingDelay)
+        if (User is null != Password is null)
         {
-            yield return $"KeepAlivePingDelay is {KeepAlivePingDelay}; the least is {LeastPingDelay}, or etcd ends the connection (too_many_pings).";
+            yield return "User and Password must be set together, but only one is set.";
         }
 
-        if (MaxAnswerBytes < 1024) { yield return $"MaxAnswerBytes is {MaxAnswerBytes}; the least is 1024."; }
+        if (KeepAlivePingDelay < LeastPingDelay)
+        {
+            yield return $"KeepAlivePingDelay is {KeepAlivePingDelay}; the minimum is {LeastPingDelay}, because etcd "
+                + "closes connections that ping more often (too_many_pings).";
+        }
+
+        if (MaxAnswerBytes < 1024) { yield return $"MaxAnswerBytes is {MaxAnswerBytes}; the minimum is 1024."; }
         foreach ((string name, TimeSpan time) in new[]
         {
             (nameof(CallTimeout), CallTimeout), (nameof(AttemptTimeout), AttemptTimeout), (nameof(ConnectTimeout), ConnectTimeout),

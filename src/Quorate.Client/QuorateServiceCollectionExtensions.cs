@@ -4,11 +4,14 @@ using Microsoft.Extensions.Options;
 
 namespace Quorate.Client;
 
-/// <summary>The client in a host's services.</summary>
+/// <summary>Extension methods that register the client for dependency injection.</summary>
 public static class QuorateServiceCollectionExtensions
 {
-    /// <summary>Adds one <see cref="QuorateClient"/> for the whole process, and a <see cref="ServiceRegistry"/>.</summary>
-    /// <remarks>Wrong options stop the host at its start with a <see cref="OptionsValidationException"/> that says all that is wrong.</remarks>
+    /// <summary>Registers a singleton <see cref="QuorateClient"/> and a <see cref="ServiceRegistry"/>.</summary>
+    /// <remarks>
+    /// If the options are invalid, the host fails to start with an <see cref="OptionsValidationException"/> that lists
+    /// all problems.
+    /// </remarks>
     public static IServiceCollection AddQuorateClient(this IServiceCollection services, Action<QuorateClientOptions> configure)
     {
         AddOptions(services, Options.DefaultName, configure);
@@ -17,7 +20,10 @@ public static class QuorateServiceCollectionExtensions
         return services;
     }
 
-    /// <summary>The same for one more client, of another cluster or keyspace: both services have the key, and the options its name.</summary>
+    /// <summary>
+    /// Registers an additional client and registry as keyed services, for another cluster or keyspace. The key is also
+    /// the name of the options.
+    /// </summary>
     /// <inheritdoc cref="AddQuorateClient" path="/remarks"/>
     public static IServiceCollection AddKeyedQuorateClient(this IServiceCollection services, string key, Action<QuorateClientOptions> configure)
     {

@@ -3,7 +3,10 @@ using System.Diagnostics.Metrics;
 
 namespace Quorate.Client;
 
-/// <summary>What this client tells: <c>AddSource(QuorateTelemetry.Name)</c> and <c>AddMeter(QuorateTelemetry.Name)</c> in OpenTelemetry.</summary>
+/// <summary>
+/// The traces and metrics of the client. To collect them with OpenTelemetry, call
+/// <c>AddSource(QuorateTelemetry.Name)</c> and <c>AddMeter(QuorateTelemetry.Name)</c>.
+/// </summary>
 public static class QuorateTelemetry
 {
     /// <summary>The name of the activity source and of the meter.</summary>
@@ -14,7 +17,8 @@ public static class QuorateTelemetry
     private static readonly Meter Meter = new(Name);
 
     internal static readonly Histogram<double> CallDuration = Meter.CreateHistogram<double>(
-        "quorate.client.call.duration", "s", "Time of a call with all its attempts; quorate.result is ok, failed, unknown or canceled.");
+        "quorate.client.call.duration", "s",
+        "Duration of a call, including retries. quorate.result is ok, failed, unknown or canceled.");
 
     internal static readonly Counter<long> Retries = Meter.CreateCounter<long>(
         "quorate.client.retries", "{attempt}", "Attempts after the first.");
@@ -23,7 +27,8 @@ public static class QuorateTelemetry
         "quorate.client.watch.reconnects", "{stream}", "Watches that were resumed on another stream.");
 
     internal static readonly Histogram<long> WatchLag = Meter.CreateHistogram<long>(
-        "quorate.client.watch.lag", "{revision}", "Revisions that the store was ahead of the events when they were sent.");
+        "quorate.client.watch.lag", "{revision}",
+        "How many revisions the store was ahead of the events when it sent them.");
 
     internal static readonly Counter<long> LeasesLost = Meter.CreateCounter<long>(
         "quorate.client.leases.lost", "{lease}", "Leases that could not be renewed in time.");

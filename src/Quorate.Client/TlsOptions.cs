@@ -5,27 +5,36 @@ using Quorate.Node.Tls;
 
 namespace Quorate.Client;
 
-/// <summary>For <c>https://</c> endpoints. PEM files, read when the client is made.</summary>
+/// <summary>
+/// The TLS options for <c>https://</c> endpoints. All files are in PEM format and are read when the client is created.
+/// </summary>
 public sealed class TlsOptions
 {
-    /// <summary>Authorities that servers are trusted by, roots or issued by one; null: the machine's.</summary>
+    /// <summary>
+    /// The root or intermediate certificate authorities (CAs) that verify the servers. Null uses the system's trust
+    /// store.
+    /// </summary>
     public string? CaFile { get; set; }
 
     /// <summary>
-    /// The client's certificate, for mutual TLS, and after it those of the authorities between it and a root; all are sent. Its common
-    /// name may be the user (etcd's <c>--client-cert-auth</c>).
+    /// The client certificate for mutual TLS, followed by any intermediate CA certificates. The client sends all of
+    /// them. The common name can identify the user, as with etcd's <c>--client-cert-auth</c>.
     /// </summary>
     public string? CertificateFile { get; set; }
 
     /// <summary>The private key of <see cref="CertificateFile"/>.</summary>
     public string? KeyFile { get; set; }
 
-    /// <summary>The name that the server's certificate must have; null: the endpoint's host.</summary>
+    /// <summary>The name that the server's certificate must have. Null uses the host of the endpoint.</summary>
     public string? ServerName { get; set; }
 
     internal IEnumerable<string> Problems()
     {
-        if (CertificateFile is null != KeyFile is null) { yield return "Tls.CertificateFile and Tls.KeyFile go together; only one is set."; }
+        if (CertificateFile is null != KeyFile is null)
+        {
+            yield return "Tls.CertificateFile and Tls.KeyFile must be set together, but only one is set.";
+        }
+
         bool areThere = true;
         foreach ((string name, string? path) in new[] { ("CaFile", CaFile), ("CertificateFile", CertificateFile), ("KeyFile", KeyFile) })
         {

@@ -36,7 +36,7 @@ internal static class ServerThreads
         {
             log.Write(
                 LogSeverity.Warning, "thread-limit", new LogField("allowed", allowed), new LogField("of-use", wanted),
-                new LogField("reason", $"clients wait for each other when many read from the disk; {HowToAllowMore}"));
+                new LogField("reason", $"requests may queue when many clients read from disk; {HowToAllowMore}"));
         }
 
         // Requests read on the pool's threads. With one for each core, as by default, hardly any other is served while one waits for the disk.

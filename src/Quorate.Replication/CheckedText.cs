@@ -34,7 +34,9 @@ public static class CheckedText
         string text = Encoding.ASCII.GetString(bytes, 0, file.Read(0, bytes));
         string[] lines = text.Split('\n');
         bool isWhole = lines.Length >= 3 && lines[^1].Length == 0 && lines[^2] == Crc(text[..^(lines[^2].Length + 1)]);
-        return isWhole ? lines[..^2] : throw new CorruptFileException(name, 0, "its last line is not the checksum of those before");
+        return isWhole
+            ? lines[..^2]
+            : throw new CorruptFileException(name, 0, "the checksum in its last line does not match");
     }
 
     private static string Crc(string text) =>

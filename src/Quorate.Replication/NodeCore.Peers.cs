@@ -176,8 +176,8 @@ public sealed partial class NodeCore
                 if (!PeerFrame.TryReadDisowned(body.Span, out ulong disowned)) { return false; }
                 if (disowned == _directory && IsTimeToTell())
                 {
-                    Report(default, NodeEvent.Disowned, $"by={from} directory={_directory:x16} reason=\"it knows this "
-                        + "node by another data directory: what this node had promised is lost\"");
+                    Report(default, NodeEvent.Disowned, $"by={from} directory={_directory:x16} reason=\"the peer knows "
+                        + "this node by a different data directory, so this node's votes and log are lost\"");
                 }
 
                 return true;
@@ -193,7 +193,9 @@ public sealed partial class NodeCore
         Probes.Disowned.Hit();
         if (!IsTimeToTell()) { return; }
         PeerFrame.AddDisowned(FrameTo(from), directory);
-        Report(default, "peer-disowned", $"node={from} directory={directory:x16} reason=\"it came back without its data directory\"");
+        Report(
+            default, "peer-disowned",
+            $"node={from} directory={directory:x16} reason=\"the peer restarted without its data directory\"");
     }
 
     private bool IsTimeToTell()

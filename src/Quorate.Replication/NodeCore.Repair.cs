@@ -58,7 +58,10 @@ public sealed partial class NodeCore
     private void ReportDamage(ShardId shard, string damage)
     {
         Probes.FoundDamage.Hit();
-        ReportAlarming(shard, "replica-damaged", $"reason=\"{damage}\" next=\"once the others hold all that it holds, its files are set aside; a snapshot replaces them\"");
+        ReportAlarming(
+            shard, "replica-damaged",
+            $"reason=\"{damage}\" next=\"once the other replicas hold all its entries, its files are set aside and "
+            + "replaced by a snapshot\"");
     }
 
     private void Apply(Replica replica)

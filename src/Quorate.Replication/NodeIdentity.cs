@@ -41,7 +41,11 @@ internal static class NodeIdentity
 
         string[] ours = Owner(cluster, node);
         if (lines.Length == 4 && lines[1] == ours[0] && lines[2] == ours[1] && TryReadDirectory(lines[3], out ulong found)) { return found; }
-        if (lines.Length != 4 || !TryReadDirectory(lines[3], out _)) { throw new CorruptFileException(FileName, 0, "its lines are not those of an identity"); }
+        if (lines.Length != 4 || !TryReadDirectory(lines[3], out _))
+        {
+            throw new CorruptFileException(FileName, 0, "its content is not a valid identity");
+        }
+
         throw new WrongDataDirectoryException(
             $"the data directory belongs to {lines[1]}, {lines[2]}; this node is {ours[0]}, {ours[1]}. " +
             "Use the directory of this node, or an empty one to join as a new node");
@@ -59,7 +63,7 @@ internal static class NodeIdentity
 
         return lines.Length == 4 && TryRead(lines[1], "cluster ", out ulong cluster) && TryRead(lines[2], "node ", out ulong node)
             ? (new ClusterId(cluster), new NodeId(node))
-            : throw new CorruptFileException(FileName, 0, "its lines are not those of an identity");
+            : throw new CorruptFileException(FileName, 0, "its content is not a valid identity");
     }
 
     /// <summary>Writes the file of a directory that is new, whatever else is in it.</summary>

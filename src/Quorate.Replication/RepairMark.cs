@@ -25,7 +25,7 @@ internal sealed record RepairMark(int Through, LogPosition Promised)
             ulong.TryParse(lines[2], NumberStyles.None, CultureInfo.InvariantCulture, out ulong index) &&
             ulong.TryParse(lines[3], NumberStyles.None, CultureInfo.InvariantCulture, out ulong term)
             ? new(through, new(new(index), new(term)))
-            : throw new CorruptFileException(path, 0, "its lines are not those of a mark of damage");
+            : throw new CorruptFileException(path, 0, "its content is not a valid repair marker");
     }
 
     /// <summary>Puts the mark there; durable when this returns.</summary>

@@ -12,7 +12,7 @@ internal sealed partial class Replica
         string detail = $"replica={Id} term={recalled.Term} log={recalled.Last} others={recalled.Floor}";
         _node.Report(Shard, recalled.Missing == 0 ? "promises-recalled" : "promises-not-recalled", recalled.Missing == 0
             ? detail
-            : $"{detail} missing={recalled.Missing} reason=\"not all members could be asked what this one had promised; should its disk be an " +
-                "old copy, acknowledged writes may be lost\"");
+            : $"{detail} missing={recalled.Missing} reason=\"some members could not confirm this member's votes and "
+                + "log; if its data directory is an outdated copy, acknowledged writes may be lost\"");
     }
 }

@@ -88,7 +88,7 @@ internal sealed class ReplicaCheck(NodeCore node, Replica replica, IStateMachine
                 return new(
                     replica.Directory, 0,
                     $"its state as of entry {check.At} has the hash {report.Hash:x16}, " +
-                    $"and that of most members has {check.Agreed:x16}");
+                    $"but the majority of replicas has {check.Agreed:x16}");
             }
         }
 
@@ -112,7 +112,7 @@ internal sealed class ReplicaCheck(NodeCore node, Replica replica, IStateMachine
                 replica.Shard, "state-differs",
                 $"entry={now.At} replica={wrong.Replica} node={replica.PlaceOf(wrong.Replica)} " +
                 $"hash={wrong.Hash:x16} agreed={now.Agreed:x16} by={Names(now, now.Agreed!.Value)} " +
-                "next=\"it is set aside and filled anew by the others\"");
+                "next=\"the replica is set aside and rebuilt from the other replicas\"");
         }
 
         if (now.IsUndecided && !before.IsUndecided)
@@ -121,9 +121,9 @@ internal sealed class ReplicaCheck(NodeCore node, Replica replica, IStateMachine
             string hashes = string.Join(',', now.Reports.Select(report => $"{report.Replica}:{report.Hash:x16}"));
             node.ReportAlarming(
                 replica.Shard, "state-undecided",
-                $"entry={now.At} hashes={hashes} next=\"no majority agrees, so nobody can tell which state is right; " +
-                "the alarm CORRUPT is raised; compare the members by hand, restore from a backup " +
-                "or remove those that are wrong, then disarm the alarm\"");
+                $"entry={now.At} hashes={hashes} next=\"no majority agrees, so the correct state is unknown; " +
+                "the CORRUPT alarm is raised; compare the members manually, restore from a backup " +
+                "or remove the incorrect members, then disarm the alarm\"");
         }
     }
 

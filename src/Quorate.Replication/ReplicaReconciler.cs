@@ -148,7 +148,9 @@ internal sealed class ReplicaReconciler(NodeCore node)
         var descriptor = new ShardDescriptor(shard, keyspace.Machine, isFirst ? voters : []) { Slots = keyspace.FirstSlotsOf(shard) };
         if (node.Config.Machines(descriptor.Shard, descriptor.Machine) is null)
         {
-            node.Report(descriptor.Shard, "keyspace-refused", $"reason=\"this build does not know machines of kind {descriptor.Machine}\"");
+            node.Report(
+                descriptor.Shard, "keyspace-refused",
+                $"reason=\"this version does not support keyspaces of kind {descriptor.Machine}\"");
             return;
         }
 
@@ -238,7 +240,9 @@ internal sealed class ReplicaReconciler(NodeCore node)
         _gone[shard] = (node.Map.Keeper, node.Map.AsOf);
         if (!isDeleted) { _used[shard] = replica.Used; }
         if (Find(shard)?.Splitting is { } split && split.Parent == shard) { Note(split.Child.Shard); } // It has nothing more to wait for.
-        node.Report(shard, isDeleted ? "keyspace-deleted" : "replica-left", $"replica={replica.Id} files=\"given back once the cluster's map is on disk\"");
+        node.Report(
+            shard, isDeleted ? "keyspace-deleted" : "replica-left",
+            $"replica={replica.Id} files=\"deleted once the placement map is on disk\"");
     }
 
     // Those that the map on disk is done with; for the others it is asked to be written.

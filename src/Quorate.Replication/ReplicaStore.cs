@@ -92,7 +92,7 @@ internal static class ReplicaStore
         uint crc = reader.U32();
         if (reader.Failed || crc != Crc32C.Compute(bytes.AsSpan(4, count - 4)))
         {
-            throw new CorruptFileException(path, 0, "the checksum disagrees");
+            throw new CorruptFileException(path, 0, "the checksum does not match");
         }
 
         byte version = reader.U8();
@@ -104,7 +104,11 @@ internal static class ReplicaStore
         ImmutableArray<ReplicaPlace>.Builder places = ImmutableArray.CreateBuilder<ReplicaPlace>(voters);
         for (int i = 0; i < voters; i++) { places.Add(new(new(reader.U64()), new(reader.U64()))); }
         SlotRange slots = version == VersionWithSlots ? new(reader.U16(), reader.U16()) : default;
-        if (!reader.AtEnd || id != shard) { throw new CorruptFileException(path, 4, "the content does not fit its place"); }
+        if (!reader.AtEnd || id != shard)
+        {
+            throw new CorruptFileException(path, 4, "the content is malformed or belongs to another shard");
+        }
+
         return (new(id, machine, places.ToImmutable()) { Slots = slots }, self);
     }
 

@@ -82,7 +82,9 @@ internal sealed class QuorateEndpointProvider : IServiceEndpointProvider
             }
             catch (QuorateException e)
             {
-                _logger.LogWarning("The instances of '{Service}' cannot be read, and those known last are used: {Reason}", _query.ServiceName, e.Message);
+                _logger.LogWarning(
+                    "The instances of '{Service}' cannot be read, so the last known instances are used: {Reason}",
+                    _query.ServiceName, e.Message);
                 await Task.Delay(Pause, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
             catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)

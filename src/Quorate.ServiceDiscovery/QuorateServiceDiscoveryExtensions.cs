@@ -5,16 +5,23 @@ using Quorate.Client;
 
 namespace Quorate.ServiceDiscovery;
 
-/// <summary>Adds a cluster to the places where <c>HttpClient</c> looks for services.</summary>
+/// <summary>Extension methods that add a cluster as a source of service discovery for <c>HttpClient</c>.</summary>
 public static class QuorateServiceDiscoveryExtensions
 {
-    /// <summary>Finds services by their name in the application's <see cref="ServiceRegistry"/>: <c>https+http://shop</c> is any of the instances of <c>shop</c>.</summary>
+    /// <summary>
+    /// Resolves service names through the application's <see cref="ServiceRegistry"/>. For example,
+    /// <c>https+http://shop</c> resolves to any instance of <c>shop</c>.
+    /// </summary>
     /// <remarks>
-    /// Beside <c>AddServiceDiscovery()</c>. What the configuration says of a name comes first; a name that is not registered is looked up as any host is.
-    /// While the cluster is out of reach, the instances known last are used.
+    /// Call it in addition to <c>AddServiceDiscovery()</c>. Endpoints in the configuration take precedence. A name that
+    /// is not registered is resolved as an ordinary host name. While the cluster is unreachable, the last known
+    /// instances are used.
     /// </remarks>
-    /// <param name="services">With a <see cref="ServiceRegistry"/>, as <c>AddQuorateClient</c> or <c>AddQuorate</c> adds it.</param>
-    /// <param name="client">The key of the registry; null: the one without a key.</param>
+    /// <param name="services">
+    /// The services. They must contain a <see cref="ServiceRegistry"/>, which <c>AddQuorateClient</c> and
+    /// <c>AddQuorate</c> add.
+    /// </param>
+    /// <param name="client">The service key of the registry, or null for the registry without a key.</param>
     public static IServiceCollection AddQuorateServiceEndpointProvider(this IServiceCollection services, string? client = null)
     {
         ArgumentNullException.ThrowIfNull(services);

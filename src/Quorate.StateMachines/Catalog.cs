@@ -17,7 +17,7 @@ public sealed class Catalog(params IEnumerable<MachineKind> others)
         1, "etcd", FeatureLevel.First, static (_, shared) => new KeyValueMachine(shared.KeyCache, shared.Catalog))
     {
         Dumps = new KvDumpContent(),
-        WhyOneGroup = "its revisions count the changes of all keys",
+        WhyOneGroup = "revisions are counted across all keys",
     };
 
     /// <summary>The cluster's own, of which there is one: no keyspace is of this kind.</summary>

@@ -35,7 +35,7 @@ public sealed record MachineKind(int Id, string Name, int Level, Func<ShardId, M
     public ISlotLayout? Slots { get; init; }
 
     /// <summary>Why a keyspace has only one shard, if the kind has no <see cref="Slots"/>.</summary>
-    public string WhyOneGroup { get; init; } = "its keys have no slots";
+    public string WhyOneGroup { get; init; } = "their keys have no hash slots";
 
     /// <summary>The users that its own protocol manages. Default: null, it has only those of every kind.</summary>
     public IProtocolUsers? ProtocolUsers { get; init; }

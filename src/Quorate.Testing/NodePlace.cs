@@ -46,7 +46,7 @@ internal sealed record NodePlace(IPEndPoint Peers, DoorPlace Etcd, DoorPlace Red
             if (places.SelectMany(static place => place.All()).All(MachineProbe.IsFree)) { return places; }
         }
 
-        throw new IOException("no ports are free on the addresses 127.0.0.0/8 of this machine: a cluster of tests needs seven a node");
+        throw new IOException("no free ports were found on 127.0.0.0/8; a test cluster needs seven ports per node");
     }
 
     private static NodePlace At(IPAddress address, int port)

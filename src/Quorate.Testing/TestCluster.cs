@@ -10,9 +10,10 @@ using Quorate.Settings;
 namespace Quorate.Testing;
 
 /// <summary>
-/// A cluster within this process, for tests: whole servers with real files, sockets and elections, which can be cut off, killed, paused and started again. Nodes are numbered from 0.
+/// An in-process cluster for tests. Its nodes are complete servers with real files, sockets and elections. A test can
+/// isolate, kill, pause and restart them. Nodes are numbered from 0.
 /// </summary>
-/// <remarks>Clusters do not know of each other: as many as you like run side by side. All methods may be called from any thread.</remarks>
+/// <remarks>Clusters are independent, so any number of them can run in parallel. All methods are thread-safe.</remarks>
 public sealed class TestCluster : IAsyncDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2); // A machine may be busy with many tests; more is a bug.
@@ -39,35 +40,48 @@ public sealed class TestCluster : IAsyncDisposable
         _end = new Lazy<Task>(EndAsync);
     }
 
-    /// <summary>A client of all nodes.</summary>
+    /// <summary>A client that connects to all nodes.</summary>
     public QuorateClient Client { get; }
 
-    /// <summary>Where clients reach the nodes, in their order. They stay the same when nodes are started again.</summary>
+    /// <summary>The client URLs, in node order. They do not change when a node restarts.</summary>
     public ImmutableArray<Uri> Endpoints { get; }
 
-    /// <summary>The same in one text: <c>http://127.1.2.1:12345,http://...</c></summary>
+    /// <summary>
+    /// The client URLs as one string, for example <c>http://127.1.2.1:12345,http://127.1.2.2:12345</c>.
+    /// </summary>
     public string ConnectionString => string.Join(',', Endpoints.Select(static endpoint => endpoint.GetLeftPart(UriPartial.Authority)));
 
-    /// <summary>Where clients of Redis reach the nodes, in their order: <c>127.1.2.1:12345,127.1.2.2:12345,...</c>, as StackExchange.Redis takes it.</summary>
+    /// <summary>
+    /// The Redis addresses in node order, in the format of StackExchange.Redis:
+    /// <c>127.1.2.1:12345,127.1.2.2:12345,...</c>.
+    /// </summary>
     /// <exception cref="InvalidOperationException"><see cref="TestClusterOptions.Redis"/> is not set.</exception>
     public string RedisServers => _options.Redis ? string.Join(',', _places.Select(static place => place.Redis.Clients)) : throw NotServed(nameof(TestClusterOptions.Redis));
 
-    /// <summary>Where clients of Kafka reach the nodes, in their order: their <c>bootstrap.servers</c>.</summary>
+    /// <summary>The Kafka addresses in node order, for <c>bootstrap.servers</c>.</summary>
     /// <exception cref="InvalidOperationException"><see cref="TestClusterOptions.Kafka"/> is not set.</exception>
     public string KafkaServers => _options.Kafka ? string.Join(',', _places.Select(static place => place.Kafka.Clients)) : throw NotServed(nameof(TestClusterOptions.Kafka));
 
-    /// <summary>What all nodes have logged, for a test that fails and wants to know why.</summary>
+    /// <summary>The combined log of all nodes, for diagnosing a failed test.</summary>
     public string Log => _log.ToString();
 
-    /// <summary>The node that leads now, of those that reach a majority.</summary>
-    /// <exception cref="InvalidOperationException">None does, as after a leader's death; see <see cref="WaitForLeaderAsync"/>.</exception>
-    public int Leader => FindLeader() ?? throw new InvalidOperationException("no node leads now: await WaitForLeaderAsync()");
+    /// <summary>The current leader, among the nodes that can reach a quorum.</summary>
+    /// <exception cref="InvalidOperationException">
+    /// There is no leader, for example just after the leader was killed. See <see cref="WaitForLeaderAsync"/>.
+    /// </exception>
+    public int Leader =>
+        FindLeader() ?? throw new InvalidOperationException("the cluster has no leader; await WaitForLeaderAsync()");
 
-    /// <summary>Starts a cluster. It serves when this ends: within a fraction of a second, but for the first one of a process.</summary>
-    /// <param name="options">Null: three nodes with real files.</param>
-    /// <param name="cancellationToken">Gives it up.</param>
-    /// <exception cref="ArgumentException">The options are wrong; the message says all that is.</exception>
-    /// <exception cref="TimeoutException">It does not serve after two minutes; the message has the nodes' logs.</exception>
+    /// <summary>
+    /// Starts a cluster and waits until it serves requests. This takes a fraction of a second, except for the first
+    /// cluster in a process.
+    /// </summary>
+    /// <param name="options">The options, or null for three nodes with files on disk.</param>
+    /// <param name="cancellationToken">Cancels the startup.</param>
+    /// <exception cref="ArgumentException">The options are invalid. The message lists all problems.</exception>
+    /// <exception cref="TimeoutException">
+    /// The cluster was not ready after two minutes. The message contains the nodes' logs.
+    /// </exception>
     public static async Task<TestCluster> StartAsync(TestClusterOptions? options = null, CancellationToken cancellationToken = default)
     {
         options ??= new TestClusterOptions();
@@ -86,11 +100,13 @@ public sealed class TestCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>A client of one node alone. It belongs to the cluster.</summary>
+    /// <summary>Returns a client that connects to one node only. The cluster disposes of it.</summary>
     public QuorateClient ClientOf(int node) => NewClient([Endpoints[Checked(node)]]);
 
-    /// <summary>The node that leads, once one does that reaches a majority.</summary>
-    /// <exception cref="TimeoutException">None does after two minutes; the message has the nodes' logs.</exception>
+    /// <summary>Waits for a leader that can reach a quorum, and returns its number.</summary>
+    /// <exception cref="TimeoutException">
+    /// There was no leader after two minutes. The message contains the nodes' logs.
+    /// </exception>
     public async Task<int> WaitForLeaderAsync(CancellationToken cancellationToken = default)
     {
         int? leader = null;
@@ -98,7 +114,10 @@ public sealed class TestCluster : IAsyncDisposable
         return leader!.Value;
     }
 
-    /// <summary>Cuts a node off: neither the other nodes nor clients reach it. It goes on running. <see cref="Heal"/> ends it.</summary>
+    /// <summary>
+    /// Partitions a node from the other nodes and from clients until <see cref="Heal"/> is called. The node keeps
+    /// running.
+    /// </summary>
     public void Isolate(int node)
     {
         Checked(node);
@@ -112,28 +131,36 @@ public sealed class TestCluster : IAsyncDisposable
         _nodes[node].Hide();
     }
 
-    /// <summary>Holds back what one node says to another, and nothing that the other says. <see cref="Heal"/> ends it. A connection that lacks one way for some seconds ends.</summary>
+    /// <summary>
+    /// Blocks the traffic from one node to another, but not the reverse direction, until <see cref="Heal"/> is called.
+    /// A connection that is blocked for several seconds is closed.
+    /// </summary>
     public void Cut(int from, int to)
     {
-        if (Checked(from) == Checked(to)) { throw new ArgumentException("a node is never cut off from itself", nameof(to)); }
+        if (Checked(from) == Checked(to))
+        {
+            throw new ArgumentException("a node cannot be cut off from itself", nameof(to));
+        }
+
         _links.Cut(from, to);
     }
 
-    /// <summary>The network is whole again.</summary>
+    /// <summary>Removes all network partitions.</summary>
     public void Heal()
     {
         _links.Heal();
         foreach (TestNode node in _nodes) { node.Show(); }
     }
 
-    /// <summary>Ends a node as <c>kill -9</c> would. Its data stays.</summary>
+    /// <summary>Kills a node, as <c>kill -9</c> would. Its data is kept.</summary>
     public Task KillAsync(int node) => _nodes[Checked(node)].KillAsync();
 
-    /// <summary>Stops a node as an operator would: it ends what it has begun, and hands leadership over.</summary>
+    /// <summary>Stops a node gracefully. It finishes the work in progress and transfers its leadership.</summary>
     public Task StopAsync(int node) => _nodes[Checked(node)].StopAsync();
 
     /// <summary>
-    /// Starts a node again, on its data; one that runs is stopped first, and one that is isolated stays so. Ends when clients can connect; it may have to catch up.
+    /// Restarts a node with its data. A running node is stopped first, and an isolated node stays isolated. The task
+    /// completes when clients can connect, but the node may still have to catch up.
     /// </summary>
     public async Task RestartAsync(int node)
     {
@@ -141,20 +168,29 @@ public sealed class TestCluster : IAsyncDisposable
         await _nodes[node].StartAsync().ConfigureAwait(false);
     }
 
-    /// <summary>Stops a node where it is, as <c>kill -STOP</c> would or a long collection of garbage: connections stay, and nothing is answered.</summary>
+    /// <summary>
+    /// Pauses a node, as <c>kill -STOP</c> or a long garbage collection would. Its connections stay open, but it does
+    /// not respond.
+    /// </summary>
     public void Pause(int node) => _nodes[Checked(node)].Pause();
 
-    /// <summary>Lets a node go on that was paused.</summary>
+    /// <summary>Resumes a paused node.</summary>
     public void Resume(int node) => _nodes[Checked(node)].Resume();
 
-    /// <summary>Turns the wall clock of a node, forward or back. Leases do not care; <see cref="PassTimeAsync"/> ends them.</summary>
+    /// <summary>
+    /// Moves the wall clock of a node forward or backward. This does not affect leases; use <see cref="PassTimeAsync"/>
+    /// to expire them.
+    /// </summary>
     public void JumpWallClock(int node, TimeSpan by) => _nodes[Checked(node)].Clock.Turn(by);
 
     /// <summary>
-    /// Lets time pass for the cluster, and not for this process: leases that are not renewed in that time end, and with them their keys, locks and leaderships. All of it has happened
-    /// when this ends. Wall clocks go forward too.
+    /// Advances time for the cluster, but not for the rest of this process. Leases that are not renewed in that time
+    /// expire, and with them their keys, locks and leaderships. The task completes after they have expired. The wall
+    /// clocks of the nodes also advance.
     /// </summary>
-    /// <exception cref="TimeoutException">There was no leader for two minutes; the message has the nodes' logs.</exception>
+    /// <exception cref="TimeoutException">
+    /// There was no leader for two minutes. The message contains the nodes' logs.
+    /// </exception>
     public async Task PassTimeAsync(TimeSpan time, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(time, TimeSpan.Zero);
@@ -166,11 +202,11 @@ public sealed class TestCluster : IAsyncDisposable
             long until = now!.Value + (long)time.TotalMilliseconds;
             await UntilAsync(
                 async () => await FirstAsync(async node => await node.PassTimeAsync(shard, until).ConfigureAwait(false) ? true : (bool?)null).ConfigureAwait(false) is not null,
-                "what was due to be done", cancellationToken).ConfigureAwait(false);
+                "due timers to fire", cancellationToken).ConfigureAwait(false);
         }
     }
 
-    /// <summary>Ends all nodes at once, and deletes their data. To call it again does no harm.</summary>
+    /// <summary>Stops all nodes immediately and deletes their data. It is safe to call more than once.</summary>
     public ValueTask DisposeAsync() => new(_end.Value);
 
     private async Task EndAsync()
@@ -188,7 +224,8 @@ public sealed class TestCluster : IAsyncDisposable
 
     private static string NameOf(int node) => $"n{node}";
 
-    private static InvalidOperationException NotServed(string option) => new($"no node serves such clients: TestCluster.StartAsync(new() {{ {option} = true }})");
+    private static InvalidOperationException NotServed(string option) => new(
+        $"this protocol is not enabled; use TestCluster.StartAsync(new() {{ {option} = true }})");
 
     // What a node serves beside etcd's clients.
     private IEnumerable<(string Keyspace, UrlScheme Scheme, DoorPlace Place)> OthersOf(NodePlace place)
@@ -247,13 +284,17 @@ public sealed class TestCluster : IAsyncDisposable
         await Task.WhenAll(_nodes.Select(static node => node.StartAsync())).ConfigureAwait(false);
 
         // Whoever finds the others first need not wait for a timeout.
-        await UntilAsync(() => _nodes[0].Runtime!.Counters().Peers.All(static peer => peer.IsConnected), "nodes that find each other", cancellationToken).ConfigureAwait(false);
+        await UntilAsync(
+            () => _nodes[0].Runtime!.Counters().Peers.All(static peer => peer.IsConnected), "the nodes to connect",
+            cancellationToken).ConfigureAwait(false);
         await _nodes[0].Runtime!.CallAsync(static core =>
         {
             core.GoFirst(ShardId.First);
             return true;
         }).ConfigureAwait(false);
-        await UntilAsync(() => _nodes.All(static node => node.Ready.IsCompleted), "nodes that serve", cancellationToken).ConfigureAwait(false);
+        await UntilAsync(
+            () => _nodes.All(static node => node.Ready.IsCompleted), "the nodes to become ready",
+            cancellationToken).ConfigureAwait(false);
     }
 
     private int Checked(int node) => node >= 0 && node < _nodes.Length
@@ -293,7 +334,11 @@ public sealed class TestCluster : IAsyncDisposable
         long start = Stopwatch.GetTimestamp();
         while (!await condition().ConfigureAwait(false))
         {
-            if (Stopwatch.GetElapsedTime(start) > Patience) { throw new TimeoutException($"waited in vain for {what}.{Environment.NewLine}{Log}"); }
+            if (Stopwatch.GetElapsedTime(start) > Patience)
+            {
+                throw new TimeoutException($"timed out waiting for {what}.{Environment.NewLine}{Log}");
+            }
+
             await Task.Delay(2, cancellationToken).ConfigureAwait(false);
         }
     }

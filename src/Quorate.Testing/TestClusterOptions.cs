@@ -2,34 +2,47 @@ using Quorate.Client;
 
 namespace Quorate.Testing;
 
-/// <summary>What a <see cref="TestCluster"/> is like. Read once, when it starts.</summary>
+/// <summary>The options of a <see cref="TestCluster"/>. They are read once, when the cluster starts.</summary>
 public sealed class TestClusterOptions
 {
-    /// <summary>How many nodes: 1, 3 or 5. Default: 3.</summary>
+    /// <summary>The number of nodes: 1, 3 or 5. Default: 3.</summary>
     public int Nodes { get; set; } = 3;
 
-    /// <summary>Keeps the data in the machine's memory (<c>/dev/shm</c>): faster where the disk is slow. Default: real files, synced as ever.</summary>
+    /// <summary>
+    /// Stores the data in memory (<c>/dev/shm</c>), which is faster if the disk is slow. By default, the nodes write
+    /// and fsync files on disk.
+    /// </summary>
     public bool InMemory { get; set; }
 
-    /// <summary>Serves clients of Redis too, on all nodes: <see cref="TestCluster.RedisServers"/>. Default: no, since it makes a keyspace more.</summary>
+    /// <summary>
+    /// Serves the Redis protocol on all nodes, at <see cref="TestCluster.RedisServers"/>. It is off by default, because
+    /// it creates an additional keyspace.
+    /// </summary>
     public bool Redis { get; set; }
 
-    /// <summary>Serves clients of Kafka too, on all nodes: <see cref="TestCluster.KafkaServers"/>. Default: no, since it makes a keyspace more.</summary>
+    /// <summary>
+    /// Serves the Kafka protocol on all nodes, at <see cref="TestCluster.KafkaServers"/>. It is off by default, because
+    /// it creates an additional keyspace.
+    /// </summary>
     public bool Kafka { get; set; }
 
-    /// <summary>Gets each line of the nodes' logs. With xunit: <c>Output = output.WriteLine</c>, which a failing test shows. Default: nobody; see <see cref="TestCluster.Log"/>.</summary>
+    /// <summary>
+    /// Receives each line of the nodes' logs. With xUnit, set <c>Output = output.WriteLine</c> to see them when a test
+    /// fails. Default: null; see also <see cref="TestCluster.Log"/>.
+    /// </summary>
     public Action<string>? Output { get; set; }
 
     /// <summary>
-    /// Silence after which the others elect a new leader, up to twice that. Default: 300 ms. A shorter one makes tests that kill leaders faster, and elections come by themselves on a
-    /// machine that is busy.
+    /// How long followers wait for the leader before they start an election. The actual wait is up to twice this value.
+    /// Default: 300 ms. A shorter timeout speeds up tests that kill the leader, but causes spurious elections on a busy
+    /// machine.
     /// </summary>
     public TimeSpan ElectionTimeout { get; set; } = TimeSpan.FromMilliseconds(300);
 
-    /// <summary>Changes the options of the clients that the cluster makes.</summary>
+    /// <summary>Configures the clients that the cluster creates.</summary>
     public Action<QuorateClientOptions>? Client { get; set; }
 
-    /// <summary>What is wrong with these options, all of it. Empty if nothing is.</summary>
+    /// <summary>Validates the options and returns all problems. The result is empty if the options are valid.</summary>
     public IEnumerable<string> Problems()
     {
         if (Nodes is not (1 or 3 or 5)) { yield return $"Nodes is {Nodes}; it must be 1, 3 or 5."; }

@@ -41,7 +41,7 @@ internal sealed class TestNode(ServerSettings settings, IReadOnlyList<DoorPlace>
     /// <exception cref="InvalidOperationException">It runs already, or ended at once; its log says why.</exception>
     public async Task StartAsync()
     {
-        if (_run is not null) { throw new InvalidOperationException($"{Name} runs already"); }
+        if (_run is not null) { throw new InvalidOperationException($"{Name} is already running"); }
         var listening = new TaskCompletionSource<NodeRuntime>(TaskCreationOptions.RunContinuationsAsynchronously);
         TaskCompletionSource ready = _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
         CancellationTokenSource stop = _stop = new();

@@ -1,24 +1,27 @@
 namespace Quorate.Workflows;
 
-/// <summary>Thrown by a step that can never succeed (the card is declined, nothing is left in stock): no further attempt, the run compensates at once.</summary>
+/// <summary>
+/// A step throws this exception if it can never succeed, for example because a card was declined. The step is not
+/// retried, and the run starts to compensate immediately.
+/// </summary>
 public sealed class RunAbortedException : Exception
 {
-    /// <summary>Creates one.</summary>
-    /// <param name="message">Why; it becomes the run's <see cref="WorkflowRun{TState}.Reason"/>.</param>
+    /// <summary>Creates the exception with a reason.</summary>
+    /// <param name="message">The reason, which becomes the run's <see cref="WorkflowRun{TState}.Reason"/>.</param>
     public RunAbortedException(string message)
         : base(message)
     {
     }
 
-    /// <summary>Creates one that was caused by another.</summary>
-    /// <param name="message">Why.</param>
+    /// <summary>Creates the exception with a reason and a cause.</summary>
+    /// <param name="message">The reason.</param>
     /// <param name="inner">The cause.</param>
     public RunAbortedException(string message, Exception inner)
         : base(message, inner)
     {
     }
 
-    /// <summary>Creates one without a reason; better give one.</summary>
+    /// <summary>Creates the exception without a reason. Prefer a constructor that takes one.</summary>
     public RunAbortedException()
         : base("the step gave no reason")
     {

@@ -2,17 +2,19 @@ using Quorate.Client;
 
 namespace Quorate.Workflows;
 
-/// <summary>What a step does: takes the run's state and gives back what it has become.</summary>
+/// <summary>The action of a step. It receives the state of the run and returns the new state.</summary>
 /// <remarks>
-/// It is called <b>at least once</b>: again if it threw, and again, maybe on another instance, if its process died before the result was recorded. Two
-/// instances may even be in it at once for a while, if one of them stands still; only one of them records. So whatever it changes elsewhere must take
-/// <see cref="StepContext.Key"/> along and be done once for each key; what it changes in this cluster goes by <see cref="StepContext.Then"/>.
+/// The action runs <b>at least once</b>. It runs again if it throws, and again, possibly on another instance, if its
+/// process dies before the result is recorded. If an instance is paused, two instances can even run it concurrently,
+/// but only one records its result. Changes to other systems must therefore be idempotent, with
+/// <see cref="StepContext.Key"/> as the idempotency key. Make changes to this cluster with
+/// <see cref="StepContext.Then"/>.
 /// </remarks>
-/// <param name="state">As the last recorded step left it.</param>
-/// <param name="step">The call: its keys, and what is to be written with its result.</param>
+/// <param name="state">The state after the last recorded step.</param>
+/// <param name="step">The context of this call: its idempotency keys, and the writes to commit with its result.</param>
 public delegate Task<TState> StepAction<TState>(TState state, StepContext step);
 
-/// <summary>One call of a step, or of its compensation.</summary>
+/// <summary>The context of one call of a step or its compensation.</summary>
 public sealed class StepContext
 {
     internal StepContext(string runId, string key, string actionKey, int attempt, CancellationToken stop) =>
@@ -21,25 +23,37 @@ public sealed class StepContext
     /// <summary>The run's id.</summary>
     public string RunId { get; }
 
-    /// <summary>The idempotency key of this call, WORKFLOW/RUN/STEP: the same in all attempts on all instances, and another for the compensation.</summary>
+    /// <summary>
+    /// The idempotency key of this call, <c>WORKFLOW/RUN/STEP</c>. It is the same for all attempts on all instances.
+    /// The compensation has a different key.
+    /// </summary>
     public string Key { get; }
 
-    /// <summary>In a compensation the <see cref="Key"/> that the step itself had: what is to be taken back. In the step itself the same as <see cref="Key"/>.</summary>
+    /// <summary>
+    /// In a compensation, the <see cref="Key"/> of the step that must be undone. In the step itself, it equals
+    /// <see cref="Key"/>.
+    /// </summary>
     public string ActionKey { get; }
 
-    /// <summary>From 1. An attempt that ended with its process is not counted.</summary>
+    /// <summary>The number of the attempt, starting at 1. An attempt whose process died is not counted.</summary>
     public int Attempt { get; }
 
-    /// <summary>Cancelled when this instance stops, or can no longer be sure that the run is its own.</summary>
+    /// <summary>Canceled when this instance stops, or can no longer be sure that it owns the run.</summary>
     public CancellationToken Stop { get; }
 
     internal List<Compare> Compares { get; } = [];
 
     internal List<Op> Operations { get; } = [];
 
-    /// <summary>The step counts only if these hold at the moment when its result is recorded; else it is called again, and reads anew.</summary>
+    /// <summary>
+    /// Adds comparisons that must succeed when the result of the step is recorded. If one fails, the step runs again
+    /// and can read the new values.
+    /// </summary>
     public void If(params ReadOnlySpan<Compare> compares) => Compares.AddRange(compares);
 
-    /// <summary>Written in the same transaction as the step's result, so exactly once. At most 126 operations.</summary>
+    /// <summary>
+    /// Adds operations that commit in the same transaction as the result of the step, and therefore exactly once. The
+    /// limit is 126 operations.
+    /// </summary>
     public void Then(params ReadOnlySpan<Op> operations) => Operations.AddRange(operations);
 }

@@ -1,22 +1,32 @@
 namespace Quorate.Workflows;
 
-/// <summary>How a step is repeated when it fails.</summary>
+/// <summary>The retry policy of a step.</summary>
 public sealed record StepOptions
 {
-    /// <summary>Attempts before the run gives up and compensates. Default: 10, some four minutes with the pauses below. A compensation has no limit.</summary>
+    /// <summary>
+    /// The maximum number of attempts before the run compensates. Default: 10, which takes about four minutes with the
+    /// default delays. A compensation is retried without limit.
+    /// </summary>
     public int Attempts { get; init; } = 10;
 
-    /// <summary>Pause after the first failure; each one after it is twice as long, up to a quarter more or less. Default: 1 s.</summary>
+    /// <summary>
+    /// The delay after the first failure. It doubles after each further failure (exponential backoff), with a jitter of
+    /// up to 25%. Default: 1 s.
+    /// </summary>
     public TimeSpan FirstPause { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>The longest pause. Default: 1 minute.</summary>
+    /// <summary>The maximum delay between attempts. Default: 1 minute.</summary>
     public TimeSpan LongestPause { get; init; } = TimeSpan.FromMinutes(1);
 
     internal IEnumerable<string> Problems()
     {
-        if (Attempts < 1) { yield return $"{nameof(Attempts)} is {Attempts}; the least is 1."; }
-        if (FirstPause < TimeSpan.Zero) { yield return $"{nameof(FirstPause)} is {FirstPause}; the least is 0."; }
-        if (LongestPause < FirstPause) { yield return $"{nameof(LongestPause)} is {LongestPause}; the least is {nameof(FirstPause)}, {FirstPause}."; }
+        if (Attempts < 1) { yield return $"{nameof(Attempts)} is {Attempts}; the minimum is 1."; }
+        if (FirstPause < TimeSpan.Zero) { yield return $"{nameof(FirstPause)} is {FirstPause}; the minimum is 0."; }
+        if (LongestPause < FirstPause)
+        {
+            yield return $"{nameof(LongestPause)} is {LongestPause}; the minimum is {nameof(FirstPause)}, "
+                + $"{FirstPause}.";
+        }
     }
 
     /// <summary>The pause after so many failures in a row.</summary>

@@ -6,12 +6,12 @@ using Quorate.Workflows.Runs;
 
 namespace Quorate.Workflows;
 
-/// <summary>Steps under a name.</summary>
+/// <summary>A named sequence of steps.</summary>
 public abstract class Workflow
 {
     private protected Workflow(string name, ImmutableArray<StepDefinition> steps) => (Name, Steps) = (RunKey.Checked(name), steps);
 
-    /// <summary>Its name; runs and idempotency keys begin with it.</summary>
+    /// <summary>The name of the workflow. Run keys and idempotency keys begin with it.</summary>
     public string Name { get; }
 
     internal ImmutableArray<StepDefinition> Steps { get; }
@@ -26,26 +26,32 @@ public abstract class Workflow
 }
 
 /// <summary>
-/// A saga: steps that are carried out one after the other. If one fails for good, all that were begun are compensated, the last one first.
-/// Never changed: each method gives a new one.
+/// A saga: a sequence of steps that run one after another. If a step fails permanently, all steps that were started are
+/// compensated in reverse order. A workflow is immutable: each method returns a new one.
 /// </summary>
-/// <typeparam name="TState">What the steps hand on to each other. Stored as JSON after each of them, at most 1 MiB.</typeparam>
+/// <typeparam name="TState">
+/// The state that is passed from step to step. It is stored as JSON after each step, and is limited to 1 MiB.
+/// </typeparam>
 public sealed class Workflow<TState> : Workflow
 {
     private readonly JsonTypeInfo<TState> _json;
 
-    /// <summary>One without steps.</summary>
-    /// <param name="name">At most 200 characters, without '/'. Another name is another workflow.</param>
-    /// <param name="json">How the state is written, for programs that are trimmed or compiled ahead of time.</param>
+    /// <summary>Creates a workflow without steps.</summary>
+    /// <param name="name">The name that identifies the workflow: at most 200 characters, without '/'.</param>
+    /// <param name="json">
+    /// The JSON metadata of the state, for trimmed or ahead-of-time (AOT) compiled applications.
+    /// </param>
     public Workflow(string name, JsonTypeInfo<TState> json)
         : this(name, [], json)
     {
     }
 
-    /// <summary>One without steps, whose state is written by its public properties.</summary>
-    /// <param name="name">At most 200 characters, without '/'. Another name is another workflow.</param>
-    [RequiresUnreferencedCode("The state is written by reflection; give a JsonTypeInfo instead.")]
-    [RequiresDynamicCode("The state is written by reflection; give a JsonTypeInfo instead.")]
+    /// <summary>
+    /// Creates a workflow without steps. The public properties of its state are serialized by reflection.
+    /// </summary>
+    /// <param name="name">The name that identifies the workflow: at most 200 characters, without '/'.</param>
+    [RequiresUnreferencedCode("The state is serialized by reflection; pass a JsonTypeInfo instead.")]
+    [RequiresDynamicCode("The state is serialized by reflection; pass a JsonTypeInfo instead.")]
     public Workflow(string name)
         : this(name, [], (JsonTypeInfo<TState>)JsonSerializerOptions.Web.GetTypeInfo(typeof(TState)))
     {
@@ -55,26 +61,30 @@ public sealed class Workflow<TState> : Workflow
         : base(name, steps) => _json = json;
 
     /// <summary>Adds a step.</summary>
-    /// <param name="name">Unique here. Runs under way know their steps by it.</param>
-    /// <param name="action">What it does; may be called more than once, see <see cref="StepAction{TState}"/>.</param>
+    /// <param name="name">A name that is unique in the workflow. Runs in progress identify their steps by it.</param>
+    /// <param name="action">The action. It may run more than once; see <see cref="StepAction{TState}"/>.</param>
     /// <param name="compensation">
-    /// Takes it back. Also called if the step was begun and nobody knows what became of it: then there may be nothing to take back, or it may yet
-    /// arrive late. Tell the other side by <see cref="StepContext.ActionKey"/> that it must not happen any more. Repeated until it succeeds.
+    /// Undoes the action, and is retried until it succeeds. It also runs if the step was started and its outcome is
+    /// unknown. There may then be nothing to undo, or the action's request may still arrive late. Use
+    /// <see cref="StepContext.ActionKey"/> to make the other system reject such a request.
     /// </param>
-    /// <param name="options">How it is repeated when it fails.</param>
+    /// <param name="options">The retry policy.</param>
     public Workflow<TState> Step(string name, StepAction<TState> action, StepAction<TState>? compensation = null, StepOptions? options = null) =>
         With(new(name, Call(action), compensation is null ? null : Call(compensation), options ?? new()));
 
-    /// <summary>Adds a pause, which outlives all instances.</summary>
-    /// <param name="name">Unique here, like a step's.</param>
-    /// <param name="time">How long, by the clocks of the instances.</param>
+    /// <summary>Adds a durable timer, which survives a restart of all instances.</summary>
+    /// <param name="name">A name that is unique among the steps of the workflow.</param>
+    /// <param name="time">The duration, measured by the clocks of the instances.</param>
     public Workflow<TState> Wait(string name, TimeSpan time)
     {
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(time, TimeSpan.Zero);
         return With(new(name, static (state, _) => Task.FromResult(state), null, new()) { Time = time });
     }
 
-    /// <summary>A step that new runs no longer have, kept for runs that began with it: without it they wait for an instance that has it.</summary>
+    /// <summary>
+    /// Adds a step that new runs skip, but that runs in progress still need. Without it, those runs wait for an
+    /// instance that has the step.
+    /// </summary>
     /// <inheritdoc cref="Step" path="/param"/>
     public Workflow<TState> FormerStep(string name, StepAction<TState> action, StepAction<TState>? compensation = null, StepOptions? options = null) =>
         With(new(name, Call(action), compensation is null ? null : Call(compensation), options ?? new()) { IsFormer = true });
@@ -86,7 +96,8 @@ public sealed class Workflow<TState> : Workflow
         return bytes <= RunRecord.MostStateBytes
             ? json
             : throw new InvalidOperationException(
-                $"the state of '{Name}' has {bytes} bytes as JSON; the most is {RunRecord.MostStateBytes}. Store what is large elsewhere, and its name here.");
+                $"the state of '{Name}' has {bytes} bytes as JSON; the maximum is {RunRecord.MostStateBytes}. Store "
+                + "large data elsewhere, and keep a reference to it in the state.");
     }
 
     internal TState Read(JsonElement state) => state.Deserialize(_json)!;
@@ -113,7 +124,11 @@ public sealed class Workflow<TState> : Workflow
     private Workflow<TState> With(StepDefinition step)
     {
         RunKey.Checked(step.Name);
-        if (Find(step.Name) is not null) { throw new ArgumentException($"'{Name}' has a step '{step.Name}' already; runs know their steps by name"); }
+        if (Find(step.Name) is not null)
+        {
+            throw new ArgumentException($"'{Name}' already has a step '{step.Name}'; step names must be unique");
+        }
+
         string problems = string.Join(' ', step.Options.Problems());
         if (problems.Length > 0) { throw new ArgumentException($"options of step '{step.Name}': {problems}"); }
         return new(Name, Steps.Add(step), _json);

@@ -6,7 +6,10 @@ using Quorate.Workflows.Runs;
 
 namespace Quorate.Workflows;
 
-/// <summary>Starts runs of workflows, tells how far they are, and carries them out. One for the whole process is right; any thread.</summary>
+/// <summary>
+/// Starts and executes workflow runs, and reports their progress. It is thread-safe, so use one instance for the whole
+/// process.
+/// </summary>
 public sealed class WorkflowEngine
 {
     private static readonly TimeSpan PauseBetweenLives = TimeSpan.FromSeconds(1);
@@ -18,19 +21,21 @@ public sealed class WorkflowEngine
     private int _isRunning;
     private volatile Instance? _instance;
 
-    /// <summary>Creates one with default options.</summary>
-    /// <param name="client">The cluster.</param>
-    /// <param name="workflows">Those that <see cref="RunAsync"/> carries out.</param>
+    /// <summary>Creates an engine with default options.</summary>
+    /// <param name="client">The client of the cluster.</param>
+    /// <param name="workflows">The workflows that <see cref="RunAsync"/> executes.</param>
     public WorkflowEngine(QuorateClient client, params ReadOnlySpan<Workflow> workflows)
         : this(client, new WorkflowOptions(), workflows)
     {
     }
 
-    /// <summary>Creates one.</summary>
-    /// <param name="client">The cluster.</param>
-    /// <param name="options">The same on all instances.</param>
-    /// <param name="workflows">Those that <see cref="RunAsync"/> carries out.</param>
-    /// <exception cref="ArgumentException">The options are wrong, a workflow has no steps, or two have the same name.</exception>
+    /// <summary>Creates an engine.</summary>
+    /// <param name="client">The client of the cluster.</param>
+    /// <param name="options">The options. They must be the same on all instances.</param>
+    /// <param name="workflows">The workflows that <see cref="RunAsync"/> executes.</param>
+    /// <exception cref="ArgumentException">
+    /// The options are invalid, a workflow has no steps, or two workflows have the same name.
+    /// </exception>
     public WorkflowEngine(QuorateClient client, WorkflowOptions options, params ReadOnlySpan<Workflow> workflows)
     {
         ArgumentNullException.ThrowIfNull(client);
@@ -40,18 +45,32 @@ public sealed class WorkflowEngine
         ImmutableDictionary<string, Workflow>.Builder byName = ImmutableDictionary.CreateBuilder<string, Workflow>(StringComparer.Ordinal);
         foreach (Workflow workflow in workflows)
         {
-            if (!byName.TryAdd(Checked(workflow).Name, workflow)) { throw new ArgumentException($"there are two workflows '{workflow.Name}'", nameof(workflows)); }
+            if (!byName.TryAdd(Checked(workflow).Name, workflow))
+            {
+                throw new ArgumentException($"two workflows are named '{workflow.Name}'", nameof(workflows));
+            }
         }
 
         (_client, _options, _workflows, _store) = (client, options, byName.ToImmutable(), new RunStore(client, options));
     }
 
-    /// <summary>Carries out runs until it is stopped, also those that other instances began and left. Fits a <c>BackgroundService</c>.</summary>
-    /// <remarks>Waits while the cluster cannot be reached. At the end it waits for the steps under way, whose <see cref="StepContext.Stop"/> is cancelled.</remarks>
+    /// <summary>
+    /// Executes runs until it is canceled, including runs that other instances started and did not finish. Call it from
+    /// a <c>BackgroundService</c>.
+    /// </summary>
+    /// <remarks>
+    /// The engine waits while the cluster is unreachable. When it stops, it cancels <see cref="StepContext.Stop"/> and
+    /// waits for the steps in progress.
+    /// </remarks>
     /// <exception cref="AccessDeniedException">The client's user may not read or write the keys.</exception>
     public async Task RunAsync(CancellationToken stop)
     {
-        if (Interlocked.Exchange(ref _isRunning, 1) == 1) { throw new InvalidOperationException("it runs already; one call carries out all runs of this process"); }
+        if (Interlocked.Exchange(ref _isRunning, 1) == 1)
+        {
+            throw new InvalidOperationException(
+                "RunAsync is already running; one call executes all runs of this process");
+        }
+
         try
         {
             while (!stop.IsCancellationRequested)
@@ -73,13 +92,19 @@ public sealed class WorkflowEngine
         }
     }
 
-    /// <summary>Starts a run; if there is one of that id, under way or ended, gives that one. So it may be repeated, and starts once.</summary>
-    /// <param name="workflow">What is to be done.</param>
-    /// <param name="id">Names the piece of work for ever: idempotency keys are made of it. At most 200 characters, without '/'.</param>
-    /// <param name="state">What the first step gets.</param>
-    /// <param name="cancellationToken">Stops waiting; it may have been started.</param>
-    /// <exception cref="OutcomeUnknownException">It may have been started: repeat it.</exception>
-    /// <exception cref="UnavailableException">The cluster could not be reached: repeat it.</exception>
+    /// <summary>
+    /// Starts a run. If a run with this id exists, in progress or ended, the method returns that run. The call is
+    /// therefore idempotent.
+    /// </summary>
+    /// <param name="workflow">The workflow to run.</param>
+    /// <param name="id">
+    /// The permanent id of this piece of work, from which the idempotency keys are derived: at most 200 characters,
+    /// without '/'.
+    /// </param>
+    /// <param name="state">The input of the first step.</param>
+    /// <param name="cancellationToken">Cancels the wait. The run may have been started.</param>
+    /// <exception cref="OutcomeUnknownException">The run may have been started. Retry the call.</exception>
+    /// <exception cref="UnavailableException">The cluster was unreachable. Retry the call.</exception>
     public async Task<WorkflowRun<TState>> StartAsync<TState>(Workflow<TState> workflow, string id, TState state, CancellationToken cancellationToken = default)
     {
         var key = new RunKey(Checked(workflow).Name, RunKey.Checked(id));
@@ -92,8 +117,13 @@ public sealed class WorkflowEngine
         return RunOf(workflow, id, await _store.CreateAsync(key, run, cancellationToken).ConfigureAwait(false));
     }
 
-    /// <summary>How far a run is; null: there is none of that id, or it ended longer ago than <see cref="WorkflowOptions.Retention"/>.</summary>
-    /// <exception cref="JsonException">Its state is not what this program's type can read.</exception>
+    /// <summary>
+    /// Returns the progress of a run. It returns null if the run does not exist, or ended more than
+    /// <see cref="WorkflowOptions.Retention"/> ago.
+    /// </summary>
+    /// <exception cref="JsonException">
+    /// The stored state cannot be deserialized into this application's type.
+    /// </exception>
     public async Task<WorkflowRun<TState>?> FindAsync<TState>(Workflow<TState> workflow, string id, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(workflow);
@@ -103,7 +133,7 @@ public sealed class WorkflowEngine
     }
 
     /// <summary>Waits until a run has ended.</summary>
-    /// <exception cref="ArgumentException">There is none of that id.</exception>
+    /// <exception cref="ArgumentException">No run has this id.</exception>
     public async Task<WorkflowRun<TState>> WaitAsync<TState>(Workflow<TState> workflow, string id, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(workflow);
@@ -120,10 +150,15 @@ public sealed class WorkflowEngine
         }
     }
 
-    /// <summary>Lets a run compensate what it has done. The result of a step that is under way does not count any more; the step is not interrupted.</summary>
-    /// <returns>False: there is no such run, or it has ended.</returns>
-    /// <exception cref="QuorateException">It is not certain that it was done: repeat it.</exception>
-    /// <exception cref="InvalidOperationException">A later version of this package has stored the run: cancel it with that.</exception>
+    /// <summary>
+    /// Cancels a run, which then compensates its steps. A step in progress is not interrupted, but its result is
+    /// discarded.
+    /// </summary>
+    /// <returns>False if the run does not exist or has ended.</returns>
+    /// <exception cref="QuorateException">The run may not have been canceled. Retry the call.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// A later version of this package stored the run. Cancel it with that version.
+    /// </exception>
     public async Task<bool> CancelAsync(Workflow workflow, string id, string reason = "cancelled", CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(workflow);

@@ -2,53 +2,53 @@ using System.Text.Json.Serialization;
 
 namespace Quorate.Workflows;
 
-/// <summary>How far a run is.</summary>
+/// <summary>The status of a run.</summary>
 public enum RunStatus
 {
-    /// <summary>Its steps are carried out.</summary>
+    /// <summary>The steps are being executed.</summary>
     [JsonStringEnumMemberName("running")]
     Running = 0,
 
-    /// <summary>One failed for good, or it was cancelled: what was done is taken back.</summary>
+    /// <summary>A step failed permanently or the run was canceled, and the steps are being undone.</summary>
     [JsonStringEnumMemberName("compensating")]
     Compensating = 1,
 
-    /// <summary>All steps were carried out.</summary>
+    /// <summary>All steps succeeded.</summary>
     [JsonStringEnumMemberName("completed")]
     Completed = 2,
 
-    /// <summary>All that was done has been taken back.</summary>
+    /// <summary>All steps that were started have been undone.</summary>
     [JsonStringEnumMemberName("compensated")]
     Compensated = 3,
 }
 
-/// <summary>A run as it was when it was read.</summary>
+/// <summary>A snapshot of a run at the time when it was read.</summary>
 public sealed class WorkflowRun<TState>
 {
     internal WorkflowRun(string id, TState state, Runs.RunRecord record) => (Id, State, Record) = (id, state, record);
 
-    /// <summary>Its id.</summary>
+    /// <summary>The id of the run.</summary>
     public string Id { get; }
 
-    /// <summary>What the last recorded step gave.</summary>
+    /// <summary>The state after the last recorded step.</summary>
     public TState State { get; }
 
-    /// <summary>How far it is.</summary>
+    /// <summary>The status of the run.</summary>
     public RunStatus Status => Record.Status;
 
-    /// <summary>It is completed or compensated.</summary>
+    /// <summary>True if the run is completed or compensated.</summary>
     public bool HasEnded => Record.HasEnded;
 
-    /// <summary>The step that is under way, or waited for; null: the run has ended.</summary>
+    /// <summary>The step that is running or waiting to run, or null if the run has ended.</summary>
     public string? Step => Record.Next.IsEmpty ? null : Record.Next[0];
 
-    /// <summary>What the last attempt of this step failed of; null: none has failed.</summary>
+    /// <summary>The error of the last attempt of the current step, or null if no attempt has failed.</summary>
     public string? Error => Record.Error;
 
-    /// <summary>Why it compensates, or has compensated.</summary>
+    /// <summary>The reason why the run is compensating or was compensated.</summary>
     public string? Reason => Record.Reason;
 
-    /// <summary>When it goes on, if it waits for a time.</summary>
+    /// <summary>The time at which the run continues, if it is waiting for a timer or a retry.</summary>
     public DateTimeOffset? Due => Record.Due;
 
     internal Runs.RunRecord Record { get; }

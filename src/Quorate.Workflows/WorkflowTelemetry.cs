@@ -2,7 +2,10 @@ using System.Diagnostics;
 
 namespace Quorate.Workflows;
 
-/// <summary>One activity for each attempt of a step, in the trace that the run was started in: <c>AddSource(WorkflowTelemetry.Name)</c> in OpenTelemetry.</summary>
+/// <summary>
+/// The traces of workflows. Each attempt of a step is an activity in the trace that started the run. To collect them
+/// with OpenTelemetry, call <c>AddSource(WorkflowTelemetry.Name)</c>.
+/// </summary>
 public static class WorkflowTelemetry
 {
     /// <summary>The name of the activity source.</summary>

@@ -175,7 +175,7 @@ public sealed class DistributedCacheTests(Members members)
         Assert.Null(await cache.GetAsync("k"));
         await cache.SetAsync("k", [2], ForEver);
         await Assert.ThrowsAnyAsync<QuorateException>(() => cache.RemoveAsync("k"));
-        Assert.NotEmpty(app.Log.Of(LogLevel.Warning, "goes on without the cluster"));
+        Assert.NotEmpty(app.Log.Of(LogLevel.Warning, "is bypassing the cluster"));
         Assert.Equal("", await app.Http.GetStringAsync("/basket"));
         await app.Http.GetStringAsync("/add/b");
 
@@ -197,7 +197,7 @@ public sealed class DistributedCacheTests(Members members)
             builder.Configuration["Quorate:AttemptTimeout"] = "00:05:00";
             builder.Configuration["Quorate:CallTimeout"] = "00:05:00";
             builder.Configuration["Quorate:KeepAlivePingDelay"] = "00:05:00";
-            quorate.AddDistributedCache(static options => options.Patience = TimeSpan.FromSeconds(20));
+            quorate.AddDistributedCache(static options => options.Timeout = TimeSpan.FromSeconds(20));
         });
         IDistributedCache cache = Of(app);
         await cache.SetAsync("k", [1], ForEver);

@@ -56,7 +56,7 @@ public sealed class LeaderTests(Members members)
             wasTold = first.Stop.IsCancellationRequested;
             Assert.Equal(1, second.Instance);
             Assert.True(second.Leader.FencingToken > first.Leader.FencingToken);
-            await Eventually.TrueAsync(() => cutOff.Log.Of(LogLevel.Error, "goes on although").Length == 1);
+            await Eventually.TrueAsync(() => cutOff.Log.Of(LogLevel.Error, "is still running, although").Length == 1);
             first.Ends.SetResult();
         }
 

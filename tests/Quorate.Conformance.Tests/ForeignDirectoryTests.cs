@@ -22,7 +22,7 @@ public sealed class ForeignDirectoryTests(StoppedNode node) : IClassFixture<Stop
         Set(arguments, "--initial-cluster", $"n0={peer},n1={other}");
         Set(arguments, "--listen-peer-urls", other);
         Set(arguments, "--initial-advertise-peer-urls", other);
-        ExpectRefusal(arguments, node.Pristine, "the directory of member n0 (");
+        ExpectRefusal(arguments, node.Pristine, "the data directory of member n0 (");
 
         string etcds = Path.Combine(node.Cluster.DataDirectory, "etcds");
         Directory.CreateDirectory(Path.Combine(etcds, "member", "wal"));

@@ -158,7 +158,10 @@ public sealed class MembershipTests
         string directory = Directory.CreateTempSubdirectory("quorate-conformance-").FullName;
         using var cluster = new ClusterProcesses(2, "etcd", directory, static i => ["--initial-cluster-token", $"of {i}"]);
         foreach (ServerProcess server in cluster.Servers) { server.Start(); }
-        foreach (ServerProcess server in cluster.Servers) { server.WaitForLog("their --initial-cluster or --initial-cluster-token were not the same"); }
+        foreach (ServerProcess server in cluster.Servers)
+        {
+            server.WaitForLog("different values of --initial-cluster or --initial-cluster-token");
+        }
     }
 
     // Goal: a member joins though who answers it has not heard of it yet: an addition reaches the others after it was acknowledged, and later if the leader dies.

@@ -12,7 +12,7 @@ internal sealed class CacheCalls(QuorateCacheOptions options, TimeProvider time,
     private static readonly Meter Meter = new("Quorate.AspNetCore");
 
     private static readonly Counter<long> Failures = Meter.CreateCounter<long>(
-        "quorate.cache.failures", "{call}", "Calls of caches that the cluster did not carry out: entries not found, or not stored.");
+        "quorate.cache.failures", "{call}", "Cache calls that failed, so that an entry was not read or not stored.");
 
     private readonly Lock _gate = new();
     private long? _failed;
@@ -39,7 +39,7 @@ internal sealed class CacheCalls(QuorateCacheOptions options, TimeProvider time,
         for (bool isFirst = true; ; isFirst = false)
         {
             using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            stop.CancelAfter(options.Patience / 2);
+            stop.CancelAfter(options.Timeout / 2);
             try
             {
                 return (true, await call(stop.Token).ConfigureAwait(false));
@@ -58,7 +58,7 @@ internal sealed class CacheCalls(QuorateCacheOptions options, TimeProvider time,
             catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
             {
                 if (isFirst) { continue; }
-                Failed($"there was no answer within {options.Patience.TotalSeconds:0.###} s");
+                Failed($"the call timed out after {options.Timeout.TotalSeconds:0.###} s");
                 lock (_gate) { _failed = time.GetTimestamp(); }
                 return default;
             }
@@ -75,6 +75,8 @@ internal sealed class CacheCalls(QuorateCacheOptions options, TimeProvider time,
             _warned = time.GetTimestamp();
         }
 
-        logger.LogWarning("The cache goes on without the cluster: {Reason}. Further warnings are left out for a minute; quorate.cache.failures counts.", reason);
+        logger.LogWarning(
+            "The cache is bypassing the cluster: {Reason}. Further warnings are suppressed for one minute; the metric "
+            + "quorate.cache.failures counts all failures.", reason);
     }
 }

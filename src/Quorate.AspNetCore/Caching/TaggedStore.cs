@@ -95,7 +95,7 @@ internal sealed class TaggedStore : IDisposable
     private bool Fits(CacheEntry entry)
     {
         if (entry.Fits) { return true; }
-        _calls.Failed($"an entry of {entry.Body.Length} bytes is not stored; the most is {CacheEntry.MostBytes}");
+        _calls.Failed($"an entry of {entry.Body.Length} bytes was not stored; the maximum is {CacheEntry.MostBytes}");
         return false;
     }
 }

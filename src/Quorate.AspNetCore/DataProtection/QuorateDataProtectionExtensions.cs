@@ -5,15 +5,20 @@ using Microsoft.Extensions.Options;
 
 namespace Quorate.AspNetCore;
 
-/// <summary>A key ring in a cluster.</summary>
+/// <summary>Extension methods that store the Data Protection key ring in a cluster.</summary>
 public static class QuorateDataProtectionExtensions
 {
-    /// <summary>Keeps the key ring in the cluster: what one instance protects (cookies, tokens), all others can read, also after a restart.</summary>
+    /// <summary>
+    /// Stores the key ring in the cluster, so that all instances can read the cookies and tokens that any instance
+    /// protects, even after a restart.
+    /// </summary>
     /// <remarks>
-    /// All instances need the same <c>SetApplicationName</c>. Keys are stored as they are unless a <c>ProtectKeysWith...</c> is called; whoever can read
-    /// the cluster can read them. While the cluster is out of reach, an instance goes on with the keys it has read; one that has read none cannot protect.
+    /// All instances need the same <c>SetApplicationName</c>. Keys are stored unencrypted unless you call a
+    /// <c>ProtectKeysWith...</c> method, so anyone who can read the cluster can read them. While the cluster is
+    /// unreachable, an instance uses the keys that it has already read. An instance that has read none cannot protect
+    /// data.
     /// </remarks>
-    /// <param name="builder">The application's data protection.</param>
+    /// <param name="builder">The application's Data Protection builder.</param>
     /// <param name="client">The name given to <c>AddQuorate</c>.</param>
     public static IDataProtectionBuilder PersistKeysToQuorate(this IDataProtectionBuilder builder, string? client = null)
     {

@@ -59,7 +59,8 @@ internal sealed class OfferedInstance(ServiceRegistry registry, string service, 
             }
             catch (QuorateException e)
             {
-                logger.LogWarning("This instance is not listed as '{Service}' yet, and tries again: {Reason}", service, e.Message);
+                logger.LogWarning(
+                    "This instance could not register as '{Service}' and will retry: {Reason}", service, e.Message);
                 await Task.Delay(TimeSpan.FromSeconds(1), _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
             catch (OperationCanceledException)
@@ -78,10 +79,11 @@ internal sealed class OfferedInstance(ServiceRegistry registry, string service, 
         if (server?.Features.Get<IServerAddressesFeature>()?.Addresses.FirstOrDefault() is { } address)
         {
             if (BindingAddress.Parse(address).Host is not ("+" or "*" or "0.0.0.0" or "[::]")) { return address; }
-            what = $"listens on all addresses of its machine ({address}), and cannot know which of them others reach";
+            what = $"listens on a wildcard address ({address}), so the address for its clients is unknown";
         }
 
         throw new InvalidOperationException(
-            $"The service '{service}' {what}: say it as quorate.Register(\"{service}\", \"http://host:port\"), or in the setting Quorate:AdvertisedAddress.");
+            $"The service '{service}' {what}. Pass the address to quorate.Register(\"{service}\", "
+            + "\"http://host:port\"), or set Quorate:AdvertisedAddress.");
     }
 }

@@ -9,13 +9,20 @@ namespace Quorate.AspNetCore;
 
 public static partial class QuorateExtensions
 {
-    /// <summary>Lists this instance in the <see cref="ServiceRegistry"/> while it serves, for whoever asks for the service by its name.</summary>
-    /// <remarks>It is taken off before its last requests are ended. If its process dies, it is listed for another 15 s.</remarks>
-    /// <param name="builder">Says where.</param>
-    /// <param name="service">Name of the service, without '/'.</param>
+    /// <summary>
+    /// Registers this instance in the <see cref="ServiceRegistry"/> while it is running, so that clients can discover
+    /// it by the name of the service.
+    /// </summary>
+    /// <remarks>
+    /// At shutdown, the instance is deregistered before its last requests finish. If its process dies, it stays
+    /// registered for another 15 s.
+    /// </remarks>
+    /// <param name="builder">The result of <c>AddQuorate</c>, which selects the cluster.</param>
+    /// <param name="service">The name of the service, without '/'.</param>
     /// <param name="address">
-    /// Where others reach this instance, e.g. <c>http://10.0.0.7:8080</c>. Default: the setting <c>Quorate:AdvertisedAddress</c>, or the first address that
-    /// the application listens on, unless that stands for all of its machine.
+    /// The address at which clients reach this instance, for example <c>http://10.0.0.7:8080</c>. Default: the setting
+    /// <c>Quorate:AdvertisedAddress</c>, or the first address that the application listens on, unless that is a
+    /// wildcard address.
     /// </param>
     public static IQuorateBuilder Register(this IQuorateBuilder builder, string service, string? address = null)
     {

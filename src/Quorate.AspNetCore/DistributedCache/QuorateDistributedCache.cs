@@ -66,7 +66,7 @@ internal sealed class QuorateDistributedCache(AppSpace space, CacheCalls calls, 
         bool isOver = lifetime <= TimeSpan.Zero;
         if (!entry.Fits && !isOver)
         {
-            string reason = $"an entry of {value.Length} bytes is not stored; the most is {CacheEntry.MostBytes}";
+            string reason = $"an entry of {value.Length} bytes was not stored; the maximum is {CacheEntry.MostBytes}";
             if (mustKnow) { throw new ArgumentException(reason, nameof(value)); }
             calls.Failed(reason);
         }
@@ -116,6 +116,8 @@ internal sealed class QuorateDistributedCache(AppSpace space, CacheCalls calls, 
     private async Task<T?> AskAsync<T>(Func<CancellationToken, Task<T>> call, CancellationToken cancellationToken)
     {
         (bool isAnswered, T? answer) = await calls.TryAsync(call, cancellationToken).ConfigureAwait(false);
-        return isAnswered || !mustKnow ? answer : throw new IOException("the cluster does not answer, so nobody knows what the cache holds");
+        return isAnswered || !mustKnow
+            ? answer
+            : throw new IOException("the cluster is unreachable, so the cache entry cannot be read");
     }
 }

@@ -8,10 +8,12 @@ namespace Quorate.AspNetCore;
 
 public static partial class QuorateExtensions
 {
-    /// <summary>Keeps what <see cref="IDistributedCache"/> is given in the cluster, and with it the state of sessions.</summary>
+    /// <summary>
+    /// Adds an <see cref="IDistributedCache"/> that stores its entries, including session state, in the cluster.
+    /// </summary>
     /// <remarks>
-    /// While the cluster is out of reach entries are not found and not stored; only to remove one throws. Sessions cannot be loaded then, and
-    /// are not overwritten.
+    /// While the cluster is unreachable, reads miss and writes are dropped; only a removal throws. Sessions cannot be
+    /// loaded during that time, and are not overwritten.
     /// </remarks>
     public static IQuorateBuilder AddDistributedCache(this IQuorateBuilder builder, Action<QuorateCacheOptions>? configure = null)
     {

@@ -42,14 +42,14 @@ internal sealed class QuorateHealthCheck(AppSpace space) : IHealthCheck
                 await kv.GetAsync(key).ConfigureAwait(false); // Of another member: the first may be the one that is away.
             }
 
-            return HealthCheckResult.Healthy("a linearizable read was answered");
+            return HealthCheckResult.Healthy("a linearizable read succeeded");
         }
         catch (UnavailableException e)
         {
             try
             {
                 await kv.GetAsync(key, new RangeOptions { Serializable = true }).ConfigureAwait(false);
-                return HealthCheckResult.Degraded($"there is no majority: only reads that may be stale are answered ({e.Message})");
+                return HealthCheckResult.Degraded($"the cluster has no quorum: only stale reads succeed ({e.Message})");
             }
             catch (QuorateException)
             {

@@ -4,14 +4,20 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Quorate.AspNetCore;
 
-/// <summary>A cluster among the health checks.</summary>
+/// <summary>Extension methods that add a health check for a cluster.</summary>
 public static class QuorateHealthExtensions
 {
-    /// <summary>Adds a check of the cluster: healthy if it answers linearizable reads, degraded if only stale ones, else <paramref name="failureStatus"/>.</summary>
+    /// <summary>
+    /// Adds a health check for the cluster. It reports healthy if linearizable reads succeed, degraded if only stale
+    /// reads succeed, and <paramref name="failureStatus"/> otherwise.
+    /// </summary>
     /// <param name="builder">The application's health checks.</param>
-    /// <param name="name">Of the check.</param>
-    /// <param name="failureStatus">Told when no member answers; default: unhealthy.</param>
-    /// <param name="tags">Default: <c>ready</c>. Leave <c>live</c> out: to restart the application mends no cluster.</param>
+    /// <param name="name">The name of the check.</param>
+    /// <param name="failureStatus">The status to report when no member responds. Default: unhealthy.</param>
+    /// <param name="tags">
+    /// The tags of the check. Default: <c>ready</c>. Do not add <c>live</c>, because restarting the application does
+    /// not repair the cluster.
+    /// </param>
     /// <param name="client">The name given to <c>AddQuorate</c>.</param>
     public static IHealthChecksBuilder AddQuorate(
         this IHealthChecksBuilder builder, string name = "quorate", HealthStatus? failureStatus = null, IEnumerable<string>? tags = null, string? client = null)

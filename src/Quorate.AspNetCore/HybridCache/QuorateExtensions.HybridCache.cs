@@ -6,10 +6,11 @@ namespace Quorate.AspNetCore;
 
 public static partial class QuorateExtensions
 {
-    /// <summary>Adds a <see cref="HybridCache"/> whose removals reach the memory of all instances.</summary>
+    /// <summary>Adds a <see cref="HybridCache"/> whose removals invalidate the local caches of all instances.</summary>
     /// <remarks>
-    /// When a removal has returned, instances that are connected serve the old value for as long as a message takes to them; one that is cut off,
-    /// for two seconds at most. While the cluster is out of reach values are made anew each time, and removing throws.
+    /// After a removal returns, a connected instance may serve the old value until the invalidation reaches it. A
+    /// disconnected instance serves it for at most 2 s. While the cluster is unreachable, values are computed on every
+    /// call, and a removal throws.
     /// </remarks>
     public static IQuorateBuilder AddHybridCache(this IQuorateBuilder builder, Action<QuorateHybridCacheOptions>? configure = null)
     {

@@ -1,16 +1,17 @@
 namespace Quorate.AspNetCore;
 
-/// <summary>How the hybrid cache keeps what it is given.</summary>
+/// <summary>Options for the hybrid cache.</summary>
 public sealed class QuorateHybridCacheOptions : QuorateCacheOptions
 {
-    /// <summary>How long an entry lives for which nothing else is said. Default: 5 minutes. The most is a day.</summary>
+    /// <summary>The lifetime of an entry that specifies none. Default: 5 minutes. The maximum is 1 day.</summary>
     public TimeSpan Expiration { get; set; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>The most memory for copies in this instance, in bytes. Default: 256 MiB.</summary>
+    /// <summary>The maximum size of this instance's local cache, in bytes. Default: 256 MiB.</summary>
     public long LocalBytes { get; set; } = 256 * 1024 * 1024;
 
     /// <summary>
-    /// While the cluster is out of reach, an instance cannot know whether its copies were evicted. True: it serves them all the same. Default: it makes values anew.
+    /// If true, an instance serves its local entries while the cluster is unreachable, although they may have been
+    /// invalidated. By default, it computes the values again.
     /// </summary>
     public bool ServesStale { get; set; }
 }

@@ -4,25 +4,34 @@ using Quorate.Client;
 
 namespace Quorate.AspNetCore;
 
-/// <summary>What a service needs to know of its leadership. A test may make one.</summary>
+/// <summary>Describes the leadership that a service holds. Tests can create their own.</summary>
 /// <param name="Name">The name that the service was added with.</param>
-/// <param name="FencingToken">Larger for each later leader: sent along with writes to elsewhere, it lets the receiver refuse those of an earlier one.</param>
-/// <param name="StillLeading">True as long as this leadership lasts, judged in the same step as the transaction that contains it.</param>
+/// <param name="FencingToken">
+/// A number that is larger for each later leader. Send it with writes to other systems, so that they can reject the
+/// writes of an earlier leader.
+/// </param>
+/// <param name="StillLeading">
+/// A comparison that succeeds only while this leadership lasts. It is evaluated atomically with the transaction that
+/// contains it.
+/// </param>
 public sealed record LeaderContext(string Name, long FencingToken, Compare StillLeading);
 
-/// <summary>A background service that runs on one instance of the application; the others stand by.</summary>
+/// <summary>
+/// A background service that runs on one instance of the application, while the other instances stand by.
+/// </summary>
 /// <remarks>
-/// <para>Added by <see cref="QuorateExtensions.AddLeaderService{TService}"/>, which gives it its election.</para>
+/// <para>Add it with <see cref="QuorateExtensions.AddLeaderService{TService}"/>, which sets up its election.</para>
 /// <para>
-/// <b>What is not promised</b>: that two never overlap. A process that stands still learns late that it leads no more. Data in the cluster is
-/// protected by <see cref="LeaderContext.StillLeading"/>, data elsewhere by <see cref="LeaderContext.FencingToken"/>.
+/// <b>Two instances can overlap</b>, because a paused process notices late that it has lost the leadership. Protect
+/// data in the cluster with <see cref="LeaderContext.StillLeading"/>, and data elsewhere with
+/// <see cref="LeaderContext.FencingToken"/>.
 /// </para>
 /// </remarks>
 public abstract class LeaderBackgroundService : IHostedService
 {
     private LeaderLoop? _loop;
 
-    /// <summary>Begins to campaign; the host's start does not wait for an outcome.</summary>
+    /// <summary>Starts the campaign. The startup of the host does not wait for the election.</summary>
     public Task StartAsync(CancellationToken cancellationToken)
     {
         LeaderLoop loop = _loop ?? throw new InvalidOperationException(
@@ -31,12 +40,18 @@ public abstract class LeaderBackgroundService : IHostedService
         return Task.CompletedTask;
     }
 
-    /// <summary>Stops the work, then resigns: the next instance starts at once.</summary>
+    /// <summary>Stops the work and then resigns, so that the next instance takes over immediately.</summary>
     public Task StopAsync(CancellationToken cancellationToken) => _loop?.StopAsync(cancellationToken) ?? Task.CompletedTask;
 
-    /// <summary>The work, begun each time this instance is elected. When it ends or throws, this instance resigns, and campaigns again after a pause.</summary>
-    /// <param name="leader">This leadership.</param>
-    /// <param name="stop">Cancelled when the host stops, and a tenth of the lease's time before another can lead: the work must end then.</param>
+    /// <summary>
+    /// Runs each time this instance is elected. When the method returns or throws, the instance resigns and campaigns
+    /// again after a delay.
+    /// </summary>
+    /// <param name="leader">The current leadership.</param>
+    /// <param name="stop">
+    /// Canceled when the host stops, or a tenth of the lease's TTL before another instance can become the leader. The
+    /// work must stop then.
+    /// </param>
     protected abstract Task ExecuteAsync(LeaderContext leader, CancellationToken stop);
 
     internal void Attach(LeaderElection election, string name, TimeSpan timeToLive, ILogger logger, TimeProvider time) =>

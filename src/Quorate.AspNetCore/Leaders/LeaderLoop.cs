@@ -52,7 +52,9 @@ internal sealed class LeaderLoop(
             Leadership leadership = await election.CampaignAsync(Environment.MachineName, timeToLive, _stop.Token).ConfigureAwait(false);
             await using (leadership.ConfigureAwait(false))
             {
-                logger.LogInformation("{Service} leads on this instance, with fencing token {Token}.", name, leadership.FencingToken);
+                logger.LogInformation(
+                    "{Service} is the leader on this instance, with fencing token {Token}.",
+                    name, leadership.FencingToken);
                 await WorkAsync(leadership).ConfigureAwait(false);
             }
 
@@ -64,13 +66,13 @@ internal sealed class LeaderLoop(
         }
         catch (QuorateException e)
         {
-            logger.LogWarning("{Service} cannot take part in its election, and tries again: {Reason}", name, e.Message);
+            logger.LogWarning("{Service} cannot take part in its election and will retry: {Reason}", name, e.Message);
             return e is not RefusedException;
         }
         catch (Exception e)
         {
             // Thrown by what the service has registered with its token.
-            logger.LogError(e, "{Service} has failed when it was stopped.", name);
+            logger.LogError(e, "{Service} failed while it was stopping.", name);
         }
 
         return false;
@@ -90,7 +92,8 @@ internal sealed class LeaderLoop(
             if (!working.IsCompleted)
             {
                 logger.LogError(
-                    "{Service} goes on although another instance may lead now: it must end when its token is cancelled. Until it does, this instance stands back.", name);
+                    "{Service} is still running, although another instance may now be the leader. It must stop when "
+                    + "its token is canceled. This instance will not campaign until it has stopped.", name);
             }
         }
 
@@ -104,7 +107,7 @@ internal sealed class LeaderLoop(
         }
         catch (Exception e)
         {
-            logger.LogError(e, "{Service} has failed; this instance resigns, and campaigns again after a pause.", name);
+            logger.LogError(e, "{Service} failed. This instance resigns and will campaign again after a delay.", name);
         }
     }
 }

@@ -8,10 +8,14 @@ namespace Quorate.AspNetCore;
 public static partial class QuorateExtensions
 {
     /// <summary>Adds a service that runs on one instance of the application at a time.</summary>
-    /// <typeparam name="TService">The service; its constructor takes what the application's services have.</typeparam>
-    /// <param name="builder">Says which cluster elects.</param>
-    /// <param name="name">Of the election, without '/'. The same class may be added under several names.</param>
-    /// <param name="timeToLive">How long after the death of the leader's process the next one takes over; default 15 s.</param>
+    /// <typeparam name="TService">The service. Its constructor arguments come from dependency injection.</typeparam>
+    /// <param name="builder">The result of <c>AddQuorate</c>, which selects the cluster for the election.</param>
+    /// <param name="name">
+    /// The name of the election, without '/'. The same class may be added under several names.
+    /// </param>
+    /// <param name="timeToLive">
+    /// How long after the leader's process dies the next instance takes over. Default: 15 s.
+    /// </param>
     public static IQuorateBuilder AddLeaderService<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TService>(
         this IQuorateBuilder builder, string name, TimeSpan? timeToLive = null)
         where TService : LeaderBackgroundService

@@ -7,9 +7,13 @@ namespace Quorate.AspNetCore;
 
 public static partial class QuorateExtensions
 {
-    /// <summary>Keeps the pages of <c>AddOutputCache()</c> in the cluster, for all instances; it may come before or after that call.</summary>
+    /// <summary>
+    /// Stores the output cache in the cluster, shared by all instances. Call it before or after ASP.NET Core's
+    /// <c>AddOutputCache()</c>.
+    /// </summary>
     /// <remarks>
-    /// While the cluster is out of reach pages are made anew each time, and evicting throws. A page lives for a day at most.
+    /// While the cluster is unreachable, pages are rendered on every request, and an eviction throws. A page is cached
+    /// for at most 1 day.
     /// </remarks>
     public static IQuorateBuilder AddOutputCache(this IQuorateBuilder builder, Action<QuorateCacheOptions>? configure = null)
     {

@@ -5,29 +5,35 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Quorate.AspNetCore;
 
-/// <summary>What a limit does while the cluster is out of reach.</summary>
+/// <summary>The behavior of a rate limit while the cluster is unreachable.</summary>
 public enum LimitWithoutCluster
 {
-    /// <summary>Each instance hands out its share: the limit, divided by the instances that took part last.</summary>
+    /// <summary>Each instance permits its share: the limit divided by the last known number of instances.</summary>
     LocalShare,
 
-    /// <summary>Nothing passes.</summary>
+    /// <summary>All requests are rejected.</summary>
     Reject,
 }
 
-/// <summary>Limits for all instances of an application together, for <c>AddRateLimiter</c>.</summary>
+/// <summary>Rate limits that all instances of an application share, for use with <c>AddRateLimiter</c>.</summary>
 public static class QuorateLimit
 {
-    /// <summary>So many requests in each window, whichever instances they reach: never more, perhaps a few less.</summary>
+    /// <summary>
+    /// Limits the requests per window across all instances. The limit is never exceeded, but slightly fewer requests
+    /// may be permitted.
+    /// </summary>
     /// <remarks>
-    /// The cluster's clock alone counts: a window begins with the first request after the last one. Refusals tell when it ends
-    /// (<see cref="MetadataName.RetryAfter"/>).
+    /// Only the cluster's clock is used. A window starts with the first request after the previous window has ended. A
+    /// rejection reports when the window ends (<see cref="MetadataName.RetryAfter"/>).
     /// </remarks>
     /// <param name="http">The request.</param>
-    /// <param name="key">Who is limited. Policies with the same key, number and window share their permits: put the policy's name into it if they must not.</param>
-    /// <param name="permits">How many.</param>
-    /// <param name="window">In whole seconds, at least 2.</param>
-    /// <param name="withoutCluster">What happens while the cluster is out of reach.</param>
+    /// <param name="key">
+    /// The partition key, such as a user. Policies with the same key, limit and window share their permits. To separate
+    /// them, include the name of the policy in the key.
+    /// </param>
+    /// <param name="permits">The maximum number of requests per window.</param>
+    /// <param name="window">The length of the window in whole seconds, at least 2 s.</param>
+    /// <param name="withoutCluster">The behavior while the cluster is unreachable.</param>
     /// <param name="client">The name given to <c>AddQuorate</c>.</param>
     public static RateLimitPartition<string> FixedWindow(
         HttpContext http, string key, int permits, TimeSpan window, LimitWithoutCluster withoutCluster = LimitWithoutCluster.LocalShare, string? client = null)
@@ -36,7 +42,12 @@ public static class QuorateLimit
         ArgumentNullException.ThrowIfNull(key);
         ArgumentOutOfRangeException.ThrowIfLessThan(permits, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(window, TimeSpan.FromSeconds(2));
-        if (window.Ticks % TimeSpan.TicksPerSecond != 0) { throw new ArgumentOutOfRangeException(nameof(window), window, "a window has whole seconds"); }
+        if (window.Ticks % TimeSpan.TicksPerSecond != 0)
+        {
+            throw new ArgumentOutOfRangeException(
+                nameof(window), window, "the window must be a whole number of seconds");
+        }
+
         SharedLimits limits = http.RequestServices.GetRequiredKeyedService<SharedLimits>(client);
         string name = string.Create(CultureInfo.InvariantCulture, $"{permits}/{window.TotalSeconds}/{key}");
         return RateLimitPartition.Get(name, name => new ClusterRateLimiter(limits, name, permits, window, withoutCluster));

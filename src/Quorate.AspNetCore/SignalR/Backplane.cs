@@ -57,7 +57,8 @@ internal sealed class Backplane : IDisposable
         if (bytes.Length > MostBytes)
         {
             throw new InvalidOperationException(
-                $"a message to clients of other instances may have {MostBytes} bytes in all of the hub's protocols together; this one has {bytes.Length}: send a link to it");
+                $"a message to clients of other instances is limited to {MostBytes} bytes across all hub protocols, "
+                + $"but this one has {bytes.Length}; send a link to the data instead");
         }
 
         var waiting = new Waiting(bytes, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
@@ -131,12 +132,15 @@ internal sealed class Backplane : IDisposable
             catch (CompactedException e)
             {
                 // What is told from there on is not lost. A hub that was quiet has missed nothing: the store has only given up the revisions of others.
-                _logger.LogWarning("This instance was cut off, and the store has given up older revisions: messages to its clients from before {Revision} are lost, if there were any.", e.RestartFrom);
+                _logger.LogWarning(
+                    "This instance was disconnected, and the store has since been compacted. Any messages to its "
+                    + "clients before revision {Revision} are lost.", e.RestartFrom);
                 next = e.RestartFrom;
             }
             catch (QuorateException e)
             {
-                _logger.LogWarning("This instance hears nothing of the others, and tries again: {Reason}", e.Message);
+                _logger.LogWarning(
+                    "This instance cannot receive messages from other instances and will retry: {Reason}", e.Message);
                 await Task.Delay(Pause, _space.Time, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
             catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)

@@ -36,7 +36,8 @@ internal sealed class ClientResults
         if (result.InvocationId is not { } id || !_pending.TryGetValue(id, out Pending? pending)) { return; } // Given up, or answered already.
         if (connectionId is not null && pending.ConnectionId != connectionId)
         {
-            throw new InvalidOperationException($"connection '{connectionId}' returns what another one was asked for");
+            throw new InvalidOperationException(
+                $"connection '{connectionId}' returned a result that was requested from another connection");
         }
 
         if (_pending.TryRemove(id, out _)) { pending.Complete(result); }

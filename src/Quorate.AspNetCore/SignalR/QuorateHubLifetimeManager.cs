@@ -206,7 +206,7 @@ internal sealed class QuorateHubLifetimeManager<THub> : HubLifetimeManager<THub>
                 Write(message);
                 break;
             default:
-                _logger.LogWarning("A message of another instance is not understood: {Action}", message.Action);
+                _logger.LogWarning("A message from another instance has an unknown action: {Action}", message.Action);
                 break;
         }
     }

@@ -3,16 +3,17 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Quorate.AspNetCore;
 
-/// <summary>A cluster behind hubs.</summary>
+/// <summary>Extension methods that use a cluster as a SignalR backplane.</summary>
 public static class QuorateSignalRExtensions
 {
-    /// <summary>Lets hubs reach the clients of all instances.</summary>
+    /// <summary>Adds a backplane, so that hubs reach the clients of all instances.</summary>
     /// <remarks>
-    /// All clients of a hub see one order of messages, also when the cluster loses its leader; each message comes once at most. A client must stay with its
-    /// instance while it is connected, unless it uses WebSockets alone without negotiation. While the cluster is out of reach, sending throws, but for
-    /// messages to one connection of the same instance. Meant for some thousand messages a second in all.
+    /// All clients of a hub receive messages in the same order, even if the cluster loses its leader. Delivery is at
+    /// most once. Clients need sticky sessions, unless they use only WebSockets and skip negotiation. While the cluster
+    /// is unreachable, sending throws, except to a single connection on the same instance. The backplane is designed
+    /// for a few thousand messages per second in total.
     /// </remarks>
-    /// <param name="builder">The application's hubs.</param>
+    /// <param name="builder">The application's SignalR builder.</param>
     /// <param name="client">The name given to <c>AddQuorate</c>.</param>
     public static ISignalRServerBuilder AddQuorate(this ISignalRServerBuilder builder, string? client = null)
     {

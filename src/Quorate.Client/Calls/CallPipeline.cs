@@ -78,7 +78,7 @@ internal sealed class CallPipeline(
         CallEnd<TResponse> end = await RunAsync(rpc, request, repeat, timeout, cancellationToken, attemptTimeout, read).ConfigureAwait(false);
         if (end.Answer is { } answer) { return (answer, end.MayHaveHappened); }
         if (!end.IsLate) { throw FailureClassifier.ToException(end.Failure!, end.MayHaveHappened); }
-        string reason = $"no success within {timeout.TotalSeconds:0.###} s; last: {end.Failure!.Message}";
+        string reason = $"timed out after {timeout.TotalSeconds:0.###} s; last error: {end.Failure!.Message}";
         throw end.MayHaveHappened
             ? new OutcomeUnknownException(StatusCode.DeadlineExceeded, reason, end.Failure)
             : new UnavailableException(StatusCode.DeadlineExceeded, reason, end.Failure);

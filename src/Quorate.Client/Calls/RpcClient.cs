@@ -117,7 +117,7 @@ internal sealed class RpcClient : IDisposable
             }
             catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
             {
-                throw new RpcFailure(StatusCode.DeadlineExceeded, "no server has logged the user in in time", wasSent: false, e);
+                throw new RpcFailure(StatusCode.DeadlineExceeded, "authentication timed out", wasSent: false, e);
             }
         }
     }

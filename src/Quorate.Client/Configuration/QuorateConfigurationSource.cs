@@ -2,39 +2,47 @@ using Microsoft.Extensions.Configuration;
 
 namespace Quorate.Client;
 
-/// <summary>Settings from keys: what is behind the prefix is the setting's name, '/' for ':'. They are reloaded when a key changes.</summary>
+/// <summary>
+/// A configuration source that reads settings from keys and reloads them when a key changes. The part of a key after
+/// the prefix is the name of the setting, with '/' in place of ':'.
+/// </summary>
 public sealed class QuorateConfigurationSource : IConfigurationSource
 {
-    /// <summary>The cluster.</summary>
+    /// <summary>The options for the connection to the cluster.</summary>
     public QuorateClientOptions Client { get; } = new();
 
-    /// <summary>Keys that begin so are settings, e.g. <c>config/shop/</c>.</summary>
+    /// <summary>The prefix of the keys that hold settings, for example <c>config/shop/</c>.</summary>
     public string Prefix { get; set; } = "config/";
 
-    /// <summary>Start without these settings if the cluster cannot be read in time; they come when it can. Default: the start fails.</summary>
+    /// <summary>
+    /// If true, the application starts without these settings when the cluster cannot be read in time, and loads them
+    /// later. By default, startup fails.
+    /// </summary>
     public bool IsOptional { get; set; }
 
     /// <summary>
-    /// A file that keeps the settings as they were read last, for starts while the cluster cannot be read. It is for this process' user alone, and may hold
-    /// secrets. Null: none.
+    /// A file that caches the last settings that were read, so that the application can start while the cluster is
+    /// unreachable. The file may contain secrets, and only the user of this process can access it. Null disables it.
     /// </summary>
     public string? CacheFile { get; set; }
 
-    /// <summary>Time for the first reading. Default: 10 s.</summary>
+    /// <summary>The timeout for the initial load. Default: 10 s.</summary>
     public TimeSpan LoadTimeout { get; set; } = TimeSpan.FromSeconds(10);
 
     /// <inheritdoc/>
     public IConfigurationProvider Build(IConfigurationBuilder builder) => new QuorateConfigurationProvider(this);
 }
 
-/// <summary>Adds settings that live in a cluster.</summary>
+/// <summary>Extension methods that add configuration stored in a cluster.</summary>
 public static class QuorateConfigurationExtensions
 {
-    /// <summary>Adds the keys of a prefix as settings that reload by themselves.</summary>
-    /// <exception cref="ArgumentException">When the configuration is built: the options are wrong.</exception>
+    /// <summary>Adds the keys under a prefix as settings that reload automatically.</summary>
+    /// <exception cref="ArgumentException">
+    /// Thrown when the configuration is built, if the options are invalid.
+    /// </exception>
     /// <exception cref="UnavailableException">
-    /// When the configuration is built: the cluster cannot be read, there is no <see cref="QuorateConfigurationSource.CacheFile"/> yet, and the source is
-    /// not optional.
+    /// Thrown when the configuration is built, if the cluster cannot be read, the
+    /// <see cref="QuorateConfigurationSource.CacheFile"/> does not exist yet, and the source is not optional.
     /// </exception>
     public static IConfigurationBuilder AddQuorate(this IConfigurationBuilder builder, Action<QuorateConfigurationSource> configure)
     {

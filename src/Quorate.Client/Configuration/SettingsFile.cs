@@ -20,7 +20,9 @@ internal static class SettingsFile
         }
         catch (Exception e) when (e is JsonException or ArgumentNullException or UnauthorizedAccessException)
         {
-            throw new IOException($"CacheFile '{path}' cannot be read: {e.Message}; delete it, and start with the cluster", e);
+            throw new IOException(
+                $"CacheFile '{path}' cannot be read: {e.Message}; delete it, and start while the cluster is "
+                + "reachable", e);
         }
     }
 

@@ -2,7 +2,9 @@ using Quorate.Client.Calls;
 
 namespace Quorate.Client;
 
-/// <summary>An instance that is known. Dispose of it before the process ends, so that nobody is sent to it any more.</summary>
+/// <summary>
+/// A registered service instance. Dispose of it before the process exits, so that clients are no longer directed to it.
+/// </summary>
 public sealed class ServiceRegistration : IAsyncDisposable
 {
     private static readonly TimeSpan PauseBetweenAttempts = TimeSpan.FromSeconds(1);
@@ -18,10 +20,13 @@ public sealed class ServiceRegistration : IAsyncDisposable
     internal ServiceRegistration(QuorateClient client, Blob key, Blob value, TimeSpan timeToLive) =>
         (_client, _key, _value, _timeToLive) = (client, key, value, timeToLive);
 
-    /// <summary>Whether it is surely listed at this moment. False while the cluster is out of reach for longer than the lease lives.</summary>
+    /// <summary>
+    /// True if the instance is guaranteed to be registered now. It is false while the cluster has been unreachable for
+    /// longer than the TTL of the lease.
+    /// </summary>
     public bool IsRegistered => _lease is { IsAlive: true };
 
-    /// <summary>Takes it off the list.</summary>
+    /// <summary>Deregisters the instance.</summary>
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync().ConfigureAwait(false);

@@ -6,26 +6,32 @@ using System.Text.Json.Serialization;
 namespace Quorate.Client;
 
 /// <summary>One running instance of a service.</summary>
-/// <param name="Id">Unique among the service's instances.</param>
-/// <param name="Address">Where it is reached, e.g. <c>http://10.0.0.7:8080</c>.</param>
-/// <param name="Tags">Whatever else its users should know.</param>
+/// <param name="Id">An id that is unique among the instances of the service.</param>
+/// <param name="Address">The address of the instance, for example <c>http://10.0.0.7:8080</c>.</param>
+/// <param name="Tags">Optional metadata for clients of the service.</param>
 public sealed record ServiceInstance(string Id, string Address, IReadOnlyDictionary<string, string>? Tags = null);
 
-/// <summary>Who offers a service, at one revision.</summary>
+/// <summary>The instances of a service at one revision.</summary>
 /// <param name="Revision">The store's revision.</param>
-/// <param name="Instances">By id.</param>
+/// <param name="Instances">The instances, sorted by id.</param>
 public sealed record ServiceSnapshot(long Revision, ImmutableArray<ServiceInstance> Instances);
 
-/// <summary>Which instances of which services run: keys <c>PREFIX/SERVICE/ID</c>, each with the lease of its process. Any thread.</summary>
-/// <param name="client">The cluster.</param>
-/// <param name="prefix">Where the keys lie.</param>
+/// <summary>
+/// Registers and discovers service instances. Each instance is a key <c>PREFIX/SERVICE/ID</c>, attached to a lease of
+/// its process. This class is thread-safe.
+/// </summary>
+/// <param name="client">The client of the cluster.</param>
+/// <param name="prefix">The prefix of the keys.</param>
 public sealed class ServiceRegistry(QuorateClient client, string prefix = "services")
 {
-    /// <summary>Makes an instance known until it is disposed of. If its lease is lost (the cluster was out of reach), it is registered anew.</summary>
-    /// <param name="service">Name of the service, without '/'.</param>
-    /// <param name="instance">The instance. Another one of the same id is replaced.</param>
-    /// <param name="timeToLive">How long after the death of the process it is still listed; default 15 s.</param>
-    /// <param name="cancellationToken">Stops waiting for the first registration.</param>
+    /// <summary>
+    /// Registers an instance until the registration is disposed of. If the lease is lost because the cluster was
+    /// unreachable, the instance is registered again.
+    /// </summary>
+    /// <param name="service">The name of the service, without '/'.</param>
+    /// <param name="instance">The instance. It replaces an instance with the same id.</param>
+    /// <param name="timeToLive">How long the instance stays registered after its process dies. Default: 15 s.</param>
+    /// <param name="cancellationToken">Cancels the wait for the first registration.</param>
     public async Task<ServiceRegistration> RegisterAsync(
         string service, ServiceInstance instance, TimeSpan? timeToLive = null, CancellationToken cancellationToken = default)
     {
@@ -45,14 +51,14 @@ public sealed class ServiceRegistry(QuorateClient client, string prefix = "servi
         }
     }
 
-    /// <summary>Who offers the service now.</summary>
+    /// <summary>Returns the current instances of a service.</summary>
     public async Task<ServiceSnapshot> GetAsync(string service, CancellationToken cancellationToken = default)
     {
         RangeResult found = await client.Kv.RangeAsync(KeyRange.Prefix(KeyOf(service)), null, cancellationToken).ConfigureAwait(false);
         return SnapshotOf(service, found.Revision, found.Items);
     }
 
-    /// <summary>Who offers the service, and again after each change, for as long as it is read.</summary>
+    /// <summary>Yields the instances of a service, first as they are now and then after each change.</summary>
     public async IAsyncEnumerable<ServiceSnapshot> DiscoverAsync(string service, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         await foreach (MirrorState state in client.MirrorAsync(KeyRange.Prefix(KeyOf(service)), cancellationToken).ConfigureAwait(false))

@@ -1,29 +1,34 @@
 namespace Quorate.Client;
 
-/// <summary>What a failure tells of the request.</summary>
+/// <summary>Whether a failed request may have taken effect.</summary>
 public enum Outcome
 {
-    /// <summary>It was not carried out, and will not be.</summary>
+    /// <summary>The request was not applied, and will not be.</summary>
     NothingHappened,
 
-    /// <summary>It may have been carried out, or may be yet.</summary>
+    /// <summary>The request may have been applied, or may still be applied later.</summary>
     Unknown,
 }
 
-/// <summary>A request that did not succeed. <see cref="Outcome"/> is the first thing to look at after a write.</summary>
+/// <summary>The base class for failed requests. After a failed write, check <see cref="Outcome"/> first.</summary>
 public abstract class QuorateException : Exception
 {
     private protected QuorateException(StatusCode status, string message, Outcome outcome, Exception? inner = null)
         : base(message, inner) => (Status, Outcome) = (status, outcome);
 
-    /// <summary>The server's status, or what comes nearest if no server answered.</summary>
+    /// <summary>The gRPC status from the server, or the closest status if no server responded.</summary>
     public StatusCode Status { get; }
 
-    /// <summary>Whether it may have happened. Of a read: <see cref="Outcome.NothingHappened"/>, since it changes nothing.</summary>
+    /// <summary>
+    /// Whether the request may have taken effect. For a read, it is always <see cref="Outcome.NothingHappened"/>.
+    /// </summary>
     public Outcome Outcome { get; }
 }
 
-/// <summary>No server could be asked in time, or all said that they cannot at the moment. Nothing happened: it may be asked again.</summary>
+/// <summary>
+/// No server was reachable in time, or all servers were temporarily unavailable. The request was not applied and is
+/// safe to retry.
+/// </summary>
 public sealed class UnavailableException : QuorateException
 {
     internal UnavailableException(StatusCode status, string message, Exception? inner = null)
@@ -32,8 +37,13 @@ public sealed class UnavailableException : QuorateException
     }
 }
 
-/// <summary>A write was sent, and no answer tells what became of it: it may have happened, or may happen yet.</summary>
-/// <remarks>Reading shows only whether it has happened by then. Repeating it may do it twice, unless the write allows for that.</remarks>
+/// <summary>
+/// A write was sent, but its outcome is unknown. It may have been applied, or may still be applied later.
+/// </summary>
+/// <remarks>
+/// A read shows only whether the write has been applied so far. A retry may apply the write twice, unless the write is
+/// idempotent.
+/// </remarks>
 public sealed class OutcomeUnknownException : QuorateException
 {
     internal OutcomeUnknownException(StatusCode status, string message, Exception? inner = null)
@@ -42,7 +52,7 @@ public sealed class OutcomeUnknownException : QuorateException
     }
 }
 
-/// <summary>The server refused, and would do so again.</summary>
+/// <summary>The server rejected the request, and would also reject a retry.</summary>
 public class RefusedException : QuorateException
 {
     internal RefusedException(StatusCode status, string message, Outcome outcome, Exception? inner = null)
@@ -51,7 +61,9 @@ public class RefusedException : QuorateException
     }
 }
 
-/// <summary>The user, the password or the token is wrong, or the user may not do this. Nothing happened.</summary>
+/// <summary>
+/// The user name, password or token is invalid, or the user lacks permission. The request was not applied.
+/// </summary>
 public sealed class AccessDeniedException : RefusedException
 {
     internal AccessDeniedException(StatusCode status, string message, Outcome outcome, Exception? inner = null)
@@ -60,7 +72,7 @@ public sealed class AccessDeniedException : RefusedException
     }
 }
 
-/// <summary>There is no such lease, or no more. Nothing happened.</summary>
+/// <summary>The lease does not exist, has expired or was revoked. The request was not applied.</summary>
 public sealed class LeaseNotFoundException : RefusedException
 {
     internal LeaseNotFoundException(string message, Outcome outcome, Exception? inner = null)
@@ -69,26 +81,27 @@ public sealed class LeaseNotFoundException : RefusedException
     }
 }
 
-/// <summary>What was asked for lies before the oldest revision that the store still has.</summary>
+/// <summary>The requested revision has been compacted: it is older than the oldest revision in the store.</summary>
 public sealed class CompactedException : RefusedException
 {
     internal CompactedException(long restartFrom, string message, Outcome outcome = Outcome.NothingHappened, Exception? inner = null)
         : base(StatusCode.OutOfRange, message, outcome, inner) => RestartFrom = restartFrom;
 
     /// <summary>
-    /// Of a watch: the oldest revision that can be watched. Events before it are lost: to miss nothing, read the keys anew and watch from
-    /// that answer's revision + 1, as <see cref="QuorateClient.MirrorAsync"/> does. Of a read: 0, the server does not say.
+    /// For a watch, the oldest revision that can be watched. Earlier events are lost. To miss no change, read the keys
+    /// again and watch from the revision of that response + 1, as <see cref="QuorateClient.MirrorAsync"/> does. For a
+    /// read it is 0, because the server does not report it.
     /// </summary>
     public long RestartFrom { get; }
 }
 
-/// <summary>The caller's token was cancelled.</summary>
+/// <summary>The caller's cancellation token was canceled.</summary>
 public sealed class CallCanceledException : OperationCanceledException
 {
     internal CallCanceledException(Outcome outcome, CancellationToken token)
         : base(outcome == Outcome.Unknown ? "cancelled after it was sent: it may have happened" : "cancelled; nothing happened", token) =>
         Outcome = outcome;
 
-    /// <summary>Whether the request may have been carried out.</summary>
+    /// <summary>Whether the request may have taken effect.</summary>
     public Outcome Outcome { get; }
 }

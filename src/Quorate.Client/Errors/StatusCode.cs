@@ -1,56 +1,56 @@
 namespace Quorate.Client;
 
-/// <summary>gRPC's status codes, by its names and numbers.</summary>
+/// <summary>The gRPC status codes, with their standard names and numbers.</summary>
 public enum StatusCode
 {
-    /// <summary>Done.</summary>
+    /// <summary>The request succeeded.</summary>
     OK = 0,
 
-    /// <summary>The caller gave up.</summary>
+    /// <summary>The caller canceled the request.</summary>
     Canceled = 1,
 
-    /// <summary>Nobody knows better.</summary>
+    /// <summary>An error occurred that has no more specific code.</summary>
     Unknown = 2,
 
-    /// <summary>The request is wrong.</summary>
+    /// <summary>The request is invalid.</summary>
     InvalidArgument = 3,
 
-    /// <summary>Time ran out.</summary>
+    /// <summary>The request timed out.</summary>
     DeadlineExceeded = 4,
 
-    /// <summary>There is no such thing.</summary>
+    /// <summary>The requested entity does not exist.</summary>
     NotFound = 5,
 
-    /// <summary>It is there already.</summary>
+    /// <summary>The entity already exists.</summary>
     AlreadyExists = 6,
 
-    /// <summary>This user may not.</summary>
+    /// <summary>The user lacks permission for the request.</summary>
     PermissionDenied = 7,
 
-    /// <summary>Too much, too many or too large.</summary>
+    /// <summary>A quota, rate limit or size limit was exceeded.</summary>
     ResourceExhausted = 8,
 
-    /// <summary>Not in the state that the server is in.</summary>
+    /// <summary>The server is not in the state that the request requires.</summary>
     FailedPrecondition = 9,
 
-    /// <summary>A conflict.</summary>
+    /// <summary>The request was aborted because of a conflict.</summary>
     Aborted = 10,
 
-    /// <summary>Outside of what is valid now.</summary>
+    /// <summary>The request is outside the range that is currently valid.</summary>
     OutOfRange = 11,
 
-    /// <summary>This server does not do that.</summary>
+    /// <summary>The server does not implement the request.</summary>
     Unimplemented = 12,
 
-    /// <summary>The server is broken.</summary>
+    /// <summary>An internal server error occurred.</summary>
     Internal = 13,
 
-    /// <summary>Not now.</summary>
+    /// <summary>The service is temporarily unavailable.</summary>
     Unavailable = 14,
 
-    /// <summary>Data was lost or damaged.</summary>
+    /// <summary>Data was lost or corrupted.</summary>
     DataLoss = 15,
 
-    /// <summary>Nobody knows who the caller is.</summary>
+    /// <summary>The request has no valid authentication credentials.</summary>
     Unauthenticated = 16,
 }

@@ -90,7 +90,9 @@ internal sealed class WatchJudge(Proto.WatchCreateRequest what, RetryRules rules
         if (response.CompactRevision > 0)
         {
             return new CompactedException(
-                response.CompactRevision, $"events before revision {response.CompactRevision} are compacted: read the keys anew, and watch from there");
+                response.CompactRevision,
+                $"events before revision {response.CompactRevision} are compacted; read the keys again, and watch from "
+                + "the revision of that read");
         }
 
         // A refusal comes as the text of a status: "rpc error: code = PermissionDenied desc = etcdserver: permission denied".

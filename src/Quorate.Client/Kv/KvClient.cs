@@ -5,11 +5,12 @@ using Proto = Quorate.FrontDoors.Etcd.Protos;
 
 namespace Quorate.Client;
 
-/// <summary>Keys: reads, writes, transactions. Any thread.</summary>
+/// <summary>Reads and writes keys, and runs transactions. This class is thread-safe.</summary>
 /// <remarks>
-/// Every method throws <see cref="QuorateException"/> if it does not succeed, whose <see cref="QuorateException.Outcome"/> says whether
-/// it may have happened. Reads are asked again within the call's time; writes only after failures that are certain to have done nothing.
-/// To repeat a write of unknown outcome safely, use <see cref="QuorateClient.OpenWriteSessionAsync"/>.
+/// Every method throws <see cref="QuorateException"/> on failure, and <see cref="QuorateException.Outcome"/> reports
+/// whether the request may have taken effect. The client retries reads until the call times out. It retries a write
+/// only if the failed attempt is certain to have had no effect. To retry a write with an unknown outcome safely, use
+/// <see cref="QuorateClient.OpenWriteSessionAsync"/>.
 /// </remarks>
 public sealed class KvClient
 {
@@ -19,46 +20,67 @@ public sealed class KvClient
 
     internal KvClient(CallPipeline calls, TimeSpan timeout, Session? session = null) => (_calls, _timeout, _session) = (calls, timeout, session);
 
-    /// <summary>The same, with another time for each call, all its attempts together.</summary>
+    /// <summary>Returns a client with a different timeout. The timeout covers all attempts of a call.</summary>
     public KvClient WithTimeout(TimeSpan timeout)
     {
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeout, TimeSpan.Zero);
         return new(_calls, timeout, _session);
     }
 
-    /// <summary>The same, whose reads show at least what the session has read and written, and are answered by one member if that has it.</summary>
-    /// <param name="session">Remembers; one for each who must not be shown less than before, not one for all.</param>
+    /// <summary>
+    /// Returns a client with session consistency: its reads reflect at least what the session has read and written. A
+    /// member that has this data serves them locally.
+    /// </summary>
+    /// <param name="session">
+    /// The session. Use one for each user or other party that needs this guarantee, not one for all.
+    /// </param>
     public KvClient WithSession(Session session)
     {
         ArgumentNullException.ThrowIfNull(session);
         return new(_calls, _timeout, session);
     }
 
-    /// <summary>Reads one key, linearizable unless told otherwise. Null: there is none.</summary>
+    /// <summary>Reads one key, and returns null if it does not exist. Reads are linearizable by default.</summary>
     public async Task<KeyValue?> GetAsync(Blob key, RangeOptions? options = null, CancellationToken cancellationToken = default)
     {
         RangeResult result = await RangeAsync(key, options, cancellationToken).ConfigureAwait(false);
         return result.Items.Length == 0 ? null : result.Items[0];
     }
 
-    /// <summary>Reads a range in one answer. For ranges of unknown size use <see cref="ScanAsync"/>.</summary>
-    /// <exception cref="ArgumentException"><see cref="RangeOptions.Level"/> is set in a session, which says itself how fresh its reads are.</exception>
+    /// <summary>Reads a range in one response. For ranges of unknown size, use <see cref="ScanAsync"/>.</summary>
+    /// <exception cref="ArgumentException">
+    /// <see cref="RangeOptions.Level"/> is set on a client with a session, which determines the consistency level
+    /// itself.
+    /// </exception>
     public async Task<RangeResult> RangeAsync(KeyRange keys, RangeOptions? options = null, CancellationToken cancellationToken = default)
     {
         ReadLevel? level = options?.Level;
-        if (level is not null && _session is not null) { throw new ArgumentException("the client has a session, which says how fresh its reads are", nameof(options)); }
+        if (level is not null && _session is not null)
+        {
+            throw new ArgumentException(
+                "a consistency level cannot be set on a client with a session", nameof(options));
+        }
+
         Freshness? read = level is null ? null : new(level.Text);
         Proto.RangeResponse answer = await CallAsync(Rpcs.Range, KvMessages.Range(keys, options), Repeat.Freely, read, cancellationToken).ConfigureAwait(false);
         return RangeResult.Of(answer) with { Age = RangeResult.AgeOf(read) };
     }
 
-    /// <summary>Reads a range page by page, all at one revision: at most two pages are in memory, whatever the range's size.</summary>
-    /// <param name="keys">Which keys; they come in their order.</param>
-    /// <param name="pageSize">Keys per request.</param>
-    /// <param name="options">Only <see cref="RangeOptions.Revision"/>, <see cref="RangeOptions.Serializable"/>, <see cref="RangeOptions.Level"/> and
-    /// <see cref="RangeOptions.KeysOnly"/> may be set: a page ends where the next begins.</param>
-    /// <param name="cancellationToken">Stops it.</param>
-    /// <exception cref="CompactedException">The revision was compacted while it was read; begin again.</exception>
+    /// <summary>
+    /// Reads a range page by page, at a single revision. At most two pages are in memory, regardless of the size of the
+    /// range.
+    /// </summary>
+    /// <param name="keys">The range. Its keys are returned in ascending order.</param>
+    /// <param name="pageSize">The number of keys per request.</param>
+    /// <param name="options">
+    /// Only <see cref="RangeOptions.Revision"/>, <see cref="RangeOptions.Serializable"/>,
+    /// <see cref="RangeOptions.Level"/> and <see cref="RangeOptions.KeysOnly"/> may be set, because each page must
+    /// start where the previous one ended.
+    /// </param>
+    /// <param name="cancellationToken">Cancels the scan.</param>
+    /// <exception cref="CompactedException">
+    /// The revision was compacted during the scan. Start the scan again.
+    /// </exception>
     public async IAsyncEnumerable<KeyValue> ScanAsync(
         KeyRange keys, int pageSize = 1000, RangeOptions? options = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
@@ -80,19 +102,23 @@ public sealed class KvClient
         }
     }
 
-    /// <summary>Puts a key.</summary>
-    /// <exception cref="OutcomeUnknownException">No answer came after it was sent: it may have happened, or may happen yet.</exception>
-    /// <exception cref="UnavailableException">Nothing happened.</exception>
-    /// <exception cref="RefusedException">Nothing happened; e.g. <see cref="LeaseNotFoundException"/>.</exception>
+    /// <summary>Creates or updates a key.</summary>
+    /// <exception cref="OutcomeUnknownException">
+    /// The request was sent, but no response arrived. It may have been applied, or may still be applied later.
+    /// </exception>
+    /// <exception cref="UnavailableException">The cluster is unavailable. The request was not applied.</exception>
+    /// <exception cref="RefusedException">
+    /// The server rejected the request, for example with <see cref="LeaseNotFoundException"/>. It was not applied.
+    /// </exception>
     public async Task<PutResult> PutAsync(Blob key, Blob value, PutOptions? options = null, CancellationToken cancellationToken = default) =>
         PutResult.Of(await CallAsync(Rpcs.Put, KvMessages.Put(key, value, options), Repeat.IfNothingHappened, read: null, cancellationToken).ConfigureAwait(false));
 
-    /// <summary>Deletes a key or a range, at one revision.</summary>
+    /// <summary>Deletes a key or a range atomically, at one revision.</summary>
     /// <inheritdoc cref="PutAsync" path="/exception"/>
     public async Task<DeleteResult> DeleteAsync(KeyRange keys, bool previous = false, CancellationToken cancellationToken = default) =>
         DeleteResult.Of(await CallAsync(Rpcs.DeleteRange, KvMessages.Delete(keys, previous), Repeat.IfNothingHappened, read: null, cancellationToken).ConfigureAwait(false));
 
-    /// <summary>Carries out a transaction. One that only reads is asked again like a read.</summary>
+    /// <summary>Runs a transaction. A read-only transaction is retried like a read.</summary>
     /// <inheritdoc cref="PutAsync" path="/exception"/>
     public async Task<TxnResult> CommitAsync(Txn txn, CancellationToken cancellationToken = default)
     {
@@ -101,11 +127,11 @@ public sealed class KvClient
         return TxnResult.Of(await CommitAsync(txn.ToMessage(), repeat, cancellationToken).ConfigureAwait(false));
     }
 
-    /// <summary>Gives up all history before a revision: it can be neither read nor watched any more.</summary>
-    /// <param name="revision">The oldest that stays readable.</param>
-    /// <param name="physical">Answer only when the space is given back.</param>
-    /// <param name="cancellationToken">Stops waiting.</param>
-    /// <exception cref="CompactedException">It is compacted already, up to there or further.</exception>
+    /// <summary>Compacts the history before a revision. Compacted revisions can no longer be read or watched.</summary>
+    /// <param name="revision">The oldest revision that stays readable.</param>
+    /// <param name="physical">If true, the call returns only after the space has been reclaimed.</param>
+    /// <param name="cancellationToken">Cancels the wait for the response.</param>
+    /// <exception cref="CompactedException">The store is already compacted to this revision or a later one.</exception>
     public async Task CompactAsync(long revision, bool physical = false, CancellationToken cancellationToken = default) =>
         await _calls.CallAsync(
             Rpcs.Compact, new Proto.CompactionRequest { Revision = revision, Physical = physical }, Repeat.IfNothingHappened, _timeout,

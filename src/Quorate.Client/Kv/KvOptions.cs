@@ -1,76 +1,85 @@
 namespace Quorate.Client;
 
-/// <summary>What a range is sorted by.</summary>
+/// <summary>The field by which a range is sorted.</summary>
 public enum SortBy
 {
     /// <summary>The key.</summary>
     Key = 0,
 
-    /// <summary>Changes since creation.</summary>
+    /// <summary>The version: the number of changes since creation.</summary>
     Version = 1,
 
-    /// <summary>Revision of creation.</summary>
+    /// <summary>The revision at which the key was created.</summary>
     CreateRevision = 2,
 
-    /// <summary>Revision of the last change.</summary>
+    /// <summary>The revision at which the key was last modified.</summary>
     ModRevision = 3,
 
     /// <summary>The value.</summary>
     Value = 4,
 }
 
-/// <summary>How a range is read. The default: all of it, now, linearizable, by key.</summary>
+/// <summary>
+/// Options for reading a range. By default, a read is linearizable and returns all keys at the current revision, sorted
+/// by key.
+/// </summary>
 public sealed record RangeOptions
 {
-    /// <summary>Most keys; 0: all.</summary>
+    /// <summary>The maximum number of keys to return, or 0 for no limit.</summary>
     public long Limit { get; init; }
 
-    /// <summary>As of this revision; 0: now. A compacted one is refused with <see cref="CompactedException"/>.</summary>
+    /// <summary>
+    /// The revision to read at, or 0 for the current one. A compacted revision fails with
+    /// <see cref="CompactedException"/>.
+    /// </summary>
     public long Revision { get; init; }
 
-    /// <summary>Sorted by this.</summary>
+    /// <summary>The field to sort by.</summary>
     public SortBy SortBy { get; init; }
 
-    /// <summary>Largest first.</summary>
+    /// <summary>Sorts in descending order.</summary>
     public bool Descending { get; init; }
 
-    /// <summary>One member answers by itself, without asking the others: faster, and may be stale.</summary>
+    /// <summary>Lets one member serve the read locally. This is faster, but the result may be stale.</summary>
     public bool Serializable { get; init; }
 
-    /// <summary>How fresh the answer must be. Default: null, linearizable, or as <see cref="Serializable"/> says. Within a transaction it has no effect.</summary>
+    /// <summary>
+    /// The consistency level. If null (the default), the read is linearizable unless <see cref="Serializable"/> is set.
+    /// It has no effect within a transaction.
+    /// </summary>
     public ReadLevel? Level { get; init; }
 
-    /// <summary>Without values.</summary>
+    /// <summary>Returns the keys without their values.</summary>
     public bool KeysOnly { get; init; }
 
-    /// <summary>Only how many; no keys.</summary>
+    /// <summary>Returns only the number of keys.</summary>
     public bool CountOnly { get; init; }
 
-    /// <summary>Only keys last changed at or after this revision; 0: any.</summary>
+    /// <summary>Returns only keys last modified at or after this revision. 0 disables the filter.</summary>
     public long MinModRevision { get; init; }
 
-    /// <summary>Only keys last changed at or before this revision; 0: any.</summary>
+    /// <summary>Returns only keys last modified at or before this revision. 0 disables the filter.</summary>
     public long MaxModRevision { get; init; }
 
-    /// <summary>Only keys created at or after this revision; 0: any.</summary>
+    /// <summary>Returns only keys created at or after this revision. 0 disables the filter.</summary>
     public long MinCreateRevision { get; init; }
 
-    /// <summary>Only keys created at or before this revision; 0: any.</summary>
+    /// <summary>Returns only keys created at or before this revision. 0 disables the filter.</summary>
     public long MaxCreateRevision { get; init; }
 }
 
-/// <summary>How a key is put.</summary>
+/// <summary>Options for writing a key.</summary>
 public sealed record PutOptions
 {
-    /// <summary>The lease it goes with; 0: none, and a lease it had is detached.</summary>
+    /// <summary>The lease to attach the key to. With 0, the key is detached from any lease that it had.</summary>
     public long LeaseId { get; init; }
 
-    /// <summary>Give back what was there before.</summary>
+    /// <summary>Returns the previous key and value.</summary>
     public bool Previous { get; init; }
 
-    /// <summary>Keep the value that is there, and change only the lease. The key must exist; give an empty value.</summary>
+    /// <summary>Keeps the current value and changes only the lease. The key must exist. Pass an empty value.</summary>
     public bool KeepValue { get; init; }
 
-    /// <summary>Keep the lease that is there. The key must exist.</summary>
+    /// <summary>Keeps the current lease. The key must exist.</summary>
     public bool KeepLease { get; init; }
 }

@@ -5,15 +5,16 @@ using Proto = Quorate.FrontDoors.Etcd.Protos;
 
 namespace Quorate.Client;
 
-/// <summary>What a range holds.</summary>
-/// <param name="Revision">The store's revision when it was read.</param>
-/// <param name="Items">The keys, in the order asked for.</param>
-/// <param name="More">There are more than the limit.</param>
-/// <param name="Count">Keys in the range, whatever the limit.</param>
+/// <summary>The result of reading a range.</summary>
+/// <param name="Revision">The store's revision at the time of the read.</param>
+/// <param name="Items">The keys, in the requested order.</param>
+/// <param name="More">True if the range has more keys than the limit.</param>
+/// <param name="Count">The number of keys in the range, regardless of the limit.</param>
 public sealed record RangeResult(long Revision, ImmutableArray<KeyValue> Items, bool More, long Count)
 {
     /// <summary>
-    /// Of a read with <see cref="RangeOptions.Level"/>: how old it was at most when the member answered. Null: not asked for, or the member cannot tell.
+    /// For a read with <see cref="RangeOptions.Level"/>, the maximum staleness of the data when the member responded.
+    /// It is null if no level was set or the member cannot determine it.
     /// </summary>
     public TimeSpan? Age { get; init; }
 
@@ -26,40 +27,42 @@ public sealed record RangeResult(long Revision, ImmutableArray<KeyValue> Items, 
         : null;
 }
 
-/// <summary>A key was put.</summary>
-/// <param name="Revision">The store's revision with this change.</param>
-/// <param name="Previous">The key before, if asked for and if there was one.</param>
+/// <summary>The result of a put.</summary>
+/// <param name="Revision">The store's revision after the put.</param>
+/// <param name="Previous">The previous key and value, if they were requested and the key existed.</param>
 public sealed record PutResult(long Revision, KeyValue? Previous)
 {
     internal static PutResult Of(Proto.PutResponse response) =>
         new(response.Header?.Revision ?? 0, KeyValue.OfOptional(response.PrevKv));
 }
 
-/// <summary>Keys were deleted.</summary>
-/// <param name="Revision">The store's revision after it; unchanged if nothing was deleted.</param>
-/// <param name="Deleted">How many.</param>
-/// <param name="Previous">The keys before, if asked for.</param>
+/// <summary>The result of a delete.</summary>
+/// <param name="Revision">The store's revision after the delete. It is unchanged if nothing was deleted.</param>
+/// <param name="Deleted">The number of deleted keys.</param>
+/// <param name="Previous">The deleted keys and values, if they were requested.</param>
 public sealed record DeleteResult(long Revision, long Deleted, ImmutableArray<KeyValue> Previous)
 {
     internal static DeleteResult Of(Proto.DeleteRangeResponse response) =>
         new(response.Header?.Revision ?? 0, response.Deleted, [.. response.PrevKvs.Select(KeyValue.Of)]);
 }
 
-/// <summary>A transaction was carried out.</summary>
-/// <param name="Revision">The store's revision after it.</param>
-/// <param name="Succeeded">All comparisons held, and the first list of operations ran; else the second.</param>
-/// <param name="Results">One per operation that ran.</param>
+/// <summary>The result of a transaction.</summary>
+/// <param name="Revision">The store's revision after the transaction.</param>
+/// <param name="Succeeded">
+/// True if all comparisons succeeded and the <c>Then</c> operations ran. False if the <c>Else</c> operations ran.
+/// </param>
+/// <param name="Results">One result for each operation that ran.</param>
 public sealed record TxnResult(long Revision, bool Succeeded, ImmutableArray<OpResult> Results)
 {
     internal static TxnResult Of(Proto.TxnResponse response) =>
         new(response.Header?.Revision ?? 0, response.Succeeded, [.. response.Responses.Select(OpResult.Of)]);
 }
 
-/// <summary>What one operation of a transaction gave: one of the four is not null.</summary>
-/// <param name="Get">Of <see cref="Op.Get"/>.</param>
-/// <param name="Put">Of <see cref="Op.Put"/>.</param>
-/// <param name="Delete">Of <see cref="Op.Delete"/>.</param>
-/// <param name="Txn">Of <see cref="Op.Nested"/>.</param>
+/// <summary>The result of one operation of a transaction. Exactly one of the four properties is not null.</summary>
+/// <param name="Get">The result of <see cref="Op.Get"/>.</param>
+/// <param name="Put">The result of <see cref="Op.Put"/>.</param>
+/// <param name="Delete">The result of <see cref="Op.Delete"/>.</param>
+/// <param name="Txn">The result of <see cref="Op.Nested"/>.</param>
 public sealed record OpResult(RangeResult? Get = null, PutResult? Put = null, DeleteResult? Delete = null, TxnResult? Txn = null)
 {
     internal static OpResult Of(Proto.ResponseOp op) => op.ResponseCase switch

@@ -2,7 +2,7 @@ using Proto = Quorate.FrontDoors.Etcd.Protos;
 
 namespace Quorate.Client;
 
-/// <summary>One operation of a transaction. Later ones see what earlier ones of the same transaction wrote.</summary>
+/// <summary>One operation of a transaction. It sees the writes of earlier operations in the same transaction.</summary>
 public sealed class Op
 {
     private Op(Proto.RequestOp message) => Message = message;
@@ -19,13 +19,15 @@ public sealed class Op
     /// <summary>Reads a range.</summary>
     public static Op Get(KeyRange keys, RangeOptions? options = null) => new(new() { RequestRange = KvMessages.Range(keys, options) });
 
-    /// <summary>Puts a key. One transaction may put a key only once.</summary>
+    /// <summary>Creates or updates a key. A transaction may put each key only once.</summary>
     public static Op Put(Blob key, Blob value, PutOptions? options = null) => new(new() { RequestPut = KvMessages.Put(key, value, options) });
 
     /// <summary>Deletes a range.</summary>
     public static Op Delete(KeyRange keys, bool previous = false) => new(new() { RequestDeleteRange = KvMessages.Delete(keys, previous) });
 
-    /// <summary>A transaction within this one. Its comparisons are against the state before the outermost one.</summary>
+    /// <summary>
+    /// Runs a nested transaction. Its comparisons are evaluated against the state before the outermost transaction.
+    /// </summary>
     public static Op Nested(Txn txn)
     {
         ArgumentNullException.ThrowIfNull(txn);

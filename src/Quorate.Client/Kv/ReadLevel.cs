@@ -2,19 +2,25 @@ using System.Globalization;
 
 namespace Quorate.Client;
 
-/// <summary>How fresh a read must be, where that need not be linearizable. The member asked answers by itself if it can, and asks the others if not.</summary>
-/// <remarks>A server that knows nothing of levels, an etcd say, gives a linearizable answer.</remarks>
+/// <summary>
+/// The consistency level of a read that need not be linearizable. The member serves the read locally if its data is
+/// recent enough, and contacts the other members otherwise.
+/// </summary>
+/// <remarks>A server without consistency levels, such as etcd, returns a linearizable result.</remarks>
 public sealed class ReadLevel
 {
     private ReadLevel(string text) => Text = text;
 
-    /// <summary>What the member asked has, however old that is; also without a leader.</summary>
+    /// <summary>Reads the member's local data, however stale it is. This also works without a leader.</summary>
     public static ReadLevel Any { get; } = new("any");
 
     internal string Text { get; }
 
-    /// <summary>Nothing is missing that was written more than this long before the member answers.</summary>
-    /// <param name="age">From a millisecond to an hour.</param>
+    /// <summary>
+    /// Bounded staleness by time: the result includes every write that is older than the bound when the member
+    /// responds.
+    /// </summary>
+    /// <param name="age">The maximum staleness, from 1 ms to 1 hour.</param>
     public static ReadLevel Bounded(TimeSpan age)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(age, TimeSpan.FromMilliseconds(1));
@@ -22,8 +28,11 @@ public sealed class ReadLevel
         return new(string.Create(CultureInfo.InvariantCulture, $"bounded={(long)age.TotalMilliseconds}ms"));
     }
 
-    /// <summary>At most so many entries of the cluster's log are missing, each with one write or many, and what was written in the last second.</summary>
-    /// <param name="entries">From 0 to 1,000,000,000.</param>
+    /// <summary>
+    /// Bounded staleness by log entries: the result may lack at most this many entries of the cluster's log, plus the
+    /// writes of the last second. An entry holds one or more writes.
+    /// </summary>
+    /// <param name="entries">The maximum number of missing entries, from 0 to 1,000,000,000.</param>
     public static ReadLevel BoundedEntries(long entries)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(entries);

@@ -4,10 +4,13 @@ using Quorate.Client.Calls;
 namespace Quorate.Client;
 
 /// <summary>
-/// Remembers what was read and written with it, so that later reads show no less, whichever member answers them. Any thread; use it with
-/// <see cref="KvClient.WithSession"/>, also of several clients.
+/// Provides session consistency (read-your-writes and monotonic reads), whichever member serves a read. Pass it to
+/// <see cref="KvClient.WithSession"/>. A session is thread-safe, and several clients can share it.
 /// </summary>
-/// <remarks>Most reads then cost what a read of one member costs. What others write meanwhile may be seen late.</remarks>
+/// <remarks>
+/// Most reads then cost no more than a local read on one member. Writes of other clients may become visible with a
+/// delay.
+/// </remarks>
 public sealed class Session
 {
     private const int MostShards = 64; // As many as servers take.
@@ -17,25 +20,28 @@ public sealed class Session
     private bool _isComplete = true;
     private int _doubts; // How often nobody told what was seen.
 
-    /// <summary>Begins one that has seen nothing.</summary>
+    /// <summary>Creates a session that has not read or written anything.</summary>
     public Session()
     {
     }
 
-    /// <summary>Goes on with what another one has seen, in another process say.</summary>
-    /// <param name="token">Its <see cref="Token"/>.</param>
-    /// <exception cref="ArgumentException">It is none.</exception>
+    /// <summary>Continues another session, for example one from another process.</summary>
+    /// <param name="token">The <see cref="Token"/> of the other session.</param>
+    /// <exception cref="ArgumentException">The string is not a session token.</exception>
     public Session(string token)
     {
         ArgumentNullException.ThrowIfNull(token);
         foreach (string part in token.Split(','))
         {
             if (part == "*") { _isComplete = false; }
-            else if (part != "0" && !TryAdd(part)) { throw new ArgumentException($"'{token}' is no token of a session", nameof(token)); }
+            else if (part != "0" && !TryAdd(part))
+            {
+                throw new ArgumentException($"'{token}' is not a session token", nameof(token));
+            }
         }
     }
 
-    /// <summary>What it has seen, as text.</summary>
+    /// <summary>The state of the session, as a string.</summary>
     public string Token
     {
         get

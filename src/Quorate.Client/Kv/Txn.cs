@@ -4,8 +4,9 @@ using Proto = Quorate.FrontDoors.Etcd.Protos;
 namespace Quorate.Client;
 
 /// <summary>
-/// A transaction: if all comparisons hold, one list of operations runs, else another; all of it at one revision, or none. Never changed:
-/// each method gives a new one. At most 128 comparisons and 128 operations per list, by etcd's default.
+/// An atomic transaction. If all comparisons succeed, the <c>Then</c> operations run; otherwise the <c>Else</c>
+/// operations run. All changes take effect at one revision. A transaction is immutable: each method returns a new one.
+/// As in etcd, the default limit is 128 comparisons and 128 operations per list.
 /// </summary>
 /// <example><c>Txn.If(Compare.Missing("a")).Then(Op.Put("a", "1")).Else(Op.Get("a"))</c></example>
 public sealed class Txn
@@ -19,19 +20,19 @@ public sealed class Txn
 
     internal bool IsReadOnly => _then.Concat(_else).All(static op => op.IsRead);
 
-    /// <summary>Begins one that compares.</summary>
+    /// <summary>Creates a transaction with comparisons.</summary>
     public static Txn If(params ReadOnlySpan<Compare> compares) => new([.. compares], [], []);
 
-    /// <summary>One that compares nothing.</summary>
+    /// <summary>Creates a transaction without comparisons.</summary>
     public static Txn Do(params ReadOnlySpan<Op> operations) => new([], [.. operations], []);
 
-    /// <summary>Also compares these.</summary>
+    /// <summary>Adds comparisons.</summary>
     public Txn And(params ReadOnlySpan<Compare> compares) => new([.. _compares, .. compares], _then, _else);
 
-    /// <summary>Does these too if all comparisons hold.</summary>
+    /// <summary>Adds operations that run if all comparisons succeed.</summary>
     public Txn Then(params ReadOnlySpan<Op> operations) => new(_compares, [.. _then, .. operations], _else);
 
-    /// <summary>Does these too if one does not.</summary>
+    /// <summary>Adds operations that run if a comparison fails.</summary>
     public Txn Else(params ReadOnlySpan<Op> operations) => new(_compares, _then, [.. _else, .. operations]);
 
     internal Proto.TxnRequest ToMessage() => new()

@@ -3,19 +3,23 @@ using Proto = Quorate.FrontDoors.Etcd.Protos;
 
 namespace Quorate.Client;
 
-/// <summary>A transaction of a session was carried out, once.</summary>
+/// <summary>The result of a transaction that a write session applied exactly once.</summary>
 /// <param name="Revision">The revision of the transaction.</param>
-/// <param name="Succeeded">Which list of operations ran.</param>
-/// <param name="Results">One per operation; null if the first answer was lost: that it happened, and how, was read back, but not what it gave.</param>
+/// <param name="Succeeded">True if the <c>Then</c> operations ran, false if the <c>Else</c> operations ran.</param>
+/// <param name="Results">
+/// One result for each operation, or null if the first response was lost. The session can then recover the revision and
+/// the branch, but not the results.
+/// </param>
 public sealed record SessionResult(long Revision, bool Succeeded, IReadOnlyList<OpResult>? Results);
 
 /// <summary>
-/// Transactions that may be repeated after an unknown outcome, since they cannot happen twice. Each one counts up a key of the session, and compares it
-/// first: a repetition finds it counted up already, and reads which branch ran and at which revision. One at a time; calls queue up.
+/// Applies transactions exactly once, so that they can be retried after an unknown outcome. Each transaction compares
+/// and increments a counter in the session's key. A retry finds the counter already incremented, and reads which branch
+/// ran and at which revision. Transactions run one at a time; concurrent calls are queued.
 /// </summary>
 /// <remarks>
-/// The session's key goes with a lease. If the session is cut off for longer than its lease lives, the outcome of what was under way stays
-/// unknown (<see cref="OutcomeUnknownException"/>), and the session is over: it never guesses.
+/// The session's key is attached to a lease. If the cluster is unreachable for longer than the TTL of the lease, the
+/// outcome of the transaction in progress stays unknown (<see cref="OutcomeUnknownException"/>), and the session ends.
 /// </remarks>
 public sealed class WriteSession : IAsyncDisposable
 {
@@ -29,21 +33,38 @@ public sealed class WriteSession : IAsyncDisposable
 
     private WriteSession(KvClient kv, Lease lease, Blob key, long created) => (_kv, _lease, _key, _created) = (kv, lease, key, created);
 
-    /// <summary>Carries out a transaction once, however often it must be sent.</summary>
-    /// <param name="txn">At most 126 operations per list, and none of the session's own key.</param>
-    /// <param name="cancellationToken">Stops waiting; if it was sent, its outcome stays unknown and the session is over.</param>
-    /// <exception cref="OutcomeUnknownException">No server could tell in time.</exception>
-    /// <exception cref="UnavailableException">Nothing happened; the session goes on.</exception>
-    /// <exception cref="RefusedException">Nothing happened; the session goes on.</exception>
-    /// <exception cref="LeaseLostException">The session's key is gone. Nothing happened; the session is over.</exception>
-    /// <exception cref="InvalidOperationException">The session is over: an earlier outcome is unknown, or its lease was lost.</exception>
+    /// <summary>Applies a transaction exactly once, however often it must be sent.</summary>
+    /// <param name="txn">
+    /// The transaction. It may have at most 126 operations per list, and none on the session's own key.
+    /// </param>
+    /// <param name="cancellationToken">
+    /// Cancels the wait. If the transaction was already sent, its outcome stays unknown and the session ends.
+    /// </param>
+    /// <exception cref="OutcomeUnknownException">No server reported the outcome in time.</exception>
+    /// <exception cref="UnavailableException">
+    /// The cluster is unavailable. The transaction was not applied, and the session remains usable.
+    /// </exception>
+    /// <exception cref="RefusedException">
+    /// The server rejected the transaction. It was not applied, and the session remains usable.
+    /// </exception>
+    /// <exception cref="LeaseLostException">
+    /// The session's key no longer exists. The transaction was not applied, and the session has ended.
+    /// </exception>
+    /// <exception cref="InvalidOperationException">
+    /// The session has ended, because an earlier outcome is unknown or its lease was lost.
+    /// </exception>
     public async Task<SessionResult> CommitAsync(Txn txn, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(txn);
         await _turn.WaitAsync(cancellationToken).ConfigureAwait(false);
         try
         {
-            if (_isOver || !_lease.IsAlive) { throw new InvalidOperationException("the write session is over: open another, after a look at what the last write did"); }
+            if (_isOver || !_lease.IsAlive)
+            {
+                throw new InvalidOperationException(
+                    "the write session has ended; check the outcome of the last write, then open a new session");
+            }
+
             SessionResult result = await SendAsync(txn, cancellationToken).ConfigureAwait(false);
             _version++;
             return result;
@@ -64,17 +85,17 @@ public sealed class WriteSession : IAsyncDisposable
         }
     }
 
-    /// <summary>Puts a key once.</summary>
+    /// <summary>Puts a key exactly once.</summary>
     /// <inheritdoc cref="CommitAsync" path="/exception"/>
     public Task<SessionResult> PutAsync(Blob key, Blob value, PutOptions? options = null, CancellationToken cancellationToken = default) =>
         CommitAsync(Txn.Do(Op.Put(key, value, options)), cancellationToken);
 
-    /// <summary>Deletes a range once.</summary>
+    /// <summary>Deletes a range exactly once.</summary>
     /// <inheritdoc cref="CommitAsync" path="/exception"/>
     public Task<SessionResult> DeleteAsync(KeyRange keys, CancellationToken cancellationToken = default) =>
         CommitAsync(Txn.Do(Op.Delete(keys)), cancellationToken);
 
-    /// <summary>Ends the session; its key goes.</summary>
+    /// <summary>Ends the session and deletes its key.</summary>
     public async ValueTask DisposeAsync()
     {
         await _lease.DisposeAsync().ConfigureAwait(false);
@@ -123,7 +144,8 @@ public sealed class WriteSession : IAsyncDisposable
         _isOver = true;
         throw doubt
             ? new OutcomeUnknownException(
-                StatusCode.NotFound, "the session's key is gone (its lease ended while the write was under way), so nobody can tell whether it happened")
-            : new LeaseLostException("the session's key is gone: its lease ended, or somebody deleted it; nothing was written");
+                StatusCode.NotFound,
+                "the session's lease ended during the write, so the outcome of the write is unknown")
+            : new LeaseLostException("the session's key was deleted, or its lease ended; nothing was written");
     }
 }

@@ -4,7 +4,10 @@ using Proto = Quorate.FrontDoors.Etcd.Protos;
 
 namespace Quorate.Client;
 
-/// <summary>A lease that is renewed until it is disposed of. Keys put with its id vanish together when it ends.</summary>
+/// <summary>
+/// A lease that is renewed automatically until it is disposed of. When it expires or is revoked, all keys attached to
+/// it are deleted together.
+/// </summary>
 [SuppressMessage("Reliability", "CA2213", Justification = "Lost stays usable after the lease's end.")]
 public sealed class Lease : IAsyncDisposable
 {
@@ -28,19 +31,22 @@ public sealed class Lease : IAsyncDisposable
         _renewing = Task.Run(RenewAsync);
     }
 
-    /// <summary>Its id; <see cref="PutOptions.LeaseId"/> ties a key to it.</summary>
+    /// <summary>The id of the lease. Set <see cref="PutOptions.LeaseId"/> to attach a key to it.</summary>
     public long Id { get; }
 
-    /// <summary>How long it lives without renewals. The server may give more than was asked for.</summary>
+    /// <summary>
+    /// The TTL: how long the lease lasts without renewal. The server may grant more than was requested.
+    /// </summary>
     public TimeSpan TimeToLive { get; }
 
     /// <summary>
-    /// Cancelled before any server can have ended the lease, as long as clocks run at the same speed within 10 %; and when it is disposed of.
-    /// What only the lease's owner may do must stop then. A process that stands still cannot be told: see "What a lock does not guarantee".
+    /// Canceled before any server can expire the lease, provided that clock rates differ by at most 10%. It is also
+    /// canceled when the lease is disposed of. Work that depends on the lease must stop then. A paused process cannot
+    /// be notified in time; see "What a lock does not guarantee" in <see cref="LockHandle"/>.
     /// </summary>
     public CancellationToken Lost => _lost.Token;
 
-    /// <summary>How long it surely lives yet, if no renewal comes through.</summary>
+    /// <summary>How long the lease is guaranteed to last if no further renewal succeeds.</summary>
     public TimeSpan Remaining
     {
         get
@@ -53,7 +59,10 @@ public sealed class Lease : IAsyncDisposable
         }
     }
 
-    /// <summary>Whether it surely lives at this moment: looks at the clocks anew, also if no timer could run.</summary>
+    /// <summary>
+    /// True if the lease is guaranteed to be valid now. The property reads the clocks, so it is correct even if no
+    /// timer could run.
+    /// </summary>
     public bool IsAlive
     {
         get
@@ -63,7 +72,10 @@ public sealed class Lease : IAsyncDisposable
         }
     }
 
-    /// <summary>Stops renewing, cancels <see cref="Lost"/>, then revokes it. If no server can be reached it ends by itself.</summary>
+    /// <summary>
+    /// Stops renewing the lease, cancels <see cref="Lost"/>, and revokes the lease. If no server is reachable, the
+    /// lease expires at the end of its TTL.
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
         lock (_gate)

@@ -3,13 +3,13 @@ using Proto = Quorate.FrontDoors.Etcd.Protos;
 
 namespace Quorate.Client;
 
-/// <summary>What a server says of a lease.</summary>
-/// <param name="Left">Time left.</param>
-/// <param name="Granted">Its whole time to live.</param>
-/// <param name="Keys">The keys that go with it.</param>
+/// <summary>The state of a lease, as reported by a server.</summary>
+/// <param name="Left">The remaining TTL.</param>
+/// <param name="Granted">The TTL that was granted.</param>
+/// <param name="Keys">The keys that are attached to the lease.</param>
 public sealed record LeaseInfo(TimeSpan Left, TimeSpan Granted, IReadOnlyList<Blob> Keys);
 
-/// <summary>Leases. Any thread.</summary>
+/// <summary>Grants, renews and revokes leases. This class is thread-safe.</summary>
 public sealed class LeaseClient
 {
     private readonly CallPipeline _calls;
@@ -17,10 +17,14 @@ public sealed class LeaseClient
 
     internal LeaseClient(CallPipeline calls) => (_calls, _shared) = (calls, new SharedLeases(this, calls));
 
-    /// <summary>Makes a lease and keeps it alive until it is disposed of.</summary>
-    /// <param name="timeToLive">At least a second, in whole seconds (rounded up); a server may give more (etcd: at least 2 s).</param>
-    /// <param name="cancellationToken">Stops waiting; a lease that was made all the same ends by itself.</param>
-    /// <exception cref="UnavailableException">No server could be reached in time, or none gave an answer that counts.</exception>
+    /// <summary>Grants a lease and keeps it alive until it is disposed of.</summary>
+    /// <param name="timeToLive">
+    /// The TTL: at least 1 s, rounded up to whole seconds. A server may grant more; etcd grants at least 2 s.
+    /// </param>
+    /// <param name="cancellationToken">
+    /// Cancels the wait. A lease that was granted anyway expires at the end of its TTL.
+    /// </param>
+    /// <exception cref="UnavailableException">No server returned a usable response in time.</exception>
     public async Task<Lease> GrantAsync(TimeSpan timeToLive, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(timeToLive, TimeSpan.FromSeconds(1));
@@ -53,13 +57,20 @@ public sealed class LeaseClient
         }
     }
 
-    /// <summary>Makes a lease that nobody renews by himself: it ends when its time is up, unless <see cref="RenewAsync"/> is called before.</summary>
-    /// <param name="timeToLive">As for <see cref="GrantAsync(TimeSpan, CancellationToken)"/>.</param>
-    /// <param name="leaseId">Chosen by the caller, so that all who know it share the lease; 0: any. One that is there already is renewed,
-    /// and keeps its own time to live.</param>
-    /// <param name="cancellationToken">Stops waiting; a lease that was made all the same ends by itself.</param>
-    /// <returns>Its id.</returns>
-    /// <exception cref="UnavailableException">No server could be reached in time, or none gave an answer that counts.</exception>
+    /// <summary>
+    /// Grants a lease that is not renewed automatically. It expires at the end of its TTL, unless
+    /// <see cref="RenewAsync"/> is called first.
+    /// </summary>
+    /// <param name="timeToLive">The TTL, as for <see cref="GrantAsync(TimeSpan, CancellationToken)"/>.</param>
+    /// <param name="leaseId">
+    /// An id that the caller chooses, so that several processes can share the lease, or 0 to generate one. An existing
+    /// lease with this id is renewed and keeps its own TTL.
+    /// </param>
+    /// <param name="cancellationToken">
+    /// Cancels the wait. A lease that was granted anyway expires at the end of its TTL.
+    /// </param>
+    /// <returns>The id of the lease.</returns>
+    /// <exception cref="UnavailableException">No server returned a usable response in time.</exception>
     public async Task<long> CreateAsync(TimeSpan timeToLive, long leaseId = 0, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(timeToLive, TimeSpan.FromSeconds(1));
@@ -83,13 +94,20 @@ public sealed class LeaseClient
     }
 
     /// <summary>
-    /// Puts keys that live for a while with a lease that they share with others of this client: one write each, where a lease of their own would double it.
+    /// Writes expiring keys with a lease that they share with other keys of this client. Each key then costs one write
+    /// instead of the two that a lease of its own would cost.
     /// </summary>
-    /// <param name="least">How long they live at least, counted from this call.</param>
-    /// <param name="most">How long they may live, at least a second; a server may give one or two more. The more room there is, the fewer leases are made.</param>
-    /// <param name="write">Puts them, with the options that it gets. If somebody has ended the lease, so that nothing was written, it is called once more.</param>
-    /// <param name="cancellationToken">Stops waiting for a lease.</param>
-    /// <returns>What <paramref name="write"/> has returned.</returns>
+    /// <param name="least">The minimum lifetime of the keys, measured from this call.</param>
+    /// <param name="most">
+    /// The maximum lifetime of the keys, at least 1 s. A server may add one or two seconds. A wider range needs fewer
+    /// leases.
+    /// </param>
+    /// <param name="write">
+    /// Puts the keys with the options that it receives. If the lease was revoked and nothing was written, it is called
+    /// once more.
+    /// </param>
+    /// <param name="cancellationToken">Cancels the wait for a lease.</param>
+    /// <returns>The result of <paramref name="write"/>.</returns>
     public async Task<T> ShareAsync<T>(TimeSpan least, TimeSpan most, Func<PutOptions, Task<T>> write, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(most, TimeSpan.FromSeconds(1));
@@ -98,8 +116,11 @@ public sealed class LeaseClient
         return await _shared.WriteAsync(least, most, write, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Renews any lease once. One that <see cref="GrantAsync(TimeSpan, CancellationToken)"/> gave does so by itself.</summary>
-    /// <returns>How long it lives from now on; zero: there is none of that id (any more).</returns>
+    /// <summary>
+    /// Renews a lease once. A lease from <see cref="GrantAsync(TimeSpan, CancellationToken)"/> is renewed
+    /// automatically.
+    /// </summary>
+    /// <returns>The new remaining TTL, or zero if the lease does not exist.</returns>
     public async Task<TimeSpan> RenewAsync(long leaseId, CancellationToken cancellationToken = default)
     {
         Proto.LeaseKeepAliveResponse answer = await _calls.CallAsync(
@@ -108,7 +129,7 @@ public sealed class LeaseClient
         return TimeSpan.FromSeconds(Math.Max(0, answer.TTL));
     }
 
-    /// <summary>What is known of a lease; null if there is none.</summary>
+    /// <summary>Returns the state of a lease, or null if it does not exist.</summary>
     public async Task<LeaseInfo?> FindAsync(long leaseId, CancellationToken cancellationToken = default)
     {
         Proto.LeaseTimeToLiveResponse answer = await _calls.CallAsync(
@@ -119,8 +140,11 @@ public sealed class LeaseClient
             : new(TimeSpan.FromSeconds(answer.TTL), TimeSpan.FromSeconds(answer.GrantedTTL), [.. answer.Keys.Select(static key => new Blob(key))]);
     }
 
-    /// <summary>Ends any lease, and deletes its keys, at one revision. To end one's own, dispose of it.</summary>
-    /// <exception cref="LeaseNotFoundException">There is none of that id (any more).</exception>
+    /// <summary>
+    /// Revokes a lease and deletes its keys at one revision. To revoke a <see cref="Lease"/> that this process holds,
+    /// dispose of it.
+    /// </summary>
+    /// <exception cref="LeaseNotFoundException">The lease does not exist.</exception>
     public async Task RevokeAsync(long leaseId, CancellationToken cancellationToken = default) =>
         await _calls.CallAsync(
             Rpcs.LeaseRevoke, new Proto.LeaseRevokeRequest { ID = leaseId }, Repeat.Idempotently, _calls.Options.CallTimeout,

@@ -1,6 +1,9 @@
 namespace Quorate.Client;
 
-/// <summary>The lease is lost, and with it what was held by it: a lock, a place in a queue, leadership. Nothing happened.</summary>
+/// <summary>
+/// The lease was lost, and with it the lock, queue position or leadership that depended on it. The request was not
+/// applied.
+/// </summary>
 public sealed class LeaseLostException : QuorateException
 {
     internal LeaseLostException(string message)

@@ -2,13 +2,16 @@ using System.Runtime.CompilerServices;
 
 namespace Quorate.Client;
 
-/// <summary>Who leads.</summary>
-/// <param name="Value">What the leader proclaims.</param>
+/// <summary>The current leader of an election.</summary>
+/// <param name="Value">The value that the leader has published.</param>
 /// <param name="Key">The leader's key.</param>
-/// <param name="FencingToken">The revision of the leader's election; a later leader's is larger.</param>
+/// <param name="FencingToken">The revision of the leader's election. Each later leader has a larger token.</param>
 public sealed record LeaderInfo(Blob Value, Blob Key, long FencingToken);
 
-/// <summary>An election: at most one leads at any revision of the store, and the next is the one that has waited longest. Any thread.</summary>
+/// <summary>
+/// A leader election. There is at most one leader at any revision of the store, and the candidate that has waited
+/// longest is elected next. This class is thread-safe.
+/// </summary>
 public sealed class LeaderElection
 {
     private readonly QuorateClient _client;
@@ -20,11 +23,13 @@ public sealed class LeaderElection
         (_client, _name) = (client, name);
     }
 
-    /// <summary>Waits until elected.</summary>
-    /// <param name="value">What the leader proclaims, e.g. its address.</param>
-    /// <param name="timeToLive">How long after the death of a leader the next one takes over; default 15 s.</param>
-    /// <param name="cancellationToken">Gives up; the place in the queue is left.</param>
-    /// <exception cref="LeaseLostException">The cluster was out of reach for too long while waiting: campaign again.</exception>
+    /// <summary>Campaigns, and waits until this candidate is elected.</summary>
+    /// <param name="value">The value to publish as the leader, for example an address.</param>
+    /// <param name="timeToLive">How long after the leader dies the next candidate takes over. Default: 15 s.</param>
+    /// <param name="cancellationToken">Cancels the campaign and leaves the queue.</param>
+    /// <exception cref="LeaseLostException">
+    /// The cluster was unreachable for too long during the wait. Campaign again.
+    /// </exception>
     public async Task<Leadership> CampaignAsync(Blob value, TimeSpan? timeToLive = null, CancellationToken cancellationToken = default)
     {
         QueuePlace place = await QueuePlace
@@ -41,7 +46,7 @@ public sealed class LeaderElection
         }
     }
 
-    /// <summary>Who leads now; null: nobody.</summary>
+    /// <summary>Returns the current leader, or null if there is none.</summary>
     public async Task<LeaderInfo?> GetLeaderAsync(CancellationToken cancellationToken = default)
     {
         var first = new RangeOptions { SortBy = SortBy.CreateRevision, Limit = 1 };
@@ -49,7 +54,9 @@ public sealed class LeaderElection
         return found.Items.IsEmpty ? null : InfoOf(found.Items[0]);
     }
 
-    /// <summary>Who leads, then each change of leader or of what it proclaims, for as long as it is read. Null: nobody.</summary>
+    /// <summary>
+    /// Yields the current leader, and then each change of the leader or its value. Null means that there is no leader.
+    /// </summary>
     public async IAsyncEnumerable<LeaderInfo?> ObserveAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         KeyValue? told = null;
@@ -66,7 +73,10 @@ public sealed class LeaderElection
     private static LeaderInfo InfoOf(KeyValue leader) => new(leader.Value, leader.Key, leader.CreateRevision);
 }
 
-/// <summary>Being the leader. Dispose of it to resign; the next in the queue is elected at once. What is said of <see cref="LockHandle"/> holds here too.</summary>
+/// <summary>
+/// The leadership of an election. Dispose of it to resign; the next candidate is then elected immediately. The remarks
+/// on <see cref="LockHandle"/> also apply here.
+/// </summary>
 public sealed class Leadership : IAsyncDisposable
 {
     private readonly QuorateClient _client;
@@ -77,28 +87,35 @@ public sealed class Leadership : IAsyncDisposable
     /// <summary>The leader's key.</summary>
     public Blob Key => _place.Key;
 
-    /// <summary>The revision of this election: each later leader's is larger.</summary>
+    /// <summary>The revision of this election. Each later leader has a larger token.</summary>
     public long FencingToken => _place.Created;
 
-    /// <summary>Cancelled before another can be elected, and when resigned: see <see cref="Lease.Lost"/>.</summary>
+    /// <summary>
+    /// Canceled before another candidate can be elected, and on resignation. See <see cref="Lease.Lost"/>.
+    /// </summary>
     public CancellationToken Lost => _place.Lease.Lost;
 
-    /// <summary>Whether one surely leads at this moment, by the clocks.</summary>
+    /// <summary>True if the local clocks guarantee that this candidate is still the leader.</summary>
     public bool IsLeader => _place.Lease.IsAlive;
 
-    /// <summary>True as long as one leads, judged in the same step as the transaction that contains it.</summary>
+    /// <summary>
+    /// A comparison that succeeds only while this candidate is the leader. It is evaluated atomically with the
+    /// transaction that contains it.
+    /// </summary>
     public Compare StillLeading => Compare.CreateRevision(_place.Key, Relation.Equal, _place.Created);
 
-    /// <summary>Proclaims another value, if still the leader.</summary>
-    /// <exception cref="LeaseLostException">Not the leader any more; nothing happened.</exception>
-    /// <exception cref="OutcomeUnknownException">It may have happened.</exception>
+    /// <summary>Publishes a new value, if this candidate is still the leader.</summary>
+    /// <exception cref="LeaseLostException">
+    /// This candidate is no longer the leader. The value was not changed.
+    /// </exception>
+    /// <exception cref="OutcomeUnknownException">The value may have been changed.</exception>
     public async Task ProclaimAsync(Blob value, CancellationToken cancellationToken = default)
     {
         Txn proclaim = Txn.If(StillLeading).Then(Op.Put(_place.Key, value, new PutOptions { LeaseId = _place.Lease.Id }));
         TxnResult answer = await _client.Kv.CommitAsync(proclaim, cancellationToken).ConfigureAwait(false);
-        if (!answer.Succeeded) { throw new LeaseLostException("this election is over: another one leads, or nobody"); }
+        if (!answer.Succeeded) { throw new LeaseLostException("this candidate is no longer the leader"); }
     }
 
-    /// <summary>Resigns.</summary>
+    /// <summary>Resigns the leadership.</summary>
     public ValueTask DisposeAsync() => _place.DisposeAsync();
 }

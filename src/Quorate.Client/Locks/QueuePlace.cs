@@ -98,7 +98,7 @@ internal sealed class QueuePlace : IAsyncDisposable
         TxnResult seen = await _client.Kv.CommitAsync(Txn.Do(Op.Get(Key), Op.Get(_queue, last)), cancellationToken).ConfigureAwait(false);
         if (seen.Results[0].Get!.Items.FirstOrDefault()?.CreateRevision != Created)
         {
-            throw new LeaseLostException("the key in the queue is gone: its lease ended, or somebody deleted it");
+            throw new LeaseLostException("the waiter's key was deleted, or its lease ended");
         }
 
         return (seen.Results[1].Get!.Items.FirstOrDefault()?.Key, seen.Revision);

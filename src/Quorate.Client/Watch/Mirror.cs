@@ -5,7 +5,7 @@ namespace Quorate.Client;
 
 /// <summary>All keys of a range, as they were at one revision.</summary>
 /// <param name="Revision">The revision.</param>
-/// <param name="Items">By key.</param>
+/// <param name="Items">The keys and their values, sorted by key.</param>
 public sealed record MirrorState(long Revision, ImmutableSortedDictionary<Blob, KeyValue> Items);
 
 /// <summary>Reads a range, then follows it.</summary>

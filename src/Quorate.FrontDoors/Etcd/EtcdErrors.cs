@@ -137,43 +137,81 @@ internal static class EtcdErrors
 
     // Of keyspaces, which etcd does not have.
     public static readonly EtcdError KeyspaceName =
-        Invalid("a keyspace's name is 1 to 63 of a-z, 0-9, '.', '-' and '_', a letter or digit first");
-    public static readonly EtcdError KeyspaceQuota = Invalid("a keyspace's quota is 0 (none) or more bytes");
+        Invalid(
+            "a keyspace name must have 1 to 63 characters from a-z, 0-9, '.', '-' and '_', and start with a letter or "
+            + "digit");
+    public static readonly EtcdError KeyspaceQuota = Invalid("a keyspace quota must be 0 (no quota) or more bytes");
     public static readonly EtcdError KeyspaceExists = Of(GrpcStatus.AlreadyExists, "keyspace already exists");
     public static readonly EtcdError KeyspaceNotFound = Of(GrpcStatus.NotFound, "keyspace not found");
-    public static readonly EtcdError KeyspaceGroupsChange = Of(GrpcStatus.Unavailable, "the groups of this keyspace are changing; nothing is lost, try again");
+    public static readonly EtcdError KeyspaceGroupsChange =
+        Of(GrpcStatus.Unavailable, "the shards of this keyspace are changing; no data is lost, try again");
     public static readonly EtcdError TooManyKeyspaces =
-        Of(GrpcStatus.ResourceExhausted, $"there may be {KeyspaceRules.MaxKeyspaces} keyspaces ({KeyspaceRules.MaxKeyspacesBefore} until all members run this version), each group of a spread one counted, and there would be more");
-    public static readonly EtcdError KeyspaceGroups = Invalid("a keyspace has 1 or more groups");
+        Of(
+            GrpcStatus.ResourceExhausted,
+            $"the cluster would exceed its limit of {KeyspaceRules.MaxKeyspaces} keyspaces "
+            + $"({KeyspaceRules.MaxKeyspacesBefore} until all members run this version); each shard of a sharded "
+            + "keyspace counts as one");
+    public static readonly EtcdError KeyspaceGroups = Invalid("a keyspace must have at least 1 shard");
     public static readonly EtcdError KeyspaceIsDefault =
-        Of(GrpcStatus.FailedPrecondition, "the default keyspace can be neither changed nor deleted");
+        Of(GrpcStatus.FailedPrecondition, "the default keyspace cannot be changed or deleted");
     public static readonly EtcdError KeyspacesContradict =
-        Invalid("port, path and metadata name different keyspaces; name one, or none on a port that has one");
+        Invalid(
+            "the port, path and metadata select different keyspaces; select only one, or none if the port belongs to a "
+            + "keyspace");
     public static EtcdError NoReadLevel(string text) =>
         Invalid($"{ReadWish.Header} is '{text}'; it must be session=REVISION, {ReadLevelText.Forms}");
 
     public static readonly EtcdError OnlyInDefaultKeyspace =
-        Of(GrpcStatus.FailedPrecondition, "members and keyspaces are managed through the default keyspace; ask at the cluster's main client port");
+        Of(
+            GrpcStatus.FailedPrecondition,
+            "members and keyspaces are managed through the default keyspace; send the request to the cluster's main "
+            + "client port");
     public static readonly EtcdError KeyspaceNotHere =
         Of(GrpcStatus.Unavailable, "this member does not hold the keyspace, or not yet; ask again, or another member");
 
-    public static readonly EtcdError KeyspacePlaces = Of(GrpcStatus.Unavailable, "members on which the keyspace was to begin leave or have left just now; nothing was done, try again");
-    public static readonly EtcdError ShardNotFound = Of(GrpcStatus.NotFound, "no group that can be split has this shard: look at quorate shard list; those of a keyspace made with --groups can");
-    public static readonly EtcdError ShardSlot = Invalid("a group is split before one of its slots, which is neither its first nor slot 1: quorate shard list shows them");
+    public static readonly EtcdError KeyspacePlaces =
+        Of(
+            GrpcStatus.Unavailable,
+            "members that were chosen for the keyspace are leaving or have just left; nothing was changed, try again");
+    public static readonly EtcdError ShardNotFound =
+        Of(
+            GrpcStatus.NotFound,
+            "this shard does not exist or cannot be split; only the shards of a keyspace created with --shards can be "
+            + "split (see quorate shard list)");
+    public static readonly EtcdError ShardSlot =
+        Invalid(
+            "the split slot must belong to the shard, and must not be its first slot or slot 1; quorate shard list "
+            + "shows the slots");
     public static readonly EtcdError ShardBusy =
-        Of(GrpcStatus.FailedPrecondition, "a group of this keyspace is being split, which ends when all its members have their part; or its members are changing: nothing was done, try again later");
+        Of(
+            GrpcStatus.FailedPrecondition,
+            "a shard of this keyspace is being split, or its replicas are changing; nothing was changed, try again "
+            + "later");
     public static readonly EtcdError ShardOfCache =
-        Of(GrpcStatus.FailedPrecondition, "this keyspace is a cache, and caches are not split: create another one with more --groups, or make it none by CONFIG SET maxmemory 0 maxmemory-policy noeviction");
-    public static readonly EtcdError KeyspaceCopies = Invalid("a keyspace has 1, 3, 5 or 7 copies, or 0: one on each member");
-    public static readonly EtcdError MemberMode = Invalid("a member's mode is full, leaving or, for 1 second to 365 days, maintenance");
-    public static readonly EtcdError KeyspaceKind = Of(GrpcStatus.Unavailable, "not all members have told yet that they know this kind of keyspace; try again");
+        Of(
+            GrpcStatus.FailedPrecondition,
+            "this keyspace is a cache, and a cache cannot be split; create a new keyspace with more --shards, or "
+            + "disable eviction with CONFIG SET maxmemory 0 maxmemory-policy noeviction");
+    public static readonly EtcdError KeyspaceCopies =
+        Invalid("the replication factor must be 1, 3, 5 or 7, or 0 for a replica on every member");
+    public static readonly EtcdError MemberMode =
+        Invalid("a member's mode must be full, leaving or maintenance; maintenance lasts from 1 second to 365 days");
+    public static readonly EtcdError KeyspaceKind =
+        Of(
+            GrpcStatus.Unavailable,
+            "not all members have confirmed yet that they support this kind of keyspace; try again");
 
     public static readonly EtcdError ClusterRecordsMove =
-        Of(GrpcStatus.Unavailable, "members and keyspaces are moving to a group of their own, which takes a moment; nothing was done, try again");
+        Of(
+            GrpcStatus.Unavailable,
+            "the cluster's metadata is moving to its own Raft group, which takes a moment; nothing was changed, try "
+            + "again");
 
     /// <summary>No build that this one knows of has such a kind.</summary>
     public static EtcdError UnknownKind(string name, Catalog catalog) =>
-        Invalid($"no kind of keyspace is called \"{name}\"; there are: {string.Join(", ", catalog.All.Select(static kind => kind.Name))}");
+        Invalid(
+            $"unknown keyspace kind \"{name}\"; the kinds are: "
+            + string.Join(", ", catalog.All.Select(static kind => kind.Name)));
 
     /// <summary>Something that a member does not know: it would stop at the first entry that speaks of it.</summary>
     /// <param name="what">Such as redis keyspaces.</param>
@@ -188,12 +226,16 @@ internal static class EtcdErrors
         ];
         return lacking.Length == 0 ? KeyspaceKind : Of(
             GrpcStatus.FailedPrecondition,
-            $"not all members know {what}: {string.Join(", ", lacking)}; start them with this version or remove them, then try again");
+            $"not all members support {what}: {string.Join(", ", lacking)}; start them with this version or remove "
+            + "them, then try again");
     }
 
     /// <summary>More copies were asked for than there are members for them.</summary>
     public static EtcdError TooManyCopies(int copies, int members) =>
-        Of(GrpcStatus.FailedPrecondition, $"{copies} copies take {copies} members, and {members} can get one now; add members, or see what keeps the others: quorate cluster status");
+        Of(
+            GrpcStatus.FailedPrecondition,
+            $"{copies} replicas need {copies} members, but only {members} can take a replica now; add members, or "
+            + "check the other members with quorate cluster status");
 
     /// <summary>A member cannot be emptied.</summary>
     public static EtcdError CannotLeave(string reason) => Of(GrpcStatus.FailedPrecondition, reason);
@@ -208,29 +250,39 @@ internal static class EtcdErrors
 
     public static EtcdError NoCache(MachineKind kind, string policy) => Invalid(
         kind.LimitMemory is null
-            ? $"{kind.Name} keyspaces have no limit of memory; they have a quota, --quota-bytes"
-            : $"a cache has a limit of memory, --maxmemory, and one of these policies: {string.Join(", ", kind.EvictionPolicies)}; not \"{policy}\"");
+            ? $"{kind.Name} keyspaces have no memory limit; use --quota-bytes to limit their size"
+            : "a cache needs a memory limit (--maxmemory) and one of these eviction policies: "
+                + $"{string.Join(", ", kind.EvictionPolicies)}; not \"{policy}\"");
 
     /// <summary>A keyspace that cannot be spread over several groups.</summary>
     public static EtcdError OneGroup(MachineKind kind, Catalog catalog) => Invalid(
-        $"{(kind.Name[0] is 'a' or 'e' or 'i' or 'o' ? "an" : "a")} {kind.Name} keyspace has one group: {kind.WhyOneGroup}; several are for the kind {string.Join(", ", catalog.All.Where(static known => known.Slots is not null).Select(static known => known.Name))}");
+        $"{kind.Name} keyspaces cannot be sharded: {kind.WhyOneGroup}; sharding is supported for the kind "
+        + string.Join(", ", catalog.All.Where(static one => one.Slots is not null).Select(static one => one.Name)));
 
     /// <summary>The changes of a keyspace with several groups were asked for.</summary>
     public static readonly EtcdError NoOrderedChanges =
-        Of(GrpcStatus.Unimplemented, "the groups of this keyspace have a log each, and no order among their changes: these are no topic; create a keyspace with one group, without --groups, for what is to be told");
+        Of(
+            GrpcStatus.Unimplemented,
+            "a sharded keyspace cannot have a change topic, because changes are not ordered across its shards; for "
+            + "change data capture, create a keyspace without --shards");
 
     public static EtcdError NoLimitYet(string keyspace) => new(
-        GrpcStatus.Unavailable, $"the keyspace {keyspace} is there, but has no limit yet: set it with CONFIG SET maxmemory before there are keys");
+        GrpcStatus.Unavailable,
+        $"the keyspace {keyspace} was created, but its memory limit was not set; set it with CONFIG SET maxmemory "
+        + "before writing keys");
 
     /// <summary>The changes of such a keyspace cannot be told.</summary>
     public static EtcdError NoChanges(string keyspace, string kind, Catalog catalog)
     {
         IEnumerable<string> names = catalog.All.Where(static one => one.HasChanges).Select(static one => one.Name);
         string others = string.Join(" and ", names);
-        return Invalid($"{keyspace} is a {kind} keyspace: only the changes of {others} keyspaces can be a topic");
+        return Invalid($"{keyspace} is a {kind} keyspace: only {others} keyspaces can have a change topic");
     }
 
-    public static EtcdError ChangesNotKeptYet(string keyspace) => new(GrpcStatus.Unavailable, $"the topic changes.{keyspace} is there, but the keyspace does not fill it yet; try again");
+    public static EtcdError ChangesNotKeptYet(string keyspace) =>
+        new(
+            GrpcStatus.Unavailable,
+            $"the topic changes.{keyspace} was created, but the keyspace does not publish to it yet; try again");
 
     // The caller's own doing; grpc-go's words, without etcd's prefix.
     public static readonly EtcdError DeadlineExceeded = new(GrpcStatus.DeadlineExceeded, "context deadline exceeded");
@@ -252,8 +304,8 @@ internal static class EtcdErrors
     /// <param name="bytes">What there is for all, if the caller knows.</param>
     public static EtcdError NoMemory(long? bytes = null) => Of(
         GrpcStatus.ResourceExhausted,
-        $"the answer does not fit into the memory{(bytes is null ? "" : $" of {bytes} bytes")} that all requests of this member share (--request-memory-bytes); "
-        + "ask for less at once, or again later");
+        $"the response does not fit into the memory{(bytes is null ? "" : $" of {bytes} bytes")} that all requests of "
+        + "this member share (--request-memory-bytes); request less data at once, or try again later");
 
     /// <summary>A large request found no room while it arrived. It has not run.</summary>
     /// <param name="bytes">The limit for the requests of one connection.</param>
@@ -265,8 +317,8 @@ internal static class EtcdErrors
     /// <summary>Each member would have to do it, whatever memory it has.</summary>
     public static readonly EtcdError TooMuch = Of(
         GrpcStatus.ResourceExhausted,
-        $"a write may look at {CommandCost.MostKeys} keys at most, and answer and delete {CommandCost.MostBytes} bytes of them; nothing was done: "
-        + "read in a request of its own, or delete without prev_kv");
+        $"a write may examine at most {CommandCost.MostKeys} keys, and return or delete at most "
+        + $"{CommandCost.MostBytes} bytes; nothing was changed: read in a separate request, or delete without prev_kv");
 
     public static EtcdError CompressionNotSupported(string encoding) =>
         new(GrpcStatus.Unimplemented, $"grpc: Decompressor is not installed for grpc-encoding \"{encoding}\"");

@@ -156,7 +156,7 @@ public sealed class DoorHost : IAsyncDisposable
     {
         if (Options.Tls is null && _doors.SelectMany(static door => door.Ports).FirstOrDefault(static port => port.IsTls) is { } encrypted)
         {
-            throw new ArgumentException($"{encrypted.Url} is to be listened on, but there is no certificate.");
+            throw new ArgumentException($"cannot listen on {encrypted.Url}: no certificate is configured.");
         }
 
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
@@ -240,7 +240,10 @@ public sealed class DoorHost : IAsyncDisposable
         {
             _log.Write(
                 LogSeverity.Warning, "connections-full", new("port", port.Url), new("connections", port.Connections), new("suppressed", suppressed),
-                new("reason", hasFiles ? $"a port has at most {Options.MaxConnections}" : $"all ports have at most {_mostConnections}, half of the files that the process may have open; raise that limit (ulimit -n)"));
+                new("reason", hasFiles
+                    ? $"the limit is {Options.MaxConnections} connections per port"
+                    : $"the limit is {_mostConnections} connections on all ports together, which is half of the "
+                        + "open file limit; raise that limit (ulimit -n)"));
         }
 
         if (!port.IsTls && !door.FullAnswer.IsEmpty) { await connection.Transport.Output.WriteAsync(door.FullAnswer).ConfigureAwait(false); }

@@ -127,8 +127,8 @@ internal sealed class ReadinessWaiter(INodeClient node, IStartingMember member, 
     {
         (string name, string key, string reason) = warning.Cause switch
         {
-            ReadinessCause.MemberDown => ("ready-without", "missing", "a member that is needed for it is down"),
-            ReadinessCause.TimedOut => ("ready-without", "missing", "it takes unusually long"),
+            ReadinessCause.MemberDown => ("ready-without", "missing", "a required member is down"),
+            ReadinessCause.TimedOut => ("ready-without", "missing", "the wait timed out"),
             _ => ("keyspace-waits", "keyspace", "it is created once all members are running and support this kind"),
         };
         log.Write(LogSeverity.Warning, name, new LogField(key, warning.Missing), new LogField("reason", reason));

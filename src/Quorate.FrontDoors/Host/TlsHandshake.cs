@@ -17,7 +17,8 @@ internal sealed class TlsHandshake
     public bool IsDone { get; private set; }
 
     /// <summary>Why it failed.</summary>
-    public TlsObjection Reason { get; private set; } = new("tls-handshake", "the client did not complete it in time, or hung up");
+    public TlsObjection Reason { get; private set; } =
+        new("tls-handshake", "the client disconnected or did not complete the handshake in time");
 
     /// <summary>Starts one: from here on it is <see cref="Current"/> of all that the caller calls.</summary>
     public static TlsHandshake Begin() => CurrentOne.Value = new TlsHandshake();

@@ -57,7 +57,9 @@ internal sealed class TlsLayer
         if (await FirstByte(connection) is not { } first) { return; }
         if (first != HandshakeRecord)
         {
-            Report(connection, new TlsObjection("plaintext-on-tls-port", $"what came is not TLS, which this port speaks ({port.Scheme}://)"));
+            Report(connection, new TlsObjection(
+                "plaintext-on-tls-port",
+                $"this port requires TLS ({port.Scheme}://), but the received data is not TLS"));
             if (isHttp && char.IsAsciiLetterUpper((char)first)) { await connection.Transport.Output.WriteAsync(NotTls.ToArray()); }
             return;
         }

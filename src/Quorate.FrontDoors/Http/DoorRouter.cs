@@ -27,7 +27,8 @@ internal sealed class DoorRouter
         PortRole role = context.Features.Get<DoorPort>()?.Role ?? PortRole.Clients;
         if (role == PortRole.Clients && _clientPortsAreGrpcOnly)
         {
-            return NotHere(context, "This port takes gRPC only; HTTP has the ports of --listen-client-http-urls.\n");
+            return NotHere(
+                context, "This port serves gRPC only. Send HTTP requests to a port of --listen-client-http-urls.\n");
         }
 
         if (!_access.Admits(context)) { return Task.CompletedTask; }

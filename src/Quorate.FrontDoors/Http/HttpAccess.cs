@@ -28,7 +28,10 @@ internal sealed class HttpAccess
         string host = context.Request.Host.Host;
         if (!context.Request.IsHttps && !_hosts.IsEmpty && !_hosts.Contains(host))
         {
-            Refuse(response, StatusCodes.Status421MisdirectedRequest, $"This server is not to be called '{host}' without TLS. Use https, or add the name to --host-whitelist.\n");
+            Refuse(
+                response, StatusCodes.Status421MisdirectedRequest,
+                $"The host name '{host}' is not allowed without TLS. Use https, or add the name to "
+                + "--host-whitelist.\n");
             return false;
         }
 
@@ -42,7 +45,9 @@ internal sealed class HttpAccess
         else if (origin.Length > 0 && context.Request.Method == HttpMethods.Post)
         {
             // A browser asks before it sends JSON, but not before it sends text, which says the same to us: the page could not read the answer, yet the key would be written.
-            Refuse(response, StatusCodes.Status403Forbidden, $"Pages of '{origin}' may not call this server. Add the origin to --cors.\n");
+            Refuse(
+                response, StatusCodes.Status403Forbidden,
+                $"Cross-origin requests from '{origin}' are not allowed. Add the origin to --cors.\n");
             return false;
         }
 

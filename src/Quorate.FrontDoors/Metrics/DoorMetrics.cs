@@ -11,7 +11,10 @@ internal static class DoorMetrics
     /// <param name="keyspace">The only keyspace that the reader may know of; null: all.</param>
     public static void Write(MetricsText page, IReadOnlyList<IFrontDoor> doors, string? keyspace)
     {
-        page.Begin("quorate_connections", "gauge", "Open connections of clients, by the keyspace that their port is for; none: they choose.");
+        page.Begin(
+            "quorate_connections", "gauge",
+            "Open client connections, by the keyspace of their port. The label is empty if clients select the "
+            + "keyspace.");
         foreach (IFrontDoor door in doors)
         {
             foreach (IGrouping<string?, DoorPort> ports in door.Ports.Where(port => keyspace is null || port.Keyspace == keyspace).GroupBy(static port => port.Keyspace))
@@ -28,7 +31,9 @@ internal static class DoorMetrics
                from meter in served.Calls
                select (door.Name, served.Keyspace, meter),
         ];
-        page.Begin("quorate_requests_total", "counter", "Requests that ended, by how; those that never came are left out.");
+        page.Begin(
+            "quorate_requests_total", "counter",
+            "Completed requests, by outcome. Combinations that never occurred are omitted.");
         foreach ((string door, string name, CallMeter meter) in calls)
         {
             foreach (CallOutcome outcome in CallMeter.Outcomes)
@@ -45,7 +50,7 @@ internal static class DoorMetrics
     private static void WriteTimes(MetricsText page, (string Door, string Keyspace, CallMeter Meter)[] calls)
     {
         if (calls.All(static call => call.Meter.Times is null)) { return; }
-        page.Begin("quorate_request_duration_seconds", "histogram", "Time that requests took.");
+        page.Begin("quorate_request_duration_seconds", "histogram", "Request latency.");
         foreach ((string door, string name, CallMeter meter) in calls)
         {
             if (meter.Times is not var (counts, sum) || counts.Sum() == 0) { continue; }

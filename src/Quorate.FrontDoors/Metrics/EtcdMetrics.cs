@@ -51,19 +51,29 @@ internal sealed class EtcdMetrics
         page.One("etcd_server_has_leader", "gauge", "Whether or not a leader exists. 1 is existence, 0 is not.", status is { Leader.IsNone: false } ? 1 : 0);
         page.One("etcd_server_is_leader", "gauge", "Whether or not this member is a leader. 1 if is, 0 otherwise.", status is { Role: Role.Leader } ? 1 : 0);
         page.One("etcd_server_is_learner", "gauge", "Whether or not this member is a learner. 1 if is, 0 otherwise.", status is { IsLearner: true } ? 1 : 0);
-        page.One("etcd_server_leader_changes_seen_total", "counter", "Leaders seen since the start.", status?.LeaderChanges ?? 0);
+        page.One(
+            "etcd_server_leader_changes_seen_total", "counter",
+            "Leader changes seen since startup.", status?.LeaderChanges ?? 0);
         page.One("etcd_server_proposals_committed_total", "gauge", "Index of the last entry that is committed.", status?.Commit.Value ?? 0);
         page.One("etcd_server_proposals_applied_total", "gauge", "Index of the last entry that is applied.", status?.Applied.Value ?? 0);
-        page.One("etcd_server_proposals_pending", "gauge", "Writes that clients of this member wait for.",
+        page.One("etcd_server_proposals_pending", "gauge", "Pending writes from clients of this member.",
             _service.Served.PendingProposals);
         page.One("etcd_server_proposals_failed_total", "counter",
-            "Writes that this member refused or whose outcome it cannot tell.",
+            "Writes that this member rejected or whose outcome is unknown.",
             _service.Served.FailedProposals);
         CheckCounts checks = status?.Checks ?? default;
-        page.One("quorate_replica_checks_total", "counter", "Comparisons of the members' states begun since the start.", checks.Rounds);
-        page.One("quorate_replica_check_mismatches_total", "counter", "Members whose state was found to differ from that of most.", checks.Mismatches);
-        page.One("quorate_replica_check_undecided_total", "counter", "Comparisons in which no majority agreed.", checks.Undecided);
-        page.One("quorate_replica_repairs_total", "counter", "Times this member's replica was set aside to be filled anew.", checks.Repairs);
+        page.One(
+            "quorate_replica_checks_total", "counter",
+            "Replica consistency checks started since startup.", checks.Rounds);
+        page.One(
+            "quorate_replica_check_mismatches_total", "counter",
+            "Replicas whose state differed from that of the majority.", checks.Mismatches);
+        page.One(
+            "quorate_replica_check_undecided_total", "counter",
+            "Consistency checks in which no majority agreed.", checks.Undecided);
+        page.One(
+            "quorate_replica_repairs_total", "counter",
+            "Times that this member's replica was discarded and rebuilt.", checks.Repairs);
         page.One(
             "etcd_server_id", "gauge", "The member's id, in hexadecimal.", 1,
             ("server_id", _options.Node.Node.Value.ToString("x", CultureInfo.InvariantCulture)));
@@ -81,15 +91,30 @@ internal sealed class EtcdMetrics
         PlacedGroup[] groups = [.. report.Groups()];
         PlacedGroup[] here = [.. groups.Where(group => group.Shard.On(_options.Node.Node) is not null)];
         int led = report.Nodes.FirstOrDefault(member => member.Node == _options.Node.Node)?.Load?.Shards.Count(static held => held.IsLeader) ?? 0;
-        page.Begin("quorate_groups", "gauge", "Groups of which this member is to hold a copy, by what it does there.");
+        page.Begin("quorate_groups", "gauge", "Raft groups that are assigned to this member, by its role.");
         page.Sample("quorate_groups", led, ("role", "leader"));
         page.Sample("quorate_groups", Math.Max(0, here.Length - led), ("role", "follower"));
-        page.One("quorate_groups_asleep", "gauge", "Groups of this member on which nothing is under way, so that they take none of its time.", report.Asleep);
-        page.One("quorate_shards_under_replicated", "gauge", "Groups of the cluster with fewer copies on members that are there than they are to have.", groups.Count(static group => group.IsShort));
-        page.One("quorate_shards_without_majority", "gauge", "Groups of the cluster that stand still, since most of their members are gone.", groups.Count(static group => !group.HasMajority));
-        page.One("quorate_moves_running", "gauge", "Groups of the cluster that have a copy on its way.", groups.Count(static group => group.IsMoving));
-        page.One("quorate_move_bytes_total", "counter", "Bytes of copies that this member has sent to members that had none.", report.MovedBytes);
-        page.One("quorate_map_version", "gauge", "The last entry that has changed where copies are to be, as far as this member knows: the same on all, but for a moment.", report.Version.Value);
+        page.One(
+            "quorate_groups_asleep", "gauge",
+            "Idle Raft groups on this member, which use no processor time.", report.Asleep);
+        page.One(
+            "quorate_shards_under_replicated", "gauge",
+            "Shards with fewer reachable replicas than their replication factor.",
+            groups.Count(static group => group.IsShort));
+        page.One(
+            "quorate_shards_without_majority", "gauge",
+            "Shards that are unavailable because they have lost quorum.",
+            groups.Count(static group => !group.HasMajority));
+        page.One(
+            "quorate_moves_running", "gauge",
+            "Shards with a replica move in progress.", groups.Count(static group => group.IsMoving));
+        page.One(
+            "quorate_move_bytes_total", "counter",
+            "Bytes that this member has sent to create new replicas.", report.MovedBytes);
+        page.One(
+            "quorate_map_version", "gauge",
+            "Log index of the last placement change that this member knows. All members converge on the same value.",
+            report.Version.Value);
     }
 
     private void WriteHealth(MetricsText page)
@@ -115,26 +140,40 @@ internal sealed class EtcdMetrics
     {
         ShardStatus? status = _options.Node.StatusOf(_options.Shard);
         page.One(
-            "quorate_write_pressure", "gauge", "How far flushes and merges are behind: from 0.5 on writes are slowed, from 1 on refused.",
+            "quorate_write_pressure", "gauge",
+            "Backlog of flushes and LSM compactions. Writes are throttled from 0.5 and refused from 1.",
             (status?.WritePressure ?? 0) / 1000.0);
-        page.One("quorate_merge_debt_bytes", "gauge", "Bytes that merges have yet to bring to their level.", status?.DebtBytes ?? 0);
-        page.One("quorate_flushed_bytes_total", "counter", "Bytes that flushes have written.", status?.FlushedBytes ?? 0);
-        page.One("quorate_merged_bytes_total", "counter", "Bytes that merges have written.", status?.MergedBytes ?? 0);
+        page.One("quorate_merge_debt_bytes", "gauge", "Bytes that are pending LSM compaction.", status?.DebtBytes ?? 0);
+        page.One(
+            "quorate_flushed_bytes_total", "counter", "Bytes written by memtable flushes.", status?.FlushedBytes ?? 0);
+        page.One(
+            "quorate_merged_bytes_total", "counter", "Bytes written by LSM compactions.", status?.MergedBytes ?? 0);
         long bytes = status?.DiskBytes ?? 0;
-        page.One("etcd_mvcc_db_total_size_in_bytes", "gauge", "Bytes that the keyspace takes on disk.", bytes);
-        page.One("quorate_scrub_bytes_total", "counter", "Bytes of tables that were read in the background and found good.", status?.ScrubbedBytes ?? 0);
-        page.One("quorate_scrub_damage_total", "counter", "Tables that were read in the background and not found good.", status?.ScrubDamage ?? 0);
-        page.One("etcd_mvcc_db_total_size_in_use_in_bytes", "gauge", "The same: there is no free space within.", bytes);
+        page.One("etcd_mvcc_db_total_size_in_bytes", "gauge", "Size of the keyspace on disk, in bytes.", bytes);
+        page.One(
+            "quorate_scrub_bytes_total", "counter",
+            "Bytes of table files that the background scrub has verified.", status?.ScrubbedBytes ?? 0);
+        page.One(
+            "quorate_scrub_damage_total", "counter",
+            "Table files that the background scrub found damaged.", status?.ScrubDamage ?? 0);
+        page.One(
+            "etcd_mvcc_db_total_size_in_use_in_bytes", "gauge",
+            "Size of the keyspace on disk, in bytes. It equals the total size, because the files contain no free "
+            + "pages.", bytes);
         OperationCounts done = status?.Operations ?? default;
         page.One("etcd_mvcc_put_total", "counter", "Keys written, by clients of all members.", done.Puts);
         page.One("etcd_mvcc_delete_total", "counter", "Deletions, by clients of all members.", done.Deletes);
-        page.One("etcd_mvcc_txn_total", "counter", "Transactions that could write and did more than one thing, by clients of all members.", done.Transactions);
         page.One(
-            "etcd_mvcc_range_total", "counter", "Reads by clients of this member, and those in transactions that could write.",
+            "etcd_mvcc_txn_total", "counter",
+            "Write transactions with more than one operation, by clients of all members.", done.Transactions);
+        page.One(
+            "etcd_mvcc_range_total", "counter", "Reads by clients of this member, and reads in write transactions.",
             done.Ranges + _meters.Of("/etcdserverpb.KV/Range").Handled(GrpcStatus.OK));
         if (_service.MostBytes(counters?.FreeBytes ?? -1) is { } most)
         {
-            page.One("etcd_server_quota_backend_bytes", "gauge", "Bytes that the keyspace may take on disk: its quota, or what there is room for.", most);
+            page.One(
+                "etcd_server_quota_backend_bytes", "gauge",
+                "Maximum size of the keyspace on disk: its quota, or the available space.", most);
         }
 
         if (_service.Revisions() is { } revisions)
@@ -144,44 +183,74 @@ internal sealed class EtcdMetrics
         }
 
         (int all, int synced) = _service.Watches.Counts;
-        page.One("etcd_debugging_mvcc_watcher_total", "gauge", "Watches there are.", all);
-        page.One("etcd_debugging_mvcc_slow_watcher_total", "gauge", "Watches that have not been told all that happened yet.", all - synced);
+        page.One("etcd_debugging_mvcc_watcher_total", "gauge", "Active watchers.", all);
         page.One(
-            "etcd_debugging_mvcc_watch_stream_total", "gauge", "Streams of watches that are open.",
+            "etcd_debugging_mvcc_slow_watcher_total", "gauge",
+            "Watchers that are behind the current revision.", all - synced);
+        page.One(
+            "etcd_debugging_mvcc_watch_stream_total", "gauge", "Open watch streams.",
             _meters.Of("/etcdserverpb.Watch/Watch").Open);
     }
 
     private void WriteNode(MetricsText page, NodeCounters counters)
     {
-        page.Begin("etcd_disk_wal_fsync_duration_seconds", "histogram", "Time of a write and sync of the log.");
+        page.Begin(
+            "etcd_disk_wal_fsync_duration_seconds", "histogram",
+            "Latency of a write and fsync of the write-ahead log (WAL).");
         Latency(page, "etcd_disk_wal_fsync_duration_seconds", counters.Syncs);
         page.One("etcd_disk_wal_write_bytes_total", "counter", "Bytes written to the log.", counters.Syncs.Bytes);
 
         string local = _options.Node.Node.Value.ToString("x", CultureInfo.InvariantCulture);
-        Peers(page, counters, "etcd_network_active_peers", "gauge", "Whether a link to the peer stands.",
+        Peers(page, counters, "etcd_network_active_peers", "gauge", "Whether the peer is connected.",
             (peer, id) => (peer.IsConnected ? 1 : 0, [("Local", local), ("Remote", id)]));
         Peers(page, counters, "etcd_network_peer_sent_bytes_total", "counter", "Bytes sent to the peer.", (peer, id) => (peer.SentBytes, [("To", id)]));
         Peers(page, counters, "etcd_network_peer_received_bytes_total", "counter", "Bytes received from the peer.",
             (peer, id) => (peer.ReceivedBytes, [("From", id)]));
         Peers(page, counters, "etcd_network_peer_sent_failures_total", "counter", "Messages to the peer that were dropped.",
             (peer, id) => (peer.DroppedFrames, [("To", id)]));
-        page.Begin("etcd_network_peer_round_trip_time_seconds", "histogram", "Time to the peer and back, as it was whenever this page was asked for.");
+        page.Begin(
+            "etcd_network_peer_round_trip_time_seconds", "histogram",
+            "Round-trip time to the peer, sampled at each scrape.");
         foreach (PeerCounters peer in counters.Peers)
         {
             if (peer.RoundTrips is { } trips) { Latency(page, "etcd_network_peer_round_trip_time_seconds", trips, ("To", peer.Peer.Value.ToString("x", CultureInfo.InvariantCulture))); }
         }
 
-        Peers(page, counters, "quorate_peer_queued_bytes", "gauge", "Bytes that wait to be sent to the peer.", (peer, id) => (peer.QueuedBytes, [("To", id)]));
+        Peers(
+            page, counters, "quorate_peer_queued_bytes", "gauge",
+            "Bytes queued for sending to the peer.", (peer, id) => (peer.QueuedBytes, [("To", id)]));
 
-        page.One("quorate_log_sync_queue_bytes", "gauge", "Bytes that wait for the thread that syncs the log.", counters.SyncQueueBytes);
-        page.One("quorate_inbox_requests", "gauge", "Requests that wait for the node's loop.", counters.InboxRequests);
+        page.One(
+            "quorate_log_sync_queue_bytes", "gauge",
+            "Bytes queued for the thread that fsyncs the log.", counters.SyncQueueBytes);
+        page.One(
+            "quorate_inbox_requests", "gauge", "Requests queued for the node's main loop.", counters.InboxRequests);
         page.One("quorate_jobs_waiting", "gauge", "Flushes, compactions and snapshots that wait for a thread.", counters.JobsWaiting);
-        page.One("quorate_jobs_running", "gauge", "Flushes, compactions and snapshots that run.", counters.JobsRunning);
-        page.One("quorate_skipped_ticks_total", "counter", "Ticks of 10 ms that the process slept through.", counters.SkippedTicks);
-        if (counters.MergeRate != long.MaxValue) { page.One("quorate_merge_limit_bytes", "gauge", "Bytes a second that merges may write; absent: no limit.", counters.MergeRate); }
-        page.One("quorate_merge_wait_seconds_total", "counter", "Time that merges have given way to requests.", counters.MergesWaited.TotalSeconds);
-        if (counters.FreeBytes >= 0) { page.One("quorate_disk_free_bytes", "gauge", "Room on the disk of the data directory.", counters.FreeBytes); }
-        page.One("quorate_disk_nearly_full", "gauge", "1 while writes are refused for want of room on the disk.", counters.DiskNearlyFull ? 1 : 0);
+        page.One(
+            "quorate_jobs_running", "gauge", "Flushes, compactions and snapshots in progress.", counters.JobsRunning);
+        page.One(
+            "quorate_skipped_ticks_total", "counter",
+            "Ticks of 10 ms that were missed because the process was not running.", counters.SkippedTicks);
+        if (counters.MergeRate != long.MaxValue)
+        {
+            page.One(
+                "quorate_merge_limit_bytes", "gauge",
+                "Rate limit of LSM compactions, in bytes per second. Absent if there is no limit.", counters.MergeRate);
+        }
+
+        page.One(
+            "quorate_merge_wait_seconds_total", "counter",
+            "Time that LSM compactions have paused in favor of requests.", counters.MergesWaited.TotalSeconds);
+        if (counters.FreeBytes >= 0)
+        {
+            page.One(
+                "quorate_disk_free_bytes", "gauge",
+                "Free space on the disk of the data directory.", counters.FreeBytes);
+        }
+
+        page.One(
+            "quorate_disk_nearly_full", "gauge",
+            "1 while writes are refused because the disk is nearly full.", counters.DiskNearlyFull ? 1 : 0);
     }
 
     private static void Latency(MetricsText page, string name, LatencySummary times, params ReadOnlySpan<(string Name, string Value)> labels)
@@ -208,18 +277,18 @@ internal sealed class EtcdMetrics
         page.One("etcd_network_client_grpc_received_bytes_total", "counter", "Bytes of messages from clients over gRPC.", _meters.ReceivedBytes);
         page.One("etcd_network_client_grpc_sent_bytes_total", "counter", "Bytes of messages to clients over gRPC.", _meters.SentBytes);
         RpcMeter[] rpcs = [.. _meters.All.OrderBy(r => r.Service, StringComparer.Ordinal).ThenBy(r => r.Method, StringComparer.Ordinal)];
-        Calls("grpc_server_started_total", "RPCs that were begun.", rpc => rpc.StartedCount);
+        Calls("grpc_server_started_total", "RPCs started.", rpc => rpc.StartedCount);
         Calls("grpc_server_msg_received_total", "Messages received.", rpc => rpc.Received);
         Calls("grpc_server_msg_sent_total", "Messages sent.", rpc => rpc.Sent);
 
         // etcd's word for clients that do not tell their version; here it is not looked at.
-        page.Begin("etcd_server_client_requests_total", "counter", "RPCs that were begun, by their kind alone.");
+        page.Begin("etcd_server_client_requests_total", "counter", "RPCs started, by type.");
         foreach (IGrouping<string, RpcMeter> kind in rpcs.GroupBy(static rpc => rpc.Type == "unary" ? "unary" : "stream"))
         {
             page.Sample("etcd_server_client_requests_total", kind.Sum(static rpc => rpc.StartedCount), ("client_api_version", "unknown"), ("type", kind.Key));
         }
 
-        page.Begin("grpc_server_handled_total", "counter", "RPCs that ended, by status.");
+        page.Begin("grpc_server_handled_total", "counter", "RPCs completed, by status code.");
         foreach (RpcMeter rpc in rpcs)
         {
             foreach (GrpcStatus status in Enum.GetValues<GrpcStatus>())
@@ -229,7 +298,7 @@ internal sealed class EtcdMetrics
         }
 
         if (!_options.MeasuresCalls) { return; }
-        page.Begin("grpc_server_handling_seconds", "histogram", "Time that RPCs took.");
+        page.Begin("grpc_server_handling_seconds", "histogram", "RPC latency.");
         foreach (RpcMeter rpc in rpcs)
         {
             (long[] counts, double sum) = rpc.Times!.Value;

@@ -26,7 +26,7 @@ internal static class ProcessMetrics
 
         if (most >= 0)
         {
-            page.One("process_max_fds", "gauge", "Most file descriptors that may be open.", most);
+            page.One("process_max_fds", "gauge", "Maximum number of open file descriptors.", most);
             page.One("os_fd_limit", "gauge", "The file descriptor limit.", most);
         }
 

@@ -139,7 +139,10 @@ internal sealed class CallRouter : IAsyncDisposable
     /// <summary>Adds what was counted to a page.</summary>
     public void WriteMetrics(MetricsText page)
     {
-        page.Begin("quorate_routed_requests_total", "counter", "Requests of clients for keyspaces that this member does not show, by what became of them elsewhere.");
+        page.Begin(
+            "quorate_routed_requests_total", "counter",
+            "Client requests for keyspaces that this member does not serve locally, by the outcome of forwarding "
+            + "them.");
         for (int i = 0; i < _counts.Length; i++)
         {
             page.Sample(

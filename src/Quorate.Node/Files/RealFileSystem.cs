@@ -36,7 +36,9 @@ public sealed class RealFileSystem : IFileSystem
         _room = new(mostRead, path => OpenHandle(path, FileMode.Open, FileAccess.Read));
         if (!OperatingSystem.IsLinux() && !OperatingSystem.IsWindows())
         {
-            throw new PlatformNotSupportedException("the server has files for Linux, where it is tested that it keeps what it has acknowledged, and for Windows; elsewhere run it in a container");
+            throw new PlatformNotSupportedException(
+                "the server supports only Linux, where its durability is tested, and Windows; on other systems, run it "
+                + "in a container");
         }
 
         _root = Path.TrimEndingDirectorySeparator(Path.GetFullPath(root));

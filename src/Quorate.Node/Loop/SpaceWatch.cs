@@ -75,7 +75,7 @@ internal sealed class SpaceWatch : IDisposable
             _log.Write(
                 isNearlyFull ? LogSeverity.Error : LogSeverity.Info, isNearlyFull ? "disk-nearly-full" : "disk-has-room",
                 new LogField("free-bytes", space.FreeBytes), new LogField("reserve-bytes", reserve),
-                new LogField("effect", isNearlyFull ? "commands are refused, reads go on" : "commands are taken"));
+                new LogField("effect", isNearlyFull ? "writes are refused, reads continue" : "writes are accepted"));
         }
         catch (DiskException e)
         {

@@ -70,12 +70,12 @@ internal static class LinkFrame
         uint length = BinaryPrimitives.ReadUInt32LittleEndian(header);
         if (length < 1 || length - 1 > (uint)maxPayload)
         {
-            throw new PeerProtocolException($"a frame announces {length} bytes; the most is {maxPayload + 1L}");
+            throw new PeerProtocolException($"a frame announces {length} bytes; the maximum is {maxPayload + 1L}");
         }
 
         return Crc32C.Compute(header[..LengthCrcOffset]) == BinaryPrimitives.ReadUInt32LittleEndian(header[LengthCrcOffset..])
             ? (int)length - 1
-            : throw new PeerProtocolException("the checksum of a frame's length disagrees");
+            : throw new PeerProtocolException("the checksum of a frame's length does not match");
     }
 
     // What a header says, unchecked.
@@ -86,7 +86,7 @@ internal static class LinkFrame
         uint crc = Crc32C.Append(Crc32C.Append(Crc32C.Compute(header[..4]), header.Slice(CheckedOffset, 1)), payload);
         if (crc != BinaryPrimitives.ReadUInt32LittleEndian(header[CrcOffset..]))
         {
-            throw new PeerProtocolException("the checksum of a frame disagrees");
+            throw new PeerProtocolException("the checksum of a frame does not match");
         }
 
         byte kind = header[CheckedOffset];

@@ -14,7 +14,8 @@ internal static class PeerErrors
         PeerRefusedException refused => $"refused by the peer ({Word(refused.Reason)}): {refused.Message}",
         PeerProtocolException => failure.Message,
         ObjectDisposedException => "timed out or closed",
-        { InnerException: SocketException { SocketErrorCode: SocketError.TimedOut or SocketError.WouldBlock } } => "silent too long",
+        { InnerException: SocketException { SocketErrorCode: SocketError.TimedOut or SocketError.WouldBlock } } =>
+            "the peer did not respond in time",
         { InnerException: SocketException inner } => inner.Message,
         _ => failure.Message,
     };

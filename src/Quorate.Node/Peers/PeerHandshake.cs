@@ -80,7 +80,7 @@ internal static class PeerHandshake
         if (welcome.Version != Version || welcome.Cluster != self.Cluster || welcome.From != peer || welcome.To != self.Node)
         {
             throw new PeerProtocolException(
-                $"{peer} of {self.Cluster} was called; {welcome.From} of {welcome.Cluster} answered");
+                $"expected {peer} of {self.Cluster}, but {welcome.From} of {welcome.Cluster} answered");
         }
 
         var confirm = new ByteWriter(16);
@@ -114,7 +114,11 @@ internal static class PeerHandshake
             return null;
         }
 
-        if (kind != LinkFrameKind.Hello && !isForCalls) { throw new PeerProtocolException($"{LinkFrameKind.Hello} was due, {kind} came"); }
+        if (kind != LinkFrameKind.Hello && !isForCalls)
+        {
+            throw new PeerProtocolException($"expected a {LinkFrameKind.Hello} frame, but received {kind}");
+        }
+
         var bytes = new ByteReader(frame.Span);
         Hello hello = ReadHello(ref bytes);
         if (!bytes.AtEnd) { throw new PeerProtocolException("the hello has a wrong length"); }
@@ -192,14 +196,18 @@ internal static class PeerHandshake
         if (hello.From == self.Node)
         {
             return (PeerRefusal.Self, hello.Incarnation == self.Incarnation
-                ? "the node called itself"
+                ? "the node connected to itself"
                 : $"another process runs as {self.Node}");
         }
 
-        if (hello.To != self.Node) { return (PeerRefusal.WrongNode, $"{hello.To} was called; this is {self.Node}"); }
+        if (hello.To != self.Node)
+        {
+            return (PeerRefusal.WrongNode, $"the peer expected {hello.To}; this is {self.Node}");
+        }
+
         if (!isPeer(hello.From)) { return (PeerRefusal.UnknownNode, $"{hello.From} is not among the peers of {self.Node}"); }
         return hello.From.CompareTo(self.Node) > 0 && !isForCalls
-            ? (PeerRefusal.WrongDirection, $"{self.Node} calls {hello.From}, not the other way round")
+            ? (PeerRefusal.WrongDirection, $"{self.Node} must connect to {hello.From}, not the other way round")
             : null;
     }
 
@@ -212,17 +220,23 @@ internal static class PeerHandshake
 
     private static string Guess(ReadOnlySpan<byte> start)
     {
-        if (start[0] == 0x16 && start[1] == 3) { return "a TLS hello came; this port speaks the plain peer protocol"; }
+        if (start[0] == 0x16 && start[1] == 3)
+        {
+            return "received a TLS handshake, but this peer port does not use TLS";
+        }
+
         string text = Encoding.ASCII.GetString(start);
         return text is "GET " or "POST" or "PUT " or "HEAD" or "OPTI" or "DELE" or "PRI " or "HTTP"
-            ? "HTTP came; this port speaks the peer protocol"
-            : $"the peer protocol starts with QRPL; 0x{Convert.ToHexStringLower(start)} came";
+            ? "received an HTTP request, but this port serves the peer protocol"
+            : $"the peer protocol starts with QRPL, but received 0x{Convert.ToHexStringLower(start)}";
     }
 
     private static ReadOnlyMemory<byte> Expect(LinkFrameReader reader, LinkFrameKind expected, int mostBytes = MaxPayload)
     {
         (LinkFrameKind kind, ReadOnlyMemory<byte> payload) = Read(reader, mostBytes);
-        return kind == expected ? payload : throw new PeerProtocolException($"{expected} was due, {kind} came");
+        return kind == expected
+            ? payload
+            : throw new PeerProtocolException($"expected a {expected} frame, but received {kind}");
     }
 
     private static (LinkFrameKind Kind, ReadOnlyMemory<byte> Payload) Read(LinkFrameReader reader, int mostBytes)

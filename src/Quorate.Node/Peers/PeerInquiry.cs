@@ -25,8 +25,9 @@ public static class PeerInquiry
             connection.Open(streams(socket, address));
             return PeerHandshake.Ask(connection.Stream, connection.Reader, question.Span);
         }
-        catch (ObjectDisposedException e)
+        catch (Exception e) when (connection.IsClosed && PeerErrors.IsConnectionError(e))
         {
+            // The deadline closed the socket, and the blocked call reports that with an arbitrary error.
             throw new IOException($"no answer from {address.HostAndPort} in time", e);
         }
     }

@@ -186,7 +186,7 @@ internal sealed class PeerLink
                         break;
                     case LinkFrameKind.Ping: break;
                     case LinkFrameKind.Refusal: throw PeerHandshake.ReadRefusal(payload.Span);
-                    default: throw new PeerProtocolException($"{kind} came after the handshake");
+                    default: throw new PeerProtocolException($"received a {kind} frame after the handshake");
                 }
             }
         }
@@ -306,7 +306,9 @@ internal sealed class PeerLink
         }
         catch (Exception e) when (PeerErrors.IsConnectionError(e))
         {
-            Detach(connection, connection.IsClosed ? "closed here" : $"cannot send: {PeerErrors.Describe(e)}");
+            Detach(connection, connection.IsClosed
+                ? "closed by this member"
+                : $"cannot send: {PeerErrors.Describe(e)}");
         }
     }
 

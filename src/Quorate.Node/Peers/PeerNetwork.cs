@@ -193,7 +193,8 @@ internal sealed partial class PeerNetwork : IDisposable
             {
                 socket.Dispose();
                 LogLimited(
-                    "peer-connection-shed", "", new LogField("reason", "too many connections have not said who they are"));
+                    "peer-connection-shed", "",
+                    new LogField("reason", "too many connections have not completed the handshake"));
                 continue;
             }
 
@@ -245,7 +246,7 @@ internal sealed partial class PeerNetwork : IDisposable
             if (link.Attach(connection) is { } refusal)
             {
                 link = null;
-                string text = $"another process runs as {peer.Node}, or its end was not noticed yet";
+                string text = $"another process runs as {peer.Node}, or its old connection has not timed out yet";
                 PeerHandshake.Refuse(connection.Stream, withMagic: false, refusal, text);
                 throw new PeerRefusedException(refusal, text);
             }

@@ -34,7 +34,8 @@ public static class PeerTls
     // a certificate are taken at their word, as on a plain link.
     internal static string? Objection(Stream stream, PeerAddress member) =>
         stream is SslStream { RemoteCertificate: X509Certificate2 certificate } && !member.All.Any(address => TlsMaterial.IsFor(certificate, address.Host))
-            ? $"the certificate '{certificate.Subject}' is for {TlsMaterial.HostsOf(certificate)}, not for {string.Join(" or ", member.All.Select(static a => a.Host))}, where {member.Node} is"
+            ? $"the certificate '{certificate.Subject}' is for {TlsMaterial.HostsOf(certificate)}, not for "
+                + $"{string.Join(" or ", member.All.Select(static a => a.Host))}, the address of {member.Node}"
             : null;
 
     // False for a caller whose certificate is for no member's host, such as a client's from the same authority.
@@ -54,7 +55,7 @@ public static class PeerTls
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             stream.Dispose();
-            throw Failure(objection, e, "the peer ended the TLS handshake; it may not speak TLS, or its log says why");
+            throw Failure(objection, e, "the peer aborted the TLS handshake; check its log, and that it uses TLS");
         }
     }
 
@@ -71,7 +72,7 @@ public static class PeerTls
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             stream.Dispose();
-            throw Failure(objection, e, "the caller ended the TLS handshake; its log may say why");
+            throw Failure(objection, e, "the connecting peer aborted the TLS handshake; check its log");
         }
     }
 
@@ -79,11 +80,19 @@ public static class PeerTls
     private static void RefusePlain(Socket socket)
     {
         Span<byte> start = stackalloc byte[4];
-        if (Peek(socket, start) == 0) { throw new PeerProtocolException("the connection ended before anything came"); }
+        if (Peek(socket, start) == 0)
+        {
+            throw new PeerProtocolException("the connection was closed before any data arrived");
+        }
+
         if (start[0] == HandshakeRecord) { return; }
         while (Peek(socket, start) is > 0 and < 4) { Thread.Sleep(1); } // The deadline of the handshake ends this.
-        if (!PeerHandshake.IsPlain(start)) { throw new PeerTlsException("not-tls", "what came is not TLS, which this port speaks"); }
-        string text = "this member's peer URL is https://, and a plaintext call came";
+        if (!PeerHandshake.IsPlain(start))
+        {
+            throw new PeerTlsException("not-tls", "this port requires TLS, but the received data is not TLS");
+        }
+
+        string text = "this member's peer URL is https://, but the peer connected without TLS";
         using (var plain = new NetworkStream(socket, ownsSocket: false))
         {
             PeerHandshake.Refuse(plain, withMagic: true, PeerRefusal.TlsRequired, text);

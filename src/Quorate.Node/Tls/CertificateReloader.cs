@@ -101,7 +101,7 @@ public sealed class CertificateReloader
             _refused = state;
             _log.Write(
                 LogSeverity.Error, "certificate-not-reloaded", new("side", _name), new("reason", e.Message),
-                new("message", "the certificates read before stay in use"));
+                new("message", "the previous certificates stay in use"));
         }
     }
 

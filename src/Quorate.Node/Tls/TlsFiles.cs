@@ -25,7 +25,11 @@ public static class TlsFiles
         try
         {
             using FileStream stream = File.OpenRead(path);
-            if (stream.Length > MaxBytes) { throw new TlsFileException(file, path, $"has {stream.Length} bytes; the most is {MaxBytes}"); }
+            if (stream.Length > MaxBytes)
+            {
+                throw new TlsFileException(file, path, $"has {stream.Length} bytes; the maximum is {MaxBytes}");
+            }
+
             byte[] bytes = new byte[stream.Length];
             return new TlsContent(file, path, bytes[..stream.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false)]);
         }
@@ -46,7 +50,9 @@ public static class TlsFiles
 
         if (keyText.Contains("ENCRYPTED", StringComparison.Ordinal))
         {
-            throw new TlsFileException(key.File, key.Path, "is encrypted; a server starts without anybody there to type a password");
+            throw new TlsFileException(
+                key.File, key.Path,
+                "is encrypted, and the server cannot prompt for a password; use an unencrypted key");
         }
 
         try

@@ -115,7 +115,11 @@ internal sealed class TlsMaterial
 
     private TlsObjection? Objection(X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors, string? host)
     {
-        if (certificate is null || chain is null) { return new TlsObjection("no-certificate", "no certificate was shown"); }
+        if (certificate is null || chain is null)
+        {
+            return new TlsObjection("no-certificate", "no certificate was presented");
+        }
+
         string who = $"the certificate '{certificate.Subject}'";
         TrustPath path = TrustPath.Find(certificate, chain, errors);
         if (path.Objection() is var (kind, text)) { return new TlsObjection(kind, text); }
@@ -127,7 +131,9 @@ internal sealed class TlsMaterial
         // An authority that was taken back vouches for nobody.
         if (_revoked is not null && path.Certificates.FirstOrDefault(_revoked.Has) is { } revoked)
         {
-            string which = revoked.RawData.AsSpan().SequenceEqual(certificate.RawData) ? who : $"'{revoked.Subject}', which issued for {who},";
+            string which = revoked.RawData.AsSpan().SequenceEqual(certificate.RawData)
+                ? who
+                : $"'{revoked.Subject}', an issuer of {who},";
             return new TlsObjection("revoked", $"{which} was revoked");
         }
 

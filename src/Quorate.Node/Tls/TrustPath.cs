@@ -86,12 +86,17 @@ internal sealed class TrustPath
         string who = $"the certificate '{certificate.Subject}'";
         if ((_flaws & (NoTrustedRoot | X509ChainStatusFlags.NotSignatureValid)) != 0)
         {
-            return ("untrusted", $"{who} was not issued by an authority that is trusted here; its issuer is '{certificate.Issuer}'");
+            return (
+                "untrusted",
+                $"{who} was not issued by a trusted certificate authority (CA); its issuer is '{certificate.Issuer}'");
         }
 
         if (_flaws.HasFlag(X509ChainStatusFlags.NotTimeValid))
         {
-            return ("expired", $"{who}, or its issuer's, is valid from {certificate.NotBefore.ToUniversalTime():u} to {certificate.NotAfter.ToUniversalTime():u}, not now");
+            return (
+                "expired",
+                $"{who} or its issuer has expired or is not valid yet; the certificate is valid from "
+                + $"{certificate.NotBefore.ToUniversalTime():u} to {certificate.NotAfter.ToUniversalTime():u}");
         }
 
         return _flaws.HasFlag(X509ChainStatusFlags.NotValidForUsage)
@@ -101,7 +106,7 @@ internal sealed class TrustPath
 
     private static string? ServerObjection(SslStream stream, X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors)
     {
-        if (certificate is null || chain is null) { return "the server showed no certificate"; }
+        if (certificate is null || chain is null) { return "the server presented no certificate"; }
         if (Find(certificate, chain, errors).Objection() is var (_, text)) { return text; }
         if (!errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch)) { return null; }
         string hosts = certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>().FirstOrDefault()?.Format(multiLine: false) ?? "no host";

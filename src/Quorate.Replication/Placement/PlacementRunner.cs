@@ -218,7 +218,13 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         if (_underWay > 0 || _quiet == (table, state) || facts.Any(static member => member is { IsHeard: true, Load: null })) { return; }
         foreach (ShardId rested in _resting.Where(shard => shard.Value <= node.Now).Select(static shard => shard.Key).ToArray()) { _resting.Remove(rested); }
         PlacementPlan plan = PlacementPlan.Make(table, facts, config.Limits, Resting);
-        if (plan.IsOutage && !_isOutage) { node.ReportAlarming(default, "outage", "reason=\"so many members are gone at once that nothing they hold is made anew elsewhere\""); }
+        if (plan.IsOutage && !_isOutage)
+        {
+            node.ReportAlarming(
+                default, "outage",
+                "reason=\"too many members are unreachable at once, so their replicas are not rebuilt elsewhere\"");
+        }
+
         _isOutage = plan.IsOutage;
         foreach (PlacementStep step in plan.Steps) { Ask(keeper, step); }
         foreach (LeaderStep step in plan.Leaders)

@@ -23,8 +23,16 @@ internal static class CertificateFiles
     public static void WriteNew(string directory, string name, CertificatePem pem)
     {
         Directory.CreateDirectory(directory);
-        if (File.Exists(Certificate(directory, name))) { throw new IOException($"{Certificate(directory, name)} exists; it is never overwritten"); }
-        if (File.Exists(Key(directory, name))) { throw new IOException($"{Key(directory, name)} exists; it is never overwritten"); }
+        if (File.Exists(Certificate(directory, name)))
+        {
+            throw new IOException($"{Certificate(directory, name)} already exists and will not be overwritten");
+        }
+
+        if (File.Exists(Key(directory, name)))
+        {
+            throw new IOException($"{Key(directory, name)} already exists and will not be overwritten");
+        }
+
         Write(Key(directory, name), pem.Key, KeyMode);
         Write(Certificate(directory, name), pem.Certificate, CertificateMode);
     }

@@ -21,7 +21,7 @@ internal sealed class EmbeddedServer : IHostedService, IHealthCheck, IDisposable
     private readonly CancellationTokenSource _stop = new();
     private Task<ExitCode>? _run;
     private volatile NodeRuntime? _node;
-    private volatile string _objection = "it has not started yet";
+    private volatile string _objection = "the server has not started yet";
     private bool _isDisposed;
 
     public EmbeddedServer(QuorateServerOptions options, ILogger logger, IHostApplicationLifetime application)
@@ -42,11 +42,17 @@ internal sealed class EmbeddedServer : IHostedService, IHealthCheck, IDisposable
     {
         ServerSettings settings = _settings.Value;
         string directory = Path.GetFullPath(settings.DataDir);
-        if (Failed.TryGetValue(directory, out string? reason)) { throw new InvalidOperationException($"the server on {directory} has failed in this process, which has to end first: {reason}"); }
+        if (Failed.TryGetValue(directory, out string? reason))
+        {
+            throw new InvalidOperationException(
+                $"the server on {directory} has failed in this process; restart the process before using the directory "
+                + $"again: {reason}");
+        }
+
         foreach (string warning in settings.Warnings()) { _log.Write(LogSeverity.Warning, "setting", new LogField("message", warning)); }
         var listening = new TaskCompletionSource<NodeRuntime>(TaskCreationOptions.RunContinuationsAsynchronously);
         var surroundings = new ServerSurroundings { IsGuest = true, Listening = listening.SetResult, Ready = () => _objection = "" };
-        _objection = "it has not found the other members yet";
+        _objection = "the server has not found the other members yet";
         Task<ExitCode> run = _run = Task.Run(() => ServerHost.RunAsync(settings, _log, _stop.Token, surroundings), CancellationToken.None);
         if (await Task.WhenAny(listening.Task, run).WaitAsync(cancellationToken).ConfigureAwait(false) == run)
         {
@@ -67,7 +73,9 @@ internal sealed class EmbeddedServer : IHostedService, IHealthCheck, IDisposable
     /// <inheritdoc/>
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
     {
-        string objection = _objection.Length == 0 && _node is { } node && node.StatusOf(node.ClusterShard) is not { Leader.IsNone: false } ? "it has no leader" : _objection;
+        bool hasNoLeader = _objection.Length == 0 && _node is { } node
+            && node.StatusOf(node.ClusterShard) is not { Leader.IsNone: false };
+        string objection = hasNoLeader ? "the server has no leader" : _objection;
         if (objection.Length == 0 && _node?.Problems.FirstOrDefault(static one => one.Keyspace is null) is { } problem)
         {
             objection = problem.Reason;
@@ -99,7 +107,7 @@ internal sealed class EmbeddedServer : IHostedService, IHealthCheck, IDisposable
         }
 
         _node = null;
-        _objection = code == ExitCode.Ok ? "it has ended" : _log.LastError ?? "it has failed";
+        _objection = code == ExitCode.Ok ? "the server has stopped" : _log.LastError ?? "the server has failed";
         if (code == ExitCode.Ok) { return; }
         Failed[directory] = _objection;
         Environment.ExitCode = (int)code;

@@ -7,24 +7,36 @@ using Quorate.Client;
 
 namespace Quorate.Server;
 
-/// <summary>A Quorate server within an application.</summary>
+/// <summary>Extension methods that embed a Quorate server in an application.</summary>
 public static class QuorateServerExtensions
 {
-    /// <summary>Runs a server in this process, from the start of the host to its end. Add it before all that uses it, so that it stops last.</summary>
+    /// <summary>
+    /// Runs a server in this process for the lifetime of the host. Add it before the services that use it, so that it
+    /// stops last.
+    /// </summary>
     /// <remarks>
-    /// The host's start ends when clients can connect, not when there is a leader: the first of three members would wait for the others. The health check <c>quorate-server</c>, with the
-    /// tag <c>ready</c>, tells when it serves. If the server fails for good (a disk that refuses a write, damaged files), that check turns bad, the process gets an exit code, and the
-    /// application is stopped. A <see cref="QuorateClient"/> among the services that has no endpoints gets this server's.
+    /// The startup of the host completes when clients can connect. It does not wait for a leader, because the first of
+    /// three members would then wait for the others. The health check <c>quorate-server</c>, with the tag <c>ready</c>,
+    /// reports when the server is ready. If the server fails permanently (a failed disk write, corrupt files), the
+    /// check becomes unhealthy, the exit code of the process is set, and the application stops. A registered
+    /// <see cref="QuorateClient"/> without endpoints connects to this server.
     /// </remarks>
-    /// <param name="builder">Of the application.</param>
-    /// <param name="configure">Says who the server is. What is wrong with it stops the host at its start, all at once.</param>
-    /// <exception cref="InvalidOperationException">The application has a server already.</exception>
+    /// <param name="builder">The application's builder.</param>
+    /// <param name="configure">
+    /// Configures the server. If the options are invalid, the host fails to start and lists all problems.
+    /// </param>
+    /// <exception cref="InvalidOperationException">The application already has a server.</exception>
     public static IHostApplicationBuilder AddQuorateServer(this IHostApplicationBuilder builder, Action<QuorateServerOptions> configure)
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(configure);
         IServiceCollection services = builder.Services;
-        if (services.Any(static service => service.ServiceType == typeof(EmbeddedServer))) { throw new InvalidOperationException("an application has one server, and AddQuorateServer was called before"); }
+        if (services.Any(static service => service.ServiceType == typeof(EmbeddedServer)))
+        {
+            throw new InvalidOperationException(
+                "AddQuorateServer was already called; an application can have only one server");
+        }
+
         var options = new QuorateServerOptions();
         configure(options);
         services.AddSingleton(provider => new EmbeddedServer(

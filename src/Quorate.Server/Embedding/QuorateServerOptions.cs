@@ -1,25 +1,33 @@
 namespace Quorate.Server;
 
-/// <summary>What a server within an application is told. Read once, when the host starts.</summary>
+/// <summary>The options of an embedded server. They are read once, when the host starts.</summary>
 public sealed class QuorateServerOptions
 {
-    /// <summary>Name of this member, unique in its cluster. Default: default.</summary>
+    /// <summary>The name of this member, which must be unique in the cluster. Default: <c>default</c>.</summary>
     public string Name { get; set; } = "default";
 
-    /// <summary>Where it stores everything: on a disk that stays, for this member alone. Default: NAME.quorate.</summary>
+    /// <summary>
+    /// The data directory. It must be on persistent storage and belong to this member only. Default:
+    /// <c>NAME.quorate</c>.
+    /// </summary>
     public string? DataDirectory { get; set; }
 
     /// <summary>
-    /// The members that the cluster begins with, this one included, each as <c>shop-0=http://shop-0:2380</c>: 1, 3 or 5. Other instances of the application are clients. Default: this
-    /// member alone.
+    /// The 1, 3 or 5 initial members of the cluster, including this one, each in the form
+    /// <c>shop-0=http://shop-0:2380</c>. Other instances of the application connect as clients. Default: only this
+    /// member.
     /// </summary>
     public IList<string> Members { get; } = [];
 
     /// <summary>
-    /// Client URLs of a cluster that is to take this member in, while its directory is empty: at first without a vote, which it gets as soon as it is in sync. Later they change nothing.
+    /// The client URLs of an existing cluster to join. The member joins as a learner, and is promoted to a voter when
+    /// it has caught up. The option has no effect unless the data directory is empty.
     /// </summary>
     public IList<string> Join { get; } = [];
 
-    /// <summary>All other settings, by the names that <c>quorate start --help</c> has for them: <c>Settings["listen-client-urls"] = "http://localhost:2379"</c>.</summary>
+    /// <summary>
+    /// All other settings, under their names in <c>quorate start --help</c>. For example:
+    /// <c>Settings["listen-client-urls"] = "http://localhost:2379"</c>.
+    /// </summary>
     public IDictionary<string, string> Settings { get; } = new Dictionary<string, string>(StringComparer.Ordinal);
 }

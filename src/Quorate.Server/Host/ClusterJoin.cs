@@ -50,7 +50,7 @@ internal static class ClusterJoin
             }
             catch (RpcFailure e) when (stop.IsCancellationRequested)
             {
-                throw new OperationCanceledException("stopped before the cluster took this member in", e, stop);
+                throw new OperationCanceledException("the server was stopped before it joined the cluster", e, stop);
             }
             catch (RpcFailure e) when (e.Status is StatusCode.Unavailable or StatusCode.DeadlineExceeded or StatusCode.FailedPrecondition)
             {
@@ -59,7 +59,9 @@ internal static class ClusterJoin
             catch (RpcFailure e)
             {
                 string advice = FailureClassifier.ToException(e, mayHaveHappened: false) is AccessDeniedException ? $"; {UserVariable} and {PasswordVariable} must name a user with the role root" : "";
-                throw new ClusterStartException($"the cluster at {settings.Written(SettingKeys.Join)} does not take this member in: {e.Message}{advice}");
+                throw new ClusterStartException(
+                    $"the cluster at {settings.Written(SettingKeys.Join)} refused to add this member: "
+                    + $"{e.Message}{advice}");
             }
 
             await Task.Delay(Pause, stop);
@@ -91,7 +93,9 @@ internal static class ClusterJoin
         log.Write(LogSeverity.Info, "promoted", new LogField("member", node.Node.Value.ToString("x", null)));
         if (cluster.Members.Length == 2)
         {
-            log.Write(LogSeverity.Warning, "two-members", new LogField("message", "the cluster has two members now, and writes stop if either fails: let a third join"));
+            const string Message =
+                "the cluster now has two members, so writes stop if either one fails; add a third member";
+            log.Write(LogSeverity.Warning, "two-members", new LogField("message", Message));
         }
     }
 
@@ -131,13 +135,17 @@ internal static class ClusterJoin
         if ((self is { Name.Length: > 0 } ? self : members.FirstOrDefault(member => member.Name == settings.Name)) is { } known)
         {
             throw new ClusterStartException(
-                $"the cluster knows {known.Name} as member {known.ID:x}, whose data is not in {settings.DataDir}: if this is another one, give it a name and peer URLs of its own; else name its directory, or, if that is lost, replace it: quorate member replace {known.ID:x}");
+                $"the cluster already has {known.Name} as member {known.ID:x}, but {settings.DataDir} does not hold "
+                + "its data. If this is a new member, give it its own name and peer URLs. Otherwise start it with its "
+                + $"data directory or, if that is lost, replace it: quorate member replace {known.ID:x}");
         }
 
         // What a start that was cut short has left is good for the member that was added then, and for no other.
         if (NodeCore.OwnerOf(new RealFileSystem(Path.GetFullPath(settings.DataDir))) is { } owner && owner.Node.Value != self?.ID)
         {
-            throw new ClusterStartException($"{settings.DataDir} was begun for member {owner.Node.Value:x}, which the cluster does not have any more: delete it, there is no data in it");
+            throw new ClusterStartException(
+                $"{settings.DataDir} was initialized for member {owner.Node.Value:x}, which is no longer in the "
+                + "cluster. The directory holds no data; delete it and start again");
         }
 
         if (self is null)

@@ -129,7 +129,9 @@ internal sealed record ClusterStart(
 
         throw new ClusterStartException(
             "cannot fetch cluster info from peer urls: could not retrieve cluster information from the given URLs" +
-            (problems.Count == 0 ? "; --initial-cluster names nobody but this member" : " (" + string.Join("; ", problems) + ")"));
+            (problems.Count == 0
+                ? "; --initial-cluster lists only this member"
+                : " (" + string.Join("; ", problems) + ")"));
     }
 
     // etcd's ValidateClusterAndAssignIDs: both lists must name the same URLs; only the cluster's ids count.

@@ -49,8 +49,9 @@ internal static class MemberPublisher
         if (owner is null || owner.Name.Length == 0 || owner.Name == settings.Name || owner.PeerUrls.Intersect(urls).Any()) { return null; }
         bool isOthers = new[] { settings.Name, owner.Name }.All(name => settings.InitialCluster.Any(m => m.Name == name));
         return isOthers || members.Any(m => m.PeerUrls.Intersect(urls).Any())
-            ? $"{settings.Written(SettingKeys.DataDir)} is {settings.DataDir}, the directory of member {owner.Name} ({owner.Id:x}), and the other settings are those of "
-                + $"{settings.Name}: name the directory of {settings.Name}"
+            ? $"{settings.Written(SettingKeys.DataDir)} is {settings.DataDir}, the data directory of member "
+                + $"{owner.Name} ({owner.Id:x}), but the other settings belong to {settings.Name}; use the data "
+                + $"directory of {settings.Name}"
             : null;
     }
 

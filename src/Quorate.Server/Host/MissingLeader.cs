@@ -18,7 +18,7 @@ internal sealed record MissingLeader(ClusterId Cluster, NodeId Node, ImmutableAr
 {
     /// <summary>A part of a sentence for each address, in the operator's words.</summary>
     public string Reason(IReadOnlyCollection<PeerAnswer> answers) => answers.Count == 0
-        ? "no address of another member is known; name them in --initial-cluster"
+        ? "no address of another member is known; list the members in --initial-cluster"
         : string.Join("; ", answers.Select(answer => $"{answer.Url} {(answer.Roster is { } roster ? Of(roster) : $"does not answer: {answer.Problem}")}"));
 
     /// <summary>True if a cluster has added a member with one of these peer URLs that has not started yet.</summary>
@@ -30,13 +30,15 @@ internal sealed record MissingLeader(ClusterId Cluster, NodeId Node, ImmutableAr
         if (roster.Cluster != Cluster)
         {
             return $"belongs to cluster {roster.Cluster.Value:x}, this member to {Cluster.Value:x}: " + (IsAwaited(roster, OwnUrls)
-                ? "that one waits for it, but it was first started without --initial-cluster-state existing; start it so, with an empty data directory"
-                : "when they were first started, their --initial-cluster or --initial-cluster-token were not the same");
+                ? "that cluster expects this member, but the member was first started without --initial-cluster-state "
+                    + "existing; restart it with that flag and an empty data directory"
+                : "they were first started with different values of --initial-cluster or --initial-cluster-token");
         }
 
         if (roster.Find(Node) is not { } self) { return "does not know this member"; }
         return OwnUrls.IsEmpty || self.PeerUrls.IsEmpty || self.PeerUrls.Intersect(OwnUrls).Any()
             ? "answers"
-            : $"looks for this member at {string.Join(',', self.PeerUrls)}; if that lasts: quorate member update {Node.Value:x} --peer-urls {string.Join(',', OwnUrls)}";
+            : $"expects this member at {string.Join(',', self.PeerUrls)}; if this persists, run: quorate member update "
+                + $"{Node.Value:x} --peer-urls {string.Join(',', OwnUrls)}";
     }
 }

@@ -86,7 +86,7 @@ internal sealed record Roster(ClusterId Cluster, bool AskerWasRemoved, Immutable
 
             if (answer.IsEmpty) { answer = PeerInquiry.Ask(streams, address, Question(asker, []), AskTimeout); }
             if (TryRead(answer.Span) is { } roster) { return roster; }
-            problem = answer.IsEmpty ? "it has just started and knows nothing yet" : "its answer cannot be read";
+            problem = answer.IsEmpty ? "it is still starting" : "its response is malformed";
         }
         catch (Exception e) when (e is IOException or System.Net.Sockets.SocketException)
         {

@@ -29,7 +29,10 @@ public sealed class DumpReader
         _stream = stream;
         _name = name;
         Header = ReadHeader();
-        if (Header.Group is not { Number: 0, Slots.First: 0 }) { throw Damaged("it does not begin with the keyspace's first group"); }
+        if (Header.Group is not { Number: 0, Slots.First: 0 })
+        {
+            throw Damaged("it does not begin with the keyspace's first shard");
+        }
     }
 
     /// <summary>What the dump says of itself; of several groups, that of the one that is read.</summary>
@@ -78,7 +81,11 @@ public sealed class DumpReader
         (_number, _hasEnded, _recordsBefore) = (0, false, _records);
         Header = ReadHeader();
         DumpGroup next = last.Group with { Number = last.Group.Number + 1, Slots = new(last.Group.Slots.Last + 1, Header.Group.Slots.Last) };
-        if (Header.Group != next || (Header.Cluster, Header.Machine) != (last.Cluster, last.Machine)) { throw Damaged($"it goes on with something else than group {next.Number}"); }
+        if (Header.Group != next || (Header.Cluster, Header.Machine) != (last.Cluster, last.Machine))
+        {
+            throw Damaged($"the next part is not shard {next.Number}");
+        }
+
         return true;
     }
 
@@ -120,7 +127,7 @@ public sealed class DumpReader
         if (_stream.ReadAtLeast(payload, _length, throwOnEndOfStream: false) < _length) { throw Damaged("it is cut off"); }
         if (DumpFrame.Checksum(_number, payload) != BinaryPrimitives.ReadUInt32LittleEndian(_prefix.AsSpan(4)))
         {
-            throw Damaged($"the checksum of frame {_number} disagrees");
+            throw Damaged($"the checksum of frame {_number} does not match");
         }
 
         _offset += DumpFrame.PrefixBytes + _length;

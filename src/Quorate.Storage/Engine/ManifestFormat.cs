@@ -113,8 +113,12 @@ internal static class ManifestFormat
     {
         generation = 0;
         if (file.Length < HeaderBytes) { return "the header is cut short"; }
-        if (BinaryPrimitives.ReadUInt64LittleEndian(file) != Magic) { return "this is no manifest"; }
-        if (BinaryPrimitives.ReadUInt32LittleEndian(file[20..]) != Crc32C.Compute(file[..20])) { return "the header's checksum disagrees"; }
+        if (BinaryPrimitives.ReadUInt64LittleEndian(file) != Magic) { return "the file is not a manifest"; }
+        if (BinaryPrimitives.ReadUInt32LittleEndian(file[20..]) != Crc32C.Compute(file[..20]))
+        {
+            return "the header's checksum does not match";
+        }
+
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(file[8..]);
         if (version != Version) { return $"format version {version} is not known, only {Version}"; }
         generation = BinaryPrimitives.ReadUInt64LittleEndian(file[12..]);

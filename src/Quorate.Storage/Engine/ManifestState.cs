@@ -80,7 +80,11 @@ internal sealed record ManifestContent(ManifestState State, ulong Generation, lo
     {
         using IFile file = files.Open(path, OpenMode.Read);
         long length = file.Length;
-        if (length > MaxBytes) { throw new CorruptFileException(path, 0, $"{length} bytes are no manifest"); }
+        if (length > MaxBytes)
+        {
+            throw new CorruptFileException(path, 0, $"{length} bytes is too large for a manifest");
+        }
+
         byte[] bytes = new byte[length];
         return file.Read(0, bytes) == bytes.Length ? bytes : throw new CorruptFileException(path, length, "it ends early");
     }

@@ -33,7 +33,7 @@ internal static class StoredBlock
     {
         ReadOnlySpan<byte> covered = block.Span[..^ChecksumBytes];
         uint expected = BinaryPrimitives.ReadUInt32LittleEndian(block.Span[^ChecksumBytes..]);
-        if (expected != Checksum(file, handle.Offset, covered)) { return "has another checksum"; }
+        if (expected != Checksum(file, handle.Offset, covered)) { return "has a wrong checksum"; }
         byte kind = version == TableFormat.PlainVersion ? Raw : covered[^1];
         block.Truncate(handle.Length);
         return kind switch

@@ -171,7 +171,12 @@ internal sealed class TableFile : EngineFile
     private long CheckOwnBlocks()
     {
         if (File.Length != Info.Length) { throw new CorruptFileException(Path, File.Length, $"it has {File.Length} bytes, the manifest says {Info.Length}"); }
-        if (ReadFooter(File, Info) != Footer) { throw new CorruptFileException(Path, Info.Length - TableFooter.Bytes, "the footer is another than it was"); }
+        if (ReadFooter(File, Info) != Footer)
+        {
+            throw new CorruptFileException(
+                Path, Info.Length - TableFooter.Bytes, "the footer has changed since the file was opened");
+        }
+
         ReadFromDisk(Footer.Properties, "the properties").Release();
         ReadFromDisk(Footer.Filter, "the filter").Release();
         ReadFromDisk(Footer.Index, "the index").Release();

@@ -80,8 +80,16 @@ internal readonly record struct TableFooter(BlockHandle Filter, BlockHandle Prop
     public static string? TryRead(ReadOnlySpan<byte> bytes, ulong number, long fileLength, out TableFooter footer)
     {
         footer = default;
-        if (BinaryPrimitives.ReadUInt64LittleEndian(bytes[56..]) != TableFormat.Magic) { return "this is no end of a table file"; }
-        if (BinaryPrimitives.ReadUInt32LittleEndian(bytes[52..]) != Crc32C.Compute(bytes[..52])) { return "the footer's checksum disagrees"; }
+        if (BinaryPrimitives.ReadUInt64LittleEndian(bytes[56..]) != TableFormat.Magic)
+        {
+            return "the file does not end with a table footer";
+        }
+
+        if (BinaryPrimitives.ReadUInt32LittleEndian(bytes[52..]) != Crc32C.Compute(bytes[..52]))
+        {
+            return "the footer's checksum does not match";
+        }
+
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(bytes[48..]);
         if (version is < TableFormat.PlainVersion or > TableFormat.ValuesVersion)
         {

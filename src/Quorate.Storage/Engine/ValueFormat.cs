@@ -94,8 +94,12 @@ internal static class ValueFormat
     public static string? CheckHeader(ReadOnlySpan<byte> header, ulong number)
     {
         if (header.Length < HeaderBytes) { return "the header is cut short"; }
-        if (BinaryPrimitives.ReadUInt64LittleEndian(header) != Magic) { return "this is no file of values"; }
-        if (BinaryPrimitives.ReadUInt32LittleEndian(header[20..]) != Crc32C.Compute(header[..20])) { return "the header's checksum disagrees"; }
+        if (BinaryPrimitives.ReadUInt64LittleEndian(header) != Magic) { return "the file is not a value file"; }
+        if (BinaryPrimitives.ReadUInt32LittleEndian(header[20..]) != Crc32C.Compute(header[..20]))
+        {
+            return "the header's checksum does not match";
+        }
+
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(header[8..]);
         if (version != Version) { return $"format version {version} is not known, only {Version}"; }
         ulong named = BinaryPrimitives.ReadUInt64LittleEndian(header[12..]);
@@ -116,7 +120,7 @@ internal static class ValueFormat
         uint length = BinaryPrimitives.ReadUInt32LittleEndian(stored);
         if (length != (uint)(stored.Length - HeadBytes)) { return $"says it has {length} bytes, not {stored.Length - HeadBytes}"; }
         uint expected = BinaryPrimitives.ReadUInt32LittleEndian(stored[4..]);
-        return expected == Checksum(number, offset, stored[HeadBytes..]) ? null : "has another checksum";
+        return expected == Checksum(number, offset, stored[HeadBytes..]) ? null : "has a wrong checksum";
     }
 
     // It covers where the value belongs, so that one read from elsewhere is not taken for it.

@@ -81,7 +81,11 @@ internal sealed class SegmentReader : IDisposable
         }
 
         body = Bytes(offset + BatchHeader.Bytes, (int)header.BodyBytes);
-        if (body.Length < header.BodyBytes || Crc32C.Compute(body) != header.BodyCrc) { return "a batch's checksum disagrees"; }
+        if (body.Length < header.BodyBytes || Crc32C.Compute(body) != header.BodyCrc)
+        {
+            return "a batch's checksum does not match";
+        }
+
         return header.Version == BatchHeader.CurrentVersion
             ? null
             : $"a batch has format version {header.Version}; this program reads {BatchHeader.CurrentVersion}";

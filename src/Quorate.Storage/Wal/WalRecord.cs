@@ -86,7 +86,10 @@ internal readonly record struct WalRecord(
         uint length = BinaryPrimitives.ReadUInt32LittleEndian(from);
         if (length > (uint)(from.Length - PrefixBytes)) { return $"a record's length of {length} runs past its batch"; }
         from = from[..(PrefixBytes + (int)length)];
-        if (BinaryPrimitives.ReadUInt32LittleEndian(from[4..]) != Checksum(from)) { return "a record's checksum disagrees"; }
+        if (BinaryPrimitives.ReadUInt32LittleEndian(from[4..]) != Checksum(from))
+        {
+            return "a record's checksum does not match";
+        }
 
         var reader = new ByteReader(from[PrefixBytes..]);
         var type = (WalRecordType)reader.U8();

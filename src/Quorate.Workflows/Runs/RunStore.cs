@@ -151,5 +151,5 @@ internal sealed class RunStore(QuorateClient client, WorkflowOptions options)
     private static KeyValue? Found(TxnResult answer) => answer.Results.SelectMany(static result => result.Get!.Items).FirstOrDefault();
 
     private static RunRecord Checked(KeyValue item) => RunRecord.Parse(item.Value) ??
-        throw new InvalidDataException($"the key '{item.Key}' does not hold a run: somebody else wrote it");
+        throw new InvalidDataException($"the key '{item.Key}' does not hold a workflow run; another program wrote it");
 }

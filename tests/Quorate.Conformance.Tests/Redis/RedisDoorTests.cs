@@ -152,7 +152,9 @@ public sealed class RedisDoorTests
             1, "start", Directory.CreateTempSubdirectory("quorate-redis-").FullName, "--keyspace-listen", string.Create(CultureInfo.InvariantCulture, $"cache=redis://127.0.0.1:{port}"));
         cluster.StartAll();
         using var client = new RedisClient(port);
-        Assert.Equal("-ERR there is no keyspace 'cache' yet: quorate keyspace create cache --kind redis", client.Do("GET a"));
+        Assert.Equal(
+            "-ERR the keyspace 'cache' does not exist yet; create it with: quorate keyspace create cache --kind redis",
+            client.Do("GET a"));
         Tool.Run(ServerProcess.Binary, ["keyspace", "create", "cache", "--kind", "redis", "--endpoints", cluster.Servers[0].Endpoint.ToString()]).Succeeded();
         Assert.Equal("OK", client.Do("SET a 1"));
         Assert.Equal("1", client.Do("GET a"));

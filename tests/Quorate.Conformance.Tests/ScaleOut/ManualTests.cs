@@ -62,7 +62,7 @@ public sealed class ManualTests(ITestOutputHelper output) : IDisposable
         await _racks.DoAsync("kv put --keyspace single key alone");
         using var client = new KeyValues(_racks.Servers[0]);
         await client.PutAsync("key", _value);
-        await _racks.UntilAsync(() => DemandRefusal("member drain n2", "2 members would be left"));
+        await _racks.UntilAsync(() => DemandRefusal("member drain n2", "2 members would remain"));
     }
 
     private async Task GrowAsync()

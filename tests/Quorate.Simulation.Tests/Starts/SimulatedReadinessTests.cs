@@ -37,7 +37,7 @@ public sealed class SimulatedReadinessTests
             if (fault == StartFault.Late)
             {
                 Assert.Contains(
-                    "ready-without: the versions of all members, a member that is needed for it is down", run.Warnings);
+                    "ready-without: the versions of all members, a required member is down", run.Warnings);
                 Assert.Contains(
                     "keyspace-waits: redis, it is created once all members are running and support this kind",
                     run.Warnings);

@@ -15,7 +15,7 @@ public sealed class ForeignDataTests : IDisposable
     [InlineData("catalogue", "restore {0} --data-dir NEW")]
     [InlineData("raft/raft.db", "Consul")]
     [InlineData("version-2/snapshot.0", "ZooKeeper")]
-    [InlineData("n0/identity", "is the directory above {0}/n0")]
+    [InlineData("n0/identity", "is the parent of the data directories {0}/n0")]
     public void Data_of_others_is_refused(string file, string words)
     {
         Write(file);

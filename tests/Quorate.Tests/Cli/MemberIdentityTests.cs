@@ -133,7 +133,11 @@ public sealed class MemberIdentityTests : IDisposable
         MemberRecord[] members = [new(Node.Value, "a", ["http://127.0.0.1:1"], []), new(2, "b", ["http://127.0.0.1:2"], [])];
         string? misplacement = MemberPublisher.Misplacement(settings, members, Node);
         Assert.Equal(isOthers, misplacement is not null);
-        if (isOthers) { Assert.Contains($"the directory of member a (a1), and the other settings are those of {name}", misplacement, StringComparison.Ordinal); }
+        if (isOthers)
+        {
+            string expected = $"the data directory of member a (a1), but the other settings belong to {name}";
+            Assert.Contains(expected, misplacement, StringComparison.Ordinal);
+        }
     }
 
     public void Dispose() => Directory.Delete(_path, recursive: true);

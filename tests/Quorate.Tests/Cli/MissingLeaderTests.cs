@@ -16,10 +16,13 @@ public sealed class MissingLeaderTests
     // The cluster that answers, how it knows the member that has id 1 or port 1, and words that tell what is missing.
     [Theory]
     [InlineData(0xC1, 1, "a", "http://127.0.0.1:1", "http://127.0.0.1:2 answers")]
-    [InlineData(0xC1, 1, "a", "http://127.0.0.1:9", "looks for this member at http://127.0.0.1:9; if that lasts: quorate member update 1 --peer-urls http://127.0.0.1:1")]
+    [InlineData(
+        0xC1, 1, "a", "http://127.0.0.1:9",
+        "expects this member at http://127.0.0.1:9; if this persists, run: "
+        + "quorate member update 1 --peer-urls http://127.0.0.1:1")]
     [InlineData(0xC1, 7, "x", "http://127.0.0.1:7", "does not know this member")]
     [InlineData(0xC2, 7, "", "http://127.0.0.1:1", "--initial-cluster-state existing")]
-    [InlineData(0xC2, 7, "x", "http://127.0.0.1:1", "--initial-cluster-token were not the same")]
+    [InlineData(0xC2, 7, "x", "http://127.0.0.1:1", "values of --initial-cluster or --initial-cluster-token")]
     public void What_is_missing_is_said(ulong cluster, ulong id, string name, string url, string words) =>
         Assert.Contains(words, Waiting.Reason([new PeerAnswer(Other, Roster(cluster, id, name, url), "")]), StringComparison.Ordinal);
 

@@ -100,8 +100,9 @@ public sealed class RestoreKeyspaceTests : IDisposable
         (byte[] Dump, string Words)[] damaged =
         [
             (all[..begins[3]], "it is cut off"),
-            ([.. all[..begins[1]], .. all[begins[2]..begins[3]], .. all[begins[1]..begins[2]], .. all[begins[3]..]], "it goes on with something else than group 1"),
-            (all[begins[1]..], "it does not begin with the keyspace's first group"),
+            ([.. all[..begins[1]], .. all[begins[2]..begins[3]], .. all[begins[1]..begins[2]], .. all[begins[3]..]],
+                "the next part is not shard 1"),
+            (all[begins[1]..], "it does not begin with the keyspace's first shard"),
         ];
         foreach ((byte[] bytes, string words) in damaged)
         {

@@ -51,7 +51,8 @@ public sealed class DoorHostTests : IDisposable
             new TestDoor([Port("rediss", isTls: true)], AnswerLinesAsync), new CertificateReloader(_authority.Options("server"), "client", _log));
         using TcpClient client = await Connect(host.Addresses[0]);
         Assert.Equal("", await Ask(client.GetStream(), "PING\n"));
-        Assert.Contains(_log.All, static line => line.Contains("which this port speaks (rediss://)", StringComparison.Ordinal));
+        Assert.Contains(
+            _log.All, static line => line.Contains("this port requires TLS (rediss://)", StringComparison.Ordinal));
     }
 
     // Goal: a connection too many hears the door's own words, others go on, and one that ends makes room. The other port has its own room.
@@ -104,7 +105,8 @@ public sealed class DoorHostTests : IDisposable
         Assert.Equal((true, false), (taken.IsDisposed, first.IsDisposed));
 
         ArgumentException noCertificate = await Assert.ThrowsAsync<ArgumentException>(() => Start(new TestDoor([Port("rediss", isTls: true)], AnswerLinesAsync)));
-        Assert.StartsWith("rediss://127.0.0.1:0 is to be listened on, but there is no certificate", noCertificate.Message, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "cannot listen on rediss://127.0.0.1:0: no certificate", noCertificate.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -46,7 +46,7 @@ public sealed class JsonRequestsTests
     [InlineData("{\"sort_order\":2147483648}", "field \"sort_order\" must be a whole number from -2147483648 to 2147483647")]
     [InlineData("{\"key\":\"YQ==\",\"key\":\"Yg==\"}", "field \"key\" is given twice")]
     [InlineData("{\"rangeEnd\":\"YQ==\",\"range_end\":\"Yg==\"}", "field \"range_end\" is given twice")]
-    [InlineData("{\"key\":\"\\ud800\"}", "half of a surrogate pair")]
+    [InlineData("{\"key\":\"\\ud800\"}", "an unpaired surrogate")]
     [InlineData("[]", "RangeRequest must be an object")]
     [InlineData("null", "RangeRequest must be an object")]
     [InlineData("{} {}", "'{' is invalid after a single JSON value")]

@@ -19,18 +19,20 @@ public sealed class MoveRulesTests
         (NodeId from, NodeId to) = (holders[0], others[0]);
         Assert.Null(Objection(report, from, to));
         Assert.Null(Objection(With(report, from, static member => member with { Silence = 60_000 }), from, to));
-        Expect($"n{others[1].Value} holds no copy", Objection(report, others[1], to));
+        Expect($"n{others[1].Value} holds no replica", Objection(report, others[1], to));
         Expect("already", Objection(report, from, holders[1]));
         Expect("already", Objection(report, from, from));
-        Expect("is no member", Objection(report, from, new(99)));
-        Expect("is no member", Objection(report, from, NodeId.None));
-        Expect("holds no copy", Objection(report, NodeId.None, to));
+        Expect("is not a member", Objection(report, from, new(99)));
+        Expect("is not a member", Objection(report, from, NodeId.None));
+        Expect("holds no replica", Objection(report, NodeId.None, to));
         Expect("is a learner", Receiver(static member => member with { IsVoter = false }));
-        Expect("is leaving", Receiver(static member => member with { Mode = MemberMode.Leaving }));
+        Expect("is being drained", Receiver(static member => member with { Mode = MemberMode.Leaving }));
         Expect("is in maintenance", Receiver(static member => member with { Mode = MemberMode.Maintenance }));
-        Expect("is silent", Receiver(static member => member with { Silence = 60_000 }));
-        Expect("is silent", Receiver(static member => member with { Load = null }));
-        Expect("fuller than 85 %", Receiver(static member => member with { Load = new(10_000_000, 2_000_000, 0, []) }));
+        Expect("is unreachable", Receiver(static member => member with { Silence = 60_000 }));
+        Expect("is unreachable", Receiver(static member => member with { Load = null }));
+        Expect(
+            "more than 85% full",
+            Receiver(static member => member with { Load = new(10_000_000, 2_000_000, 0, []) }));
         Assert.Null(Receiver(static member => member with { Load = new(10_000_000, 3_000_000, 0, []) }));
 
         string? Receiver(Func<NodeFacts, NodeFacts> change) => Objection(With(report, to, change), from, to);
@@ -43,15 +45,17 @@ public sealed class MoveRulesTests
         (PlacementReport report, NodeId[] holders, NodeId[] others) = Settled(new(5, shards: 1, copies: 3));
         (NodeId from, NodeId to) = (holders[0], others[0]);
         ShardPlacements placed = report.Table.Find(Shard)!;
-        Expect("no shard 1", Objection(report with { Table = PlacementTable.Empty }, from, to));
+        Expect("shard 1 does not exist", Objection(report with { Table = PlacementTable.Empty }, from, to));
         Expect("are changing", Objection(report with { Table = report.Table.With(placed with { Members = placed.Members.RemoveAt(2) }) }, from, to));
         Expect("are changing", Objection(new PlannedCluster(5, shards: 1, copies: 3).Report(), from, to)); // Two are yet to give theirs up.
-        Expect("no majority", Objection(holders.Skip(1).Aggregate(report, static (known, node) => With(known, node, static member => member with { Silence = 60_000 })), from, to));
+        PlacementReport withoutQuorum = holders.Skip(1).Aggregate(
+            report, static (known, node) => With(known, node, static member => member with { Silence = 60_000 }));
+        Expect("no quorum", Objection(withoutQuorum, from, to));
 
         PlacementReport everywhere = new PlannedCluster(5, shards: 1, copies: 0).Report();
-        Expect("quorate keyspace update default --copies 3", Objection(everywhere, from, to));
+        Expect("quorate keyspace update default --replicas 3", Objection(everywhere, from, to));
         var spread = new Keyspace("big", Shard, Machine: 0, [], QuotaBytes: 0) { Groups = [new(Shard, SlotRange.Part(0, 2)), new(new(2), SlotRange.Part(1, 2))] };
-        Expect("first group of big", Objection(everywhere, from, to, spread));
+        Expect("first shard of big", Objection(everywhere, from, to, spread));
         Expect("being split", Objection(report, from, to, spread with { Splits = [new(Shard, new(new(3), SlotRange.Part(1, 4)), [])] }));
         Expect("being split", Objection(report, from, to, spread with { Splits = [new(new(2), new(Shard, SlotRange.Part(3, 4)), [])] }));
         Assert.Null(Objection(report, from, to, spread with { Splits = [new(new(2), new(new(3), SlotRange.Part(3, 4)), [])] }));

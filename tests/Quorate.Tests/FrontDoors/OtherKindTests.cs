@@ -59,14 +59,18 @@ public class OtherKindTests
         var node = new FakeNode { Level = FeatureLevel.ApplyLimits };
         await using EtcdDoor door = await OpenAsync(node);
         Assert.Equal(
-            "InvalidArgument: etcdserver: no kind of keyspace is called \"sql\"; there are: etcd, redis, kafka, tiny", await door.ErrorOf(Rpcs.KeyspaceCreate, Create("sql")));
+            "InvalidArgument: etcdserver: unknown keyspace kind \"sql\"; the kinds are: etcd, redis, kafka, tiny",
+            await door.ErrorOf(Rpcs.KeyspaceCreate, Create("sql")));
         node.MemberLevels = [new(new(0xB), "b", 0), new(new(0xC), "c", null), new(new(0xD), "", TinyMachine.Kind.Level)];
         Assert.Equal(
-            "FailedPrecondition: etcdserver: not all members know tiny keyspaces: b runs an older version, c does not answer; start them with this version or remove them, "
-            + "then try again", await door.ErrorOf(Rpcs.KeyspaceCreate, Create("tiny")));
+            "FailedPrecondition: etcdserver: not all members support tiny keyspaces: b runs an older version, "
+            + "c does not answer; start them with this version or remove them, then try again",
+            await door.ErrorOf(Rpcs.KeyspaceCreate, Create("tiny")));
         node.MemberLevels = [];
         Assert.Equal(
-            "Unavailable: etcdserver: not all members have told yet that they know this kind of keyspace; try again", await door.ErrorOf(Rpcs.KeyspaceCreate, Create("tiny")));
+            "Unavailable: etcdserver: not all members have confirmed yet that they support this kind of keyspace; "
+            + "try again",
+            await door.ErrorOf(Rpcs.KeyspaceCreate, Create("tiny")));
 
         node.Level = TinyMachine.Kind.Level;
         await door.Call(Rpcs.KeyspaceCreate, Create("tiny"));
@@ -83,15 +87,25 @@ public class OtherKindTests
         await using EtcdDoor door = await OpenAsync(new FakeNode());
         (KeyspaceCreateRequest Request, string Refusal)[] refused =
         [
-            (new() { Name = "a", Groups = 4 }, "InvalidArgument: etcdserver: an etcd keyspace has one group: its revisions count the changes of all keys; several are for the kind redis"),
-            (new() { Name = "a", Kind = "kafka", Groups = 4 }, "InvalidArgument: etcdserver: a kafka keyspace has one group: transactions and the offsets of groups cannot span several yet; several are for the kind redis"),
-            (new() { Name = "a", Kind = "redis", Groups = -1 }, "InvalidArgument: etcdserver: a keyspace has 1 or more groups"),
-            (new() { Name = "a", Kind = "redis", Groups = 10_001 }, "ResourceExhausted: etcdserver: there may be 10000 keyspaces (1000 until all members run this version), each group of a spread one counted, and there would be more"),
+            (new() { Name = "a", Groups = 4 },
+                "InvalidArgument: etcdserver: etcd keyspaces cannot be sharded: revisions are counted across all keys; "
+                + "sharding is supported for the kind redis"),
+            (new() { Name = "a", Kind = "kafka", Groups = 4 },
+                "InvalidArgument: etcdserver: kafka keyspaces cannot be sharded: transactions and committed offsets "
+                + "cannot span shards yet; sharding is supported for the kind redis"),
+            (new() { Name = "a", Kind = "redis", Groups = -1 },
+                "InvalidArgument: etcdserver: a keyspace must have at least 1 shard"),
+            (new() { Name = "a", Kind = "redis", Groups = 10_001 },
+                "ResourceExhausted: etcdserver: the cluster would exceed its limit of 10000 keyspaces (1000 until all "
+                + "members run this version); each shard of a sharded keyspace counts as one"),
         ];
         foreach ((KeyspaceCreateRequest request, string refusal) in refused) { Assert.Equal(refusal, await door.ErrorOf(Rpcs.KeyspaceCreate, request)); }
         await door.Call(Rpcs.KeyspaceCreate, new KeyspaceCreateRequest { Name = "a", Kind = "redis", Groups = 4 });
         Assert.Equal([0, 4], (await door.Call(Rpcs.KeyspaceList, new KeyspaceListRequest())).Keyspaces.Select(static one => one.Groups));
-        Assert.Contains("no order among their changes", await door.ErrorOf(Rpcs.KeyspaceChanges, new KeyspaceChangesRequest { Name = "a", On = true }), StringComparison.Ordinal);
+        Assert.Contains(
+            "not ordered across its shards",
+            await door.ErrorOf(Rpcs.KeyspaceChanges, new KeyspaceChangesRequest { Name = "a", On = true }),
+            StringComparison.Ordinal);
     }
 
     private static KeyspaceCreateRequest Create(string kind) => new() { Name = "new", Kind = kind };

@@ -32,8 +32,8 @@ public sealed class HostilePeerTests
             { "wrong length", [.. magic, .. RawPeer.Frame(LinkFrameKind.Hello, new byte[41])] },
             { "wrong length", [.. magic, .. RawPeer.Frame(LinkFrameKind.Hello, new byte[43])] },
             { "peer protocol 0", [.. magic, .. RawPeer.Frame(LinkFrameKind.Hello, new byte[42])] },
-            { "was due", [.. magic, .. RawPeer.Frame(LinkFrameKind.Node, "append this"u8)] },
-            { "was due", [.. magic, .. RawPeer.Frame(LinkFrameKind.Confirm, new byte[8])] },
+            { "expected a Hello frame", [.. magic, .. RawPeer.Frame(LinkFrameKind.Node, "append this"u8)] },
+            { "expected a Hello frame", [.. magic, .. RawPeer.Frame(LinkFrameKind.Confirm, new byte[8])] },
             { "refuse", [.. magic, .. RawPeer.Frame(LinkFrameKind.Refusal, "\u0002\u0006refuse"u8)] },
             { "unknown kind", [.. magic, .. RawPeer.Frame((LinkFrameKind)15, default)] },
         };

@@ -342,6 +342,24 @@ public sealed class PeerLinkTests
     }
 
     [Fact]
+    public void An_inquiry_that_times_out_reports_the_timeout()
+    {
+        // The listener accepts nothing. The first inquiry times out while it reads. It then fills the listener's queue,
+        // so the later ones time out while they connect.
+        using var deaf = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        deaf.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        deaf.Listen(0);
+        var address = new PeerAddress(NodeId.None, "127.0.0.1", ((IPEndPoint)deaf.LocalEndPoint!).Port);
+        PeerOptions plain = new() { Listen = new IPEndPoint(IPAddress.Loopback, 0) };
+        for (int attempt = 0; attempt < 3; attempt++)
+        {
+            IOException failure = Assert.Throws<IOException>(
+                () => PeerInquiry.Ask(plain.Streams, address, "who"u8.ToArray(), TimeSpan.FromMilliseconds(100)));
+            Assert.Equal($"no answer from {address.HostAndPort} in time", failure.Message);
+        }
+    }
+
+    [Fact]
     public void A_port_in_use_is_told_at_once()
     {
         using var one = new PeerEnd(1);

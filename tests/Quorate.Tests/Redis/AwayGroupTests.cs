@@ -206,7 +206,10 @@ public sealed class AwayGroupTests
         await Eventually.TrueAsync(() => _keyspace.Blocked.HasAny);
         _all.Delete();
         _keyspace.LookForLeft();
-        Assert.StartsWith("-ERR there is no keyspace 'cache'", await popped.WaitAsync(TimeSpan.FromMinutes(1), TestContext.Current.CancellationToken), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "-ERR the keyspace 'cache' does not exist",
+            await popped.WaitAsync(TimeSpan.FromMinutes(1), TestContext.Current.CancellationToken),
+            StringComparison.Ordinal);
     }
 
     // Goal: a user's rights go with what he asks, to whichever member.

@@ -38,7 +38,8 @@ public sealed class SpreadTests
             ("RENAME d {d}2", "+OK"),
             ("SINTERSTORE a b c", Crossed),
             ("BLPOP a b 0", Crossed),
-            ("SWAPDB 0 1", "-ERR 'swapdb' is not there in a keyspace with several groups: they cannot do it at one moment. One without --groups can"),
+            ("SWAPDB 0 1", "-ERR 'swapdb' is not supported in a sharded keyspace, because it cannot run atomically "
+                + "across shards; use a keyspace without --shards"),
             ("EXISTS a", ":0"),
             ("SELECT 1", "+OK"),
             ("MSET a 1 b 2", "+OK"),

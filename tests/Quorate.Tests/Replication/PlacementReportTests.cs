@@ -14,21 +14,23 @@ public sealed class PlacementReportTests
     public void Who_cannot_be_emptied_is_told_why()
     {
         Assert.Null(Objection(new(5, shards: 4, copies: 3), isForced: false));
-        Assert.Contains("2 members would be left", Objection(new(3, shards: 4, copies: 3), isForced: true), StringComparison.Ordinal);
+        Assert.Contains(
+            "2 members would remain", Objection(new(3, shards: 4, copies: 3), isForced: true),
+            StringComparison.Ordinal);
         Assert.Contains("no other member", Objection(new(1, shards: 1, copies: 0), isForced: true), StringComparison.Ordinal);
 
         var silent = new PlannedCluster(4, shards: 1, copies: 0);
         foreach (ulong node in new ulong[] { 2, 3 }) { silent.Silence(new(node)); }
-        Assert.Contains("lose its majority", Objection(silent, isForced: true), StringComparison.Ordinal);
+        Assert.Contains("lose its quorum", Objection(silent, isForced: true), StringComparison.Ordinal);
 
         var full = new PlannedCluster(5, shards: 4, copies: 3);
         full.Settle();
         foreach (ulong node in new ulong[] { 2, 3, 4, 5 }) { full.Fill(new(node), percent: 80); }
-        Assert.Contains("have room for 0 MiB", Objection(full, isForced: false), StringComparison.Ordinal);
+        Assert.Contains("have only 0 MiB", Objection(full, isForced: false), StringComparison.Ordinal);
         Assert.Null(Objection(full, isForced: true));
 
         var zones = new PlannedCluster(5, shards: 4, copies: 3, zones: ["a/1", "b/1", "b/2", "c/1", "c/2"]);
-        Assert.Contains("2 zones only", Objection(zones, isForced: false), StringComparison.Ordinal);
+        Assert.Contains("only 2 zones", Objection(zones, isForced: false), StringComparison.Ordinal);
         Assert.Null(Objection(zones, isForced: true));
     }
 

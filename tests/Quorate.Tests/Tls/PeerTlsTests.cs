@@ -95,7 +95,9 @@ public sealed class PeerTlsTests : IDisposable
         Acquaint(caller, listener);
         Eventually.True(() => caller.Log.Lines.Any(l => l.StartsWith("peer-unreachable", StringComparison.Ordinal)), "the caller's line");
         string reason = caller.Log.Lines.First(static l => l.StartsWith("peer-unreachable", StringComparison.Ordinal));
-        Assert.Contains(wordsAsListener == "untrusted" ? "not issued by an authority" : wordsAsListener, reason, StringComparison.Ordinal);
+        Assert.Contains(
+            wordsAsListener == "untrusted" ? "not issued by a trusted" : wordsAsListener, reason,
+            StringComparison.Ordinal);
         Assert.False(caller.IsConnectedTo(2));
     }
 
@@ -188,8 +190,10 @@ public sealed class PeerTlsTests : IDisposable
         Eventually.True(() => one.Log.Count("peer-unreachable") > 0 && two.Log.Count("peer-refused") > 0, "both lines");
         string caller = one.Log.Lines.First(static l => l.StartsWith("peer-unreachable", StringComparison.Ordinal));
         string listener = two.Log.Lines.First(static l => l.StartsWith("peer-refused", StringComparison.Ordinal));
-        Assert.Contains(callerHasTls ? "it may not speak TLS" : "peer URL is https://", caller, StringComparison.Ordinal);
-        Assert.Contains(callerHasTls ? "a TLS hello came" : "kind=tls-required", listener, StringComparison.Ordinal);
+        Assert.Contains(
+            callerHasTls ? "and that it uses TLS" : "peer URL is https://", caller, StringComparison.Ordinal);
+        Assert.Contains(
+            callerHasTls ? "received a TLS handshake" : "kind=tls-required", listener, StringComparison.Ordinal);
         Assert.False(one.IsConnectedTo(2));
     }
 

@@ -94,7 +94,9 @@ public sealed class TlsDoorTests : IAsyncDisposable
 
     // Goal: our client takes a server only if its certificate is of the authority named and for the host called; nothing is sent.
     [Theory]
-    [InlineData("another authority", "'CN=server' was not issued by an authority that is trusted here; its issuer is 'CN=test authority'")]
+    [InlineData(
+        "another authority",
+        "'CN=server' was not issued by a trusted certificate authority (CA); its issuer is 'CN=test authority'")]
     [InlineData("another host", "'CN=server' is not for 127.0.0.1; it is for DNS:elsewhere.example")]
     public async Task A_wrong_server_is_refused_by_the_client(string what, string words)
     {

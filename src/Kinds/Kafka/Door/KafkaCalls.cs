@@ -18,9 +18,13 @@ internal static class KafkaCalls
         short key = request.Int16();
         short version = request.Int16();
         int correlation = request.Int32();
-        KafkaApi api = KafkaApi.Find(key) ?? throw new MalformedRequestException($"requests with number {key} are not served");
+        KafkaApi api = KafkaApi.Find(key) ?? throw new MalformedRequestException($"API key {key} is not supported");
         bool isKnown = version >= api.Least && version <= api.Most;
-        if (!isKnown && !api.AnswersUnknownVersions(version)) { throw new MalformedRequestException($"version {version} of {api.Name} is not served"); }
+        if (!isKnown && !api.AnswersUnknownVersions(version))
+        {
+            throw new MalformedRequestException($"version {version} of {api.Name} is not supported");
+        }
+
         session.ClientId = request.ClassicString() ?? "";
         request.IsFlexible = version >= api.Flexible;
         if (isKnown) { request.Tags(); }

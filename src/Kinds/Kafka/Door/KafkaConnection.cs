@@ -209,7 +209,11 @@ internal sealed class KafkaConnection
         if (_buffer.Length < 4) { return false; }
         int length = NextLength;
         int most = _session.IsStranger ? Math.Min(MostOfStrangers, _mostBytes) : _mostBytes;
-        if (length < 0 || length > most) { throw new MalformedRequestException($"a request of {(uint)length} bytes; the most is {most}"); }
+        if (length < 0 || length > most)
+        {
+            throw new MalformedRequestException($"the request has {(uint)length} bytes; the maximum is {most}");
+        }
+
         if (_buffer.Length - 4 < length || !_buffer.TryKeep(_begunBytes + length)) { return false; }
         frame = _buffer.Held.Slice(4, length);
         _buffer.Consume(4 + length);

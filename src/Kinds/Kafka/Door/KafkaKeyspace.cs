@@ -69,8 +69,9 @@ internal sealed class KafkaKeyspace(
         if (_limiter.MayWrite("keyspace", out _))
         {
             log.Write(LogSeverity.Warning, "kafka-no-keyspace", new("keyspace", Name), new("reason", !exists
-                ? $"there is none of that name yet: quorate keyspace create {Name} --kind kafka"
-                : $"it is of another kind: give the port one of its own with --keyspace-listen NAME=kafka://..., after quorate keyspace create NAME --kind kafka"));
+                ? $"the keyspace does not exist yet; create it with: quorate keyspace create {Name} --kind kafka"
+                : "the keyspace is not a Kafka keyspace; create one with quorate keyspace create NAME --kind kafka, "
+                    + "and assign it with --keyspace-listen NAME=kafka://..."));
         }
 
         return null;
@@ -139,7 +140,8 @@ internal sealed class KafkaKeyspace(
         Find() is { } shard && Access.Allows(shard, view, Caller, operation, resource, name);
 
     /// <summary>Ends the connection of a client who is nobody, or not the one any more that he was: Kafka's own servers do so too, as most answers have no place for that.</summary>
-    public static MalformedRequestException NotLoggedIn() => new("users are asked for, and it has not logged in, or its user or password has changed");
+    public static MalformedRequestException NotLoggedIn() =>
+        new("authentication is required, and the client has not authenticated, or its user or password has changed");
 
     /// <summary>A client has sent what is no request, and was hung up on.</summary>
     public void NoteMalformed(string client, string reason)

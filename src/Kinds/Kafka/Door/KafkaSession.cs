@@ -87,7 +87,12 @@ internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndP
     public ReadOnlyMemory<byte> GoOn(ReadOnlyMemory<byte> known)
     {
         var reader = new ByteReader(known.Span);
-        if (reader.U8() != Format) { throw new MalformedRequestException("another member sends its client on in a form that this build does not know"); }
+        if (reader.U8() != Format)
+        {
+            throw new MalformedRequestException(
+                "another member forwarded a client in a format that this version does not support");
+        }
+
         (string user, long password) = (reader.Text(), reader.VarInt());
         if (user.Length > 0) { Caller = new StreamCaller(user, password, Host); }
         return known[reader.Offset..];

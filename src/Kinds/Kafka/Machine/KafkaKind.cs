@@ -10,6 +10,6 @@ public static class KafkaKind
     public static MachineKind Machine { get; } =
         new(4, "kafka", FeatureLevel.KafkaKeyspaces, static (_, _) => new KafkaMachine())
         {
-            WhyOneGroup = "transactions and the offsets of groups cannot span several yet",
+            WhyOneGroup = "transactions and committed offsets cannot span shards yet",
         };
 }

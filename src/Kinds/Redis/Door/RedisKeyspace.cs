@@ -175,9 +175,11 @@ internal sealed class RedisKeyspace : KeyspaceHandle, IChangeListener
         Keyspace? keyspace = Lookup(out bool exists);
         shard = keyspace?.Shard ?? default;
         objection = !exists
-            ? $"ERR there is no keyspace '{Name}' yet: quorate keyspace create {Name} --kind redis"
+            ? $"ERR the keyspace '{Name}' does not exist yet; create it with: quorate keyspace create {Name} --kind "
+                + "redis"
             : keyspace is null
-                ? $"ERR the keyspace '{Name}' is of another kind: give this port one of its own with --keyspace-listen NAME=redis://..., after quorate keyspace create NAME --kind redis"
+                ? $"ERR the keyspace '{Name}' is not a Redis keyspace; create one with quorate keyspace create NAME "
+                    + "--kind redis, and assign it with --keyspace-listen NAME=redis://..."
                 : "";
         if (keyspace is null) { return false; }
         if (!ReferenceEquals(_known, keyspace))

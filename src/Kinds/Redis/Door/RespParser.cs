@@ -146,7 +146,7 @@ internal sealed class RespParser
         if (end < 0) { return span.Length >= MostLineBytes && Fail("too big inline request"); }
         ReadOnlySpan<byte> line = span[..end].TrimEnd((byte)'\r');
         IsHttp = line.StartsWith("POST "u8) || (line.Length > 5 && Ascii.EqualsIgnoreCase(line[..5], "Host:"u8));
-        if (IsHttp) { return Fail("this is no HTTP port"); }
+        if (IsHttp) { return Fail("this port does not serve HTTP"); }
         return InlineWords.TrySplit(line, Words) || Fail("unbalanced quotes in request");
     }
 

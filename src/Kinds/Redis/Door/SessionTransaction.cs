@@ -325,7 +325,8 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
                 // The transaction has taken effect, so every command runs. Only long reports can be left out.
                 if (_bytes.Length - at > MaxInsertedBytes && _bytes.Length - begin > MaxShortReplyBytes)
                 {
-                    reply.Replace(begin, "ERR the replies of this transaction are too large: ask outside of it");
+                    reply.Replace(
+                        begin, "ERR the replies of this transaction are too large; read outside the transaction");
                 }
 
                 continue;

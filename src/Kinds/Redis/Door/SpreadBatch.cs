@@ -65,7 +65,12 @@ internal sealed class SpreadBatch(Keyspace keyspace, bool isWriting, int protoco
             int behind = keyspace.GroupOf(at).Slots.Last + 1;
             AddWhole(spec, words, at, behind < KeySlot.Count ? CommandSlot.CursorAt(behind) : 0);
         }
-        else if (spec.Spread == SpreadForm.Never) { Refuse($"ERR '{spec.Name}' is not there in a keyspace with several groups: they cannot do it at one moment. One without --groups can"); }
+        else if (spec.Spread == SpreadForm.Never)
+        {
+            Refuse(
+                $"ERR '{spec.Name}' is not supported in a sharded keyspace, because it cannot run atomically across "
+                + "shards; use a keyspace without --shards");
+        }
         else if (spec.Spread is SpreadForm.Whole or SpreadForm.First) { Refuse(CommandSlot.Crossed); }
         else if (User.Judge(spec, words) is { } denial)
         {

@@ -51,7 +51,7 @@ internal sealed class KeyspaceAdmin(ServedKeyspace served, ClusterRecords record
             if (_node.Level < FeatureLevel.SpreadKeyspaces)
             {
                 return EtcdErrors.NotEverywhere(
-                    "keyspaces with several groups", FeatureLevel.SpreadKeyspaces, _node.MemberLevels);
+                    "sharded keyspaces", FeatureLevel.SpreadKeyspaces, _node.MemberLevels);
             }
         }
 
@@ -84,7 +84,7 @@ internal sealed class KeyspaceAdmin(ServedKeyspace served, ClusterRecords record
     {
         if (_node.Level < FeatureLevel.ChangeTopics)
         {
-            return EtcdErrors.NotEverywhere("topics of changes", FeatureLevel.ChangeTopics, _node.MemberLevels);
+            return EtcdErrors.NotEverywhere("change topics", FeatureLevel.ChangeTopics, _node.MemberLevels);
         }
 
         if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }

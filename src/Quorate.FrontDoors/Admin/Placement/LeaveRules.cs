@@ -17,17 +17,20 @@ internal static class LeaveRules
     {
         if (report.Nodes.FirstOrDefault(member => member.Node == node) is not { } leaving) { return null; } // The machine says that there is none.
         NodeFacts[] others = [.. report.Nodes.Where(member => member.Node != node && member is { IsVoter: true, IsLost: false, Mode: not MemberMode.Leaving })];
-        if (others.Length == 0) { return "no other member could hold what this one has; add one first"; }
+        if (others.Length == 0) { return "no other member can take over this member's replicas; add a member first"; }
         foreach (ShardPlacements shard in report.Table.All.Where(shard => shard.On(node) is not null))
         {
             if (shard.Copies > others.Length)
             {
-                return $"{nameOf(shard.Shard)} is to have {shard.Copies} copies, and {others.Length} members would be left for them; add a member first, or lower its copies: quorate keyspace update";
+                return $"{nameOf(shard.Shard)} needs {shard.Copies} replicas, but only {others.Length} members would "
+                    + "remain; add a member first, or lower the replication factor: quorate keyspace update NAME "
+                    + "--replicas N";
             }
 
             if (shard.Copies == 0 && 2 * others.Count(static member => member.IsHeard) <= others.Length)
             {
-                return $"{nameOf(shard.Shard)} would lose its majority: {others.Count(static member => !member.IsHeard)} of the other members are silent; start them first";
+                return $"{nameOf(shard.Shard)} would lose its quorum: {others.Count(static member => !member.IsHeard)} "
+                    + "of the other members are unreachable; start them first";
             }
         }
 
@@ -35,10 +38,16 @@ internal static class LeaveRules
         Dictionary<ShardId, (NodeId Leader, long Bytes)> told = report.Held();
         long held = report.Table.All.Where(shard => shard.Copies > 0 && shard.On(node) is not null).Sum(shard => told.GetValueOrDefault(shard.Shard).Bytes);
         long room = others.Sum(static member => member.Load is { TotalBytes: > 0 } load ? Math.Max(0, load.FreeBytes - (load.TotalBytes / 4)) : long.MaxValue / 1024);
-        if (held > room) { return $"it holds {held >> 20} MiB, and the others have room for {room >> 20} MiB; add a member or disks first, or use --force"; }
+        if (held > room)
+        {
+            return $"the member holds {held >> 20} MiB, but the other members have only {room >> 20} MiB available; "
+                + "add a member or disk space first, or use --force";
+        }
+
         bool isSpread = report.Table.All.Any(static shard => shard.Copies >= FewestZones);
         return isSpread && ZonesOf([.. others, leaving]) >= FewestZones && ZonesOf(others) < FewestZones
-            ? $"without it there are members in {ZonesOf(others)} zones only, so the loss of one could stop keyspaces; add a member in zone {leaving.Traits.Zone} first, or use --force"
+            ? $"only {ZonesOf(others)} zones would remain, so the loss of one zone could make keyspaces unavailable; "
+                + $"add a member in zone {leaving.Traits.Zone} first, or use --force"
             : null;
     }
 

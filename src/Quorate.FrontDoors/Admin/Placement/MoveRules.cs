@@ -16,44 +16,70 @@ internal static class MoveRules
     /// <param name="memberName">Of a member; empty if it has none.</param>
     public static string? Objection(PlacementReport report, Keyspace? keyspace, ShardId shard, NodeId from, NodeId to, Func<NodeId, string> memberName)
     {
-        if (report.Groups().FirstOrDefault(known => known.Shard.Shard == shard) is not { Shard: var placed } group) { return $"there is no shard {shard.Value}; quorate shard list shows all"; }
+        if (report.Groups().FirstOrDefault(known => known.Shard.Shard == shard) is not { Shard: var placed } group)
+        {
+            return $"shard {shard.Value} does not exist; quorate shard list shows all shards";
+        }
+
         if (placed.Copies == 0)
         {
             return keyspace?.PlacedShards.Contains(shard) == false
-                ? $"shard {shard.Value} is the first group of {keyspace.Name}, which every member needs; only the others can be moved"
-                : $"shard {shard.Value} is on all members; give it a number of copies first: quorate keyspace update {keyspace?.Name ?? KeyspaceRules.DefaultName} --copies 3";
+                ? $"shard {shard.Value} is the first shard of {keyspace.Name}, which every member needs; only the "
+                    + "other shards can be moved"
+                : $"shard {shard.Value} is on all members; set a replication factor first: quorate keyspace update "
+                    + $"{keyspace?.Name ?? KeyspaceRules.DefaultName} --replicas 3";
         }
 
         if (keyspace?.Splitting is { } split && (split.Parent == shard || split.Child.Shard == shard))
         {
-            return $"shard {split.Parent.Value} is being split, which ends when all its members have their part; try again then";
+            return $"shard {split.Parent.Value} is being split; try again when all its replicas have completed the "
+                + "split";
         }
 
-        if (!group.HasMajority) { return $"shard {shard.Value} has no majority, and cannot change its members; start those that are silent first"; }
+        if (!group.HasMajority)
+        {
+            return $"shard {shard.Value} has no quorum, so its replicas cannot be moved; start its unreachable members "
+                + "first";
+        }
+
         if (!placed.Wanted.SequenceEqual(placed.Members) || group.Voters.Length > placed.Copies)
         {
-            return $"the members of shard {shard.Value} are changing; try again when quorate cluster status shows it no more";
+            return $"the replicas of shard {shard.Value} are changing; try again when quorate cluster status no longer "
+                + "shows the change";
         }
 
         string holders = string.Join(", ", group.Voters.Select(Name).Order(StringComparer.Ordinal));
-        if (placed.On(from) is null) { return $"{Name(from)} holds no copy of shard {shard.Value}; move that of one of {holders}"; }
-        if (placed.On(to) is not null) { return $"{Name(to)} holds a copy of shard {shard.Value} already; move it to a member other than {holders}"; }
+        if (placed.On(from) is null)
+        {
+            return $"{Name(from)} holds no replica of shard {shard.Value}; move a replica from one of {holders}";
+        }
+
+        if (placed.On(to) is not null)
+        {
+            return $"{Name(to)} already holds a replica of shard {shard.Value}; choose a member other than {holders}";
+        }
+
         if (AgainstReceiver(report, shard, to, Name(to)) is { } objection) { return objection; }
         return report.IsAsSpread(placed, from, to) ? null
-            : $"too many copies of shard {shard.Value} would stand in the zone of {Name(to)}, and one would be moved away again; choose a member in the zone of {Name(from)}, or in one without a copy";
+            : $"the zone of {Name(to)} would hold too many replicas of shard {shard.Value}, and one would be moved "
+                + $"away again; choose a member in the zone of {Name(from)}, or in a zone without a replica";
 
         string Name(NodeId node) => memberName(node) is { Length: > 0 } name ? name : node.Value.ToString("x", null);
     }
 
     private static string? AgainstReceiver(PlacementReport report, ShardId shard, NodeId to, string name) => report.Nodes.FirstOrDefault(member => member.Node == to) switch
     {
-        null => $"{name} is no member; quorate member list shows them",
+        null => $"{name} is not a member; quorate member list shows all members",
         { IsVoter: false } => $"{name} is a learner; promote it first: quorate member promote {name}",
-        { Mode: MemberMode.Leaving } => $"{name} is leaving; choose another member, or let it stay: quorate member undrain {name}",
-        { Mode: MemberMode.Maintenance } => $"{name} is in maintenance; choose another member, or end that: quorate member maintenance {name} --end",
-        { IsHeard: false } or { Load: null } => $"{name} is silent; choose another member, or start it first",
+        { Mode: MemberMode.Leaving } =>
+            $"{name} is being drained; choose another member, or cancel the drain: quorate member undrain {name}",
+        { Mode: MemberMode.Maintenance } =>
+            $"{name} is in maintenance; choose another member, or end the maintenance: quorate member maintenance "
+            + $"{name} --end",
+        { IsHeard: false } or { Load: null } => $"{name} is unreachable; choose another member, or start it first",
         { Load: { TotalBytes: > 0 } load } when ((Int128)load.TotalBytes - load.FreeBytes + report.Held().GetValueOrDefault(shard).Bytes) * 100 / load.TotalBytes > report.Limits.FullPercent =>
-            $"the disk of {name} would be fuller than {report.Limits.FullPercent} %, and copies would be moved away from it; choose another member, or give it more room",
+            $"the disk of {name} would be more than {report.Limits.FullPercent}% full, so replicas would be moved away "
+            + "from it; choose another member, or add disk space",
         _ => null,
     };
 }

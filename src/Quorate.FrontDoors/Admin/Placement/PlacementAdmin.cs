@@ -62,7 +62,7 @@ internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords recor
         if (!isKnown || !hasValidDuration) { return EtcdErrors.MemberMode; }
         if (_node.Level < FeatureLevel.Copies)
         {
-            return EtcdErrors.NotEverywhere("modes of members", FeatureLevel.Copies, _node.MemberLevels);
+            return EtcdErrors.NotEverywhere("draining and maintenance", FeatureLevel.Copies, _node.MemberLevels);
         }
 
         if (mode == MemberMode.Leaving)
@@ -92,7 +92,7 @@ internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords recor
         if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
         if (_node.Level < FeatureLevel.Copies)
         {
-            return EtcdErrors.NotEverywhere("moves of copies", FeatureLevel.Copies, _node.MemberLevels);
+            return EtcdErrors.NotEverywhere("replica moves", FeatureLevel.Copies, _node.MemberLevels);
         }
 
         (IReadView? view, EtcdError? denied) = await served.Read(
@@ -125,8 +125,8 @@ internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords recor
         return after.Table.Find(shard) is { } placed && placed.On(to) is not null && placed.On(from) is null
             ? EtcdResult.Of(new ShardMoveResponse { Header = served.ClusterHeader() })
             : EtcdErrors.CannotMove(
-                "the group's places or the members have changed meanwhile, and nothing was done; "
-                + "look at quorate cluster status, and try again");
+                "the shard's placement or the cluster's members changed during the request, and nothing was moved; "
+                + "check quorate cluster status, and try again");
     }
 
     // Ends the read.
@@ -147,7 +147,7 @@ internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords recor
         if (copies == 0 && isNew) { return ([], null); }
         if (_node.Level < FeatureLevel.Copies)
         {
-            return ([], EtcdErrors.NotEverywhere("numbers of copies", FeatureLevel.Copies, _node.MemberLevels));
+            return ([], EtcdErrors.NotEverywhere("replication factors", FeatureLevel.Copies, _node.MemberLevels));
         }
 
         PlacementReport? report =

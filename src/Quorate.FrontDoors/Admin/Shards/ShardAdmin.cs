@@ -19,7 +19,7 @@ internal sealed class ShardAdmin(ServedKeyspace served, ClusterRecords records)
         if (request.Slot is < 0 or >= SlotRange.Count) { return EtcdErrors.ShardSlot; }
         if (_node.Level < FeatureLevel.Splits)
         {
-            return EtcdErrors.NotEverywhere("splits of groups", FeatureLevel.Splits, _node.MemberLevels);
+            return EtcdErrors.NotEverywhere("shard splits", FeatureLevel.Splits, _node.MemberLevels);
         }
 
         return await IsCache(new(request.Shard), call).ConfigureAwait(false) ? EtcdErrors.ShardOfCache

@@ -48,13 +48,15 @@ public sealed class JwtKey : IDisposable
         if (pair is not null && !HasPrivate(pair)) { throw new ArgumentException("priv-key has no private key"); }
         if (pub is not null && pair is not null && !pub.ExportSubjectPublicKeyInfo().AsSpan().SequenceEqual(pair.ExportSubjectPublicKeyInfo()))
         {
-            throw new ArgumentException("pub-key and priv-key do not belong together");
+            throw new ArgumentException("pub-key and priv-key do not match");
         }
 
         // Curves are part of the method; so is the least of RSA (RFC 7518, 3.3).
         int bits = (pair ?? pub)!.KeySize;
         bool fits = method switch { "ES256" => bits == 256, "ES384" => bits == 384, "ES512" => bits == 521, _ => bits >= 2048 };
-        return fits ? new JwtKey(method, pair ?? pub, [], pair is not null) : throw new ArgumentException($"a key of {bits} bits is not for {method}");
+        return fits
+            ? new JwtKey(method, pair ?? pub, [], pair is not null)
+            : throw new ArgumentException($"a key of {bits} bits cannot be used with {method}");
     }
 
     /// <summary>The signature of some bytes.</summary>
@@ -100,7 +102,7 @@ public sealed class JwtKey : IDisposable
             {
                 using X509Certificate2 certificate = X509Certificate2.CreateFromPem(pem);
                 return (isCurve ? (AsymmetricAlgorithm?)certificate.GetECDsaPublicKey() : certificate.GetRSAPublicKey())
-                    ?? throw new ArgumentException($"{name} is a certificate of another kind of key than {method} needs");
+                    ?? throw new ArgumentException($"{name} is a certificate whose key type does not match {method}");
             }
 
             AsymmetricAlgorithm key = isCurve ? ECDsa.Create() : RSA.Create();
@@ -109,7 +111,7 @@ public sealed class JwtKey : IDisposable
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
-            throw new ArgumentException($"{name} is no key for {method}: {e.Message}", e);
+            throw new ArgumentException($"{name} is not a valid key for {method}: {e.Message}", e);
         }
     }
 

@@ -37,14 +37,14 @@ internal static class JsonRequests
         catch (InvalidOperationException)
         {
             // What the reader says of texts.
-            throw new JsonException("a text is not valid UTF-8, or has half of a surrogate pair");
+            throw new JsonException("a string is not valid UTF-8, or has an unpaired surrogate");
         }
     }
 
     private static IMessage ReadMessage(ref Utf8JsonReader reader, MessageDescriptor type, int depth)
     {
         if (reader.TokenType != JsonTokenType.StartObject) { throw new JsonException($"{type.Name} must be an object"); }
-        if (depth > MaxDepth) { throw new JsonException($"messages stand in each other more than {MaxDepth} deep"); }
+        if (depth > MaxDepth) { throw new JsonException($"messages are nested more than {MaxDepth} levels deep"); }
         IMessage message = type.Parser.ParseFrom(ByteString.Empty);
         ulong given = 0; // A bit for each field; no message of etcd's has half as many.
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
@@ -85,7 +85,9 @@ internal static class JsonRequests
     {
         FieldType.Message => ReadMessage(ref reader, field.MessageType, depth + 1),
         FieldType.Bool => reader.TokenType is JsonTokenType.True or JsonTokenType.False ? reader.GetBoolean() : throw Unfit(field, "true or false"),
-        FieldType.String => reader.TokenType == JsonTokenType.String ? reader.GetString()! : throw Unfit(field, "a text"),
+        FieldType.String => reader.TokenType == JsonTokenType.String
+            ? reader.GetString()!
+            : throw Unfit(field, "a string"),
         FieldType.Bytes => ReadBytes(ref reader, field),
         FieldType.Int64 => (long)ReadNumber(ref reader, field, long.MinValue, long.MaxValue),
         FieldType.UInt64 => (ulong)ReadNumber(ref reader, field, ulong.MinValue, ulong.MaxValue),

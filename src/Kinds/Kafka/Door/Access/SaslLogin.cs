@@ -52,7 +52,11 @@ internal sealed class SaslLogin(KafkaSession session, KafkaKeyspace keyspace)
     /// <param name="token">To be read before the first await.</param>
     public async ValueTask<SaslAnswer> TakeAsync(ReadOnlyMemory<byte> token)
     {
-        if (_mechanism is null) { return new(StreamError.IllegalSaslState, "Choose a mechanism first, by SaslHandshake.", default); }
+        if (_mechanism is null)
+        {
+            return new(StreamError.IllegalSaslState, "Select a mechanism with SaslHandshake first.", default);
+        }
+
         long begun = Environment.TickCount64;
         byte[]? answer = await AnswerAsync(token.Span).ConfigureAwait(false);
         if (answer is not null) { return new(StreamError.None, null, answer); }

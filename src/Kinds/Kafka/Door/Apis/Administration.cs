@@ -41,13 +41,15 @@ internal readonly record struct Objection(StreamError Error, string? Reason)
     public static Objection Of(StreamError error) => new(error, error switch
     {
         StreamError.None => null,
-        StreamError.UnknownTopicOrPartition => "There is no such topic.",
-        StreamError.RequestTimedOut => "There was no answer in time: it may be done, or may be done yet.",
-        StreamError.InvalidTopic => $"A name has 1 to {TopicNames.MostCharacters} letters, digits, '.', '_' and '-', and is none that Kafka keeps for itself.",
-        StreamError.TopicAlreadyExists => "There is a topic of that name.",
-        StreamError.InvalidPartitions => "A topic can only get more partitions than it has, and has at least one.",
-        StreamError.NotController => "No leader can be reached just now. Nothing was done.",
-        StreamError.PolicyViolation => $"There can be at most {CreateTopic.MostPartitions} partitions, of all topics together.",
+        StreamError.UnknownTopicOrPartition => "The topic does not exist.",
+        StreamError.RequestTimedOut => "The request timed out. It may have been applied, or may still be applied.",
+        StreamError.InvalidTopic =>
+            $"A topic name must have 1 to {TopicNames.MostCharacters} letters, digits, '.', '_' or '-', and must not "
+            + "be reserved by Kafka.",
+        StreamError.TopicAlreadyExists => "The topic already exists.",
+        StreamError.InvalidPartitions => "The number of partitions must be at least 1, and can only be increased.",
+        StreamError.NotController => "No leader is reachable. Nothing was changed; try again.",
+        StreamError.PolicyViolation => $"All topics together can have at most {CreateTopic.MostPartitions} partitions.",
         StreamError.StorageError => NoSpace,
         StreamError.TopicDeletionDisabled => $"{BrokerSettings.DeletesTopics} is false.",
         _ => error.ToString(),

@@ -75,13 +75,21 @@ internal static class AlterConfigsApi
         foreach ((string name, SettingOperation how, string? value) in one.Changes)
         {
             bool changesList = how is SettingOperation.Append or SettingOperation.Subtract;
-            if (!changesList && how is not (SettingOperation.Set or SettingOperation.Delete)) { return new(StreamError.InvalidRequest, $"There is no operation {(int)how}."); }
+            if (!changesList && how is not (SettingOperation.Set or SettingOperation.Delete))
+            {
+                return new(StreamError.InvalidRequest, $"Unknown config operation {(int)how}.");
+            }
+
             if (SettingRequests.ObjectionTo(all, name, how == SettingOperation.Delete && all.TryGetValue(name, out Setting? known) ? known.Default : value) is { } reason)
             {
                 return new(StreamError.InvalidConfig, reason);
             }
 
-            if (changesList && all[name].Type != SettingType.List) { return new(StreamError.InvalidConfig, $"{name} is no list: nothing can be added to it, or taken off."); }
+            if (changesList && all[name].Type != SettingType.List)
+            {
+                return new(
+                    StreamError.InvalidConfig, $"{name} is not a list, so APPEND and SUBTRACT do not apply to it.");
+            }
         }
 
         return one.Changes.DistinctBy(static change => change.Name).Count() == one.Changes.Count ? default : new(StreamError.InvalidRequest, "A setting is named twice.");

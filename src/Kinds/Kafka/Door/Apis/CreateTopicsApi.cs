@@ -81,13 +81,18 @@ internal static class CreateTopicsApi
     {
         if (topic.Name.StartsWith(TopicNames.Changes, StringComparison.Ordinal))
         {
-            return new(StreamError.InvalidTopic, $"Topics whose names begin with '{TopicNames.Changes}' are made by 'quorate keyspace update NAME --changes on'.");
+            return new(
+                StreamError.InvalidTopic,
+                $"Topic names that begin with '{TopicNames.Changes}' are reserved. Create such a topic with 'quorate "
+                + "keyspace update NAME --changes on'.");
         }
 
         if (topic.Partitions is 0 or < Unsaid) { return Objection.Of(StreamError.InvalidPartitions); }
         if (topic.Copies is 0 or < Unsaid || topic.Copies > members)
         {
-            return new(StreamError.InvalidReplicationFactor, $"There are {members} copies of every topic: the replication factor is -1, or 1 to {members}.");
+            return new(
+                StreamError.InvalidReplicationFactor,
+                $"Every topic has {members} replicas. The replication factor must be -1, or from 1 to {members}.");
         }
 
         foreach ((string name, string? value) in topic.Settings)

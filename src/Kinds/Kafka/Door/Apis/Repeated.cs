@@ -6,7 +6,8 @@ namespace Quorate.Kafka.Door.Apis;
 internal static class Repeated
 {
     /// <summary>The refusal.</summary>
-    public static Objection Refusal => new(StreamError.InvalidRequest, "The request names this more than once.");
+    public static Objection Refusal =>
+        new(StreamError.InvalidRequest, "The request contains this entry more than once.");
 
     /// <summary>The names that occur more than once.</summary>
     public static HashSet<T> Among<T>(IEnumerable<T> names)

@@ -39,7 +39,8 @@ internal static class ScramUsersApi
             StreamError objection = names?.Count(name => name == user.Name) > 1 ? StreamError.DuplicateResource : user.Secrets.Length == 0 ? StreamError.ResourceNotFound : StreamError.None;
             to.String(user.Name);
             call.WriteError(objection);
-            to.String(objection == StreamError.ResourceNotFound ? "There is no such user, or he has no password." : null);
+            bool isMissing = objection == StreamError.ResourceNotFound;
+            to.String(isMissing ? "The user does not exist or has no password." : null);
             to.List(objection == StreamError.None ? user.Secrets : [], static (each, secret) =>
             {
                 each.Int8((sbyte)secret.Mechanism);

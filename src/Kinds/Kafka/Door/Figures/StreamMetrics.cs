@@ -17,19 +17,21 @@ internal static class StreamMetrics
         (string Name, StreamFigures Figures)[] all = [.. keyspaces.Select(static keyspace => (keyspace.Name, Read(keyspace))).Where(static one => one.Item2 is not null).Select(static one => (one.Name, one.Item2!))];
         if (all.Length == 0) { return; }
         TopicFigures[] Shown(StreamFigures figures) => [.. figures.Topics.Where(static topic => !topic.IsChanges).Take(MostTopics)];
-        page.Begin("quorate_stream_records_total", "counter", "Records that were appended to a topic since it was made.");
+        page.Begin("quorate_stream_records_total", "counter", "Records appended to a topic since its creation.");
         foreach ((string keyspace, StreamFigures figures) in all)
         {
             foreach (TopicFigures topic in Shown(figures)) { page.Sample("quorate_stream_records_total", topic.Appended, ("keyspace", keyspace), ("topic", topic.Name)); }
         }
 
-        page.Begin("quorate_stream_size_bytes", "gauge", "What the records of a topic take, as they are sent.");
+        page.Begin("quorate_stream_size_bytes", "gauge", "Size of a topic's records in wire format.");
         foreach ((string keyspace, StreamFigures figures) in all)
         {
             foreach (TopicFigures topic in Shown(figures)) { page.Sample("quorate_stream_size_bytes", topic.Bytes, ("keyspace", keyspace), ("topic", topic.Name)); }
         }
 
-        page.Begin("quorate_stream_group_lag", "gauge", "Records of a topic that a group has not read yet; of the changes of a keyspace, revisions.");
+        page.Begin(
+            "quorate_stream_group_lag", "gauge",
+            "Consumer group lag on a topic, in records. For a change topic, it counts revisions.");
         foreach ((string keyspace, StreamFigures figures) in all)
         {
             foreach (GroupFigures group in figures.Groups)

@@ -37,7 +37,7 @@ internal sealed class WireReader(ReadOnlyMemory<byte> bytes)
     public long Int64() => BinaryPrimitives.ReadInt64BigEndian(Take(8));
 
     /// <summary>Text that must be there.</summary>
-    public string String() => NullableString() ?? throw new MalformedRequestException("text is missing");
+    public string String() => NullableString() ?? throw new MalformedRequestException("a required string is null");
 
     /// <summary>Text, or null.</summary>
     public string? NullableString()
@@ -113,7 +113,7 @@ internal sealed class WireReader(ReadOnlyMemory<byte> bytes)
             if (next < 0x80) { return value; }
         }
 
-        throw new MalformedRequestException("a number is too long");
+        throw new MalformedRequestException("a varint is too long");
     }
 
     private ReadOnlySpan<byte> Take(int count)

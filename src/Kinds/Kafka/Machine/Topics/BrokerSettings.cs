@@ -21,16 +21,21 @@ public static class BrokerSettings
     /// <summary>All, by name.</summary>
     public static readonly ImmutableSortedDictionary<string, Setting> All = new Setting[]
     {
-        new(MakesTopics, SettingType.Boolean, "true", "A topic is made when a client first asks for it."),
+        new(MakesTopics, SettingType.Boolean, "true", "Creates a topic automatically when a client first requests it."),
         new(DeletesTopics, SettingType.Boolean, "true", "Topics can be deleted."),
-        new(Partitions, SettingType.Int, "1", "Partitions of a topic whose maker does not say how many.")
+        new(Partitions, SettingType.Int, "1", "The default number of partitions of a new topic.")
             { Least = 1, Maximum = CreateTopic.MostPartitions },
-        new(Copies, SettingType.Int, "1", "Each member has a copy of all topics.") { IsFixed = true },
-        new("log.cleanup.policy", SettingType.List, "delete", "Set it of topics.") { IsFixed = true },
-        new("log.retention.bytes", SettingType.Long, "-1", "Set retention.bytes of topics.") { IsFixed = true },
-        new("log.retention.hours", SettingType.Int, "168", "Set retention.ms of topics.") { IsFixed = true },
-        new("message.max.bytes", SettingType.Int, "1048588", "Set max.message.bytes of topics.") { IsFixed = true },
-        new("offsets.retention.minutes", SettingType.Int, "10080", "How long the offsets of a group without members are kept.") { IsFixed = true },
+        new(Copies, SettingType.Int, "1", "Every member has a replica of every topic.") { IsFixed = true },
+        new("log.cleanup.policy", SettingType.List, "delete",
+            "Set cleanup.policy on each topic instead.") { IsFixed = true },
+        new("log.retention.bytes", SettingType.Long, "-1",
+            "Set retention.bytes on each topic instead.") { IsFixed = true },
+        new("log.retention.hours", SettingType.Int, "168",
+            "Set retention.ms on each topic instead.") { IsFixed = true },
+        new("message.max.bytes", SettingType.Int, "1048588",
+            "Set max.message.bytes on each topic instead.") { IsFixed = true },
+        new("offsets.retention.minutes", SettingType.Int, "10080",
+            "How long the committed offsets of an empty consumer group are kept.") { IsFixed = true },
     }.ToImmutableSortedDictionary(static setting => setting.Name, static setting => setting, StringComparer.Ordinal);
 
     /// <summary>What was set of them.</summary>

@@ -23,11 +23,13 @@ internal static class AccessVerbs
             "GENPASS [<bits>]", "    Generate a secure 256-bit user password. The optional `bits` argument can", "    be used to specify a different size.",
             "LIST", "    Show users details in config file format.",
             "LOG [<count> | RESET]", "    Show the ACL log entries.",
-            "SAVE", "    Nothing to be done: users are on all members' disks.",
+            "SAVE", "    Has no effect: users are already stored on disk by the cluster.",
             "SETUSER <username> <attribute> [<attribute> ...]", "    Create or modify a user with the specified attributes.",
             "USERS", "    List all the registered usernames.",
             "WHOAMI", "    Return the current connection username.")),
-        ("acl|load", DoorVerbs.No("ERR This Redis instance is not configured to use an ACL file. Users are state of the keyspace: ACL SETUSER changes them on all members")),
+        ("acl|load", DoorVerbs.No(
+            "ERR This Redis instance is not configured to use an ACL file. Users are stored in the keyspace, and "
+            + "ACL SETUSER changes them on all members")),
         ("acl|log", LogAsync),
         ("acl|save", DoorVerbs.Yes),
         ("acl|whoami", DoorVerbs.Now(static (session, _, reply) => reply.Bulk(Encoding.Latin1.GetBytes(session.UserName)))),

@@ -36,7 +36,8 @@ internal static class ClusterVerbs
         ("cluster|myshardid", In(Mapped(static (map, _, reply) => reply.Bulk((map.Masters.FirstOrDefault(node => node.Id == map.Me) ?? map.Nodes[0]).Id)))),
         ("cluster|nodes", In(Follow(static (map, _, reply) => reply.Verbatim("txt"u8, Encoding.ASCII.GetBytes(string.Concat(map.Nodes.Select(node => Line(map, node) + "\n"))))))),
         ("cluster|replicas", In(Mapped(Replicas))),
-        ("cluster|reset", In(static (_, _, reply) => Say(() => reply.Error("ERR the cluster looks after itself: see quorate member")))),
+        ("cluster|reset", In(static (_, _, reply) =>
+            Say(() => reply.Error("ERR CLUSTER RESET is not supported; manage the cluster with quorate member")))),
         ("cluster|shards", In(Follow(Shards))),
         ("cluster|slaves", In(Mapped(Replicas))),
         ("cluster|slots", In(Follow(Slots))),

@@ -65,8 +65,19 @@ internal static class LatencyVerbs
             text.Append(CultureInfo.InvariantCulture, $"{name}: {log.History(name).Length} spikes, last {last} ms, worst {worst} ms\n");
         }
 
-        if (text.Length == 0) { text.Append("No latency spike was noted. CONFIG SET latency-monitor-threshold <milliseconds> says what is one.\n"); }
-        else { text.Append("A write takes a sync of the disk on a majority of nodes: quorate doctor looks at the disk, SLOWLOG GET names the commands.\n"); }
+        if (text.Length == 0)
+        {
+            text.Append(
+                "No latency spike was recorded. Set the threshold with CONFIG SET latency-monitor-threshold "
+                + "<milliseconds>.\n");
+        }
+        else
+        {
+            text.Append(
+                "Each write waits for an fsync on a quorum of nodes. Check the disk with quorate doctor, and list slow "
+                + "commands with SLOWLOG GET.\n");
+        }
+
         reply.Verbatim("txt"u8, Encoding.ASCII.GetBytes(text.ToString()));
     }
 

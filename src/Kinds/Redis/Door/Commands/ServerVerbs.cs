@@ -7,7 +7,7 @@ namespace Quorate.Redis.Door;
 /// <summary>The server: what it is, what it has done, and what Redis' operators ask of one.</summary>
 internal static class ServerVerbs
 {
-    private const string NotHere = "ERR replication is the cluster's own business: see quorate member and quorate keyspace";
+    private const string NotHere = "ERR replication is managed by the cluster; see quorate member and quorate keyspace";
 
     public static readonly (string Name, DoorVerb Verb)[] All =
     [
@@ -21,12 +21,13 @@ internal static class ServerVerbs
             "GET <pattern>", "    Return parameters matching the glob-like <pattern> and their values.",
             "SET <directive> <value>", "    Set the configuration <directive> to <value>, on all members.",
             "RESETSTAT", "    Reset statistics reported by the INFO command.",
-            "REWRITE", "    Nothing to be done: what is set stays set.")),
+            "REWRITE", "    Has no effect: configuration changes are already persistent.")),
         ("config|resetstat", DoorVerbs.EverywhereAsync),
         ("config|rewrite", DoorVerbs.Yes),
         ("info", static (session, words, reply) => ServerInfo.WriteAsync(session, words, reply)),
         ("lolwut", DoorVerbs.Now(static (_, _, reply) => reply.Verbatim("txt"u8, Encoding.ASCII.GetBytes($"Redis ver. {ServerInfo.RedisVersion}\n")))),
-        ("memory|doctor", DoorVerbs.Now(static (_, _, reply) => reply.Verbatim("txt"u8, "What does not fit into memory is on the disk: there is nothing to be cured here."u8))),
+        ("memory|doctor", DoorVerbs.Now(static (_, _, reply) =>
+            reply.Verbatim("txt"u8, "No memory issues to report: data that does not fit in memory is on disk."u8))),
         ("memory|help", DoorVerbs.Lines("MEMORY <subcommand> [<arg> [value] [opt] ...]. Subcommands are:", "DOCTOR", "    Return memory problems reports.", "MALLOC-STATS", "    Return internal statistics report from the memory allocator.", "PURGE", "    Attempt to purge dirty pages for reclamation by the allocator.", "STATS", "    Return information about the memory usage of the server.", "USAGE <key> [SAMPLES <count>]", "    Return memory in bytes used by <key> and its value.")),
         ("memory|malloc-stats", DoorVerbs.Now(static (_, _, reply) => reply.Verbatim("txt"u8, "Stats not supported for the current allocator"u8))),
         ("memory|purge", DoorVerbs.Yes),
@@ -48,7 +49,8 @@ internal static class ServerVerbs
             reply.Integer((await SlowLog.GatherAsync(session, words).ConfigureAwait(false)).Count)),
         ("slowlog|reset", DoorVerbs.EverywhereAsync),
         ("time", DoorVerbs.Now(Time)),
-        ("shutdown", DoorVerbs.No("ERR this would end the node for all of its keyspaces: stop its process instead")),
+        ("shutdown", DoorVerbs.No(
+            "ERR SHUTDOWN is not supported, because it would stop all keyspaces of this node; stop the process")),
         ("replicaof", DoorVerbs.No(NotHere)),
         ("failover", DoorVerbs.No(NotHere)),
         ("wait", DoorVerbs.Now(static (session, words, reply) => Wait(session, words, reply, timeAt: 2))),
