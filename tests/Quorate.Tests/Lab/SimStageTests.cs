@@ -95,6 +95,20 @@ public sealed class SimStageTests
         Assert.Contains(leaders, leader => leader != recorded);
     }
 
+    // Goal: a lesson can make a lagging run catch up, but never rewinds it or moves a stopped one.
+    [Fact]
+    public void Reach_only_moves_a_running_simulation_forward()
+    {
+        using var stage = new SimStage(Start);
+        stage.Reach(500_000);
+        Do(stage, LabActions.Mend);
+        stage.Reach(100_000);
+        stage.Pause(true);
+        stage.Reach(900_000);
+        Do(stage, LabActions.Mend);
+        Assert.Equal([0.5, 0.5], stage.File.Steps.Select(static step => step.At));
+    }
+
     // Goal: back in time all is as it was; whoever acts there begins another run, and the first stays.
     [Fact]
     public void Acting_in_the_past_begins_another_run_and_the_old_one_stays()

@@ -6,6 +6,7 @@ using Quorate.Client;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Dashboard;
 using Quorate.Lab.Lessons.Trials;
+using Quorate.Lab.Load;
 
 namespace Quorate.Lab.Lessons;
 
@@ -37,7 +38,13 @@ internal sealed class LessonRoutes(ImmutableArray<DashboardRoute> lab, Immutable
 
     private async ValueTask<DashboardAnswer> BeginAsync(Lesson lesson, JsonNode? begin, DashboardRequest request)
     {
-        if (begin is not null) { return await CallAsync(lesson, "lab/time", new JsonObject { ["new"] = begin.DeepClone() }, request); }
+        if (begin is not null)
+        {
+            // The load of an earlier lesson would otherwise keep running on the real nodes, unseen.
+            await CallAsync(lesson, "lab/load", new JsonObject { ["on"] = false, ["in"] = RunFile.Processes }, request);
+            return await CallAsync(lesson, "lab/time", new JsonObject { ["new"] = begin.DeepClone() }, request);
+        }
+
         DashboardAnswer mended = await CallAsync(lesson, "lab/do", new JsonObject { ["do"] = "mend" }, request);
         if (lesson.Place == "processes") { await Trial.SettledAsync(nodes, Patience, request.Stop); }
         return mended.Status == StatusCodes.Status200OK && lesson.Json["load"] is { } load ? await CallAsync(lesson, "lab/load", load.DeepClone().AsObject(), request) : mended;
@@ -58,6 +65,12 @@ internal sealed class LessonRoutes(ImmutableArray<DashboardRoute> lab, Immutable
         {
             await Task.Delay(TimeSpan.FromSeconds(Math.Max(0, at - now)), request.Stop);
             now = at;
+            if (lesson.Place == RunFile.Simulation)
+            {
+                // On a busy machine the simulation falls behind, and a fault could arrive before the first write.
+                await CallAsync(lesson, "lab/time", new JsonObject { ["reach"] = at }, request);
+            }
+
             if ((string)step["do"]! == "try")
             {
                 try
@@ -103,7 +116,7 @@ internal sealed class LessonRoutes(ImmutableArray<DashboardRoute> lab, Immutable
 
     private ValueTask<DashboardAnswer> CallAsync(Lesson lesson, string path, JsonObject body, DashboardRequest request)
     {
-        body["in"] = lesson.Place;
+        body["in"] ??= lesson.Place;
         using JsonDocument document = JsonDocument.Parse(body.ToJsonString());
         return lab.First(route => route.Path == path).Serve(request with { Body = document.RootElement.Clone() });
     }

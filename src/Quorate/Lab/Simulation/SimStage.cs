@@ -104,6 +104,12 @@ internal sealed class SimStage : IDisposable
         else { _goal = micros; }
     }
 
+    /// <summary>Skips ahead to a moment, unless the run is already past it or is stopped.</summary>
+    public void Reach(long micros)
+    {
+        if (!_isPaused && micros > Math.Max(Now, _goal ?? 0)) { GoTo(micros); }
+    }
+
     /// <summary>Time stands, or goes on.</summary>
     public void Pause(bool isPaused)
     {

@@ -9,7 +9,7 @@ internal static class SimTime
     private const double Slowest = 0.01;
     private const double Fastest = 100;
     private const double Longest = 3600;
-    private const string Rule = "The request must have exactly one of paused, speed, step, to, branch and new.";
+    private const string Rule = "The request must have exactly one of paused, speed, step, to, reach, branch and new.";
 
     /// <summary>Reads a call.</summary>
     /// <param name="json">Its body.</param>
@@ -35,6 +35,10 @@ internal static class SimTime
             case "speed": return Number(one.Value, Slowest, Fastest) is { } speed ? Always(stage => stage.ChangeSpeed(speed)) : Wrong("speed", Slowest, Fastest);
             case "step": return Always(static stage => stage.Step());
             case "to": return Number(one.Value, 0, Longest) is { } seconds ? Always(stage => stage.GoTo((long)(seconds * 1e6))) : Wrong("to", 0, Longest);
+            case "reach":
+                return Number(one.Value, 0, Longest) is { } moment
+                    ? Always(stage => stage.Reach((long)(moment * 1e6)))
+                    : Wrong("reach", 0, Longest);
             case "branch":
                 return Number(one.Value, 1, int.MaxValue) is { } number
                     ? stage => stage.Show((int)number) ? null : $"Run {(int)number} does not exist."

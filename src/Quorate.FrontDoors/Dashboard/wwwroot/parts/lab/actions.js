@@ -29,7 +29,7 @@ export function Actions({ scene, mode, table, chosen, perform, said }) {
   const target = chosen ?? (leader && { node: leader.name });
   const [name, word] = target?.to ? [`${target.node} – ${target.to}`, `link, ${linkWord(scene, target)}`]
     : chosen ? [target.node, nodeOf(scene, target.node).word]
-    : target ? [target.node, "leader (or select a node or link)"]
+    : target ? [target.node, "leader (default target)"]
     : ["No leader", "select a node or link"];
   const ways = { both: target, there: { ...target, oneWay: true }, back: { node: target?.to, to: target?.node, oneWay: true } };
   const run = (action, value) => {

@@ -21,12 +21,14 @@ export function Answers({ scene, table }) {
   const spans = all.filter((one) => one.at >= start);
   const steps = Object.values(scene.steps ?? {}).filter((step) => step.at >= start && step.at <= end);
   const gaps = Object.values(scene.load?.gaps ?? {}).map(([from, to = now]) => ({ from, to })).filter((gap) => gap.to >= start && gap.from <= now);
+  const middle = ({ from, to }) => Math.min(width - 60, Math.max(left + 60, (x(from) + x(to)) / 2));
   const outages = gaps.map((gap) => `Writes were unavailable for ${(gap.to - gap.from).toFixed(1)} s.`);
   const label = ["Replies in the last minute, by node.", ...outages].join(" ");
   return html`
     <div class="answers" ref=${ref}>
       ${width > 0 && html`<svg width=${width} height=${bottom + 16} role="img" aria-label=${label}>
-        ${gaps.map((gap) => html`<${Gap} key=${gap.from} gap=${gap} hasText=${isLongestAround(gap, gaps, x)} x=${x} right=${width} bottom=${bottom} />`)}
+        ${gaps.map((gap) => html`<${Gap} key=${gap.from} gap=${gap} hasText=${isLongestAround(gap, gaps, middle)}
+          x=${x} middle=${middle(gap)} bottom=${bottom} />`)}
         ${names.map((name, i) => html`
           <g key=${name} transform=${`translate(0 ${top + row * (i + 0.62)})`}>
             <text class="name" x="0" y="0">${name}</text><line x1=${left} x2=${width} y1="0" y2="0" />
@@ -40,13 +42,13 @@ export function Answers({ scene, table }) {
 }
 
 /** Of gaps side by side only the longest has room for its length. */
-const isLongestAround = (gap, gaps, x) => gaps.every((other) =>
-  other === gap || Math.abs(x(other.from) - x(gap.from)) > 44 || other.to - other.from < gap.to - gap.from);
+const isLongestAround = (gap, gaps, middle) => gaps.every((other) =>
+  other === gap || Math.abs(middle(other) - middle(gap)) > 44 || other.to - other.from < gap.to - gap.from);
 
-const Gap = ({ gap: { from, to }, hasText, x, right, bottom }) => html`
+const Gap = ({ gap: { from, to }, hasText, x, middle, bottom }) => html`
   <g class="gap">
     <rect x=${x(from)} y=${top} width=${Math.max(2, x(to) - x(from))} height=${bottom - top} />
-    ${hasText && html`<text x=${Math.min(right - 60, Math.max(left + 60, (x(from) + x(to)) / 2))} y=${bottom + 13}>${(to - from).toFixed(1)} s</text>`}
+    ${hasText && html`<text x=${middle} y=${bottom + 13}>${(to - from).toFixed(1)} s</text>`}
   </g>`;
 
 /** Its text is left out if the next step would run through it. */

@@ -13,8 +13,8 @@ esac`;
 const xunit = (command) => `[Fact]
 public async Task All_guarantees_hold()
 {
-    using var run = Process.Start(
-        "quorate", "${command.replace("quorate ", "")}");
+    using var run = Process.Start("quorate",
+        "${command.replace("quorate ", "")}");
     await run.WaitForExitAsync();
     Assert.Equal(0, run.ExitCode); // 12: violated
 }`;

@@ -50,18 +50,25 @@ function Step({ lesson, number, scene, judge, report, go, fill, learn }) {
   const before = useRef(lastNumber(scene.steps));
   const shownRun = useRef(runOf(scene));
   if (shownRun.current !== runOf(scene)) [shownRun.current, before.current] = [runOf(scene), 0];
-  const [phase, setPhase] = useState("to do"); // then: busy, done, seen
+  const [phase, setPhase] = useState("to do"); // then: busy, done, waited, seen
   const last = todo.at(-1)?.do;
   const isByHand = phase === "to do" && !begins && last && Object.entries(scene.steps ?? {}).some(([key, step]) => Number(key) > before.current && step.do === last);
   useEffect(() => { if (isByHand) setPhase("done"); }, [isByHand]);
+  // On a busy machine the simulation falls behind real time, so the wait must also pass in simulated time.
+  const { now, paused } = scene.time ?? {};
+  const doneAt = useRef(0);
+  const hasCaughtUp = now === undefined || paused || now >= doneAt.current + wait;
   useEffect(() => {
     if (phase !== "done") return undefined;
-    const timer = setTimeout(() => {
-      if (isJudged) judge();
-      setPhase("seen");
-    }, wait * 1000);
+    doneAt.current = now ?? 0;
+    const timer = setTimeout(() => setPhase("waited"), wait * 1000);
     return () => clearTimeout(timer);
   }, [phase]);
+  useEffect(() => {
+    if (phase !== "waited" || !hasCaughtUp) return;
+    if (isJudged) judge();
+    setPhase("seen");
+  }, [phase, hasCaughtUp]);
   const run = () => {
     setPhase("busy");
     act("lessons/step", { lesson: lesson.lesson, step: number }).then(({ facts }) => {

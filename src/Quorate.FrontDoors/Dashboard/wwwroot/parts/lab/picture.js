@@ -5,7 +5,7 @@ import { moment } from "./scene.js";
 import { useSize } from "./size.js";
 
 const row = 36;
-const margin = 72;
+const margin = 96;
 const letter = 7.5;
 
 export function Picture({ title, picture, isBug, close }) {
@@ -19,6 +19,7 @@ export function Picture({ title, picture, isBug, close }) {
   }, [width]);
   const bottom = clients.length * row + 8;
   const inside = (time) => Math.max(margin, ...times.filter((one) => one <= time).map((one) => x.get(one)));
+  const right = Math.max(end, ...faults.map((fault) => inside(fault.from) + fault.text.length * letter));
   const height = bottom + faults.length * 24 + 22;
   return html`
     <section class="picture" aria-label="Counterexample">
@@ -27,7 +28,7 @@ export function Picture({ title, picture, isBug, close }) {
       ${isBug && html`
         <p class="bad">This violation is a bug in Quorate. Please export the run and report it.</p>`}
       <div class="scroll" ref=${ref} tabindex="0" role="img" aria-label=${operations.map((one) => `${one.client}: ${one.text}`).join("; ")}>
-        <svg width=${end + 2} height=${height}>
+        <svg width=${right + 2} height=${height}>
           ${clients.map((client, i) => html`
             <g key=${client} transform=${`translate(0 ${i * row})`}>
               <text class="client" y="23">${client}</text><line x1=${margin} x2=${end} y1="34" y2="34" />

@@ -55,6 +55,9 @@ export function storyOf(scene) {
   if (alive.length <= nodes.length / 2) {
     return `Quorum is lost, with ${alive.length} of ${nodes.length} nodes running. Writes are unavailable.`;
   }
+  if (!newest && !alive.some((node) => hasMajority(scene, node.name))) {
+    return "No node can reach a quorum, so there is no leader. Writes are unavailable.";
+  }
   if (!newest) return "There is no leader. The nodes hold an election after the election timeout.";
   return hasMajority(scene, newest.name)
     ? `${newest.name} is the leader in term ${newest.term}.`
