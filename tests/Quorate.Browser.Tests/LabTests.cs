@@ -17,7 +17,7 @@ public sealed class LabTests(Site site)
         for (int attempt = 0; !wereTwo && attempt < 20; attempt++) // The old one may notice as soon as the others have chosen.
         {
             await BeginAsync(page);
-            await page.GetByRole(AriaRole.Button, new() { Name = "isolate" }).ClickAsync();
+            await page.GetByRole(AriaRole.Button, new() { Name = "Isolate" }).ClickAsync();
             try
             {
                 await both.WaitForAsync(new() { Timeout = 3000 });
@@ -32,7 +32,7 @@ public sealed class LabTests(Site site)
         Assert.True(wereTwo, "two leaders were never seen");
         await Expect(page.Locator(".member.leader")).ToHaveCountAsync(1);
 
-        await page.GetByRole(AriaRole.Button, new() { Name = "heal all" }).ClickAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "Heal all" }).ClickAsync();
         await Expect(page.Locator(".tie.cut")).ToHaveCountAsync(0);
         await Expect(page.Locator(".truth")).ToContainTextAsync("linearizable so far");
     });
@@ -42,17 +42,17 @@ public sealed class LabTests(Site site)
     public Task Old_reads_judged_as_linearizable_are_drawn() => site.SeeAsync("lab", async page =>
     {
         await BeginAsync(page);
-        await page.GetByText("eventual", new() { Exact = true }).ClickAsync();
-        await page.GetByRole(AriaRole.Button, new() { Name = "isolate" }).ClickAsync();
+        await page.GetByText("Eventual", new() { Exact = true }).ClickAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "Isolate" }).ClickAsync();
         await Expect(page.Locator(".truth .old")).ToBeVisibleAsync();
-        await page.GetByRole(AriaRole.Button, new() { Name = "check as linearizable" }).ClickAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "Check as linearizable" }).ClickAsync();
 
         ILocator picture = page.GetByRole(AriaRole.Region, new() { Name = "Counterexample" });
         await Expect(picture.Locator(".operation.odd")).ToContainTextAsync("read");
         Assert.InRange(await picture.Locator(".operation").CountAsync(), 2, 8);
         await Expect(picture).ToContainTextAsync("Why no valid order exists");
         await Expect(page.Locator(".truth")).ToContainTextAsync("linearizable so far");
-        await page.GetByText("linearizable", new() { Exact = true }).ClickAsync();
+        await page.GetByText("Linearizable", new() { Exact = true }).ClickAsync();
     });
 
     // Goal: from the first page on no mouse is needed: the leader dies by a key, another one leads, a link is cut, and all is mended.
@@ -79,9 +79,9 @@ public sealed class LabTests(Site site)
         await BeginAsync(page);
         string name = await page.Locator(".member.follower b").First.InnerTextAsync();
         await page.Locator(".member", new() { Has = page.GetByText(name, new() { Exact = true }) }).TapAsync(); // It may lead by now.
-        await page.GetByRole(AriaRole.Button, new() { Name = "kill" }).TapAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "Kill" }).TapAsync();
         await Expect(page.Locator(".member.dead")).ToContainTextAsync(name);
-        await page.GetByRole(AriaRole.Button, new() { Name = "restart" }).TapAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "Restart" }).TapAsync();
         await Expect(page.Locator(".member.dead")).ToHaveCountAsync(0);
         Assert.False(await page.EvaluateAsync<bool>("document.documentElement.scrollWidth > innerWidth"), "the lab is wider than a phone");
     }, Screen.Phone);
@@ -92,9 +92,9 @@ public sealed class LabTests(Site site)
     {
         await BeginAsync(page);
         await Expect(page.Locator(".answers path.ok[d^=M]").First).ToBeAttachedAsync();
-        await page.GetByRole(AriaRole.Button, new() { Name = "heal all" }).ClickAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "Heal all" }).ClickAsync();
         await Expect(page.Locator(".truth")).ToContainTextAsync("keys verified after healing");
-        await page.GetByRole(AriaRole.Button, new() { Name = "isolate" }).ClickAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "Isolate" }).ClickAsync();
         await Expect(page.Locator(".tie.cut")).ToHaveCountAsync(2);
         await Expect(page.Locator(".truth")).Not.ToContainTextAsync("keys verified after healing");
     });
@@ -122,10 +122,10 @@ public sealed class LabTests(Site site)
     // Whatever the test before has left is mended, and clients ask.
     private static async Task BeginAsync(IPage page)
     {
-        await page.GetByRole(AriaRole.Button, new() { Name = "heal all" }).ClickAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "Heal all" }).ClickAsync();
         await Expect(page.Locator(".member.follower")).ToHaveCountAsync(2);
         await Expect(page.Locator(".member.leader")).ToHaveCountAsync(1);
-        ILocator start = page.Locator(".load").GetByRole(AriaRole.Button, new() { Name = "start load" });
+        ILocator start = page.Locator(".load").GetByRole(AriaRole.Button, new() { Name = "Start load" });
         if (await start.IsVisibleAsync()) { await start.ClickAsync(); }
         await Expect(page.Locator(".truth")).ToContainTextAsync("linearizable so far");
     }

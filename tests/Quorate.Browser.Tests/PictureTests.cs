@@ -14,9 +14,9 @@ public sealed class PictureTests(Site site)
     [Fact]
     public Task The_leader_is_killed_and_clients_were_told_the_truth() => site.SeeAsync("lab", async page =>
     {
-        await page.GetByRole(AriaRole.Button, new() { Name = "heal all" }).ClickAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "Heal all" }).ClickAsync();
         await Expect(page.Locator(".member.follower")).ToHaveCountAsync(2);
-        ILocator start = page.Locator(".load").GetByRole(AriaRole.Button, new() { Name = "start load" });
+        ILocator start = page.Locator(".load").GetByRole(AriaRole.Button, new() { Name = "Start load" });
         if (await start.IsVisibleAsync()) { await start.ClickAsync(); }
         await Expect(page.Locator(".truth")).ToContainTextAsync("linearizable so far");
         await page.KillLeaderAsync();

@@ -68,7 +68,7 @@ public sealed record LabModel(string Name, string Sentence)
 
     /// <summary>See its sentence.</summary>
     public static readonly LabModel ExpiryByWallClock = new(
-        "expiry-by-wall-clock", "Locks expire by the wall clock of the node that receives the request.");
+        "expiry-by-wall-clock", "Locks expire by the wall clock of the member that receives the request.");
 
     /// <summary>All there are.</summary>
     public static readonly ImmutableArray<LabModel> All = [AnswersAtOnce, DisksThatOnlySay, ExpiryByWallClock];

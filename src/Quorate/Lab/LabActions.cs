@@ -9,51 +9,51 @@ namespace Quorate.Lab;
 internal static class LabActions
 {
     public static readonly LabAction Kill = new(
-        "kill", "kill", LabTarget.Node, "Ends the process at once, as in a crash. Its data stays on disk.")
+        "kill", "Kill", LabTarget.Node, "Ends the process at once, as in a crash. Its data stays on disk.")
     {
         Key = 'k',
     };
 
     public static readonly LabAction Restart = new(
-        "restart", "restart", LabTarget.Node, "Starts a stopped node with the data on its disk.")
+        "restart", "Restart", LabTarget.Node, "Starts a stopped member with the data on its disk.")
     {
         Key = 'r',
         IsRepair = true,
     };
 
     public static readonly LabAction Pause = new(
-        "pause", "pause", LabTarget.Node, "Freezes the process, like a long garbage collection pause.")
+        "pause", "Pause", LabTarget.Node, "Freezes the process, like a long garbage collection pause.")
     {
         Key = 'p',
     };
 
-    public static readonly LabAction Resume = new("resume", "resume", LabTarget.Node, "Resumes a paused node.")
+    public static readonly LabAction Resume = new("resume", "Resume", LabTarget.Node, "Resumes a paused member.")
     {
         Key = 'p',
         IsRepair = true,
     };
 
-    public static readonly LabAction Cut = new("cut", "cut", LabTarget.Link, "Blocks all traffic on the link.")
+    public static readonly LabAction Cut = new("cut", "Cut", LabTarget.Link, "Blocks all traffic on the link.")
     {
         Key = 'c',
         CanBeOneWay = true,
     };
 
     public static readonly LabAction Isolate = new(
-        "isolate", "isolate", LabTarget.Node, "Partitions the node from its peers. Clients can still reach it.")
+        "isolate", "Isolate", LabTarget.Node, "Partitions the member from its peers. Clients can still reach it.")
     {
         Key = 'i',
     };
 
     public static readonly LabAction Slow = new(
-        "slow", "add latency", LabTarget.Link, "Delays all traffic on the link.")
+        "slow", "Add latency", LabTarget.Link, "Delays all traffic on the link.")
     {
         Unit = "ms",
         Range = (100, 1, 10_000),
         CanBeOneWay = true,
     };
 
-    public static readonly LabAction Thin = new("thin", "throttle", LabTarget.Link, "Limits the bandwidth of the link.")
+    public static readonly LabAction Thin = new("thin", "Throttle", LabTarget.Link, "Limits the bandwidth of the link.")
     {
         Unit = "bytes/s",
         Range = (10_000, 100, 1_000_000_000),
@@ -61,54 +61,54 @@ internal static class LabActions
     };
 
     public static readonly LabAction Reset = new(
-        "reset", "reset", LabTarget.Link, "Resets the connection. The nodes reconnect.");
+        "reset", "Reset", LabTarget.Link, "Resets the connection. The members reconnect.");
 
     public static readonly LabAction LoseAnswers = new(
-        "lose-answers", "drop replies", LabTarget.Node,
-        "Drops the node's replies to the lab's clients. Their requests still arrive.");
+        "lose-answers", "Drop replies", LabTarget.Node,
+        "Drops the member's replies to the lab's clients. Their requests still arrive.");
 
     public static readonly LabAction SlowDisk = new(
-        "slow-disk", "slow disk", LabTarget.Node, "Delays each fsync of the node's log. 0 removes the delay.")
+        "slow-disk", "Slow disk", LabTarget.Node, "Delays each fsync of the member's log. 0 removes the delay.")
     {
         Unit = "ms",
         Range = (200, 0, 10_000),
     };
 
     public static readonly LabAction Clock = new(
-        "clock", "skew clock", LabTarget.Node, "Sets the node's wall clock ahead by this much. 0 corrects it.")
+        "clock", "Skew clock", LabTarget.Node, "Sets the member's wall clock ahead by this much. 0 corrects it.")
     {
         Unit = "ms",
         Range = (3_600_000, -86_400_000, 86_400_000),
     };
 
     public static readonly LabAction ClockRate = new(
-        "clock-rate", "clock rate", LabTarget.Node, "Makes the node's clocks run fast or slow.")
+        "clock-rate", "Clock rate", LabTarget.Node, "Makes the member's clocks run fast or slow.")
     {
         Unit = "%",
         Range = (150, 50, 200),
     };
 
     public static readonly LabAction PowerCut = new(
-        "power-cut", "cut power", LabTarget.Node, "Stops the node and discards the data that was not flushed to disk.");
+        "power-cut", "Cut power", LabTarget.Node, "Stops the member and discards data that was not flushed to disk.");
 
     public static readonly LabAction PowerCutAll = new(
-        "power-cut-all", "cut all power", LabTarget.All,
-        "Stops all nodes at once, discards the data that was not flushed to disk, and restarts them.");
+        "power-cut-all", "Cut all power", LabTarget.All,
+        "Stops all members at once, discards the data that was not flushed to disk, and restarts them.");
 
     public static readonly LabAction MendNode = new(
-        "mend-node", "heal", LabTarget.Node, "Removes the faults of the node and its links. Resumes or restarts it.")
+        "mend-node", "Heal", LabTarget.Node, "Removes its faults and those of its links, and resumes or restarts it.")
     {
         IsRepair = true,
     };
 
     public static readonly LabAction MendLink = new(
-        "mend-link", "heal", LabTarget.Link, "Removes the faults of the link in both directions.")
+        "mend-link", "Heal", LabTarget.Link, "Removes the faults of the link in both directions.")
     {
         IsRepair = true,
     };
 
     public static readonly LabAction Mend = new(
-        "mend", "heal all", LabTarget.All, "Removes all faults, resumes paused nodes and restarts stopped ones.")
+        "mend", "Heal all", LabTarget.All, "Removes all faults, resumes paused members and restarts stopped ones.")
     {
         Key = 'm',
         IsRepair = true,

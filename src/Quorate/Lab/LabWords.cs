@@ -25,7 +25,7 @@ internal static class LabWords
             "resume" => $"{node} was resumed",
             "isolate" => $"{name} is isolated from its peers",
             "power-cut" => $"{name} lost power",
-            "power-cut-all" => "all nodes lost power",
+            "power-cut-all" => "all members lost power",
             "slow-disk" when step.Value == 0 => $"{node} has no fsync delay",
             "slow-disk" => $"{node} has an fsync delay of {amount}",
             "clock" when step.Value == 0 => $"the clock of {node} is correct",
@@ -48,7 +48,7 @@ internal static class LabWords
     {
         if (!load.IsOn) { return "load stopped"; }
         string reads = load.HasEventualReads ? "eventual" : "linearizable";
-        string target = load.Ask == LoadSettings.AnyNode ? "any node" : load.Ask;
+        string target = load.Ask == LoadSettings.AnyNode ? "any member" : load.Ask;
         return string.Create(
             CultureInfo.InvariantCulture,
             $"load: {load.Clients} clients, {load.Rate} requests/s each, {reads} reads, sent to {target}");

@@ -15,7 +15,7 @@ namespace Quorate.Lab;
 internal sealed class ProcessLab : ILab, IAsyncDisposable
 {
     private const string OneMachine =
-        "Only the simulation can inject this fault, because real nodes share this machine's clocks and memory.";
+        "Only the simulation can inject this fault, because real members share this machine's clocks and memory.";
 
     private static readonly TimeSpan AskEvery = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan AskTimeout = TimeSpan.FromMilliseconds(400); // Who is killed or stands still is to be seen within a second.
@@ -87,8 +87,8 @@ internal sealed class ProcessLab : ILab, IAsyncDisposable
 
         bool needsLinks = action.Target == LabTarget.Link || action == LabActions.Isolate;
         return !needsLinks || _cluster.Links is not null ? null
-            : Nodes.Length == 1 ? "A single node has no links. Start the cluster with 'quorate dev --nodes 3'."
-            : "Link faults need the relays between the nodes. Start 'quorate dev' without --direct.";
+            : Nodes.Length == 1 ? "A single member has no links. Start the cluster with 'quorate dev --nodes 3'."
+            : "Link faults need the relays between the members. Start 'quorate dev' without --direct.";
     }
 
     /// <inheritdoc/>

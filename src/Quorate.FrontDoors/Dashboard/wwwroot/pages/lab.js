@@ -5,7 +5,7 @@ import { html, useEffect, useState } from "../view.js";
 import { Bench } from "../parts/lab/bench.js";
 import { Export } from "../parts/lab/export.js";
 
-const modes = { processes: "real processes", simulation: "simulation" };
+const modes = { processes: "Real processes", simulation: "Simulation" };
 
 export function Lab({ state, route }) {
   const [problem, setProblem] = useState("");

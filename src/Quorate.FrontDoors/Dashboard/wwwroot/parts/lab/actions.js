@@ -30,7 +30,7 @@ export function Actions({ scene, mode, table, chosen, perform, said }) {
   const [name, word] = target?.to ? [`${target.node} – ${target.to}`, `link, ${linkWord(scene, target)}`]
     : chosen ? [target.node, nodeOf(scene, target.node).word]
     : target ? [target.node, "leader (default target)"]
-    : ["No leader", "select a node or link"];
+    : ["No leader", "select a member or link"];
   const ways = { both: target, there: { ...target, oneWay: true }, back: { node: target?.to, to: target?.node, oneWay: true } };
   const run = (action, value) => {
     const whom = action.target === "all" ? {} : action.canBeOneWay ? ways[way] : target;
@@ -44,7 +44,7 @@ export function Actions({ scene, mode, table, chosen, perform, said }) {
     <section class="toolbox card" aria-label="Actions">
       <h2>${name} <span class="quiet">${word}</span></h2>
       ${target?.to && html`<${Choice} label="direction" value=${way} choose=${setWay}
-        of=${{ both: "both", there: `${target.node} → ${target.to}`, back: `${target.to} → ${target.node}` }} />`}
+        of=${{ both: "Both", there: `${target.node} → ${target.to}`, back: `${target.to} → ${target.node}` }} />`}
       <div class="tools">${buttons(usable.filter((action) => action.target !== "all"))}</div>
       <div class="tools all">${buttons(usable.filter((action) => action.target === "all"))}</div>
       <p class=${said?.isError && !help ? "help bad" : "help"} role="status">${help || said?.text}</p>

@@ -23,7 +23,7 @@ export function Answers({ scene, table }) {
   const gaps = Object.values(scene.load?.gaps ?? {}).map(([from, to = now]) => ({ from, to })).filter((gap) => gap.to >= start && gap.from <= now);
   const middle = ({ from, to }) => Math.min(width - 60, Math.max(left + 60, (x(from) + x(to)) / 2));
   const outages = gaps.map((gap) => `Writes were unavailable for ${(gap.to - gap.from).toFixed(1)} s.`);
-  const label = ["Replies in the last minute, by node.", ...outages].join(" ");
+  const label = ["Replies in the last minute, by member.", ...outages].join(" ");
   return html`
     <div class="answers" ref=${ref}>
       ${width > 0 && html`<svg width=${width} height=${bottom + 16} role="img" aria-label=${label}>

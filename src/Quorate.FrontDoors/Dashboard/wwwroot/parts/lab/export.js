@@ -28,10 +28,10 @@ export function Export({ mode }) {
   const dialog = useRef(null);
   const [command, meaning] = again[mode];
   return html`
-    <button onClick=${() => dialog.current.showModal()}>export</button>
+    <button onClick=${() => dialog.current.showModal()}>Export</button>
     <dialog ref=${dialog} class="export" aria-label="Export">
       <div>
-        <div class="head"><h2>Export this run</h2><button onClick=${() => dialog.current.close()}>close</button></div>
+        <div class="head"><h2>Export this run</h2><button onClick=${() => dialog.current.close()}>Close</button></div>
         <p><a class="button main" href=${`api/lab/export?in=${mode}`} download>run.zip</a>
           ${" "}contains the steps, the history of all requests, and these commands.</p>
         <${Copy} text=${command} meaning=${meaning} />
@@ -52,7 +52,7 @@ function Copy({ text, meaning }) {
   const copy = () => navigator.clipboard.writeText(text).then(() => { setCopied(true); setTimeout(() => setCopied(false), 2000); });
   return html`
     <figure>
-      <figcaption>${meaning} <button onClick=${copy}>${isCopied ? "copied" : "copy"}</button></figcaption>
+      <figcaption>${meaning} <button onClick=${copy}>${isCopied ? "Copied" : "Copy"}</button></figcaption>
       <pre tabindex="0">${text}</pre>
     </figure>`;
 }

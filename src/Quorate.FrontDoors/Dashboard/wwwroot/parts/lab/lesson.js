@@ -39,7 +39,7 @@ function Question({ lesson, answer, choose, begin }) {
     <p class="question">${lesson.question}</p>
     <fieldset><legend>Your prediction</legend>${lesson.answers.map((text, i) => html`
       <label key=${i}><input type="radio" name="answer" checked=${answer === i} onChange=${() => choose(i)} /> <span>${text}</span></label>`)}</fieldset>
-    <button class="main" disabled=${answer === null} onClick=${begin}>start lesson</button>`;
+    <button class="main" disabled=${answer === null} onClick=${begin}>Start lesson</button>`;
 }
 
 const lastNumber = (steps = {}) => Math.max(0, ...Object.keys(steps).map(Number));
@@ -82,10 +82,10 @@ function Step({ lesson, number, scene, judge, report, go, fill, learn }) {
   return html`
     <p class="quiet">Step ${number + 1} of ${lesson.steps.length}</p>
     <p class="task">${text}</p>
-    ${phase === "to do" && html`<button class="main" onClick=${run}>run this step</button>`}
+    ${phase === "to do" && html`<button class="main" onClick=${run}>Run this step</button>`}
     <p role="status">${phase === "seen" ? fill(see) : phase === "to do" ? "" : "Running…"}</p>
     ${phase === "seen" && html`
-      <button class="main" onClick=${go}>${number + 1 < lesson.steps.length ? "next step" : "show result"}</button>`}`;
+      <button class="main" onClick=${go}>${number + 1 < lesson.steps.length ? "Next step" : "Show result"}</button>`}`;
 }
 
 function Outcome({ lesson, answer, fill, next }) {
@@ -98,5 +98,6 @@ function Outcome({ lesson, answer, fill, next }) {
     <h2>Result</h2><p>${fill(lesson.happened)}</p>
     <h2>Explanation</h2>${lesson.why.map((sentence, i) => html`<p key=${i}>${sentence}</p>`)}
     <p>Further reading: ${url ? html`<a href=${url} target="_blank" rel="noreferrer">${text}</a>` : text}.</p>
-    <p><a class="button" href=${link("lessons", next && [next.lesson])}>${next ? `next: ${next.title}` : "all lessons"}</a></p>`;
+    <p><a class="button" href=${link("lessons", next && [next.lesson])}>
+      ${next ? `Next: ${next.title}` : "All lessons"}</a></p>`;
 }

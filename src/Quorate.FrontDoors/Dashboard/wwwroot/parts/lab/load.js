@@ -4,7 +4,7 @@ import { span } from "../format.js";
 import { Choice } from "./choice.js";
 import { namesOf } from "./scene.js";
 
-const levels = { linearizable: "linearizable", eventual: "eventual" };
+const levels = { linearizable: "Linearizable", eventual: "Eventual" };
 
 export function Load({ scene, change }) {
   const load = scene.load ?? {};
@@ -14,11 +14,11 @@ export function Load({ scene, change }) {
   return html`
     <div class="load">
       <button aria-pressed=${load.on === true} onClick=${() => change({ on: !load.on })}>
-        ${load.on ? "stop load" : "start load"}</button>
+        ${load.on ? "Stop load" : "Start load"}</button>
       <label>${number("clients", 64)} clients ×</label> <label>${number("rate", 1000)} req/s</label>
       <${Choice} label="reads" of=${levels} value=${load.reads} choose=${(reads) => change({ reads })} />
-      <select aria-label="target node" value=${load.ask} onChange=${(event) => change({ ask: event.target.value })}>
-        <option value="any">to any node</option>
+      <select aria-label="target member" value=${load.ask} onChange=${(event) => change({ ask: event.target.value })}>
+        <option value="any">to any member</option>
         ${namesOf(scene).map((name) => html`<option key=${name} value=${name}>to ${name}</option>`)}
       </select>
     </div>

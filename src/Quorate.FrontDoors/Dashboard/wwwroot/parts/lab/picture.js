@@ -23,7 +23,7 @@ export function Picture({ title, picture, isBug, close }) {
   const height = bottom + faults.length * 24 + 22;
   return html`
     <section class="picture" aria-label="Counterexample">
-      ${title && html`<div class="head"><h2>${title}</h2><button onClick=${close}>show cluster</button></div>`}
+      ${title && html`<div class="head"><h2>${title}</h2><button onClick=${close}>Show cluster</button></div>`}
       <p class="sentence">${sentence}</p>
       ${isBug && html`
         <p class="bad">This violation is a bug in Quorate. Please export the run and report it.</p>`}

@@ -53,12 +53,12 @@ export function storyOf(scene) {
     return `${names} both claim to be the leader. Only ${newest.name} has a quorum and can commit.`;
   }
   if (alive.length <= nodes.length / 2) {
-    return `Quorum is lost, with ${alive.length} of ${nodes.length} nodes running. Writes are unavailable.`;
+    return `Quorum is lost, with ${alive.length} of ${nodes.length} members running. Writes are unavailable.`;
   }
   if (!newest && !alive.some((node) => hasMajority(scene, node.name))) {
-    return "No node can reach a quorum, so there is no leader. Writes are unavailable.";
+    return "No member can reach a quorum, so there is no leader. Writes are unavailable.";
   }
-  if (!newest) return "There is no leader. The nodes hold an election after the election timeout.";
+  if (!newest) return "There is no leader. The members hold an election after the election timeout.";
   return hasMajority(scene, newest.name)
     ? `${newest.name} is the leader in term ${newest.term}.`
     : `${newest.name} still claims to be the leader, but it has no quorum and cannot commit.`;

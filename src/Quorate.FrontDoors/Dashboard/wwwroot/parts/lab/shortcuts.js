@@ -9,7 +9,7 @@ export function useLabShortcuts({ scene, mode, table, chosen, choose, perform, t
   const target = chosen ?? (from && { node: from });
   const word = chosen ? `${chosen.node}${chosen.to ? ` – ${chosen.to}` : ""}` : "the leader";
   const list = names.map((name, i) =>
-    ({ keys: `${i + 1}`, text: `select ${name}`, run: () => choose({ node: name }) }));
+    ({ keys: `${i + 1}`, text: `Select ${name}`, run: () => choose({ node: name }) }));
   for (const action of table.filter((one) => one.key && !one.cannot?.[mode] && fits(one, scene, target))) {
     const isForAll = action.target === "all";
     list.push({ keys: action.key, text: isForAll ? action.title : `${action.title} ${word}`, run: () => perform(action, isForAll ? {} : target) });
@@ -18,9 +18,10 @@ export function useLabShortcuts({ scene, mode, table, chosen, choose, perform, t
   const cut = table.find((action) => action.do === "cut" && !action.cannot?.[mode]);
   for (const [i, name] of names.entries()) {
     if (!cut || !from || name === from || chosen?.to) continue;
-    list.push({ keys: `c ${i + 1}`, text: `cut ${from} – ${name}`, run: () => perform(cut, { node: from, to: name }) });
+    list.push({ keys: `c ${i + 1}`, text: `Cut ${from} – ${name}`,
+      run: () => perform(cut, { node: from, to: name }) });
   }
 
-  if (toggleTime) list.push({ keys: "space", text: "pause or resume the simulation", run: toggleTime });
-  useShortcuts([...list, { keys: "Escape", text: "clear the selection", run: () => choose(null) }]);
+  if (toggleTime) list.push({ keys: "space", text: "Stop or play the simulation", run: toggleTime });
+  useShortcuts([...list, { keys: "Escape", text: "Clear the selection", run: () => choose(null) }]);
 }

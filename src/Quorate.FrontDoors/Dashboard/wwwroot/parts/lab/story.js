@@ -22,7 +22,7 @@ export function Story({ scene, table, perform }) {
       <h2>Timeline</h2>
       ${lines.length === 0
         ? html`<p>No faults yet. Partition the leader from its followers to see an election.</p>
-          <p><button onClick=${() => perform({ do: "isolate" }, { node: "leader" })}>partition the leader</button></p>`
+          <p><button onClick=${() => perform({ do: "isolate" }, { node: "leader" })}>Partition the leader</button></p>`
         : html`<ol tabindex="0">${lines.map((line) => html`
           <li key=${line.key} class=${line.isStep ? "step" : ""}>
             <time>${moment(line.at)}</time> <span>${line.text}</span></li>`)}</ol>`}

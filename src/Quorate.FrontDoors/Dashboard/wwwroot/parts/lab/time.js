@@ -11,14 +11,15 @@ export function Time({ time, change }) {
   return html`
     <div class="clock">
       <button class="main" onClick=${() => change({ paused: !paused })}>
-        ${paused ? "play" : "stop"} <kbd>space</kbd></button>
-      <button onClick=${() => change({ step: true })}>next message</button>
-      <button disabled=${now <= 0} onClick=${() => change({ to: Math.max(0, now - 5) })}>back 5 s</button>
-      <${Select} label="speed" value=${speed} choose=${(value) => change({ speed: Number(value) })}
+        ${paused ? "Play" : "Stop"} <kbd>space</kbd></button>
+      <button onClick=${() => change({ step: true })}>Next message</button>
+      <button disabled=${now <= 0} onClick=${() => change({ to: Math.max(0, now - 5) })}>Back 5 s</button>
+      <${Select} label="Speed" value=${speed} choose=${(value) => change({ speed: Number(value) })}
         of=${[...new Set([...speeds, speed])].sort((a, b) => a - b).map((one) => [one, one < 1 ? `1/${Math.round(1 / one)}` : `${one}×`])} />
       <${Line} now=${now} end=${Math.max(end, now, 1)} branch=${branch} branches=${branches} go=${(to) => change({ to })} />
       <output>${moment(now)}</output>
-      ${Object.keys(branches).length > 1 && html`<${Select} label="run" value=${branch} choose=${(value) => change({ branch: Number(value) })}
+      ${Object.keys(branches).length > 1 && html`<${Select} label="Run" value=${branch}
+        choose=${(value) => change({ branch: Number(value) })}
         of=${Object.entries(branches).map(([number, { from, at }]) =>
           [number, from === undefined ? number : `${number} (forks ${from} at ${moment(at)})`])} />`}
       <${Anew} seed=${seed} slowTimers=${slowTimers} begin=${(settings) => change({ new: settings })} />
@@ -56,13 +57,15 @@ function Anew({ seed = 1, slowTimers = true, begin }) {
     begin(settings);
   };
   return html`
-    <details class="anew"><summary>seed ${seed}</summary>
+    <details class="anew"><summary>Seed ${seed}</summary>
       <form onSubmit=${submit}>
-        <label>seed <input type="number" min="0" required value=${settings.seed} onInput=${(event) => set("seed", Number(event.target.value))} /></label>
-        <${Select} label="nodes" value=${settings.nodes} choose=${(value) => set("nodes", Number(value))} of=${[1, 2, 3, 4, 5].map((one) => [one, one])} />
+        <label>Seed <input type="number" min="0" required value=${settings.seed}
+          onInput=${(event) => set("seed", Number(event.target.value))} /></label>
+        <${Select} label="Members" value=${settings.nodes} choose=${(value) => set("nodes", Number(value))}
+          of=${[1, 2, 3, 4, 5].map((one) => [one, one])} />
         <label><input type="checkbox" checked=${settings.slowTimers} onChange=${(event) => set("slowTimers", event.target.checked)} />
-          slow motion: links have 50 to 150 ms of latency, so that messages are visible</label>
-        <button class="main">start new run</button>
+          Slow motion: links have 50 to 150 ms of latency, so that messages are visible</label>
+        <button class="main">Start new run</button>
       </form>
     </details>`;
 }

@@ -22,11 +22,11 @@ export function Verdict({ scene, start, judge, isShown, show }) {
         ${" "}<small>${more.filter(Boolean).join("; ")}</small>
       </p>
       ${picture && html`<button aria-expanded=${isShown} onClick=${() => show(!isShown)}>
-        ${isShown ? "show cluster" : "show counterexample"}</button>`}
+        ${isShown ? "Show cluster" : "Show counterexample"}</button>`}
       ${!scene.load?.on && html`
-        <button class="main" onClick=${start}>${kind === "violated" ? "restart load" : "start load"}</button>`}
+        <button class="main" onClick=${start}>${kind === "violated" ? "Restart load" : "Start load"}</button>`}
       ${old > 0 && html`
-        <p class="old"><b>eventual reads: ${count(old)} stale</b>, by up to ${span(oldest)}
-          ${" "}<button onClick=${judge}>check as linearizable</button></p>`}
+        <p class="old"><b>Eventual reads: ${count(old)} stale</b>, by up to ${span(oldest)}
+          ${" "}<button onClick=${judge}>Check as linearizable</button></p>`}
     </section>`;
 }
