@@ -101,14 +101,14 @@ measure() {
   for peer in kafka $peers; do sides+=("${results[$peer]}"); done
   row "$name" "$bytes" "${sides[@]}"
 }
-measure "a connection that waits" wait 1 128
-measure "8 connections that wait" wait 8 128
-measure "64 connections that wait" wait 64 128
-measure "8 connections, many on their way" batches 8 1024
+measure "1 synchronous producer" wait 1 128
+measure "8 synchronous producers" wait 8 128
+measure "64 synchronous producers" wait 64 128
+measure "8 pipelining producers" batches 8 1024
 peers="" measure "8 consumers, batches of 64" consume 8 1024
 
 # What an acknowledgement waits for at least.
 ours="" disk=""
 for ((round = 0; round < rounds; round++)); do ours+=" $(load kafka "$kafka" wait 1 "$seconds" 128)" disk+=" $(sync_disk)"; done
 printf '\n%s\n%s\n' "| load | bytes | Quorate /s | p50, p99 ms | syncs of the disk alone /s | p50, p99 ms | ratio |" "| --- | --- | --- | --- | --- | --- | --- |"
-row "a connection that waits" 128 "$ours" "$disk"
+row "1 synchronous producer" 128 "$ours" "$disk"

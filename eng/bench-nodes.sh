@@ -11,7 +11,7 @@ used() { for pid in "${pids[@]}"; do ticks "$pid"; done | awk '{sum += $1} END {
 
 put() { quorate bench put --keyspaces "$number" --clients 64 --seconds "$seconds" --warm-up 0 --endpoints "$urls" --format json; }
 
-echo "| members | groups | puts /s | p50, p99 ms | us CPU per put, all members |"
+echo "| members | shards | puts /s | p50, p99 ms | us CPU per put, all members |"
 echo "| --- | --- | --- | --- | --- |"
 for members in $clusters; do
   start_cluster quorate "$port" $((port + 10)) "$members"

@@ -51,7 +51,7 @@ def p99(name):
     if name == "meanwhile": rounds = rounds[:max(1, int(took / 2))]
     all = [r["latencyMilliseconds"]["p99"] for r in rounds]
     return f"{statistics.median(all):.1f}, {max(all):.1f}{f' ({failed} errors)' if failed else ''}"
-print("| copies that the new member got | their size, of all | other copies that moved | time | p99 ms before: median, worst | meanwhile |")
+print("| replicas received | size | other replicas moved | time | p99 ms before: median, worst | p99 ms during |")
 print("| --- | --- | --- | --- | --- | --- |")
 print(f"| {got} of {copies}: {100 * got / copies:.1f} % | {size(new):.0f} of {sum(map(size, members)):.0f} MiB | {others} | {took:.1f} s | {p99('before')} | {p99('meanwhile')} |")
 PYTHON

@@ -24,7 +24,7 @@ switch (args)
 
         return 0;
     case ["scale", .. var machines]:
-        Console.WriteLine("| machines | groups | puts /s | to each machine | p50, p99 ms |");
+        Console.WriteLine("| machines | shards | puts /s | per machine | p50, p99 ms |");
         Console.WriteLine("| --- | --- | --- | --- | --- |");
         foreach (ScalePoint point in machines.Select(static count => ScaleCurve.Measure(int.Parse(count, CultureInfo.InvariantCulture))))
         {
