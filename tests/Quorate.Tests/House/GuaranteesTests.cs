@@ -7,12 +7,13 @@ using Xunit;
 namespace Quorate.Tests.House;
 
 /// <summary>
-/// Reads the tables of the page whose last column is "shown by". In it, in backticks: a test class, a test, <c>Class.Test</c>, a scenario
-/// of the simulator, a row of the fault catalogue that some recorded run survived, or a script of Raft's tests.
+/// Every table row of the page ends in an HTML comment with its evidence. The comment names, in backticks: a test
+/// class, a test, <c>Class.Test</c>, a scenario of the simulator, a fault of the catalogue that a recorded run
+/// survived, or a script of Raft's tests. A row without evidence must tell the reader that it is not tested.
 /// </summary>
 public sealed partial class GuaranteesTests
 {
-    private const string NotShown = "not shown";
+    private const string NotTested = "Not tested";
 
     private static readonly SortedSet<string> Tests = TestsInSources();
     private static readonly SortedSet<string> Scripts = new(
@@ -31,7 +32,7 @@ public sealed partial class GuaranteesTests
     [InlineData("`GuaranteesTests`", null)]
     [InlineData("`What_is_named_must_exist`, `swarm` 1..5, `P1`", null)]
     [InlineData("`GuaranteesTests.What_is_named_must_exist`, `read_index`", null)]
-    [InlineData("not shown", null)]
+    [InlineData("Not tested", "names nothing")] // The reader would not see it.
     [InlineData("", "names nothing")]
     [InlineData("by reading", "names nothing")]
     [InlineData("`NobodysTests`", "no such test class")]
@@ -44,20 +45,32 @@ public sealed partial class GuaranteesTests
     [InlineData("`P8`", "no run has survived it")]
     public void What_is_named_must_exist(string shownBy, string? problem)
     {
-        string page = $"| what | shown by |\n|---|---|\n| `anything` goes here | {shownBy} |\n\n| a | b |\n|---|---|\n| `x` | `y` |\n";
-        Assert.Equal("anything", Name().Match(Assert.Single(Rows(page))[0]).Groups[1].Value);
+        string page = $"| what | etcd |\n|---|---|\n| `anything` goes here | `x` <!-- {shownBy} --> |\n\n`y`\n";
         Assert.Equal(problem, Problems(page).SingleOrDefault()?.Split(": ")[^1]);
     }
 
+    [Theory]
+    [InlineData("Not tested.", null)]
+    [InlineData("Not tested. <!-- `NobodysTests` -->", "no such test class")]
+    [InlineData("`GuaranteesTests`", "names nothing")]
+    public void A_row_without_evidence_must_say_so(string cell, string? problem) => Assert.Equal(
+        problem, Problems($"| what | etcd |\n|---|---|\n| a | {cell} |\n").SingleOrDefault()?.Split(": ")[^1]);
+
     private static IEnumerable<string> Problems(string page)
     {
-        foreach (string[] row in Rows(page))
+        foreach (string row in Rows(page))
         {
-            string[] names = [.. Name().Matches(row[^1]).Select(static match => match.Groups[1].Value)];
-            if (names.Length == 0 && !row[^1].Contains(NotShown, StringComparison.Ordinal)) { yield return $"{row[0]}: names nothing"; }
+            Match evidence = Evidence().Match(row);
+            string visible = evidence.Success ? row[..evidence.Index] : row;
+            string[] names = [.. Name().Matches(evidence.Value).Select(static match => match.Groups[1].Value)];
+            if (names.Length == 0 && !visible.Contains(NotTested, StringComparison.Ordinal))
+            {
+                yield return $"{visible}: names nothing";
+            }
+
             foreach (string name in names)
             {
-                if (Problem(name) is { } problem) { yield return $"{row[0]}: {name}: {problem}"; }
+                if (Problem(name) is { } problem) { yield return $"{visible}: {name}: {problem}"; }
             }
         }
     }
@@ -77,16 +90,14 @@ public sealed partial class GuaranteesTests
             (facts.Simulated.Faults.GetValueOrDefault(row)?.Passed > 0 || facts.Real.Faults.GetValueOrDefault(row)?.Passed > 0);
     }
 
-    // The cells of all rows of the tables that have the column.
-    private static IEnumerable<string[]> Rows(string page)
+    // The rows of all tables, without their headers.
+    private static IEnumerable<string> Rows(string page)
     {
-        bool isInside = false;
+        int lines = 0;
         foreach (string line in page.Split('\n'))
         {
-            if (!line.StartsWith('|')) { isInside = false; continue; }
-            string[] cells = [.. line.Trim().Trim('|').Split('|').Select(static cell => cell.Trim())];
-            if (cells[^1] == "shown by") { isInside = true; }
-            else if (isInside && !cells[0].StartsWith("--", StringComparison.Ordinal)) { yield return cells; }
+            lines = line.StartsWith('|') ? lines + 1 : 0;
+            if (lines > 2) { yield return line; }
         }
     }
 
@@ -114,6 +125,9 @@ public sealed partial class GuaranteesTests
 
         return found;
     }
+
+    [GeneratedRegex("<!--.*-->")]
+    private static partial Regex Evidence();
 
     [GeneratedRegex("`([^`]+)`")]
     private static partial Regex Name();
