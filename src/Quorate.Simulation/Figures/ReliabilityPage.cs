@@ -3,27 +3,67 @@ using System.Text;
 
 namespace Quorate.Simulation.Figures;
 
-/// <summary>Makes the page of figures from the facts. Nothing on it is typed by hand.</summary>
+/// <summary>Generates the reliability page from the recorded results. No figure on it is typed by hand.</summary>
 public static class ReliabilityPage
 {
     private const string Dash = "-";
-    private const int ShortCommit = 7; // As git shortens them.
 
-    /// <summary>The page as Markdown.</summary>
-    /// <param name="facts">What is known.</param>
+    private const string Introduction = """
+        # Reliability
+
+        Quorate is tested by fault injection: in a deterministic simulator, and with real processes. This page
+        summarizes the recorded results. `quorate sim report` generates it from [reliability.json](reliability.json),
+        which has the seeds and the details. [Guarantees](guarantees.md) says what the runs check for.
+
+        ## How Quorate is tested
+
+        - **Deterministic simulation.** The simulator runs whole clusters in one thread. It uses the production code
+          for Raft, storage, the state machines and the protocols, and simulates disks, network and clocks. A seed
+          determines the cluster, the workload and the faults, so a build can replay every run exactly.
+        - **Invariant checks.** In every run, all assertions must hold and each request must get one answer. Replicas
+          must be equal at the same log position, and the cluster must recover within a time limit after the faults.
+        - **History checks.** Checkers compare what the clients saw with a model of the workload. They find lost,
+          duplicated and reordered writes, and stale reads.
+        - **Real processes.** The simulator cannot cover the kernel, sockets, threads or the .NET runtime. A second
+          suite therefore injects faults into real server processes.
+        - **Planted bugs.** The tests put deliberate bugs into a copy of the product, to show that the checks catch
+          them.
+
+        The [design notes](../src/Quorate.Simulation/DESIGN.md) describe the simulator and what it can miss.
+        """;
+
+    private const string Reproduce = """
+        ## Run the tests yourself
+
+        ```
+        quorate sim --seeds 1..200             # 200 random clusters, workloads and faults
+        quorate sim --seed 17                  # one run
+        quorate sim --scenario day --seed 1    # one simulated day of three members
+        ```
+
+        `--record docs/reliability.json` adds the runs to this page. The suites with real processes and planted bugs
+        run from a [checkout of the repository](../CONTRIBUTING.md):
+
+        ```
+        QUORATE_FAULT_MINUTES=30 QUORATE_FAULT_RECORD=/tmp/real.jsonl .ci/soak faults
+        QUORATE_PLANTED_RECORD=/tmp/planted.jsonl .ci/soak planted
+        quorate sim report --add /tmp/real.jsonl --add /tmp/planted.jsonl
+        ```
+        """;
+
+    /// <summary>Returns the page as Markdown.</summary>
+    /// <param name="facts">The recorded results.</param>
     public static string Write(ReliabilityFacts facts)
     {
         var page = new StringBuilder();
-        Line(page, "# Reliability: figures");
-        Line(page);
-        Line(page, "Made by `quorate sim report` from `reliability.json`, which runs add to (`--record`); a test demands that both agree.");
-        Line(page, "Nothing here is typed. What the simulation is, what it cannot show, and what nets overlook:");
-        Line(page, "[its DESIGN.md](../src/Quorate.Simulation/DESIGN.md).");
+        Line(page, Introduction);
         Totals(page, facts);
         Failed(page, facts.Simulated);
+        RecordedScenarios(page, facts.Simulated);
         Faults(page, facts);
-        Planted(page, facts);
-        Probes(page, facts.Simulated.Probes);
+        Planted(page, facts.Planted.Values);
+        Gaps(page, facts);
+        Block(page, Reproduce);
         return page.ToString();
     }
 
@@ -31,149 +71,153 @@ public static class ReliabilityPage
     {
         SimulatedFacts simulated = facts.Simulated;
         RealFacts real = facts.Real;
-        Line(page);
-        Line(page, "## So far");
-        Line(page);
-        Line(page, "| | simulated | real processes |");
-        Line(page, "| --- | ---: | ---: |");
-        Line(page, $"| runs, rounds | {Number(simulated.Runs)} | {Number(real.Passed + real.Failed)} |");
-        Line(page, $"| of them broke a promise | {(simulated.Runs == 0 ? Dash : Zero(simulated.Failures))} | {(real.Passed + real.Failed == 0 ? Dash : Zero(real.Failed))} |");
-        Line(page, $"| in them no fault struck, or no client was answered | {(simulated.Runs == 0 ? Dash : Zero(simulated.Quiet))} | {Dash} |");
-        Line(page, $"| hours of the cluster | {Hours(simulated.Seconds)} | {Hours(real.Minutes * 60)} |");
-        Line(page, $"| hours of waiting for it | {Hours(simulated.RealSeconds)} | {Hours(real.Minutes * 60)} |");
-        Line(page, $"| operations of clients | {Number(simulated.Operations)} | {Number(real.Operations)} |");
-        Line(page, $"| events | {Number(simulated.Events)} | {Dash} |");
-        Line(page);
-        foreach ((string scenario, string[] seeds) in simulated.Seeds) { Line(page, $"Seeds of `{scenario}`: {string.Join(", ", seeds)}."); }
-        if (simulated.RealSeconds > 0)
-        {
-            Line(page, string.Create(CultureInfo.InvariantCulture, $"Simulated time to real time: {simulated.Seconds / simulated.RealSeconds:0}:1, on all cores of the machine that ran it."));
-        }
-
-        foreach ((string scenario, ScenarioTime time) in simulated.Times)
-        {
-            if (time.RealSeconds == 0) { continue; }
-            Line(page, string.Create(
-                CultureInfo.InvariantCulture,
-                $"`{scenario}`: {time.Seconds / 3600:0.0} simulated hours in {time.RealSeconds / 60:0.0} minutes, {time.Seconds / time.RealSeconds:0}:1."));
-        }
-
-        Line(page, "To run it again, from the repository's root (`quorate` is `dotnet run --project src/Quorate -c Release --`):");
-        Line(page);
-        Line(page, "```");
-        Line(page, "quorate sim --seeds 1..200                                  # and one seed alone: --seed 17");
-        Line(page, "quorate sim --scenario day --seed 1                         # a day of three nodes");
-        Line(page, "QUORATE_FAULT_MINUTES=30 QUORATE_FAULT_RECORD=/tmp/real.jsonl dotnet test -c Release tests/Quorate.Conformance.Tests --filter Random_faults");
-        Line(page, "QUORATE_PLANTED_RECORD=/tmp/planted.jsonl dotnet test -c Release tests/Quorate.Simulation.Tests --filter Every_planted_bug_is_caught");
-        Line(page, "```");
+        long realRuns = real.Passed + real.Failed;
+        Block(page, "## Totals");
+        Block(page, "| | simulated | real processes |\n| --- | ---: | ---: |");
+        Row(page, "runs", Number(simulated.Runs), Number(realRuns));
+        Row(page, "runs that failed a check", Part(simulated.Failures, simulated.Runs), Part(real.Failed, realRuns));
+        Row(page, "runs in which no fault hit or no client got an answer", Part(simulated.Quiet, simulated.Runs), Dash);
+        Row(page, "cluster time, in hours", Hours(simulated.Seconds), Hours(real.Minutes * 60));
+        Row(page, "wall-clock time, in hours", Hours(simulated.RealSeconds), Hours(real.Minutes * 60));
+        Row(page, "client operations", Number(simulated.Operations), Number(real.Operations));
+        Row(page, "simulator events", Number(simulated.Events), Dash);
     }
 
     private static void Failed(StringBuilder page, SimulatedFacts simulated)
     {
         if (simulated.Failures + simulated.Failed.Count == 0) { return; }
-        Line(page);
-        Line(page, "## Runs that broke a promise");
-        Line(page);
-        Line(page, "Each is a bug, of the product or of the simulation, until its cause is known. The commit is that of the build that ran");
-        Line(page, "it. The tests try these seeds again. \"Again\": the seed had been counted before, so this run is in no sum above.");
-        Line(page);
-        Line(page, "| scenario | seed | commit | what was seen | cause |");
-        Line(page, "| --- | ---: | --- | --- | --- |");
+        Block(page, """
+            ### Failed runs
+
+            A failed run counts as a bug, in the product or in the simulator, until its cause is known. The tests replay
+            these seeds. A rerun is a seed that was already counted for an earlier build, so the totals omit it.
+
+            | scenario | seed | cause |
+            | --- | --- | --- |
+            """);
         foreach (FailedRun run in simulated.Failed)
         {
-            Line(page, $"| {run.Scenario} | {run.Seed.ToString(CultureInfo.InvariantCulture)} | {run.Commit[..Math.Min(ShortCommit, run.Commit.Length)]} | {(run.Again ? "again: " : "")}{Cell(run.Broke)} | {Cell(run.Cause ?? "not known yet")} |");
+            string seed = run.Seed.ToString(CultureInfo.InvariantCulture);
+            Row(page, $"`{run.Scenario}`", run.Again ? $"{seed} (rerun)" : seed, run.Cause ?? "Not known yet.");
         }
 
         long unnamed = simulated.Failures - simulated.Failed.Count(static run => !run.Again);
-        if (unnamed > 0) { Line(page, $"| {Dash} | {Dash} | {Dash} | {Zero(unnamed)} more, recorded without their seeds | {Dash} |"); }
+        if (unnamed > 0) { Row(page, Dash, Dash, $"{Number(unnamed)} more, recorded without their seeds"); }
+    }
+
+    private static void RecordedScenarios(StringBuilder page, SimulatedFacts simulated)
+    {
+        Block(page, """
+            ## Scenarios
+
+            The speed is the ratio of simulated time to wall-clock time, on all cores of the machine that ran the seeds.
+
+            | scenario | what it simulates | runs | simulated hours | speed |
+            | --- | --- | ---: | ---: | ---: |
+            """);
+        foreach ((string name, string[] seeds) in simulated.Seeds)
+        {
+            ScenarioTime time = simulated.Times.GetValueOrDefault(name) ?? new();
+            string about = Scenarios.All.FirstOrDefault(scenario => scenario.Name == name)?.About ?? Dash;
+            string speed = time.RealSeconds == 0
+                ? Dash
+                : string.Create(CultureInfo.InvariantCulture, $"{time.Seconds / time.RealSeconds:0}:1");
+            Row(page, $"`{name}`", about, Number(SeedSet.Parse(seeds).Count), Hours(time.Seconds), speed);
+        }
     }
 
     private static void Faults(StringBuilder page, ReliabilityFacts facts)
     {
-        Line(page);
-        Line(page, "## Faults survived");
-        Line(page);
-        Line(page, "Runs (simulated) and rounds (real) in which the fault struck and every promise held. Each simulated run was judged by assertions in");
-        Line(page, "the product, one answer to each request, equal states of replicas at equal entries, and recovery within a bound; and its histories by");
-        Line(page, "the checkers named. A fault counts if it hit a node with a replica, or a link between two members of a shard. X1: it struck while one");
-        Line(page, "of another kind was in force, or had struck within five simulated seconds. A dash: not tried yet.");
-        Line(page);
-        Line(page, "| | fault | simulated | times it struck | histories checked | real | checked |");
-        Line(page, "| --- | --- | ---: | ---: | --- | ---: | --- |");
-        foreach (FaultRow row in FaultCatalogue.All)
+        Block(page, """
+            ## Faults survived
+
+            The table counts the runs in which a fault hit a member with a replica, or a link between two replicas, and
+            every check passed. A failed run counts against all faults that it contained. A dash means that
+            no such run is recorded. The letter of an ID stands for processes (P), network (N), clocks (C), disks (D),
+            operations (O), clients (K), load (L), security (S) or combinations (X).
+
+            | ID | fault | simulated runs | runs with real processes |
+            | --- | --- | ---: | ---: |
+            """);
+        foreach (FaultRow row in FaultCatalogue.All.Where(row => IsRecorded(facts, row)))
         {
-            SimulatedFault? simulated = facts.Simulated.Faults.GetValueOrDefault(row.Row);
-            RealFault? real = facts.Real.Faults.GetValueOrDefault(row.Row);
-            string? remark = simulated is null && real is null ? row.Missing : row.Limit;
-            string what = remark is null ? row.What : $"{row.What} ({remark})";
-            string checkers = simulated is { Checkers.Count: > 0 } ? string.Join(", ", simulated.Checkers.Select(pair => $"{pair.Key} {Number(pair.Value)}")) : Dash;
-            Line(page, $"| {row.Row} | {what} | {Passed(simulated?.Passed, simulated?.Failed)} | {Number(simulated?.Strikes ?? 0)} | {checkers} "
-                + $"| {Passed(real?.Passed, real?.Failed)} | {(real is { Checkers.Count: > 0 } ? string.Join(", ", real.Checkers) : Dash)} |");
+            SimulatedFault simulated = facts.Simulated.Faults.GetValueOrDefault(row.Row) ?? new();
+            RealFault real = facts.Real.Faults.GetValueOrDefault(row.Row) ?? new();
+            string what = Remarked(row.What, row.Limit);
+            Row(page, row.Row, what, Passed(simulated.Passed, simulated.Failed), Passed(real.Passed, real.Failed));
         }
     }
 
-    private static void Planted(StringBuilder page, ReliabilityFacts facts)
+    private static void Planted(StringBuilder page, IReadOnlyCollection<PlantedFact> bugs)
     {
-        Line(page);
-        Line(page, "## Planted bugs");
-        Line(page);
-        Line(page, "Variants of the product, in tests only, that are wrong on purpose: a net that catches nothing proves nothing.");
-        Line(page);
-        Line(page, "Those of the catalogue:");
-        Line(page);
-        Line(page, "| | kind of bug | planted | caught |");
-        Line(page, "| ---: | --- | ---: | ---: |");
+        Block(page, """
+            ## Planted bugs
+
+            Most planted bugs are caught by a run with injected faults. A bug that such runs cannot reach, or reach too
+            rarely, has a dedicated test.
+
+            | class of bug | planted | caught by a run | caught by a dedicated test | missed |
+            | --- | ---: | ---: | ---: | ---: |
+            """);
         foreach (PlantedRow row in PlantedCatalogue.All)
         {
-            PlantedFact[] variants = [.. facts.Planted.Values.Where(fact => fact.Row == row.Row)];
-            string what = variants.Length == 0 && row.Missing is not null ? $"{row.What} ({row.Missing})" : row.What;
-            string caught = variants.Length == 0 ? Dash : Zero(variants.Count(fact => fact.Net is not null));
-            Line(page, $"| {row.Row} | {what} | {Number(variants.Length)} | {caught} |");
+            PlantedClass(page, Remarked(row.What, row.Missing), [.. bugs.Where(bug => bug.Row == row.Row)]);
         }
 
-        Line(page);
-        Line(page, "Each one, with what caught it: a net of the simulation, or a test of its own where no simulated run can show it. A number: the");
-        Line(page, "kind of the catalogue.");
-        Line(page);
-        Line(page, "| bug | kind | caught by | first seed | of at most |");
-        Line(page, "| --- | ---: | --- | ---: | ---: |");
-        foreach ((string bug, PlantedFact fact) in facts.Planted)
+        PlantedClass(page, "other bugs", [.. bugs.Where(static bug => bug.Row == 0)]);
+        PlantedClass(page, "**total**", bugs);
+    }
+
+    private static void PlantedClass(StringBuilder page, string what, IReadOnlyCollection<PlantedFact> bugs)
+    {
+        int missed = bugs.Count(static bug => bug.Net is null);
+        int byRun = bugs.Count(static bug => bug.Net is not null && bug.Seed is not null);
+        int all = bugs.Count;
+        Row(page, what, Number(all), Part(byRun, all), Part(all - byRun - missed, all), Part(missed, all));
+    }
+
+    private static void Gaps(StringBuilder page, ReliabilityFacts facts)
+    {
+        Block(page, "## Known gaps");
+        Block(page, "These faults have no recorded run:");
+        Block(page, "| ID | fault |\n| --- | --- |");
+        foreach (FaultRow row in FaultCatalogue.All.Where(row => !IsRecorded(facts, row)))
         {
-            string seed = fact.Seed is { } first ? first.ToString(CultureInfo.InvariantCulture) : Dash;
-            Line(page, $"| {bug} | {Number(fact.Row)} | {fact.Net ?? Dash} | {seed} | {Number(fact.Within)} |");
+            Row(page, row.Row, Remarked(row.What, row.Missing));
         }
 
-        if (facts.Planted.Count == 0) { Line(page, $"| {Dash} | {Dash} | {Dash} | {Dash} | {Dash} |"); }
+        SortedDictionary<string, long> probes = facts.Simulated.Probes;
+        if (probes.Count == 0) { return; }
+        string reached = Grouped(probes.Count(static probe => probe.Value > 0));
+        Block(page, $"Simulated runs reached {reached} of the {Grouped(probes.Count)} code paths that are marked as"
+            + " rare. `reliability.json` lists\nthem under `probes`.");
     }
 
-    private static void Probes(StringBuilder page, SortedDictionary<string, long> probes)
+    private static bool IsRecorded(ReliabilityFacts facts, FaultRow row) =>
+        facts.Simulated.Faults.ContainsKey(row.Row) || facts.Real.Faults.ContainsKey(row.Row);
+
+    private static string Remarked(string what, string? remark) => remark is null ? what : $"{what} ({remark})";
+
+    private static string Passed(long passed, long failed) =>
+        failed == 0 ? Number(passed) : $"{Grouped(passed)} (and {Grouped(failed)} failed)";
+
+    // A zero is a result only if something was tried.
+    private static string Part(long part, long whole) => whole == 0 ? Dash : Grouped(part);
+
+    private static string Number(long number) => Part(number, number);
+
+    private static string Grouped(long number) => number.ToString("#,0", CultureInfo.InvariantCulture);
+
+    private static string Hours(double seconds) =>
+        seconds == 0 ? Dash : (seconds / 3600).ToString("#,0.0", CultureInfo.InvariantCulture);
+
+    private static void Row(StringBuilder page, params string[] cells)
     {
-        Line(page);
-        Line(page, "## Rare paths");
-        Line(page);
-        string[] never = [.. probes.Where(probe => probe.Value == 0).Select(probe => probe.Key)];
-        Line(page, probes.Count == 0 ? "No run was recorded yet." : $"Simulated runs reached {probes.Count - never.Length} of the {probes.Count} marked places in the product that are rarely reached.");
-        if (never.Length == 0) { return; }
-        Line(page, "Never reached:");
-        Line(page);
-        foreach (string name in never) { Line(page, $"- {name}"); }
+        IEnumerable<string> escaped = cells.Select(static cell => cell.Replace("|", "\\|", StringComparison.Ordinal));
+        Line(page, $"| {string.Join(" | ", escaped)} |");
     }
 
-    private static string Passed(long? passed, long? failed) => (passed, failed) switch
-    {
-        (null, _) => Dash,
-        (_, null or 0) => Number(passed.Value),
-        _ => $"{Zero(passed.Value)}, and {Number(failed.Value)} failed",
-    };
+    private static void Block(StringBuilder page, string text) => Line(page.Append('\n'), text);
 
-    private static string Cell(string text) => text.Replace("|", "\\|", StringComparison.Ordinal);
-
-    // Zero of something that was not tried is no figure.
-    private static string Number(long number) => number == 0 ? Dash : Zero(number);
-
-    private static string Zero(long number) => number.ToString("#,0", CultureInfo.InvariantCulture);
-
-    private static string Hours(double seconds) => seconds == 0 ? Dash : (seconds / 3600).ToString("#,0.0", CultureInfo.InvariantCulture);
-
-    private static void Line(StringBuilder page, string text = "") => page.Append(text).Append('\n');
+    private static void Line(StringBuilder page, string text) => page.Append(text).Append('\n');
 }

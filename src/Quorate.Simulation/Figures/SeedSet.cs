@@ -12,6 +12,9 @@ public sealed class SeedSet
         ? range.First.ToString(CultureInfo.InvariantCulture)
         : string.Create(CultureInfo.InvariantCulture, $"{range.First}..{range.Last}"));
 
+    /// <summary>The number of seeds.</summary>
+    public long Count => _ranges.Sum(static range => (long)(range.Last - range.First + 1));
+
     /// <summary>Reads what <see cref="Ranges"/> wrote.</summary>
     /// <exception cref="FormatException">A range is none.</exception>
     public static SeedSet Parse(IEnumerable<string> ranges)

@@ -36,13 +36,14 @@ public sealed partial class ReliabilityFactsTests
         var facts = new ReliabilityFacts();
         Assert.True(facts.Add("swarm", Run(7, new(SimCheck.Histories, "a read saw a|b\nlast changes")), Commit));
         facts = ReliabilityFacts.Parse(facts.ToJson());
-        Assert.Contains($"\n| swarm | 7 | {Commit} | a read saw a\\|b | not known yet |\n", ReliabilityPage.Write(facts), StringComparison.Ordinal);
-        facts.AddLine("""{"scenario":"swarm","seed":7,"cause":"a false alarm"}""");
-        Assert.Contains($"\n| swarm | 7 | {Commit} | a read saw a\\|b | a false alarm |\n", ReliabilityPage.Write(facts), StringComparison.Ordinal);
+        Assert.Contains("| `swarm` | 7 | Not known yet. |", Lines(facts));
+        Assert.Equal((Commit, "a read saw a|b"), (facts.Simulated.Failed[0].Commit, facts.Simulated.Failed[0].Broke));
+        facts.AddLine("""{"scenario":"swarm","seed":7,"cause":"a false|alarm"}""");
+        Assert.Contains("| `swarm` | 7 | a false\\|alarm |", Lines(facts));
         Assert.Throws<JsonException>(() => facts.AddLine("""{"scenario":"swarm","seed":8,"cause":"a false alarm"}"""));
         Assert.False(facts.Add("swarm", Run(7, new(SimCheck.States, "another state")), "fedcba9"));
         Assert.Equal(1, facts.Simulated.Failures);
-        Assert.Contains("\n| swarm | 7 | fedcba9 | again: another state | not known yet |\n", ReliabilityPage.Write(facts), StringComparison.Ordinal);
+        Assert.Contains("| `swarm` | 7 (rerun) | Not known yet. |", Lines(facts));
         var older = ReliabilityFacts.Parse("""{"simulated":{"runs":9,"failures":3}}""");
         Assert.Contains("| 3 more, recorded without their seeds |", ReliabilityPage.Write(older), StringComparison.Ordinal);
     }
@@ -80,10 +81,12 @@ public sealed partial class ReliabilityFactsTests
         Assert.Equal((60, 63.0, 2000), (facts.Real.Passed, facts.Real.Minutes, facts.Real.Operations));
         Assert.Equal(("Histories", 17UL, 200), (facts.Planted["ack-before-sync"].Net, facts.Planted["ack-before-sync"].Seed, facts.Planted["ack-before-sync"].Within));
 
-        string page = ReliabilityPage.Write(facts);
-        Assert.Contains("\n| P1 | a process is killed, and comes back | - | - | - | 18, and 2 failed | liveness, register |\n", page, StringComparison.Ordinal);
-        Assert.Contains("\n| ack-before-sync | 1 | Histories | 17 | 200 |\n| never-seen | - | - | - | 200 |\n| votes-too-soon | 3 | SomeTest | - | - |\n", page, StringComparison.Ordinal);
-        Assert.Contains("\n| 3 | term or vote are not made durable | 1 | 1 |\n", page, StringComparison.Ordinal);
+        string[] lines = Lines(facts);
+        Assert.Contains("| P1 | a process is killed and restarts | - | 18 (and 2 failed) |", lines);
+        Assert.Contains("| a write is acknowledged before its fsync | 1 | 1 | 0 | 0 |", lines);
+        Assert.Contains("| the Raft term or vote is not persisted | 1 | 0 | 1 | 0 |", lines);
+        Assert.Contains("| other bugs | 1 | 0 | 0 | 1 |", lines);
+        Assert.Contains("| **total** | 3 | 1 | 1 | 1 |", lines);
 
         foreach (string bad in (string[])["{}", "[]", "{", """{"fault":"Z9","where":"real"}""", """{"fault":"P1","where":"real","checkers":[],"passed":-1}"""])
         {
@@ -103,27 +106,29 @@ public sealed partial class ReliabilityFactsTests
         facts.AddTime("day", TimeSpan.FromHours(24), TimeSpan.FromSeconds(60));
         facts = ReliabilityFacts.Parse(facts.ToJson());
         facts.AddTime("day", TimeSpan.FromHours(24), TimeSpan.FromSeconds(30));
-        Assert.Contains("\n`day`: 48.0 simulated hours in 1.5 minutes, 1920:1.\n", ReliabilityPage.Write(facts), StringComparison.Ordinal);
+        facts.Simulated.Seeds["day"] = ["1..2", "9"];
+        string about = Scenarios.All.Single(scenario => scenario.Name == "day").About;
+        Assert.Contains($"| `day` | {about} | 3 | 48.0 | 1920:1 |", Lines(facts));
     }
 
     // Goal: without any run the page has a row for each fault of the catalogue, and not one figure.
     [Fact]
     public void Without_runs_there_is_no_figure()
     {
-        string[] lines = ReliabilityPage.Write(new()).Split('\n');
+        string[] lines = Lines(new());
         foreach (FaultRow row in FaultCatalogue.All)
         {
             string line = Assert.Single(lines, line => line.StartsWith($"| {row.Row} |", StringComparison.Ordinal));
-            Assert.EndsWith("| - | - | - | - | - |", line, StringComparison.Ordinal);
+            Assert.Contains(line, lines.SkipWhile(other => other != "## Known gaps"));
         }
 
         foreach (PlantedRow row in PlantedCatalogue.All)
         {
-            string line = Assert.Single(lines, line => line.StartsWith($"| {row.Row} |", StringComparison.Ordinal));
-            Assert.EndsWith("| - | - |", line, StringComparison.Ordinal);
+            string line = Assert.Single(lines, line => line.StartsWith($"| {row.What} ", StringComparison.Ordinal));
+            Assert.EndsWith("| - | - | - | - |", line, StringComparison.Ordinal);
         }
 
-        Assert.Contains("| runs, rounds | - | - |", lines);
+        Assert.Contains("| runs | - | - |", lines);
         Assert.Equal(
             [("P", 10), ("N", 13), ("C", 4), ("D", 18), ("O", 7), ("K", 5), ("L", 3), ("S", 2), ("X", 1)],
             FaultCatalogue.All.GroupBy(row => row.Row[..1]).Select(group => (group.Key, group.Count())));
@@ -163,6 +168,8 @@ public sealed partial class ReliabilityFactsTests
 
     [GeneratedRegex("\"([PNCDOKLSX][0-9]{1,2})\"")]
     private static partial Regex RowInSource();
+
+    private static string[] Lines(ReliabilityFacts facts) => ReliabilityPage.Write(facts).Split('\n');
 
     private static string Root()
     {

@@ -174,8 +174,8 @@ public sealed class SimTests
             (_, output, _) = await Run("report", "--facts", facts, "--add", record);
             Assert.EndsWith("facts.md: written; 1 records added\n", output, StringComparison.Ordinal);
             string page = await File.ReadAllTextAsync(Path.Combine(directory, "facts.md"));
-            Assert.Contains("| D5 | a sync fails | - | - | - | 4 | register |", page, StringComparison.Ordinal);
-            Assert.Contains("Seeds of `picky`: 1..3.", page, StringComparison.Ordinal);
+            Assert.Contains("| D5 | an fsync fails | - | 4 |", page, StringComparison.Ordinal);
+            Assert.Contains("| `picky` | - | 3 |", page, StringComparison.Ordinal);
 
             // A bad line adds nothing, not even the good ones before it.
             await File.AppendAllTextAsync(record, "{}\n");

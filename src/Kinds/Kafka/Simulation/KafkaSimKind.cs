@@ -14,22 +14,19 @@ internal static class KafkaSimKind
         [
             new(
                 "kafka",
-                "Clients of the Kafka door under the sweep's faults: idempotent producers, consumers, "
-                + "transactions, offsets of groups.",
+                "Idempotent producers, consumers, transactions and committed offsets under random faults.",
                 KafkaScenario.Plan),
             new(
                 "groups",
-                "Members of a consumer group come and go under the sweep's faults; every record is read, and with"
-                + " transactions worked on exactly once.",
+                "Consumers join and leave a group under random faults: at-least-once and exactly-once delivery.",
                 KafkaScenario.Groups),
             new(
                 "order",
-                "Kafka producers without idempotence pipeline requests of mixed sizes while leaders change: none "
-                + "may swap.",
+                "Producers without idempotence pipeline requests of mixed sizes while leaders change.",
                 OrderScenario.Plan),
             new(
                 "late-requests",
-                "Requests to the Kafka door arrive long after their clients have given them up and gone on.",
+                "Kafka requests arrive long after their clients have abandoned them.",
                 KafkaScenario.LateRequests),
         ],
     };

@@ -17,22 +17,19 @@ internal static class RedisSimKind
         [
             new(
                 "redis",
-                "Clients of the Redis door under the sweep's faults: registers, queues, transactions, sorted "
-                + "sets, locks, keys that end, pipelines.",
+                "Redis clients under random faults: queues, transactions, sorted sets, locks, TTLs, pipelines.",
                 RedisScenario.Plan),
             new(
                 "slots",
-                "Clients of the Redis door under the sweep's faults, in a keyspace whose keys are spread over "
-                + "several groups.",
+                "Redis clients of a sharded keyspace under random faults.",
                 RedisScenario.Spread),
             new(
                 "splits",
-                "The same clients while groups of their keyspace are split, again and again.",
+                "Redis clients of a sharded keyspace whose shards are split repeatedly.",
                 RedisScenario.Splits),
             new(
                 "scale",
-                "All of scale-out at once: groups on 5 to 9 nodes move and are split, members join, leave and are"
-                + " lost for good, nodes die between any two steps.",
+                "Shards move and split on 5 to 9 members, which join, leave, crash and are lost for good.",
                 ScaleScenario.Plan),
         ],
     };
