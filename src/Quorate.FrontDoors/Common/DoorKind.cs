@@ -41,7 +41,7 @@ internal abstract class DoorKind
         UrlScheme scheme, IReadView keyspace, NodeId member, IReadOnlyList<(string Host, int Port)> addresses) => true;
 
     /// <summary>What the dashboard's page of keys shows of a keyspace; null if it shows nothing.</summary>
-    public virtual IKeyBrowser? KeysOf(INodeClient node, Keyspace keyspace) => null;
+    public virtual IKeyBrowser? KeysOf(DoorHost host, INodeClient node, Keyspace keyspace) => null;
 
     /// <summary>The calls of its own dashboard page, which lies in its folder wwwroot/kinds.</summary>
     public virtual ImmutableArray<KindRoute> Routes => [];

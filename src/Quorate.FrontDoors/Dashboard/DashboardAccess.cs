@@ -22,7 +22,10 @@ internal static class DashboardAccess
     {
         string name = request.Host.Host;
         bool isKnown = OwnNames.Concat(hosts).Contains(name, StringComparer.OrdinalIgnoreCase) || IsAddressOf(request.HttpContext.Connection, name);
-        return isKnown ? null : $"This server is not called '{name}'. Use localhost, or start it with that name in --listen-admin-urls, --advertise-client-urls or --host-whitelist.";
+        return isKnown
+            ? null
+            : $"The host name '{name}' is not allowed. Use localhost, or add the name to --listen-admin-urls, " +
+                "--advertise-client-urls or --host-whitelist.";
     }
 
     /// <summary>Says why a call is refused that a page of somebody else has made, or null.</summary>
@@ -30,10 +33,14 @@ internal static class DashboardAccess
     {
         string origin = request.Headers.Origin.ToString();
         bool isOwn = origin == $"{request.Scheme}://{request.Host}" || origin == $"https://{request.Host}"; // A proxy may have taken TLS off.
-        if (!isOwn && (isAction || origin.Length > 0)) { return $"Only the dashboard's own pages may ask for this, and the request comes from '{origin}'."; }
+        if (!isOwn && (isAction || origin.Length > 0))
+        {
+            return $"The Origin header is '{origin}'. It must be the dashboard's own origin.";
+        }
+
         if (!isAction) { return null; }
-        if (!request.Headers.ContainsKey(ActionHeader)) { return $"An action has the header {ActionHeader}: 1."; }
-        return request.HasJsonContentType() ? null : "An action is sent as application/json.";
+        if (!request.Headers.ContainsKey(ActionHeader)) { return $"A POST needs the header {ActionHeader}: 1."; }
+        return request.HasJsonContentType() ? null : "A POST needs the header Content-Type: application/json.";
     }
 
     /// <summary>Adds what browsers must know of every answer.</summary>

@@ -23,7 +23,7 @@ public sealed record DashboardOptions
     public Func<string?> Token { get; init; } = Always(RandomNumberGenerator.GetHexString(32, lowercase: true));
 
     /// <summary>Where somebody who has no token finds the link that has it.</summary>
-    public string WhereIsTheLink { get; init; } = "The terminal of 'quorate dev' shows it.";
+    public string WhereIsTheLink { get; init; } = "'quorate dev' prints the link when it starts.";
 
     /// <summary>Why nothing may be changed here, and what helps; null: it may.</summary>
     public string? OnlyShows { get; init; }

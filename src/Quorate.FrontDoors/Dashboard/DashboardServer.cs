@@ -91,7 +91,11 @@ public sealed class DashboardServer : IFrontDoor
                 _log.Write(LogSeverity.Error, "dashboard-failed", new("path", context.Request.Path), new("exception", e.ToString()), new("suppressed", suppressed));
             }
 
-            if (!context.Response.HasStarted) { await Write(context, DashboardAnswer.Refuse(StatusCodes.Status500InternalServerError, "This is a bug; the log has its details.")); }
+            if (!context.Response.HasStarted)
+            {
+                const string Text = "An internal error occurred. See the event dashboard-failed in the server's log.";
+                await Write(context, DashboardAnswer.Refuse(StatusCodes.Status500InternalServerError, Text));
+            }
         }
     }
 
@@ -122,7 +126,11 @@ public sealed class DashboardServer : IFrontDoor
         HttpRequest request = context.Request;
         if (await SessionOfAsync(context) is not { } session) { return await AskForLoginAsync(context); }
         DashboardRoute? route = _routes.GetValueOrDefault(path);
-        if (route is null && path is not ("/api/live" or "/api/state" or "/api/session")) { return DashboardAnswer.Refuse(StatusCodes.Status404NotFound, $"There is no {path} here."); }
+        if (route is null && path is not ("/api/live" or "/api/state" or "/api/session"))
+        {
+            return DashboardAnswer.Refuse(StatusCodes.Status404NotFound, $"The route {path} does not exist.");
+        }
+
         bool isPost = route is { IsAction: true } or { OnlyAsks: true };
         if (MethodObjection(context, isPost) is { } wrong) { return wrong; }
         if (DashboardAccess.OriginObjection(request, isPost) is { } foreign) { return DashboardAnswer.Refuse(StatusCodes.Status403Forbidden, foreign); }
@@ -185,7 +193,8 @@ public sealed class DashboardServer : IFrontDoor
         }
         else
         {
-            return new(StatusCodes.Status403Forbidden, "text/plain; charset=utf-8", Encoding.UTF8.GetBytes($"This link is not, or no longer, good. {_options.WhereIsTheLink}\n"));
+            string text = $"This login link is invalid or no longer valid. {_options.WhereIsTheLink}\n";
+            return new(StatusCodes.Status403Forbidden, "text/plain; charset=utf-8", Encoding.UTF8.GetBytes(text));
         }
 
         return new(StatusCodes.Status302Found, "text/plain", default);
@@ -196,7 +205,12 @@ public sealed class DashboardServer : IFrontDoor
         (JsonElement body, string? problem) = await RequestBody.ReadAsync(context.Request);
         string? name = RequestBody.Text(body, "name");
         string? password = RequestBody.Text(body, "password");
-        if (problem is not null || name is null || password is null) { return DashboardAnswer.Refuse(StatusCodes.Status400BadRequest, problem ?? "A login has the texts 'name' and 'password'."); }
+        if (problem is not null || name is null || password is null)
+        {
+            return DashboardAnswer.Refuse(
+                StatusCodes.Status400BadRequest, problem ?? "A login needs the strings 'name' and 'password'.");
+        }
+
         if (!await _sessions.AskForUsersAsync(context.RequestAborted)) { return await AskForLoginAsync(context); }
         (string? session, problem) = await _sessions.BeginAsync(name, password, context.RequestAborted);
         string from = context.Connection.RemoteIpAddress?.ToString() ?? "?";
@@ -215,7 +229,9 @@ public sealed class DashboardServer : IFrontDoor
     private async ValueTask<DashboardAnswer> AskForLoginAsync(HttpContext context)
     {
         bool hasUsers = await _sessions.AskForUsersAsync(context.RequestAborted);
-        string sentence = hasUsers ? "Log in with a name and a password." : "Open the link that has the token. " + _options.WhereIsTheLink;
+        string sentence = hasUsers
+            ? "Log in with your user name and password."
+            : "Open the login link to use the dashboard. " + _options.WhereIsTheLink;
         return DashboardAnswer.Json(new JsonObject { ["error"] = sentence, ["login"] = hasUsers ? "password" : "link" }) with { Status = StatusCodes.Status401Unauthorized };
     }
 
@@ -229,14 +245,14 @@ public sealed class DashboardServer : IFrontDoor
         bool isFile = !context.Request.Path.StartsWithSegments("/api", StringComparison.Ordinal);
         if (context.Request.Method == method || (isFile && context.Request.Method == HttpMethods.Head)) { return null; }
         context.Response.Headers.Allow = method;
-        return DashboardAnswer.Refuse(StatusCodes.Status405MethodNotAllowed, $"Ask for {context.Request.Path} by {method}.");
+        return DashboardAnswer.Refuse(StatusCodes.Status405MethodNotAllowed, $"This route accepts only {method}.");
     }
 
     private static DashboardLogin? LoginOf(HttpRequest request) => RequestBody.Login(request.Headers["X-Quorate-Login"]);
 
     private static DashboardAnswer FileOf(HttpContext context, string path) => WebFiles.All.TryGetValue(path, out WebFile? file)
         ? WebFiles.Answer(file, context)
-        : new(StatusCodes.Status404NotFound, "text/plain; charset=utf-8", Encoding.UTF8.GetBytes("There is no such page. Begin at /.\n"));
+        : new(StatusCodes.Status404NotFound, "text/plain; charset=utf-8", "Page not found. Open /.\n"u8.ToArray());
 
     private static async Task Write(HttpContext context, DashboardAnswer answer)
     {

@@ -30,7 +30,7 @@ internal sealed class DashboardSessions(Func<string?> token, Func<Logins?> users
     /// <returns>The session, or why there is none.</returns>
     public async ValueTask<(string? Session, string? Problem)> BeginAsync(string name, string password, CancellationToken stop)
     {
-        if (users() is not { } logins) { return (null, "There are no users here."); }
+        if (users() is not { } logins) { return (null, "Authentication is not enabled."); }
         (long revision, EtcdError? error) = await logins.Recognize(name, password, stop).ConfigureAwait(false);
         return error is null ? (Add(new Entry(name, revision, [])), null) : (null, error.Message);
     }

@@ -21,8 +21,16 @@ public static class MaintenanceRoutes
 
     private static async ValueTask<DashboardAnswer> ServeAsync(DoorHost host, DashboardRequest request, Func<Keeper, DashboardRequest, ValueTask<DashboardAnswer>> serve)
     {
-        if (RequestBody.Text(request.Body, "keyspace") is not { } keyspace) { return DashboardAnswer.Refuse(StatusCodes.Status400BadRequest, "'keyspace' is missing, or is not a text."); }
-        if (host.Doors.OfType<EtcdServer>().FirstOrDefault()?.ServiceOf(keyspace) is not { } service) { return DashboardAnswer.Refuse(StatusCodes.Status404NotFound, $"There is no keyspace '{keyspace}'."); }
+        if (RequestBody.Text(request.Body, "keyspace") is not { } keyspace)
+        {
+            return DashboardAnswer.Refuse(StatusCodes.Status400BadRequest, "'keyspace' must name a keyspace.");
+        }
+
+        if (host.Doors.OfType<EtcdServer>().FirstOrDefault()?.ServiceOf(keyspace) is not { } service)
+        {
+            return DashboardAnswer.Refuse(StatusCodes.Status404NotFound, $"The keyspace '{keyspace}' does not exist.");
+        }
+
         (EtcdCall call, DashboardAnswer? refusal) = await EtcdCaller.IdentifyAsync(service, keyspace, request).ConfigureAwait(false);
         if (refusal is not null) { return refusal; }
         try
@@ -46,7 +54,7 @@ public static class MaintenanceRoutes
         }
 
         await keeper.AskAsync<MoveLeaderResponse>("/etcdserverpb.Maintenance/MoveLeader", new MoveLeaderRequest { TargetID = to.ID }).ConfigureAwait(false);
-        return DashboardAnswer.Done($"{name} leads {keeper.Keyspace} now");
+        return DashboardAnswer.Done($"{name} is now the leader of {keeper.Keyspace}");
     }
 
     private static async ValueTask<DashboardAnswer> CompactAsync(Keeper keeper, DashboardRequest request)
@@ -54,7 +62,7 @@ public static class MaintenanceRoutes
         if (keeper.Service.ObjectionTo("/etcdserverpb.KV/Compact") is not null) { return DashboardAnswer.Refuse(StatusCodes.Status400BadRequest, $"{keeper.Keyspace} keeps no history."); }
         long revision = (await keeper.AskAsync<StatusResponse>("/etcdserverpb.Maintenance/Status", new StatusRequest()).ConfigureAwait(false)).Header.Revision;
         await keeper.AskAsync<CompactionResponse>("/etcdserverpb.KV/Compact", new CompactionRequest { Revision = revision }).ConfigureAwait(false);
-        return DashboardAnswer.Done($"the history of {keeper.Keyspace} before revision {revision} is gone");
+        return DashboardAnswer.Done($"compacted the history of {keeper.Keyspace} up to revision {revision}");
     }
 
     private static async ValueTask<DashboardAnswer> DisarmAsync(Keeper keeper, DashboardRequest request)

@@ -17,7 +17,7 @@ internal static class RequestBody
         byte[] part = new byte[16 * 1024];
         while (await request.Body.ReadAsync(part, request.HttpContext.RequestAborted) is > 0 and var count)
         {
-            if (bytes.Length + count > MostBytes) { return (default, $"The request has more than {MostBytes} bytes."); }
+            if (bytes.Length + count > MostBytes) { return (default, $"The request exceeds {MostBytes} bytes."); }
             bytes.Write(part, 0, count);
         }
 
@@ -28,7 +28,7 @@ internal static class RequestBody
         }
         catch (JsonException e)
         {
-            return (default, $"The request is not JSON: {e.Message}");
+            return (default, $"The request is not valid JSON: {e.Message}");
         }
     }
 

@@ -9,7 +9,8 @@ namespace Quorate.FrontDoors.Dashboard;
 internal sealed class RightsSource(IDashboardSource source, string? onlyShows, bool isRoot) : IDashboardSource
 {
     /// <summary>What the others are told.</summary>
-    public const string OnlyRoot = "Only users with the role root change anything here: quorate user grant-role NAME root.";
+    public const string OnlyRoot =
+        "Only users with the role root can make changes. To grant it: quorate user grant-role NAME root.";
 
     /// <inheritdoc/>
     public JsonObject State()

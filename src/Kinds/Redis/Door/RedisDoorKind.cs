@@ -45,5 +45,6 @@ internal sealed class RedisDoorKind : DoorKind
         UrlScheme scheme, IReadView keyspace, NodeId member, IReadOnlyList<(string Host, int Port)> addresses) =>
         scheme != ClusterScheme || addresses.Any(address => ServingNodes.Find(keyspace, member) == address);
 
-    public override IKeyBrowser KeysOf(INodeClient node, Keyspace keyspace) => new RedisKeys(node, keyspace);
+    public override IKeyBrowser KeysOf(DoorHost host, INodeClient node, Keyspace keyspace) =>
+        new RedisKeys(node, keyspace, host.Doors.OfType<RedisServer>().First().Served(keyspace.Name));
 }

@@ -56,6 +56,9 @@ internal sealed class RedisServer(RedisServerOptions options) : ConnectionDoor<R
             connection, KeyspaceOf(port.Keyspace!), IsCluster(port), limits, _backlogs, known, Stops);
     }
 
+    /// <summary>Returns the state that the clients of a keyspace share, for the dashboard's own client.</summary>
+    public RedisKeyspace Served(string name) => KeyspaceOf(name);
+
     /// <inheritdoc/>
     async ValueTask<ShardAnswer> IShardDoor.AnswerAsync(ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop)
     {

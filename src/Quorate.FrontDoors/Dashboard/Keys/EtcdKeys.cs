@@ -22,7 +22,11 @@ internal sealed class EtcdKeys(EtcdService service, string keyspace) : IKeyBrows
         (EtcdCall call, DashboardAnswer? refusal) = await IdentifyAsync(request).ConfigureAwait(false);
         if (refusal is not null) { return refusal; }
         byte[] from = question.Key.Length == 0 ? [0] : question.Key;
-        if (question.After is { } after && !TryGoOn(after, out from)) { return DashboardAnswer.Refuse(StatusCodes.Status400BadRequest, "'after' is not what the last answer said."); }
+        if (question.After is { } after && !TryGoOn(after, out from))
+        {
+            return DashboardAnswer.Refuse(StatusCodes.Status400BadRequest, "'after' must be a response's 'next'.");
+        }
+
         var query = new RangeQuery { Key = from, RangeEnd = EndOf(question.Key), Limit = KeyQuestion.Rows, Revision = question.Revision ?? 0 };
         var rows = new JsonArray();
         long bytes = 0;
@@ -96,6 +100,10 @@ internal sealed class EtcdKeys(EtcdService service, string keyspace) : IKeyBrows
         question, request, new RequestOp { RequestDeleteRange = new DeleteRangeRequest { Key = ByteString.CopyFrom(question.Key) } },
         $"deleted {KeyRoutes.NameOf(question.Key)} in {keyspace}");
 
+    /// <inheritdoc/>
+    public ValueTask<DashboardAnswer> EditAsync(KeyQuestion question, DashboardRequest request) => new(
+        DashboardAnswer.Refuse(StatusCodes.Status400BadRequest, "An etcd key has no elements. Use keys/put."));
+
     private async ValueTask<DashboardAnswer> ChangeAsync(KeyQuestion question, DashboardRequest request, RequestOp change, string done)
     {
         (EtcdCall call, DashboardAnswer? refusal) = await IdentifyAsync(request).ConfigureAwait(false);
@@ -111,7 +119,11 @@ internal sealed class EtcdKeys(EtcdService service, string keyspace) : IKeyBrows
         var response = (TxnResponse)(await result.InOne().ConfigureAwait(false)).Response!;
         return response.Succeeded
             ? DashboardAnswer.Done(done)
-            : DashboardAnswer.Refuse(StatusCodes.Status409Conflict, question.Revision == 0 ? "There is such a key already." : "Somebody has changed the key meanwhile. Look at it again.");
+            : DashboardAnswer.Refuse(
+                StatusCodes.Status409Conflict,
+                question.Revision == 0
+                    ? "A key with this name already exists."
+                    : "Another client has changed this key. Reload the key and try again.");
     }
 
     private ValueTask<(EtcdCall Call, DashboardAnswer? Refusal)> IdentifyAsync(DashboardRequest request) => EtcdCaller.IdentifyAsync(service, keyspace, request);
@@ -161,7 +173,10 @@ internal sealed class EtcdKeys(EtcdService service, string keyspace) : IKeyBrows
     }
 
     private static DashboardAnswer Missing(KeyQuestion question) => DashboardAnswer.Refuse(
-        StatusCodes.Status404NotFound, question.Revision is null ? "There is no such key now." : $"There was no such key at revision {question.Revision}.");
+        StatusCodes.Status404NotFound,
+        question.Revision is { } revision
+            ? $"The key did not exist at revision {revision}."
+            : "The key does not exist.");
 
     private static DashboardAnswer Refuse(EtcdError error) => DashboardAnswer.Refuse(JsonGateway.HttpStatus(error.Status), error.Message);
 }

@@ -17,4 +17,7 @@ internal interface IKeyBrowser
 
     /// <summary>Deletes a key.</summary>
     ValueTask<DashboardAnswer> DeleteAsync(KeyQuestion question, DashboardRequest request);
+
+    /// <summary>Changes an element or the TTL of a key, or creates a key of a given type.</summary>
+    ValueTask<DashboardAnswer> EditAsync(KeyQuestion question, DashboardRequest request);
 }

@@ -23,6 +23,9 @@ internal sealed record KeyQuestion(string Keyspace, int Database, byte[] Key, by
     /// <summary>Bytes of a value that are shown at all.</summary>
     public const int MostBytes = 1024 * 1024;
 
+    /// <summary>The position in the page of the one element to which <see cref="Most"/> applies.</summary>
+    public long? Element { get; init; }
+
     /// <summary>Reads it; or says what is wrong, all of it.</summary>
     public static (KeyQuestion? Question, DashboardAnswer? Refusal) Read(JsonElement body)
     {
@@ -30,30 +33,35 @@ internal sealed record KeyQuestion(string Keyspace, int Database, byte[] Key, by
         var question = new KeyQuestion(
             Text(body, "keyspace", problems) ?? "default", (int)(Number(body, "database", 0, 15, problems) ?? 0), Bytes(body, "key64", problems), Bytes(body, "value64", problems),
             Text(body, "after", problems), Number(body, "revision", 0, long.MaxValue, problems), (int)(Number(body, "most", 1, MostBytes, problems) ?? FewBytes),
-            body.TryGetProperty("values", out JsonElement values) && values.ValueKind == JsonValueKind.True);
+            body.TryGetProperty("values", out JsonElement values) && values.ValueKind == JsonValueKind.True)
+        {
+            Element = Number(body, "element", 0, int.MaxValue, problems),
+        };
         return problems.Count == 0 ? (question, null) : (null, DashboardAnswer.Refuse(StatusCodes.Status400BadRequest, string.Join(' ', problems)));
     }
 
     private static string? Text(JsonElement body, string name, List<string> problems)
     {
         if (!body.TryGetProperty(name, out JsonElement value)) { return null; }
-        if (value.ValueKind != JsonValueKind.String) { problems.Add($"'{name}' is not a text."); }
+        if (value.ValueKind != JsonValueKind.String) { problems.Add($"'{name}' must be a string."); }
         return value.ValueKind == JsonValueKind.String ? value.GetString() : null;
     }
 
-    private static byte[] Bytes(JsonElement body, string name, List<string> problems)
+    /// <summary>Reads a base64 member; empty if it is absent.</summary>
+    public static byte[] Bytes(JsonElement body, string name, List<string> problems)
     {
         if (!body.TryGetProperty(name, out JsonElement value)) { return []; }
         if (value.ValueKind == JsonValueKind.String && value.TryGetBytesFromBase64(out byte[]? bytes)) { return bytes; }
-        problems.Add($"'{name}' is not a text in base64.");
+        problems.Add($"'{name}' must be a base64 string.");
         return [];
     }
 
-    private static long? Number(JsonElement body, string name, long least, long most, List<string> problems)
+    /// <summary>Reads an integer member; null if it is absent.</summary>
+    public static long? Number(JsonElement body, string name, long least, long most, List<string> problems)
     {
         if (!body.TryGetProperty(name, out JsonElement value)) { return null; }
         if (value.ValueKind == JsonValueKind.Number && value.TryGetInt64(out long number) && number >= least && number <= most) { return number; }
-        problems.Add($"'{name}' is not a whole number from {least} to {most}.");
+        problems.Add($"'{name}' must be an integer from {least} to {most}.");
         return null;
     }
 }

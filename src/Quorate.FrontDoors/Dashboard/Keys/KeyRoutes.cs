@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Dashboard.Reports;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Host;
 using Quorate.Node;
@@ -30,6 +31,7 @@ public static class KeyRoutes
             Route("keys/versions") with { OnlyAsks = true },
             Route("keys/put") with { IsAction = true },
             Route("keys/delete") with { IsAction = true },
+            Route("keys/edit") with { IsAction = true },
         ];
     }
 
@@ -50,7 +52,7 @@ public static class KeyRoutes
     /// <summary>The keyspace asks for a user of its own; the page has a form.</summary>
     internal static DashboardAnswer AskForLogin(string keyspace, string? reason = null) => DashboardAnswer.Json(new JsonObject
     {
-        ["error"] = reason ?? $"The keyspace {keyspace} asks for a name and a password.",
+        ["error"] = reason ?? $"The keyspace {keyspace} requires a user name and password.",
         ["login"] = "keyspace",
         ["keyspace"] = keyspace,
     }) with
@@ -59,12 +61,26 @@ public static class KeyRoutes
     private static async ValueTask<DashboardAnswer> ServeAsync(
         DoorHost host, INodeClient node, DoorKinds kinds, string path, DashboardRequest request)
     {
-        if (path == "keys/keyspaces") { return DashboardAnswer.Json(Keyspaces(node, kinds.Catalog)); }
+        if (path == "keys/keyspaces") { return DashboardAnswer.Json(Keyspaces(host, node, kinds)); }
         (KeyQuestion? question, DashboardAnswer? refusal) = KeyQuestion.Read(request.Body);
         if (question is null) { return refusal!; }
         Keyspace? keyspace = node.Keyspaces.Find(question.Keyspace);
-        if (Find(host, node, kinds, keyspace, question.Keyspace) is not { } keys) { return DashboardAnswer.Refuse(StatusCodes.Status404NotFound, $"There is no keyspace '{question.Keyspace}' whose keys can be shown."); }
-        if (question.Key.Length == 0 && path != "keys/list") { return DashboardAnswer.Refuse(StatusCodes.Status400BadRequest, "'key64' is missing: it names the key."); }
+        if (Find(host, node, kinds, keyspace, question.Keyspace) is not { } keys)
+        {
+            return DashboardAnswer.Refuse(
+                StatusCodes.Status404NotFound,
+                keyspace is null
+                    ? $"The keyspace '{question.Keyspace}' does not exist."
+                    : $"The keyspace '{keyspace.Name}' does not store keys. Choose another keyspace.");
+        }
+
+        if (question.Key.Length == 0 && path != "keys/list")
+        {
+            return DashboardAnswer.Refuse(StatusCodes.Status400BadRequest, "'key64' must name a key, in base64.");
+        }
+
+        ShardId first = keyspace?.Shard ?? ShardId.First;
+        if (!node.Shows(first)) { return NotHere(node, question.Keyspace, first); }
         try
         {
             return path switch
@@ -74,28 +90,47 @@ public static class KeyRoutes
                 "keys/versions" => await keys.VersionsAsync(question, request).ConfigureAwait(false),
                 "keys/put" => await keys.PutAsync(question, request).ConfigureAwait(false),
                 "keys/delete" => await keys.DeleteAsync(question, request).ConfigureAwait(false),
+                "keys/edit" => await keys.EditAsync(question, request).ConfigureAwait(false),
                 _ => throw Invariant.Unreachable(path),
             };
         }
         catch (CorruptFileException damage)
         {
             foreach (ShardId shard in keyspace?.Shards ?? [ShardId.First]) { node.Damaged(shard, damage); } // Of whose files it is, each knows itself.
-            return DashboardAnswer.Refuse(StatusCodes.Status503ServiceUnavailable, "This node has found damage on its disk, and mends it. Ask again, or another node.");
+            return DashboardAnswer.Refuse(
+                StatusCodes.Status503ServiceUnavailable,
+                "This member has found corrupt data on its disk and is repairing it. Try again or use another member.");
         }
     }
 
-    private static JsonArray Keyspaces(INodeClient node, Catalog catalog) => new(
+    private static JsonArray Keyspaces(DoorHost host, INodeClient node, DoorKinds kinds) => new(
     [
-        Describe(KeyspaceRules.DefaultName, Catalog.KeyValue),
-        .. node.Keyspaces.All.Select(keyspace => Describe(keyspace.Name, catalog.Find(keyspace.Machine))),
+        Describe(KeyspaceRules.DefaultName, Catalog.KeyValue, hasKeys: true),
+        .. node.Keyspaces.All.Select(keyspace => Describe(
+            keyspace.Name, kinds.Catalog.Find(keyspace.Machine),
+            keyspace.Machine == Catalog.KeyValue.Id || Find(host, node, kinds, keyspace, keyspace.Name) is not null)),
     ]);
 
-    private static JsonObject Describe(string name, MachineKind? kind) =>
-        new() { ["name"] = name, ["kind"] = kind?.Name ?? "unknown" };
+    private static JsonObject Describe(string name, MachineKind? kind, bool hasKeys) =>
+        new() { ["name"] = name, ["kind"] = kind?.Name ?? "unknown", ["hasKeys"] = hasKeys };
+
+    private static DashboardAnswer NotHere(INodeClient node, string keyspace, ShardId shard)
+    {
+        MemberNames names = MemberNames.Of(node);
+        string[] holders = [.. node.HoldersOf(shard).Where(one => one != node.Node).Select(one => names[one])];
+        return DashboardAnswer.Refuse(
+            StatusCodes.Status503ServiceUnavailable,
+            $"This member has no usable replica of {keyspace}. " +
+            (holders.Length > 0 ? $"Open the dashboard of {string.Join(" or ", holders)}." : "Try again later."));
+    }
 
     private static IKeyBrowser? Find(DoorHost host, INodeClient node, DoorKinds kinds, Keyspace? keyspace, string name)
     {
-        if (keyspace is not null && kinds.Find(keyspace.Machine) is { } kind) { return kind.KeysOf(node, keyspace); }
+        if (keyspace is not null && kinds.Find(keyspace.Machine) is { } kind)
+        {
+            return kind.KeysOf(host, node, keyspace);
+        }
+
         bool isEtcd = keyspace is null ? name == KeyspaceRules.DefaultName : keyspace.Machine == Catalog.KeyValue.Id;
         return isEtcd && host.Doors.OfType<EtcdServer>().FirstOrDefault()?.ServiceOf(name) is { } service ? new EtcdKeys(service, name) : null;
     }

@@ -16,18 +16,24 @@ internal static class ClusterWords
     public static JsonObject Summary(IReadOnlyList<SeenNode> nodes, IReadOnlyList<SeenGroup> groups)
     {
         int up = nodes.Count(static node => node.IsUp == true);
-        string count = up == nodes.Count ? $"{up} of {Brief.Count(nodes.Count, "node")}" : $"{up} of {nodes.Count} nodes {(up == 1 ? "answers" : "answer")}";
-        if (nodes.All(static node => node.IsUp is null)) { return Say("warn", $"asking {Brief.Count(nodes.Count, "node")}"); }
-        if (up == 0) { return Say("bad", nodes.Count == 1 ? "the node does not answer" : $"none of {nodes.Count} nodes answers"); }
+        string count = $"{up} of {Brief.Count(nodes.Count, "member")} up";
+        if (nodes.All(static node => node.IsUp is null))
+        {
+            return Say("warn", $"contacting {Brief.Count(nodes.Count, "member")}");
+        }
+
+        if (up == 0) { return Say("bad", count); }
         if (groups.Count == 0) { return Say("warn", $"{count}, starting"); }
 
         SeenGroup[] still = [.. groups.Where(static group => group.Leader is null || group.MayFail < 0)];
         if (still.Length > 0)
         {
-            string which = still.Length == groups.Count ? "" : still.Length == 1 ? $" in {still[0].Keyspace}" : $" in {still.Length} of {groups.Count} groups";
+            string which = still.Length == groups.Count ? ""
+                : still.Length == 1 ? $" in {still[0].Title}"
+                : $" in {still.Length} of {groups.Count} shards";
             int missing = still.Max(static group => -group.MayFail);
             return missing > 0
-                ? Say("bad", $"{count}, no quorum{which}: writes wait until {missing} more {(missing == 1 ? "is" : "are")} back")
+                ? Say("bad", $"{count}, no quorum{which}: writes need {Brief.Count(missing, "more member")}")
                 : Say("bad", $"{count}, no leader{which}: writes wait for an election");
         }
 
@@ -40,10 +46,17 @@ internal static class ClusterWords
         }
 
         int mayFail = groups.Min(static group => group.MayFail);
-        if (mayFail > 0) { return Say(up == nodes.Count ? "good" : "warn", $"{count}, every group has a leader, {Brief.Count(mayFail, up == nodes.Count ? "node" : "more node")} can fail"); }
+        string led = $"{count}, every shard has a leader";
+        if (mayFail > 0)
+        {
+            return up == nodes.Count
+                ? Say("good", $"{led}, {Brief.Count(mayFail, "member")} can fail")
+                : Say("warn", $"{led}, {Brief.Count(mayFail, "more member")} can fail");
+        }
+
         return nodes.Count == 1
-            ? Say("good", "1 of 1 node, every group has a leader; without a second and a third node, clients wait while it is down")
-            : Say("warn", $"{count}, every group has a leader, but if one more fails, writes wait");
+            ? Say("good", $"{led}; high availability needs 3 members")
+            : Say("warn", $"{led}, but one more failure can stop writes");
     }
 
     /// <summary>What somebody should look at, by an id that stays the same as long as it lasts.</summary>
@@ -53,8 +66,9 @@ internal static class ClusterWords
         foreach (SeenGroup group in groups.Where(static group => group.Leader is null || group.MayFail < 0))
         {
             Add($"group-{group.Number}", "bad", group.MayFail < 0
-                ? $"{group.Keyspace} has no quorum: {group.Healthy} of {group.Voters.Length} members take part, {group.Quorum} must"
-                : $"{group.Keyspace} has no leader", $"keyspaces/{group.Number}");
+                ? $"{group.Title} has no quorum: {group.Healthy} of {group.Voters.Length} replicas are available, " +
+                    $"and it needs {group.Quorum}"
+                : $"{group.Title} has no leader", $"keyspaces/{group.Number}");
         }
 
         foreach (SeenGroup group in groups.Where(static group => group.Leader is not null))
@@ -62,14 +76,18 @@ internal static class ClusterWords
             foreach ((string follower, JsonNode? progress) in group.Progress.Where(follower => nodes.Any(node => node.Name == follower.Key && node.IsUp == true)))
             {
                 double behind = group.Last - progress.Number("match");
-                if (progress.Text("state") == "snapshot") { Add($"behind-{group.Number}-{follower}", "warn", $"{follower} gets all of {group.Keyspace} anew", $"keyspaces/{group.Number}"); }
-                else if (behind > FarBehind) { Add($"behind-{group.Number}-{follower}", "warn", FormattableString.Invariant($"{follower} is {behind:#,0} entries behind in {group.Keyspace}"), $"keyspaces/{group.Number}"); }
+                string? lag = progress.Text("state") == "snapshot" ? $"is receiving a snapshot of {group.Title}"
+                    : behind > FarBehind ? FormattableString.Invariant($"lags {behind:#,0} entries in {group.Title}")
+                    : null;
+                if (lag is null) { continue; }
+                Add($"behind-{group.Number}-{follower}", "warn", $"{follower} {lag}", $"keyspaces/{group.Number}");
             }
         }
 
         foreach (SeenNode node in nodes)
         {
-            if (node.IsUp == false) { Add($"up-{node.Name}", "bad", $"{node.Name} does not answer", $"nodes/{node.Name}"); }
+            string page = $"nodes/{node.Name}";
+            if (node.IsUp == false) { Add($"up-{node.Name}", "bad", $"{node.Name} is unreachable", page); }
             if (node.IsUp != true) { continue; }
             JsonNode? told = node.Now["node"];
             if (told.Object("disk").Is("nearlyFull")) { Add($"disk-{node.Name}", "bad", $"{node.Name}'s disk is nearly full, so it refuses writes", $"nodes/{node.Name}"); }
@@ -79,17 +97,23 @@ internal static class ClusterWords
                 Add($"health-{node.Name}-{key}", "bad", $"on {node.Name} {reason}", $"nodes/{node.Name}");
             }
 
-            if (told.Object("sync").Number("p99") is >= SlowSync and var p99) { Add($"sync-{node.Name}", "warn", $"{node.Name} syncs slowly, p99 {Brief.Span(p99)}", $"nodes/{node.Name}"); }
+            if (told.Object("sync").Number("p99") is >= SlowSync and var p99)
+            {
+                Add($"sync-{node.Name}", "warn", $"{node.Name} has a slow disk: fsync p99 is {Brief.Span(p99)}", page);
+            }
+
             if (told.Object("queues").Number("pressure") is >= Slowed and var pressure)
             {
-                Add($"pressure-{node.Name}", "warn", $"{node.Name}'s disk falls behind, so writes are {(pressure >= Refused ? "refused" : "slowed")}", $"nodes/{node.Name}");
+                string writes = pressure >= Refused ? "refused" : "throttled";
+                Add($"pressure-{node.Name}", "warn", $"{node.Name}'s disk is overloaded, so writes are {writes}", page);
             }
 
             if (Math.Abs(node.Clock) >= ClockOff) { Add($"clock-{node.Name}", "warn", $"{node.Name}'s clock is {Brief.Span(node.Clock)} {(node.Clock > 0 ? "ahead" : "behind")}", $"nodes/{node.Name}"); }
             foreach (SeenNode other in nodes.Where(other => other.IsUp == true && string.CompareOrdinal(node.Name, other.Name) < 0))
             {
                 bool isDown = node.Now.Object("peers")[other.Name] is JsonObject link && !link.Is("up");
-                if (isDown) { Add($"link-{node.Name}-{other.Name}", "warn", $"{node.Name} and {other.Name} do not reach each other", $"nodes/{node.Name}"); }
+                if (!isDown) { continue; }
+                Add($"link-{node.Name}-{other.Name}", "warn", $"{node.Name} cannot reach {other.Name}", page);
             }
         }
 

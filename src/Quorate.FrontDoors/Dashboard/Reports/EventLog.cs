@@ -1,5 +1,7 @@
+using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
+using Quorate.Core;
 using Quorate.Node.Logging;
 
 namespace Quorate.FrontDoors.Dashboard.Reports;
@@ -9,7 +11,11 @@ namespace Quorate.FrontDoors.Dashboard.Reports;
 /// <param name="Severity">How much it matters.</param>
 /// <param name="Name">What happened.</param>
 /// <param name="Text">The details, for people.</param>
-public sealed record LoggedEvent(long At, LogSeverity Severity, string Name, string Text);
+public sealed record LoggedEvent(long At, LogSeverity Severity, string Name, string Text)
+{
+    /// <summary>The shard that it is about; 0 if it is about none.</summary>
+    public ShardId Shard { get; init; }
+}
 
 /// <summary>Passes the lines of a node's log on, and keeps the last ones for the dashboard.</summary>
 /// <param name="next">Writes them.</param>
@@ -21,13 +27,25 @@ public sealed class EventLog(INodeLog next) : INodeLog
     // Where the next fact of a detail begins.
     private static readonly Regex Facts = new("(?:^| )([a-z]+)=");
 
+    // Facts without a value, and the id of the member's own replica.
+    private static readonly Regex Noise = new("(?:^| )(?:replica=[0-9a-f]+|(?:to|from)=0|[a-z]+=)(?= |$)");
+
     /// <summary>The last lines.</summary>
     public Recent<LoggedEvent> Recent { get; } = new(Most);
 
     /// <inheritdoc/>
     public void Write(LogSeverity severity, string name, params ReadOnlySpan<LogField> fields)
     {
-        Recent.Add(new LoggedEvent(Environment.TickCount64, severity, name, Words(fields)));
+        ulong shard = 0;
+        foreach (LogField field in fields)
+        {
+            if (field.Key == "shard" && ulong.TryParse(field.Value, CultureInfo.InvariantCulture, out ulong number))
+            {
+                shard = number;
+            }
+        }
+
+        Recent.Add(new LoggedEvent(Environment.TickCount64, severity, name, Words(fields)) { Shard = new(shard) });
         next.Write(severity, name, fields);
     }
 
@@ -37,15 +55,17 @@ public sealed class EventLog(INodeLog next) : INodeLog
         var text = new StringBuilder();
         foreach (LogField field in fields)
         {
-            if (text.Length > 0) { text.Append(text[^1] == ':' ? " " : ", "); }
-            switch (field.Key)
+            string words = field.Key switch
             {
-                case "shard": text.Append("group ").Append(field.Value).Append(':'); break;
-                case "detail": text.Append(Facts.Replace(field.Value, ", $1 ").TrimStart(',', ' ').Replace("\"", "", StringComparison.Ordinal)); break;
-                case "message" or "reason": text.Append(field.Value); break;
-                default: text.Append(field.Key).Append(' ').Append(field.Value); break;
-            }
-
+                "shard" => "",
+                "detail" => Facts.Replace(Noise.Replace(field.Value, ""), ", $1 ").TrimStart(',', ' ')
+                    .Replace("\"", "", StringComparison.Ordinal),
+                "message" or "reason" => field.Value,
+                _ when field.Value.StartsWith(field.Key + " ", StringComparison.Ordinal) => field.Value,
+                _ => $"{field.Key} {field.Value}",
+            };
+            if (words is "" or "-") { continue; }
+            text.Append(text.Length > 0 ? ", " : "").Append(words);
             if (text.Length > MostText) { return text.ToString(0, MostText) + "..."; }
         }
 

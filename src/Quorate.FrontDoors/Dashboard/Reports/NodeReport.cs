@@ -60,7 +60,11 @@ public sealed class NodeReport(INodeClient node, Func<NodeCounters> counters, Ev
         NodeCounters counted = counters();
         var calls = new CallCounts(Doors);
         _recent.Look(Environment.TickCount64, calls.Read(counted.Syncs));
-        ShardStatus[] groups = [.. node.Keyspaces.Shards.Prepend(ShardId.First).Take(MostGroups).Select(node.StatusOf).OfType<ShardStatus>()];
+        ShardStatus[] groups =
+        [
+            .. node.Keyspaces.Shards.Prepend(ShardId.First).Select(node.StatusOf).OfType<ShardStatus>()
+                .Take(MostGroups),
+        ];
         Dictionary<ShardId, ShardDetail> details = DetailsOf([.. groups.Select(static group => group.Shard)]);
         bool isSameRun = asked.Run == _run;
         var report = new JsonObject
@@ -145,6 +149,12 @@ public sealed class NodeReport(INodeClient node, Func<NodeCounters> counters, Ev
             ["bytes"] = Brief.Rough(group.DiskBytes),
         };
         if (group.LeaderNode != NodeId.None) { about["leader"] = names[group.LeaderNode]; }
+        if (keyspace is { IsSpread: true } && keyspace.Shards.Contains(group.Shard))
+        {
+            SlotRange slots = keyspace.SlotsOf(group.Shard);
+            about["slots"] = new JsonArray(slots.First, slots.Last);
+        }
+
         return about;
     }
 
@@ -155,8 +165,9 @@ public sealed class NodeReport(INodeClient node, Func<NodeCounters> counters, Ev
         return link;
     }
 
-    private static JsonArray Event(long number, LoggedEvent logged, MemberNames names) =>
-        new(number, Environment.TickCount64 - logged.At, logged.Name, logged.Severity.ToString().ToLowerInvariant(), names.Explain(logged.Text));
+    private JsonArray Event(long number, LoggedEvent logged, MemberNames names) => new(
+        number, Environment.TickCount64 - logged.At, logged.Name, logged.Severity.ToString().ToLowerInvariant(),
+        EventText.Of(logged, node, names));
 
     private static JsonArray Slow(long number, SlowRequest request)
     {

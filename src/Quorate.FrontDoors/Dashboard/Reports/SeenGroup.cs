@@ -19,8 +19,8 @@ internal sealed record SeenGroup(string Number, JsonObject About, string? Leader
     /// <summary>The last entry of the log of who knows most.</summary>
     public double Last { get; private init; }
 
-    /// <summary>What the group is for.</summary>
-    public string Keyspace => About.Text("keyspace");
+    /// <summary>Its keyspace, and its number if the keyspace is sharded.</summary>
+    public string Title => About.Text("keyspace") + (About.ContainsKey("slots") ? $" (shard {Number})" : "");
 
     /// <summary>How many must agree.</summary>
     public int Quorum => (Voters.Length / 2) + 1;

@@ -24,20 +24,21 @@ function App() {
   useEffect(() => {
     document.title = `${page.title} · Quorate`;
     scrollTo(0, 0);
+    document.querySelector("nav [aria-current]")?.scrollIntoView({ block: "nearest", inline: "center" });
   }, [page]);
   useShortcuts([
     ...known.map((one) => ({ keys: `g ${one.key}`, text: one.title, run: () => { location.hash = link(one.path); main.current.focus(); } })),
-    { keys: "/", text: "find on this page, else among events", run: find },
+    { keys: "/", text: "Filter this page, or the events", run: find },
   ]);
   useNews(state);
 
   return html`
-    <a class="skip" href="#main" onClick=${(event) => { event.preventDefault(); main.current.focus(); }}>To the page</a>
+    <a class="skip" href="#main" onClick=${(event) => { event.preventDefault(); main.current.focus(); }}>Skip to content</a>
     <nav aria-label="Pages">
       <p class="brand"><img src="icon.svg" alt="" width="20" height="20" /> Quorate</p>
       ${known.map((one) => html`
         <a key=${one.path} class=${one.path} href=${link(one.path)} aria-current=${one === page ? "page" : undefined} aria-label=${one.title}>
-          <${Icon} of=${one.path} /><span class="long">${one.title}</span><span class="short">${one.short ?? one.title}</span></a>`)}
+          <${Icon} of=${one.path} /><span>${one.title}</span></a>`)}
     </nav>
     <div class="content">
       <header>
@@ -52,11 +53,11 @@ function App() {
 }
 
 function Summary({ state }) {
-  if (!state) return html`<p class="summary quiet">Asking the server…</p>`;
+  if (!state) return html`<p class="summary quiet">Connecting…</p>`;
   const { verdict, from } = state;
   return html`
     <p class="summary"><${Level} of=${state.summary?.level} /> ${state.summary?.text}</p>
-    ${from && from !== "above" && html`<p class="quiet" title="What this node knows of the others">seen from ${from}</p>`}
+    ${from && from !== "above" && html`<p class="quiet" title="This member collects the reports of the others">Connected to ${from}</p>`}
     ${verdict && html`<a class=${`verdict ${verdict.kind === "violated" ? "bad" : ""}`} href=${link("lab")}>${verdict.text}</a>`}`;
 }
 
@@ -64,21 +65,21 @@ function Summary({ state }) {
 function Trouble() {
   const { state, problem, since } = live;
   return html`<p class="summary" role="alert"><${Level} of=${live.login ? "info" : "bad"} /> ${problem !== "gone" ? problem : html`
-    ${state?.lab ? html`<b>quorate dev has ended.</b> Start it again with <code>quorate dev</code>, and open the link that it prints.` : html`<b>This node does not answer.</b> The page goes on asking.`}
-    ${state && html`<span class="quiet"> Below is how it was at ${clock(since)}.</span>`}`}</p>`;
+    ${state?.lab ? html`<b>quorate dev has stopped.</b> Start it again with <code>quorate dev</code>, and open the link that it prints.` : html`<b>This member is unreachable.</b> The page keeps trying to reconnect.`}
+    ${state && html`<span class="quiet"> The data below is from ${clock(since)}.</span>`}`}</p>`;
 }
 
 // Changes of leader and verdict, for those who do not see them.
 function useNews(state) {
   const before = useRef({});
-  const leaders = state ? Object.fromEntries(groupsOf(state).map(({ keyspace, leader }) => [keyspace, leader])) : {};
+  const leaders = state ? Object.fromEntries(groupsOf(state).map(({ title, leader }) => [title, leader])) : {};
   const news = Object.keys(leaders).filter((keyspace) => keyspace in (before.current.leaders ?? {}) && before.current.leaders[keyspace] !== leaders[keyspace]);
   const kind = state?.verdict?.kind;
   const isNewKind = before.current.kind && kind && before.current.kind !== kind;
   before.current = { leaders, kind };
   useEffect(() => {
     if (isNewKind) announce(state.verdict.text);
-    else if (news.length > 0) announce(news.length > 3 ? `${news.length} keyspaces have other leaders` : news.map((keyspace) => `${keyspace}: ${leaders[keyspace] ? `${leaders[keyspace]} leads` : "no leader"}`).join(", "));
+    else if (news.length > 0) announce(news.length > 3 ? `${news.length} shards have new leaders` : news.map((keyspace) => `${keyspace}: ${leaders[keyspace] ? `${leaders[keyspace]} is the leader` : "no leader"}`).join(", "));
   });
 }
 

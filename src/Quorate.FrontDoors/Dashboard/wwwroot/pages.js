@@ -12,13 +12,13 @@ import { Slow } from "./pages/slow.js";
 import { Traces } from "./pages/traces.js";
 
 export const pages = [
-  // `short` is for a phone; `key` follows g; `when`, if given, says whether the state has what the page shows.
-  { path: "overview", title: "Overview", short: "Home", key: "o", view: Overview },
-  { path: "nodes", title: "Nodes", key: "n", view: Nodes },
-  { path: "keyspaces", title: "Keyspaces", short: "Spaces", key: "s", view: Keyspaces },
+  // `key` follows g; `when`, if given, says whether the state has what the page shows.
+  { path: "overview", title: "Overview", key: "o", view: Overview },
+  { path: "nodes", title: "Members", key: "n", view: Nodes },
+  { path: "keyspaces", title: "Keyspaces", key: "s", view: Keyspaces },
   { path: "keys", title: "Keys", key: "k", view: Keys },
   ...kindPages, // The server lists the modules in kinds/; each exports its `page`.
-  { path: "slow", title: "Slow and failed", short: "Slow", key: "f", view: Slow, when: (state) => state.slow },
+  { path: "slow", title: "Slow requests", key: "f", view: Slow, when: (state) => state.slow },
   { path: "traces", title: "Traces", key: "r", view: Traces, when: (state) => state.traces },
   { path: "events", title: "Events", key: "e", view: Events, when: (state) => state.events },
   { path: "lab", title: "Lab", key: "l", view: Lab, when: (state) => state.lab },

@@ -1,94 +1,104 @@
 using System.Collections.Frozen;
 using System.Globalization;
+using System.Security.Cryptography;
 using System.Text.Json.Nodes;
 using Quorate.FrontDoors.Dashboard.Keys;
 
 namespace Quorate.Redis.Door;
 
-/// <summary>What is in a key of each of Redis' types, a page at a time. To add a type: a line in <see cref="Types"/> and a method below.</summary>
+/// <summary>Reads the contents of a key of each Redis type, one page at a time.</summary>
 internal static class RedisElements
 {
     private const int Rows = KeyQuestion.Rows;
 
-    /// <summary>By what TYPE says: the command that tells how much there is, and what reads a page.</summary>
-    private static readonly FrozenDictionary<string, (string Count, Func<RedisView, KeyQuestion, JsonObject, RespReply?> Add)> Types =
-        new Dictionary<string, (string, Func<RedisView, KeyQuestion, JsonObject, RespReply?>)>
-        {
-            ["string"] = ("STRLEN", AddText),
-            ["list"] = ("LLEN", AddList),
-            ["hash"] = ("HLEN", AddHash),
-            ["set"] = ("SCARD", AddSet),
-            ["zset"] = ("ZCARD", AddSortedSet),
-            ["stream"] = ("XLEN", AddStream),
-        }.ToFrozenDictionary(StringComparer.Ordinal);
-
-    /// <summary>Adds how much is in a key, if the type is known: characters of a text, or elements.</summary>
-    public static void AddCount(RedisView view, string type, byte[] key, JsonObject to)
+    // For each reply of TYPE, the command that returns the size.
+    private static readonly FrozenDictionary<string, string> Counts = new Dictionary<string, string>
     {
-        if (!Types.TryGetValue(type, out var known) || view.Ask(known.Count, key) is not { IsError: false } count) { return; }
-        to[type == "string" ? "bytes" : "count"] = count.Number;
+        ["string"] = "STRLEN",
+        ["list"] = "LLEN",
+        ["hash"] = "HLEN",
+        ["set"] = "SCARD",
+        ["zset"] = "ZCARD",
+        ["stream"] = "XLEN",
+    }.ToFrozenDictionary(StringComparer.Ordinal);
+
+    /// <summary>True for the name of a type.</summary>
+    public static bool IsType(string type) => Counts.ContainsKey(type);
+
+    /// <summary>Identifies a value, so that an edit can name the value that it replaces.</summary>
+    public static string DigestOf(byte[] value) => Convert.ToHexStringLower(SHA256.HashData(value).AsSpan(0, 16));
+
+    /// <summary>Adds the size of a key: the bytes of a string, or the number of elements.</summary>
+    public static async ValueTask AddCountAsync(RedisRead read, string type, byte[] key, JsonObject to)
+    {
+        if (!Counts.TryGetValue(type, out string? command)) { return; }
+        RespReply count = await read(command, key).ConfigureAwait(false);
+        if (!count.IsError) { to[type == "string" ? "bytes" : "count"] = count.Number; }
     }
 
-    /// <summary>Adds a page of what is in a key: <c>value64</c> of a text, else <c>elements</c> and where to go on.</summary>
-    /// <returns>The refusal, if the user may not read it.</returns>
-    public static RespReply? Add(RedisView view, string type, KeyQuestion question, JsonObject to) => Types[type].Add(view, question, to);
-
-    private static RespReply? AddText(RedisView view, KeyQuestion question, JsonObject to)
+    /// <summary>Adds <c>value64</c> of a string, or a page of <c>elements</c> and the cursor <c>next</c>.</summary>
+    /// <returns>The error, if the command fails.</returns>
+    public static async ValueTask<RespReply?> AddAsync(RedisRead read, string type, KeyQuestion question, JsonObject to)
     {
-        RespReply text = view.Ask("GETRANGE", question.Key, 0, question.Most - 1);
-        if (text.IsError) { return text; }
-        to["value64"] = Convert.ToBase64String(text.Text!);
+        (byte[] key, string? after) = (question.Key, question.After);
+        long first = long.TryParse(after, NumberStyles.None, CultureInfo.InvariantCulture, out long index) ? index : 0;
+        RespReply page = await read(type switch
+        {
+            "string" => ["GETRANGE", key, 0, question.Most], // One more byte shows whether the value is whole.
+            "list" => ["LRANGE", key, first, first + Rows - 1],
+            "zset" => ["ZRANGE", key, first, first + Rows - 1, "WITHSCORES"],
+            "stream" => ["XRANGE", key, after is null ? "-" : "(" + after, "+", "COUNT", Rows],
+            _ => [type == "hash" ? "HSCAN" : "SSCAN", key, after ?? "0", "COUNT", Rows],
+        }).ConfigureAwait(false);
+        if (page.IsError) { return page; }
+        if (type == "string")
+        {
+            to["value64"] = Base64(page.Text!, question.Most);
+            if (page.Text!.Length <= question.Most) { to["digest"] = DigestOf(page.Text); }
+            return null;
+        }
+
+        bool isScan = type is "hash" or "set";
+        RespReply[][] elements = [.. (isScan ? page.Items[1] : page).Items.Chunk(type is "hash" or "zset" ? 2 : 1)];
+        to["elements"] = new JsonArray(
+        [
+            .. elements.Select((items, i) =>
+                Describe(type, items, first + i, i == question.Element ? question.Most : KeyQuestion.FewBytes)),
+        ]);
+        if (isScan ? page.Items[0].ToString() != "0" : elements.Length == Rows)
+        {
+            to["next"] = isScan ? page.Items[0].ToString()
+                : type == "stream" ? elements[^1][0].Items[0].ToString()
+                : (first + Rows).ToString(CultureInfo.InvariantCulture);
+        }
+
         return null;
     }
 
-    private static RespReply? AddList(RedisView view, KeyQuestion question, JsonObject to)
+    private static JsonObject Describe(string type, RespReply[] items, long index, int maxBytes) => type switch
     {
-        long first = FirstOf(question);
-        return AddPage(
-            to, view.Ask("LRANGE", question.Key, first, first + Rows - 1), 1, (items, i) => Cut(new JsonObject { ["at"] = (first + i).ToString(CultureInfo.InvariantCulture) }, items[0]),
-            page => page.Items.Length == Rows ? (first + Rows).ToString(CultureInfo.InvariantCulture) : null);
-    }
-
-    private static RespReply? AddSortedSet(RedisView view, KeyQuestion question, JsonObject to)
-    {
-        long first = FirstOf(question);
-        return AddPage(
-            to, view.Ask("ZRANGE", question.Key, first, first + Rows - 1, "WITHSCORES"), 2, static (items, _) => Cut(new JsonObject { ["at"] = items[1].ToString() }, items[0]),
-            page => page.Items.Length == 2 * Rows ? (first + Rows).ToString(CultureInfo.InvariantCulture) : null);
-    }
-
-    private static RespReply? AddHash(RedisView view, KeyQuestion question, JsonObject to) => AddScanned(
-        view.Ask("HSCAN", question.Key, question.After ?? "0", "COUNT", Rows), to, 2, static (items, _) => Cut(new JsonObject { ["field64"] = Convert.ToBase64String(items[0].Text!) }, items[1]));
-
-    private static RespReply? AddSet(RedisView view, KeyQuestion question, JsonObject to) =>
-        AddScanned(view.Ask("SSCAN", question.Key, question.After ?? "0", "COUNT", Rows), to, 1, static (items, _) => Cut([], items[0]));
-
-    private static RespReply? AddStream(RedisView view, KeyQuestion question, JsonObject to) => AddPage(
-        to, view.Ask("XRANGE", question.Key, question.After is { } last ? "(" + last : "-", "+", "COUNT", Rows), 1,
-        static (items, _) => new JsonObject
+        "list" => WithValue(new() { ["at"] = index.ToString(CultureInfo.InvariantCulture) }, items[0], maxBytes),
+        "zset" => WithValue(new() { ["at"] = items[1].ToString() }, items[0], maxBytes),
+        "set" => WithValue([], items[0], maxBytes),
+        "hash" => Field(items, maxBytes),
+        _ => new()
         {
             ["at"] = items[0].Items[0].ToString(),
-            ["fields"] = new JsonArray([.. items[0].Items[1].Items.Chunk(2).Select(static pair => Cut(new JsonObject { ["field64"] = Convert.ToBase64String(pair[0].Text!) }, pair[1]))]),
+            ["fields"] = new JsonArray([.. items[0].Items[1].Items.Chunk(2).Select(pair => Field(pair, maxBytes))]),
         },
-        static page => page.Items.Length == Rows ? page.Items[^1].Items[0].ToString() : null);
+    };
 
-    private static RespReply? AddScanned(RespReply page, JsonObject to, int width, Func<RespReply[], int, JsonNode> describe) =>
-        page.IsError ? page : AddPage(to, page.Items[1], width, describe, _ => page.Items[0].ToString() is var next && next != "0" ? next : null);
+    private static JsonObject Field(RespReply[] pair, int maxBytes) =>
+        WithValue(new() { ["field64"] = Convert.ToBase64String(pair[0].Text!) }, pair[1], maxBytes);
 
-    private static RespReply? AddPage(JsonObject to, RespReply page, int width, Func<RespReply[], int, JsonNode> describe, Func<RespReply, string?> next)
+    private static JsonObject WithValue(JsonObject to, RespReply value, int maxBytes)
     {
-        if (page.IsError) { return page; }
-        to["elements"] = new JsonArray([.. page.Items.Chunk(width).Select(describe)]);
-        if (next(page) is { } after) { to["next"] = after; }
-        return null;
-    }
-
-    private static JsonObject Cut(JsonObject to, RespReply value)
-    {
-        to["value64"] = Convert.ToBase64String(value.Text!.AsSpan(0, Math.Min(value.Text!.Length, KeyQuestion.FewBytes)));
+        to["value64"] = Base64(value.Text!, maxBytes);
         to["bytes"] = value.Text!.Length;
+        to["digest"] = DigestOf(value.Text);
         return to;
     }
 
-    private static long FirstOf(KeyQuestion question) => long.TryParse(question.After, NumberStyles.None, CultureInfo.InvariantCulture, out long first) ? first : 0;
+    private static string Base64(byte[] value, int maxBytes) =>
+        Convert.ToBase64String(value.AsSpan(0, Math.Min(value.Length, maxBytes)));
 }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Quorate.Core;
@@ -12,110 +13,172 @@ using Quorate.Replication;
 namespace Quorate.Redis.Door;
 
 /// <summary>
-/// The keys of a Redis keyspace, by Redis' own commands, with the rights that the user has there. They run over this node's state; what has ended since, and was not removed yet, is
-/// shown with no time left.
+/// The keys of a Redis keyspace, with the rights of one of its users. Reads use this member's replica, so they need no
+/// quorum; a key that has expired but is not yet removed shows a TTL of zero. Changes, and the reads of a member that
+/// lacks a shard, go through a <see cref="LocalClient"/>.
 /// </summary>
-internal sealed class RedisKeys(INodeClient node, Keyspace keyspace) : IKeyBrowser
+internal sealed class RedisKeys(INodeClient node, Keyspace keyspace, RedisKeyspace served) : IKeyBrowser
 {
-    private const int MostSteps = 1000; // Of 100 keys, if few of them begin as they should.
+    private const int MaxSteps = 1000; // Of 100 keys each, if few of them have the prefix.
+
+    private readonly bool _isLocal = keyspace.Shards.All(node.Shows);
 
     /// <inheritdoc/>
-    public ValueTask<DashboardAnswer> ListAsync(KeyQuestion question, DashboardRequest request) => LookAsync(question, request, SlotOf(question), (view, _) =>
+    public ValueTask<DashboardAnswer> ListAsync(KeyQuestion question, DashboardRequest request)
     {
-        var rows = new JsonArray();
         string cursor = question.After ?? "0";
-        for (int step = 0; step < MostSteps && rows.Count < KeyQuestion.Rows; step++)
+        int slot = CommandSlot.OfCursor(Encoding.Latin1.GetBytes(cursor));
+        return ReadAsync(question, request, slot, async read =>
         {
-            RespReply page = view.Ask("SCAN", cursor, "MATCH", PatternOf(question.Key), "COUNT", KeyQuestion.Rows);
-            if (page.IsError) { return Refuse(page); }
-            foreach (RespReply key in page.Items[1].Items) { rows.Add((JsonNode)Describe(view, key.Text!)); }
-            cursor = page.Items[0].ToString();
-            if (cursor != "0") { continue; }
-            int behind = keyspace.SlotsOf(keyspace.ShardOf(SlotOf(question))).Last + 1; // Of several groups the next one goes on.
-            return DashboardAnswer.Json(!keyspace.IsSpread || behind == KeySlot.Count ? new JsonObject { ["rows"] = rows } : new JsonObject { ["rows"] = rows, ["next"] = CommandSlot.CursorAt(behind).ToString(CultureInfo.InvariantCulture) });
-        }
+            var rows = new JsonArray();
+            for (int step = 0; step < MaxSteps && rows.Count < KeyQuestion.Rows; step++)
+            {
+                RespReply page = await read("SCAN", cursor, "MATCH", PatternOf(question.Key), "COUNT", KeyQuestion.Rows)
+                    .ConfigureAwait(false);
+                if (page.IsError) { return RedisErrors.Answer(page, keyspace.Name); }
+                foreach (RespReply key in page.Items[1].Items)
+                {
+                    rows.Add((JsonNode)await DescribeAsync(read, key.Text!).ConfigureAwait(false));
+                }
 
-        return DashboardAnswer.Json(new JsonObject { ["rows"] = rows, ["next"] = cursor });
-    });
+                cursor = page.Items[0].ToString();
+                if (cursor != "0") { continue; }
+
+                // A replica's scan ends with its shard. The next request continues in the next shard.
+                int next = keyspace.SlotsOf(keyspace.ShardOf(slot)).Last + 1;
+                if (_isLocal && keyspace.IsSpread && next < KeySlot.Count)
+                {
+                    cursor = CommandSlot.CursorAt(next).ToString(CultureInfo.InvariantCulture);
+                }
+
+                break;
+            }
+
+            var answer = new JsonObject { ["rows"] = rows };
+            if (cursor != "0") { answer["next"] = cursor; }
+            return DashboardAnswer.Json(answer);
+        });
+    }
 
     /// <inheritdoc/>
-    public ValueTask<DashboardAnswer> ShowAsync(KeyQuestion question, DashboardRequest request) => LookAsync(question, request, KeySlot.Of(question.Key), (view, _) =>
-    {
-        JsonObject row = Describe(view, question.Key);
-        if ((string?)row["type"] is not { } type || type == "none") { return DashboardAnswer.Refuse(StatusCodes.Status404NotFound, "There is no such key now, or you may not see it."); }
-        return RedisElements.Add(view, type, question, row) is { } refusal ? Refuse(refusal) : DashboardAnswer.Json(row);
-    });
+    public ValueTask<DashboardAnswer> ShowAsync(KeyQuestion question, DashboardRequest request) =>
+        ReadAsync(question, request, KeySlot.Of(question.Key), async read =>
+        {
+            RespReply found = await read("TYPE", question.Key).ConfigureAwait(false);
+            if (found.IsError && !found.ToString().StartsWith("NOPERM", StringComparison.Ordinal))
+            {
+                return RedisErrors.Answer(found, keyspace.Name);
+            }
+
+            JsonObject row = await DescribeAsync(read, question.Key).ConfigureAwait(false);
+            if ((string?)row["type"] is not { } type || type == "none")
+            {
+                return DashboardAnswer.Refuse(
+                    StatusCodes.Status404NotFound, "The key does not exist, or your user may not read it.");
+            }
+
+            return await RedisElements.AddAsync(read, type, question, row).ConfigureAwait(false) is { } error
+                ? RedisErrors.Answer(error, keyspace.Name)
+                : DashboardAnswer.Json(row);
+        });
 
     /// <inheritdoc/>
     public ValueTask<DashboardAnswer> VersionsAsync(KeyQuestion question, DashboardRequest request) =>
         new(DashboardAnswer.Refuse(StatusCodes.Status400BadRequest, "Redis keeps no earlier versions."));
 
     /// <inheritdoc/>
-    public ValueTask<DashboardAnswer> PutAsync(KeyQuestion question, DashboardRequest request) => ChangeAsync(
-        question, request, RedisWord.Join("SET", question.Key, question.Value, "KEEPTTL"), $"put {KeyRoutes.NameOf(question.Key)} in {keyspace.Name}, {question.Value.Length} bytes",
-        static type => type is "none" or "string" ? null : $"The key is a {type}: this page changes texts only."); // SET would put a text in the place of any list.
+    public ValueTask<DashboardAnswer> PutAsync(KeyQuestion question, DashboardRequest request) =>
+        LocalClient.UseAsync(served, request, question.Database, async client =>
+        {
+            // SET would replace a key of any type.
+            string type = (await client.RunAsync("TYPE", question.Key).ConfigureAwait(false)).ToString();
+            if (type is not ("none" or "string"))
+            {
+                return DashboardAnswer.Refuse(
+                    StatusCodes.Status409Conflict, $"The key is a {type}, and keys/put writes strings. Use keys/edit.");
+            }
+
+            await client.RunAsync("SET", question.Key, question.Value, "KEEPTTL").ConfigureAwait(false);
+            return DashboardAnswer.Done(
+                $"put {KeyRoutes.NameOf(question.Key)} in {keyspace.Name}, {question.Value.Length} bytes");
+        });
 
     /// <inheritdoc/>
     public ValueTask<DashboardAnswer> DeleteAsync(KeyQuestion question, DashboardRequest request) =>
-        ChangeAsync(question, request, RedisWord.Join("DEL", question.Key), $"deleted {KeyRoutes.NameOf(question.Key)} in {keyspace.Name}", static _ => null);
-
-    private async ValueTask<DashboardAnswer> ChangeAsync(KeyQuestion question, DashboardRequest request, Arguments command, string done, Func<string, string?> objection)
-    {
-        AccessUser? caller = null;
-        ShardId shard = keyspace.ShardOf(KeySlot.Of(question.Key));
-        DashboardAnswer looked = await LookAsync(question, request, KeySlot.Of(question.Key), (view, user) =>
+        LocalClient.UseAsync(served, request, question.Database, async client =>
         {
-            caller = user;
-            return objection(view.Ask("TYPE", question.Key).ToString()) is { } sentence ? DashboardAnswer.Refuse(StatusCodes.Status409Conflict, sentence) : DashboardAnswer.Done(done);
-        }).ConfigureAwait(false);
-        if (looked.Status != StatusCodes.Status200OK) { return looked; }
-        var batch = new CommandBatch { TellsUser = shard != keyspace.Shard };
-        batch.Add(command);
-        var bytes = new ByteWriter();
-        batch.Write(bytes, question.Database, protocol: 2, isTransaction: false, caller);
-        ProposeResult proposed = await node.ProposeAsync(shard, bytes.ToArray(), request.Stop).ConfigureAwait(false);
-        if (proposed.Outcome != RequestOutcome.Done) { return Refuse(proposed.Outcome); }
-        RespReply reply = RespReply.Read(proposed.Reply.Span[1..]);
-        return reply.IsError ? Refuse(reply) : looked;
+            await client.RunAsync("DEL", question.Key).ConfigureAwait(false);
+            return DashboardAnswer.Done($"deleted {KeyRoutes.NameOf(question.Key)} in {keyspace.Name}");
+        });
+
+    /// <inheritdoc/>
+    public ValueTask<DashboardAnswer> EditAsync(KeyQuestion question, DashboardRequest request)
+    {
+        (KeyEdit? edit, DashboardAnswer? refusal) = KeyEdit.Read(question, request.Body);
+        return edit is null
+            ? new(refusal!)
+            : LocalClient.UseAsync(
+                served, request, question.Database, client => new KeyEditor(client, edit, keyspace.Name).ApplyAsync());
     }
 
-    // Where the last answer ended.
-    private static int SlotOf(KeyQuestion question) => CommandSlot.OfCursor(System.Text.Encoding.Latin1.GetBytes(question.After ?? "0"));
-
-    private async ValueTask<DashboardAnswer> LookAsync(KeyQuestion question, DashboardRequest request, int slot, Func<RedisView, AccessUser, DashboardAnswer> look)
+    private async ValueTask<DashboardAnswer> ReadAsync(
+        KeyQuestion question, DashboardRequest request, int slot, Func<RedisRead, ValueTask<DashboardAnswer>> use)
     {
-        ReadResult read = await node.ReadAsync(keyspace.Shard, ReadLevel.Local, request.Stop).ConfigureAwait(false);
-        if (read.View is not { } view) { return Refuse(read.Outcome); }
-        using (view)
+        if (!_isLocal)
         {
-            long now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
-            AccessUser? user = new StructureReader(view, read.Clock, now, seed: 0).FindUser(request.Login?.Name ?? AccessUser.Default);
-            bool isIn = request.Login is { } login ? user?.Takes(System.Text.Encoding.UTF8.GetBytes(login.Password)) == true : user is { IsOpen: true };
-            if (!isIn) { return KeyRoutes.AskForLogin(keyspace.Name, request.Login is null ? null : "This name and password are not those of a user."); }
-            ShardId shard = keyspace.ShardOf(slot);
-            if (shard == keyspace.Shard) { return look(new RedisView(new StructureReader(view, read.Clock, now, seed: 0, user), question.Database), user!); }
-            ReadResult other = await node.ReadAsync(shard, ReadLevel.Local, request.Stop).ConfigureAwait(false);
-            if (other.View is not { } group) { return Refuse(other.Outcome); }
-            using (group) { return look(new RedisView(new StructureReader(group, other.Clock, now, seed: 0, user, group: GroupKind.Other), question.Database), user!); }
+            return await LocalClient.UseAsync(served, request, question.Database, client => use(client.AskAsync))
+                .ConfigureAwait(false);
         }
+
+        ReadResult first = await node.ReadAsync(keyspace.Shard, ReadLevel.Local, request.Stop).ConfigureAwait(false);
+        using IReadView? users = first.View;
+        if (users is null) { return Refuse(first.Outcome); }
+        long now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+        DashboardLogin? login = request.Login;
+        AccessUser? user =
+            new StructureReader(users, first.Clock, now, seed: 0).FindUser(login?.Name ?? AccessUser.Default);
+        if (login is null && user is not { IsOpen: true }) { return KeyRoutes.AskForLogin(keyspace.Name); }
+        if (login is not null && user?.Takes(Encoding.UTF8.GetBytes(login.Password)) != true)
+        {
+            return RedisErrors.WrongPassword(keyspace.Name);
+        }
+
+        ShardId shard = keyspace.ShardOf(slot);
+        bool isFirst = shard == keyspace.Shard;
+        ReadResult read =
+            isFirst ? first : await node.ReadAsync(shard, ReadLevel.Local, request.Stop).ConfigureAwait(false);
+        using IReadView? other = isFirst ? null : read.View;
+        if (read.View is not { } view) { return Refuse(read.Outcome); }
+        var reader = new StructureReader(
+            view, read.Clock, now, seed: 0, user, group: isFirst ? GroupKind.Only : GroupKind.Other);
+        return await use(new RedisView(reader, question.Database).AskAsync).ConfigureAwait(false);
     }
 
-    private static JsonObject Describe(RedisView view, byte[] key)
+    private static async ValueTask<JsonObject> DescribeAsync(RedisRead read, byte[] key)
     {
         var row = new JsonObject { ["key64"] = Convert.ToBase64String(key) };
-        RespReply type = view.Ask("TYPE", key);
-        if (type.IsError) { return row; } // He may see its name alone.
+        RespReply type = await read("TYPE", key).ConfigureAwait(false);
+        if (type.IsError) { return row; } // The user may see only its name.
         row["type"] = type.ToString();
-        if (view.Ask("PTTL", key) is { IsError: false, Number: >= 0 and var left }) { row["ttl"] = left; }
-        RedisElements.AddCount(view, type.ToString(), key, row);
-        if (!row.ContainsKey("bytes") && view.Ask("MEMORY", "USAGE", key, "SAMPLES", 5) is { IsError: false, Number: var bytes }) { row["bytes"] = bytes; }
+        if (await read("PTTL", key).ConfigureAwait(false) is { IsError: false, Number: >= 0 and var left })
+        {
+            row["ttl"] = left;
+        }
+
+        await RedisElements.AddCountAsync(read, type.ToString(), key, row).ConfigureAwait(false);
+        if (row.ContainsKey("bytes")) { return row; }
+        RespReply usage = await read("MEMORY", "USAGE", key, "SAMPLES", 5).ConfigureAwait(false);
+        if (!usage.IsError) { row["bytes"] = usage.Number; }
         return row;
     }
 
-    // What begins so, whatever it has in it.
-    private static byte[] PatternOf(byte[] prefix) => [.. prefix.SelectMany(static letter => letter is (byte)'*' or (byte)'?' or (byte)'[' or (byte)']' or (byte)'\\' ? [(byte)'\\', letter] : new[] { letter }), (byte)'*'];
+    // Matches the keys with this prefix, whatever bytes it has.
+    private static byte[] PatternOf(byte[] prefix) =>
+    [
+        .. prefix.SelectMany(static letter => "*?[]\\"u8.Contains(letter) ? [(byte)'\\', letter] : new[] { letter }),
+        (byte)'*',
+    ];
 
-    private static DashboardAnswer Refuse(RespReply error) => DashboardAnswer.Refuse(StatusCodes.Status403Forbidden, error.ToString());
-
-    private static DashboardAnswer Refuse(RequestOutcome outcome) => DashboardAnswer.Refuse(StatusCodes.Status503ServiceUnavailable, EtcdErrors.Of(outcome).Message);
+    private static DashboardAnswer Refuse(RequestOutcome outcome) =>
+        DashboardAnswer.Refuse(StatusCodes.Status503ServiceUnavailable, EtcdErrors.Of(outcome).Message);
 }

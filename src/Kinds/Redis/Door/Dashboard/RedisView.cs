@@ -25,14 +25,17 @@ internal readonly record struct RedisWord(byte[] Bytes)
     }
 }
 
+/// <summary>Runs a command that only reads, and returns its reply.</summary>
+internal delegate ValueTask<RespReply> RedisRead(params RedisWord[] words);
+
 /// <summary>Runs commands that only read over one state of one database.</summary>
 internal sealed class RedisView(StructureReader reader, int database)
 {
     /// <summary>Runs one.</summary>
-    public RespReply Ask(params ReadOnlySpan<RedisWord> words)
+    public ValueTask<RespReply> AskAsync(params RedisWord[] words)
     {
         var bytes = new ByteWriter();
         reader.Run(database, RedisWord.Join(words), new ReplyWriter(bytes));
-        return RespReply.Read(bytes.Written);
+        return new(RespReply.Read(bytes.Written));
     }
 }

@@ -1,53 +1,64 @@
-// Each keyspace is a group of replicas with a log: who leads it, how far the others are, and the last entries of each.
+// The shards of all keyspaces and the members that hold them; for a chosen shard, the Raft state of each replica.
 import { html } from "../view.js";
 import { link } from "../route.js";
 import { count, size, span } from "../parts/format.js";
 import { Logs } from "../parts/lab/logs.js";
 import { Maintenance } from "../parts/maintenance.js";
 import { Search } from "../parts/narrow.js";
-import { groupsOf } from "../parts/scene.js";
-import { Facts, Table, useFirst } from "../parts/table.js";
+import { groupsOf, nodesOf } from "../parts/scene.js";
+import { Shards } from "../parts/shards.js";
+import { Table, useFirst } from "../parts/table.js";
 import { Role } from "../parts/tags.js";
 
-const FewGroups = 3; // All of so many are open.
+const FewGroups = 3; // So many are all shown in detail.
+const MaxReported = 100; // By one member; see NodeReport.
+
+const modes = { probe: "Probing", replicate: "Streaming entries", snapshot: "Sending a snapshot" };
 
 export function Keyspaces({ state, route }) {
   const groups = groupsOf(state);
   const find = route.query.find ?? "";
-  const [found, more] = useFirst(groups.filter((group) => group.keyspace.includes(find)), 50);
-  const chosen = groups.filter((group) => (groups.length <= FewGroups && route.rest.length === 0) || String(group.number) === route.rest[0]);
+  const matches = (group) => group.keyspace.includes(find) || [group.members, group.learners].flat().includes(find);
+  const [found, more] = useFirst(groups.filter(matches), 50);
+  const isFew = groups.length <= FewGroups && route.rest.length === 0;
+  const details = groups.filter((group) => isFew || String(group.number) === route.rest[0])
+    .map((group) => html`<${Group} key=${group.number} group=${group} state=${state} />`);
   return html`
     <div class="head"><h1>Keyspaces</h1>
-      ${groups.length > FewGroups && html`<${Search} value=${find} />`}</div>
-    ${chosen.map((group) => html`<${Group} key=${group.number} group=${group} state=${state} />`)}
-    ${groups.length > chosen.length && html`<section class="card"><${Table} label="Keyspaces" rows=${found} keyOf=${(group) => group.number} columns=${[
-      { title: "keyspace", cell: (group) => html`<a href=${link("keyspaces", [group.number], { find })}>${group.keyspace}</a>` },
-      { title: "kind", cell: (group) => group.kind },
-      { title: "leader", cell: (group) => group.leader ?? html`<b class="bad">none</b>` },
-      { title: "term", cell: (group) => count(group.term), isNumber: true },
-      { title: "last entry", cell: (group) => count(group.last), isNumber: true },
-      { title: "size", cell: (group) => size(group.bytes), isNumber: true },
-    ]} />${more}</section>`}`;
+      ${groups.length > FewGroups && html`<${Search} value=${find} placeholder="Keyspace or member" />`}</div>
+    ${!isFew && details}
+    <section class="card"><h2>Shards</h2>
+      ${found.length > 0 ? html`<${Shards} groups=${found} state=${state} query=${{ find }} />${more}`
+        : html`<p class="quiet">No shard matches the filter.</p>`}
+      ${nodesOf(state).some((node) => Object.keys(node.groups ?? {}).length >= MaxReported) && html`<p class="quiet">
+        Each member reports at most ${MaxReported} shards here. To see all, run <code>quorate shard list</code>.</p>`}
+    </section>
+    ${isFew && details}`;
 }
 
 function Group({ group, state }) {
-  const lanes = group.replicas.filter((replica) => replica.tail).map((replica) => ({ ...replica, condition: replica.up ? "" : "dead" }));
-  const progress = group.replicas.find((replica) => replica.name === group.leader)?.progress ?? {};
+  const lanes = group.replicas.filter((one) => one.tail).map((one) => ({ ...one, condition: one.up ? "" : "dead" }));
+  const all = group.replicas.find((one) => one.name === group.leader)?.progress ?? {};
+  const rows = group.replicas.map((one) => ({ ...one, ...all[one.name] }));
+  const role = (one) => (
+    one.up ? html`<${Role} of=${one.role} isOld=${one.isOld} />` : html`<b class="bad">Unreachable</b>`);
+  const number = (title, cell, help) => ({ title, cell, help, isNumber: true });
   return html`<section class="card">
-    <h2>${group.keyspace} <span class="quiet">${group.leader ? `${group.leader} leads in term ${count(group.term)}` : html`<b class="bad">has no leader</b>`}</span></h2>
+    <h2>${group.title} <span class="quiet">${group.leader
+      ? `leader ${group.leader}, term ${count(group.term)}` : html`<b class="bad">has no leader</b>`}</span></h2>
     ${lanes.length > 0 && html`<${Logs} nodes=${lanes} />`}
-    <${Table} label=${`Replicas of ${group.keyspace}`} rows=${group.replicas} keyOf=${(replica) => replica.name} tone=${(replica) => (replica.up ? "" : "down")} columns=${[
-      { title: "replica on", cell: (replica) => html`<a href=${link("nodes", [replica.name])}>${replica.name}</a>` },
-      { title: "role", cell: (replica) => (replica.up ? html`<${Role} of=${replica.role} isOld=${replica.isOld} />` : html`<b class="bad">no answer</b>`) },
-      { title: "last", cell: (replica) => !replica.tail && count(replica.last), isNumber: true, help: "Entry in its log" },
-      { title: "committed", cell: (replica) => !replica.tail && count(replica.commit), isNumber: true, help: "A majority has all entries up to it" },
-      { title: "applied", cell: (replica) => count(replica.applied), isNumber: true, help: "What reads from this node see" },
-      { title: "behind", cell: (replica) => count(replica.behind), isNumber: true, help: "Entries that the leader has and it has not" },
-      { title: "gets", cell: (replica) => ({ probe: "being asked how far it is", replicate: "entries", snapshot: "a snapshot, it is too far behind" })[progress[replica.name]?.state] },
-      { title: "under way", cell: (replica) => progress[replica.name]?.inFlight > 0 && size(progress[replica.name].inFlight), isNumber: true },
-      { title: "last heard", cell: (replica) => (progress[replica.name]?.heard === false ? "never" : span(progress[replica.name]?.heard)), isNumber: true },
+    <${Table} label=${`Replicas of ${group.title}`} rows=${rows} keyOf=${(one) => one.name}
+      tone=${(one) => (one.up ? "" : "down")} columns=${[
+      { title: "Member", cell: (one) => html`<a href=${link("nodes", [one.name])}>${one.name}</a>` },
+      { title: "Role", cell: role },
+      number("Last index", (one) => !one.tail && count(one.last), "The last entry in its log"),
+      number("Commit index", (one) => !one.tail && count(one.commit), "A quorum has all entries up to this one"),
+      number("Applied index", (one) => count(one.applied), "Local reads see the entries up to this one"),
+      number("Lag", (one) => count(one.behind), "Entries that the leader has and this replica lacks"),
+      { title: "Replication", cell: (one) => modes[one.state] },
+      number("In flight", (one) => one.inFlight > 0 && size(one.inFlight), "Sent and not yet acknowledged"),
+      number("Last contact", (one) => (one.heard === false ? "Never" : one.heard && `${span(one.heard)} ago`)),
     ]} />
-    <${Facts} of=${{ kind: group.kind, size: size(group.bytes), members: group.members?.join(", "), "learners, without a vote": group.learners?.join(", ") }} />
-    <${Maintenance} state=${state} group=${group} />
+    ${!(group.slots?.[0] > 0) && html`<${Maintenance} state=${state} group=${group} />`}
   </section>`;
 }

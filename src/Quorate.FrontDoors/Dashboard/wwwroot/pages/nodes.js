@@ -13,18 +13,18 @@ export function Nodes({ state, route }) {
   const chosen = route.rest[0];
   const sum = (counts) => counts && Object.values(counts).reduce((one, other) => one + other, 0);
   return html`
-    <h1>Nodes</h1>
-    <section class="card"><${Table} label="Nodes" rows=${nodes} keyOf=${(node) => node.name} tone=${(node) => (node.up ? "" : "down")} columns=${[
-      { title: "node", cell: (node) => html`<a href=${link("nodes", node.name === chosen ? [] : [node.name])} aria-expanded=${String(node.name === chosen)}>${node.name}</a>` },
-      { title: "answers", cell: (node) => (node.up ? "yes" : html`<b class="bad">not since ${clock(node.since)}</b>`) },
-      { title: "leads", cell: (node) => (node.up && leads[node.name] ? `${leads[node.name]} of ${groups.length}` : "–"), help: "Keyspaces" },
-      { title: "sync p99", cell: (node) => node.up && span(node.sync?.p99), isNumber: true, help: "99 of 100 writes to its disk took less, in the last ten seconds" },
-      { title: "disk free", cell: (node) => node.disk && html`<span class=${node.disk.nearlyFull ? "bad" : ""}>${size(node.disk.free)}${node.disk.nearlyFull && ", nearly full"}</span>`, isNumber: true },
-      { title: "clock", cell: (node) => shift(node.clock), isNumber: true, help: "Ahead of the node that we see this from" },
-      { title: "memory", cell: (node) => size(node.memory), isNumber: true },
-      { title: "clients", cell: (node) => count(sum(node.connections)), isNumber: true, help: "Connections" },
+    <h1>Members</h1>
+    <section class="card"><${Table} label="Members" rows=${nodes} keyOf=${(node) => node.name} tone=${(node) => (node.up ? "" : "down")} columns=${[
+      { title: "Member", cell: (node) => html`<a href=${link("nodes", node.name === chosen ? [] : [node.name])} aria-expanded=${String(node.name === chosen)}>${node.name}</a>` },
+      { title: "Status", cell: (node) => (node.up ? "Up" : html`<b class="bad">Unreachable since ${clock(node.since)}</b>`) },
+      { title: "Leader of", cell: (node) => (node.up && leads[node.name] ? `${leads[node.name]} of ${groups.length} shards` : "–") },
+      { title: "fsync p99", cell: (node) => node.up && span(node.sync?.p99), isNumber: true, help: "Over the last 10 seconds" },
+      { title: "Free disk", cell: (node) => node.disk && html`<span class=${node.disk.nearlyFull ? "bad" : ""}>${size(node.disk.free)}${node.disk.nearlyFull && ", nearly full"}</span>`, isNumber: true },
+      { title: "Clock offset", cell: (node) => shift(node.clock), isNumber: true, help: "Relative to the member that serves this page" },
+      { title: "Memory", cell: (node) => size(node.memory), isNumber: true },
+      { title: "Connections", cell: (node) => count(sum(node.connections)), isNumber: true },
     ]} opened=${(node) => node.name === chosen && html`<${Node} node=${node} groups=${groups} />`} /></section>
-    ${state.links && nodes.length > 1 && html`<section class="card"><h2>Round trips</h2><${Matrix} nodes=${nodes} links=${state.links} /></section>`}`;
+    ${state.links && nodes.length > 1 && html`<section class="card"><h2>Round-trip times</h2><${Matrix} nodes=${nodes} links=${state.links} /></section>`}`;
 }
 
 function Node({ node, groups }) {
@@ -32,31 +32,33 @@ function Node({ node, groups }) {
   const calls = Object.entries(node.calls ?? {}).map(([name, call]) => ({ name, ...call })).sort((one, other) => other.rate - one.rate);
   return html`
     <${Facts} of=${{
-      version: node.version, started: clock(node.started), id: node.id, "for clients": node.clientUrls?.join(" "), "for nodes": node.peerUrls?.join(" "),
-      "syncs in 10 s": count(node.sync?.count), "half of them below": span(node.sync?.p50),
-      "requests waiting": count(node.queues?.requests), "syncs waiting": count(node.queues?.syncs), "jobs waiting": count(node.queues?.jobs),
-      "write pressure": node.queues?.pressure !== undefined && `${count(node.queues.pressure / 10)} %`,
-      ...Object.fromEntries(Object.entries(node.connections ?? {}).map(([door, number]) => [`${door} clients`, count(number)])),
+      Version: node.version, Started: clock(node.started), "Member ID": node.id,
+      "Client URLs": node.clientUrls?.join(" "), "Peer URLs": node.peerUrls?.join(" "),
+      "fsyncs in 10 s": count(node.sync?.count), "fsync p50": span(node.sync?.p50),
+      "Queued requests": count(node.queues?.requests), "Queued fsyncs": count(node.queues?.syncs),
+      "Storage jobs": count(node.queues?.jobs),
+      "Write pressure": node.queues?.pressure !== undefined && `${count(node.queues.pressure / 10)} %`,
+      ...Object.fromEntries(Object.entries(node.connections ?? {}).map(([door, number]) => [`${door} connections`, count(number)])),
     }} />
-    ${calls.length > 0 && html`<h3>Calls, last ten seconds</h3><${Table} label=${`Calls of ${node.name}`} rows=${calls.slice(0, 12)} keyOf=${(call) => call.name} columns=${[
-      { title: "call", cell: (call) => call.name },
-      { title: "a second", cell: (call) => count(call.rate), isNumber: true },
-      { title: "failed", cell: (call) => call.failed > 0 && html`<span class="bad">${count(call.failed)}</span>`, isNumber: true },
-      { title: "half below", cell: (call) => span(call.p50), isNumber: true },
-      { title: "99 of 100 below", cell: (call) => span(call.p99), isNumber: true },
+    ${calls.length > 0 && html`<h3>Requests in the last 10 seconds</h3><${Table} label=${`Requests of ${node.name}`} rows=${calls.slice(0, 12)} keyOf=${(call) => call.name} columns=${[
+      { title: "Request", cell: (call) => call.name },
+      { title: "Per second", cell: (call) => count(call.rate), isNumber: true },
+      { title: "Errors per second", cell: (call) => call.failed > 0 && html`<span class="bad">${count(call.failed)}</span>`, isNumber: true },
+      { title: "p50", cell: (call) => span(call.p50), isNumber: true },
+      { title: "p99", cell: (call) => span(call.p99), isNumber: true },
     ]} />`}
-    ${own.length > 0 && html`<h3>Its replicas</h3><${Table} label=${`Replicas of ${node.name}`} rows=${own.slice(0, 50)} keyOf=${({ group }) => group.number} columns=${[
-      { title: "keyspace", cell: ({ group }) => html`<a href=${link("keyspaces", [group.number])}>${group.keyspace}</a>` },
-      { title: "role", cell: ({ replica }) => html`<${Role} of=${replica.role} isOld=${replica.isOld} />` },
-      { title: "term", cell: ({ replica }) => count(replica.term), isNumber: true },
-      { title: "last", cell: ({ replica }) => count(replica.last), isNumber: true },
-      { title: "committed", cell: ({ replica }) => count(replica.commit), isNumber: true },
-      { title: "applied", cell: ({ replica }) => count(replica.applied), isNumber: true },
+    ${own.length > 0 && html`<h3>Replicas</h3><${Table} label=${`Replicas of ${node.name}`} rows=${own.slice(0, 50)} keyOf=${({ group }) => group.number} columns=${[
+      { title: "Shard", cell: ({ group }) => html`<a href=${link("keyspaces", [group.number])}>${group.title}</a>` },
+      { title: "Role", cell: ({ replica }) => html`<${Role} of=${replica.role} isOld=${replica.isOld} />` },
+      { title: "Term", cell: ({ replica }) => count(replica.term), isNumber: true },
+      { title: "Last index", cell: ({ replica }) => count(replica.last), isNumber: true },
+      { title: "Commit index", cell: ({ replica }) => count(replica.commit), isNumber: true },
+      { title: "Applied index", cell: ({ replica }) => count(replica.applied), isNumber: true },
     ]} />`}`;
 }
 
 const Matrix = ({ nodes, links }) => html`<table class="matrix">
-  <thead><tr><td>from, to</td>${nodes.map((node) => html`<th scope="col" key=${node.name}>${node.name}</th>`)}</tr></thead>
+  <thead><tr><td>From ↓ to →</td>${nodes.map((node) => html`<th scope="col" key=${node.name}>${node.name}</th>`)}</tr></thead>
   <tbody>${nodes.map((from) => html`<tr key=${from.name}><th scope="row">${from.name}</th>${nodes.map((to) => html`
     <td key=${to.name}>${from === to ? html`<span class="quiet">–</span>` : html`<${Link} of=${links[`${from.name}>${to.name}`]} />`}</td>`)}</tr>`)}</tbody>
 </table>`;

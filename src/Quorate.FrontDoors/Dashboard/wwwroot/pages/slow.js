@@ -3,17 +3,17 @@ import { html, still } from "../view.js";
 import { link } from "../route.js";
 import { Bytes, bytesOf, textOf, visible } from "../parts/bytes.js";
 import { clock, span } from "../parts/format.js";
-import { Choice, Search } from "../parts/narrow.js";
+import { Choice, MemberChoice, Search } from "../parts/narrow.js";
 import { Facts, Table, useFirst } from "../parts/table.js";
 
 const MostKeyBytes = 64; // The server cuts longer ones.
 
 const stages = [
-  { name: "queue", text: "waiting for its turn", help: "in the node's queue, before anything was done" },
-  { name: "log", text: "the way to the leader", help: "until it was in the log: on its way to the leader, or waiting for one" },
-  { name: "sync", text: "the disk", help: "writing to this node's disk" },
-  { name: "majority", text: "the other nodes", help: "until a majority had confirmed it" },
-  { name: "apply", text: "the change itself", help: "applying it, and reading the answer" },
+  { name: "queue", text: "Queueing", help: "waiting in the member's request queue" },
+  { name: "log", text: "Reaching the leader", help: "forwarding to the leader, or waiting for an election" },
+  { name: "sync", text: "Disk (fsync)", help: "flushing the log to this member's disk" },
+  { name: "majority", text: "Replication", help: "waiting for a quorum to acknowledge" },
+  { name: "apply", text: "Apply", help: "applying the command and building the response" },
 ];
 
 const isFailed = (request) => request.status && request.status.toLowerCase() !== "ok";
@@ -21,9 +21,9 @@ const isFailed = (request) => request.status && request.status.toLowerCase() !==
 export function Slow({ state, route }) {
   const { find = "", only = "", node = "" } = route.query;
   return html`
-    <div class="head"><h1>Slow and failed</h1>
-      <${Choice} name="only" value=${only} label="Which" options=${{ "": "all", slow: "slow", failed: "failed" }} />
-      <${Choice} name="node" value=${node} label="Node" options=${{ "": "all nodes", ...Object.fromEntries(Object.keys(state.nodes ?? {}).map((name) => [name, name])) }} />
+    <div class="head"><h1>Slow and failed requests</h1>
+      <${Choice} name="only" value=${only} label="Outcome" options=${{ "": "All", slow: "Slow", failed: "Failed" }} />
+      <${MemberChoice} value=${node} state=${state} />
       <${Search} value=${find} /></div>
     <section class="card"><${List} requests=${state.slow} find=${find} only=${only} node=${node} chosen=${route.rest[0]} /></section>`;
 }
@@ -32,13 +32,14 @@ const List = still(({ requests = {}, find, only, node, chosen }) => {
   const all = Object.entries(requests).map(([number, request]) => ({ ...request, number })).sort((one, other) => other.at - one.at);
   const some = all.filter((request) => (!only || isFailed(request) === (only === "failed")) && (!node || request.node === node) && textOfAll(request).includes(find));
   const [rows, more] = useFirst(some);
-  if (rows.length === 0) return html`<p class="quiet">${all.length === 0 ? "Nothing took longer than 100 ms, and nothing was refused." : "None of them."}</p>`;
+  const nothing = all.length > 0 ? "No request matches the filter." : "No request has failed or taken over 100 ms.";
+  if (rows.length === 0) return html`<p class="quiet">${nothing}</p>`;
   return html`<${Table} label="Slow and failed requests" areLines rows=${rows} keyOf=${(request) => request.number} columns=${[
-    { title: "time", cell: (request) => html`<a href=${link("slow", request.number === chosen ? [] : [request.number], { find, only, node })} aria-expanded=${String(request.number === chosen)}>${clock(request.at)}</a>` },
-    { title: "node", cell: (request) => request.node },
-    { title: "took", cell: (request) => span(request.took), isNumber: true },
-    { title: "request", cell: (request) => html`${request.call} <${Key} of=${request} />`, isWide: true },
-    { title: "because of", cell: (request) => html`<${Reason} of=${request} />`, isWide: true },
+    { title: "Time", cell: (request) => html`<a href=${link("slow", request.number === chosen ? [] : [request.number], { find, only, node })} aria-expanded=${String(request.number === chosen)}>${clock(request.at)}</a>` },
+    { title: "Member", cell: (request) => request.node },
+    { title: "Duration", cell: (request) => span(request.took), isNumber: true },
+    { title: "Request", cell: (request) => html`${request.call} <${Key} of=${request} />`, isWide: true },
+    { title: "Main cause", cell: (request) => html`<${Reason} of=${request} />`, isWide: true },
   ]} opened=${(request) => request.number === chosen && html`<${Request} of=${request} />`} />${more}`;
 });
 
@@ -65,4 +66,7 @@ function partsOf(request) {
 
 const Request = ({ of }) => html`
   <ul class="stages">${stages.filter(({ name }) => of[name] !== undefined).map(({ name, help }) => html`<li key=${name}><i class=${name}></i><b>${span(of[name])}</b> ${help}</li>`)}</ul>
-  <${Facts} of=${{ key: html`<${Key} of=${of} />`, status: of.status && visible(of.status), client: of.client && visible(of.client), user: of.user && visible(of.user), door: of.door, at: clock(of.at, true) }} />`;
+  <${Facts} of=${{
+    Key: of.key64 && html`<${Key} of=${of} />`, Status: visible(of.status ?? ""), Client: visible(of.client ?? ""),
+    User: visible(of.user ?? ""), Protocol: of.door, Time: clock(of.at, true),
+  }} />`;

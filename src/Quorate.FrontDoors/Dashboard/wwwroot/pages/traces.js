@@ -3,19 +3,19 @@ import { html, useRef } from "../view.js";
 import { link } from "../route.js";
 import { Bytes, textOf, bytesOf, visible } from "../parts/bytes.js";
 import { clock, span } from "../parts/format.js";
-import { Choice, Search } from "../parts/narrow.js";
+import { MemberChoice, Search } from "../parts/narrow.js";
 import { Facts, Table, useFirst } from "../parts/table.js";
 
 const Hold = 5000; // ms that the newest stays before the next one takes its place, as long as nobody has chosen one.
 const MostKeyBytes = 64; // The server cuts longer ones.
 
 const kinds = {
-  queue: { text: "waiting for its turn", most: "waiting for its turn" },
-  log: { text: "on the way into the log", most: "the way to the leader" },
-  sync: { text: "writing to the disk", most: "the disk" },
-  replicate: { text: "until a majority had it", most: "the other nodes" },
-  confirm: { text: "until a majority confirmed the leader", most: "the other nodes" },
-  apply: { text: "the change itself", most: "the change itself" },
+  queue: { text: "waiting in the request queue", most: "queueing" },
+  log: { text: "appending to the Raft log", most: "reaching the leader" },
+  sync: { text: "flushing the log to disk", most: "disk (fsync)" },
+  replicate: { text: "waiting for a quorum", most: "replication" },
+  confirm: { text: "confirming the leader", most: "leader confirmation" },
+  apply: { text: "applying the command", most: "apply" },
 };
 
 const exact = (millis) => (millis < 10 ? `${millis.toFixed(2)} ms` : span(millis));
@@ -29,17 +29,17 @@ export function Traces({ state, route }) {
   const shown = some.find((trace) => trace.number === route.rest[0]) ?? newest;
   return html`
     <div class="head"><h1>Traces</h1>
-      <${Choice} name="node" value=${node} label="Node" options=${{ "": "all nodes", ...Object.fromEntries(Object.keys(state.nodes ?? {}).map((name) => [name, name])) }} />
+      <${MemberChoice} value=${node} state=${state} />
       <${Search} value=${find} /></div>
-    ${!shown && html`<section class="card"><p class="quiet">${all.length > 0 ? "None of them." : html`No request has come yet. Send one: <code>etcdctl put greeting hello</code>${state.lab && html`, or <a href=${link("lab")}>let the lab send some</a>`}.`}</p></section>`}
+    ${!shown && html`<section class="card"><p class="quiet">${all.length > 0 ? "No trace matches the filter." : html`No traces yet. Send a request: <code>etcdctl put greeting hello</code>${state.lab && html`, or <a href=${link("lab")}>start the lab's load generator</a>`}.`}</p></section>`}
     ${shown && html`
-      <section class="card trace" aria-label="One request"><${Waterfall} of=${shown} /></section>
+      <section class="card trace" aria-label="Trace"><${Waterfall} of=${shown} /></section>
       <section class="card"><${Table} label="Traces" areLines rows=${rows} keyOf=${(trace) => trace.number} tone=${(trace) => (trace === shown ? "chosen" : "")} columns=${[
-        { title: "time", cell: (trace) => html`<a href=${link("traces", [trace.number], { find, node })} aria-current=${trace === shown ? "true" : undefined}>${clock(trace.at, true)}</a>` },
-        { title: "node", cell: (trace) => trace.node },
-        { title: "took", cell: (trace) => exact(trace.took), isNumber: true },
-        { title: "request", cell: (trace) => html`<${Name} of=${trace} />`, isWide: true },
-        { title: "most of it", cell: (trace) => kinds[longestOf(trace)?.[1]]?.most, isWide: true },
+        { title: "Time", cell: (trace) => html`<a href=${link("traces", [trace.number], { find, node })} aria-current=${trace === shown ? "true" : undefined}>${clock(trace.at, true)}</a>` },
+        { title: "Member", cell: (trace) => trace.node },
+        { title: "Duration", cell: (trace) => exact(trace.took), isNumber: true },
+        { title: "Request", cell: (trace) => html`<${Name} of=${trace} />`, isWide: true },
+        { title: "Longest stage", cell: (trace) => kinds[longestOf(trace)?.[1]]?.most, isWide: true },
       ]} />${more}</section>`}`;
 }
 
@@ -63,11 +63,14 @@ function Waterfall({ of }) {
   const bar = (from, took, kind) => html`<svg viewBox="0 0 1000 10" preserveAspectRatio="none" aria-hidden="true">
     <rect class=${kind} x=${(1000 * Math.max(0, from)) / end} width=${Math.max(3, (1000 * took) / end)} height="10" /><path d=${`M${(1000 * of.took) / end} 0v10`} /></svg>`;
   return html`
-    <h2><${Name} of=${of} /> <span class="quiet">took ${exact(of.took)}${most && `, most of it ${kinds[most[1]]?.most ?? most[1]}`}</span></h2>
+    <h2><${Name} of=${of} /> <span class="quiet">took ${exact(of.took)}${most && `, longest stage: ${kinds[most[1]]?.most ?? most[1]}`}</span></h2>
     <ol class="waterfall">
-      <li class="whole"><b>${of.node}</b><span>the request <i>until it was answered</i></span>${bar(0, of.took, "whole")}<span class="number">${exact(of.took)}</span></li>
+      <li class="whole"><b>${of.node}</b><span>request <i>until the response</i></span>${bar(0, of.took, "whole")}<span class="number">${exact(of.took)}</span></li>
       ${nodes.map((node) => of.parts.filter(([name]) => name === node).map(([, kind, from, took], i) => html`
-        <li key=${`${node} ${kind}`} class=${i === 0 ? "first" : ""}><b>${i === 0 && html`${node} ${node === of.leader && html`<small>leads</small>`}`}</b><span>${kind} <i>${kinds[kind]?.text}</i></span>${bar(from, took, kind)}<span class="number">${exact(took)}</span></li>`))}
+        <li key=${`${node} ${kind}`} class=${i === 0 ? "first" : ""}><b>${i === 0 && html`${node} ${node === of.leader && html`<small>leader</small>`}`}</b><span>${kind} <i>${kinds[kind]?.text}</i></span>${bar(from, took, kind)}<span class="number">${exact(took)}</span></li>`))}
     </ol>
-    <${Facts} of=${{ status: of.status && visible(of.status), client: of.client && visible(of.client), user: of.user && visible(of.user), at: clock(of.at, true), trace: html`<code>${of.trace}</code>${of.isCalled && " begun by the client"}` }} />`;
+    <${Facts} of=${{
+      Status: visible(of.status ?? ""), Client: visible(of.client ?? ""), User: visible(of.user ?? ""),
+      Time: clock(of.at, true), "Trace ID": html`<code>${of.trace}</code>${of.isCalled && " (started by the client)"}`,
+    }} />`;
 }

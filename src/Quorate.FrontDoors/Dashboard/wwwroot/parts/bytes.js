@@ -40,7 +40,7 @@ export function Bytes({ of, most = 4096, isCut = false, hasLines = false }) {
   const text = textOf(bytes, isCut || all.length > most);
   const rest = all.length - bytes.length;
   return html`<span class="bytes">${text === null
-    ? html`<span class="escape" title="Not UTF-8: each byte as hex">${hexOf(bytes)}</span>`
+    ? html`<span class="escape" title="Not valid UTF-8, so shown as hex">${hexOf(bytes)}</span>`
     : text === "" ? html`<span class="quiet">empty</span>`
     : text.split(runs).map((part, i) => (i % 2 ? html`<span class="escape">${hasLines ? escaped(part).replaceAll("\\n", "\\n\n") : escaped(part)}</span>` : part))}${
     rest > 0 && html`<span class="quiet"> and ${count(rest)} more bytes</span>`}</span>`;

@@ -1,11 +1,11 @@
-// Lines of the last two minutes; of less, while no more is known. It looks once a second, and draws only if they have changed.
-//   html`<${Chart} title="requests a second" lines=${[{ of: requests, colour: "blue", name: "all" }]} format=${count} />`
+// Lines of up to ten minutes. It looks once a second, and draws only if they have changed.
+//   html`<${Chart} title="Requests/s" lines=${[{ of: requests, colour: "blue", name: "all" }]} format=${count} />`
 // `of` is what remember() of history.js gave, or anything with `values`, one a second. Colours: blue, green, orange, red.
 import { html, useEffect, useRef, useState } from "../view.js";
 import { count, span } from "./format.js";
 import { everySecond } from "./history.js";
 
-const Reaches = [30, 60, 120]; // s
+const Reaches = [30, 60, 120, 300, 600]; // s
 
 export function Chart({ title, lines, format = count, height = 76 }) {
   const frame = useRef();
@@ -41,7 +41,7 @@ export function Chart({ title, lines, format = count, height = 76 }) {
     <figcaption>${title}${lines.map((line) => html`
       <span key=${line.colour}><i class=${`ink-${line.colour}`}></i>${lines.length > 1 && line.name} <b>${textOf(line)}</b></span>`)}</figcaption>
     <div class="plot" ref=${frame}></div>
-    <p class="axis"><span>${at === null && `${span(reach * 1000)} ago`}</span><span>${ago ? `${ago} s ago` : "now"}</span></p>
+    <p class="axis"><span>${at === null && `${span(reach * 1000)} ago`}</span><span>${ago ? `${span(ago * 1000)} ago` : "now"}</span></p>
   </figure>`;
 }
 
@@ -57,13 +57,14 @@ function options(element, lines, format, height, pointed) {
     width: element.clientWidth || 300,
     height,
     legend: { show: false },
-    padding: [6, 2, 4, 0],
+    padding: [8, 2, 8, 0],
     cursor: { y: false, drag: { x: false, y: false }, points: { size: 7 } },
     scales: { x: { time: false }, y: { range: (plot) => [0, top(plot) * 1.1 || 1] } },
     axes: [
       { show: false },
       {
-        size: 46, gap: 4, font: "11px system-ui, sans-serif", ticks: { show: false },
+        size: (_, labels) => 12 + 7 * Math.max(3, ...(labels ?? []).map((label) => label.length)),
+        gap: 4, font: "11px system-ui, sans-serif", ticks: { show: false },
         stroke: () => getComputedStyle(element).color, grid: { width: 1, stroke: () => getComputedStyle(element).borderBottomColor },
         splits: (plot) => (top(plot) ? [0, top(plot) / 2, top(plot)] : [0]), values: (_, splits) => splits.map((value) => format(value)),
       },

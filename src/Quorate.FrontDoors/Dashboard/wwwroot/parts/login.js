@@ -11,7 +11,7 @@ export function Login() {
   };
   return html`<form class="card login" onSubmit=${send}>
     <h1>Log in</h1>
-    <label>Name <input type="text" name="name" autocomplete="username" autocapitalize="none" required autofocus /></label>
+    <label>User name <input type="text" name="name" autocomplete="username" autocapitalize="none" required autofocus /></label>
     <label>Password <input type="password" name="password" autocomplete="current-password" required /></label>
     ${refusal && html`<p class="bad" role="alert">${refusal}</p>`}
     <button class="main">Log in</button>
@@ -23,5 +23,5 @@ export function User() {
   useEffect(() => {
     ask("session").then(setSession, () => {});
   }, []);
-  return session && html`<button class="quiet" onClick=${() => act("logout", {}).finally(again)}>log out ${session.user}</button>`;
+  return session && html`<button class="quiet" onClick=${() => act("logout", {}).finally(again)}>Log out ${session.user}</button>`;
 }

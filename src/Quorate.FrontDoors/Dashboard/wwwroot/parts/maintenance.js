@@ -10,10 +10,10 @@ export function Maintenance({ state, group }) {
   const others = group.replicas.filter((replica) => replica.up && replica.name !== group.leader && replica.role !== "learner");
   return html`<p class="key-buttons">
     ${others.length > 0 && (state.from === group.leader
-      ? others.map((replica) => html`<button key=${replica.name} onClick=${() => run("move-leader", { to: replica.name })}>let ${replica.name} lead</button>`)
-      : html`<span class="quiet">Only ${group.leader ?? "a leader"} can hand over: on its own dashboard.</span>`)}
-    ${(group.kind ?? "etcd") === "etcd" && html`<${Sure} text="compact" sure="forget all earlier versions" run=${() => run("compact")} />`}
-    <button onClick=${() => run("disarm")}>disarm alarms</button>
+      ? others.map((replica) => html`<button key=${replica.name} onClick=${() => run("move-leader", { to: replica.name })}>Transfer leadership to ${replica.name}</button>`)
+      : html`<span class="quiet">To transfer leadership, open the dashboard of ${group.leader ?? "the leader"}.</span>`)}
+    ${(group.kind ?? "etcd") === "etcd" && html`<${Sure} text="Compact history" sure="Discard all earlier versions" run=${() => run("compact")} />`}
+    <button onClick=${() => run("disarm")}>Disarm alarms</button>
     ${said && html`<span role="status" class=${said.isBad ? "bad" : ""}>${visible(said.text)}</span>`}
   </p>`;
 }
@@ -22,6 +22,6 @@ export function Maintenance({ state, group }) {
 export function Sure({ text, sure, run }) {
   const [isAsked, setAsked] = useState(false);
   return isAsked
-    ? html`<button class="bad" onClick=${() => { setAsked(false); run(); }}>${sure}</button> <button onClick=${() => setAsked(false)}>leave it</button>`
+    ? html`<button class="bad" onClick=${() => { setAsked(false); run(); }}>${sure}</button> <button onClick=${() => setAsked(false)}>Cancel</button>`
     : html`<button onClick=${() => setAsked(true)}>${text}</button>`;
 }

@@ -4,9 +4,14 @@
 import { html } from "../view.js";
 import { narrow } from "../route.js";
 
-export const Search = ({ value = "" }) => html`
-  <input type="search" aria-label="Find" placeholder="find" value=${value} onInput=${(event) => narrow({ find: event.target.value })} />`;
+export const Search = ({ value = "", placeholder = "Find" }) => html`
+  <input type="search" aria-label="Find" placeholder=${placeholder} value=${value}
+    onInput=${(event) => narrow({ find: event.target.value })} />`;
 
 export const Choice = ({ name, value = "", label, options }) => html`
   <select aria-label=${label} value=${value} onChange=${(event) => narrow({ [name]: event.target.value })}>
     ${Object.entries(options).map(([option, text]) => html`<option key=${option} value=${option}>${text}</option>`)}</select>`;
+
+export const MemberChoice = ({ value, state }) => html`<${Choice} name="node" value=${value} label="Member" options=${{
+  "": "All members", ...Object.fromEntries(Object.keys(state.nodes ?? {}).map((name) => [name, name])),
+}} />`;

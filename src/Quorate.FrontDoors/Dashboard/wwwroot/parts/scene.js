@@ -21,7 +21,10 @@ export function groupOf(scene, number, nodes = nodesOf(scene)) {
     replica.isOld = replica.role === "leader" && replica.name !== leader;
     if (replica !== first && first?.last !== undefined && replica.last !== undefined) replica.behind = Math.max(0, first.last - replica.last);
   }
-  return { ...group, number: Number(number), keyspace: group.keyspace ?? `group ${number}`, leader, term: first?.term, last: first?.last, commit: first?.commit, replicas };
+  const keyspace = group.keyspace ?? `shard ${number}`;
+  const title = group.slots ? `${keyspace} (shard ${number})` : keyspace;
+  const { term, last, commit } = first ?? {};
+  return { ...group, number: Number(number), keyspace, title, leader, term, last, commit, replicas };
 }
 
 /** Who leads how many: { n1: 2 }. */

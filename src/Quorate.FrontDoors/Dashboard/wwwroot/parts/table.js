@@ -38,5 +38,5 @@ export function Facts({ of }) {
 export function useFirst(rows, step = 100) {
   const [most, setMost] = useState(step);
   const rest = rows.length - most;
-  return [rows.slice(0, most), rest > 0 && html`<p><button onClick=${() => setMost(most + step)}>${count(Math.min(step, rest))} more of ${count(rest)}</button></p>`];
+  return [rows.slice(0, most), rest > 0 && html`<p><button onClick=${() => setMost(most + step)}>Show more (${count(rest)} left)</button></p>`];
 }

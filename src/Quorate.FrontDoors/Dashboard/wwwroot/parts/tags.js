@@ -7,6 +7,6 @@ const marks = { good: ["✓", "good"], warn: ["!", "warn"], bad: ["✗", "bad"],
 
 export const toneOf = (level) => marks[level]?.[1] ?? "";
 
-export const Role = ({ of, isOld }) => of && html`<span class=${`role ${of} ${isOld ? "old" : ""}`} title=${isOld && "It says that it leads; another one leads in a newer term."}>${of}${isOld && "?"}</span>`;
+export const Role = ({ of, isOld }) => of && html`<span class=${`role ${of} ${isOld ? "old" : ""}`} title=${isOld && "Stale leader: another member leads in a newer term."}>${of}${isOld && "?"}</span>`;
 
 export const Level = ({ of }) => marks[of] && html`<span class=${`level ${marks[of][1]}`} role="img" aria-label=${of}>${marks[of][0]}</span>`;

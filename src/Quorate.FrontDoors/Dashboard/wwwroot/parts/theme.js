@@ -3,7 +3,7 @@ import { html, useState } from "../view.js";
 import { Icon } from "./icons.js";
 import { kept } from "./kept.js";
 
-const names = { auto: "as the system", light: "light", dark: "dark" };
+const names = { auto: "system default", light: "light", dark: "dark" };
 
 function apply(theme) {
   document.documentElement.dataset.theme = theme;
@@ -19,5 +19,5 @@ export function ThemeButton() {
     apply(next);
     setTheme(next);
   };
-  return html`<button class="plain" onClick=${change} aria-label=${`Colours: ${names[theme]}. Change to ${names[next]}`} title=${`Change to ${names[next]}`}><${Icon} of="theme" /></button>`;
+  return html`<button class="plain" onClick=${change} aria-label=${`Theme: ${names[theme]}. Switch to ${names[next]}`} title=${`Switch to the ${names[next]} theme`}><${Icon} of="theme" /></button>`;
 }

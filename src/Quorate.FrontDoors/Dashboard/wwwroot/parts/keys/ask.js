@@ -2,6 +2,9 @@
 // which are kept here, in the page alone, and go with each call.
 import { base64Of } from "./base64.js";
 
+/** The server sends at most so many bytes of a value. */
+export const MaxBytes = 1048576;
+
 const logins = {};
 
 export const login = (keyspace, name, password) => (logins[keyspace] = base64Of(new TextEncoder().encode(`${name}:${password}`)));
@@ -13,7 +16,7 @@ export async function askAs(path, body) {
   const headers = { "Content-Type": "application/json", "X-Quorate": "1" };
   if (logins[body.keyspace]) headers["X-Quorate-Login"] = logins[body.keyspace];
   const answer = await fetch(`api/${path}`, { method: "POST", headers, body: JSON.stringify(body) }).catch(() => {
-    throw new Error("The server does not answer.");
+    throw new Error("The server is unreachable.");
   });
   const value = await answer.json();
   if (!answer.ok) throw Object.assign(new Error(value.error), { login: value.login === "keyspace", keyspace: value.keyspace, status: answer.status });

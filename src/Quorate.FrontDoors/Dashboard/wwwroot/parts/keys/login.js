@@ -2,7 +2,7 @@
 import { html } from "../../view.js";
 import { login } from "./ask.js";
 
-export function Login({ keyspace, done, label = "show the keys" }) {
+export function Login({ keyspace, done, label = "Log in" }) {
   const send = (event) => {
     event.preventDefault();
     const { name, password } = event.target.elements;
@@ -10,8 +10,8 @@ export function Login({ keyspace, done, label = "show the keys" }) {
     done();
   };
   return html`<form class="editor" onSubmit=${send}>
-    <label>name <input type="text" name="name" autocomplete="username" /></label>
-    <label>password <input type="password" name="password" autocomplete="current-password" /></label>
+    <label>User name <input type="text" name="name" autocomplete="username" /></label>
+    <label>Password <input type="password" name="password" autocomplete="current-password" /></label>
     <p><button class="main">${label}</button></p>
   </form>`;
 }

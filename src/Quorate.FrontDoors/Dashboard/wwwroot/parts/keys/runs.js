@@ -6,55 +6,54 @@ import { bytesOf, textOf, visible } from "../bytes.js";
 import { clock, count, span } from "../format.js";
 import { Facts, Table } from "../table.js";
 import { Level } from "../tags.js";
-import { ask } from "./ask.js";
+import { MaxBytes, ask } from "./ask.js";
 import { base64Of } from "./base64.js";
 import { Login } from "./login.js";
 
 const Pause = 2000; // ms
-const MostBytes = 1048576; // Of a value, as the server sends it.
 const MostCharacters = 1000; // Of a part of the state.
 
 export function Runs({ keyspace, query }) {
   const { under = "workflows/", prefix = "", run = "" } = query;
   const { active, ended, problem, login, again } = useRuns(keyspace, under, prefix);
   const list = (label, page) => page.runs.length > 0 && html`<${Table} label=${label} rows=${page.runs} keyOf=${(one) => one.name} columns=${[
-    { title: "run", cell: (one) => html`<a href=${link("keys", [keyspace, "runs"], { ...query, run: one.name === run ? "" : one.name })} aria-expanded=${String(one.name === run)}>${visible(one.name)}</a>` },
-    { title: "status", cell: (one) => html`<span><${Level} of=${levelOf(one)} /> ${visible(one.status)}</span>` },
-    { title: "step", cell: (one) => one.next.length > 0 && visible(one.next[0]) },
-    { title: "failed", cell: (one) => one.failures && count(one.failures), isNumber: true, help: "Attempts of this step" },
-    { title: "goes on in", cell: (one) => one.due > Date.now() && span(one.due - Date.now()), isNumber: true },
-    { title: "started", cell: (one) => clock(one.started), isNumber: true },
-    { title: "ended", cell: (one) => clock(one.ended), isNumber: true },
-    { title: "because", cell: (one) => shortOf(one.error ?? one.reason), isWide: true },
+    { title: "Run", cell: (one) => html`<a href=${link("keys", [keyspace, "runs"], { ...query, run: one.name === run ? "" : one.name })} aria-expanded=${String(one.name === run)}>${visible(one.name)}</a>` },
+    { title: "Status", cell: (one) => html`<span><${Level} of=${levelOf(one)} /> ${visible(one.status)}</span>` },
+    { title: "Step", cell: (one) => one.next.length > 0 && visible(one.next[0]) },
+    { title: "Failures", cell: (one) => one.failures && count(one.failures), isNumber: true, help: "Failed attempts of this step" },
+    { title: "Resumes in", cell: (one) => one.due > Date.now() && span(one.due - Date.now()), isNumber: true },
+    { title: "Started", cell: (one) => clock(one.started), isNumber: true },
+    { title: "Ended", cell: (one) => clock(one.ended), isNumber: true },
+    { title: "Reason", cell: (one) => shortOf(one.error ?? one.reason), isWide: true },
   ]} opened=${(one) => one.name === run && html`<${Run} of=${one} keyspace=${keyspace} />`} />`;
   return html`
     <div class="head"><h1>Workflows</h1>
-      <a href=${link("keys", [keyspace], { prefix: under })}>as keys</a>
-      <input type="text" aria-label="Where their keys lie" title="Where their keys lie" value=${under} onChange=${(event) => narrow({ under: event.target.value, run: "" })} />
-      <input type="search" aria-label="Runs that begin with" placeholder="begin with" value=${prefix} onInput=${(event) => narrow({ prefix: event.target.value, run: "" })} /></div>
+      <a href=${link("keys", [keyspace], { prefix: under })}>Show as keys</a>
+      <input type="text" aria-label="Key prefix of the workflows" title="Key prefix of the workflows" value=${under} onChange=${(event) => narrow({ under: event.target.value, run: "" })} />
+      <input type="search" aria-label="Run prefix" placeholder="Run prefix" value=${prefix} onInput=${(event) => narrow({ prefix: event.target.value, run: "" })} /></div>
     ${problem && html`<section class="card"><p class="bad" role="alert">${visible(problem)}</p>${login && html`<${Login} keyspace=${keyspace} done=${again} />`}</section>`}
     ${active && html`
-      <section class="card"><h2>Under way</h2>
-        ${list("Under way", active) || html`<p class="quiet">${prefix ? "None begins so." : "None. Programs with Quorate.Workflows begin them."}</p>`}
+      <section class="card"><h2>Active runs</h2>
+        ${list("Active runs", active) || html`<p class="quiet">${prefix ? "No active run has this prefix." : "No active runs. Applications start runs with Quorate.Workflows."}</p>`}
         <${More} of=${active} /></section>`}
-    ${ended?.runs.length > 0 && html`<section class="card"><h2>Ended</h2>${list("Ended", ended)}<${More} of=${ended} /></section>`}`;
+    ${ended?.runs.length > 0 && html`<section class="card"><h2>Finished runs</h2>${list("Finished runs", ended)}<${More} of=${ended} /></section>`}`;
 }
 
-const More = ({ of }) => of.isMore && html`<p class="quiet">There are more: find them by how they begin.</p>`;
+const More = ({ of }) => of.isMore && html`<p class="quiet">More runs exist. Enter a prefix to find them.</p>`;
 
 function Run({ of, keyspace }) {
   const isBack = of.status.startsWith("compensat");
   const steps = [
-    ...of.done.map((name) => ({ name, level: "good", text: isBack ? "taken back" : "done" })),
-    ...of.next.map((name, i) => ({ name, level: i === 0 && levelOf(of), text: i === 0 && (isBack ? "is taken back" : "now") })),
+    ...of.done.map((name) => ({ name, level: "good", text: isBack ? "compensated" : "done" })),
+    ...of.next.map((name, i) => ({ name, level: i === 0 && levelOf(of), text: i === 0 && (isBack ? "compensating" : "current") })),
   ];
   const { state } = of;
   return html`
     <ol class="run">${steps.map(({ name, level, text }, i) => html`<li key=${i}>${level ? html`<${Level} of=${level} />` : html`<span></span>`} ${visible(name)} ${text && html`<span class="quiet">${text}</span>`}</li>`)}</ol>
-    <${Facts} of=${{ "taken back because": of.error && shortOf(of.reason), "goes on at": clock(of.due), "carried out by": shortOf(of.owner), trace: shortOf(of.trace) }} />
+    <${Facts} of=${{ "Compensation reason": of.error && shortOf(of.reason), "Resumes at": clock(of.due), Worker: shortOf(of.owner), "Trace ID": shortOf(of.trace) }} />
     <h3>State</h3>
-    <${Facts} of=${typeof state === "object" && state !== null && !Array.isArray(state) ? Object.fromEntries(Object.entries(state).map(([name, value]) => [visible(name), shortOf(value)])) : { value: shortOf(state) }} />
-    <p class="key-buttons"><a href=${link("keys", [keyspace], { prefix: textOf(bytesOf(of.key64)), key: of.key64 })}>its key</a></p>`;
+    <${Facts} of=${typeof state === "object" && state !== null && !Array.isArray(state) ? Object.fromEntries(Object.entries(state).map(([name, value]) => [visible(name), shortOf(value)])) : { Value: shortOf(state) }} />
+    <p class="key-buttons"><a href=${link("keys", [keyspace], { prefix: textOf(bytesOf(of.key64)), key: of.key64 })}>Show its key</a></p>`;
 }
 
 const levelOf = ({ status, failures }) => (status === "completed" ? "good" : status === "compensating" || failures ? "warn" : "info");
@@ -78,7 +77,7 @@ function runOf(row, start) {
   } catch {
     // No JSON.
   }
-  return { name, key64: row.key64, status: "not a run", next: [], done: [] };
+  return { name, key64: row.key64, status: "not a workflow run", next: [], done: [] };
 }
 
 function useRuns(keyspace, under, prefix) {
@@ -89,7 +88,7 @@ function useRuns(keyspace, under, prefix) {
     let isOver = false;
     const list = async (kind) => {
       const start = `${under}${kind}/`;
-      const page = await ask("list", { keyspace, key64: base64Of(new TextEncoder().encode(start + prefix)), values: true, most: MostBytes });
+      const page = await ask("list", { keyspace, key64: base64Of(new TextEncoder().encode(start + prefix)), values: true, most: MaxBytes });
       return { runs: page.rows.map((row) => runOf(row, start)), isMore: page.next !== undefined };
     };
     const load = async () => {

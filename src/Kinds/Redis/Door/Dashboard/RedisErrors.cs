@@ -1,0 +1,32 @@
+using Microsoft.AspNetCore.Http;
+using Quorate.FrontDoors.Dashboard;
+using Quorate.FrontDoors.Dashboard.Keys;
+
+namespace Quorate.Redis.Door;
+
+/// <summary>Turns Redis errors into answers of the dashboard.</summary>
+internal static class RedisErrors
+{
+    /// <summary>Stands in for a reply that never came.</summary>
+    public const string Lost =
+        "TIMEOUT The cluster did not reply in time. A change may or may not have been applied, so reload the key.";
+
+    /// <summary>Returns the error's text, with the HTTP status that fits its code.</summary>
+    public static DashboardAnswer Answer(RespReply error, string keyspace)
+    {
+        string text = error.ToString();
+        return text.Split(' ')[0] switch
+        {
+            "NOAUTH" => KeyRoutes.AskForLogin(keyspace),
+            "WRONGPASS" => WrongPassword(keyspace),
+            "NOPERM" => DashboardAnswer.Refuse(StatusCodes.Status403Forbidden, text),
+            "WRONGTYPE" => DashboardAnswer.Refuse(StatusCodes.Status409Conflict, text),
+            "ERR" => DashboardAnswer.Refuse(StatusCodes.Status400BadRequest, text),
+            _ => DashboardAnswer.Refuse(StatusCodes.Status503ServiceUnavailable, text),
+        };
+    }
+
+    /// <summary>Asks for another login.</summary>
+    public static DashboardAnswer WrongPassword(string keyspace) =>
+        KeyRoutes.AskForLogin(keyspace, "The user name or password is wrong, or the user is disabled.");
+}
