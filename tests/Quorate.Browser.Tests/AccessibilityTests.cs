@@ -34,20 +34,21 @@ public sealed class AccessibilityTests(Site site)
     {
         ILocator heading = page.Locator("main h1");
         await Expect(heading).ToHaveTextAsync("Overview");
-        await page.PressUntilAsync(time => Expect(heading).ToHaveTextAsync("Nodes", new() { Timeout = time }), "g", "n");
+        await page.PressUntilAsync(
+            time => Expect(heading).ToHaveTextAsync("Members", new() { Timeout = time }), "g", "n");
 
         await page.Keyboard.PressAsync("?");
         ILocator help = page.GetByRole(AriaRole.Dialog);
         await Expect(help).ToContainTextAsync("Keyspaces");
         await page.Keyboard.PressAsync("g");
         await page.Keyboard.PressAsync("o");
-        await Expect(heading).ToHaveTextAsync("Nodes");
+        await Expect(heading).ToHaveTextAsync("Members");
         await help.GetByRole(AriaRole.Checkbox).UncheckAsync();
         await page.Keyboard.PressAsync("Escape");
         await Expect(help).ToBeHiddenAsync();
         await page.Keyboard.PressAsync("g");
         await page.Keyboard.PressAsync("o");
-        await Expect(heading).ToHaveTextAsync("Nodes");
+        await Expect(heading).ToHaveTextAsync("Members");
     });
 
     // Goal: what changes is said too: who leads now.
@@ -58,7 +59,7 @@ public sealed class AccessibilityTests(Site site)
         for (int i = 0; i < 10 && await said.TextContentAsync() is { Length: > 0 }; i++) { await page.ReloadAsync(); } // An election of the nodes' own was said just now.
         await Expect(said).ToBeEmptyAsync();
         await page.Locator(".tile.leads").GetByRole(AriaRole.Button, new() { Name = "kill" }).ClickAsync();
-        await Expect(said).ToContainTextAsync("leads");
+        await Expect(said).ToContainTextAsync("is the leader");
         await page.GetByRole(AriaRole.Button, new() { Name = "restart" }).ClickAsync();
         await Expect(page.Locator(".tile.down")).ToHaveCountAsync(0);
     });

@@ -12,7 +12,7 @@ public sealed class LiveTests(Site site)
     [Fact]
     public Task A_write_is_seen() => site.SeeAsync("keyspaces", async page =>
     {
-        ILocator applied = page.Locator("td[data-title=applied]").First;
+        ILocator applied = page.Locator("td[data-title='Applied index']").First;
         string before = await applied.InnerTextAsync();
         await site.PutAsync("a", "a"u8.ToArray());
         await Expect(applied).Not.ToHaveTextAsync(before);

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Microsoft.Playwright;
 using Xunit;
 using static Microsoft.Playwright.Assertions;
@@ -18,11 +19,42 @@ public sealed class OverviewTests(Site site)
         ILocator killed = page.Locator(".tile", new() { Has = page.GetByRole(AriaRole.Heading, new() { Name = name, Exact = true }) });
 
         await killed.GetByRole(AriaRole.Button, new() { Name = "kill" }).ClickAsync();
-        await Expect(killed).ToContainTextAsync("no answer");
+        await Expect(killed).ToContainTextAsync("Unreachable");
         await Expect(leader).ToHaveCountAsync(1);
         await Expect(leader).Not.ToContainTextAsync(name);
 
         await killed.GetByRole(AriaRole.Button, new() { Name = "restart" }).ClickAsync();
         await Expect(killed).ToContainTextAsync("follower");
+    });
+
+    [Fact]
+    public Task Charts_survive_a_reload() => site.SeeAsync("overview", async page =>
+    {
+        const string Samples = "JSON.parse(localStorage['quorate.history']).series.requests";
+        ILocator chart = page.Locator(".chart").First;
+        await Expect(chart).ToHaveAttributeAsync("aria-label", new Regex(@"\d"));
+        await page.GotoAsync(site.Origin + "icon.svg");
+        Assert.NotEqual(0, await page.EvaluateAsync<int>($"{Samples}.length"));
+
+        // Five minutes of samples, which the page cannot have taken by itself.
+        await page.EvaluateAsync(
+            """
+            const kept = JSON.parse(localStorage["quorate.history"]);
+            kept.series.requests.unshift(...Array(300).fill(7));
+            localStorage["quorate.history"] = JSON.stringify(kept);
+            """);
+        await page.GotoAsync(site.Origin);
+        await Expect(chart).ToContainTextAsync("10 min ago");
+        await page.ReloadAsync();
+        await Expect(chart).ToContainTextAsync("10 min ago");
+    });
+
+    [Fact]
+    public Task Each_shard_lists_its_members() => site.SeeAsync("keyspaces", async page =>
+    {
+        ILocator shards = page.GetByRole(AriaRole.Table, new() { Name = "Shards" });
+        await Expect(shards.Locator("[data-title=Keyspace]").First).ToHaveTextAsync("default");
+        await Expect(shards.Locator("[data-title=Leader]").First).ToHaveTextAsync(new Regex(@"^n\d$"));
+        await Expect(shards.Locator("[data-title=Followers]").First).ToHaveTextAsync(new Regex(@"^n\d.*, n\d"));
     });
 }

@@ -24,6 +24,13 @@ public sealed class ShellTests(Site site)
             await Expect(page.Locator("main h1")).ToHaveCountAsync(1);
             Assert.False(await page.EvaluateAsync<bool>("document.documentElement.scrollWidth > innerWidth"), $"{href} is wider than the screen");
         }
+
+        // The labels of neighbouring tabs must not touch.
+        Assert.True(!isPhone || await page.EvaluateAsync<bool>(
+            """
+            [...document.querySelectorAll("nav a span")].map((label) => label.getBoundingClientRect())
+              .every((box, i, all) => i === 0 || box.left - all[i - 1].right >= 8)
+            """));
     }, (isPhone ? Screen.Phone : Screen.Laptop) with { IsDark = isDark });
 
     // Goal: somebody without the cookie learns where the link is.
@@ -32,7 +39,7 @@ public sealed class ShellTests(Site site)
     {
         await page.Context.ClearCookiesAsync();
         await page.ReloadAsync();
-        await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("The terminal of 'quorate dev' shows it.");
+        await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("'quorate dev' prints the link");
     });
 
     // Goal: when dev has ended, the page says so and how to start it again.
@@ -42,9 +49,10 @@ public sealed class ShellTests(Site site)
         using ServerProcess dev = Site.StartDev(nodes: 1);
         await site.SeeAsync(Site.LinkOf(dev.Log), "", async page =>
         {
-            await Expect(page.Locator(".summary")).ToContainTextAsync("1 of 1 node");
+            await Expect(page.Locator(".summary")).ToContainTextAsync("1 of 1 member up");
             dev.Stop();
-            await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("quorate dev has ended. Start it again with quorate dev");
+            await Expect(page.GetByRole(AriaRole.Alert))
+                .ToContainTextAsync("quorate dev has stopped. Start it again with quorate dev");
         });
     }
 

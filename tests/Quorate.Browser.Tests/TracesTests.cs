@@ -34,10 +34,10 @@ public sealed class TracesTests(Site site)
         await site.PutAsync("traced", "a"u8.ToArray());
         await page.GetByRole(AriaRole.Link, new() { Name = "Traces" }).ClickAsync();
         await page.GetByLabel("Find").FillAsync("traced");
-        ILocator waterfall = page.GetByRole(AriaRole.Region, new() { Name = "One request" });
+        ILocator waterfall = page.GetByRole(AriaRole.Region, new() { Name = "Trace" });
         await Expect(waterfall.GetByRole(AriaRole.Heading)).ToContainTextAsync("KV/Put traced took", new() { Timeout = SoonEnough });
         await Expect(waterfall.Locator("li", new() { HasText = "sync" })).ToHaveCountAsync(3, new() { Timeout = SoonEnough });
         foreach (string node in (string[])["n1", "n2", "n3"]) { await Expect(waterfall.Locator("li b", new() { HasText = node })).Not.ToHaveCountAsync(0); }
-        await Expect(waterfall).ToContainTextAsync("leads");
+        await Expect(waterfall.Locator("small")).ToHaveTextAsync("leader");
     }
 }

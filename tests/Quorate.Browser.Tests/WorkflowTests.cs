@@ -28,18 +28,18 @@ public sealed class WorkflowTests(Site site)
             await engine.StartAsync(orders, "order-17", new Order("socks", 2));
             await page.GotoAsync(site.Origin + "#/keys?prefix=workflows/");
             await Expect(page.GetByRole(AriaRole.Table, new() { Name = "Keys" })).ToContainTextAsync("order-17");
-            await page.GetByRole(AriaRole.Link, new() { Name = "workflows", Exact = true }).ClickAsync();
-            ILocator active = page.GetByRole(AriaRole.Table, new() { Name = "Under way" });
-            await Expect(active.Locator("[data-title=step]")).ToHaveTextAsync("pay");
-            await Expect(active.Locator("[data-title=because]")).ToContainTextAsync(Reason);
+            await page.GetByRole(AriaRole.Link, new() { Name = "Workflows", Exact = true }).ClickAsync();
+            ILocator active = page.GetByRole(AriaRole.Table, new() { Name = "Active runs" });
+            await Expect(active.Locator("[data-title=Step]")).ToHaveTextAsync("pay");
+            await Expect(active.Locator("[data-title=Reason]")).ToContainTextAsync(Reason);
             await active.GetByRole(AriaRole.Link, new() { Name = "orders/order-17" }).ClickAsync();
-            await Expect(active.Locator(".run li")).ToContainTextAsync(["reserve done", "pay now", "ship"]);
+            await Expect(active.Locator(".run li")).ToContainTextAsync(["reserve done", "pay current", "ship"]);
             await Expect(active.Locator(".facts").Last).ToContainTextAsync("socks");
 
             Assert.True(await engine.CancelAsync(orders, "order-17", "nobody waits for it"));
-            ILocator ended = page.GetByRole(AriaRole.Table, new() { Name = "Ended" });
-            await Expect(ended.Locator("[data-title=status]")).ToContainTextAsync("compensated");
-            await Expect(ended.Locator("[data-title=because]")).ToHaveTextAsync("nobody waits for it");
+            ILocator ended = page.GetByRole(AriaRole.Table, new() { Name = "Finished runs" });
+            await Expect(ended.Locator("[data-title=Status]")).ToContainTextAsync("compensated");
+            await Expect(ended.Locator("[data-title=Reason]")).ToHaveTextAsync("nobody waits for it");
             await Expect(page.Locator("main b")).ToHaveCountAsync(0);
         }
         finally

@@ -43,8 +43,11 @@ internal static class DashboardSettings
                 Routes = Routes(start.Host, start.Node, start.Kinds),
                 Hosts = Names(start.Settings),
                 Token = () => ReadToken(file),
-                WhereIsTheLink = $"On the server's machine this prints it: echo \"{url}/login?t=$(cat DATA-DIR/{TokenFile})\"; its log says which directory that is.",
-                OnlyShows = door.AdminActions ? null : "This dashboard only shows. Start the server with --admin-actions to change something here.",
+                WhereIsTheLink = $"To print the link, run on the server: echo \"{url}/login?t=$(cat DATA-DIR/" +
+                    $"{TokenFile})\". The event 'dashboard' in the server's log has the path of that file.",
+                OnlyShows = door.AdminActions
+                    ? null
+                    : "The dashboard is read-only. To allow changes, start the server with --admin-actions.",
             },
             start.Host, start.Log);
     }

@@ -32,6 +32,9 @@ public sealed partial class Site : IAsyncDisposable
     /// <summary>Where etcd's clients reach the first node.</summary>
     public string ClientUrl => FirstNode().Match(_dev!.Log).Groups["url"].Value;
 
+    /// <summary>The first node's Redis port.</summary>
+    public string RedisPort => RedisOfFirstNode().Match(_dev!.Log).Groups["port"].Value;
+
     /// <summary>Where Kafka's clients do.</summary>
     public string KafkaPort => KafkaOfFirstNode().Match(_dev!.Log).Groups["port"].Value;
 
@@ -150,7 +153,8 @@ public sealed partial class Site : IAsyncDisposable
             Timeout = Patience,
         });
         Assert.True(answer.Ok, await answer.TextAsync());
-        await Assertions.Expect(page.Locator(".summary")).ToContainTextAsync("3 of 3 nodes, every group has a leader, 1 node can fail");
+        await Assertions.Expect(page.Locator(".summary"))
+            .ToContainTextAsync("3 of 3 members up, every shard has a leader, 1 member can fail");
         await page.GotoAsync("about:blank");
     }
 
@@ -180,6 +184,9 @@ public sealed partial class Site : IAsyncDisposable
 
     [GeneratedRegex(@"n1  clients (?<url>\S+)")]
     private static partial Regex FirstNode();
+
+    [GeneratedRegex(@"redis-cli -p (?<port>\d+)")]
+    private static partial Regex RedisOfFirstNode();
 
     [GeneratedRegex(@"kcat -P -b (?<port>\S+)")]
     private static partial Regex KafkaOfFirstNode();

@@ -99,6 +99,24 @@ public sealed partial class DataRouteTests(ProtectedServer server) : IClassFixtu
         Assert.Contains(kind == "kafka" ? "secret-events" : Base64(Secret), shown, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("requirepass")]
+    [InlineData("limited default user")]
+    public async Task Editing_a_Redis_key_needs_the_rights_of_a_Redis_client(string name)
+    {
+        (string keyspace, _, string administrator, string limited) = Protections[name];
+        string body =
+            $$"""{"keyspace":"{{keyspace}}","key64":"{{Base64("secret-edited")}}","action":"create","type":"set"}""";
+        foreach (string? login in (string?[])[null, limited, "default:wrong"])
+        {
+            (HttpStatusCode status, _) = await server.DashboardAsync(ClusterRoot, "keys/edit", body, login);
+            Assert.Equal(HttpStatusCode.Forbidden, status);
+        }
+
+        Assert.Equal(
+            HttpStatusCode.OK, (await server.DashboardAsync(ClusterRoot, "keys/edit", body, administrator)).Status);
+    }
+
     [Fact]
     public async Task Traces_name_no_key_of_a_keyspace_with_users_of_its_own()
     {

@@ -104,6 +104,7 @@ internal static class DataRoutes
         ["keys/versions"] = Need.Rights,
         ["keys/put"] = Need.Rights,
         ["keys/delete"] = Need.Rights,
+        ["keys/edit"] = Need.Rights,
         ["streams"] = Need.Administrator,
         ["maintenance/move-leader"] = Need.Administrator,
         ["maintenance/compact"] = Need.Administrator,

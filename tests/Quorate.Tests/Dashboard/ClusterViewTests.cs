@@ -6,29 +6,64 @@ namespace Quorate.Tests.Dashboard;
 
 public sealed class ClusterViewTests
 {
+    private const string Healthy = "good: 3 of 3 members up, every shard has a leader, 1 member can fail";
+    private const string Alone = "good: 1 of 1 member up, every shard has a leader; high availability needs 3 members";
+    private const string NoReserve = "every shard has a leader, but one more failure can stop writes";
+
     // What people read first, by what has happened.
     private static readonly SortedDictionary<string, (SeenNode[] Nodes, string Summary, string[] Attention)> Cases = new(StringComparer.Ordinal)
     {
-        ["all is well"] = (Told.Cluster(3), "good: 3 of 3 nodes, every group has a leader, 1 node can fail", []),
-        ["all is well with five"] = (Told.Cluster(5), "good: 5 of 5 nodes, every group has a leader, 2 nodes can fail", []),
-        ["a node alone"] = (Told.Cluster(1), "good: 1 of 1 node, every group has a leader; without a second and a third node, clients wait while it is down", []),
-        ["two nodes"] = (Told.Cluster(2), "warn: 2 of 2 nodes, every group has a leader, but if one more fails, writes wait", []),
-        ["a follower is gone"] = (Told.Cluster(3).Without(3), "warn: 2 of 3 nodes answer, every group has a leader, but if one more fails, writes wait", ["bad: n3 does not answer"]),
-        ["one of five is gone"] = (Told.Cluster(5).Without(3), "warn: 4 of 5 nodes answer, every group has a leader, 1 more node can fail", ["bad: n3 does not answer"]),
-        ["the leader is gone"] = (Told.Cluster(3).Without(1), "bad: 2 of 3 nodes answer, no leader: writes wait for an election", ["bad: default has no leader", "bad: n1 does not answer"]),
-        ["no quorum"] = (Told.Cluster(3).Without(1, 3), "bad: 1 of 3 nodes answers, no quorum: writes wait until 1 more is back",
-            ["bad: default has no quorum: 1 of 3 members take part, 2 must", "bad: n1 does not answer", "bad: n3 does not answer"]),
-        ["nobody is there"] = (Told.Cluster(3).Without(1, 2, 3), "bad: none of 3 nodes answers", ["bad: n1 does not answer", "bad: n2 does not answer", "bad: n3 does not answer"]),
-        ["nobody was asked yet"] = ([new("n1", null, null), new("n2", null, null)], "warn: asking 2 nodes", []),
-        ["a slow disk"] = (Told.Cluster(3, static nodes => nodes[2]["node"]!["sync"]!["p99"] = 180), "good: 3 of 3 nodes, every group has a leader, 1 node can fail", ["warn: n3 syncs slowly, p99 180 ms"]),
-        ["a full disk"] = (Told.Cluster(3, static nodes => nodes[0]["node"]!["disk"]!["nearlyFull"] = true), "good: 3 of 3 nodes, every group has a leader, 1 node can fail", ["bad: n1's disk is nearly full, so it refuses writes"]),
-        ["merges fall behind"] = (Told.Cluster(3, static nodes => nodes[1]["node"]!["queues"]!["pressure"] = 700), "good: 3 of 3 nodes, every group has a leader, 1 node can fail", ["warn: n2's disk falls behind, so writes are slowed"]),
-        ["a cut link"] = (Told.Cluster(3, static nodes => nodes[1]["peers"]!["n3"]!["up"] = false), "good: 3 of 3 nodes, every group has a leader, 1 node can fail", ["warn: n2 and n3 do not reach each other"]),
-        ["a follower far behind"] = (Told.Cluster(3, static nodes => nodes[0].Replica()["progress"] = Progress(n2: 90, n3: 100, last: 12_100, nodes[0])), "good: 3 of 3 nodes, every group has a leader, 1 node can fail",
-            ["warn: n2 is 12,010 entries behind in default", "warn: n3 gets all of default anew"]),
-        ["a follower that its leader does not hear"] = (Told.Cluster(3, static nodes => nodes[0].Replica()["progress"] = new JsonObject { ["n2"] = new JsonObject { ["match"] = 100, ["heard"] = 5000 }, ["n3"] = new JsonObject { ["match"] = 100 } }),
-            "warn: 3 of 3 nodes, every group has a leader, but if one more fails, writes wait", []),
-        ["a clock that is off"] = ([Told.Cluster(1)[0] with { Clock = -7_200_000 }], "good: 1 of 1 node, every group has a leader; without a second and a third node, clients wait while it is down", ["warn: n1's clock is 2 h behind"]),
+        ["all is well"] = (Told.Cluster(3), Healthy, []),
+        ["all is well with five"] =
+            (Told.Cluster(5), "good: 5 of 5 members up, every shard has a leader, 2 members can fail", []),
+        ["a node alone"] = (Told.Cluster(1), Alone, []),
+        ["two nodes"] = (Told.Cluster(2), $"warn: 2 of 2 members up, {NoReserve}", []),
+        ["a follower is gone"] =
+            (Told.Cluster(3).Without(3), $"warn: 2 of 3 members up, {NoReserve}", ["bad: n3 is unreachable"]),
+        ["one of five is gone"] = (
+            Told.Cluster(5).Without(3), "warn: 4 of 5 members up, every shard has a leader, 1 more member can fail",
+            ["bad: n3 is unreachable"]),
+        ["the leader is gone"] = (
+            Told.Cluster(3).Without(1), "bad: 2 of 3 members up, no leader: writes wait for an election",
+            ["bad: default has no leader", "bad: n1 is unreachable"]),
+        ["the leader of one of several shards is gone"] = (
+            Told.Cluster(3, static nodes => nodes[1]["groups"]!["1"]!["slots"] = new JsonArray(0, 99)).Without(1),
+            "bad: 2 of 3 members up, no leader: writes wait for an election",
+            ["bad: default (shard 1) has no leader", "bad: n1 is unreachable"]),
+        ["no quorum"] = (
+            Told.Cluster(3).Without(1, 3), "bad: 1 of 3 members up, no quorum: writes need 1 more member",
+            [
+                "bad: default has no quorum: 1 of 3 replicas are available, and it needs 2",
+                "bad: n1 is unreachable", "bad: n3 is unreachable",
+            ]),
+        ["nobody is there"] = (
+            Told.Cluster(3).Without(1, 2, 3), "bad: 0 of 3 members up",
+            ["bad: n1 is unreachable", "bad: n2 is unreachable", "bad: n3 is unreachable"]),
+        ["nobody was asked yet"] = ([new("n1", null, null), new("n2", null, null)], "warn: contacting 2 members", []),
+        ["a slow disk"] = (
+            Told.Cluster(3, static nodes => nodes[2]["node"]!["sync"]!["p99"] = 180), Healthy,
+            ["warn: n3 has a slow disk: fsync p99 is 180 ms"]),
+        ["a full disk"] = (
+            Told.Cluster(3, static nodes => nodes[0]["node"]!["disk"]!["nearlyFull"] = true), Healthy,
+            ["bad: n1's disk is nearly full, so it refuses writes"]),
+        ["merges fall behind"] = (
+            Told.Cluster(3, static nodes => nodes[1]["node"]!["queues"]!["pressure"] = 700), Healthy,
+            ["warn: n2's disk is overloaded, so writes are throttled"]),
+        ["a cut link"] = (
+            Told.Cluster(3, static nodes => nodes[1]["peers"]!["n3"]!["up"] = false), Healthy,
+            ["warn: n2 cannot reach n3"]),
+        ["a follower far behind"] = (
+            Told.Cluster(3, static nodes => nodes[0].Replica()["progress"] = Progress(90, 100, last: 12_100, nodes[0])),
+            Healthy, ["warn: n2 lags 12,010 entries in default", "warn: n3 is receiving a snapshot of default"]),
+        ["a follower that its leader does not hear"] = (
+            Told.Cluster(3, static nodes => nodes[0].Replica()["progress"] = new JsonObject
+            {
+                ["n2"] = new JsonObject { ["match"] = 100, ["heard"] = 5000 },
+                ["n3"] = new JsonObject { ["match"] = 100 },
+            }),
+            $"warn: 3 of 3 members up, {NoReserve}", []),
+        ["a clock that is off"] =
+            ([Told.Cluster(1)[0] with { Clock = -7_200_000 }], Alone, ["warn: n1's clock is 2 h behind"]),
     };
 
     public static TheoryData<string> Names => [.. Cases.Keys];

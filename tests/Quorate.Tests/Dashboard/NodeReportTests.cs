@@ -1,9 +1,11 @@
 using System.Text.Json.Nodes;
+using Quorate.Core;
 using Quorate.FrontDoors.Dashboard.Reports;
 using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.Node.Peers;
 using Quorate.Tests.Node;
+using Quorate.Tests.Redis;
 using Xunit;
 
 namespace Quorate.Tests.Dashboard;
@@ -26,7 +28,11 @@ public sealed class NodeReportTests
 
         nodes.Lead(2);
         nodes.Set(2, "a", "1");
-        PeerAddress?[] addresses = [.. Enumerable.Range(1, 3).Select(i => new PeerAddress(new Core.NodeId((ulong)i), "127.0.0.1", nodes[i].PeerEndPoint.Port))];
+        PeerAddress?[] addresses =
+        [
+            .. Enumerable.Range(1, 3)
+                .Select(i => new PeerAddress(new((ulong)i), "127.0.0.1", nodes[i].PeerEndPoint.Port)),
+        ];
         await using var collector = new ReportCollector(
             () => [.. addresses.Select(static address => new ReportedNode(address!.Node.Value.ToString(null, null), address))], ReportCollector.OverPeerPort(Eventually.Deadline), TimeSpan.FromSeconds(1));
         JsonObject? scene = null;
@@ -69,6 +75,16 @@ public sealed class NodeReportTests
         var log = new EventLog(NoLog.Instance);
         log.Write(LogSeverity.Info, "became-leader", new LogField("shard", 2), new LogField("detail", "term=5 reason=\"it won\""));
         log.Write(LogSeverity.Warning, "thread-limit", new LogField("allowed", 8), new LogField("reason", "clients wait"));
-        Assert.Equal(["group 2: term 5, reason it won", "allowed 8, clients wait"], log.Recent.After(0).Select(static logged => logged.Item.Text));
+        log.Write(LogSeverity.Info, "replica-created", Of(ShardId.Cluster), new("detail", "replica=a1 keyspace="));
+        log.Write(LogSeverity.Info, "follows-leader", Of(ShardId.First), new("detail", "term=2 replica=a1"));
+        Assert.Equal(
+            [
+                "keyspace cache (shard 2): term 5, reason it won", "allowed 8, clients wait", "cluster metadata",
+                "keyspace default: term 2",
+            ],
+            log.Recent.After(0)
+                .Select(static logged => EventText.Of(logged.Item, new SpreadNode(2), MemberNames.None)));
+
+        static LogField Of(ShardId shard) => new("shard", (long)shard.Value);
     }
 }

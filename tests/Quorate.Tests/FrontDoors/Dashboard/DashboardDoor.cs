@@ -9,6 +9,7 @@ using Quorate.FrontDoors.Dashboard;
 using Quorate.FrontDoors.Dashboard.Keys;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Host;
+using Quorate.Redis.Door;
 using Quorate.StateMachines;
 using Xunit;
 
@@ -70,6 +71,7 @@ internal sealed class DashboardDoor : IAsyncDisposable
                 [
                     new EtcdServer(new EtcdServerOptions { Kinds = TestKinds.Doors, Node = node, Shard = FakeNode.Shard, Ports = [Local()], Members = _ => null, Auth = new EtcdAuthOptions { PasswordCost = 4 } }, owner, log),
                     new DashboardServer(change?.Invoke(options) ?? options, owner, log),
+                    new RedisServer(new RedisServerOptions { Node = node, Listeners = new(), Ports = [] }),
                 ];
             },
             log);
