@@ -8,7 +8,7 @@ public sealed class ClusterViewTests
 {
     private const string Healthy = "good: 3 of 3 members up, every shard has a leader, 1 member can fail";
     private const string Alone = "good: 1 of 1 member up, every shard has a leader; high availability needs 3 members";
-    private const string NoReserve = "every shard has a leader, but one more failure can stop writes";
+    private const string NoReserve = "every shard has a leader, but the next failure can stop writes";
 
     // What people read first, by what has happened.
     private static readonly SortedDictionary<string, (SeenNode[] Nodes, string Summary, string[] Attention)> Cases = new(StringComparer.Ordinal)

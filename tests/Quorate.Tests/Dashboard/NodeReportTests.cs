@@ -4,6 +4,7 @@ using Quorate.FrontDoors.Dashboard.Reports;
 using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.Node.Peers;
+using Quorate.Tests.FrontDoors;
 using Quorate.Tests.Node;
 using Quorate.Tests.Redis;
 using Xunit;
@@ -83,8 +84,9 @@ public sealed class NodeReportTests
                 "keyspace default: term 2",
             ],
             log.Recent.After(0)
-                .Select(static logged => EventText.Of(logged.Item, new SpreadNode(2), MemberNames.None)));
+                .Select(static logged => EventText.Of(logged.Item, NodeOf(logged.Item.Shard), MemberNames.None)));
 
+        static INodeClient NodeOf(ShardId shard) => shard.Value == 2 ? new SpreadNode(2) : new FakeNode();
         static LogField Of(ShardId shard) => new("shard", (long)shard.Value);
     }
 }

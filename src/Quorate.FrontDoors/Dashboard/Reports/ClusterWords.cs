@@ -56,7 +56,7 @@ internal static class ClusterWords
 
         return nodes.Count == 1
             ? Say("good", $"{led}; high availability needs 3 members")
-            : Say("warn", $"{led}, but one more failure can stop writes");
+            : Say("warn", $"{led}, but the next failure can stop writes");
     }
 
     /// <summary>What somebody should look at, by an id that stays the same as long as it lasts.</summary>

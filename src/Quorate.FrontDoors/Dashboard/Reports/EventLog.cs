@@ -64,7 +64,7 @@ public sealed class EventLog(INodeLog next) : INodeLog
                 _ when field.Value.StartsWith(field.Key + " ", StringComparison.Ordinal) => field.Value,
                 _ => $"{field.Key} {field.Value}",
             };
-            if (words is "" or "-") { continue; }
+            if (words.Length == 0 || field.Value is "" or "-") { continue; }
             text.Append(text.Length > 0 ? ", " : "").Append(words);
             if (text.Length > MostText) { return text.ToString(0, MostText) + "..."; }
         }

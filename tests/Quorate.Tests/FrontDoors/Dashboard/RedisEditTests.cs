@@ -11,6 +11,8 @@ namespace Quorate.Tests.FrontDoors.Dashboard;
 /// <summary>The route keys/edit. Bodies are written with plain text in the members that end in 64.</summary>
 public sealed class RedisEditTests : IAsyncLifetime
 {
+    private const string EndOfKey = "PEXPIRETIME k"; // The fake node stamps every write with the Unix time 1 ms.
+
     private DashboardDoor _door = null!;
     private DoorClient _redis = null!;
     private string _cookie = "";
@@ -48,7 +50,7 @@ public sealed class RedisEditTests : IAsyncLifetime
     {
         await _redis.DoTogether(setup, "EXPIRE k 100");
         Assert.Equal(200, await EditAsync(action, members, await ShownAsync()));
-        Assert.Equal($"{expected} :100", await _redis.DoTogether(check, "TTL k"));
+        Assert.Equal($"{expected} :100001", await _redis.DoTogether(check, EndOfKey));
     }
 
     [Theory]
@@ -92,9 +94,9 @@ public sealed class RedisEditTests : IAsyncLifetime
     {
         await _redis.Do("SELECT 3");
         Assert.Equal(200, await EditAsync("create", $"database=3,type={type},field64=f,value64=v,score=1,ttl=5000"));
-        Assert.Equal($"+{type} :5", await _redis.DoTogether("TYPE k", "TTL k"));
-        Assert.Equal((200, ":9"), (await EditAsync("expire", "database=3,ttl=9000"), await _redis.Do("TTL k")));
-        Assert.Equal((200, ":-1"), (await EditAsync("persist", "database=3"), await _redis.Do("TTL k")));
+        Assert.Equal($"+{type} :5001", await _redis.DoTogether("TYPE k", EndOfKey));
+        Assert.Equal((200, ":9001"), (await EditAsync("expire", "database=3,ttl=9000"), await _redis.Do(EndOfKey)));
+        Assert.Equal((200, ":-1"), (await EditAsync("persist", "database=3"), await _redis.Do(EndOfKey)));
     }
 
     [Fact]
@@ -102,7 +104,7 @@ public sealed class RedisEditTests : IAsyncLifetime
     {
         await _redis.DoTogether("HSET k f a", "HEXPIRE k 50 FIELDS 1 f");
         Assert.Equal(200, await EditAsync("update", "value64=b", await ShownAsync()));
-        Assert.Equal("$1 b *1 :50", await _redis.DoTogether("HGET k f", "HTTL k FIELDS 1 f"));
+        Assert.Equal("$1 b *1 :50001", await _redis.DoTogether("HGET k f", "HPEXPIRETIME k FIELDS 1 f"));
     }
 
     [Fact]

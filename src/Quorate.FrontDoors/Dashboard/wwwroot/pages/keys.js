@@ -38,6 +38,7 @@ function List({ state, route }) {
       last = await ask("list", { ...place, key64, ...(last && { after: last.next, revision: last.revision }) });
       rows.push(...last.rows);
     }
+    rows.sort((one, other) => (atob(one.key64) < atob(other.key64) ? -1 : 1)); // A scan returns keys in hash order.
     return { ...last, rows: [...new Map([...(before?.rows ?? []), ...rows].map((row) => [row.key64, row])).values()] };
   };
   // The opened key may be outside the page, if it was just created or its address was shared.

@@ -25,7 +25,7 @@ export function Keyspaces({ state, route }) {
     .map((group) => html`<${Group} key=${group.number} group=${group} state=${state} />`);
   return html`
     <div class="head"><h1>Keyspaces</h1>
-      ${groups.length > FewGroups && html`<${Search} value=${find} placeholder="Keyspace or member" />`}</div>
+      ${groups.length > FewGroups && html`<${Search} value=${find} />`}</div>
     ${!isFew && details}
     <section class="card"><h2>Shards</h2>
       ${found.length > 0 ? html`<${Shards} groups=${found} state=${state} query=${{ find }} />${more}`

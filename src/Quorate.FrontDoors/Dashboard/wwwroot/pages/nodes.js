@@ -27,13 +27,15 @@ export function Nodes({ state, route }) {
     ${state.links && nodes.length > 1 && html`<section class="card"><h2>Round-trip times</h2><${Matrix} nodes=${nodes} links=${state.links} /></section>`}`;
 }
 
+const urls = (list) => list?.length > 0 && html`<code>${list.join(" ")}</code>`;
+
 function Node({ node, groups }) {
   const own = groups.map((group) => ({ group, replica: group.replicas.find((replica) => replica.name === node.name) })).filter(({ replica }) => replica);
   const calls = Object.entries(node.calls ?? {}).map(([name, call]) => ({ name, ...call })).sort((one, other) => other.rate - one.rate);
   return html`
     <${Facts} of=${{
       Version: node.version, Started: clock(node.started), "Member ID": node.id,
-      "Client URLs": node.clientUrls?.join(" "), "Peer URLs": node.peerUrls?.join(" "),
+      "Client URLs": urls(node.clientUrls), "Peer URLs": urls(node.peerUrls),
       "fsyncs in 10 s": count(node.sync?.count), "fsync p50": span(node.sync?.p50),
       "Queued requests": count(node.queues?.requests), "Queued fsyncs": count(node.queues?.syncs),
       "Storage jobs": count(node.queues?.jobs),
@@ -41,7 +43,9 @@ function Node({ node, groups }) {
       ...Object.fromEntries(Object.entries(node.connections ?? {}).map(([door, number]) => [`${door} connections`, count(number)])),
     }} />
     ${calls.length > 0 && html`<h3>Requests in the last 10 seconds</h3><${Table} label=${`Requests of ${node.name}`} rows=${calls.slice(0, 12)} keyOf=${(call) => call.name} columns=${[
-      { title: "Request", cell: (call) => call.name },
+      { title: "Request", cell: (call) => call.name.split(" ").slice(2).join(" ") },
+      { title: "Protocol", cell: (call) => call.name.split(" ")[0] },
+      { title: "Keyspace", cell: (call) => call.name.split(" ")[1] },
       { title: "Per second", cell: (call) => count(call.rate), isNumber: true },
       { title: "Errors per second", cell: (call) => call.failed > 0 && html`<span class="bad">${count(call.failed)}</span>`, isNumber: true },
       { title: "p50", cell: (call) => span(call.p50), isNumber: true },

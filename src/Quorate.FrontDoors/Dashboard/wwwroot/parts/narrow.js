@@ -4,8 +4,8 @@
 import { html } from "../view.js";
 import { narrow } from "../route.js";
 
-export const Search = ({ value = "", placeholder = "Find" }) => html`
-  <input type="search" aria-label="Find" placeholder=${placeholder} value=${value}
+export const Search = ({ value = "" }) => html`
+  <input type="search" aria-label="Find" placeholder="Find" value=${value}
     onInput=${(event) => narrow({ find: event.target.value })} />`;
 
 export const Choice = ({ name, value = "", label, options }) => html`

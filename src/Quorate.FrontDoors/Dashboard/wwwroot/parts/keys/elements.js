@@ -12,8 +12,9 @@ const positions = { list: "Index", zset: "Score", stream: "Entry ID" };
 
 const isWhole = (one) => (one.fields ? one.fields.every(isWhole) : bytesOf(one.value64).length === one.bytes);
 
-const Value = ({ of }) => html`<${Bytes} of=${of.value64} most=${MaxBytes} isCut=${!isWhole(of)} />${
-  !isWhole(of) && html`<span class="quiet"> … (truncated, ${size(of.bytes)} in total)</span>`}`;
+const Value = ({ of }) => html`
+  <span class="element"><${Bytes} of=${of.value64} most=${MaxBytes} isCut=${!isWhole(of)} /></span>
+  ${!isWhole(of) && html`<p class="quiet">Showing ${size(bytesOf(of.value64).length)} of ${size(of.bytes)}.</p>`}`;
 
 // Names an element as it was shown, so that the server can refuse a change if it is different by now.
 const identityOf = (type, { at, field64, digest, value64 }) => (
@@ -57,7 +58,7 @@ export function Elements({ first, question, mayChange, changed }) {
   </span>`;
   const contents = (row) => (row.fields
     ? row.fields.map((field, i) => html`<div key=${i}><${Bytes} of=${field.field64} /> = <${Value} of=${field} /></div>`)
-    : html`<div class="element"><${Value} of=${row} /></div>`);
+    : html`<${Value} of=${row} />`);
   return html`<${Table} label="Elements" rows=${rows} keyOf=${(row) => row.field64 ?? row.id} columns=${[
     { title: positions[type], cell: (row) => row.at },
     { title: "Field", cell: (row) => row.field64 !== undefined && html`<${Bytes} of=${row.field64} />` },
