@@ -30,7 +30,7 @@ internal static class DashboardSettings
         {
             start.Log.Write(
                 LogSeverity.Warning, "admin-token-not-written", new("token-file", file),
-                new("reason", "The disk is full. Make room, then write a secret into this file or restart."));
+                new("reason", "The disk is full. Free some space, then write a token to this file or restart."));
         }
 
         string url = door.ListenAdminUrls[0].Text;

@@ -24,8 +24,14 @@ internal static class EmbeddedSettings
         foreach ((string name, string value) in options.Settings)
         {
             string writtenAs = $"Settings[\"{name}\"]";
-            if (Array.Find(SettingKeys.All, key => SettingsBuilder.IsSameWord(key.Flag, name)) is { } key) { given.Add(new(key, value, writtenAs)); }
-            else { problems.Add($"{writtenAs} is given, but there is no such setting{SettingsBuilder.Hint(name, SettingKeys.All.Select(static key => key.Flag))}."); }
+            if (SettingKeys.Find(key => Spelling.IsSameWord(key.Flag, name)) is { } key)
+            {
+                given.Add(new(key, value, writtenAs));
+                continue;
+            }
+
+            string hint = Spelling.Hint(name, SettingKeys.All.Select(static key => key.Flag));
+            problems.Add($"{writtenAs} is not a setting.{hint}");
         }
 
         ServerSettings settings = MemberSettings.Build(SettingsDefaults.Start, problems, [given]);
@@ -38,6 +44,8 @@ internal static class EmbeddedSettings
     {
         string prefix = options.Name + "=";
         string? own = options.Members.FirstOrDefault(member => member.StartsWith(prefix, StringComparison.Ordinal))?[prefix.Length..];
-        return own is null || ServerUrl.TryParseOwn(own, out ServerUrl? url) is not null ? null : url!.BindAddress is null ? url.At("0.0.0.0", url.Port).Text : url.Text;
+        AddressForm form = AddressForm.Peer with { AllowsPortZero = true };
+        if (own is null || !AddressText.TryParse("", own, form, out ServerUrl? url, out _)) { return null; }
+        return url.BindAddress is null ? url.At("0.0.0.0", url.Port).Text : url.Text;
     }
 }

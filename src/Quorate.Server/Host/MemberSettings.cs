@@ -39,6 +39,7 @@ internal static class MemberSettings
             DataDir = directory,
             InitialCluster = [.. settings.InitialCluster.Where(m => hasTls || !m.PeerUrl.IsTls)],
             WrittenAs = settings.WrittenAs,
+            Values = settings.Values.SetItem(SettingKeys.DataDir.Flag, directory),
         };
         problems.AddRange([.. TlsRules.Problems(settings).Except(problems)]);
         return settings;

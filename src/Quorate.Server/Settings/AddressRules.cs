@@ -10,25 +10,26 @@ internal static class AddressRules
     /// <summary>What is wrong, in the operator's words.</summary>
     public static IEnumerable<string> Problems(ServerSettings settings)
     {
-        (SettingKey Key, ImmutableArray<ServerUrl> Urls)[] listens =
-            [(SettingKeys.ListenClientUrls, settings.ListenClientUrls), (SettingKeys.ListenPeerUrls, settings.ListenPeerUrls), .. settings.OtherUrls];
         var taken = new List<(SettingKey Key, ServerUrl Url)>();
-        foreach ((SettingKey key, ServerUrl url) in listens.SelectMany(l => l.Urls.Select(u => (l.Key, u))))
+        foreach ((SettingKey key, ServerUrl url) in settings.Listeners)
         {
             if (url.BindAddress is null)
             {
-                yield return $"{settings.Written(key)} has '{url}'; a server listens on an IP address or localhost, not on a name.";
+                yield return $"{settings.Written(key)} has '{url}', but a server cannot listen on a host name. "
+                    + "Use localhost, an IP address of this machine, or 0.0.0.0 for all interfaces.";
             }
 
             if (!url.IsLoopback && !url.IsTls && !settings.AllowPlaintext)
             {
-                yield return $"{settings.Written(key)} has '{url}', which other machines can reach without encryption; " +
-                    $"write {url.Scheme.Tls}:// and give certificates, or --allow-plaintext if the network is trusted.";
+                yield return $"{settings.Written(key)} has '{url}', which other machines can reach without "
+                    + $"encryption. Use {url.Scheme.Tls}:// with a certificate, or add --allow-plaintext if you trust "
+                    + "the network.";
             }
 
             if (taken.FirstOrDefault(t => Excludes(t, (key, url))) is { Key: { } other } first)
             {
-                yield return $"{settings.Written(key)} has '{url}', whose port {settings.Written(other)} has too, with '{first.Url}'.";
+                yield return $"{settings.Written(key)} has '{url}', whose port is also used by "
+                    + $"{settings.Written(other)} ('{first.Url}'). Give each listener its own port.";
             }
 
             taken.Add((key, url));
@@ -36,7 +37,8 @@ internal static class AddressRules
 
         if (settings.ListenPeerUrls.Select(u => u.IsTls).Distinct().Count() > 1)
         {
-            yield return $"{settings.Written(SettingKeys.ListenPeerUrls)} has http:// and https://; members are called in one way, write all alike.";
+            yield return $"{settings.Written(SettingKeys.ListenPeerUrls)} mixes http:// and https://. "
+                + "Use the same scheme for all peer addresses.";
         }
 
         (SettingKey Key, ImmutableArray<ServerUrl> Urls, ImmutableArray<ServerUrl> Listen)[] advertised =
@@ -49,12 +51,14 @@ internal static class AddressRules
         {
             foreach (ServerUrl url in urls.Where(u => u.IsWildcard))
             {
-                yield return $"{settings.Written(key)} has '{url}'; nobody can connect to {url.Host}, name an address of {(listen.IsEmpty ? "that" : "this")} machine.";
+                yield return $"{settings.Written(key)} has '{url}', but {url.Host} is valid only for listening. "
+                    + $"Use an address at which others can reach {(listen.IsEmpty ? "that" : "this")} machine.";
             }
 
             if (urls.FirstOrDefault(u => u.Port == 0) is { } open && !listen.Any(u => u.Port == 0))
             {
-                yield return $"{settings.Written(key)} has '{open}'; nobody can connect to port 0, name the port that is listened on.";
+                yield return $"{settings.Written(key)} has '{open}', but port 0 is valid only for listening. "
+                    + "Use the port on which the member listens.";
             }
         }
     }
@@ -63,8 +67,9 @@ internal static class AddressRules
     public static IEnumerable<string> Warnings(ServerSettings settings)
     {
         if (settings.WrittenAs.ContainsKey(SettingKeys.AdvertiseClientUrls.Flag) || settings.ListenClientUrls.FirstOrDefault(u => u.IsWildcard) is not { } listen) { yield break; }
-        yield return $"clients are told to connect to {string.Join(", ", settings.AdvertiseClientUrls)}, since {settings.Written(SettingKeys.ListenClientUrls)} has {listen}; " +
-            "if they reach this machine by another address, name it with --advertise-client-urls";
+        yield return $"This member advertises {string.Join(", ", settings.AdvertiseClientUrls)} to clients, because "
+            + $"{settings.Written(SettingKeys.ListenClientUrls)} has {listen}. "
+            + "If clients reach this machine at another address, set --advertise-client-urls.";
     }
 
     // One setting may name an address twice, as localhost and 127.0.0.1: it is listened on once.

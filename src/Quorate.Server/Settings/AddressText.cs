@@ -16,6 +16,12 @@ internal sealed record AddressForm(params UrlScheme[] Schemes)
     /// <summary>A peer URL.</summary>
     public static readonly AddressForm Peer = new(UrlScheme.Http) { DefaultPort = 2380 };
 
+    /// <summary>The URL of a metrics listener.</summary>
+    public static readonly AddressForm Metrics = new(UrlScheme.Http) { DefaultPort = 2381 };
+
+    /// <summary>The URL of the dashboard.</summary>
+    public static readonly AddressForm Dashboard = new(UrlScheme.Http) { DefaultPort = 2378 };
+
     /// <summary>The port of an address that has none. Null: the usual port of its protocol.</summary>
     public int? DefaultPort { get; init; }
 

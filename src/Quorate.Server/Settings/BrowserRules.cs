@@ -4,7 +4,7 @@ namespace Quorate.Settings;
 internal static class BrowserRules
 {
     /// <summary>What to do about it.</summary>
-    public const string Advice = "give --cors and --host-whitelist, or turn on users";
+    public const string Advice = "set --cors and --host-whitelist, or enable authentication";
 
     /// <summary>What any page can do that is opened in a browser which reaches this server; null: nothing. As of etcd's defaults, which programs rely on.</summary>
     public static string? Danger(ServerSettings settings)
@@ -12,6 +12,8 @@ internal static class BrowserRules
         DoorSettings door = settings.Door;
         bool isOpen = door.Cors.IsEmpty || door.Cors.Contains("*");
         ServerUrl? gateway = (door.ListenClientHttpUrls.IsEmpty ? settings.ListenClientUrls : door.ListenClientHttpUrls).FirstOrDefault(static url => !url.IsTls);
-        return isOpen && gateway is not null ? $"a page of any site, opened in a browser that reaches {gateway}, can write keys there, as with etcd" : null;
+        return isOpen && gateway is not null
+            ? $"any website that is open in a browser with access to {gateway} can write keys, as with etcd"
+            : null;
     }
 }

@@ -9,12 +9,14 @@ internal static class ClusterRules
         string cluster = settings.Written(SettingKeys.InitialCluster);
         if (!settings.Join.IsEmpty && settings.WrittenAs.ContainsKey(SettingKeys.InitialCluster.Flag))
         {
-            yield return $"{settings.Written(SettingKeys.Join)} asks a running cluster for its members, and {cluster} names them: leave one of the two out.";
+            yield return $"{settings.Written(SettingKeys.Join)} and {cluster} cannot be combined. "
+                + "Use the first to join a running cluster, or the second to found one.";
         }
 
         foreach (IGrouping<string, InitialMember> same in settings.InitialCluster.GroupBy(m => m.PeerUrl.Text).Where(g => g.Count() > 1))
         {
-            yield return $"{cluster} gives {same.Key} to {string.Join(" and ", same.Select(m => m.Name))}.";
+            yield return $"{cluster} assigns {same.Key} to {string.Join(" and ", same.Select(m => m.Name))}. "
+                + "List each peer address once.";
         }
 
         if (settings.InitialCluster.IsEmpty) { yield break; } // It could not be read: that was said already.
@@ -24,18 +26,23 @@ internal static class ClusterRules
         bool agree = settings.InitialClusterState == "existing" ? advertised.Length == 0 || own.Contains(settings.AdvertisePeerUrls[0].Text) : own.SequenceEqual(advertised);
         if (own.Length == 0)
         {
-            yield return $"{settings.Written(SettingKeys.Name)} is '{settings.Name}', which {cluster} does not name; " +
-                $"it has {string.Join(", ", settings.InitialCluster.Select(m => m.Name).Distinct())}.";
+            yield return $"{settings.Written(SettingKeys.Name)} is '{settings.Name}', which is not in {cluster}. "
+                + $"Use one of {string.Join(", ", settings.InitialCluster.Select(m => m.Name).Distinct())}.";
         }
         else if (advertised.Length > 0 && !agree)
         {
-            yield return $"{settings.Written(SettingKeys.AdvertisePeerUrls)} is {string.Join(',', advertised)}, " +
-                $"but {cluster} has {string.Join(',', own.Select(url => $"{settings.Name}={url}"))}.";
+            SettingKey source = settings.WrittenAs.ContainsKey(SettingKeys.AdvertisePeerUrls.Flag)
+                ? SettingKeys.AdvertisePeerUrls
+                : SettingKeys.ListenPeerUrls;
+            yield return $"{settings.Written(source)} gives this member the address {string.Join(',', advertised)}, "
+                + $"but {cluster} has {string.Join(',', own.Select(url => $"{settings.Name}={url}"))}. Make them "
+                + "equal. If peers reach this member at another address than it listens on, set that address in "
+                + "--initial-advertise-peer-urls.";
         }
 
         if (settings.InitialCluster.Select(m => m.Name).Distinct().Count() is > 9 and var members)
         {
-            yield return $"{cluster} has {members} members; the most is 9, and 3 or 5 are usual.";
+            yield return $"{cluster} has {members} members, but the maximum is 9. Start with 3 or 5 members.";
         }
     }
 }

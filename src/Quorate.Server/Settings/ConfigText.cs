@@ -20,14 +20,15 @@ internal static class ConfigText
         {
             if (PathRules.FileObjection(path) is { } objection)
             {
-                problem = $"the configuration file {objection}";
+                problem = $"The configuration file {objection}";
                 return null;
             }
 
             var info = new FileInfo(path);
             if (info.Exists && info.Length > MaxBytes)
             {
-                problem = $"{path} has {info.Length} bytes; a configuration file has at most {MaxBytes}";
+                problem = $"{path} has {info.Length} bytes, but a configuration file may have at most {MaxBytes}. "
+                    + "Check that this is the right file";
                 return null;
             }
 
@@ -35,7 +36,7 @@ internal static class ConfigText
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
-            problem = $"{path} cannot be read: {e.Message.TrimEnd('.')}";
+            problem = $"{path} cannot be read: {e.Message.TrimEnd('.')}. Check the path and its permissions";
             return null;
         }
     }
@@ -59,7 +60,9 @@ internal static class ConfigText
         catch (DecoderFallbackException e)
         {
             int line = 1 + bytes.AsSpan(0, Math.Clamp(mark + e.Index, 0, bytes.Length)).Count((byte)'\n');
-            problem = string.Create(CultureInfo.InvariantCulture, $"{path} line {line}: the text is not valid {encoding.WebName.ToUpperInvariant()}; save the file as UTF-8");
+            problem = string.Create(
+                CultureInfo.InvariantCulture,
+                $"{path} line {line}: the text is not valid {encoding.WebName.ToUpperInvariant()}. Save it as UTF-8");
             return null;
         }
     }

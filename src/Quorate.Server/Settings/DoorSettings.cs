@@ -91,8 +91,8 @@ internal sealed record DoorSettings
         {
             bool isNumber = long.TryParse(AutoCompactionRetention, NumberStyles.None, CultureInfo.InvariantCulture, out long number);
             if (AutoCompactionMode == "revision") { return isNumber ? (number, null) : null; }
-            if (isNumber) { return number <= 1_000_000 ? (null, TimeSpan.FromHours(number)) : null; }
-            return GoDuration.TryParse(AutoCompactionRetention, out TimeSpan time) ? (null, time) : null;
+            bool isTime = DurationText.TryParse(AutoCompactionRetention, TimeSpan.FromHours(1), out TimeSpan time);
+            return isTime ? (null, time) : null;
         }
     }
 }
@@ -100,90 +100,53 @@ internal sealed record DoorSettings
 /// <summary>What is wrong in <see cref="DoorSettings"/>. Looks at nothing but the settings.</summary>
 internal static class DoorRules
 {
-    // The node's own limit on commands.
-    private const int MostRequestBytes = 16 * 1024 * 1024;
-
-    /// <summary>What is wrong, in the operator's words.</summary>
+    /// <summary>Returns the errors, each with the setting's name as the operator wrote it.</summary>
     public static IEnumerable<string> Problems(ServerSettings settings)
     {
         DoorSettings door = settings.Door;
         string Written(SettingKey key) => settings.Written(key);
-        if (door.MaxRequestBytes is < 1024 or > MostRequestBytes)
-        {
-            yield return $"{Written(SettingKeys.MaxRequestBytes)} is {door.MaxRequestBytes}; it must be 1024 to {MostRequestBytes}.";
-        }
 
+        // The value is not shown, because a user may have mistaken this setting for the token itself.
         if (JwtSetting.TryParse(door.AuthToken, out _) is { } defect)
         {
-            yield return $"{Written(SettingKeys.AuthToken)} is '{door.AuthToken}': {defect}.";
+            yield return $"{Written(SettingKeys.AuthToken)} {defect}";
         }
 
-        if (door.AuthTokenSeconds is < 1 or > 31_536_000)
+        string retention = $"{Written(SettingKeys.AutoCompactionRetention)} is '{door.AutoCompactionRetention}'";
+        if (door.ParsedRetention is null)
         {
-            yield return $"{Written(SettingKeys.AuthTokenTtl)} is {door.AuthTokenSeconds}; it must be 1 to 31536000 seconds.";
+            yield return door.AutoCompactionMode == "revision"
+                ? $"{retention}, but the mode revision needs a number of revisions. Use a number such as 10000."
+                : DurationText.Problem(Written(SettingKeys.AutoCompactionRetention), door.AutoCompactionRetention);
         }
-
-        if (door.BcryptCost is < 4 or > 20) { yield return $"{Written(SettingKeys.BcryptCost)} is {door.BcryptCost}; it must be 4 to 20."; }
-        if (door.MaxTxnOps is < 1 or > 10_000) { yield return $"{Written(SettingKeys.MaxTxnOps)} is {door.MaxTxnOps}; it must be 1 to 10000."; }
-        if (door.MaxConcurrentStreams is < 1 or > uint.MaxValue)
+        else if (door.RetentionTime.TotalSeconds is > 0 and < 1 || door.RetentionTime.TotalDays > 3650)
         {
-            yield return $"{Written(SettingKeys.MaxConcurrentStreams)} is {door.MaxConcurrentStreams}; it must be 1 to {uint.MaxValue}.";
-        }
-
-        // Kestrel's least is a second for both.
-        if (door.KeepAliveInterval != TimeSpan.Zero && door.KeepAliveInterval < TimeSpan.FromSeconds(1))
-        {
-            yield return $"{Written(SettingKeys.KeepAliveInterval)} is {door.KeepAliveInterval}; it must be 0 or at least 1s.";
-        }
-
-        if (door.KeepAliveTimeout < TimeSpan.FromSeconds(1))
-        {
-            yield return $"{Written(SettingKeys.KeepAliveTimeout)} is {door.KeepAliveTimeout}; the least is 1s.";
-        }
-
-        foreach (string problem in Choices(door, Written)) { yield return problem; }
-        if (door.ParsedRetention is not { } retention)
-        {
-            yield return $"{Written(SettingKeys.AutoCompactionRetention)} is '{door.AutoCompactionRetention}'; " +
-                (door.AutoCompactionMode == "revision" ? "in mode revision it must be a number of revisions." : "it must be a time such as 10m, or a number of hours.");
-        }
-        else if (retention.Time is { } time && time > TimeSpan.Zero && (time < TimeSpan.FromSeconds(1) || time > TimeSpan.FromDays(3650)))
-        {
-            yield return $"{Written(SettingKeys.AutoCompactionRetention)} is {time}; it must be 0 or 1s to ten years.";
+            yield return $"{retention}, which is out of range. Use 0, or 1s to 3650d.";
         }
 
         foreach ((SettingKey key, ImmutableArray<ServerUrl> urls) in settings.OtherUrls)
         {
             if (urls.FirstOrDefault(u => u.IsTls) is { } url && settings.ClientTls is { HasFiles: false, Auto: false })
             {
-                yield return $"{Written(key)} has '{url}', but there is no certificate; give {Written(SettingKeys.CertFile)} and {Written(SettingKeys.KeyFile)}.";
+                yield return TlsRules.NoCertificate(settings, key, url, TlsSettingKeys.Client);
             }
         }
 
         if (!door.ListenClientHttpUrls.IsEmpty && settings.ListenClientUrls.Any(u => u.IsTls) != door.ListenClientHttpUrls.Any(u => u.IsTls))
         {
-            yield return $"{Written(SettingKeys.ListenClientHttpUrls)} and {Written(SettingKeys.ListenClientUrls)} must be both http or both https, as in etcd.";
+            yield return $"Only one of {Written(SettingKeys.ListenClientHttpUrls)} and "
+                + $"{Written(SettingKeys.ListenClientUrls)} uses TLS. Use http:// for both or https:// for both.";
         }
-    }
 
-    private static IEnumerable<string> Choices(DoorSettings door, Func<SettingKey, string> written)
-    {
-        (SettingKey Key, string Value, string[] Allowed)[] choices =
-        [
-            (SettingKeys.AutoCompactionMode, door.AutoCompactionMode, ["periodic", "revision"]),
-            (SettingKeys.Metrics, door.Metrics, ["basic", "extensive"]),
-            (SettingKeys.LogLevel, door.LogLevel, ["debug", "info", "warn", "error", "dpanic", "panic", "fatal"]),
-            (SettingKeys.LogFormat, door.LogFormat, ["text", "json", "console"]),
-        ];
-        foreach ((SettingKey key, string value, string[] allowed) in choices)
+        if (door.LogOutputs.IsEmpty)
         {
-            if (!allowed.Contains(value)) { yield return $"{written(key)} is '{value}'; it must be {string.Join(", ", allowed[..^1])} or {allowed[^1]}."; }
+            yield return $"{Written(SettingKeys.LogOutputs)} is empty. Use stderr, stdout or a file path.";
         }
 
-        if (door.LogOutputs.IsEmpty) { yield return $"{written(SettingKeys.LogOutputs)} is empty; name stderr, stdout or a file."; }
         if (door.LogOutputs.Length > 1 && door.LogOutputs.Contains("default"))
         {
-            yield return $"{written(SettingKeys.LogOutputs)} has 'default' beside others, which etcd does not take either; write stderr.";
+            yield return $"{Written(SettingKeys.LogOutputs)} has 'default', which cannot be combined with other "
+                + "destinations. Use stderr in its place.";
         }
     }
 }

@@ -12,7 +12,7 @@ internal static class IdleSettings
         {
             foreach (SettingKey key in keys.Where(key => isIdle && settings.WrittenAs.ContainsKey(key.Flag)))
             {
-                yield return $"{settings.Written(key)} has no effect {reason}";
+                yield return $"{settings.Written(key)} has no effect {reason}.";
             }
         }
     }
@@ -28,23 +28,23 @@ internal static class IdleSettings
         return
         [
             ([SettingKeys.QuotaBackendBytes], settings.QuotaBackendBytes < 0,
-                "when it is negative: there is no quota, as with 0"),
+                "when it is negative. There is no quota, as with 0"),
             ([SettingKeys.QuotaBackendBytes],
                 settings.QuotaBackendBytes > 0 && settings.KeyspaceListens.Any(static port => !IsEtcd(port)),
-                "on Redis and Kafka keyspaces: it limits etcd keyspaces only"),
+                "on Redis and Kafka keyspaces. It limits only etcd keyspaces"),
             ([SettingKeys.KeyspaceAdvertise], settings.KeyspaceAdvertises.Any(IsEtcd),
-                "on http:// and https:// ports: it is for the ports of Kafka and Redis"),
+                "on http:// and https:// listeners. It applies to Kafka and Redis listeners"),
             ([SettingKeys.CompactHashCheckTime], !settings.CompactHashCheck, Without(SettingKeys.CompactHashCheck)),
             ([SettingKeys.AutoCompactionMode], door.RetentionTime == TimeSpan.Zero && door.RetentionRevisions == 0,
                 Without(SettingKeys.AutoCompactionRetention)),
             ([SettingKeys.AdminActions], door.AdminActions && door.ListenAdminUrls.IsEmpty,
                 Without(SettingKeys.ListenAdminUrls)),
             ([SettingKeys.AuthTokenTtl], door.Jwt is not null,
-                $"on JSON Web Tokens: give ttl= in {settings.Written(SettingKeys.AuthToken)}"),
+                $"on JSON Web Tokens. Set ttl= in {settings.Written(SettingKeys.AuthToken)}"),
             ([SettingKeys.KeepAliveTimeout], door.KeepAliveInterval == TimeSpan.Zero,
                 $"while {settings.Written(SettingKeys.KeepAliveInterval)} is 0"),
-            ([.. SettingKeys.Traces.Except([SettingKeys.EnableTraces])], !settings.Traces.IsOn,
-                Without(SettingKeys.EnableTraces)),
+            ([SettingKeys.TraceAddress, SettingKeys.TraceServiceName, SettingKeys.TraceInstanceId,
+                SettingKeys.TraceSamplingRate], !settings.Traces.IsOn, Without(SettingKeys.EnableTraces)),
             ([SettingKeys.SelfSignedCertValidity], !makesCertificates, Without(SettingKeys.AutoTls)),
             ([SettingKeys.TlsMinVersion, SettingKeys.TlsMaxVersion, SettingKeys.CipherSuites],
                 !clientTls && !settings.UsesPeerTls, "while no URL uses TLS"),

@@ -7,6 +7,13 @@ namespace Quorate.Settings;
 /// <summary>Reads the file given with <c>--config</c>: one JSON object, comments and trailing commas allowed.</summary>
 internal static class JsonSettings
 {
+    private static readonly JsonReaderOptions Options = new()
+    {
+        AllowTrailingCommas = true,
+        CommentHandling = JsonCommentHandling.Skip,
+        MaxDepth = 8,
+    };
+
     /// <summary>Reads a file. What cannot be used becomes a problem that names file and line.</summary>
     public static List<RawSetting> FromFile(string path, List<string> problems)
     {
@@ -22,17 +29,21 @@ internal static class JsonSettings
     public static List<RawSetting> FromText(string path, ReadOnlySpan<byte> utf8, List<string> problems)
     {
         var found = new List<RawSetting>();
-        var reader = new Utf8JsonReader(utf8, new JsonReaderOptions
-        {
-            AllowTrailingCommas = true,
-            CommentHandling = JsonCommentHandling.Skip,
-            MaxDepth = 8,
-        });
+        var reader = new Utf8JsonReader(utf8, Options);
         try
         {
+            // An empty file is refused, because a truncated one would start a new cluster in the default directory.
+            if (!new Utf8JsonReader([.. utf8, (byte)'\n'], isFinalBlock: false, new(Options)).Read())
+            {
+                problems.Add($"{path} line 1: the file is empty. Add settings, or write {{}} to use the defaults.");
+                return found;
+            }
+
             if (!reader.Read() || reader.TokenType != JsonTokenType.StartObject)
             {
-                problems.Add($"{path} line {Line(utf8, reader)}: the file must be one JSON object, {{ ... }}.");
+                problems.Add(
+                    $"{path} line {Line(utf8, reader)}: the file must contain one JSON object, "
+                    + "for example { \"name\": \"a\" }.");
                 return found;
             }
 
@@ -42,19 +53,23 @@ internal static class JsonSettings
                 string name = reader.GetString()!;
                 reader.Read();
                 string? value = Value(ref reader);
-                SettingKey? key = Array.Find(SettingKeys.All, k => k.Json == name);
+                if (name == "$schema") { continue; } // It is for editors.
+                SettingKey? key = SettingKeys.Find(k => k.Json == name);
                 if (key is null)
                 {
-                    problems.Add($"{path} line {line}: there is no setting '{name}'" +
-                        $"{SettingsBuilder.Hint(name, SettingKeys.All.Select(k => k.Json))}.");
+                    string hint = Spelling.Hint(name, SettingKeys.All.Select(static k => k.Json));
+                    problems.Add(
+                        $"{path} line {line}: '{name}' is not a setting."
+                        + (hint.Length > 0 ? hint : " Remove it, or see 'quorate start --help' for the settings."));
                 }
                 else if (value is null)
                 {
-                    problems.Add($"{path} line {line}: {name} must be text, a number, true or false, or a list of texts.");
+                    problems.Add(
+                        $"{path} line {line}: {name} must be a string, a number, true, false or a list of strings.");
                 }
                 else if (found.Exists(f => f.Key == key))
                 {
-                    problems.Add($"{path} line {line}: {name} is given twice.");
+                    problems.Add($"{path} line {line}: {name} is set twice. Remove one.");
                 }
                 else
                 {
@@ -62,18 +77,23 @@ internal static class JsonSettings
                 }
             }
 
-            if (reader.Read()) { problems.Add($"{path} line {Line(utf8, reader)}: there is text behind the object."); }
+            reader.Read(); // Throws if any text follows the object.
         }
         catch (JsonException e)
         {
             string line = ((e.LineNumber ?? 0) + 1).ToString(CultureInfo.InvariantCulture);
-            string message = e.Message.Split(" LineNumber:")[0]; // The position is said in front, counted from one.
             bool isYaml = Path.GetExtension(path) is ".yml" or ".yaml";
-            problems.Add($"{path} line {line}: this is not JSON: {message}{(isYaml ? " A file in etcd's YAML is for 'quorate etcd --config-file'." : "")}");
+
+            // The parser's own message can quote the rest of the file, which may hold a password.
+            problems.Add(
+                $"{path} line {line}: the text is not valid JSON at column {e.BytePositionInLine + 1}. "
+                + (isYaml
+                    ? "To use an etcd YAML file, run 'quorate etcd --config-file'."
+                    : "Check the quotes, commas and brackets."));
         }
         catch (InvalidOperationException)
         {
-            problems.Add($"{path} line {Line(utf8, reader)}: the text is not valid UTF-8.");
+            problems.Add($"{path} line {Line(utf8, reader)}: the text is not valid UTF-8. Save it as UTF-8.");
         }
 
         return found;

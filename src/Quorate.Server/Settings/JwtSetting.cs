@@ -10,28 +10,46 @@ namespace Quorate.Settings;
 internal sealed record JwtSetting(string Method, string? PublicKey, string? PrivateKey, TimeSpan Life)
 {
     /// <summary>Reads the setting.</summary>
-    /// <returns>What is wrong with it; null if nothing is. No setting and nothing wrong: tokens are simple ones.</returns>
+    /// <returns>Null, or the error as it continues after the setting's name. Simple tokens have no setting.</returns>
     public static string? TryParse(string text, out JwtSetting? setting)
     {
         setting = null;
         string[] parts = text.Split(',');
-        if (parts[0] == "simple") { return parts.Length == 1 ? null : "simple takes no options"; }
-        if (parts[0] != "jwt") { return "the kinds are simple and jwt"; }
+        if (parts[0] == "simple")
+        {
+            return parts.Length == 1 ? null : "has options, but simple tokens take none. Remove the options.";
+        }
+
+        if (parts[0] != "jwt") { return "is not a type of token. Use simple, or jwt with its options."; }
         var given = new Dictionary<string, string>();
         foreach (string part in parts[1..].Where(p => p.Length > 0))
         {
-            if (part.Split('=', 2) is not [{ } name, { Length: > 0 } value]) { return $"'{part}' is not of the form name=value"; }
-            if (name is not ("sign-method" or "pub-key" or "priv-key" or "ttl")) { return $"there is no option '{name}'; there are sign-method, pub-key, priv-key and ttl"; }
-            if (!given.TryAdd(name, value)) { return $"{name} is there twice"; }
+            if (part.Split('=', 2) is not [("sign-method" or "pub-key" or "priv-key" or "ttl") and var name, var value]
+                || value.Length == 0)
+            {
+                return "has an unknown or empty option. Use sign-method=METHOD, pub-key=PATH, priv-key=PATH "
+                    + "and ttl=DURATION.";
+            }
+
+            if (!given.TryAdd(name, value)) { return $"has the option {name} twice. Remove one."; }
         }
 
-        if (given.GetValueOrDefault("sign-method") is not { } method) { return "sign-method is missing"; }
-        if (method == "EdDSA") { return "there is no EdDSA in this version of .NET; take ES256"; }
-        if (!JwtKey.Methods.Contains(method)) { return $"sign-method is '{method}'; it must be one of {string.Join(", ", JwtKey.Methods)}"; }
-        TimeSpan life = TimeSpan.FromMinutes(5); // etcd's default.
-        if (given.GetValueOrDefault("ttl") is { } ttl && (!GoDuration.TryParse(ttl, out life) || life < TimeSpan.FromSeconds(1) || life > TimeSpan.FromDays(365)))
+        string methods = string.Join(", ", JwtKey.Methods);
+        if (given.GetValueOrDefault("sign-method") is not { } method)
         {
-            return $"ttl is '{ttl}'; it must be a time such as 10m, 1s to 365 days";
+            return $"lacks the option sign-method. Add it with one of {methods}.";
+        }
+
+        if (!JwtKey.Methods.Contains(method))
+        {
+            return $"has sign-method={method}, which is not supported. Use one of {methods}.";
+        }
+
+        TimeSpan life = TimeSpan.FromMinutes(5); // etcd's default.
+        if (given.GetValueOrDefault("ttl") is { } ttl
+            && (!DurationText.TryParse(ttl, out life) || life.TotalSeconds < 1 || life.TotalDays > 365))
+        {
+            return $"has ttl={ttl}, which is not valid. Use a duration of 1s to 365d, for example ttl=10m.";
         }
 
         setting = new JwtSetting(method, given.GetValueOrDefault("pub-key"), given.GetValueOrDefault("priv-key"), life);

@@ -10,21 +10,17 @@ namespace Quorate.Settings;
 internal static class MachineProbe
 {
     /// <summary>Tries every port and looks at the data directory. All problems at once; nothing is created or changed.</summary>
-    public static IEnumerable<string> Problems(ServerSettings settings)
+    /// <param name="settings">The settings to check.</param>
+    /// <param name="allowsTakenPorts">Whether a port may be in use, because the server is already running.</param>
+    public static IEnumerable<string> Problems(ServerSettings settings, bool allowsTakenPorts = false)
     {
-        foreach (ServerUrl url in settings.ListenClientUrls)
+        foreach ((SettingKey key, ServerUrl url) in settings.Listeners)
         {
-            if (PortProblem(settings.Written(SettingKeys.ListenClientUrls), url) is { } problem) { yield return problem; }
-        }
-
-        foreach (ServerUrl url in settings.ListenPeerUrls)
-        {
-            if (PortProblem(settings.Written(SettingKeys.ListenPeerUrls), url) is { } problem) { yield return problem; }
-        }
-
-        foreach ((SettingKey key, ServerUrl url) in settings.OtherUrls.SelectMany(o => o.Urls.Select(u => (o.Key, u))))
-        {
-            if (PortProblem(settings.Written(key), url) is { } problem) { yield return problem; }
+            if (url.BindAddress is { } address && BindError(address) is { } error
+                && !(allowsTakenPorts && error == SocketError.AddressAlreadyInUse))
+            {
+                yield return $"{settings.Written(key)} has {url}, {PortProblem(url, error)}";
+            }
         }
 
         var misnamed = new HashSet<SettingKey>();
@@ -56,7 +52,8 @@ internal static class MachineProbe
         }
         catch (Exception e) when (e is ArgumentException or IOException or UnauthorizedAccessException)
         {
-            return $"{settings.Written(SettingKeys.AuthToken)} cannot be used: {e.Message.TrimEnd('.')}.";
+            return $"{settings.Written(SettingKeys.AuthToken)} cannot be used: {e.Message.TrimEnd('.')}. "
+                + "Check the files of pub-key and priv-key.";
         }
     }
 
@@ -91,16 +88,35 @@ internal static class MachineProbe
     /// <summary>True if the port can be bound on the address now.</summary>
     public static bool IsFree(IPEndPoint address) => BindError(address) is null;
 
-    private static string? PortProblem(string writtenAs, ServerUrl url) =>
-        url.BindAddress is { } address && BindError(address) is { } error
-            ? error switch
+    /// <summary>Whether a running server holds the lock of the data directory.</summary>
+    public static bool IsInUse(string dataDirectory)
+    {
+        try
+        {
+            // Taking the lock would create its file.
+            if (File.Exists(Path.Combine(dataDirectory, DataDirectoryLock.FileName)))
             {
-                SocketError.AddressAlreadyInUse => $"{writtenAs} has {url}, but port {url.Port} is taken by another program.",
-                SocketError.AddressNotAvailable => $"{writtenAs} has {url}, but {url.Host} is not an address of this machine.",
-                SocketError.AccessDenied => $"{writtenAs} has {url}, but this user may not use port {url.Port}.",
-                _ => $"{writtenAs} has {url}, which cannot be used: {error}.",
+                DataDirectoryLock.Take(dataDirectory).Dispose();
             }
-            : null;
+
+            return false;
+        }
+        catch (IOException e)
+        {
+            return e is DataDirectoryInUseException;
+        }
+    }
+
+    private static string PortProblem(ServerUrl url, SocketError error) => error switch
+    {
+        SocketError.AddressAlreadyInUse =>
+            $"but port {url.Port} is taken by another process. Stop that process, or use another port.",
+        SocketError.AddressNotAvailable =>
+            $"but {url.Host} is not an address of this machine. Use one that is, or 0.0.0.0 for all interfaces.",
+        SocketError.AccessDenied =>
+            $"but this user is not permitted to listen on port {url.Port}. Use another port, usually above 1023.",
+        _ => $"but the server cannot listen there ({error}). Use another address.",
+    };
 
     private static SocketError? BindError(IPEndPoint address)
     {
@@ -121,15 +137,15 @@ internal static class MachineProbe
     private static string? DirectoryProblem(string writtenAs, string path)
     {
         if (path.Length == 0) { return null; } // Said already.
+        string Problem(string reason) => $"{writtenAs} is '{path}', which cannot be written: {reason.TrimEnd('.')}. "
+            + "Fix its owner and permissions, or use another directory.";
         try
         {
-            return RealFileSystem.Objection(path) is { } objection
-                ? $"{writtenAs} is '{path}', which cannot be written: {objection.Message}"
-                : null;
+            return RealFileSystem.Objection(path) is { } objection ? Problem(objection.Message) : null;
         }
         catch (ArgumentException e)
         {
-            return $"{writtenAs} is '{path}', which cannot be written: {e.Message}";
+            return Problem(e.Message);
         }
     }
 }

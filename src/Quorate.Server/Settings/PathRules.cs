@@ -14,11 +14,13 @@ internal static partial class PathRules
     {
         if (!Unexpanded().IsMatch(path) || File.Exists(path) || Directory.Exists(path)) { return null; } // Something of this very name is there, so it is meant.
         string expanded = Unexpanded().Replace(path, static match => match.Groups["name"] is { Success: true } name ? Variable(name.Value, match) : match.Value == "~" ? Variable("HOME", match) : match.Value);
-        return $"is '{path}', where no shell has expanded {Unexpanded().Match(path).Value}; write {(Unexpanded().IsMatch(expanded) ? "the whole path" : expanded)}";
+        string advice = Unexpanded().IsMatch(expanded) ? "the full path" : expanded;
+        return $"is '{path}', but Quorate does not expand {Unexpanded().Match(path).Value}. Use {advice}";
     }
 
     /// <summary>The same for a path to a file, which is no directory.</summary>
-    public static string? FileObjection(string path) => Directory.Exists(path) ? $"is '{path}', which is a directory; name a file in it" : Objection(path);
+    public static string? FileObjection(string path) =>
+        Directory.Exists(path) ? $"is '{path}', which is a directory. Use the path of a file" : Objection(path);
 
     private static string Variable(string name, Match otherwise) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : otherwise.Value;
 

@@ -38,7 +38,19 @@ internal sealed record ServerSettings
 
     /// <summary>What is listened on besides client and peer URLs.</summary>
     public IEnumerable<(SettingKey Key, ImmutableArray<ServerUrl> Urls)> OtherUrls =>
-        [.. Door.OtherUrls, (SettingKeys.ReadListen, [.. ReadListens.Select(r => r.Url)]), (SettingKeys.KeyspaceListen, [.. KeyspaceListens.Select(k => k.Url)])];
+    [
+        .. Door.OtherUrls,
+        (SettingKeys.ReadListen, [.. ReadListens.Select(r => r.Url)]),
+        .. KeyspaceListens.GroupBy(k => k.Key, k => k.Url).Select(urls => (urls.Key, urls.ToImmutableArray())),
+    ];
+
+    /// <summary>Every address that the server listens on, with the setting that it came from.</summary>
+    public IEnumerable<(SettingKey Key, ServerUrl Url)> Listeners =>
+    [
+        .. ListenClientUrls.Select(static url => (SettingKeys.ListenClientUrls, url)),
+        .. ListenPeerUrls.Select(static url => (SettingKeys.ListenPeerUrls, url)),
+        .. OtherUrls.SelectMany(static other => other.Urls.Select(url => (other.Key, url))),
+    ];
 
     /// <summary>Where members connect.</summary>
     public ImmutableArray<ServerUrl> ListenPeerUrls { get; init; } = [new("http://localhost:2380", "localhost", 2380)];
@@ -157,6 +169,12 @@ internal sealed record ServerSettings
     /// <summary>How the operator wrote each setting that was given: <c>QUORATE_NAME</c>, or <c>a.json line 3, name</c>.</summary>
     public ImmutableSortedDictionary<string, string> WrittenAs { get; init; } = ImmutableSortedDictionary<string, string>.Empty;
 
+    /// <summary>The effective value of each setting as text, by flag. It is empty for a setting without one.</summary>
+    public ImmutableDictionary<string, string> Values { get; init; } = ImmutableDictionary<string, string>.Empty;
+
+    /// <summary>Warnings about the way in which addresses were written.</summary>
+    public ImmutableArray<string> AddressWarnings { get; init; } = [];
+
     /// <summary>This member's peer URLs, and those of all others.</summary>
     public ImmutableArray<ServerUrl> PeerUrls => [.. ListenPeerUrls, .. InitialCluster.Select(m => m.PeerUrl)];
 
@@ -187,127 +205,49 @@ internal sealed record ServerSettings
     {
         if (Name.Length == 0 || Name.AsSpan().IndexOfAny("=, \t") >= 0)
         {
-            yield return $"{Written(SettingKeys.Name)} is '{Name}'; a name is not empty and has no '=', ',' or blank.";
+            yield return $"{Written(SettingKeys.Name)} is '{Name}', which is not a valid member name. "
+                + "Use a name that is not empty and contains no '=', comma or space.";
         }
 
-        if (DataDir.Length == 0) { yield return $"{Written(SettingKeys.DataDir)} is empty; name a directory."; }
+        if (DataDir.Length == 0) { yield return $"{Written(SettingKeys.DataDir)} is empty. Specify a directory."; }
         foreach (string problem in AddressRules.Problems(this)) { yield return problem; }
         foreach (string problem in ClusterRules.Problems(this)) { yield return problem; }
-        foreach (string problem in NumberProblems()) { yield return problem; }
+        foreach (string problem in ValueProblems()) { yield return problem; }
         foreach (string problem in TlsRules.Problems(this)) { yield return problem; }
         foreach (string problem in DoorRules.Problems(this)) { yield return problem; }
         foreach (string problem in TraceSettings.Problems(this)) { yield return problem; }
-        if (InitialClusterState is not ("new" or "existing"))
-        {
-            yield return $"{Written(SettingKeys.InitialClusterState)} is '{InitialClusterState}'; it must be new or existing.";
-        }
     }
 
     /// <summary>What the operator should know and may want so.</summary>
     public IEnumerable<string> Warnings() =>
-        [.. AddressRules.Warnings(this), .. TlsRules.Warnings(this), .. IdleSettings.Warnings(this)];
+        [.. AddressWarnings, .. AddressRules.Warnings(this), .. TlsRules.Warnings(this), .. IdleSettings.Warnings(this)];
 
     /// <summary>How the operator knows this setting.</summary>
     public string Written(SettingKey key) => WrittenAs.GetValueOrDefault(key.Flag, "--" + key.Flag);
 
-    private IEnumerable<string> NumberProblems()
+    // The rules that a range in the table cannot express.
+    private IEnumerable<string> ValueProblems()
     {
-        // Below 10 ms a garbage collection looks like a dead leader; above 10 s nobody notices a dead one (our own bounds).
-        if (HeartbeatMilliseconds is < 10 or > 10_000)
+        // The factor is etcd's.
+        if (ElectionMilliseconds < 5 * HeartbeatMilliseconds)
         {
-            yield return $"{Written(SettingKeys.HeartbeatInterval)} is {HeartbeatMilliseconds} ms; it must be 10 to 10000.";
+            yield return $"{Written(SettingKeys.ElectionTimeout)} is {ElectionMilliseconds}ms, which is less than five "
+                + $"times {Written(SettingKeys.HeartbeatInterval)} ({HeartbeatMilliseconds}ms). "
+                + $"Use at least {5 * HeartbeatMilliseconds}ms, or shorten the heartbeat interval.";
         }
 
-        // etcd's bounds: five heartbeats, and 50 s.
-        if (ElectionMilliseconds > 50_000)
+        if (Zone.Length > MemberTraits.MostZoneBytes
+            || Zone.Any(static c => !char.IsAsciiLetterOrDigit(c) && c is not ('.' or '-' or '_' or '/'))
+            || (Zone.Length > 0 && Zone.Split('/').Contains("")))
         {
-            yield return $"{Written(SettingKeys.ElectionTimeout)} is {ElectionMilliseconds} ms; the most is 50000.";
-        }
-        else if (ElectionMilliseconds < 5L * HeartbeatMilliseconds)
-        {
-            yield return $"{Written(SettingKeys.ElectionTimeout)} is {ElectionMilliseconds} ms; the least is five times " +
-                $"{Written(SettingKeys.HeartbeatInterval)}, {5L * HeartbeatMilliseconds} ms.";
+            yield return $"{Written(SettingKeys.Zone)} is '{Zone}', which is not a valid zone. Use a path such as "
+                + $"eu-1/rack-2, with at most {MemberTraits.MostZoneBytes} letters, digits, '.', '-', '_' and '/'.";
         }
 
-        // The door's bounds: below, every watcher is written to ten times a second for nothing.
-        if (WatchProgressInterval < TimeSpan.FromMilliseconds(100) || WatchProgressInterval > TimeSpan.FromDays(1))
+        if (Wal.SegmentBytes % 4096 is > 0 and var excess)
         {
-            yield return $"{Written(SettingKeys.WatchProgressInterval)} is {WatchProgressInterval}; it must be 100ms to 24h.";
-        }
-
-        // Below, one comparison would hardly end before the next; above, it is a typo.
-        if (CorruptCheckTime != TimeSpan.Zero && !IsCheckTime(CorruptCheckTime))
-        {
-            yield return $"{Written(SettingKeys.CorruptCheckTime)} is {CorruptCheckTime}; it must be 0, or 1s to 365 days.";
-        }
-
-        if (!IsCheckTime(CompactHashCheckTime))
-        {
-            yield return $"{Written(SettingKeys.CompactHashCheckTime)} is {CompactHashCheckTime}; it must be 1s to 365 days.";
-        }
-
-        if (Zone.Length > MemberTraits.MostZoneBytes || Zone.Any(static c => !char.IsAsciiLetterOrDigit(c) && c is not ('.' or '-' or '_' or '/')) || Zone.StartsWith('/') || Zone.EndsWith('/') || Zone.Contains("//", StringComparison.Ordinal))
-        {
-            yield return $"{Written(SettingKeys.Zone)} is '{Zone}'; it is region/rack, each of letters, digits, '.', '-' and '_', at most {MemberTraits.MostZoneBytes} together.";
-        }
-
-        if (MemberWeight is < 0 or > 1L << 40) { yield return $"{Written(SettingKeys.MemberWeight)} is {MemberWeight}; it must be 0 to 1099511627776."; }
-
-        // Below, a restart would set copies going.
-        if (ReplaceAfter != TimeSpan.Zero && (ReplaceAfter < TimeSpan.FromSeconds(5) || ReplaceAfter > TimeSpan.FromDays(365)))
-        {
-            yield return $"{Written(SettingKeys.ReplaceAfter)} is {ReplaceAfter}; it must be 0, or 5s to 365 days.";
-        }
-
-        if (MoveBytesPerSecond is < 1 << 20 or > 1L << 40)
-        {
-            yield return $"{Written(SettingKeys.MoveBytesPerSecond)} is {MoveBytesPerSecond}; it must be 1048576 to 1099511627776.";
-        }
-
-        if (SnapshotCount < 1) { yield return $"{Written(SettingKeys.SnapshotCount)} is {SnapshotCount}; the least is 1."; }
-
-        // At most 1 GiB each: a typo of three digits must not take the machine's memory or disk.
-        if (Engine.MemTableBytes is < 65_536 or > 1 << 30)
-        {
-            yield return $"{Written(SettingKeys.MemTableBytes)} is {Engine.MemTableBytes}; it must be 65536 to 1073741824.";
-        }
-
-        if (BlockCacheBytes is < 1 << 20 or > 1L << 40)
-        {
-            yield return $"{Written(SettingKeys.BlockCacheBytes)} is {BlockCacheBytes}; it must be 1048576 to 1099511627776.";
-        }
-
-        if (KeyCacheBytes is < 0 or > 1L << 40)
-        {
-            yield return $"{Written(SettingKeys.KeyCacheBytes)} is {KeyCacheBytes}; it must be 0 to 1099511627776.";
-        }
-
-        // Below, an answer of the largest size that is made whole would find no room.
-        if (RequestMemoryBytes is < 1 << 24 or > 1L << 40)
-        {
-            yield return $"{Written(SettingKeys.RequestMemoryBytes)} is {RequestMemoryBytes}; it must be 16777216 to 1099511627776.";
-        }
-
-        if (ScrubBytesPerSecond is < 0 or > 1L << 40)
-        {
-            yield return $"{Written(SettingKeys.ScrubBytesPerSecond)} is {ScrubBytesPerSecond}; it must be 0 to 1099511627776.";
-        }
-
-        // Below, not even the commands that keep leases alive get through in their time.
-        if (SlowedWriteBytes is < 65_536 or > 1L << 40)
-        {
-            yield return $"{Written(SettingKeys.SlowedWriteBytes)} is {SlowedWriteBytes}; it must be 65536 to 1099511627776.";
-        }
-
-        if (MergeSyncTarget < TimeSpan.Zero || MergeSyncTarget > TimeSpan.FromMinutes(1))
-        {
-            yield return $"{Written(SettingKeys.MergeSyncTarget)} is {MergeSyncTarget}; it must be 0s to 1m.";
-        }
-
-        if (Wal.SegmentBytes is < 65_536 or > 1 << 30 || Wal.SegmentBytes % 4096 != 0)
-        {
-            yield return $"{Written(SettingKeys.WalSegmentBytes)} is {Wal.SegmentBytes}; " +
-                "it must be 65536 to 1073741824 and a multiple of 4096.";
+            yield return $"{Written(SettingKeys.WalSegmentBytes)} is {Wal.SegmentBytes} bytes, which is not a multiple "
+                + $"of 4096. Use {SizeText.Format(Wal.SegmentBytes - excess)}, for example.";
         }
     }
 
@@ -322,6 +262,4 @@ internal sealed record ServerSettings
 
     /// <summary>The same for answers to clients.</summary>
     internal static long RequestMemoryShare(long memory) => Math.Clamp(memory / 4, 1L << 25, 1L << 32);
-
-    private static bool IsCheckTime(TimeSpan time) => time >= TimeSpan.FromSeconds(1) && time <= TimeSpan.FromDays(365);
 }

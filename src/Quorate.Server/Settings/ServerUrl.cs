@@ -41,47 +41,19 @@ internal sealed record ServerUrl(string Text, string Host, int Port)
     /// <inheritdoc/>
     public override string ToString() => Text;
 
-    /// <summary>Reads one URL to connect to.</summary>
-    /// <returns>What is wrong with it, as the end of a sentence that starts with the setting's name; null if nothing is.</returns>
+    /// <summary>Parses a member's URL from the cluster's records, where no part may be left out.</summary>
+    /// <returns>Null, or the error as the end of a sentence that starts with the owner of the URL.</returns>
     public static string? TryParse(string text, out ServerUrl? url)
     {
-        if (TryParseOwn(text, out url) is { } problem) { return problem; }
-        if (url!.Port > 0) { return null; }
-        url = null;
-        return $"has '{text}'; the port must be 1 to 65535";
-    }
-
-    /// <summary>Reads one URL of a server itself, which may leave the choice of the port to the system: port 0.</summary>
-    /// <returns>As of <see cref="TryParse"/>.</returns>
-    public static string? TryParseOwn(string text, out ServerUrl? url) => TryParseOwn(text, [UrlScheme.Http], out url);
-
-    /// <summary>As above, where several protocols are spoken.</summary>
-    public static string? TryParseOwn(string text, IReadOnlyList<UrlScheme> schemes, out ServerUrl? url)
-    {
-        url = null;
-        if (text.Length == 0) { return "has an empty URL"; }
-        int end = text.IndexOf("://", StringComparison.Ordinal);
-        if (end < 0) { return $"has '{text}', which is not a URL; write {schemes[0].Clear}://{text}"; }
-        if (UrlScheme.Find(text[..end], schemes) is not { } scheme) { return $"has '{text}'; the scheme must be {UrlScheme.Names(schemes)}"; }
-        string prefix = text[..end].ToLowerInvariant() + "://";
-        string rest = text[prefix.Length..].TrimEnd('/');
-        if (rest.AsSpan().IndexOfAny("/?#@ ") >= 0) { return $"has '{text}'; write only {prefix}host:port"; }
-        int colon = rest.LastIndexOf(':');
-        if (colon < 0 || rest.EndsWith(']')) { return $"has '{text}', which lacks a port; write {prefix}{rest}:{scheme.UsualPort} or the like"; }
-        string host = rest[..colon];
-        if (host.Length == 0) { return $"has '{text}', which lacks a host; write {prefix}0.0.0.0:{rest[1..]} to mean all addresses"; }
-
-        // An IPv6 address stands in brackets (RFC 3986, 3.2.2), but the first release took it without, and so may the cluster's records have it. It is passed on as it should be.
-        if (host.Contains(':', StringComparison.Ordinal) && !host.StartsWith('[')) { (host, rest) = ($"[{host}]", $"[{host}]{rest[colon..]}"); }
-
-        if (!int.TryParse(rest[(rest.LastIndexOf(':') + 1)..], NumberStyles.None, CultureInfo.InvariantCulture, out int port) || port > 65535)
+        if (AddressText.TryParse("", text, AddressForm.Client, out url, out _)
+            && text.Contains("://", StringComparison.Ordinal) && text.Contains(url.Host, StringComparison.Ordinal))
         {
-            return $"has '{text}'; the port must be 1 to 65535";
+            return null;
         }
 
-        if (host.StartsWith('[') && host.EndsWith(']')) { host = host[1..^1]; }
-        if (Uri.CheckHostName(host) == UriHostNameType.Unknown) { return $"has '{text}'; '{host}' is not a host name or IP address"; }
-        url = new ServerUrl(prefix + rest, host, port) { Scheme = scheme };
-        return null;
+        url = null;
+        return AddressText.SecretProblem("", text) is null
+            ? $"has '{text}', which is not a URL of the form http://HOST:PORT or https://HOST:PORT"
+            : "has a URL with a user name, a password or options";
     }
 }

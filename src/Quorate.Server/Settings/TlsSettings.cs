@@ -86,9 +86,6 @@ internal static class TlsNames
         _ => null,
     };
 
-    /// <summary>True if <see cref="Versions"/> knows it.</summary>
-    public static bool IsVersion(string text) => text is "TLS1.2" or "TLS1.3";
-
     /// <summary>A suite of TLS 1.2 by its IANA name, or by Go's older one for ChaCha20; null if there is none.</summary>
     public static TlsCipherSuite? Suite(string name)
     {

@@ -1,3 +1,4 @@
+using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Traces;
 
 namespace Quorate.Settings;
@@ -7,6 +8,8 @@ internal sealed record TraceSettings
 {
     /// <summary>The address that stands for none: the dashboard alone shows traces.</summary>
     public const string Nowhere = "none";
+
+    private static readonly AddressForm Grpc = new(new UrlScheme("grpc", "grpcs", 4317));
 
     /// <summary>Whether any is.</summary>
     public bool IsOn { get; init; }
@@ -35,12 +38,10 @@ internal sealed record TraceSettings
         TraceSettings traces = settings.Traces;
         if (traces.Address != Nowhere && !TryParse(traces.Address, out _))
         {
-            yield return $"{settings.Written(SettingKeys.TraceAddress)} is '{traces.Address}'; it must be host:port of a collector (OTLP/gRPC), its URL, http://host:4318 (OTLP/HTTP), or {Nowhere}.";
-        }
-
-        if (traces.SamplesPerMillion is < 0 or > 1_000_000)
-        {
-            yield return $"{settings.Written(SettingKeys.TraceSamplingRate)} is {traces.SamplesPerMillion}; it must be 0 to 1000000, of a million requests.";
+            string name = settings.Written(SettingKeys.TraceAddress);
+            yield return AddressText.SecretProblem(name, traces.Address)
+                ?? $"{name} is '{traces.Address}', which is not the address of a collector. Use HOST:PORT for "
+                + $"OTLP/gRPC, a URL such as http://localhost:4318 for OTLP/HTTP, or {Nowhere}.";
         }
     }
 
@@ -48,12 +49,16 @@ internal sealed record TraceSettings
     private static bool TryParse(string address, out OtlpTarget? target)
     {
         target = null;
-        string text = address.Contains("://", StringComparison.Ordinal) ? address : "grpc://" + address;
-        if (!Uri.TryCreate(text, UriKind.Absolute, out Uri? url) || url.Host.Length == 0 || url.UserInfo.Length > 0) { return false; }
-        if (url.Scheme is "http" or "https") { target = new(url.AbsolutePath == "/" ? new Uri(url, "v1/traces") : url, IsGrpc: false, []); }
-        else if (url is { Scheme: "grpc" or "grpcs", Port: > 0, PathAndQuery: "/" or "" })
+        if (address != Nowhere && AddressText.TryParse("", address, Grpc, out ServerUrl? grpc, out _))
         {
-            target = new(new UriBuilder(url.Scheme == "grpcs" ? "https" : "http", url.Host, url.Port).Uri, IsGrpc: true, []);
+            // A URL needs its port, because OpenTelemetry reads one without a port as port 80 or 443.
+            if (address.Contains("://", StringComparison.Ordinal) && address.Count(':') == 1) { return false; }
+            target = new(new UriBuilder(grpc.IsTls ? "https" : "http", grpc.Host, grpc.Port).Uri, IsGrpc: true, []);
+        }
+        else if (Uri.TryCreate(address, UriKind.Absolute, out Uri? url)
+            && url is { Scheme: "http" or "https", Host.Length: > 0, UserInfo: "" })
+        {
+            target = new(url.AbsolutePath == "/" ? new Uri(url, "v1/traces") : url, IsGrpc: false, []);
         }
 
         return target is not null;

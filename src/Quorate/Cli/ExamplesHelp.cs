@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Invocation;
+using Quorate.Host;
 
 namespace Quorate.Cli;
 
@@ -39,7 +40,7 @@ internal sealed class ExamplesHelp : SynchronousCommandLineAction
     /// <inheritdoc/>
     public override int Invoke(ParseResult parseResult)
     {
-        int result = _help.Invoke(parseResult);
+        int result = SettingHelp.Invoke(_help, parseResult);
         TextWriter output = parseResult.InvocationConfiguration.Output;
         if (parseResult.CommandResult.Command is Verb { Examples.Count: > 0 } verb)
         {

@@ -136,7 +136,11 @@ internal sealed partial class DevNode : IDisposable
         // Run by `dotnet quorate.dll`, the program is dotnet and needs to be told the assembly.
         if (Path.GetFileNameWithoutExtension(program) == "dotnet") { start.ArgumentList.Add(Path.Combine(AppContext.BaseDirectory, "quorate.dll")); }
         foreach (string argument in _arguments) { start.ArgumentList.Add(argument); }
-        foreach (SettingKey key in SettingKeys.All) { start.Environment.Remove(key.Variable); }
+        foreach (SettingKey key in SettingKeys.All.SelectMany(static key => key.Spellings))
+        {
+            start.Environment.Remove(key.Variable);
+        }
+
         start.Environment.Remove("QUORATE_CONFIG");
         Process process = Process.Start(start)!;
         _process = process; // The one before is not disposed of: other threads may be asking whether it runs.

@@ -11,7 +11,7 @@ internal static class EtcdCommand
     private static readonly string Called = ProgramName.IsEtcd ? "etcd" : "quorate etcd";
 
     private const string Summary =
-        "Run one server with etcd's own flags and ETCD_* variables, so that scripts written for etcd start it.";
+        "Run one server with etcd's flags and ETCD_* variables, as a drop-in replacement for etcd.";
 
     /// <summary>The verb in the tree of verbs, for help only: <see cref="RunAsync"/> reads its arguments by Go's rules.</summary>
     public static Command Create() => new Verb("etcd", Summary) { TreatUnmatchedTokensAsErrors = false };
@@ -75,39 +75,41 @@ internal static class EtcdCommand
 
     // etcd listens wherever it is told to; so do we here, but not silently.
     private static IEnumerable<string> PlaintextWarnings(ServerSettings settings) =>
-        settings.ListenClientUrls.Concat(settings.ListenPeerUrls).Concat(settings.OtherUrls.SelectMany(u => u.Urls)).Where(u => !u.IsLoopback && !u.IsTls)
-            .Select(u => $"{u} can be reached by other machines and is not encrypted");
+        settings.Listeners.Select(static listener => listener.Url).Where(static url => !url.IsLoopback && !url.IsTls)
+            .Select(static url => $"{url} is not encrypted, and other machines can reach it.");
 
     private static void WriteHelp(TextWriter output)
     {
         output.WriteLine(Summary);
         output.WriteLine();
         output.WriteLine("Usage:");
-        output.WriteLine("  quorate etcd [flags]        one dash or two; --flag=value or --flag value");
-        output.WriteLine("  etcd [flags]                the same, by a link of that name to this program");
+        output.WriteLine("  quorate etcd [flags]");
+        output.WriteLine("  etcd [flags]            through a link named etcd to this program");
         output.WriteLine();
-        output.WriteLine("Flags (each is a variable too: --data-dir is ETCD_DATA_DIR):");
-        output.WriteLine("  --config-file path");
-        output.WriteLine("      etcd's YAML file. Flags and variables do not count beside it.");
-        output.WriteLine("  --feature-gates list");
-        output.WriteLine("      Name=true,...: etcd's gates are known; CompactHashCheck and InitialCorruptCheck act, the others have no effect.");
-        output.WriteLine("  --version");
-        output.WriteLine("      The version of etcd whose API is served, and this program's.");
-        foreach (SettingKey key in EtcdFlags.Supported)
+        output.WriteLine("A flag takes one dash or two, as --flag=value or --flag value.");
+        output.WriteLine("Each flag is also an environment variable: --data-dir is ETCD_DATA_DIR.");
+        output.WriteLine();
+        output.WriteLine("Options:");
+        SettingHelp.WriteEntry(
+            output, "--config-file <path>", "An etcd YAML file. If it is set, other flags and variables are ignored.");
+        SettingHelp.WriteEntry(
+            output, "--feature-gates <list>",
+            "etcd's feature gates, as Name=true. Only CompactHashCheck and InitialCorruptCheck have an effect.");
+        SettingHelp.WriteEntry(output, "--version", "Print the version of the etcd API and of Quorate.");
+        output.WriteLine();
+        SettingHelp.Write(
+            output, EtcdFlags.Supported.Select(static key => key with { Default = key.EtcdDefault ?? key.Default }));
+        output.WriteLine("Aliases:");
+        foreach ((string flag, SettingKey key) in EtcdFlags.Renamed)
         {
-            output.WriteLine(key.IsSwitch ? $"  --{key.Flag}" : $"  --{key.Flag} {key.Value}");
-            output.WriteLine($"      {key.Help.Replace("NAME.quorate", "NAME.etcd", StringComparison.Ordinal)
-                .Replace("quorate-cluster", "etcd-cluster", StringComparison.Ordinal).Replace("Default: quorate.", "Default: etcd.", StringComparison.Ordinal)}");
+            output.WriteLine($"  --{flag}: {(EtcdFlags.Supported.Contains(key) ? $"--{key.Flag}" : key.Help)}");
         }
 
         output.WriteLine();
-        output.WriteLine("Other names:");
-        foreach ((string flag, SettingKey key) in EtcdFlags.Renamed) { output.WriteLine($"  --{flag}: {key.Help}"); }
-        output.WriteLine();
-        output.WriteLine("Accepted, without effect:");
+        output.WriteLine("Accepted, but without effect:");
         foreach ((string flag, (bool _, string why)) in EtcdFlags.Pointless) { output.WriteLine($"  --{flag}: {why}"); }
         output.WriteLine();
-        output.WriteLine("Refused:");
+        output.WriteLine("Not supported:");
         foreach ((string flag, (bool _, string why)) in EtcdFlags.Refused) { output.WriteLine($"  --{flag}: {why}"); }
         output.WriteLine();
         output.WriteLine("Examples:");

@@ -53,14 +53,15 @@ internal static class EtcdConfigFile
         {
             // For a tab the parser names the line where the group begins.
             int tab = e.Message.Contains("invalid tab", StringComparison.Ordinal) ? Array.FindIndex(text.Split('\n'), line => line.TrimStart(' ').StartsWith('\t')) : -1;
-            result.Problems.Add($"{path} line {(tab < 0 ? e.Start.Line : tab + 1)}: this is not YAML: {e.Message.TrimEnd('.')}");
+            long number = tab < 0 ? e.Start.Line : tab + 1;
+            result.Problems.Add($"{path} line {number}: the text is not valid YAML: {e.Message.TrimEnd('.')}");
             return;
         }
 
         if (yaml.Documents.Count == 0) { return; }
         if (yaml.Documents[0].RootNode is not YamlMappingNode root)
         {
-            result.Problems.Add($"{path}: the file must be a list of 'flag: value' lines");
+            result.Problems.Add($"{path}: the file must be a YAML mapping with 'flag: value' lines");
             return;
         }
 
@@ -80,7 +81,7 @@ internal static class EtcdConfigFile
             }
             else if (!IsNothing(value))
             {
-                result.Problems.Add($"{path} line {key.Start.Line}: {name} must be a group of settings");
+                result.Problems.Add($"{path} line {key.Start.Line}: {name} must be a mapping of settings");
             }
         }
     }
@@ -97,19 +98,22 @@ internal static class EtcdConfigFile
         {
             // etcd says nothing at all. A word may do for most, but who writes data_dir must not find the data in another directory.
             string written = key.ToString();
-            string? meant = known.FirstOrDefault(k => SettingsBuilder.IsSameWord(k, written));
-            if (meant == SettingKeys.DataDir.Flag) { result.Problems.Add($"{writtenAs} is no setting of etcd; write {meant}"); }
-            else { result.Warnings.Add($"{writtenAs} is no setting of etcd and has no effect{(meant is null ? SettingsBuilder.Hint(written, known) : $"; write {meant}")}"); }
+            string? meant = known.FirstOrDefault(k => Spelling.IsSameWord(k, written));
+            string hint = meant is null ? Spelling.Hint(written, known) : $" Use {meant}.";
+            string unknown = $"{writtenAs} is not an etcd setting";
+            if (meant == SettingKeys.DataDir.Flag) { result.Problems.Add($"{unknown}.{hint}"); }
+            else { result.Warnings.Add($"{unknown} and has no effect.{hint}"); }
             return;
         }
 
         string? text = Text(value);
-        if (text is null) { result.Problems.Add($"{writtenAs} must be a text, a number, true or false, or a list of texts"); }
+        if (text is null) { result.Problems.Add($"{writtenAs} must be a single value or a list of values"); }
         else { EtcdFlags.Take(flag, IsNanoseconds(flag, text) ? text + "ns" : text, writtenAs, result); }
     }
 
     private static bool IsNanoseconds(string flag, string text) =>
-        EtcdFlags.Setting(flag) is { Value: "time" } && long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out _);
+        EtcdFlags.Setting(flag) is { Value: "duration", BareUnit: null }
+        && long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out _);
 
     private static bool IsNothing(YamlNode value) => value is YamlScalarNode { Value: null or "" } or YamlScalarNode { Style: ScalarStyle.Plain, Value: "null" or "Null" or "NULL" or "~" };
 

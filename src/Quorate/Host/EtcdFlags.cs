@@ -26,7 +26,21 @@ internal static class EtcdFlags
         SettingKeys.InitialClusterToken, SettingKeys.InitialClusterState, SettingKeys.SnapshotCount,
         SettingKeys.HeartbeatInterval, SettingKeys.ElectionTimeout, SettingKeys.WatchProgressInterval, SettingKeys.QuotaBackendBytes,
         SettingKeys.CorruptCheckTime, SettingKeys.CompactHashCheckTime, SettingKeys.ConfirmIdentity,
-        .. SettingKeys.Tls, .. SettingKeys.Door, .. SettingKeys.Traces, .. SettingKeys.Dashboard,
+        SettingKeys.CertFile, SettingKeys.KeyFile, SettingKeys.TrustedCaFile, SettingKeys.ClientCertAuth,
+        SettingKeys.ClientCrlFile, SettingKeys.ClientCertAllowedHostname, SettingKeys.AutoTls,
+        SettingKeys.PeerCertFile, SettingKeys.PeerKeyFile, SettingKeys.PeerClientCertFile,
+        SettingKeys.PeerClientKeyFile, SettingKeys.PeerTrustedCaFile, SettingKeys.PeerClientCertAuth,
+        SettingKeys.PeerCrlFile, SettingKeys.PeerCertAllowedCn, SettingKeys.PeerCertAllowedHostname,
+        SettingKeys.PeerAutoTls, SettingKeys.SelfSignedCertValidity, SettingKeys.TlsMinVersion,
+        SettingKeys.TlsMaxVersion, SettingKeys.CipherSuites,
+        SettingKeys.AuthToken, SettingKeys.AuthTokenTtl, SettingKeys.BcryptCost, SettingKeys.ProtectMemberList,
+        SettingKeys.MaxRequestBytes, SettingKeys.MaxTxnOps, SettingKeys.MaxConcurrentStreams,
+        SettingKeys.KeepAliveInterval, SettingKeys.KeepAliveTimeout, SettingKeys.AutoCompactionMode,
+        SettingKeys.AutoCompactionRetention, SettingKeys.ListenMetricsUrls, SettingKeys.ListenClientHttpUrls,
+        SettingKeys.Metrics, SettingKeys.Cors, SettingKeys.HostWhitelist,
+        SettingKeys.LogLevel, SettingKeys.LogOutputs, SettingKeys.LogFormat,
+        SettingKeys.EnableTraces, SettingKeys.TraceAddress, SettingKeys.TraceServiceName, SettingKeys.TraceInstanceId,
+        SettingKeys.TraceSamplingRate, SettingKeys.ListenAdminUrls, SettingKeys.AdminActions,
     ];
 
     /// <summary>Other names of etcd's for settings of ours: what was called "experimental" once, or is a feature gate by now.</summary>
@@ -52,56 +66,60 @@ internal static class EtcdFlags
         new Dictionary<string, (bool, string)>
         {
             // The log and the store are not etcd's.
-            ["max-snapshots"] = (false, "old files are removed as soon as nothing needs them"),
-            ["max-wals"] = (false, "old segments are recycled as soon as nothing needs them"),
-            ["snapshot-catchup-entries"] = (false, "the log keeps a number of bytes for followers that lag"),
-            ["experimental-snapshot-catchup-entries"] = (false, "the log keeps a number of bytes for followers that lag"),
-            ["backend-batch-interval"] = (false, "there is no second database to commit to"),
-            ["backend-batch-limit"] = (false, "there is no second database to commit to"),
+            ["max-snapshots"] = (false, "old files are removed when they are no longer needed"),
+            ["max-wals"] = (false, "old segments are recycled when they are no longer needed"),
+            ["snapshot-catchup-entries"] = (false, "the log for lagging followers is limited by size"),
+            ["experimental-snapshot-catchup-entries"] = (false, "the log for lagging followers is limited by size"),
+            ["backend-batch-interval"] = (false, "there is no separate backend database"),
+            ["backend-batch-limit"] = (false, "there is no separate backend database"),
             ["backend-bbolt-freelist-type"] = (false, "the store is not bbolt"),
             ["experimental-backend-bbolt-freelist-type"] = (false, "the store is not bbolt"),
             ["bootstrap-defrag-threshold-megabytes"] = (false, "there is nothing to defragment"),
             ["experimental-bootstrap-defrag-threshold-megabytes"] = (false, "there is nothing to defragment"),
-            ["experimental-stop-grpc-service-on-defrag"] = (true, "defragmentation stops nothing"),
+            ["experimental-stop-grpc-service-on-defrag"] = (true, "defragmentation does not block requests"),
             ["memory-mlock"] = (true, "the store is not mapped into memory"),
             ["experimental-memory-mlock"] = (true, "the store is not mapped into memory"),
-            ["compaction-batch-limit"] = (false, "compacted versions go with the rewriting of files"),
-            ["experimental-compaction-batch-limit"] = (false, "compacted versions go with the rewriting of files"),
-            ["compaction-sleep-interval"] = (false, "compacted versions go with the rewriting of files"),
-            ["experimental-compaction-sleep-interval"] = (false, "compacted versions go with the rewriting of files"),
-            ["experimental-txn-mode-write-with-shared-buffer"] = (true, "a transaction reads the state that it writes to"),
+            ["compaction-batch-limit"] = (false, "table merges remove compacted revisions"),
+            ["experimental-compaction-batch-limit"] = (false, "table merges remove compacted revisions"),
+            ["compaction-sleep-interval"] = (false, "table merges remove compacted revisions"),
+            ["experimental-compaction-sleep-interval"] = (false, "table merges remove compacted revisions"),
+            ["experimental-txn-mode-write-with-shared-buffer"] = (true, "transactions have no separate read buffer"),
             // Always on.
             ["enable-grpc-gateway"] = (true, "the JSON gateway is always on"),
-            ["client-cert-file"] = (false, "a member does not call its own client port"),
-            ["client-key-file"] = (false, "a member does not call its own client port"),
-            ["pre-vote"] = (true, "pre-votes are always asked for"),
-            ["strict-reconfig-check"] = (true, "unsafe changes of membership are always refused"),
+            ["client-cert-file"] = (false, "a member does not connect to its own client port"),
+            ["client-key-file"] = (false, "a member does not connect to its own client port"),
+            ["pre-vote"] = (true, "pre-vote is always enabled"),
+            ["strict-reconfig-check"] = (true, "unsafe membership changes are always refused"),
             ["initial-election-tick-advance"] = (true, "the first election is not delayed"),
-            ["experimental-enable-lease-checkpoint"] = (true, "what is left of a lease is always replicated"),
-            ["experimental-enable-lease-checkpoint-persist"] = (true, "what is left of a lease is always replicated"),
+            ["experimental-enable-lease-checkpoint"] = (true, "lease TTLs are always replicated"),
+            ["experimental-enable-lease-checkpoint-persist"] = (true, "lease TTLs are always replicated"),
             // Limits that there are none of here.
-            ["grpc-keepalive-min-time"] = (false, "the server sets no bound to pings"),
+            ["grpc-keepalive-min-time"] = (false, "the server does not limit the rate of pings"),
             ["max-learners"] = (false, "the number of learners is not limited"),
-            ["raft-read-timeout"] = (false, "links between members have timeouts of their own"),
-            ["raft-write-timeout"] = (false, "links between members have timeouts of their own"),
-            ["downgrade-check-time"] = (false, "there is no downgrade to watch"),
-            ["next-cluster-version-compatible"] = (true, "there is no downgrade to prepare for"),
-            ["experimental-downgrade-check-time"] = (false, "there is no downgrade to watch"),
+            ["raft-read-timeout"] = (false, "peer connections have their own timeouts"),
+            ["raft-write-timeout"] = (false, "peer connections have their own timeouts"),
+            ["downgrade-check-time"] = (false, "etcd's downgrades do not apply"),
+            ["next-cluster-version-compatible"] = (true, "etcd's downgrades do not apply"),
+            ["experimental-downgrade-check-time"] = (false, "etcd's downgrades do not apply"),
             ["socket-reuse-port"] = (true, "ports are not shared"),
             ["socket-reuse-address"] = (true, "addresses are reused"),
-            ["experimental-peer-skip-client-san-verification"] = (true, "a peer's certificate is compared with its URL, not with where it calls from"),
-            ["peer-skip-client-san-verification"] = (true, "a peer's certificate is compared with its URL, not with where it calls from"),
+            ["experimental-peer-skip-client-san-verification"] =
+                (true, "a peer's certificate is verified against its URL, not its source address"),
+            ["peer-skip-client-san-verification"] =
+                (true, "a peer's certificate is verified against its URL, not its source address"),
             // Log, profiles.
-            ["logger"] = (false, "there is one logger; --log-format has a choice"),
+            ["logger"] = (false, "there is one logger; use --log-format to choose its format"),
             ["log-output"] = (false, "use --log-outputs"),
             ["log-package-levels"] = (false, "use --log-level"),
             ["debug"] = (true, "use --log-level=debug"),
             ["log-rotation-config-json"] = (false, "files are not rotated"),
             ["warning-apply-duration"] = (false, "slow requests are not logged"),
             ["experimental-warning-apply-duration"] = (false, "slow requests are not logged"),
-            ["warning-unary-request-duration"] = (false, "slow requests are not logged; --metrics extensive measures all"),
-            ["experimental-warning-unary-request-duration"] = (false, "slow requests are not logged; --metrics extensive measures all"),
-            ["enable-pprof"] = (true, "dotnet-counters and dotnet-trace look into the process"),
+            ["warning-unary-request-duration"] =
+                (false, "slow requests are not logged; --metrics extensive records all latencies"),
+            ["experimental-warning-unary-request-duration"] =
+                (false, "slow requests are not logged; --metrics extensive records all latencies"),
+            ["enable-pprof"] = (true, "use dotnet-counters and dotnet-trace for profiling"),
             // The v2 API, and the ways to find members that are refused below.
             ["enable-v2"] = (true, "there is no v2 API"),
             ["experimental-enable-v2v3"] = (false, "there is no v2 API"),
@@ -111,21 +129,21 @@ internal static class EtcdFlags
             ["proxy-dial-timeout"] = (false, "there is no proxy mode"),
             ["proxy-write-timeout"] = (false, "there is no proxy mode"),
             ["proxy-read-timeout"] = (false, "there is no proxy mode"),
-            ["discovery-fallback"] = (false, "it belongs to a way of discovery"),
-            ["discovery-proxy"] = (false, "it belongs to a way of discovery"),
-            ["discovery-srv-name"] = (false, "it belongs to a way of discovery"),
-            ["discovery-token"] = (false, "it belongs to a way of discovery"),
-            ["discovery-dial-timeout"] = (false, "it belongs to a way of discovery"),
-            ["discovery-request-timeout"] = (false, "it belongs to a way of discovery"),
-            ["discovery-keepalive-time"] = (false, "it belongs to a way of discovery"),
-            ["discovery-keepalive-timeout"] = (false, "it belongs to a way of discovery"),
-            ["discovery-insecure-transport"] = (true, "it belongs to a way of discovery"),
-            ["discovery-insecure-skip-tls-verify"] = (true, "it belongs to a way of discovery"),
-            ["discovery-cert"] = (false, "it belongs to a way of discovery"),
-            ["discovery-key"] = (false, "it belongs to a way of discovery"),
-            ["discovery-cacert"] = (false, "it belongs to a way of discovery"),
-            ["discovery-user"] = (false, "it belongs to a way of discovery"),
-            ["discovery-password"] = (false, "it belongs to a way of discovery"),
+            ["discovery-fallback"] = (false, "discovery is not supported"),
+            ["discovery-proxy"] = (false, "discovery is not supported"),
+            ["discovery-srv-name"] = (false, "discovery is not supported"),
+            ["discovery-token"] = (false, "discovery is not supported"),
+            ["discovery-dial-timeout"] = (false, "discovery is not supported"),
+            ["discovery-request-timeout"] = (false, "discovery is not supported"),
+            ["discovery-keepalive-time"] = (false, "discovery is not supported"),
+            ["discovery-keepalive-timeout"] = (false, "discovery is not supported"),
+            ["discovery-insecure-transport"] = (true, "discovery is not supported"),
+            ["discovery-insecure-skip-tls-verify"] = (true, "discovery is not supported"),
+            ["discovery-cert"] = (false, "discovery is not supported"),
+            ["discovery-key"] = (false, "discovery is not supported"),
+            ["discovery-cacert"] = (false, "discovery is not supported"),
+            ["discovery-user"] = (false, "discovery is not supported"),
+            ["discovery-password"] = (false, "discovery is not supported"),
         }.ToImmutableSortedDictionary(StringComparer.Ordinal);
 
     /// <summary>Flags whose silence would hurt: they change who may connect, or what is kept. Refused with the reason.</summary>
@@ -134,14 +152,15 @@ internal static class EtcdFlags
         {
             ["ca-file"] = (false, "use --trusted-ca-file"),
             ["peer-ca-file"] = (false, "use --peer-trusted-ca-file"),
-            ["discovery"] = (false, "members are named in --initial-cluster"),
-            ["discovery-srv"] = (false, "members are named in --initial-cluster"),
-            ["discovery-endpoints"] = (false, "members are named in --initial-cluster"),
-            ["proxy"] = (false, "every member is a full one"),
-            ["force-new-cluster"] = (true, "members are not dropped from a log that a majority may still have; restore a backup into a new cluster"),
-            ["wal-dir"] = (false, "log and tables share one directory, --data-dir"),
-            ["enable-log-rotation"] = (true, "files are appended to; let logrotate turn them, with copytruncate"),
-            ["unsafe-no-fsync"] = (true, "every acknowledged write is synced"),
+            ["discovery"] = (false, "list the members in --initial-cluster"),
+            ["discovery-srv"] = (false, "list the members in --initial-cluster"),
+            ["discovery-endpoints"] = (false, "list the members in --initial-cluster"),
+            ["proxy"] = (false, "there is no proxy mode; connect clients to the members"),
+            ["force-new-cluster"] =
+                (true, "the other members may still have a quorum; restore a backup into a new cluster"),
+            ["wal-dir"] = (false, "the WAL is always stored in --data-dir"),
+            ["enable-log-rotation"] = (true, "use logrotate with copytruncate"),
+            ["unsafe-no-fsync"] = (true, "every acknowledged write is flushed to disk"),
         }.ToImmutableSortedDictionary(StringComparer.Ordinal);
 
     // A documented default, written out: it asks for nothing.
@@ -160,7 +179,7 @@ internal static class EtcdFlags
             if (body.Length == 0)
             {
                 result.Problems.Add(arg is "gateway" or "grpc-proxy"
-                    ? $"'etcd {arg}' is not supported: every member serves clients itself; give clients the members' URLs"
+                    ? $"'etcd {arg}' is not supported: connect clients directly to the members"
                     : $"'{arg}' is not a valid flag");
                 return result;
             }
@@ -195,7 +214,7 @@ internal static class EtcdFlags
         if (file.Length == 0 || result.Problems.Exists(IsOfTheLine)) { return result; }
         EtcdFlagsResult read = EtcdConfigFile.Read(file);
         read.Warnings.AddRange(result.Settings.Select(
-            static raw => $"{raw.WrittenAs} has no effect: beside --config-file only the file counts, as in etcd"));
+            static raw => $"{raw.WrittenAs} has no effect: --config-file replaces all flags and variables, as in etcd"));
         return read;
     }
 

@@ -16,13 +16,13 @@ internal static class FeatureGates
     /// <summary>The others, and why each has no effect.</summary>
     public static readonly ImmutableSortedDictionary<string, string> Known = new Dictionary<string, string>
     {
-        ["AllAlpha"] = "name the gates one by one",
-        ["AllBeta"] = "name the gates one by one",
-        ["LeaseCheckpoint"] = "what is left of a lease is always replicated",
-        ["LeaseCheckpointPersist"] = "what is left of a lease is always replicated",
-        ["SetMemberLocalAddr"] = "members call from any address of theirs",
-        ["StopGRPCServiceOnDefrag"] = "defragmentation stops nothing",
-        ["TxnModeWriteWithSharedBuffer"] = "a transaction reads the state that it writes to",
+        ["AllAlpha"] = "set each gate by its name",
+        ["AllBeta"] = "set each gate by its name",
+        ["LeaseCheckpoint"] = "the remaining TTL of a lease is always replicated",
+        ["LeaseCheckpointPersist"] = "the remaining TTL of a lease is always replicated",
+        ["SetMemberLocalAddr"] = "the system chooses the source address of peer connections",
+        ["StopGRPCServiceOnDefrag"] = "defragmentation does not block requests",
+        ["TxnModeWriteWithSharedBuffer"] = "transactions have no separate read buffer",
     }.ToImmutableSortedDictionary(StringComparer.Ordinal);
 
     /// <summary>Judges a list of gates: a setting or a warning for each known one, a problem for what etcd would not take either.</summary>

@@ -57,7 +57,10 @@ internal sealed class LogOutputs : IDisposable
                 catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
                 {
                     throw new CliException(
-                        ExitCode.Usage, $"{settings.Written(SettingKeys.LogOutputs)} has '{target}', which cannot be written: {e.Message}", e);
+                        ExitCode.Usage,
+                        $"{settings.Written(SettingKeys.LogOutputs)} has '{target}', which cannot be written: "
+                        + $"{e.Message.TrimEnd('.')}. Create its directory, or fix the permissions.",
+                        e);
                 }
         }
     }

@@ -9,46 +9,52 @@ internal sealed class SettingOptions
 {
     private readonly Option<string?> _config = new("--config")
     {
-        Description = "JSON file with the same settings in camelCase: { \"name\": \"a\", \"dataDir\": \"/var/lib/a\" }. "
-            + "Also QUORATE_CONFIG.",
+        Description = "A JSON file with settings in camelCase, for example { \"dataDir\": \"/var/lib/quorate\" }. "
+            + "Default: the environment variable QUORATE_CONFIG.",
         HelpName = "file",
     };
 
-    private readonly List<(SettingKey Key, Option<string?> Option)> _flags = [];
-
-    public SettingOptions()
-    {
-        foreach (SettingKey key in SettingKeys.All)
-        {
-            var option = new Option<string?>("--" + key.Flag) { Description = key.Help, HelpName = key.Value };
-            if (key.IsSwitch) { option.Arity = ArgumentArity.ZeroOrOne; }
-            if (key.IsRepeatable)
-            {
-                option.Arity = ArgumentArity.OneOrMore;
-                option.CustomParser = static given => string.Join(',', given.Tokens.Select(token => token.Value));
-            }
-
-            _flags.Add((key, option));
-        }
-    }
+    // A former name is a separate option, so that errors name the flag that the user typed.
+    private readonly SettingOption[] _flags =
+        [.. SettingKeys.All.SelectMany(static key => key.Spellings.Select(name => new SettingOption(key, name.Flag)))];
 
     /// <summary>Adds the options.</summary>
     public void AddTo(Verb verb)
     {
         verb.Add(_config);
-        foreach ((SettingKey _, Option<string?> option) in _flags) { verb.Add(option); }
+        foreach (SettingOption option in _flags) { verb.Add(option); }
     }
 
     /// <summary>Flags win over variables, variables over the file.</summary>
     public ServerSettings Read(ParseResult parsed, List<string> problems)
     {
         List<RawSetting> given = [.. _flags
-            .Where(f => parsed.GetResult(f.Option) is { Implicit: false })
-            .Select(f => new RawSetting(f.Key, parsed.GetValue(f.Option) ?? "", "--" + f.Key.Flag))];
+            .Where(f => parsed.GetResult(f) is { Implicit: false })
+            .Select(f => new RawSetting(f.Key, parsed.GetValue(f) ?? "", f.Name))];
         IReadOnlyDictionary<string, string> environment = StartCommand.EnvironmentNow();
         List<RawSetting> variables = SettingsBuilder.FromEnvironment(environment, problems);
         string? file = parsed.GetValue(_config) ?? environment.GetValueOrDefault("QUORATE_CONFIG");
         List<RawSetting> keys = string.IsNullOrEmpty(file) ? [] : JsonSettings.FromFile(file, problems);
         return MemberSettings.Build(SettingsDefaults.Start, problems, [given, variables, keys, OtelVariables.Read(environment)]);
     }
+}
+
+/// <summary>One flag of a server setting.</summary>
+internal sealed class SettingOption : Option<string?>
+{
+    /// <summary>Creates the option for the current or the former name of a setting.</summary>
+    public SettingOption(SettingKey key, string flag)
+        : base("--" + flag)
+    {
+        (Key, Description, HelpName, Hidden) = (key, key.Help, key.Value, flag != key.Flag);
+        if (key.IsSwitch) { Arity = ArgumentArity.ZeroOrOne; }
+        if (key.IsRepeatable)
+        {
+            Arity = ArgumentArity.OneOrMore;
+            CustomParser = static given => string.Join(',', given.Tokens.Select(token => token.Value));
+        }
+    }
+
+    /// <summary>The setting.</summary>
+    public SettingKey Key { get; }
 }

@@ -14,20 +14,30 @@ internal static class StartCommand
     public static Command Create()
     {
         var options = new SettingOptions();
-        var check = new Option<bool>("--check") { Description = "Only say what is wrong with the settings. Exit code 0 or 2." };
+        var check = new Option<bool>("--check")
+        {
+            Description = "Validate the settings and print their effective values without starting the server. "
+                + "The exit code is 0 or 2.",
+        };
         var withInput = new Option<bool>("--stop-with-stdin") { Description = "Stop when stdin ends.", Hidden = true };
-        var withLab = new Option<bool>("--lab") { Description = "Let stdin slow the disk and turn the clock: for the servers of 'quorate dev'.", Hidden = true };
+        var withLab = new Option<bool>("--lab")
+        {
+            Description = "Accept disk and clock faults on stdin. 'quorate dev' uses this for its servers.",
+            Hidden = true,
+        };
         var serviceLog = new Option<string?>("--service-log")
         {
-            Description = "Run as a service, which the service manager of Windows starts and stops. What others write to stderr is appended to this file.",
+            Description = "Run under the Windows service manager, and append stderr to this file.",
             HelpName = "file",
             Hidden = !OperatingSystem.IsWindows(),
         };
         var verb = new Verb(
             "start",
-            "Run one server: alone, or as a member of a cluster. Each setting is a flag, an environment variable "
-            + "(--data-dir is QUORATE_DATA_DIR) or a key of the file; flags win over variables, variables over the file.",
+            "Run one server, alone or as a member of a cluster. Each setting is a flag, an environment variable "
+            + "(--data-dir is QUORATE_DATA_DIR) and a key in the settings file (dataDir). Flags override variables, "
+            + "and variables override the file.",
             "quorate start --data-dir /var/lib/quorate",
+            "quorate start --redis-listen 6379 --kafka-listen 9092 --listen-admin-urls 2378",
             "quorate start --config /etc/quorate.json --check",
             "quorate start --name a --listen-peer-urls http://127.0.0.1:2380 "
             + "--initial-cluster a=http://127.0.0.1:2380,b=http://127.0.0.1:22380,c=http://127.0.0.1:32380")
@@ -40,7 +50,7 @@ internal static class StartCommand
             TextWriter error = parsed.InvocationConfiguration.Error;
             if (parsed.GetValue(serviceLog) is not { } log) { return StartAsync(parsed, error, CancellationToken.None); }
             if (OperatingSystem.IsWindows()) { return Task.FromResult(WindowsService.Run(log, (stderr, stop) => StartAsync(parsed, stderr, stop))); }
-            error.WriteLine("--service-log is for the service manager of Windows.");
+            error.WriteLine("--service-log works only on Windows. Use --log-outputs to write the log to a file.");
             return Task.FromResult((int)ExitCode.Usage);
         });
         return verb;
@@ -48,19 +58,24 @@ internal static class StartCommand
         async Task<int> StartAsync(ParseResult parsed, TextWriter error, CancellationToken stop)
         {
             var problems = new List<string>();
-            if (parsed.GetValue(withLab) && !parsed.GetValue(withInput)) { problems.Add("--lab is for the servers that 'quorate dev' starts: without --stop-with-stdin it does nothing."); }
+            if (parsed.GetValue(withLab) && !parsed.GetValue(withInput))
+            {
+                problems.Add("--lab is for the servers that 'quorate dev' starts. It needs --stop-with-stdin.");
+            }
+
             ServerSettings settings = options.Read(parsed, problems);
-            problems.AddRange(MachineProbe.Problems(settings));
+            bool isRunning = parsed.GetValue(check) && MachineProbe.IsInUse(settings.DataDir);
+            problems.AddRange(MachineProbe.Problems(settings, allowsTakenPorts: isRunning));
             if (problems.Count > 0)
             {
-                error.WriteLine(problems.Count == 1 ? "A setting is wrong:" : $"{problems.Count} settings are wrong:");
+                error.WriteLine($"The settings have {problems.Count} {(problems.Count == 1 ? "error" : "errors")}:");
                 foreach (string problem in problems) { error.WriteLine("  " + problem); }
                 return (int)ExitCode.Usage;
             }
 
             if (parsed.GetValue(check))
             {
-                parsed.InvocationConfiguration.Output.WriteLine("The settings are good.");
+                SettingsCheck.Write(settings, parsed.InvocationConfiguration.Output, error);
                 return (int)ExitCode.Ok;
             }
 
@@ -85,7 +100,12 @@ internal static class StartCommand
             LogSeverity.Info, "starting", new LogField("name", settings.Name), new LogField("version", BuildInfo.Version),
             new LogField("commit", BuildInfo.Commit), new LogField("pid", Environment.ProcessId));
         foreach (string warning in warnings) { log.Write(LogSeverity.Warning, "setting", new LogField("message", warning)); }
-        if (OperatingSystem.IsWindows()) { log.Write(LogSeverity.Warning, "untested-system", new LogField("message", "it is tested on Linux alone that what was acknowledged survives a power cut")); }
+        if (OperatingSystem.IsWindows())
+        {
+            const string Message = "The durability of acknowledged writes after a power loss is tested only on Linux.";
+            log.Write(LogSeverity.Warning, "untested-system", new LogField("message", Message));
+        }
+
         if (lab is not null) { lab.Log = log; }
         return await ServerHost.RunAsync(settings, log, signals.Token, lab is null ? null : new() { Machine = lab.Node });
     }

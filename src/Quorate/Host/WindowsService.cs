@@ -47,7 +47,9 @@ internal static unsafe partial class WindowsService
         services[0] = new ServiceEntry { Name = &name, Main = &Serve };
         services[1] = default;
         return RunServices(services) != 0 ? _exitCode : throw new CliException(
-            ExitCode.Usage, "--service-log is for services, which the service manager starts; install one with deploy/windows/install.ps1, or leave it out");
+            ExitCode.Usage,
+            "--service-log works only when the Windows service manager starts the server. "
+            + "Install the service with deploy/windows/install.ps1, or remove the flag.");
     }
 
     [UnmanagedCallersOnly]

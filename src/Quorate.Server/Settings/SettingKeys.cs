@@ -1,0 +1,555 @@
+using System.Collections.Immutable;
+using Quorate.Doors;
+
+namespace Quorate.Settings;
+
+/// <summary>
+/// The table of all server settings, from which the flags, the help and the configuration reference are generated.
+/// A new setting needs a key, a place in <see cref="Groups"/>, and a line in <see cref="SettingsBuilder"/>.
+/// </summary>
+internal static class SettingKeys
+{
+    public static readonly SettingKey Name = new(
+        "name", "name", "default", "The name of this member. It must be unique in the cluster.");
+
+    public static readonly SettingKey DataDir = new(
+        "data-dir", "path", "NAME.quorate, or NAME.etcd if only that directory holds a member's data",
+        "The directory in which this member stores all its data.")
+    {
+        EtcdDefault = "NAME.etcd, or NAME.quorate if only that directory holds a member's data",
+    };
+
+    public static readonly SettingKey ConfirmIdentity = new(
+        "confirm-identity", "code", "none",
+        "Start on a data directory that was refused as a possible clone or outdated copy. The refusal prints the "
+        + "code.");
+
+    public static readonly SettingKey ListenClientUrls = new(
+        "listen-client-urls", "addresses", "http://localhost:2379",
+        "The addresses that serve the etcd API and the administration commands. Port 0 selects a free port.");
+
+    public static readonly SettingKey AdvertiseClientUrls = new(
+        "advertise-client-urls", "addresses",
+        "the listen addresses, with this machine's IP address in place of 0.0.0.0",
+        "The addresses that this member reports to clients.");
+
+    /// <summary>The flag <c>--NAME-listen</c> of each kind, by the kind's name.</summary>
+    public static readonly ImmutableDictionary<string, SettingKey> KindListens =
+        DoorTable.Kinds.All.ToImmutableDictionary(
+            static kind => kind.Name,
+            static kind => new SettingKey(
+                $"{kind.Name}-listen", "address", "none",
+                $"The address that serves {kind.Title} clients, for example `127.0.0.1:{kind.Schemes[0].UsualPort}`. "
+                + $"It serves the keyspace `{kind.Name}`, which the server creates if it does not exist."));
+
+    public static readonly SettingKey KeyspaceListen = new(
+        "keyspace-listen", "name=url", "none",
+        "An additional listener that serves one keyspace, so that clients need not select it. The scheme sets the "
+        + "protocol, for example `team-a=http://localhost:12379` or `cache=redis://localhost:6380`. Repeatable.")
+    {
+        IsRepeatable = true,
+    };
+
+    public static readonly SettingKey KeyspaceAdvertise = new(
+        "keyspace-advertise", "name=address", "the listen address, with the advertised client host in place of 0.0.0.0",
+        "The address that Kafka and Redis Cluster clients receive for a keyspace's listener, for example "
+        + "`kafka=broker-1:9092`. It corresponds to Kafka's `advertised.listeners`. Repeat it in the order of the "
+        + "listeners.")
+    {
+        IsRepeatable = true,
+    };
+
+    public static readonly SettingKey ReadListen = new(
+        "read-listen", "level=address", "none",
+        "An additional etcd listener with a fixed consistency level, for clients that cannot request one. The "
+        + "levels are `linearizable`, `bounded=500ms`, `bounded=1000entries` and `any`, for example "
+        + "`bounded=500ms=localhost:12379`. Repeatable.")
+    {
+        IsRepeatable = true,
+    };
+
+    public static readonly SettingKey ListenClientHttpUrls = new(
+        "listen-client-http-urls", "addresses", "none",
+        "Separate addresses for HTTP/1.1. If they are set, `--listen-client-urls` serves only gRPC.");
+
+    public static readonly SettingKey AllowPlaintext = new(
+        "allow-plaintext", "bool", "false",
+        "Allow client and peer listeners without TLS on addresses that other machines can reach. Anyone on the "
+        + "network path can then read the traffic.")
+    {
+        EtcdDefault = "true",
+    };
+
+    public static readonly SettingKey ListenPeerUrls = new(
+        "listen-peer-urls", "addresses", "http://localhost:2380",
+        "The addresses on which this member accepts connections from other members.");
+
+    public static readonly SettingKey AdvertisePeerUrls = new(
+        "initial-advertise-peer-urls", "addresses",
+        "this member's entries in --initial-cluster if it listens there, or else the listen addresses",
+        "The addresses at which other members reach this member. They must match its entries in "
+        + "`--initial-cluster`.");
+
+    public static readonly SettingKey InitialCluster = new(
+        "initial-cluster", "members", "this member alone",
+        "The names and peer addresses of all founding members, for example "
+        + "`a=http://host1:2380,b=http://host2:2380,c=http://host3:2380`. List a member once for each of its "
+        + "addresses.");
+
+    public static readonly SettingKey InitialClusterToken = new(
+        "initial-cluster-token", "text", "quorate-cluster",
+        "A text that distinguishes clusters with the same peer addresses. It is part of the cluster and member "
+        + "IDs.")
+    {
+        EtcdDefault = "etcd-cluster",
+    };
+
+    public static readonly SettingKey InitialClusterState = new(
+        "initial-cluster-state", "state", "new",
+        "Whether an empty data directory founds a cluster, or joins one to which this member was added.")
+    {
+        Choices = ["new", "existing"],
+    };
+
+    public static readonly SettingKey Join = new(
+        "join", "addresses", "none",
+        "The client addresses of a running cluster that this member joins if its data directory is empty. It joins "
+        + "as a learner and becomes a voter when it has caught up.");
+
+    // Below the range a garbage collection looks like a failed leader. Above it a failure goes unnoticed.
+    public static readonly SettingKey HeartbeatInterval = new(
+        "heartbeat-interval", "duration", "100ms",
+        "The time between a leader's heartbeats. A bare number means milliseconds.")
+    {
+        Range = ("10ms", "10s"),
+        BareUnit = TimeSpan.FromMilliseconds(1),
+    };
+
+    // The limits are etcd's.
+    public static readonly SettingKey ElectionTimeout = new(
+        "election-timeout", "duration", "1s",
+        "How long a follower waits for the leader before it starts an election. It must be at least five heartbeat "
+        + "intervals. A bare number means milliseconds.")
+    {
+        Range = ("50ms", "50s"),
+        BareUnit = TimeSpan.FromMilliseconds(1),
+    };
+
+    public static readonly SettingKey Zone = new(
+        "zone", "region/rack", "none",
+        "The failure domain of this member, with any number of levels. Replicas are spread across zones.");
+
+    public static readonly SettingKey MemberWeight = new(
+        "member-weight", "number", "0",
+        "The share of replicas that this member holds, relative to the other members. 0 means the size of its disk "
+        + "in GiB.")
+    {
+        Range = ("0", "1099511627776"),
+    };
+
+    // With a shorter time, a restart would trigger rebuilds.
+    public static readonly SettingKey ReplaceAfter = new(
+        "replace-after", "duration", "10m",
+        "How long a member may be unreachable before its replicas are rebuilt elsewhere. It applies to keyspaces "
+        + "that have a replication factor. 0 disables rebuilding.")
+    {
+        Range = ("5s", "365d"),
+        AllowsZero = true,
+    };
+
+    public static readonly SettingKey MoveBytesPerSecond = new(
+        "move-bytes-per-second", "size", "32MiB",
+        "The maximum rate per second at which this member sends replicas to their new members.")
+    {
+        Range = ("1MiB", "1TiB"),
+    };
+
+    public static readonly SettingKey BlockCacheBytes = new(
+        "block-cache-bytes", "size", "a quarter of the available memory above 128MiB, between 16MiB and 1GiB",
+        "The size of the cache for table blocks.")
+    {
+        Range = ("1MiB", "1TiB"),
+    };
+
+    public static readonly SettingKey KeyCacheBytes = new(
+        "key-cache-bytes", "size", "a third of the available memory above 192MiB, between 4MiB and 1GiB",
+        "The size of the key metadata cache (16 bytes per key). Writes to cached keys skip a disk read.")
+    {
+        Range = ("0", "1TiB"),
+    };
+
+    // The minimum has room for the largest reply that is built in one piece.
+    public static readonly SettingKey RequestMemoryBytes = new(
+        "request-memory-bytes", "size", "a quarter of the available memory, between 32MiB and 4GiB",
+        "The memory for large requests, replies and unread messages of all clients together. When it is used up, "
+        + "Redis and Kafka clients wait, large etcd replies are refused, and slow subscribers are disconnected.")
+    {
+        Range = ("16MiB", "1TiB"),
+    };
+
+    // The maximum keeps a typo from exhausting the machine's memory.
+    public static readonly SettingKey MemTableBytes = new(
+        "mem-table-bytes", "size", "16MiB", "The size at which a memtable is flushed to a table on disk.")
+    {
+        Range = ("64KiB", "1GiB"),
+    };
+
+    public static readonly SettingKey SnapshotCount = new(
+        "snapshot-count", "number", "100000",
+        "The number of log entries after which a memtable is flushed even if it is not full.")
+    {
+        Range = ("1", "2147483647"),
+    };
+
+    public static readonly SettingKey WalSegmentBytes = new(
+        "wal-segment-bytes", "size", "64MiB",
+        "The size of one segment of the write-ahead log (WAL). It must be a multiple of 4KiB.")
+    {
+        Range = ("64KiB", "1GiB"),
+    };
+
+    public static readonly SettingKey MergeSyncTarget = new(
+        "wal-fsync-target", "duration", "10ms",
+        "The fsync latency of the WAL above which background table merges slow down in favor of requests. With 0, "
+        + "merges never slow down.")
+    {
+        Range = ("0", "1m"),
+        FormerFlag = "merge-sync-target",
+    };
+
+    // Below the minimum, even lease renewals would miss their deadlines.
+    public static readonly SettingKey SlowedWriteBytes = new(
+        "write-throttle-bytes-per-second", "size", "16MiB",
+        "The rate per second to which writes are throttled when flushes or table merges fall behind. The rate "
+        + "drops further as the backlog grows.")
+    {
+        Range = ("64KiB", "1TiB"),
+        FormerFlag = "slowed-write-bytes",
+    };
+
+    public static readonly SettingKey ScrubBytesPerSecond = new(
+        "scrub-bytes-per-second", "size", "4MiB",
+        "The rate per second at which tables are read and verified in the background. A table is verified again an "
+        + "hour after its last check. 0 disables scrubbing.")
+    {
+        Range = ("0", "1TiB"),
+    };
+
+    public static readonly SettingKey CorruptCheckTime = new(
+        "corrupt-check-time", "duration", "1d",
+        "The interval at which members compare hashes of their state. 0 disables the periodic check.")
+    {
+        Range = ("1s", "365d"),
+        AllowsZero = true,
+    };
+
+    public static readonly SettingKey InitialCorruptCheck = new(
+        "initial-corrupt-check", "bool", "false", "Also compare the hashes after this member starts.");
+
+    public static readonly SettingKey CompactHashCheck = new(
+        "compact-hash-check", "bool", "false", "Also compare the hashes after compactions.");
+
+    public static readonly SettingKey CompactHashCheckTime = new(
+        "compact-hash-check-time", "duration", "1m", "The minimum time between two checks of `--compact-hash-check`.")
+    {
+        Range = ("1s", "365d"),
+    };
+
+    public static readonly SettingKey QuotaBackendBytes = new(
+        "quota-backend-bytes", "size", "0",
+        "The data size at which an etcd keyspace raises the NOSPACE alarm and refuses writes. 0 or a negative "
+        + "number means no quota. For Redis and Kafka keyspaces, use `quorate keyspace update --quota-bytes`.");
+
+    public static readonly SettingKey AutoCompactionMode = new(
+        "auto-compaction-mode", "mode", "periodic",
+        "Whether automatic compaction keeps history by age or by number of revisions.")
+    {
+        Choices = ["periodic", "revision"],
+    };
+
+    public static readonly SettingKey AutoCompactionRetention = new(
+        "auto-compaction-retention", "amount", "0",
+        "The history that automatic compaction keeps. In `periodic` mode it is a duration, and a bare number means "
+        + "hours. In `revision` mode it is a number of revisions. 0 disables automatic compaction.");
+
+    // The maximum is the node's own limit for a command.
+    public static readonly SettingKey MaxRequestBytes = new(
+        "max-request-bytes", "size", "1536KiB", "The maximum size of a write request.")
+    {
+        Range = ("1KiB", "16MiB"),
+    };
+
+    public static readonly SettingKey MaxTxnOps = new(
+        "max-txn-ops", "number", "128",
+        "The maximum number of comparisons in a transaction, and of operations in each of its branches.")
+    {
+        Range = ("1", "10000"),
+    };
+
+    public static readonly SettingKey MaxConcurrentStreams = new(
+        "max-concurrent-streams", "number", "1000",
+        "The maximum number of concurrent requests on one client connection.")
+    {
+        Range = ("1", "4294967295"),
+    };
+
+    // A shorter interval would only flood idle watchers.
+    public static readonly SettingKey WatchProgressInterval = new(
+        "watch-progress-notify-interval", "duration", "10m",
+        "The interval of progress notifications for idle watches that request them.")
+    {
+        Range = ("100ms", "1d"),
+    };
+
+    // Kestrel requires at least a second, here and for the timeout.
+    public static readonly SettingKey KeepAliveInterval = new(
+        "grpc-keepalive-interval", "duration", "1m",
+        "How long a client connection may be idle before the server pings it. 0 disables pings.")
+    {
+        Range = ("1s", null),
+        AllowsZero = true,
+    };
+
+    public static readonly SettingKey KeepAliveTimeout = new(
+        "grpc-keepalive-timeout", "duration", "20s",
+        "How long the server waits for the reply to a ping before it closes the connection.")
+    {
+        Range = ("1s", null),
+    };
+
+    public static readonly SettingKey AuthToken = new(
+        "auth-token", "type", "simple",
+        "The type of token that etcd clients receive when they log in: `simple`, or JSON Web Tokens with "
+        + "`jwt,sign-method=METHOD,pub-key=PATH,priv-key=PATH,ttl=10m`.");
+
+    public static readonly SettingKey AuthTokenTtl = new(
+        "auth-token-ttl", "duration", "5m",
+        "How long a simple token stays valid after its last use. A bare number means seconds.")
+    {
+        Range = ("1s", "365d"),
+        BareUnit = TimeSpan.FromSeconds(1),
+    };
+
+    public static readonly SettingKey BcryptCost = new(
+        "bcrypt-cost", "number", "10", "The bcrypt cost of password hashes. Each increment doubles the work.")
+    {
+        Range = ("4", "20"),
+    };
+
+    public static readonly SettingKey ProtectMemberList = new(
+        "protect-member-list", "bool", "false",
+        "When authentication is enabled, return the member list only to authenticated users. Some clients request "
+        + "the list before they log in.");
+
+    public static readonly SettingKey Cors = new(
+        "cors", "origins", "all origins",
+        "The origins from which browsers may call the JSON gateway (CORS). `*` allows all origins.");
+
+    public static readonly SettingKey HostWhitelist = new(
+        "host-whitelist", "names", "all names",
+        "The host names that unencrypted HTTP requests may use for this server. `*` allows all names.");
+
+    public static readonly SettingKey CertFile = new(
+        "cert-file", "path", "none",
+        "The server certificate for client listeners with TLS, in PEM, followed by any intermediate certificates.");
+
+    public static readonly SettingKey KeyFile = new(
+        "key-file", "path", "none", "The unencrypted private key of `--cert-file`, in PEM.");
+
+    public static readonly SettingKey TrustedCaFile = new(
+        "trusted-ca-file", "path", "none",
+        "The certificate authorities (CAs) for client certificates, in PEM. If it is set, every client must "
+        + "present a certificate (mutual TLS).");
+
+    public static readonly SettingKey ClientCertAuth = new(
+        "client-cert-auth", "bool", "false",
+        "Authenticate clients by certificates from `--trusted-ca-file`. The common name (CN) is the user name.");
+
+    public static readonly SettingKey ClientCrlFile = new(
+        "client-crl-file", "path", "none",
+        "The certificate revocation list (CRL) for client certificates, in PEM or DER.");
+
+    public static readonly SettingKey ClientCertAllowedHostname = new(
+        "client-cert-allowed-hostname", "names", "all names",
+        "Accept only client certificates that are valid for one of these host names.");
+
+    public static readonly SettingKey AutoTls = new(
+        "auto-tls", "bool", "false", "Generate a self-signed certificate for client listeners, in the data directory.");
+
+    public static readonly SettingKey PeerCertFile = new(
+        "peer-cert-file", "path", "none",
+        "The certificate for incoming and outgoing connections between members, in PEM.");
+
+    public static readonly SettingKey PeerKeyFile = new(
+        "peer-key-file", "path", "none", "The private key of `--peer-cert-file`.");
+
+    public static readonly SettingKey PeerClientCertFile = new(
+        "peer-client-cert-file", "path", "the value of --peer-cert-file",
+        "A separate certificate for outgoing connections to other members.");
+
+    public static readonly SettingKey PeerClientKeyFile = new(
+        "peer-client-key-file", "path", "none", "The private key of `--peer-client-cert-file`.");
+
+    public static readonly SettingKey PeerTrustedCaFile = new(
+        "peer-trusted-ca-file", "path", "none",
+        "The certificate authorities (CAs) for the certificates of other members, in PEM.");
+
+    public static readonly SettingKey PeerClientCertAuth = new(
+        "peer-client-cert-auth", "bool", "false",
+        "Require a certificate from `--peer-trusted-ca-file` on incoming peer connections.");
+
+    public static readonly SettingKey PeerCrlFile = new(
+        "peer-crl-file", "path", "none", "The certificate revocation list (CRL) for peer certificates, in PEM or DER.");
+
+    public static readonly SettingKey PeerCertAllowedCn = new(
+        "peer-cert-allowed-cn", "names", "all names",
+        "Accept only peer certificates that have one of these common names.");
+
+    public static readonly SettingKey PeerCertAllowedHostname = new(
+        "peer-cert-allowed-hostname", "names", "all names",
+        "Accept only peer certificates that are valid for one of these host names.");
+
+    public static readonly SettingKey PeerAutoTls = new(
+        "peer-auto-tls", "bool", "false",
+        "Encrypt connections between members with self-signed certificates. Members do not verify these "
+        + "certificates.");
+
+    public static readonly SettingKey SelfSignedCertValidity = new(
+        "self-signed-cert-validity", "years", "1",
+        "The validity in years of the certificates of `--auto-tls` and `--peer-auto-tls`.")
+    {
+        Range = ("1", "100"),
+    };
+
+    public static readonly SettingKey TlsMinVersion = new(
+        "tls-min-version", "version", "TLS1.2", "The minimum TLS version.")
+    {
+        Choices = ["TLS1.2", "TLS1.3"],
+    };
+
+    public static readonly SettingKey TlsMaxVersion = new(
+        "tls-max-version", "version", "the newest version", "The maximum TLS version.")
+    {
+        Choices = ["TLS1.2", "TLS1.3"],
+    };
+
+    public static readonly SettingKey CipherSuites = new(
+        "cipher-suites", "names", "the platform's suites",
+        "The cipher suites for TLS 1.2. The suites of TLS 1.3 are not configurable.");
+
+    public static readonly SettingKey ListenAdminUrls = new(
+        "listen-admin-urls", "addresses", "none",
+        "The addresses of the web dashboard, for example `localhost:2378`. Without an address the dashboard is "
+        + "disabled.");
+
+    public static readonly SettingKey AdminActions = new(
+        "admin-actions", "bool", "false",
+        "Allow changes from the dashboard, such as editing data, moving leaders, compacting and clearing alarms. "
+        + "Without it the dashboard is read-only.");
+
+    public static readonly SettingKey ListenMetricsUrls = new(
+        "listen-metrics-urls", "addresses", "none",
+        "Additional addresses that serve only `/metrics` and the health checks, for example `localhost:2381`.");
+
+    public static readonly SettingKey Metrics = new(
+        "metrics", "level", "basic", "The level of detail of the metrics. `extensive` adds the latency of each RPC.")
+    {
+        Choices = ["basic", "extensive"],
+    };
+
+    public static readonly SettingKey LogLevel = new(
+        "log-level", "level", "info",
+        "The minimum level of log messages, in any letter case. The .NET names `Trace`, `Information`, `Warning` "
+        + "and `Critical` are also accepted.")
+    {
+        Choices = ["debug", "info", "warn", "error", "dpanic", "panic", "fatal"],
+    };
+
+    public static readonly SettingKey LogOutputs = new(
+        "log-outputs", "targets", "default",
+        "The destinations of the log: `stderr`, `stdout` or file paths. `default` means `stderr`.");
+
+    public static readonly SettingKey LogFormat = new(
+        "log-format", "format", "text",
+        "The format of the log. `text` writes key=value pairs, and the other two are etcd's formats.")
+    {
+        Choices = ["text", "json", "console"],
+        EtcdDefault = "json",
+    };
+
+    public static readonly SettingKey EnableTraces = new(
+        "enable-distributed-tracing", "bool", "false, unless OTEL_EXPORTER_OTLP_ENDPOINT is set",
+        "Record OpenTelemetry traces of the requests that clients trace, and of a sample of the others.");
+
+    public static readonly SettingKey TraceAddress = new(
+        "distributed-tracing-address", "address", "localhost:4317",
+        "The trace collector: `host:port` for OTLP/gRPC, or a URL such as `http://host:4318` for OTLP/HTTP. With "
+        + "`none`, only the dashboard shows traces.");
+
+    public static readonly SettingKey TraceServiceName = new(
+        "distributed-tracing-service-name", "name", "quorate", "The service name in traces.")
+    {
+        EtcdDefault = "etcd",
+    };
+
+    public static readonly SettingKey TraceInstanceId = new(
+        "distributed-tracing-instance-id", "id", "the member's name", "The service instance ID in traces.");
+
+    public static readonly SettingKey TraceSamplingRate = new(
+        "distributed-tracing-sampling-rate", "number", "0",
+        "The number of traced requests per million that clients do not trace.")
+    {
+        Range = ("0", "1000000"),
+    };
+
+    /// <summary>Comes only from OpenTelemetry's variable, because other users can read a process's flags.</summary>
+    public static readonly SettingKey TraceHeaders = new("distributed-tracing-headers", "headers", "none", "");
+
+    /// <summary>All settings, in the order of the help and the reference.</summary>
+    public static readonly SettingGroup[] Groups =
+    [
+        new("Member", Name, DataDir, ConfirmIdentity),
+        new(
+            "Client listeners",
+            [
+                ListenClientUrls, AdvertiseClientUrls,
+                .. DoorTable.Kinds.All.Select(static kind => KindListens[kind.Name]), KeyspaceListen, KeyspaceAdvertise,
+                ReadListen, ListenClientHttpUrls, AllowPlaintext,
+            ]),
+        new(
+            "Cluster",
+            ListenPeerUrls, AdvertisePeerUrls, InitialCluster, InitialClusterToken, InitialClusterState, Join,
+            HeartbeatInterval, ElectionTimeout),
+        new("Replica placement", Zone, MemberWeight, ReplaceAfter, MoveBytesPerSecond),
+        new("Memory", BlockCacheBytes, KeyCacheBytes, RequestMemoryBytes, MemTableBytes),
+        new("Storage", SnapshotCount, WalSegmentBytes, MergeSyncTarget, SlowedWriteBytes),
+        new(
+            "Corruption checks",
+            ScrubBytesPerSecond, CorruptCheckTime, InitialCorruptCheck, CompactHashCheck, CompactHashCheckTime),
+        new(
+            "etcd API",
+            QuotaBackendBytes, AutoCompactionMode, AutoCompactionRetention, MaxRequestBytes, MaxTxnOps,
+            MaxConcurrentStreams, WatchProgressInterval, KeepAliveInterval, KeepAliveTimeout),
+        new(
+            "Authentication and browser access",
+            AuthToken, AuthTokenTtl, BcryptCost, ProtectMemberList, Cors, HostWhitelist),
+        new(
+            "Client TLS",
+            CertFile, KeyFile, TrustedCaFile, ClientCertAuth, ClientCrlFile, ClientCertAllowedHostname, AutoTls),
+        new(
+            "Peer TLS",
+            PeerCertFile, PeerKeyFile, PeerClientCertFile, PeerClientKeyFile, PeerTrustedCaFile, PeerClientCertAuth,
+            PeerCrlFile, PeerCertAllowedCn, PeerCertAllowedHostname, PeerAutoTls),
+        new("TLS options", SelfSignedCertValidity, TlsMinVersion, TlsMaxVersion, CipherSuites),
+        new("Dashboard and metrics", ListenAdminUrls, AdminActions, ListenMetricsUrls, Metrics),
+        new("Logging", LogLevel, LogOutputs, LogFormat),
+        new("Tracing", EnableTraces, TraceAddress, TraceServiceName, TraceInstanceId, TraceSamplingRate),
+    ];
+
+    /// <summary>The settings of all groups.</summary>
+    public static readonly SettingKey[] All = [.. Groups.SelectMany(static group => group.Keys)];
+
+    /// <summary>Finds the setting whose current or former name matches. Returns null if there is none.</summary>
+    public static SettingKey? Find(Func<SettingKey, bool> matches) =>
+        Array.Find(All, key => key.Spellings.Any(matches));
+}
