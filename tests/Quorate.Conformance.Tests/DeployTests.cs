@@ -129,7 +129,7 @@ public sealed partial class DeployTests
             Tool.Result result = Tool.Run(
                 "unshare", ["--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "--propagation", "private", "bash", "-c", Script, "bash", directory.FullName], seconds: 120);
             Assert.Equal("started anew\ndown for good: 2\n", result.Output);
-            Assert.Contains("QUORATE_ELECTION_TIMEOUT is 1 ms", File.ReadAllText(log), StringComparison.Ordinal);
+            Assert.Contains("QUORATE_ELECTION_TIMEOUT is '1'", File.ReadAllText(log), StringComparison.Ordinal);
         }
         finally
         {

@@ -36,7 +36,7 @@ public sealed class SettingsTests : IDisposable
     [Fact]
     public void A_name_that_the_cluster_does_not_have_is_told() => Refused(
         ["etcd", "--name", "c", "--data-dir", DataDirectory, "--initial-cluster", "a=http://127.0.0.1:1,b=http://127.0.0.1:2"],
-        "--name is 'c', which --initial-cluster does not name; it has a, b");
+        "--name is 'c', which is not in --initial-cluster. Use one of a, b.");
 
     [Theory]
     [InlineData("start", "--nmae")]
@@ -69,7 +69,9 @@ public sealed class SettingsTests : IDisposable
     public void A_file_with_unknown_keys_is_told_line_by_line()
     {
         string file = Write("{\n  \"dataDir\": \"" + DataDirectory + "\",\n  \"nmae\": \"a\",\n  \"snapshotCount\": \"many\",\n  \"tls\": null\n}");
-        Refused(["start", "--config", file], $"{file} line 3: there is no setting 'nmae'; did you mean name", $"{file} line 4", $"{file} line 5");
+        Refused(
+            ["start", "--config", file], $"{file} line 3: 'nmae' is not a setting. Did you mean name?",
+            $"{file} line 4", $"{file} line 5");
     }
 
     [Theory]
@@ -110,7 +112,7 @@ public sealed class SettingsTests : IDisposable
         Tool.Result result = Tool.Quorate(
             "start", "--check", "--data-dir", DataDirectory, "--listen-client-urls", $"http://127.0.0.1:{ports[0]}",
             "--listen-peer-urls", $"http://127.0.0.1:{ports[1]}");
-        Assert.Equal("The settings are good.\n", result.Succeeded());
+        Assert.EndsWith("\nThe settings are valid.\n", result.Succeeded(), StringComparison.Ordinal);
         Assert.Empty(Directory.EnumerateFileSystemEntries(_directory));
     }
 

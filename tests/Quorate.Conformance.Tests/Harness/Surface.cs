@@ -26,7 +26,8 @@ internal static class Surface
         using var http = new HttpClient { BaseAddress = server.Endpoint };
         var lines = new List<string>(Of(CommandLine.Create(), "quorate"));
         lines.AddRange(Enum.GetValues<ExitCode>().Select(static code => $"exit-code {(int)code} {code}"));
-        lines.AddRange(SettingKeys.All.SelectMany(static key => new[] { $"json-setting {key.Json}", $"variable {key.Variable}" }));
+        lines.AddRange(SettingKeys.All.SelectMany(static key => key.Spellings)
+            .SelectMany(static key => new[] { $"json-setting {key.Json}", $"variable {key.Variable}" }));
         lines.AddRange(EtcdFlags.All.Except(EtcdFlags.Refused.Keys).Select(static flag => $"etcd-flag {flag}"));
         lines.AddRange(EtcdRpcs.All.Select(static rpc => rpc.Path).Concat(EtcdRpcs.Streams.Select(static rpc => rpc.Path)).Select(static path => $"rpc {path}"));
         lines.AddRange(EtcdRpcs.ByJsonPath.Keys.Concat(EtcdRpcs.StreamsByJsonPath.Keys).Select(static path => $"route POST {path}"));

@@ -171,7 +171,7 @@ public sealed class EmbeddedServerTests : IDisposable
         });
         OptionsValidationException wrong = await Assert.ThrowsAsync<OptionsValidationException>(() => host.StartAsync(Stop));
         Assert.Contains("Name is 'a b'", wrong.Message, StringComparison.Ordinal);
-        Assert.Contains("did you mean election-timeout", wrong.Message, StringComparison.Ordinal);
+        Assert.Contains("Did you mean election-timeout?", wrong.Message, StringComparison.Ordinal);
     }
 
     // Goal: a client of another keyspace finds the server beside it too.

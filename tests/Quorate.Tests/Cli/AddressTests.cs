@@ -54,15 +54,11 @@ public sealed class AddressTests
     [InlineData("a=rediss://localhost:1/", "rediss", true)]
     [InlineData("a=redis+cluster://[::1]:1", "redis+cluster", false)]
     [InlineData("a=rediss+cluster://[::1]:1", "rediss+cluster", true)]
-    [InlineData("a=kafka://localhost:1", "has 'kafka://localhost:1'; the scheme must be http://, https://, redis://, rediss://, redis+cluster:// or rediss+cluster://", null)]
-    [InlineData("a=redis://localhost", "has 'redis://localhost', which lacks a port; write redis://localhost:6379 or the like", null)]
-    public void The_scheme_of_a_keyspaces_port_says_what_is_spoken_there(string text, string expected, bool? isTls)
+    [InlineData("a=kafka://localhost", "kafka", false)]
+    public void The_scheme_of_a_keyspaces_port_says_what_is_spoken_there(string text, string expected, bool isTls)
     {
-        UrlScheme[] known = [UrlScheme.Http, new("redis", "rediss", 6379), new("redis+cluster", "rediss+cluster", 7000)];
-        string? problem = KeyspaceListen.TryParse(text, known, out KeyspaceListen? listen);
-        Assert.Equal(expected, problem ?? listen!.Url.SchemeName);
-        Assert.Equal(isTls, listen?.Url.IsTls);
-        if (listen is null) { return; }
+        KeyspaceListen listen = Assert.Single(Build(("keyspace-listen", text), ("auto-tls", "true")).KeyspaceListens);
+        Assert.Equal((expected, isTls), (listen.Url.SchemeName, listen.Url.IsTls));
         Assert.Equal($"{expected}://a.example:7", listen.Url.At("a.example", 7).Text);
         Assert.Equal(isTls, listen.Url.At("a.example", 7).IsTls);
     }
@@ -77,9 +73,11 @@ public sealed class AddressTests
         Assert.NotEqual(0, settings.ReadListens[1].Url.Port);
         foreach ((string text, string expected) in new[]
         {
-            ("bounded=500ms", "not LEVEL=http://host:port"), ("http://127.0.0.1:1", "not LEVEL=http://host:port"), ("", "not LEVEL=http://host:port"),
-            ("session=5=http://127.0.0.1:1", "has 'session=5'; how fresh reads are is linearizable, bounded=500ms, bounded=1000entries or any"),
-            ("any=redis://127.0.0.1:1", "the scheme must be http:// or https://"), ("any=http://127.0.0.1:2379", "whose port --listen-client-urls has too"),
+            ("bounded=500ms", "not LEVEL=ADDRESS"), ("http://127.0.0.1:1", "not LEVEL=ADDRESS"),
+            ("", "not LEVEL=ADDRESS"),
+            ("session=5=http://127.0.0.1:1", "Use linearizable, bounded=500ms, bounded=1000entries or any"),
+            ("any=redis://127.0.0.1:1", "Use http:// or https://"),
+            ("any=http://127.0.0.1:2379", "whose port is also used by --listen-client-urls"),
         })
         {
             var problems = new List<string>();
@@ -100,8 +98,39 @@ public sealed class AddressTests
 
         var problems = new List<string>();
         SettingsBuilder.Build(SettingsDefaults.Start, problems, [new RawSetting(SettingKeys.KeyspaceAdvertise, "kafka=kafka://inside:9092", "--keyspace-advertise")]);
-        Assert.Contains("no port listens for it", Assert.Single(problems), StringComparison.Ordinal);
+        Assert.Contains("matches no listener", Assert.Single(problems), StringComparison.Ordinal);
     }
+
+    [Fact]
+    public void An_advertised_address_takes_scheme_and_port_from_its_listener()
+    {
+        ServerSettings settings = Build(
+            ("auto-tls", "true"), ("listen-client-urls", "https://12379"), ("advertise-client-urls", "a.example"),
+            ("kafka-listen", "19092"), ("keyspace-listen", "kafka=kafkas://19093"),
+            ("keyspace-advertise", "kafka=localhost:9092,kafka=outside.example"));
+        Assert.Equal("https://a.example:12379", Assert.Single(settings.AdvertiseClientUrls).Text);
+        Assert.Equal(
+            ["kafka://localhost:9092", "kafkas://outside.example:19093"],
+            settings.KeyspaceAdvertises.Select(static advertised => advertised.Url.Text));
+    }
+
+    [Fact]
+    public void An_address_without_a_host_is_loopback_and_the_operator_is_told()
+    {
+        ServerSettings settings = Build(("redis-listen", ":6379"), ("allow-plaintext", "true"));
+        Assert.True(Assert.Single(settings.KeyspaceListens).Url.IsLoopback);
+        Assert.Equal(
+            "--redis-listen has ':6379', which names no host, so the server listens on 127.0.0.1 only. "
+            + "To accept connections from other machines, use redis://0.0.0.0:6379.",
+            Assert.Single(settings.Warnings()));
+    }
+
+    [Theory]
+    [InlineData("2380")]
+    [InlineData("http://:2380")]
+    [InlineData("localhost:2380")]
+    public void A_url_in_the_records_of_a_cluster_is_not_completed(string text) =>
+        Assert.NotNull(ServerUrl.TryParse(text, out _));
 
     // Goal: others are not told 'localhost', which is themselves; and somebody hears of the choice.
     [Fact]

@@ -38,7 +38,7 @@ public sealed class ConfigurationFileTests
     {
         var result = new EtcdFlagsResult([], [], [], false, false);
         EtcdConfigFile.ReadText("etcd.yml", "client-transport-security:\n\tcert-file: a\n", result);
-        Assert.StartsWith("etcd.yml line 2: this is not YAML", Assert.Single(result.Problems), StringComparison.Ordinal);
+        Assert.StartsWith("etcd.yml line 2: the text is not valid YAML", Assert.Single(result.Problems), StringComparison.Ordinal);
         var problems = new List<string>();
         JsonSettings.FromText("etcd.yml", "name: a"u8, problems);
         Assert.Contains("quorate etcd --config-file", Assert.Single(problems), StringComparison.Ordinal);
@@ -49,16 +49,16 @@ public sealed class ConfigurationFileTests
     public void Another_encoding_is_told_with_its_line()
     {
         Assert.Null(ConfigText.ToUtf8("q.yml", Encoding.Latin1.GetBytes("data-dir: /x\nname: Jörg\n"), out string problem));
-        Assert.Equal("q.yml line 2: the text is not valid UTF-8; save the file as UTF-8", problem);
+        Assert.Equal("q.yml line 2: the text is not valid UTF-8. Save it as UTF-8", problem);
     }
 
     // Goal: who writes data_dir does not find the data elsewhere; what is merely unknown is as harmless as in etcd.
     [Theory]
-    [InlineData("data_dir: /x", "etcd.yml line 1, data_dir is no setting of etcd; write data-dir", null)]
-    [InlineData("listenClientUrls: http://127.0.0.1:1", null, "etcd.yml line 1, listenClientUrls is no setting of etcd and has no effect; write listen-client-urls")]
-    [InlineData("peer_transport_security: {cert-file: a}", null, "etcd.yml line 1, peer_transport_security is no setting of etcd and has no effect; write peer-transport-security")]
-    [InlineData("peer-transport-security: {client_cert_auth: true}", null, "etcd.yml line 1, peer-transport-security.client_cert_auth is no setting of etcd and has no effect; write client-cert-auth")]
-    [InlineData("data-dirs: /x", null, "etcd.yml line 1, data-dirs is no setting of etcd and has no effect; did you mean data-dir")]
+    [InlineData("data_dir: /x", "etcd.yml line 1, data_dir is not an etcd setting. Use data-dir.", null)]
+    [InlineData("listenClientUrls: http://127.0.0.1:1", null, "etcd.yml line 1, listenClientUrls is not an etcd setting and has no effect. Use listen-client-urls.")]
+    [InlineData("peer_transport_security: {cert-file: a}", null, "etcd.yml line 1, peer_transport_security is not an etcd setting and has no effect. Use peer-transport-security.")]
+    [InlineData("peer-transport-security: {client_cert_auth: true}", null, "etcd.yml line 1, peer-transport-security.client_cert_auth is not an etcd setting and has no effect. Use client-cert-auth.")]
+    [InlineData("data-dirs: /x", null, "etcd.yml line 1, data-dirs is not an etcd setting and has no effect. Did you mean data-dir?")]
     [InlineData("Data-Dir: /x", null, null)]
     public void Another_spelling_in_etcds_file_is_told(string text, string? problem, string? warning)
     {
@@ -76,9 +76,9 @@ public sealed class ConfigurationFileTests
         string home = Environment.GetEnvironmentVariable("HOME")!;
         (SettingKey Key, string Value, string Words)[] given =
         [
-            (SettingKeys.DataDir, "~/no-such-q", $"write {home}/no-such-q"),
-            (SettingKeys.CertFile, "$HOME/no-such-q.crt", $"write {home}/no-such-q.crt"),
-            (SettingKeys.KeyFile, "/etc/${NO_SUCH_Q}/a.key", "write the whole path"),
+            (SettingKeys.DataDir, "~/no-such-q", $"Use {home}/no-such-q"),
+            (SettingKeys.CertFile, "$HOME/no-such-q.crt", $"Use {home}/no-such-q.crt"),
+            (SettingKeys.KeyFile, "/etc/${NO_SUCH_Q}/a.key", "Use the full path"),
             (SettingKeys.PeerTrustedCaFile, directory.Path, "is a directory"),
             (SettingKeys.LogOutputs, $"stderr,{directory.Path}", "is a directory"),
             (SettingKeys.AuthToken, $"jwt,sign-method=HS256,priv-key={directory.Path}", "is a directory"),
@@ -122,6 +122,6 @@ public sealed class ConfigurationFileTests
     {
         var error = new StringWriter();
         Assert.Equal((int)ExitCode.Usage, await CommandLine.RunAsync(args, new StringWriter(), error));
-        Assert.Contains("where no shell has expanded ~; write /", error.ToString(), StringComparison.Ordinal);
+        Assert.Contains("Quorate does not expand ~. Use /", error.ToString(), StringComparison.Ordinal);
     }
 }

@@ -75,8 +75,8 @@ public class EtcdFlagsTests
     [InlineData("-5s")]
     [InlineData("s")]
     [InlineData("1..5s")]
-    [InlineData("5 s")]
-    [InlineData("5d")]
+    [InlineData("5 seconds")]
+    [InlineData("5w")]
     [InlineData("1e3s")]
     public void What_is_no_time_is_refused(string value)
     {
@@ -313,7 +313,7 @@ public class EtcdFlagsTests
             Assert.Equal((TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(90), TimeSpan.FromHours(1)),
                 (settings.Door.KeepAliveTimeout, settings.Door.KeepAliveInterval, settings.Door.RetentionTime));
             Assert.Equal(["stdout"], settings.Door.LogOutputs);
-            Assert.Contains(result.Warnings, w => w.EndsWith("bogus is no setting of etcd and has no effect", StringComparison.Ordinal));
+            Assert.Contains(result.Warnings, w => w.EndsWith("bogus is not an etcd setting and has no effect.", StringComparison.Ordinal));
             Assert.Contains(result.Warnings, w => w.Contains("enable-v2", StringComparison.Ordinal));
         }
         finally
@@ -323,11 +323,11 @@ public class EtcdFlagsTests
     }
 
     [Theory]
-    [InlineData("- a\n- b", "must be a list of")]
-    [InlineData("name: [a\n", "not YAML")]
-    [InlineData("name: {a: b}", "line 1, name must be a text")]
+    [InlineData("- a\n- b", "must be a YAML mapping")]
+    [InlineData("name: [a\n", "not valid YAML")]
+    [InlineData("name: {a: b}", "line 1, name must be a single value")]
     [InlineData("wal-dir: /wal", "line 1, wal-dir is not supported")]
-    [InlineData("client-transport-security: 1", "must be a group")]
+    [InlineData("client-transport-security: 1", "must be a mapping")]
     public void A_wrong_file_is_told_with_its_line(string text, string problem)
     {
         var result = new EtcdFlagsResult([], [], [], false, false);

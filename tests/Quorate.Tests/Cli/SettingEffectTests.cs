@@ -13,13 +13,11 @@ public sealed class SettingEffectTests
     private static readonly Dictionary<string, string> Samples = new()
     {
         ["bool"] = "true",
-        ["bytes"] = "16773120",
-        ["urls"] = "http://127.0.0.1:7001",
-        ["name=url"] = "a=http://127.0.0.1:7001",
-        ["level=url"] = "any=http://127.0.0.1:7001",
-        ["host:port"] = "127.0.0.1:7001",
+        ["addresses"] = "http://127.0.0.1:7001",
+        ["name=url"] = "b=http://127.0.0.1:7001",
+        ["name=address"] = "a=http://127.0.0.1:7001",
+        ["level=address"] = "any=http://127.0.0.1:7001",
         ["members"] = "default=http://127.0.0.1:7001",
-        ["time"] = "77s",
         ["duration"] = "7s",
     };
 
@@ -30,7 +28,9 @@ public sealed class SettingEffectTests
     public void Every_flag_changes_the_settings(string flag)
     {
         SettingKey key = SettingKeys.All.Single(one => one.Flag == flag);
-        Assert.NotEqual(Text(Build()), Text(Build($"{flag}={Samples.GetValueOrDefault(key.Value, "7")}")));
+        string sample = key.Range.Max ?? key.Choices.LastOrDefault() ?? Samples.GetValueOrDefault(key.Value, "7");
+        const string Listener = "keyspace-listen=a=http://127.0.0.1:7002";
+        Assert.NotEqual(Text(Build(Listener)), Text(Build(Listener, $"{flag}={sample}")));
     }
 
     [Theory]
@@ -86,7 +86,7 @@ public sealed class SettingEffectTests
         IEnumerable items and not string => string.Join(',', items.Cast<object>().Select(Text)),
         ServerSettings or DoorSettings or TlsSettings or TraceSettings => string.Join(';', value.GetType()
             .GetProperties(BindingFlags.Public | BindingFlags.Instance)
-            .Where(property => property is { CanWrite: true, Name: not ("WrittenAs" or "Paths") })
+            .Where(property => property is { CanWrite: true, Name: not ("WrittenAs" or "Paths" or "Values") })
             .Select(property => Text(property.GetValue(value)))),
         _ => $"{value}",
     };

@@ -31,63 +31,68 @@ public class SettingsTests
     [Theory]
     [InlineData("name", "", "not empty")]
     [InlineData("name", "a=b", "'='")]
-    [InlineData("data-dir", "", "name a directory")]
-    [InlineData("listen-client-urls", "localhost:2379", "write http://localhost:2379")]
+    [InlineData("data-dir", "", "Specify a directory")]
+    [InlineData("listen-client-urls", "a b", "for example http://127.0.0.1:2379")]
     [InlineData("listen-client-urls", "https://127.0.0.1:2379", "there is no certificate")]
     [InlineData("listen-peer-urls", "https://127.0.0.1:2380", "there is no certificate")]
     [InlineData("cert-file", "a.crt", "without --key-file")]
     [InlineData("peer-key-file", "a.key", "without --peer-cert-file")]
     [InlineData("client-cert-auth", "true", "without --trusted-ca-file")]
-    [InlineData("client-crl-file", "a.crl", "not asked for certificates")]
-    [InlineData("peer-cert-allowed-cn", "a", "not asked for certificates")]
-    [InlineData("client-cert-allowed-hostname", "a", "not asked for certificates")]
+    [InlineData("client-crl-file", "a.crl", "connections need no certificate")]
+    [InlineData("peer-cert-allowed-cn", "a", "connections need no certificate")]
+    [InlineData("client-cert-allowed-hostname", "a", "connections need no certificate")]
     [InlineData("tls-min-version", "TLS1.1", "TLS1.2 or TLS1.3")]
     [InlineData("tls-max-version", "1.3", "TLS1.2 or TLS1.3")]
     [InlineData("cipher-suites", "TLS_AES_128_GCM_SHA256", "not a cipher suite of TLS 1.2")]
     [InlineData("self-signed-cert-validity", "0", "1 to 100")]
     [InlineData("listen-client-urls", "ftp://127.0.0.1:2379", "http://")]
-    [InlineData("listen-client-urls", "http://127.0.0.1", "lacks a port")]
+    [InlineData("listen-client-urls", "http://127.0.0.1", "has no port")]
     [InlineData("listen-client-urls", "http://127.0.0.1:-1", "1 to 65535")]
-    [InlineData("listen-client-urls", ",", "empty URL")]
+    [InlineData("listen-client-urls", ",", "not an address")]
     [InlineData("listen-client-urls", "http://127.0.0.1:99999", "1 to 65535")]
-    [InlineData("listen-client-urls", "http://127.0.0.1:2379/kv", "only http://host:port")]
-    [InlineData("listen-client-urls", "http://:2379", "lacks a host")]
-    [InlineData("listen-client-urls", "", "empty URL")]
-    [InlineData("listen-client-urls", "http://example.org:2379", "not on a name")]
+    [InlineData("listen-client-urls", "http://127.0.0.1:2379/kv", "more than a host and a port")]
+    [InlineData("redis-listen", "0.0.0.0:6379", "--allow-plaintext")]
+    [InlineData("redis-listen", "2379", "is also used by")]
+    [InlineData("kafka-listen", "kafkas://localhost", "there is no certificate")]
+    [InlineData("keyspace-listen", "cache=6379", "names no protocol")]
+    [InlineData("mem-table-bytes", "16 megs", "not a size")]
+    [InlineData("snapshot-count", "many", "not a whole number")]
+    [InlineData("listen-client-urls", "", "not an address")]
+    [InlineData("listen-client-urls", "http://example.org:2379", "cannot listen on a host name")]
     [InlineData("listen-client-urls", "http://0.0.0.0:2379", "--allow-plaintext")]
-    [InlineData("listen-client-urls", "http://localhost:2380", "has too")]
+    [InlineData("listen-client-urls", "http://localhost:2380", "is also used by")]
     [InlineData("listen-peer-urls", "http://10.1.2.3:2380", "--allow-plaintext")]
-    [InlineData("listen-client-urls", "http://0.0.0.0:2380", "has too")]
-    [InlineData("listen-client-urls", "http://0.0.0.0:2379,http://127.0.0.1:2379", "has too")]
-    [InlineData("keyspace-listen", "a=http://127.0.0.1:12379,b=http://127.0.0.1:12379", "has too")]
-    [InlineData("keyspace-listen", "a=gopher://127.0.0.1:12379", "the scheme must be http://")]
+    [InlineData("listen-client-urls", "http://0.0.0.0:2380", "is also used by")]
+    [InlineData("listen-client-urls", "http://0.0.0.0:2379,http://127.0.0.1:2379", "is also used by")]
+    [InlineData("keyspace-listen", "a=http://127.0.0.1:12379,b=http://127.0.0.1:12379", "is also used by")]
+    [InlineData("keyspace-listen", "a=gopher://127.0.0.1:12379", "scheme is not supported. Use http://")]
     [InlineData("keyspace-listen", "a=https://127.0.0.1:12379", "there is no certificate")]
     [InlineData("keyspace-listen", "a=http://0.0.0.0:12379", "--allow-plaintext")]
-    [InlineData("listen-peer-urls", "http://127.0.0.1:2380,https://127.0.0.1:2390", "write all alike")]
-    [InlineData("advertise-client-urls", "http://0.0.0.0:2379", "nobody can connect")]
-    [InlineData("advertise-client-urls", "http://[0::0]:2379", "nobody can connect")]
-    [InlineData("advertise-client-urls", "http://127.0.0.1:0", "nobody can connect to port 0")]
-    [InlineData("initial-cluster", "default=http://localhost:2380,b=http://localhost:0", "nobody can connect to port 0")]
-    [InlineData("initial-cluster", "a", "not name=http://host:port")]
-    [InlineData("initial-cluster", "default=localhost:2380", "write http://localhost:2380")]
-    [InlineData("initial-cluster", "a=http://localhost:2380", "does not name")]
+    [InlineData("listen-peer-urls", "http://127.0.0.1:2380,https://127.0.0.1:2390", "the same scheme")]
+    [InlineData("advertise-client-urls", "http://0.0.0.0:2379", "valid only for listening")]
+    [InlineData("advertise-client-urls", "http://[0::0]:2379", "valid only for listening")]
+    [InlineData("advertise-client-urls", "http://127.0.0.1:0", "port 0 is valid only")]
+    [InlineData("initial-cluster", "default=http://localhost:2380,b=http://localhost:0", "port 0 is valid only")]
+    [InlineData("initial-cluster", "a", "not NAME=ADDRESS")]
+    [InlineData("initial-cluster", "default=http://localhost", "for example http://localhost:2380")]
+    [InlineData("initial-cluster", "a=http://localhost:2380", "is not in")]
     [InlineData("initial-cluster", "default=http://localhost:2390", "but")]
     [InlineData("initial-cluster", "default=http://localhost:2380,default=http://localhost:2381", "but")]
     [InlineData("initial-cluster", "default=http://localhost:2380,b=http://localhost:2380", "default and b")]
     [InlineData("initial-cluster-state", "old", "new or existing")]
-    [InlineData("heartbeat-interval", "soon", "not a whole number")]
-    [InlineData("heartbeat-interval", "0", "10 to 10000")]
-    [InlineData("heartbeat-interval", "-100", "10 to 10000")]
-    [InlineData("heartbeat-interval", "99999999999999999999", "not a whole number")]
-    [InlineData("heartbeat-interval", "9999999999", "far out of range")]
+    [InlineData("heartbeat-interval", "soon", "not a duration")]
+    [InlineData("heartbeat-interval", "0", "10ms to 10s")]
+    [InlineData("heartbeat-interval", "-100", "not a duration")]
+    [InlineData("heartbeat-interval", "99999999999999999999", "not a duration")]
+    [InlineData("heartbeat-interval", "9999999999", "out of range")]
     [InlineData("election-timeout", "100", "five times")]
-    [InlineData("election-timeout", "60000", "50000")]
-    [InlineData("snapshot-count", "0", "the least is 1")]
-    [InlineData("mem-table-bytes", "1", "65536")]
-    [InlineData("block-cache-bytes", "64", "1048576")]
+    [InlineData("election-timeout", "60000", "to 50s")]
+    [InlineData("snapshot-count", "0", "Use 1 to")]
+    [InlineData("mem-table-bytes", "1", "64KiB")]
+    [InlineData("block-cache-bytes", "64", "1MiB")]
     [InlineData("key-cache-bytes", "-1", "0 to")]
     [InlineData("scrub-bytes-per-second", "-1", "0 to")]
-    [InlineData("slowed-write-bytes", "9223372036854775807", "65536 to")]
+    [InlineData("write-throttle-bytes-per-second", "9223372036854775807", "64KiB to")]
     [InlineData("wal-segment-bytes", "65537", "multiple of 4096")]
     [InlineData("allow-plaintext", "perhaps", "true or false")]
     [InlineData("log-format", "xml", "text, json or console")]
@@ -153,7 +158,42 @@ public class SettingsTests
         Assert.Contains("--peer-trusted-ca-file", Assert.Single(problems), StringComparison.Ordinal);
         (_, problems) = Build(
             ("--listen-peer-urls", "http://127.0.0.1:2380"), ("--initial-advertise-peer-urls", "https://127.0.0.1:2380"), ("--peer-auto-tls", "true"));
-        Assert.Contains("both are http or both https", Assert.Single(problems), StringComparison.Ordinal);
+        Assert.Contains("http:// for both or https:// for both", Assert.Single(problems), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("heartbeat-interval", "50", "50ms")]
+    [InlineData("election-timeout", "1.5s", "1s500ms")]
+    [InlineData("auth-token-ttl", "90", "1m30s")]
+    [InlineData("replace-after", "7d", "7d")]
+    [InlineData("quota-backend-bytes", "8GB", "8GiB")]
+    [InlineData("wal-segment-bytes", "16MB", "16MiB")]
+    [InlineData("log-level", "Information", "info")]
+    [InlineData("listen-client-urls", ":2379,[::1]", "http://127.0.0.1:2379,http://[::1]:2379")]
+    [InlineData("listen-admin-urls", "localhost", "http://localhost:2378")]
+    [InlineData("redis-listen", "6379", "redis://127.0.0.1:6379")]
+    [InlineData("keyspace-listen", "a=redis://1,kafka=2", "a=redis://127.0.0.1:1,kafka=kafka://127.0.0.1:2")]
+    [InlineData("read-listen", "bounded=1.5s=12379", "bounded=1500ms=http://127.0.0.1:12379")]
+    [InlineData("initial-cluster", "default=localhost", "default=http://localhost:2380")]
+    public void Values_are_read_as_people_type_them(string flag, string value, string effective)
+    {
+        (ServerSettings settings, List<string> problems) = Build(($"--{flag}", value));
+        Assert.Empty(problems);
+        Assert.Equal(effective, settings.Values[flag]);
+    }
+
+    [Theory]
+    [InlineData("redis-listen", "redis://:hunter2@localhost")]
+    [InlineData("listen-client-urls", "http://root:hunter2,hunter2@localhost:2379")]
+    [InlineData("keyspace-listen", "redis://:hunter2=@localhost")]
+    [InlineData("initial-cluster", "http://root:hunter2@localhost:2380")]
+    [InlineData("distributed-tracing-address", "https://root:hunter2@localhost")]
+    [InlineData("auth-token", "hunter2")]
+    public void An_error_never_shows_a_password(string flag, string value)
+    {
+        string problem = Assert.Single(Build(($"--{flag}", value)).Problems);
+        Assert.StartsWith($"--{flag} ", problem, StringComparison.Ordinal);
+        Assert.DoesNotContain("hunter2", problem, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -201,7 +241,9 @@ public class SettingsTests
     {
         var problems = new List<string>();
         SettingsBuilder.FromEnvironment(new Dictionary<string, string> { ["QUORATE_NAM"] = "a", ["QUORATE_ENDPOINTS"] = "x", ["QUORATE_USER"] = "root", ["QUORATE_PASSWORD"] = "x" }, problems);
-        Assert.Equal("QUORATE_NAM is set, but there is no such setting; did you mean QUORATE_NAME.", Assert.Single(problems));
+        Assert.Equal(
+            "The environment variable QUORATE_NAM is not a setting. Did you mean QUORATE_NAME?",
+            Assert.Single(problems));
     }
 
     [Fact]
@@ -226,14 +268,15 @@ public class SettingsTests
     }
 
     [Theory]
-    [InlineData("{\n  \"nam\": \"a\"\n}", "q.json line 2: there is no setting 'nam'; did you mean name.")]
-    [InlineData("{\n\n  \"name\": null }", "q.json line 3: name must be text")]
-    [InlineData("{ \"name\": \"a\",\n \"name\": \"b\" }", "q.json line 2: name is given twice.")]
-    [InlineData("[]", "q.json line 1: the file must be one JSON object")]
-    [InlineData("", "q.json line 1: this is not JSON")]
-    [InlineData("{ \"name\": \"a\",\n\n oops }", "q.json line 3: this is not JSON")]
-    [InlineData("{ \"name\": { \"a\": [[[[[[[[[[1]]]]]]]]]] } }", "q.json line 1: this is not JSON")]
-    [InlineData("{ } { }", "q.json line 1: this is not JSON")]
+    [InlineData("{\n  \"nam\": \"a\"\n}", "q.json line 2: 'nam' is not a setting. Did you mean name?")]
+    [InlineData("{\n\n  \"name\": null }", "q.json line 3: name must be a string")]
+    [InlineData("{ \"name\": \"a\",\n \"name\": \"b\" }", "q.json line 2: name is set twice.")]
+    [InlineData("[]", "q.json line 1: the file must contain one JSON object")]
+    [InlineData("", "q.json line 1: the file is empty")]
+    [InlineData("// Nothing yet.", "q.json line 1: the file is empty")]
+    [InlineData("{ \"name\": \"a\",\n\n oops }", "q.json line 3: the text is not valid JSON")]
+    [InlineData("{ \"name\": { \"a\": [[[[[[[[[[1]]]]]]]]]] } }", "q.json line 1: the text is not valid JSON")]
+    [InlineData("{ } { }", "q.json line 1: the text is not valid JSON")]
     public void A_wrong_file_is_told_with_its_line(string text, string expected)
     {
         var problems = new List<string>();

@@ -10,6 +10,7 @@ public sealed class TraceSettingsTests
     // Goal: etcd's form of the address, OpenTelemetry's, and none.
     [Theory]
     [InlineData("localhost:4317", "http://localhost:4317/", true)]
+    [InlineData("collector", "http://collector:4317/", true)]
     [InlineData("grpcs://collector:443", "https://collector/", true)]
     [InlineData("[::1]:4317", "http://[::1]:4317/", true)]
     [InlineData("http://collector:4318", "http://collector:4318/v1/traces", false)]
@@ -23,7 +24,7 @@ public sealed class TraceSettingsTests
     }
 
     [Theory]
-    [InlineData("collector")]
+    [InlineData("grpcs://collector")]
     [InlineData("ftp://collector:21")]
     [InlineData("grpc://collector:4317/v1")]
     [InlineData("")]
@@ -31,9 +32,14 @@ public sealed class TraceSettingsTests
         Assert.Contains("--distributed-tracing-address is '", Assert.Single(TraceSettings.Problems(new ServerSettings { Traces = new() { Address = address } })), StringComparison.Ordinal);
 
     [Theory]
-    [InlineData(-1)]
-    [InlineData(1_000_001)]
-    public void A_rate_is_of_a_million(int rate) => Assert.Single(TraceSettings.Problems(new ServerSettings { Traces = new() { SamplesPerMillion = rate } }));
+    [InlineData("-1")]
+    [InlineData("1000001")]
+    public void A_rate_is_of_a_million(string rate)
+    {
+        var problems = new List<string>();
+        SettingsBuilder.Build(SettingsDefaults.Start, problems, [new(SettingKeys.TraceSamplingRate, rate, "--rate")]);
+        Assert.Single(problems);
+    }
 
     // Goal: who sets up OpenTelemetry for all programs of a machine has set up this one.
     [Theory]
