@@ -1,7 +1,6 @@
 using System.Net;
 using Quorate.Doors;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.FrontDoors.Host;
 using Quorate.Health;
 using Quorate.Replication;
 using Quorate.Settings;

@@ -37,7 +37,8 @@ public sealed class TraceSettingsTests
     public void A_rate_is_of_a_million(string rate)
     {
         var problems = new List<string>();
-        SettingsBuilder.Build(SettingsDefaults.Start, problems, [new(SettingKeys.TraceSamplingRate, rate, "--rate")]);
+        RawSetting given = new(SettingKeys.TraceSamplingRate, rate, "--distributed-tracing-sampling-rate");
+        SettingsBuilder.Build(SettingsDefaults.Start, problems, [given]);
         Assert.Single(problems);
     }
 
