@@ -36,8 +36,7 @@ internal static class ClusterRules
                 : SettingKeys.ListenPeerUrls;
             yield return $"{settings.Written(source)} gives this member the address {string.Join(',', advertised)}, "
                 + $"but {cluster} has {string.Join(',', own.Select(url => $"{settings.Name}={url}"))}. Make them "
-                + "equal. If peers reach this member at another address than it listens on, set that address in "
-                + "--initial-advertise-peer-urls.";
+                + "equal, or set --initial-advertise-peer-urls to the address at which peers reach this member.";
         }
 
         if (settings.InitialCluster.Select(m => m.Name).Distinct().Count() is > 9 and var members)

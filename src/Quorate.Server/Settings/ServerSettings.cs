@@ -220,7 +220,9 @@ internal sealed record ServerSettings
 
     /// <summary>What the operator should know and may want so.</summary>
     public IEnumerable<string> Warnings() =>
-        [.. AddressWarnings, .. AddressRules.Warnings(this), .. TlsRules.Warnings(this), .. IdleSettings.Warnings(this)];
+    [
+        .. AddressWarnings, .. AddressRules.Warnings(this), .. TlsRules.Warnings(this), .. IdleSettings.Warnings(this),
+    ];
 
     /// <summary>How the operator knows this setting.</summary>
     public string Written(SettingKey key) => WrittenAs.GetValueOrDefault(key.Flag, "--" + key.Flag);

@@ -46,7 +46,7 @@ internal sealed record SettingKey(string Flag, string Value, string Default, str
     public string Json => string.Concat(
         Flag.Split('-').Select(static (word, i) => i == 0 ? word : char.ToUpperInvariant(word[0]) + word[1..]));
 
-    /// <summary>The valid values as a phrase, such as "0, or 5s to 365d". Null: the table does not limit them.</summary>
+    /// <summary>The valid values as a phrase, such as "0, or 5s to 365d". Null: there is no limit.</summary>
     public string? ValidValues => Range switch
     {
         ({ } min, var max) => (AllowsZero ? "0, or " : "") + (max is null ? $"at least {min}" : $"{min} to {max}"),

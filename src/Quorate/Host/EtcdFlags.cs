@@ -214,7 +214,7 @@ internal static class EtcdFlags
         if (file.Length == 0 || result.Problems.Exists(IsOfTheLine)) { return result; }
         EtcdFlagsResult read = EtcdConfigFile.Read(file);
         read.Warnings.AddRange(result.Settings.Select(
-            static raw => $"{raw.WrittenAs} has no effect: --config-file replaces all flags and variables, as in etcd"));
+            static raw => $"{raw.WrittenAs} has no effect: --config-file replaces flags and variables, as in etcd"));
         return read;
     }
 

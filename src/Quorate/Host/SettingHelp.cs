@@ -9,7 +9,7 @@ internal static class SettingHelp
 {
     private const int Columns = 100;
 
-    /// <summary>Writes a command's usual help. If the command takes the server's settings, their groups follow.</summary>
+    /// <summary>Writes a command's usual help. If it takes the server's settings, their groups follow.</summary>
     public static int Invoke(HelpAction help, ParseResult parsed)
     {
         // The options are hidden only here, so that completions and suggestions still offer them.

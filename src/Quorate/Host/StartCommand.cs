@@ -50,7 +50,7 @@ internal static class StartCommand
             TextWriter error = parsed.InvocationConfiguration.Error;
             if (parsed.GetValue(serviceLog) is not { } log) { return StartAsync(parsed, error, CancellationToken.None); }
             if (OperatingSystem.IsWindows()) { return Task.FromResult(WindowsService.Run(log, (stderr, stop) => StartAsync(parsed, stderr, stop))); }
-            error.WriteLine("--service-log works only on Windows. Use --log-outputs to write the log to a file.");
+            error.WriteLine("--service-log is only for the Windows service manager. Use --log-outputs for a log file.");
             return Task.FromResult((int)ExitCode.Usage);
         });
         return verb;

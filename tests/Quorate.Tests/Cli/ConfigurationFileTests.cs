@@ -38,7 +38,8 @@ public sealed class ConfigurationFileTests
     {
         var result = new EtcdFlagsResult([], [], [], false, false);
         EtcdConfigFile.ReadText("etcd.yml", "client-transport-security:\n\tcert-file: a\n", result);
-        Assert.StartsWith("etcd.yml line 2: the text is not valid YAML", Assert.Single(result.Problems), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "etcd.yml line 2: the text is not valid YAML", Assert.Single(result.Problems), StringComparison.Ordinal);
         var problems = new List<string>();
         JsonSettings.FromText("etcd.yml", "name: a"u8, problems);
         Assert.Contains("quorate etcd --config-file", Assert.Single(problems), StringComparison.Ordinal);
@@ -55,10 +56,20 @@ public sealed class ConfigurationFileTests
     // Goal: who writes data_dir does not find the data elsewhere; what is merely unknown is as harmless as in etcd.
     [Theory]
     [InlineData("data_dir: /x", "etcd.yml line 1, data_dir is not an etcd setting. Use data-dir.", null)]
-    [InlineData("listenClientUrls: http://127.0.0.1:1", null, "etcd.yml line 1, listenClientUrls is not an etcd setting and has no effect. Use listen-client-urls.")]
-    [InlineData("peer_transport_security: {cert-file: a}", null, "etcd.yml line 1, peer_transport_security is not an etcd setting and has no effect. Use peer-transport-security.")]
-    [InlineData("peer-transport-security: {client_cert_auth: true}", null, "etcd.yml line 1, peer-transport-security.client_cert_auth is not an etcd setting and has no effect. Use client-cert-auth.")]
-    [InlineData("data-dirs: /x", null, "etcd.yml line 1, data-dirs is not an etcd setting and has no effect. Did you mean data-dir?")]
+    [InlineData(
+        "listenClientUrls: http://127.0.0.1:1", null,
+        "etcd.yml line 1, listenClientUrls is not an etcd setting and has no effect. Use listen-client-urls.")]
+    [InlineData(
+        "peer_transport_security: {cert-file: a}", null,
+        "etcd.yml line 1, peer_transport_security is not an etcd setting "
+        + "and has no effect. Use peer-transport-security.")]
+    [InlineData(
+        "peer-transport-security: {client_cert_auth: true}", null,
+        "etcd.yml line 1, peer-transport-security.client_cert_auth is not an etcd setting "
+        + "and has no effect. Use client-cert-auth.")]
+    [InlineData(
+        "data-dirs: /x", null,
+        "etcd.yml line 1, data-dirs is not an etcd setting and has no effect. Did you mean data-dir?")]
     [InlineData("Data-Dir: /x", null, null)]
     public void Another_spelling_in_etcds_file_is_told(string text, string? problem, string? warning)
     {

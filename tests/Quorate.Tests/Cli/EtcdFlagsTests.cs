@@ -313,7 +313,9 @@ public class EtcdFlagsTests
             Assert.Equal((TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(90), TimeSpan.FromHours(1)),
                 (settings.Door.KeepAliveTimeout, settings.Door.KeepAliveInterval, settings.Door.RetentionTime));
             Assert.Equal(["stdout"], settings.Door.LogOutputs);
-            Assert.Contains(result.Warnings, w => w.EndsWith("bogus is not an etcd setting and has no effect.", StringComparison.Ordinal));
+            Assert.Contains(
+                result.Warnings,
+                w => w.EndsWith("bogus is not an etcd setting and has no effect.", StringComparison.Ordinal));
             Assert.Contains(result.Warnings, w => w.Contains("enable-v2", StringComparison.Ordinal));
         }
         finally

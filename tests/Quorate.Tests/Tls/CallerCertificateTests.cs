@@ -23,7 +23,8 @@ public sealed class CallerCertificateTests : IDisposable
     [Theory]
     [InlineData("peer-client-cert-file", "--peer-client-cert-file is set without --peer-client-key-file")]
     [InlineData("peer-client-key-file", "--peer-client-key-file is set without --peer-client-cert-file")]
-    [InlineData("peer-client-cert-file,peer-client-key-file", "--peer-client-cert-file is set without --peer-cert-file")]
+    [InlineData(
+        "peer-client-cert-file,peer-client-key-file", "--peer-client-cert-file is set without --peer-cert-file")]
     public void What_is_missing_beside_it_is_named(string flags, string problem)
     {
         (_, List<string> problems) = Build([.. flags.Split(',').Select(static f => (f, "a"))]);
