@@ -205,6 +205,13 @@ public sealed class DistributedCacheTests(Members members)
         for (int i = 0; i < 8; i++) { Assert.Equal([1], await cache.GetAsync("k")); }
     }
 
+    [Fact]
+    public void Timeout_and_its_former_name_share_one_value()
+    {
+        Assert.Equal(TimeSpan.FromSeconds(7), new QuorateCacheOptions { Patience = TimeSpan.FromSeconds(7) }.Timeout);
+        Assert.Equal(TimeSpan.FromSeconds(9), new QuorateCacheOptions { Timeout = TimeSpan.FromSeconds(9) }.Patience);
+    }
+
     private static IDistributedCache Of(Instance instance) => instance.Services.GetRequiredService<IDistributedCache>();
 
     private Task<Instance> StartAsync(string application, LateTime time) =>

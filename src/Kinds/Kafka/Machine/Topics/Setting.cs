@@ -34,12 +34,16 @@ public sealed record Setting(string Name, SettingType Type, string Default, stri
             SettingType.String when Choices.IsEmpty => (value.Length is > 0 and <= 100, "1 to 100 characters"),
             SettingType.Int => (TryNumber(value, out long number) && number >= Least && number <= Maximum,
                 $"a number from {Least} to {Maximum}"),
-            SettingType.Long => (TryNumber(value, out long number) && number >= Least, Least == long.MinValue ? "a number" : $"a number from {Least} on"),
-            SettingType.Double => (double.TryParse(value, NumberStyles.Float, CultureInfo.InvariantCulture, out double part) && part is >= 0 and <= 1, "a part, from 0 to 1"),
-            SettingType.List => (ElementsOf(value).All(Choices.Contains), $"some of {string.Join(", ", Choices)}"),
+            SettingType.Long => (TryNumber(value, out long number) && number >= Least,
+                Least == long.MinValue ? "a number" : $"at least {Least}"),
+            SettingType.Double => (
+                double.TryParse(value, NumberStyles.Float, CultureInfo.InvariantCulture, out double part)
+                    && part is >= 0 and <= 1,
+                "a number from 0 to 1"),
+            SettingType.List => (ElementsOf(value).All(Choices.Contains), $"one or more of {string.Join(", ", Choices)}"),
             _ => (Choices.Contains(value), $"one of {string.Join(", ", Choices)}"),
         };
-        return isGood ? null : $"{Name} cannot be '{value}': it is {wanted}.";
+        return isGood ? null : $"{Name} cannot be '{value}': it must be {wanted}.";
     }
 
     /// <summary>The elements of a list.</summary>
