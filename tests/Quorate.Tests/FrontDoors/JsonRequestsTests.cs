@@ -82,7 +82,9 @@ public sealed class JsonRequestsTests
     public void Messages_stand_in_each_other_a_hundred_deep_and_no_deeper()
     {
         Assert.IsType<TxnRequest>(Read(Nested(49), TxnRequest.Descriptor));
-        Assert.Contains("100 deep", Assert.ThrowsAny<JsonException>(() => Read(Nested(50), TxnRequest.Descriptor)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "100 levels deep", Assert.ThrowsAny<JsonException>(() => Read(Nested(50), TxnRequest.Descriptor)).Message,
+            StringComparison.Ordinal);
         Assert.ThrowsAny<JsonException>(() => Read(Nested(100_000), TxnRequest.Descriptor));
 
         static string Nested(int levels) =>
