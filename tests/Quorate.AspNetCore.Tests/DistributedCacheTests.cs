@@ -137,7 +137,7 @@ public sealed class DistributedCacheTests(Members members)
         Assert.Equal(largest.Length, (await cache.GetAsync("k"))!.Length);
         await cache.SetAsync("k", new byte[largest.Length + 1], ForEver);
         Assert.Null(await cache.GetAsync("k"));
-        Assert.Single(app.Log.Of(LogLevel.Warning, "the most is 1500000"));
+        Assert.Single(app.Log.Of(LogLevel.Warning, "the maximum is 1500000"));
     }
 
     // Goal: without the cluster a cache is empty, which costs no request; a session is not taken for an empty one, which would be stored in its place.

@@ -141,7 +141,7 @@ public sealed class KeyspaceTests
         string main = ports.Cluster.Endpoints;
         Tool.Result unknown = Tool.Quorate("keyspace", "create", "a", "--kind", "sql", "--endpoints", main);
         Assert.Equal(2, unknown.ExitCode);
-        Assert.Contains("there are: etcd", unknown.Error, StringComparison.Ordinal);
+        Assert.Contains("the kinds are: etcd", unknown.Error, StringComparison.Ordinal);
         Tool.Quorate("keyspace", "create", "a", "--kind", "etcd", "--endpoints", main, "--timeout", "30").Succeeded();
         foreach (string verb in new[] { "list", "status" })
         {

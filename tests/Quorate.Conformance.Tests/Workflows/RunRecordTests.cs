@@ -53,7 +53,10 @@ public sealed class RunRecordTests
         Workflow<int> workflow = new Workflow<int>("w").Step("a", static (state, _) => Task.FromResult(state));
         Assert.Throws<ArgumentException>(() => new Workflow<int>("a/b"));
         Assert.Throws<ArgumentException>(() => new Workflow<int>(new string('a', 201)));
-        Assert.Contains("has a step 'a' already", Assert.Throws<ArgumentException>(() => workflow.Wait("a", TimeSpan.FromSeconds(1))).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "already has a step 'a'",
+            Assert.Throws<ArgumentException>(() => workflow.Wait("a", TimeSpan.FromSeconds(1))).Message,
+            StringComparison.Ordinal);
         Assert.Contains(
             "Attempts is 0",
             Assert.Throws<ArgumentException>(() => workflow.Step("b", static (state, _) => Task.FromResult(state), options: new() { Attempts = 0 })).Message,

@@ -165,7 +165,9 @@ public sealed class WorkflowTests : IAsyncDisposable
         await engine.StartAsync(twice, "1", new(""));
         await engine.StartAsync(large, "1", new(""));
         Assert.Contains("duplicate key", (await engine.WaitAsync(twice, "1").WaitAsync(Patience)).Reason, StringComparison.Ordinal);
-        Assert.Contains("the most is 1048576", (await engine.WaitAsync(large, "1").WaitAsync(Patience)).Reason, StringComparison.Ordinal);
+        Assert.Contains(
+            "the maximum is 1048576", (await engine.WaitAsync(large, "1").WaitAsync(Patience)).Reason,
+            StringComparison.Ordinal);
         await Assert.ThrowsAsync<InvalidOperationException>(() => engine.StartAsync(large, "2", new(new string('x', 1 << 20))));
         await Assert.ThrowsAsync<ArgumentException>(() => engine.WaitAsync(large, "2"));
         await Assert.ThrowsAsync<ArgumentException>(() => engine.StartAsync(large, "a/b", new("")));
