@@ -19,11 +19,13 @@ public sealed class PictureTests(Site site)
         ILocator start = page.Locator(".load").GetByRole(AriaRole.Button, new() { Name = "Start load" });
         if (await start.IsVisibleAsync()) { await start.ClickAsync(); }
         await Expect(page.Locator(".truth")).ToContainTextAsync("linearizable so far");
+        string? picture = Environment.GetEnvironmentVariable("LAB_PICTURE");
+        if (picture is { Length: > 0 }) { await page.WaitForTimeoutAsync(10_000); } // The chart shows the time before.
         await page.KillLeaderAsync();
         await Expect(page.Locator(".member.leader")).ToHaveCountAsync(1);
         await Expect(page.Locator(".truth")).ToContainTextAsync("linearizable so far");
-        if (Environment.GetEnvironmentVariable("LAB_PICTURE") is not { Length: > 0 } picture) { return; }
-        await page.WaitForTimeoutAsync(4000); // Some answers to draw.
+        if (picture is not { Length: > 0 }) { return; }
+        await page.WaitForTimeoutAsync(8000); // Some answers to draw.
         await page.ScreenshotAsync(new() { Path = picture });
     });
 }
