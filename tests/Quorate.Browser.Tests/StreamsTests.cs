@@ -8,24 +8,63 @@ namespace Quorate.Browser.Tests;
 [Trait("Category", "Long")]
 public sealed class StreamsTests(Site site)
 {
-    // Goal: somebody sees which topics there are, who reads them, and who is behind; what is opened tells where. Names of strangers stay text.
+    // Goal: an operator's whole round, from a new topic to its deletion. Users' text stays text.
     [Fact]
-    public Task Topics_and_the_lag_of_groups_are_shown() => site.SeeAsync("streams", async page =>
+    public Task Topics_messages_and_offsets_are_managed() => site.SeeAsync("streams", async page =>
     {
         const string Group = "<b>billing</b>";
+        ILocator Named(AriaRole role, string name) => page.GetByRole(role, new() { Name = name, Exact = true });
+        Task ClickAsync(string name) => Named(AriaRole.Button, name).ClickAsync();
+        Task FillAsync(string name, string text) => Named(AriaRole.Textbox, name).FillAsync(text);
+
+        await ClickAsync("New topic");
+        await FillAsync("Name", "orders");
+        await page.GetByLabel("Settings").FillAsync("retention.ms=86400000");
+        await ClickAsync("Create topic");
+        ILocator topics = Named(AriaRole.Table, "Topics");
+        await Expect(Cell(topics, "orders", "Messages")).ToHaveTextAsync("0");
         Stream("1\n2\n3\n4\n5\n", "produce", "orders");
         Assert.Equal("1\n2\n", Stream(null, "consume", "orders", "--group", Group, "--from-beginning", "--count", "2"));
-        ILocator topics = page.GetByRole(AriaRole.Table, new() { Name = "Topics" });
-        ILocator groups = page.GetByRole(AriaRole.Table, new() { Name = "Groups" });
-        await Expect(Cell(topics, "orders", "records")).ToHaveTextAsync("5");
-        await Expect(Cell(groups, Group, "lag")).ToHaveTextAsync("3");
-        await Expect(Cell(groups, Group, "state")).ToHaveTextAsync("nobody reads");
-        await groups.GetByRole(AriaRole.Link, new() { Name = Group }).ClickAsync();
-        await Expect(page.GetByRole(AriaRole.Table, new() { Name = $"Offsets of {Group}" }).GetByRole(AriaRole.Cell)).ToHaveTextAsync(["orders", "0", "2", "3"]);
+        ILocator groups = Named(AriaRole.Table, "Consumer groups");
+        await Expect(Cell(topics, "orders", "Messages")).ToHaveTextAsync("5");
+        await Expect(Cell(groups, Group, "Lag")).ToHaveTextAsync("3");
+        await Expect(Cell(groups, Group, "State")).ToHaveTextAsync("Empty");
+
+        await Named(AriaRole.Link, Group).ClickAsync();
+        ILocator offsets = Named(AriaRole.Table, $"Offsets of {Group}").GetByRole(AriaRole.Cell);
+        await Expect(offsets).ToHaveTextAsync(["orders", "0", "2", "5", "3"]);
+        await ClickAsync("Reset offsets");
+        await Named(AriaRole.Combobox, "Reset to").SelectOptionAsync("offset");
+        await FillAsync("Offset", "4");
+        await ClickAsync("Commit new offsets");
+        await Expect(offsets).ToHaveTextAsync(["orders", "0", "4", "5", "1"]);
+
         await topics.GetByRole(AriaRole.Link, new() { Name = "orders" }).ClickAsync();
-        await Expect(page.GetByRole(AriaRole.Table, new() { Name = "Partitions of orders" })).ToContainTextAsync("orders-0");
-        await page.GetByLabel("Find").FillAsync("no such");
-        await Expect(page.Locator("main")).ToContainTextAsync("No topic is called so.");
+        ILocator values = Named(AriaRole.Table, "Messages of orders").Locator("[data-title='Value']");
+        await Expect(values).ToHaveTextAsync(["5", "4", "3", "2", "1"]);
+        await ClickAsync("Produce a message");
+        await FillAsync("Value", """{"id":12345678901234567890,"note":"<i>a, b</i>"}""");
+        await page.GetByLabel("Headers").FillAsync("source=web");
+        await ClickAsync("Produce");
+        await Expect(values).ToHaveCountAsync(6);
+        await FillAsync("Filter", "WEB");
+        await ClickAsync("Read messages");
+        await Expect(values).ToHaveCountAsync(1);
+        await Named(AriaRole.Table, "Messages of orders").GetByRole(AriaRole.Link).ClickAsync();
+        Assert.Equal(
+            "{\n  \"id\": 12345678901234567890,\n  \"note\": \"<i>a, b</i>\"\n}",
+            await Named(AriaRole.Group, "Value of the message").TextContentAsync());
+        await Expect(Named(AriaRole.Table, "Headers").GetByRole(AriaRole.Cell)).ToHaveTextAsync(["source", "web"]);
+
+        await ClickAsync("Partitions");
+        await Expect(Cell(Named(AriaRole.Table, "Partitions of orders"), "0", "End offset")).ToHaveTextAsync("6");
+        await ClickAsync("Settings");
+        await Expect(Cell(Named(AriaRole.Table, "Settings of orders"), "Topic", "Value")).ToHaveTextAsync("86400000");
+        await ClickAsync("Delete topic");
+        await FillAsync("Type the topic's name to confirm", "orders");
+        await ClickAsync("Delete permanently");
+        await page.GetByLabel("Find").FillAsync("orders");
+        await Expect(page.Locator("main")).ToContainTextAsync("No topic matches.");
     });
 
     private static ILocator Cell(ILocator table, string row, string column) => table.GetByRole(AriaRole.Row).Filter(new() { HasText = row }).Locator($"[data-title='{column}']");

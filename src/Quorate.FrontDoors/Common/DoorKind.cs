@@ -47,11 +47,15 @@ internal abstract class DoorKind
     public virtual ImmutableArray<KindRoute> Routes => [];
 }
 
-/// <summary>A call of a kind's dashboard page. It changes nothing.</summary>
+/// <summary>A call of a kind's dashboard page.</summary>
 /// <param name="Path">Without <c>/api/</c>.</param>
 /// <param name="Serve">Answers it on a node.</param>
 internal sealed record KindRoute(
-    string Path, Func<DoorHost, INodeClient, Catalog, DashboardRequest, ValueTask<DashboardAnswer>> Serve);
+    string Path, Func<DoorHost, INodeClient, Catalog, DashboardRequest, ValueTask<DashboardAnswer>> Serve)
+{
+    /// <summary>True if it changes something, and so needs <c>--admin-actions</c>.</summary>
+    public bool IsAction { get; init; }
+}
 
 /// <summary>What a server provides to the door of a kind.</summary>
 /// <param name="Node">The running node.</param>

@@ -59,7 +59,8 @@ internal static class DashboardSettings
         .. kinds.All.SelectMany(static kind => kind.Routes).Select(route =>
             new DashboardRoute(route.Path, request => route.Serve(host, node, kinds.Catalog, request))
             {
-                OnlyAsks = true,
+                IsAction = route.IsAction,
+                OnlyAsks = !route.IsAction,
             }),
         .. MaintenanceRoutes.Of(host),
     ];

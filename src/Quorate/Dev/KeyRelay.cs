@@ -23,7 +23,11 @@ internal sealed class KeyRelay : IDisposable
         [
             .. KeyRoutes.All(AskAsync),
             .. DoorTable.Kinds.All.SelectMany(static kind => kind.Routes).Select(route =>
-                new DashboardRoute(route.Path, request => AskAsync(route.Path, request)) { OnlyAsks = true }),
+                new DashboardRoute(route.Path, request => AskAsync(route.Path, request))
+                {
+                    IsAction = route.IsAction,
+                    OnlyAsks = !route.IsAction,
+                }),
         ];
     }
 

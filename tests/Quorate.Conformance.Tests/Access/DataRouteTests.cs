@@ -79,6 +79,7 @@ public sealed partial class DataRouteTests(ProtectedServer server) : IClassFixtu
     {
         (string keyspace, string kind, string administrator, string limited) = Protections[name];
         string body = $$"""{"keyspace":"{{keyspace}}","key64":"{{Base64($"secret-{keyspace}")}}","to":"n0"}""";
+        body = body[..^1] + ""","topic":"secret-events","group":"billing","position":"earliest"}""";
         string session = keyspace == "default" ? limited : ClusterRoot;
         foreach ((string route, _) in DataRoutes.Dashboard.Where(route => route.Value != Need.Nothing))
         {
@@ -89,8 +90,13 @@ public sealed partial class DataRouteTests(ProtectedServer server) : IClassFixtu
 
                 // As in Redis, SCAN lists the names of keys that its user may not read.
                 bool listsNames = kind == "redis" && route == "keys/list";
+
+                // As in Kafka, a user without permissions gets an empty list of topics.
+                bool listsNothing = kind == "kafka" && route == "streams" && login == limited
+                    && !answer.Contains("secret-events", StringComparison.Ordinal);
                 Assert.True(
-                    (listsNames || status >= HttpStatusCode.BadRequest) && !HasSecret(answer), $"{route}: {answer}");
+                    (listsNames || listsNothing || status >= HttpStatusCode.BadRequest) && !HasSecret(answer),
+                    $"{route}: {answer}");
             }
         }
 

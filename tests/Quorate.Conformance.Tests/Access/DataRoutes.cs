@@ -105,7 +105,12 @@ internal static class DataRoutes
         ["keys/put"] = Need.Rights,
         ["keys/delete"] = Need.Rights,
         ["keys/edit"] = Need.Rights,
-        ["streams"] = Need.Administrator,
+        ["streams"] = Need.Rights,
+        ["streams/messages"] = Need.Rights,
+        ["streams/produce"] = Need.Rights,
+        ["streams/create-topic"] = Need.Rights,
+        ["streams/delete-topic"] = Need.Rights,
+        ["streams/reset-offsets"] = Need.Rights,
         ["maintenance/move-leader"] = Need.Administrator,
         ["maintenance/compact"] = Need.Administrator,
         ["maintenance/disarm"] = Need.Nothing, // It lists the alarms, and clears each by Maintenance/Alarm.

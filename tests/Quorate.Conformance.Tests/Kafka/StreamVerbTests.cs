@@ -75,7 +75,8 @@ public sealed class StreamVerbTests(KafkaDoorTests.Nodes nodes) : IClassFixture<
         Assert.Equal(3, Tool.Quorate("stream", "lag", "missing", "--endpoints", _kafka.Brokers).ExitCode);
         Assert.Equal(4, Tool.Quorate("stream", "list", "--endpoints", $"127.0.0.1:{ServerProcess.FreePorts(1)[0]}").ExitCode);
         Tool.Result etcd = Tool.Quorate("stream", "list", "--endpoints", _kafka.Cluster.Endpoints.Split(',')[0], "--timeout", "2");
-        Assert.Equal((4, true), (etcd.ExitCode, etcd.Error.Contains("give the URL of --kafka-listen", StringComparison.Ordinal)));
+        Assert.Equal(4, etcd.ExitCode);
+        Assert.Contains("use the address of --kafka-listen", etcd.Error, StringComparison.Ordinal);
     }
 
     private static string[] Lines(RunningTool consumer) => consumer.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries);

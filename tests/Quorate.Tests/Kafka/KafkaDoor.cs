@@ -8,6 +8,7 @@ using Quorate.FrontDoors.Dashboard.Reports;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Traces;
 using Quorate.Kafka.Door;
+using Quorate.Kafka.Door.Dashboard;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Node;
@@ -54,6 +55,11 @@ internal sealed class KafkaDoor : IDisposable
         Task serving = KafkaConnection.ServeAsync(connection, _keyspace, "kafka", 1024 * 1024, known: default, CancellationToken.None);
         return new KafkaWire(toServer.Writer, toClient.Reader, serving.ContinueWith(_ => toClient.Writer.Complete(), TaskScheduler.Default));
     }
+
+    /// <summary>A connection such as the dashboard has.</summary>
+    public DoorClient ConnectDashboard(string address = "10.0.0.1") => new(
+        connection => KafkaConnection.ServeAsync(connection, _keyspace, "kafka", 1024 * 1024, default, default),
+        address);
 
     public void Dispose() => _keyspace.Dispose();
 

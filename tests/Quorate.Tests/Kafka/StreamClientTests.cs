@@ -4,6 +4,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using Quorate.Cli;
 using Quorate.Kafka.Door;
+using Quorate.Kafka.Door.Client;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Verbs;
 using Quorate.Settings;
@@ -45,9 +46,32 @@ public sealed class StreamClientTests : IDisposable
         await serving;
     }
 
+    [Fact]
+    public async Task A_topic_creation_without_a_response_is_not_sent_again()
+    {
+        using StreamClient client = Client(Eventually.Deadline);
+        Task serving = ServeAsync(static async connection =>
+        {
+            await AnswerAsync(connection, null);
+            var metadata = new WireWriter();
+            metadata.Begin();
+            metadata.Int32(await ReadAsync(connection));
+            metadata.Int32(0);
+            metadata.Count(0);
+            metadata.String("cluster");
+            metadata.End();
+            await connection.WriteAsync(metadata.Bytes.WrittenMemory);
+            await ReadAsync(connection);
+        });
+        CliException failure = await Assert.ThrowsAsync<CliException>(
+            () => client.CreateTopicAsync("orders", null, [], TestContext.Current.CancellationToken));
+        await serving;
+        Assert.Equal(ExitCode.OutcomeUnknown, failure.Code);
+    }
+
     [Theory]
-    [InlineData("", "hangs up at once")]
-    [InlineData("HTTP/1.1 400 Bad Request\r\n\r\n", "does not answer in Kafka's protocol")]
+    [InlineData("", "closed the connection immediately")]
+    [InlineData("HTTP/1.1 400 Bad Request\r\n\r\n", "does not speak the Kafka protocol")]
     public async Task A_port_of_another_protocol_is_named(string answer, string expected)
     {
         using StreamClient client = Client(Eventually.Deadline);

@@ -1,10 +1,5 @@
 using System.Collections.Immutable;
-using System.Text;
-using System.Text.Json;
-using System.Text.Json.Nodes;
-using Microsoft.AspNetCore.Http;
 using Quorate.Core;
-using Quorate.FrontDoors.Dashboard;
 using Quorate.FrontDoors.Metrics;
 using Quorate.Kafka.Door;
 using Quorate.Kafka.Door.Figures;
@@ -20,7 +15,7 @@ using Xunit;
 
 namespace Quorate.Tests.Kafka;
 
-/// <summary>Topics and groups as people and Prometheus see them.</summary>
+/// <summary>Topics and groups in metrics.</summary>
 public sealed class StreamFiguresTests : IAsyncLifetime
 {
     private readonly FakeNode _node = new(KafkaKind.Machine);
@@ -66,25 +61,12 @@ public sealed class StreamFiguresTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_page_gets_topics_groups_and_what_is_opened()
+    public void Long_polls_are_left_out_of_the_latency_on_the_dashboard()
     {
-        JsonNode page = await Ask("""{"topic":"orders","group":"billing"}""");
-        Assert.StartsWith("""[{"name":"orders","partitions":2,"records":4,"appended":4,""", page["topics"]!.ToJsonString(), StringComparison.Ordinal);
-        Assert.Equal("""[{"name":"billing","state":"nobody reads","members":0,"lag":2,"topics":"orders"}]""", page["groups"]!.ToJsonString());
-        Assert.Equal([3L, 1L], page["topic"]!["partitions"]!.AsArray().Select(static partition => (long)partition!["next"]!));
-        Assert.Equal("""[{"topic":"orders","partition":0,"offset":1,"lag":2}]""", page["group"]!["places"]!.ToJsonString());
-        Assert.Empty((await Ask("""{"find":"other"}"""))["topics"]!.AsArray());
-    }
-
-    [Fact]
-    public async Task Only_who_may_do_everything_sees_them() =>
-        Assert.Contains("role root", (string)(await Ask("{}", isRoot: false))["error"]!, StringComparison.Ordinal);
-
-    private async Task<JsonNode> Ask(string question, bool isRoot = true)
-    {
-        using var body = JsonDocument.Parse(question);
-        var request = new DashboardRequest(new DashboardSession("", "") { IsRoot = isRoot }, new QueryCollection(), body.RootElement, CancellationToken.None);
-        return JsonNode.Parse(Encoding.UTF8.GetString((await StreamRoutes.ServeAsync(host: null, _node, TestKinds.Catalog, request)).Body.Span))!;
+        using var keyspace = new KafkaKeyspace(_node, "cache", NoLog.Instance);
+        Assert.Equal(
+            ["Fetch", "JoinGroup", "SyncGroup"],
+            keyspace.Meters.Where(static meter => meter.Waits).Select(static meter => meter.Call).Order());
     }
 
     private async Task Do(Action<ByteWriter> write)

@@ -1,5 +1,6 @@
 using System.Text;
 using Quorate.Cli;
+using Quorate.Kafka.Door.Client;
 using Quorate.Kafka.Verbs;
 using Xunit;
 

@@ -3,6 +3,7 @@ using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Host;
 using Quorate.Kafka.Door.Access;
+using Quorate.Kafka.Door.Dashboard;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Brokers;
 using Quorate.StateMachines;
@@ -23,7 +24,7 @@ internal sealed class KafkaDoorKind : DoorKind
 
     public override PasswordForm PasswordForm => ScramPasswords.Form;
 
-    public override ImmutableArray<KindRoute> Routes => [new("streams", StreamRoutes.ServeAsync)];
+    public override ImmutableArray<KindRoute> Routes => StreamRoutes.All;
 
     public override IFrontDoor Open(DoorContext context) => new KafkaServer(new KafkaServerOptions
     {

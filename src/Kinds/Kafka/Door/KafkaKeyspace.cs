@@ -27,7 +27,8 @@ internal sealed class KafkaKeyspace(
     : KeyspaceHandle(node, name, KafkaKind.Machine.Id, scheduler), IDisposable
 {
     private readonly LineLimiter _limiter = new(TimeSpan.FromMinutes(1));
-    private readonly ImmutableDictionary<short, CallMeter> _meters = KafkaApi.All.ToImmutableDictionary(static api => api.Key, static api => new CallMeter(api.Name, measures: true));
+    private readonly ImmutableDictionary<short, CallMeter> _meters =
+        KafkaApi.All.ToImmutableDictionary(static api => api.Key, static CallMeter (api) => new ApiMeter(api));
 
     private KafkaSession? _session; // Whose requests come by this object; null: they are the node's own.
 

@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Quorate.Cli;
 using Quorate.Host;
+using Quorate.Kafka.Door.Client;
 using Quorate.Kafka.Machine.Records;
 
 namespace Quorate.Kafka.Verbs;
@@ -14,69 +15,106 @@ internal static class ConsumeCommand
     private static readonly TimeSpan Wait = TimeSpan.FromSeconds(1); // For records, in one request.
     private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
 
-    /// <summary>Creates the verb.</summary>
+    /// <summary>Creates the command.</summary>
     public static Command Create()
     {
-        var topic = new Argument<string>("topic") { Description = "The topic." };
-        var beginning = new Option<bool>("--from-beginning") { Description = "Begin with the first record that is there; of a group, where it has read nothing yet. Default: what comes from now on." };
-        var group = new Option<string?>("--group", "-g") { Description = "Share the records with the other consumers of this group, and go on where it has stopped.", HelpName = "name" };
-        var partition = new Option<int?>("--partition") { Description = "Only this one. Not with --group.", HelpName = "number" };
-        var offset = new Option<long?>("--offset") { Description = "Begin there. Not with --group.", HelpName = "number" };
-        var count = new Option<long?>("--count", "-n") { Description = "End after so many records.", HelpName = "number" };
-        var untilEnd = new Option<bool>("--until-end") { Description = "End with the last record that is there now. Not with --group." };
-        var separator = new Option<string?>("--key-separator") { Description = "Print each record's key, and this behind it.", HelpName = "text" };
-        var options = new StreamOptions();
-        Verb verb = options.AddTo(new Verb(
-            "consume", "Print the records of a topic as they come, a line each, until Ctrl+C. To a pipe values go as they are; on a terminal, control characters are dots. "
-            + "With --group each record is printed at least once: offsets are committed behind what was printed. Exit code 3 if there is no such topic.",
-            "quorate stream consume numbers --from-beginning", "quorate stream consume numbers --group billing --format json")
+        var topic = new Argument<string>("topic") { Description = "Name of the topic." };
+        var beginning = new Option<bool>("--from-beginning")
+        {
+            Description = "Start at the start offset instead of the end offset. "
+                + "With --group, this applies only to partitions without a committed offset.",
+        };
+        var group = new Option<string?>("--group", "-g")
+        {
+            Description = "Join this consumer group, and continue at its committed offsets.",
+            HelpName = "name",
+        };
+        var partition = new Option<int?>("--partition")
+        {
+            Description = "Read only this partition. Cannot be used with --group.",
+            HelpName = "number",
+        };
+        var offset = new Option<long?>("--offset")
+        {
+            Description = "Start at this offset. Cannot be used with --group.",
+            HelpName = "number",
+        };
+        var count = new Option<long?>("--count", "-n")
+        {
+            Description = "Exit after this many records.",
+            HelpName = "number",
+        };
+        var untilEnd = new Option<bool>("--until-end")
+        {
+            Description = "Exit at the current end offset. Cannot be used with --group.",
+        };
+        var separator = new Option<string?>("--key-separator")
+        {
+            Description = "Print each record's key and this text before its value.",
+            HelpName = "text",
+        };
+        var verb = new Verb(
+            "consume",
+            "Print the records of a topic, one per line, until Ctrl+C. A pipe gets the values unchanged; a terminal "
+            + "shows control characters as dots. With --group, delivery is at-least-once: offsets are committed after "
+            + "the records are printed. Exits with 3 if the topic does not exist.",
+            "quorate stream consume numbers --from-beginning",
+            "quorate stream consume numbers --group billing --format json")
         {
             topic, beginning, group, partition, offset, count, untilEnd, separator,
-        });
-        verb.SetAction(async (parsed, _) =>
+        };
+        return verb.Runs(async run =>
         {
-            string name = parsed.GetValue(topic)!;
-            bool hasGroup = parsed.GetValue(group) is not null;
-            if (hasGroup && (parsed.GetValue(partition) is not null || parsed.GetValue(offset) is not null || parsed.GetValue(untilEnd)))
+            (ParseResult parsed, StreamClient client) = (run.Parsed, run.Client);
+            string? groupName = parsed.GetValue(group);
+            (int? number, long? first) = (parsed.GetValue(partition), parsed.GetValue(offset));
+            if (groupName is not null && (number is not null || first is not null || parsed.GetValue(untilEnd)))
             {
-                throw new CliException(ExitCode.Usage, "--group decides itself what is read: leave out --partition, --offset and --until-end.");
+                throw new CliException(
+                    ExitCode.Usage,
+                    "--group cannot be used with --partition, --offset or --until-end, "
+                    + "because the group assigns the partitions and offsets.");
             }
 
             using var signals = new StopSignals();
-            using StreamClient client = options.Connect(parsed);
-            var records = new RecordOutput(parsed.InvocationConfiguration.Output, options.IsJson(parsed), parsed.GetValue(separator));
+            CancellationToken stop = signals.Token;
+            var records = new RecordOutput(run.Output, run.IsJson, parsed.GetValue(separator));
             long left = parsed.GetValue(count) ?? long.MaxValue;
             try
             {
-                StreamTopic found = await client.TopicAsync(name, makes: false, signals.Token);
+                StreamTopic found = await client.TopicAsync(parsed.GetValue(topic)!, makes: false, stop);
                 long start = parsed.GetValue(beginning) ? TopicCalls.Beginning : TopicCalls.End;
-                if (hasGroup) { await ConsumeAsync(new GroupMember(client, parsed.GetValue(group)!, found, start), records, left, signals.Token); }
-                else
+                if (groupName is not null)
                 {
-                    StreamPartition[] partitions = [.. found.Leaders.Select((_, number) => new StreamPartition(name, number)).Where(one => one.Number == (parsed.GetValue(partition) ?? one.Number))];
-                    if (partitions.Length == 0) { throw new CliException(ExitCode.Precondition, $"{name} has {found.Leaders.Length} partitions, the first is 0."); }
-                    var fetch = new StreamFetch(client);
-                    foreach ((StreamPartition one, long first) in await client.OffsetsAsync(partitions, start, signals.Token)) { fetch.Next[one] = parsed.GetValue(offset) ?? first; }
-                    Dictionary<StreamPartition, long>? end = parsed.GetValue(untilEnd) ? await client.OffsetsAsync(partitions, TopicCalls.End, signals.Token) : null;
-                    while (left > 0 && end?.All(one => fetch.Next[one.Key] >= one.Value) != true)
-                    {
-                        foreach ((StreamPartition one, StreamRecord record) in await fetch.ReadAsync(Wait, signals.Token))
-                        {
-                            if (left > 0 && (end is null || record.Offset < end[one])) { left -= records.Write(one, record); }
-                        }
+                    await ConsumeAsync(new GroupMember(client, groupName, found, start), records, left, stop);
+                    return;
+                }
 
-                        records.Flush();
+                StreamPartition[] partitions = found.Partitions(number);
+                var fetch = new StreamFetch(client);
+                foreach ((StreamPartition one, long at) in await client.OffsetsAsync(partitions, start, stop))
+                {
+                    fetch.Next[one] = first ?? at;
+                }
+
+                Dictionary<StreamPartition, long>? end =
+                    parsed.GetValue(untilEnd) ? await client.OffsetsAsync(partitions, TopicCalls.End, stop) : null;
+                while (left > 0 && end?.All(one => fetch.Next[one.Key] >= one.Value) != true)
+                {
+                    foreach ((StreamPartition one, StreamRecord record) in await fetch.ReadAsync(Wait, stop))
+                    {
+                        bool isWanted = left > 0 && (end is null || record.Offset < end[one]);
+                        if (isWanted) { left -= records.Write(one, record); }
                     }
+
+                    records.Flush();
                 }
             }
-            catch (OperationCanceledException) when (signals.Token.IsCancellationRequested)
+            catch (OperationCanceledException) when (stop.IsCancellationRequested)
             {
                 // Ctrl+C.
             }
-
-            return (int)ExitCode.Ok;
         });
-        return verb;
     }
 
     private static async Task ConsumeAsync(GroupMember member, RecordOutput output, long left, CancellationToken stop)

@@ -1,83 +1,91 @@
 using System.CommandLine;
-using System.Globalization;
 using System.Text.Json.Nodes;
 using Quorate.Cli;
+using Quorate.Kafka.Door.Client;
+using Quorate.Kafka.Machine;
+using static Quorate.Kafka.Verbs.TopicCommands;
 
 namespace Quorate.Kafka.Verbs;
 
-/// <summary><c>quorate stream groups</c> and <c>lag</c>: who reads, and how far.</summary>
+/// <summary><c>quorate stream groups</c> and <c>lag</c>.</summary>
 internal static class GroupCommands
 {
     /// <summary>Creates <c>groups</c>.</summary>
-    public static Verb Groups()
+    public static Verb Groups() => new Verb(
+        "groups", "List the consumer groups with their state and number of members.",
+        "quorate stream groups", "quorate stream groups --format json").Runs(static async run =>
     {
-        var options = new StreamOptions();
-        Verb verb = options.AddTo(new Verb("groups", "Show all groups of consumers.", "quorate stream groups", "quorate stream groups --format json"));
-        verb.SetAction(async (parsed, stop) =>
+        List<StreamGroup> groups = await run.Client.GroupsAsync(await run.Client.GroupNamesAsync(run.Stop), run.Stop);
+        if (run.IsJson)
         {
-            using StreamClient client = options.Connect(parsed);
-            List<StreamGroup> groups = await client.GroupsAsync(stop);
-            TextWriter output = parsed.InvocationConfiguration.Output;
-            if (options.IsJson(parsed)) { output.WriteLine(new JsonObject { ["groups"] = new JsonArray([.. groups.Select(Json)]) }.ToJsonString()); }
-            else
-            {
-                Table.Write(output,
-                [
-                    ["GROUP", "STATE", "MEMBERS", "PROTOCOL"],
-                    .. groups.Select(static group => (string[])
-                        [TerminalText.Clean(group.Name), group.State, Number(group.Members.Count), group.Protocol.Length == 0 ? "-" : TerminalText.Clean(group.Protocol)]),
-                ]);
-            }
+            var rows = new JsonArray([.. groups.Select(Json)]);
+            run.Output.WriteLine(new JsonObject { ["groups"] = rows }.ToJsonString());
+            return;
+        }
 
-            return (int)ExitCode.Ok;
-        });
-        return verb;
-    }
+        Table.Write(run.Output,
+        [
+            ["GROUP", "STATE", "MEMBERS", "PROTOCOL"],
+            .. groups.Select(static group => (string[])
+            [
+                TerminalText.Clean(group.Name), group.State, Number(group.Members.Count),
+                group.Protocol.Length == 0 ? "-" : TerminalText.Clean(group.Protocol),
+            ]),
+        ]);
+    });
 
     /// <summary>Creates <c>lag</c>.</summary>
     public static Verb Lag()
     {
-        var name = new Argument<string?>("group") { Description = "The group. Default: all.", Arity = ArgumentArity.ZeroOrOne };
-        var options = new StreamOptions();
-        Verb verb = options.AddTo(new Verb(
-            "lag", "Show how far groups are in each partition, and how many records they have yet to read; of a keyspace's changes, how many revisions. Exit code 3 if there is no such group.",
+        var name = new Argument<string?>("group")
+        {
+            Description = "Id of the consumer group. Default: all groups.",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+        var verb = new Verb(
+            "lag",
+            "Show the committed offset, end offset and lag of consumer groups in each partition. "
+            + "In a change topic, lag counts revisions. Exits with 3 if the group does not exist.",
             "quorate stream lag", "quorate stream lag billing --format json")
         {
             name,
-        });
-        verb.SetAction(async (parsed, stop) =>
+        };
+        return verb.Runs(async run =>
         {
-            using StreamClient client = options.Connect(parsed);
-            List<StreamGroup> groups = parsed.GetValue(name) is { } one ? await client.GroupsAsync([one], stop) : await client.GroupsAsync(stop);
+            string? asked = run.Parsed.GetValue(name);
+            List<string> names = asked is null ? await run.Client.GroupNamesAsync(run.Stop) : [asked];
+            List<StreamGroup> groups = await run.Client.GroupsAsync(names, run.Stop);
             var places = new List<Place>();
-            foreach (StreamGroup group in groups) { places.AddRange(await PlacesAsync(client, group, stop)); }
-            if (parsed.GetValue(name) is { } asked && groups[0].State == "Dead" && places.Count == 0)
+            foreach (StreamGroup group in groups) { places.AddRange(await PlacesAsync(run.Client, group, run.Stop)); }
+            if (asked is not null && groups[0].State == "Dead" && places.Count == 0)
             {
-                throw new CliException(ExitCode.Precondition, $"there is no group {TerminalText.Clean(asked)}.");
+                KafkaClient.Demand(StreamError.GroupIdNotFound, $"group {asked}");
             }
 
-            TextWriter output = parsed.InvocationConfiguration.Output;
-            if (options.IsJson(parsed)) { output.WriteLine(new JsonObject { ["partitions"] = new JsonArray([.. places.Select(Json)]) }.ToJsonString()); }
-            else
+            if (run.IsJson)
             {
-                Table.Write(output,
+                var rows = new JsonArray([.. places.Select(Json)]);
+                run.Output.WriteLine(new JsonObject { ["partitions"] = rows }.ToJsonString());
+                return;
+            }
+
+            Table.Write(run.Output,
+            [
+                ["GROUP", "TOPIC", "PARTITION", "COMMITTED-OFFSET", "END-OFFSET", "LAG", "CONSUMER"],
+                .. places.Select(static place => (string[])
                 [
-                    ["GROUP", "TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "READ BY"],
-                    .. places.Select(static place => (string[])
-                    [
-                        TerminalText.Clean(place.Group), place.Partition.Topic, Number(place.Partition.Number), place.Committed < 0 ? "-" : Number(place.Committed), Number(place.End),
-                        place.Committed < 0 ? "-" : Number(place.Lag), place.Reader is { } reader ? TerminalText.Clean($"{reader.Client} {reader.Host}") : "-",
-                    ]),
-                ]);
-            }
-
-            return (int)ExitCode.Ok;
+                    TerminalText.Clean(place.Group), place.Partition.Topic, Number(place.Partition.Number),
+                    place.Committed < 0 ? "-" : Number(place.Committed), Number(place.End),
+                    place.Committed < 0 ? "-" : Number(place.Lag),
+                    place.Reader is { } reader ? TerminalText.Clean($"{reader.Client} {reader.Host}") : "-",
+                ]),
+            ]);
         });
-        return verb;
     }
 
-    // Partitions that it has read of, and those that its members read now.
-    private static async Task<IEnumerable<Place>> PlacesAsync(StreamClient client, StreamGroup group, CancellationToken stop)
+    // The partitions in which the group has a committed offset, and those that are assigned to its members.
+    private static async Task<IEnumerable<Place>> PlacesAsync(
+        StreamClient client, StreamGroup group, CancellationToken stop)
     {
         Dictionary<StreamPartition, long> committed = await client.CommittedAsync(group.Name, null, stop);
         Dictionary<StreamPartition, StreamMember> readers = [];
@@ -86,10 +94,11 @@ internal static class GroupCommands
             foreach (StreamPartition partition in member.Partitions) { readers[partition] = member; }
         }
 
-        StreamPartition[] all = [.. committed.Keys.Union(readers.Keys).OrderBy(static partition => partition.Topic, StringComparer.Ordinal).ThenBy(static partition => partition.Number)];
+        StreamPartition[] all = [.. committed.Keys.Union(readers.Keys).Order(StreamPartition.Order)];
         if (all.Length == 0) { return []; }
         Dictionary<StreamPartition, long> ends = await client.OffsetsAsync(all, TopicCalls.End, stop);
-        return all.Select(partition => new Place(group.Name, partition, committed.GetValueOrDefault(partition, -1), ends[partition], readers.GetValueOrDefault(partition)));
+        return all.Select(one => new Place(
+            group.Name, one, committed.GetValueOrDefault(one, -1), ends[one], readers.GetValueOrDefault(one)));
     }
 
     private static JsonObject Json(StreamGroup group) => new()
@@ -111,8 +120,6 @@ internal static class GroupCommands
         ["client"] = place.Reader?.Client,
         ["host"] = place.Reader?.Host,
     };
-
-    private static string Number(long number) => number.ToString(CultureInfo.InvariantCulture);
 
     private sealed record Place(string Group, StreamPartition Partition, long Committed, long End, StreamMember? Reader)
     {

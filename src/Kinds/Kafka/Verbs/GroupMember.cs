@@ -1,4 +1,5 @@
 using Quorate.Cli;
+using Quorate.Kafka.Door.Client;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Records;
@@ -15,7 +16,6 @@ namespace Quorate.Kafka.Verbs;
 /// <param name="start">Where to begin in partitions of which the group has read nothing.</param>
 internal sealed class GroupMember(StreamClient client, string group, StreamTopic topic, long start)
 {
-    private const short OffsetCommit = 8;
     private const short JoinGroup = 11;
     private const short Heartbeat = 12;
     private const short LeaveGroup = 13;
@@ -51,22 +51,8 @@ internal sealed class GroupMember(StreamClient client, string group, StreamTopic
     public async Task CommitAsync(CancellationToken stop)
     {
         if (_done.Count == 0 || _generation < 0) { return; }
-        Dictionary<StreamPartition, StreamError> answers = await client.AskAsync(
-            OffsetCommit, 2,
-            to =>
-            {
-                to.String(group);
-                to.Int32(_generation);
-                to.String(_member);
-                to.Int64(-1);
-                to.ByTopic(_done.Keys, (each, partition) =>
-                {
-                    each.Int64(_done[partition]);
-                    each.String(null);
-                });
-            },
-            static answer => answer.ByTopic(static (from, _) => (StreamError)from.Int16()),
-            stop);
+        Dictionary<StreamPartition, StreamError> answers =
+            await client.CommitAsync(group, _generation, _member, _done, stop);
         _done.Clear();
         foreach (StreamError error in answers.Values) { IsIn(error); }
     }
@@ -88,25 +74,9 @@ internal sealed class GroupMember(StreamClient client, string group, StreamTopic
                 static answer => answer.Remaining,
                 time.Token);
         }
-        catch (Exception e) when (e is OperationCanceledException or CliException)
+        catch (Exception e) when (e is OperationCanceledException or CliException or StreamException)
         {
             // The group finds out by itself.
-        }
-    }
-
-    /// <summary>Reads what a member was given; nothing if the bytes are those of another kind of group.</summary>
-    public static List<StreamPartition> ReadAssignment(ReadOnlyMemory<byte> assignment)
-    {
-        try
-        {
-            if (assignment.Length < 6) { return []; }
-            var reader = new WireReader(assignment);
-            reader.Int16();
-            return [.. reader.ByTopic(static (_, _) => 0).Keys];
-        }
-        catch (MalformedRequestException)
-        {
-            return [];
         }
     }
 
@@ -140,7 +110,7 @@ internal sealed class GroupMember(StreamClient client, string group, StreamTopic
                 continue;
             }
 
-            StreamClient.Demand(error, $"group {group}");
+            KafkaClient.Demand(error, $"group {group}");
             (_member, _generation) = (member, generation);
             Dictionary<string, List<StreamPartition>> shares = leader == member ? Share(members, await TopicsAsync(members, stop)) : [];
             (error, List<StreamPartition> own) = await SyncAsync(shares, stop);
@@ -219,7 +189,7 @@ internal sealed class GroupMember(StreamClient client, string group, StreamTopic
         static answer =>
         {
             answer.Int32();
-            return ((StreamError)answer.Int16(), ReadAssignment(answer.Bytes() ?? default));
+            return ((StreamError)answer.Int16(), GroupCalls.ReadAssignment(answer.Bytes() ?? default));
         },
         stop, more: TimeSpan.FromMilliseconds(RebalanceMilliseconds));
 
@@ -249,7 +219,7 @@ internal sealed class GroupMember(StreamClient client, string group, StreamTopic
             return false;
         }
 
-        StreamClient.Demand(error, $"group {group}");
+        KafkaClient.Demand(error, $"group {group}");
         return true;
     }
 }

@@ -3,7 +3,9 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
 using Quorate.Cli;
+using Quorate.Kafka.Door.Client;
 using Quorate.Kafka.Machine.Records;
+using Quorate.Settings;
 
 namespace Quorate.Kafka.Verbs;
 
@@ -15,31 +17,42 @@ internal static class ProduceCommand
     private const int MostBatchBytes = 512 * 1024; // Topics take a MiB. A longer line goes alone.
     private const int MostRecordBytes = 20; // Of a record beside its line: of many short lines that is most.
 
-    /// <summary>Creates the verb.</summary>
+    /// <summary>Creates the command.</summary>
     public static Command Create()
     {
-        var topic = new Argument<string>("topic") { Description = "The topic. One that is not there is made, with one partition." };
-        var separator = new Option<string?>("--key-separator") { Description = "What stands between key and value in each line. Default: lines have no key.", HelpName = "text" };
-        var partition = new Option<int?>("--partition") { Description = "Where all records go. Default: by key, as Java's clients choose; without keys, in turns.", HelpName = "number" };
-        var options = new StreamOptions();
-        Verb verb = options.AddTo(new Verb(
-            "produce", "Write each line of the standard input to a topic, as a record. A line is read on only when a majority has those before it on disk. Exit code 5 if the last ones may or may not be there.",
-            "seq 5 | quorate stream produce numbers", "echo 'alice:hello' | quorate stream produce greetings --key-separator :")
+        var topic = new Argument<string>("topic")
+        {
+            Description = "Name of the topic. If it does not exist, it is created with the default settings.",
+        };
+        var separator = new Option<string?>("--key-separator")
+        {
+            Description = "Text between the key and the value in each line. Default: the records have no key.",
+            HelpName = "text",
+        };
+        var partition = new Option<int?>("--partition")
+        {
+            Description = "Write all records to this partition. "
+                + "Default: by the hash of the key, as the Java client does, or round-robin without keys.",
+            HelpName = "number",
+        };
+        var verb = new Verb(
+            "produce",
+            "Write each line of standard input to a topic as one record. The command reads more input only after a "
+            + "quorum has flushed the earlier records to disk. "
+            + "Exits with 5 if the outcome of the last batch is unknown.",
+            "seq 5 | quorate stream produce numbers",
+            "echo 'alice:hello' | quorate stream produce greetings --key-separator :")
         {
             topic, separator, partition,
-        });
-        verb.SetAction(async (parsed, stop) =>
+        };
+        return verb.Runs(async run =>
         {
+            (ParseResult parsed, StreamClient client, bool isJson, CancellationToken stop) = run;
             string name = parsed.GetValue(topic)!;
             byte[]? between = parsed.GetValue(separator) is { } text ? Encoding.UTF8.GetBytes(text) : null;
-            if (between is []) { throw new CliException(ExitCode.Usage, "--key-separator is empty. Nothing was written."); }
-            using StreamClient client = options.Connect(parsed);
-            int partitions = (await client.TopicAsync(name, makes: true, stop)).Leaders.Length;
-            if (parsed.GetValue(partition) is { } chosen && (chosen < 0 || chosen >= partitions))
-            {
-                throw new CliException(ExitCode.Precondition, $"{name} has {partitions} partitions, the first is 0. Nothing was written.");
-            }
-
+            if (between is []) { throw new CliException(ExitCode.Usage, "--key-separator must not be empty."); }
+            StreamTopic found = await client.TopicAsync(name, makes: true, stop);
+            StreamPartition[] partitions = found.Partitions(parsed.GetValue(partition));
             var written = new SortedDictionary<int, (long First, long Count)>();
             var producer = new StreamProducer(client, name);
             long lines = 0;
@@ -51,7 +64,9 @@ internal static class ProduceCommand
                 foreach (byte[] line in some)
                 {
                     StreamRecord record = RecordOf(line, between, ++lines);
-                    int to = parsed.GetValue(partition) ?? (record.Key is { } key ? KeyPartitions.Of(key.Span, partitions) : turn % partitions);
+                    int to = partitions[record.Key is { } key
+                        ? KeyPartitions.Of(key.Span, partitions.Length)
+                        : turn % partitions.Length].Number;
                     if (!records.TryGetValue(to, out List<StreamRecord>? all)) { records[to] = all = []; }
                     all.Add(record);
                 }
@@ -63,12 +78,10 @@ internal static class ProduceCommand
                 }
             }
 
-            TextWriter output = parsed.InvocationConfiguration.Output;
-            if (options.IsJson(parsed)) { output.WriteLine(Json(name, lines, written).ToJsonString()); }
-            else { output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{lines} records written to {name}")); }
-            return (int)ExitCode.Ok;
+            run.Output.WriteLine(isJson
+                ? Json(name, lines, written).ToJsonString()
+                : string.Create(CultureInfo.InvariantCulture, $"{lines} records written to {name}"));
         });
-        return verb;
     }
 
     private static JsonObject Json(string topic, long records, IReadOnlyDictionary<int, (long First, long Count)> written) => new()
@@ -83,8 +96,15 @@ internal static class ProduceCommand
         long now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         if (separator is null) { return new StreamRecord(null, line) { Time = now }; }
         int end = line.AsSpan().IndexOf(separator);
-        return end >= 0 ? new StreamRecord(line.AsMemory(0, end), line.AsMemory(end + separator.Length)) { Time = now } : throw new CliException(
-            ExitCode.Usage, string.Create(CultureInfo.InvariantCulture, $"line {number} has no '{Encoding.UTF8.GetString(separator)}'. It and what was read with it were not written."));
+        if (end < 0)
+        {
+            throw new CliException(
+                ExitCode.Usage,
+                $"Line {number} does not contain the --key-separator '{Encoding.UTF8.GetString(separator)}'. "
+                + "That line and the others in its batch were not written.");
+        }
+
+        return new StreamRecord(line.AsMemory(0, end), line.AsMemory(end + separator.Length)) { Time = now };
     }
 
     // As many lines as are there, so that a pipe is written in large pieces and a person's line at once.
@@ -95,7 +115,12 @@ internal static class ProduceCommand
         int held = 0;
         while (true)
         {
-            if (held == MostLineBytes) { throw new CliException(ExitCode.Usage, $"a line has more than {MostLineBytes} bytes; it was not written."); }
+            if (held == MostLineBytes)
+            {
+                throw new CliException(
+                    ExitCode.Usage, $"A line is longer than {SizeText.Format(MostLineBytes)}, so it was not written.");
+            }
+
             if (held == buffer.Length) { Array.Resize(ref buffer, Math.Min(held * 2, MostLineBytes)); }
             int read = await input.ReadAsync(buffer.AsMemory(held), stop);
             held += read;

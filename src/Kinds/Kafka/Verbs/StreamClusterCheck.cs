@@ -41,23 +41,29 @@ internal sealed class StreamClusterCheck(
         }
     }
 
-    private async Task CompareAsync(ServerUrl server, StreamLink link, CancellationToken stop)
+    /// <summary>Asks a server for its cluster id.</summary>
+    public static async Task<string> ClusterIdAsync(StreamLink link, CancellationToken stop)
     {
         WireReader answer = await link.CallAsync(Metadata, 4, WriteRequest, stop);
         answer.Int32();
         answer.List(static broker => (broker.Int32(), broker.String(), broker.Int32(), broker.NullableString()));
-        string cluster = TerminalText.Clean(answer.NullableString() ?? "");
-        (ServerUrl first, string expected) = _first ??= (server, cluster);
-        if (cluster == expected) { return; }
-        throw new CliException(
-            ExitCode.Precondition,
-            $"the endpoints belong to different clusters: {first} (cluster {expected}); {server} (cluster {cluster}). "
-            + "Name the members of one cluster only");
+        return TerminalText.Clean(answer.NullableString() ?? "");
 
         static void WriteRequest(WireWriter to)
         {
             to.Count(0); // No topics.
             to.Bool(false);
         }
+    }
+
+    private async Task CompareAsync(ServerUrl server, StreamLink link, CancellationToken stop)
+    {
+        string cluster = await ClusterIdAsync(link, stop);
+        (ServerUrl first, string expected) = _first ??= (server, cluster);
+        if (cluster == expected) { return; }
+        throw new CliException(
+            ExitCode.Precondition,
+            $"the endpoints belong to different clusters: {first} (cluster {expected}); {server} (cluster {cluster}). "
+            + "Name the members of one cluster only");
     }
 }

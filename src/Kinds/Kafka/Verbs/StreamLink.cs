@@ -1,10 +1,9 @@
-using System.Buffers.Binary;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using Quorate.Cli;
 using Quorate.Client.Calls;
-using Quorate.Kafka.Door.Apis;
+using Quorate.Kafka.Door.Client;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Settings;
 
@@ -14,15 +13,13 @@ namespace Quorate.Kafka.Verbs;
 internal sealed class StreamLink : IDisposable
 {
     private const short ApiVersions = 18;
-    private const int MostBytes = 256 * 1024 * 1024; // Of an answer; a fetch asks for far less.
 
     /// <summary>What to do about a server that does not answer as those of Kafka do.</summary>
-    public const string RightPort = "give the URL of --kafka-listen, and kafkas:// if it has TLS";
+    public const string RightPort = "use the address of --kafka-listen, with kafkas:// if it uses TLS";
 
     private readonly TcpClient _connection = new() { NoDelay = true };
-    private readonly WireWriter _request = new();
     private Stream _stream = Stream.Null;
-    private int _correlation;
+    private RequestChannel? _channel;
     private Dictionary<short, (short Least, short Most)> _served = [];
 
     private StreamLink()
@@ -66,32 +63,9 @@ internal sealed class StreamLink : IDisposable
     /// <summary>True if the server serves that.</summary>
     public bool Serves(short key, short version) => _served.TryGetValue(key, out (short Least, short Most) range) && version >= range.Least && version <= range.Most;
 
-    /// <summary>Sends a request and reads its answer.</summary>
-    /// <param name="key">Of the kind of request.</param>
-    /// <param name="version">Of its layout, a classic one.</param>
-    /// <param name="write">Writes what follows the header.</param>
-    /// <param name="stop">Gives up; the connection is of no use any more then.</param>
-    /// <returns>Behind its header.</returns>
-    /// <exception cref="IOException">The connection has ended.</exception>
-    public async Task<WireReader> CallAsync(short key, short version, Action<WireWriter> write, CancellationToken stop)
-    {
-        _request.Begin();
-        _request.Int16(key);
-        _request.Int16(version);
-        _request.Int32(++_correlation);
-        _request.String(Listings.CommandLineClientId);
-        write(_request);
-        _request.End();
-        await _stream.WriteAsync(_request.Bytes.WrittenMemory, stop);
-        byte[] length = new byte[4];
-        await _stream.ReadExactlyAsync(length, stop);
-        int bytes = BinaryPrimitives.ReadInt32BigEndian(length);
-        if (bytes is < 4 or > MostBytes) { throw new MalformedRequestException($"an answer of {bytes} bytes"); }
-        byte[] answer = new byte[bytes];
-        await _stream.ReadExactlyAsync(answer, stop);
-        var reader = new WireReader(answer);
-        return reader.Int32() == _correlation ? reader : throw new MalformedRequestException("the answer to another request");
-    }
+    /// <inheritdoc cref="RequestChannel.CallAsync"/>
+    public Task<WireReader> CallAsync(short key, short version, Action<WireWriter> write, CancellationToken stop) =>
+        (_channel ??= new(_stream, _stream)).CallAsync(key, version, write, stop);
 
     /// <inheritdoc/>
     public void Dispose()
@@ -110,11 +84,13 @@ internal sealed class StreamLink : IDisposable
         }
         catch (MalformedRequestException e)
         {
-            throw new CliException(ExitCode.CannotConnect, $"{server} does not answer in Kafka's protocol: {RightPort}.", e);
+            throw new CliException(
+                ExitCode.CannotConnect, $"{server} does not speak the Kafka protocol: {RightPort}.", e);
         }
         catch (IOException e)
         {
-            throw new IOException($"{server} hangs up at once: {RightPort}", e); // Or it has just died, and is there again soon.
+            // The server may also be restarting.
+            throw new IOException($"{server} closed the connection immediately: {RightPort}", e);
         }
     }
 }

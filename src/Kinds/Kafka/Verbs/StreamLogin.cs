@@ -27,7 +27,9 @@ internal static class StreamLogin
         if (handshake.Int16() != 0)
         {
             string offered = string.Join(", ", handshake.List(static from => from.String()));
-            throw new CliException(ExitCode.Failed, $"{server} does not take {Scram.NameOf(Mechanism)}, only {TerminalText.Clean(offered)}.");
+            throw new CliException(
+                ExitCode.Failed,
+                $"{server} does not support {Scram.NameOf(Mechanism)}. It offers {TerminalText.Clean(offered)}.");
         }
 
         string nonce = Convert.ToBase64String(RandomNumberGenerator.GetBytes(18));
@@ -37,7 +39,8 @@ internal static class StreamLogin
         if (fields.Length < 3 || !fields[0].StartsWith("r=" + nonce, StringComparison.Ordinal) || !TryBytes(fields[1], out byte[] salt)
             || !int.TryParse(fields[2].TrimStart('i', '='), NumberStyles.None, CultureInfo.InvariantCulture, out int iterations) || iterations is < Scram.LeastIterations or > MostIterations)
         {
-            throw new CliException(ExitCode.Failed, $"{server} does not follow SCRAM: it cannot be trusted with a password.");
+            throw new CliException(
+                ExitCode.Failed, $"{server} sent an invalid SCRAM challenge, so authentication was stopped.");
         }
 
         byte[] salted = Scram.Salt(Mechanism, user.Password, salt, iterations);
@@ -48,7 +51,9 @@ internal static class StreamLogin
         string answer = await SendAsync(link, server, user, $"{last},p={Convert.ToBase64String(proof)}", stop);
         if (answer != "v=" + Convert.ToBase64String(Scram.Sign(Mechanism, Scram.ServerKey(Mechanism, salted), all)))
         {
-            throw new CliException(ExitCode.Failed, $"{server} does not know the password of {user}: it is not whom it says.");
+            throw new CliException(
+                ExitCode.Failed,
+                $"{server} could not prove that it knows the password of {user}. It may be the wrong server.");
         }
     }
 
@@ -59,7 +64,9 @@ internal static class StreamLogin
         string? message = answer.NullableString();
         return error == StreamError.None
             ? Encoding.UTF8.GetString((answer.Bytes() ?? default).Span)
-            : throw new CliException(ExitCode.Failed, $"{server} does not let {user} in: {TerminalText.Clean(message ?? error.ToString())}");
+            : throw new CliException(
+                ExitCode.Failed,
+                $"Authentication of {user} at {server} failed: {TerminalText.Clean(message ?? error.ToString())}");
     }
 
     // s=BASE64

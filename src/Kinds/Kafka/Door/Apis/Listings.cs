@@ -10,7 +10,8 @@ namespace Quorate.Kafka.Door.Apis;
 internal static class Listings
 {
     /// <summary>
-    /// The client id of the <c>quorate stream</c> commands. They talk to one member only, and get whole lists from it.
+    /// The client id of the <c>quorate stream</c> commands and the dashboard. They talk to one member only, and get
+    /// whole lists from it.
     /// </summary>
     public const string CommandLineClientId = "quorate";
 

@@ -1,142 +1,135 @@
-using System.Text.Json.Nodes;
+using System.Collections.Immutable;
+using System.Net;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Dashboard;
 using Quorate.FrontDoors.Dashboard.Keys;
-using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Host;
-using Quorate.Kafka.Door.Figures;
+using Quorate.Kafka.Door.Client;
 using Quorate.Kafka.Machine;
-using Quorate.Kafka.Machine.Groups;
-using Quorate.Kafka.Machine.Partitions;
+using Quorate.Kafka.Machine.Access;
 using Quorate.Node;
 using Quorate.Replication;
-using Quorate.StateMachines;
 
-namespace Quorate.Kafka.Door;
+namespace Quorate.Kafka.Door.Dashboard;
 
-/// <summary>
-/// What the page of streams asks a node for, every other second: topics and groups whose names have what is looked for, and all of the one topic or group that is opened.
-/// </summary>
+/// <summary>One request of the Streams page.</summary>
+/// <param name="Client">A connection to the keyspace, logged in as the page's user.</param>
+/// <param name="Question">The request's fields.</param>
+/// <param name="Keyspace">The keyspace's name.</param>
+/// <param name="Node">This member.</param>
+/// <param name="Stop">Cancelled when the browser has gone or the time is up.</param>
+internal sealed record StreamCall(
+    KafkaClient Client, StreamQuestion Question, string Keyspace, INodeClient Node, CancellationToken Stop);
+
+/// <summary>The routes of the Streams page. Each is a Kafka client of this member's door.</summary>
 internal static class StreamRoutes
 {
-    private const int MostRows = 200;
-    private const int MostDetails = 1000;
+    // Shorter than the 10 seconds for which the dashboard of 'quorate dev' waits for a member.
+    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(9);
 
-    // The page shows all topics and groups, so it takes the role root of the keyspace's own users.
-    private static async ValueTask<DashboardAnswer?> ObjectionAsync(
-        DoorHost? host, string keyspace, DashboardRequest request)
+    /// <summary>All routes.</summary>
+    public static ImmutableArray<KindRoute> All { get; } =
+    [
+        Route("streams", StreamOverview.ReadAsync, isAction: false),
+        Route("streams/messages", MessageSearch.ReadAsync, isAction: false),
+        Route("streams/produce", StreamActions.ProduceAsync, isAction: true),
+        Route("streams/create-topic", StreamActions.CreateTopicAsync, isAction: true),
+        Route("streams/delete-topic", StreamActions.DeleteTopicAsync, isAction: true),
+        Route("streams/reset-offsets", StreamActions.ResetOffsetsAsync, isAction: true),
+    ];
+
+    /// <summary>Returns the names of the Kafka keyspaces.</summary>
+    public static IEnumerable<string> Keyspaces(INodeClient node) => node.Keyspaces.All
+        .Where(static keyspace => keyspace.Machine == KafkaKind.Machine.Id).Select(static keyspace => keyspace.Name);
+
+    /// <summary>Opens a view of this member's replica, which the caller disposes of; null without one.</summary>
+    public static async Task<IReadView?> ReadLocalAsync(INodeClient node, string keyspace, CancellationToken stop) =>
+        node.Keyspaces.Find(keyspace) is { } found
+            ? (await node.ReadAsync(found.Shard, ReadLevel.Local, stop).ConfigureAwait(false)).View
+            : null;
+
+    private static KindRoute Route(string path, Func<StreamCall, Task<DashboardAnswer>> serve, bool isAction) =>
+        new(path, (host, node, _, request) => ServeAsync(host, node, request, serve, isAction)) { IsAction = isAction };
+
+    private static async ValueTask<DashboardAnswer> ServeAsync(
+        DoorHost host, INodeClient node, DashboardRequest request, Func<StreamCall, Task<DashboardAnswer>> serve,
+        bool isAction)
     {
-        if (host?.Doors.OfType<EtcdServer>().FirstOrDefault()?.ServiceOf(keyspace) is not { } service)
+        if (!request.Session.IsRoot)
         {
-            return KeyRoutes.AskForLogin(keyspace);
+            return DashboardAnswer.Refuse(
+                StatusCodes.Status403Forbidden, "Only dashboard users with the role root can use the Streams page.");
         }
 
-        (EtcdCall call, DashboardAnswer? refusal) =
-            await EtcdCaller.IdentifyAsync(service, keyspace, request).ConfigureAwait(false);
-        return refusal ?? (await service.Served.Access.Judge(EtcdAccess.Root, call).ConfigureAwait(false) is null
-            ? null
-            : KeyRoutes.AskForLogin(keyspace, $"Only users of {keyspace} with the role root see its topics here."));
-    }
-
-    /// <summary>Answers the page.</summary>
-    public static async ValueTask<DashboardAnswer> ServeAsync(
-        DoorHost? host, INodeClient node, Catalog catalog, DashboardRequest request)
-    {
-        if (!request.Session.IsRoot) { return DashboardAnswer.Refuse(StatusCodes.Status403Forbidden, "Topics and groups are shown to users with the role root."); }
-        Keyspace[] all = [.. node.Keyspaces.All.Where(static keyspace => keyspace.Machine == KafkaKind.Machine.Id)];
-        string? name = RequestBody.Text(request.Body, "keyspace");
-        if (all.FirstOrDefault(keyspace => name is null or "" || keyspace.Name == name) is not { } keyspace)
+        using var time = CancellationTokenSource.CreateLinkedTokenSource(request.Stop);
+        time.CancelAfter(Deadline);
+        bool mayHaveChanged = false;
+        try
         {
-            return DashboardAnswer.Refuse(StatusCodes.Status404NotFound, "There is no such keyspace of event streams. 'quorate start --kafka-listen' makes one.");
-        }
+            var question = new StreamQuestion(request.Body);
 
-        ReadResult read = await node.ReadAsync(keyspace.Shard, ReadLevel.Local, request.Stop).ConfigureAwait(false);
-        if (read.View is not { } view) { return DashboardAnswer.Refuse(StatusCodes.Status503ServiceUnavailable, $"This node does not hold {keyspace.Name}, or not yet."); }
-        using (view)
-        {
-            if (KafkaKind.Machine.IsProtected(view)
-                && await ObjectionAsync(host, keyspace.Name, request).ConfigureAwait(false) is { } refusal)
+            // An action must name its keyspace: the first one in the list can change at any time.
+            string? name = isAction ? question.Required("keyspace") : question.Text("keyspace");
+            if (Keyspaces(node).FirstOrDefault(one => name is null || one == name) is not { } keyspace)
             {
-                return refusal;
+                return DashboardAnswer.Refuse(
+                    StatusCodes.Status404NotFound,
+                    "There is no such Kafka keyspace. 'quorate start --kafka-listen' creates one.");
             }
 
-            var figures = StreamFigures.Read(node, catalog, view);
-            string find = RequestBody.Text(request.Body, "find") ?? "";
-            TopicFigures[] topics = [.. figures.Topics.Where(topic => topic.Name.Contains(find, StringComparison.OrdinalIgnoreCase))];
-            GroupFigures[] groups = [.. figures.Groups.Where(group => group.Name.Contains(find, StringComparison.OrdinalIgnoreCase)).OrderByDescending(static group => group.Lag)];
-            var answer = new JsonObject
+            // The door would refuse the connection too, but with a warning in the log.
+            using (IReadView? view = await ReadLocalAsync(node, keyspace, time.Token).ConfigureAwait(false))
             {
-                ["keyspaces"] = new JsonArray([.. all.Select(static one => (JsonNode)one.Name)]),
-                ["keyspace"] = keyspace.Name,
-                ["topics"] = new JsonArray([.. topics.Take(MostRows).Select(Describe)]),
-                ["moreTopics"] = Math.Max(0, topics.Length - MostRows),
-                ["groups"] = new JsonArray([.. groups.Take(MostRows).Select(group => Describe(view, group))]),
-                ["moreGroups"] = Math.Max(0, groups.Length - MostRows),
-            };
-            if (figures.Topics.FirstOrDefault(topic => topic.Name == RequestBody.Text(request.Body, "topic")) is { } topic) { answer["topic"] = Details(topic); }
-            if (figures.Groups.FirstOrDefault(group => group.Name == RequestBody.Text(request.Body, "group")) is { } group) { answer["group"] = Details(view, group); }
-            return DashboardAnswer.Json(answer);
+                if (request.Login is null && view is not null && KafkaKind.Machine.IsProtected(view))
+                {
+                    return KeyRoutes.AskForLogin(keyspace);
+                }
+            }
+
+            using var client =
+                new DoorClient(connection => ConnectAsync(host, keyspace, connection), request.Session.From);
+            if (!await client.TryLoginAsync(request.Login, time.Token).ConfigureAwait(false))
+            {
+                return KeyRoutes.AskForLogin(keyspace, request.Login is null ? null : "Wrong user name or password.");
+            }
+
+            mayHaveChanged = isAction;
+            return await serve(new StreamCall(client, question, keyspace, node, time.Token)).ConfigureAwait(false);
+        }
+        catch (StreamException e)
+        {
+            return DashboardAnswer.Refuse(StatusOf(e.Error), Sentence(e.Message));
+        }
+        catch (Exception e)
+            when (e is IOException || (e is OperationCanceledException && !request.Stop.IsCancellationRequested))
+        {
+            string reason = e is IOException ? Sentence(e.Message) : "The keyspace did not respond in time.";
+            string advice = mayHaveChanged ? "The change may still take effect; check before you retry." : "Try again.";
+            return DashboardAnswer.Refuse(StatusCodes.Status503ServiceUnavailable, $"{reason} {advice}");
         }
     }
 
-    private static JsonObject Describe(TopicFigures topic)
+    // A member has the door even if it has no Kafka port.
+    private static Task ConnectAsync(DoorHost host, string keyspace, ConnectionContext connection)
     {
-        var row = new JsonObject { ["name"] = topic.Name, ["partitions"] = topic.Partitions.Length };
-        if (topic.IsChanges) { return row; }
-        (row["records"], row["appended"], row["bytes"]) = (topic.Records, topic.Appended, topic.Bytes);
-        return row;
+        KafkaServer door = host.Doors.OfType<KafkaServer>().Single();
+        string scheme = KafkaDoorKind.Scheme.Clear;
+        var address = new IPEndPoint(IPAddress.None, 0);
+        var port = new DoorPort(scheme, address) { Keyspace = keyspace, NameElsewhere = scheme };
+        return host.Elsewhere?.ServeAsync(connection, door, port) ?? door.ServeAsync(connection, port);
     }
 
-    private static JsonObject Describe(IReadView view, GroupFigures group)
-    {
-        var row = new JsonObject
-        {
-            ["name"] = group.Name,
-            ["state"] = group.State.Phase switch
-            {
-                GroupPhase.Empty => "nobody reads",
-                GroupPhase.Stable => "reads",
-                _ => "shares the partitions",
-            },
-            ["members"] = group.State.Phase == GroupPhase.Empty ? 0 : GroupQueries.Members(view, group.State.Number).Count,
-        };
-        if (group.Places.IsEmpty) { return row; }
-        (row["lag"], row["topics"]) = (group.Lag, string.Join(", ", group.Places.Select(static place => place.Topic).Distinct().Take(10)));
-        return row;
-    }
+    private static string Sentence(string message) =>
+        char.ToUpperInvariant(message[0]) + message[1..] + (message.EndsWith('.') ? "" : ".");
 
-    private static JsonObject Details(TopicFigures topic) => new()
+    private static int StatusOf(StreamError error) => error switch
     {
-        ["name"] = topic.Name,
-        ["settings"] = new JsonObject([.. topic.Settings.Select(static setting => KeyValuePair.Create<string, JsonNode?>(setting.Key, setting.Value))]),
-        ["partitions"] = new JsonArray(
-        [
-            .. topic.Partitions.Take(MostDetails).Select(static (PartitionExtent partition, int number) => (JsonNode)new JsonObject
-            {
-                ["partition"] = number, ["start"] = partition.Start, ["next"] = partition.Next, ["bytes"] = partition.Bytes,
-            }),
-        ]),
-    };
-
-    private static JsonObject Details(IReadView view, GroupFigures group) => new()
-    {
-        ["name"] = group.Name,
-        ["generation"] = group.State.Generation,
-        ["protocol"] = group.State.Protocol,
-        ["members"] = new JsonArray(
-        [
-            .. GroupQueries.Members(view, group.State.Number).Take(MostDetails).Select(static member => (JsonNode)new JsonObject
-            {
-                ["id"] = member.Facts.Id, ["client"] = member.Facts.ClientId, ["host"] = member.Facts.Host,
-            }),
-        ]),
-        ["places"] = new JsonArray(
-        [
-            .. group.Places.Take(MostDetails).Select(static place => (JsonNode)new JsonObject
-            {
-                ["topic"] = place.Topic, ["partition"] = place.Partition, ["offset"] = place.Offset, ["lag"] = place.Lag,
-            }),
-        ]),
+        StreamError.UnknownTopicOrPartition or StreamError.GroupIdNotFound => StatusCodes.Status404NotFound,
+        StreamError.TopicAlreadyExists or StreamError.NonEmptyGroup => StatusCodes.Status409Conflict,
+        StreamError.RequestTimedOut or StreamError.StorageError => StatusCodes.Status503ServiceUnavailable,
+        _ => AccessBook.IsRefusal(error) ? StatusCodes.Status403Forbidden : StatusCodes.Status400BadRequest,
     };
 }

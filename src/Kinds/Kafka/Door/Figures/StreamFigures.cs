@@ -10,11 +10,10 @@ using Quorate.StateMachines;
 
 namespace Quorate.Kafka.Door.Figures;
 
-/// <summary>A topic, for people and metrics.</summary>
+/// <summary>A topic, for metrics.</summary>
 /// <param name="Name">Its name.</param>
 /// <param name="Partitions">How far each is. Of another keyspace's changes the offsets are no numbers of records.</param>
-/// <param name="Settings">What was set of it.</param>
-internal sealed record TopicFigures(string Name, ImmutableArray<PartitionExtent> Partitions, ImmutableSortedDictionary<string, string> Settings)
+internal sealed record TopicFigures(string Name, ImmutableArray<PartitionExtent> Partitions)
 {
     /// <summary>True for the changes of another keyspace.</summary>
     public bool IsChanges => StreamFigures.IsChanges(Name);
@@ -24,27 +23,17 @@ internal sealed record TopicFigures(string Name, ImmutableArray<PartitionExtent>
 
     /// <summary>Offsets that it has given since it was made.</summary>
     public long Appended => Partitions.Sum(static partition => partition.Next);
-
-    /// <summary>Those that are left.</summary>
-    public long Records => Partitions.Sum(static partition => partition.Next - partition.Start);
 }
 
 /// <summary>How far a group is in a partition.</summary>
 /// <param name="Topic">The topic.</param>
-/// <param name="Partition">The partition.</param>
-/// <param name="Offset">The next that it wants.</param>
 /// <param name="Lag">What it has not read yet: records, or of a keyspace's changes revisions.</param>
-internal sealed record GroupPlace(string Topic, int Partition, long Offset, long Lag);
+internal sealed record GroupPlace(string Topic, long Lag);
 
-/// <summary>A group of consumers, for people and metrics.</summary>
+/// <summary>A group of consumers, for metrics.</summary>
 /// <param name="Name">Its name.</param>
-/// <param name="State">How far its members are with sharing the partitions.</param>
 /// <param name="Places">Where it has said that it is.</param>
-internal sealed record GroupFigures(string Name, GroupState State, ImmutableArray<GroupPlace> Places)
-{
-    /// <summary>Of all partitions together.</summary>
-    public long Lag => Places.Sum(static place => place.Lag);
-}
+internal sealed record GroupFigures(string Name, ImmutableArray<GroupPlace> Places);
 
 /// <summary>What a keyspace of event streams holds, and how far those who read it are, as this node knows it.</summary>
 internal sealed record StreamFigures(ImmutableArray<TopicFigures> Topics, ImmutableArray<GroupFigures> Groups)
@@ -58,11 +47,14 @@ internal sealed record StreamFigures(ImmutableArray<TopicFigures> Topics, Immuta
         using var changes = new ChangesTopics(node, catalog);
         ImmutableArray<TopicFigures> topics =
         [
-            .. StreamQueries.AllTopics(view).Select(topic => new TopicFigures(topic.Name, [.. topic.Topic.Partitions.Select(number => StreamQueries.Extent(view, number))], topic.Topic.Settings)),
-            .. changes.All.Select(name => new TopicFigures(name, [changes.Find(name)?.Look() ?? default], ImmutableSortedDictionary<string, string>.Empty)),
+            .. StreamQueries.AllTopics(view).Select(topic => new TopicFigures(
+                topic.Name, [.. topic.Topic.Partitions.Select(number => StreamQueries.Extent(view, number))])),
+            .. changes.All.Select(name => new TopicFigures(name, [changes.Find(name)?.Look() ?? default])),
         ];
         Dictionary<string, TopicFigures> byName = topics.ToDictionary(static topic => topic.Name, StringComparer.Ordinal);
-        return new(topics, [.. GroupQueries.All(view).Select(group => new GroupFigures(group.Name, group.State, PlacesOf(view, group.State.Number, byName)))]);
+        IEnumerable<GroupFigures> groups = GroupQueries.All(view)
+            .Select(group => new GroupFigures(group.Name, PlacesOf(view, group.State.Number, byName)));
+        return new(topics, [.. groups]);
     }
 
     /// <summary>True for the name of a topic that is the changes of another keyspace.</summary>
@@ -73,7 +65,7 @@ internal sealed record StreamFigures(ImmutableArray<TopicFigures> Topics, Immuta
         .. from told in GroupQueries.Offsets(view, number)
            let topic = topics.GetValueOrDefault(told.Topic)
            where topic is not null && told.Partition < topic.Partitions.Length && told.Offset.Offset >= 0
-           select new GroupPlace(told.Topic, told.Partition, told.Offset.Offset, LagOf(topic, topic.Partitions[told.Partition], told.Offset.Offset)),
+           select new GroupPlace(told.Topic, LagOf(topic, topic.Partitions[told.Partition], told.Offset.Offset)),
     ];
 
     private static long LagOf(TopicFigures topic, PartitionExtent partition, long offset)

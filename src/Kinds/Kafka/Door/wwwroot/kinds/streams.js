@@ -1,11 +1,15 @@
-// Topics of event streams and the groups that read them, asked for every other second. What is opened stands in the address: #/streams/kafka?find=orders&topic=orders
+// Kafka topics and consumer groups, polled every two seconds. The address holds the selection:
+// #/streams/kafka?find=bill&group=billing, or #/streams/kafka?topic=orders&tab=settings
 import { html, useEffect, useRef, useState } from "../view.js";
 import { link } from "../route.js";
+import { visible } from "../parts/bytes.js";
 import { count, size } from "../parts/format.js";
 import { askAs } from "../parts/keys/ask.js";
 import { Login } from "../parts/keys/login.js";
+import { Group } from "../parts/kinds/stream-group.js";
+import { CreateTopic, Topic, recordsOf } from "../parts/kinds/stream-topic.js";
 import { Search } from "../parts/narrow.js";
-import { Facts, Table } from "../parts/table.js";
+import { Table } from "../parts/table.js";
 
 const Pause = 2000; // ms
 
@@ -14,80 +18,100 @@ export const page = {
   when: (state) => Object.values(state.groups ?? {}).some((group) => group.kind === "kafka"),
 };
 
-function Streams({ route }) {
+function Streams({ state, route }) {
   const { find = "", topic = "", group = "" } = route.query;
-  const keyspace = route.rest[0] ?? "";
-  const [logins, setLogins] = useState(0);
-  const { page, problem, locked, rates } = useStreams({ keyspace, find, topic, group }, logins);
+  const [reloads, setReloads] = useState(0);
+  const [notice, setNotice] = useState(null); // The result of the last change, and the topic on whose view it stays.
+  const question = { keyspace: route.rest[0] ?? "", find: topic || find, topic, group };
+  const { page, problem, locked, rates } = useStreams(question, reloads);
   const retry = () => {
     location.hash = link("streams", [locked], route.query);
-    setLogins(logins + 1);
+    setReloads(reloads + 1);
   };
-  const toggle = (name, value) => link("streams", route.rest, { ...route.query, [name]: route.query[name] === value ? "" : value });
-  const opener = (name, value) => html`<a href=${toggle(name, value)} aria-expanded=${String(route.query[name] === value)}>${value}</a>`;
+  const stream = page && {
+    mayChange: state.can?.actions,
+    ask: (path, body) => askAs(`streams/${path}`, { keyspace: page.keyspace, ...body }),
+    link: (query) => link("streams", [page.keyspace], query),
+    changed: ({ done }, shown = topic) => {
+      setNotice({ done, topic: shown });
+      setReloads((before) => before + 1);
+    },
+  };
+  const choose = (event) => (location.hash = link("streams", [event.target.value]));
   return html`
     <div class="head"><h1>Streams</h1>
-      ${page?.keyspaces.length > 1 && html`<select aria-label="Keyspace" value=${page.keyspace} onChange=${(event) => (location.hash = link("streams", [event.target.value]))}>
+      ${page?.keyspaces.length > 1 && html`<select aria-label="Keyspace" value=${page.keyspace} onChange=${choose}>
         ${page.keyspaces.map((name) => html`<option key=${name} value=${name}>${name}</option>`)}</select>`}
-      <${Search} value=${find} /></div>
-    ${problem && html`<p class="bad" role="alert">${problem}</p>`}
-    ${locked && html`<section class="card">
-      <${Login} keyspace=${locked} label="show the topics" done=${retry} /></section>`}
-    ${page && html`
-      <section class="card"><h2>Topics</h2>
-        ${page.topics.length === 0 && html`<p class="quiet">${find ? "No topic is called so." : "There are none yet. The first record that a producer sends makes one."}</p>`}
-        ${page.topics.length > 0 && html`<${Table} label="Topics" rows=${page.topics} keyOf=${(row) => row.name} columns=${[
-          { title: "topic", cell: (row) => opener("topic", row.name) },
-          { title: "partitions", cell: (row) => count(row.partitions), isNumber: true },
-          { title: "records", cell: (row) => count(row.records), isNumber: true, help: "Offsets from its beginning to its end" },
-          { title: "a second", cell: (row) => count(rates[row.name]), isNumber: true, help: "Records that were appended" },
-          { title: "size", cell: (row) => size(row.bytes), isNumber: true, help: "As they are sent; on each node once" },
-        ]} opened=${(row) => row.name === topic && page.topic?.name === topic && html`<${Topic} of=${page.topic} />`} />`}
-        <${More} count=${page.moreTopics} what="topics" /></section>
-      <section class="card"><h2>Groups</h2>
-        ${page.groups.length === 0 && html`<p class="quiet">${find ? "No group is called so." : "No group of consumers has read anything yet."}</p>`}
-        ${page.groups.length > 0 && html`<${Table} label="Groups" rows=${page.groups} keyOf=${(row) => row.name} columns=${[
-          { title: "group", cell: (row) => opener("group", row.name) },
-          { title: "state", cell: (row) => row.state },
-          { title: "members", cell: (row) => count(row.members), isNumber: true },
-          { title: "lag", cell: (row) => count(row.lag), isNumber: true, help: "Records that it has not read yet; of the changes of a keyspace, revisions" },
-          { title: "topics", cell: (row) => row.topics },
-        ]} opened=${(row) => row.name === group && page.group?.name === group && html`<${Group} of=${page.group} />`} />`}
-        <${More} count=${page.moreGroups} what="groups" /></section>`}`;
+      ${topic ? html`<a href=${link("streams", route.rest)}>All topics and groups</a>`
+        : html`<${Search} value=${find} />`}</div>
+    ${problem && html`<p class="bad" role="alert">${visible(problem)}</p>`}
+    ${notice?.topic === topic && html`<p class="good" role="status">${visible(notice.done)}</p>`}
+    ${locked && html`<section class="card"><${Login} keyspace=${locked} done=${retry} /></section>`}
+    ${page && (!topic ? html`
+      <${Topics} page=${page} rates=${rates} find=${find} stream=${stream} />
+      <${Groups} page=${page} query=${route.query} stream=${stream} />`
+      : page.topic?.name === topic ? html`<${Topic} key=${`${page.keyspace}/${topic}`} of=${page.topic}
+        row=${page.topics.find((row) => row.name === topic)} query=${route.query} stream=${stream} />`
+      : page.asked === topic && html`
+        <p class="quiet">The topic ${visible(topic)} does not exist, or you may not see it.</p>`)}`;
 }
 
-const More = ({ count: left, what }) => left > 0 && html`<p class="quiet">${count(left)} more ${what}: find them by a part of their name.</p>`;
-
-function Topic({ of }) {
-  const isChanges = of.name.startsWith("changes.");
-  return html`
-    ${isChanges ? html`<p class="quiet">The changes of the keyspace ${of.name.slice("changes.".length)}. Nobody writes to it but whoever changes a key there.</p>` : html`
-    <${Table} label=${`Partitions of ${of.name}`} rows=${of.partitions} keyOf=${(row) => row.partition} columns=${[
-      { title: "partition", cell: (row) => `${of.name}-${row.partition}` },
-      { title: "begins at", cell: (row) => count(row.start), isNumber: true },
-      { title: "ends before", cell: (row) => count(row.next), isNumber: true },
-      { title: "size", cell: (row) => size(row.bytes), isNumber: true },
-    ]} />`}
-    <${Facts} of=${of.settings} />`;
+function Topics({ page, rates, find, stream }) {
+  const [isCreating, setCreating] = useState(false);
+  const columns = [
+    { title: "Topic", cell: (row) => html`<a href=${stream.link({ topic: row.name })}>${row.name}</a>` },
+    { title: "Partitions", cell: (row) => count(row.partitions), isNumber: true },
+    {
+      title: "Messages", cell: recordsOf, isNumber: true,
+      help: "End offset minus start offset. Compaction and transactions leave fewer messages than offsets.",
+    },
+    { title: "Messages/s", cell: (row) => count(rates[row.name]), isNumber: true, help: "Rate of appends" },
+    { title: "Size", cell: (row) => size(row.bytes), isNumber: true, help: "Size of the batches on one replica" },
+  ];
+  return html`<section class="card"><h2>Topics</h2>
+    ${page.topics.length === 0
+      ? html`<p class="quiet">${find ? "No topic matches." : "There are no topics yet."}</p>`
+      : html`<${Table} label="Topics" rows=${page.topics} keyOf=${(row) => row.name} columns=${columns} />`}
+    <${More} count=${page.moreTopics} what="topics" />
+    ${stream.mayChange && (isCreating
+      ? html`<h3>New topic</h3><${CreateTopic} stream=${stream} close=${() => setCreating(false)} />`
+      : html`<p class="key-buttons"><button onClick=${() => setCreating(true)}>New topic</button></p>`)}
+  </section>`;
 }
 
-function Group({ of }) {
-  return html`
-    ${of.places.length === 0 ? html`<p class="quiet">It has not told yet how far it is.</p>` : html`<${Table} label=${`Offsets of ${of.name}`} rows=${of.places} keyOf=${(row) => `${row.topic}/${row.partition}`} columns=${[
-      { title: "topic", cell: (row) => row.topic },
-      { title: "partition", cell: (row) => String(row.partition), isNumber: true },
-      { title: "goes on at", cell: (row) => count(row.offset), isNumber: true },
-      { title: "lag", cell: (row) => count(row.lag), isNumber: true },
-    ]} />`}
-    ${of.members.length > 0 && html`<${Table} label=${`Members of ${of.name}`} rows=${of.members} keyOf=${(row) => row.id} columns=${[
-      { title: "member", cell: (row) => row.client || row.id },
-      { title: "from", cell: (row) => row.host },
-    ]} />`}
-    <${Facts} of=${{ generation: of.generation > 0 && count(of.generation), "shared by": of.protocol }} />`;
+function Groups({ page, query, stream }) {
+  const isOpen = (row) => row.name === query.group;
+  const columns = [
+    {
+      title: "Group",
+      cell: (row) => html`<a href=${stream.link({ find: query.find, group: isOpen(row) ? "" : row.name })}
+        aria-expanded=${String(isOpen(row))}>${visible(row.name)}</a>`,
+    },
+    { title: "State", cell: (row) => row.state },
+    { title: "Members", cell: (row) => count(row.members), isNumber: true },
+    {
+      title: "Lag", cell: (row) => count(row.lag), isNumber: true,
+      help: "End offset minus committed offset, over all partitions. In a change topic, lag counts revisions.",
+    },
+    { title: "Topics", cell: (row) => row.topics },
+  ];
+  const opened = (row) => isOpen(row) && page.group?.name === row.name
+    && html`<${Group} of=${page.group} topics=${page.topics} stream=${stream} />`;
+  return html`<section class="card"><h2>Consumer groups</h2>
+    ${page.groups.length === 0
+      ? html`<p class="quiet">${query.find ? "No consumer group matches." : "There are no consumer groups yet."}</p>`
+      : html`<${Table} label="Consumer groups" rows=${page.groups} keyOf=${(row) => row.name} columns=${columns}
+        opened=${opened} />`}
+    <${More} count=${page.moreGroups} what="consumer groups" />
+  </section>`;
 }
 
-// What the server says, and how many records a second have come since it said it last.
-function useStreams(question, logins) {
+const More = ({ count: left, what }) => left > 0
+  && html`<p class="quiet">${count(left)} more ${what} are not shown. Search for a part of a name.</p>`;
+
+// Returns the server's last answer and each topic's rate of appends. A temporary failure keeps the last answer, so that
+// open forms keep their input. Polling stops while the keyspace requires a login.
+function useStreams(question, reloads) {
   const [seen, setSeen] = useState({ page: null, problem: "", rates: {} });
   const before = useRef(null);
   useEffect(() => {
@@ -95,11 +119,17 @@ function useStreams(question, logins) {
     let isOver = false;
     const load = async () => {
       if (document.visibilityState !== "hidden") {
-        const next = await askAs("streams", question).then(
-          (page) => ({ page, problem: "" }),
-          (error) => ({ page: null, problem: error.message, locked: error.login && error.keyspace }));
-        if (isOver) return;
-        setSeen({ ...next, rates: next.page ? ratesOf(before, next.page) : {} });
+        try {
+          const page = await askAs("streams", question);
+          if (isOver) return;
+          setSeen({ page: { ...page, asked: question.topic }, problem: "", rates: ratesOf(before, page) });
+        } catch (error) {
+          if (isOver) return;
+          const keeps = (page) => !(error.status < 500) && ["", page?.keyspace].includes(question.keyspace);
+          const locked = error.login && error.keyspace;
+          setSeen(({ page }) => ({ page: keeps(page) ? page : null, problem: error.message, locked, rates: {} }));
+          if (locked) return;
+        }
       }
       timer = setTimeout(load, Pause);
     };
@@ -108,16 +138,20 @@ function useStreams(question, logins) {
       isOver = true;
       clearTimeout(timer);
     };
-  }, [question.keyspace, question.find, question.topic, question.group, logins]);
+  }, [question.keyspace, question.find, question.topic, question.group, reloads]);
   return seen;
 }
 
 function ratesOf(before, page) {
-  const now = { at: performance.now(), keyspace: page.keyspace, appended: Object.fromEntries(page.topics.map((topic) => [topic.name, topic.appended])), rates: {} };
+  const appended = new Map(page.topics.map((topic) => [topic.name, topic.appended]));
+  const now = { at: performance.now(), keyspace: page.keyspace, appended, rates: Object.create(null) };
   const last = before.current;
   if (last?.keyspace === page.keyspace) {
-    if (now.at - last.at < Pause / 2) return last.rates; // Somebody has opened something: too short to tell.
-    for (const { name, appended } of page.topics) if (name in last.appended && appended !== undefined) now.rates[name] = Math.max(0, ((appended - last.appended[name]) * 1000) / (now.at - last.at));
+    if (now.at - last.at < Pause / 2) return last.rates; // The interval is too short for a rate.
+    for (const [name, total] of appended) {
+      const rate = ((total - last.appended.get(name)) * 1000) / (now.at - last.at);
+      if (!Number.isNaN(rate)) now.rates[name] = Math.max(0, rate);
+    }
   }
   before.current = now;
   return now.rates;

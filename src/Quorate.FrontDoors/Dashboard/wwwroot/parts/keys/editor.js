@@ -55,7 +55,7 @@ export const TextField = ({ label, value, set, ...rest }) => html`
   <label>${label}<input type="text" value=${value} onInput=${(event) => set(event.target.value)} ...${rest} /></label>`;
 
 /** Calls `send` on submit, then `done`. An error is shown, and the input stays. */
-export function Form({ label, send, done, cancel, children }) {
+export function Form({ label, action = "Save", send, done, cancel, children }) {
   const [problem, setProblem] = useState("");
   const [isBusy, setBusy] = useState(false);
   const submit = async (event) => {
@@ -71,7 +71,8 @@ export function Form({ label, send, done, cancel, children }) {
   return html`<form class="editor" aria-label=${label} onSubmit=${submit}>
     ${children}
     ${problem && html`<p class="bad" role="alert">${visible(problem)}</p>`}
-    <p><button class="main" disabled=${isBusy}>Save</button> <button type="button" onClick=${cancel}>Cancel</button></p>
+    <p><button class="main" disabled=${isBusy}>${action}</button>${" "}
+      <button type="button" onClick=${cancel}>Cancel</button></p>
   </form>`;
 }
 

@@ -2,26 +2,27 @@ using Quorate.Core;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Records;
 
-namespace Quorate.Kafka.Verbs;
+namespace Quorate.Kafka.Door.Client;
 
-/// <summary>Writes records to a topic. It numbers its batches, so that one that has to be sent twice is stored once.</summary>
-internal sealed class StreamProducer(StreamClient client, string topic)
+/// <summary>An idempotent producer for one topic: a batch that it sends twice is stored once.</summary>
+internal sealed class StreamProducer(KafkaClient client, string topic)
 {
     private const short Produce = 0;
     private const short InitProducerId = 22;
-    private const int PatienceMilliseconds = 30_000; // The server's, for a majority.
+    private const int PatienceMilliseconds = 30_000; // How long the server may wait for a quorum.
 
     private readonly SortedDictionary<int, int> _sequences = []; // The next one of each partition.
     private long _id = -1;
     private short _epoch;
 
-    /// <summary>Writes records, and waits until a majority has them on disk.</summary>
-    /// <param name="records">By partition; at least one of each that is named, in all below 1 MiB unless it is one alone.</param>
+    /// <summary>Writes records, and waits until a quorum has them on disk.</summary>
+    /// <param name="records">At least one for each partition; below 1 MiB in total, unless there is only one.</param>
     /// <param name="stop">Ends it.</param>
     /// <returns>The first offset in each partition.</returns>
-    public async Task<Dictionary<StreamPartition, long>> WriteAsync(IReadOnlyDictionary<int, List<StreamRecord>> records, CancellationToken stop)
+    public async Task<Dictionary<StreamPartition, long>> WriteAsync(
+        IReadOnlyDictionary<int, List<StreamRecord>> records, CancellationToken stop)
     {
-        if (_id < 0) { (_id, _epoch) = await BeginAsync(stop); }
+        if (_id < 0) { (_id, _epoch) = await BeginAsync(stop).ConfigureAwait(false); }
         Dictionary<StreamPartition, long> offsets = await client.AskAsync(
             Produce, 7,
             to =>
@@ -29,25 +30,26 @@ internal sealed class StreamProducer(StreamClient client, string topic)
                 to.String(null);
                 to.Int16(-1);
                 to.Int32(PatienceMilliseconds);
-                to.ByTopic([.. records.Keys.Select(number => new StreamPartition(topic, number))], (each, partition) =>
+                to.ByTopic(records.Keys.Select(number => new StreamPartition(topic, number)), (each, partition) =>
                 {
                     var batch = new ByteWriter();
-                    RecordBatch.Write(batch, records[partition.Number], _id, _epoch, _sequences.GetValueOrDefault(partition.Number));
+                    int sequence = _sequences.GetValueOrDefault(partition.Number);
+                    RecordBatch.Write(batch, records[partition.Number], _id, _epoch, sequence);
                     each.Blob(batch.Written);
                 });
             },
             static answer => answer.ByTopic(static (from, partition) =>
             {
-                StreamClient.Demand((StreamError)from.Int16(), partition.ToString());
+                KafkaClient.Demand((StreamError)from.Int16(), partition.ToString());
                 long offset = from.Int64();
                 from.Int64();
                 from.Int64();
                 return offset;
             }),
-            stop);
+            stop).ConfigureAwait(false);
         foreach ((int partition, List<StreamRecord> written) in records)
         {
-            _sequences[partition] = unchecked((int)(((uint)_sequences.GetValueOrDefault(partition) + (uint)written.Count) & int.MaxValue));
+            _sequences[partition] = unchecked(_sequences.GetValueOrDefault(partition) + written.Count) & int.MaxValue;
         }
 
         return offsets;
@@ -63,7 +65,7 @@ internal sealed class StreamProducer(StreamClient client, string topic)
         static answer =>
         {
             answer.Int32();
-            StreamClient.Demand((StreamError)answer.Int16(), "producer");
+            KafkaClient.Demand((StreamError)answer.Int16(), "producer");
             return (answer.Int64(), answer.Int16());
         },
         stop);

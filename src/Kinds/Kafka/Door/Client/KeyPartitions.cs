@@ -1,8 +1,8 @@
 using System.Buffers.Binary;
 
-namespace Quorate.Kafka.Verbs;
+namespace Quorate.Kafka.Door.Client;
 
-/// <summary>Which partition the records of a key go to: that of Java's clients, so that records of ours and of theirs meet there.</summary>
+/// <summary>Chooses the partition of a key as the default partitioner of the Java client does.</summary>
 internal static class KeyPartitions
 {
     /// <summary>The partition of a key.</summary>

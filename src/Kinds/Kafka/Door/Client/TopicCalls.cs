@@ -1,0 +1,229 @@
+using System.Collections.Immutable;
+using Quorate.Kafka.Door.Apis;
+using Quorate.Kafka.Machine;
+
+namespace Quorate.Kafka.Door.Client;
+
+/// <summary>A topic as clients see it.</summary>
+/// <param name="Name">Its name.</param>
+/// <param name="Leaders">The id of the broker that leads each partition.</param>
+internal sealed record StreamTopic(string Name, ImmutableArray<int> Leaders)
+{
+    /// <summary>Returns the partition with this number, or all partitions if the number is null.</summary>
+    /// <exception cref="StreamException">There is no such partition.</exception>
+    public StreamPartition[] Partitions(int? number = null) => number switch
+    {
+        null => [.. Leaders.Select((_, each) => new StreamPartition(Name, each))],
+        >= 0 when number < Leaders.Length => [new(Name, number.Value)],
+        _ => throw new StreamException(
+            StreamError.UnknownTopicOrPartition,
+            $"topic {Name}: there is no partition {number}; the partitions are 0 to {Leaders.Length - 1}"),
+    };
+}
+
+/// <summary>A setting of a topic.</summary>
+/// <param name="Name">Kafka's name for it.</param>
+/// <param name="Value">The value in force.</param>
+/// <param name="IsDefault">True if the topic does not override the default.</param>
+internal sealed record StreamSetting(string Name, string Value, bool IsDefault);
+
+/// <summary>Requests about topics, in the formats of https://kafka.apache.org/protocol.</summary>
+internal static class TopicCalls
+{
+    /// <summary>The time by which <see cref="OffsetsAsync"/> asks for the end offset.</summary>
+    public const long End = -1;
+
+    /// <summary>The time by which <see cref="OffsetsAsync"/> asks for the start offset.</summary>
+    public const long Beginning = -2;
+
+    /// <summary>The API key of CreateTopics.</summary>
+    public const short CreateTopics = 19;
+
+    /// <summary>The API key of DeleteTopics.</summary>
+    public const short DeleteTopics = 20;
+
+    private const short ListOffsets = 2;
+    private const short Metadata = 3;
+    private const short DescribeConfigs = 32;
+    private const short DescribeLogDirs = 35;
+    private const sbyte DefaultSource = 5;
+    private const int TimeoutMilliseconds = 30_000;
+
+    /// <summary>Returns the topics that the user may describe, ordered by name.</summary>
+    public static async Task<List<StreamTopic>> TopicsAsync(this KafkaClient client, CancellationToken stop) =>
+    [
+        .. (await client.MetadataAsync(null, makes: false, stop).ConfigureAwait(false))
+            .OrderBy(static topic => topic.Name, StringComparer.Ordinal),
+    ];
+
+    /// <summary>Returns one topic. With <paramref name="makes"/> the server creates it if it is missing.</summary>
+    public static async Task<StreamTopic> TopicAsync(
+        this KafkaClient client, string name, bool makes, CancellationToken stop) =>
+        (await client.MetadataAsync([name], makes, stop).ConfigureAwait(false))[0];
+
+    /// <summary>Returns the named topics, or all topics if the list is null.</summary>
+    public static Task<List<StreamTopic>> MetadataAsync(
+        this KafkaClient client, string[]? names, bool makes, CancellationToken stop) => client.AskAsync(
+        Metadata, 4,
+        to =>
+        {
+            if (names is null) { to.Count(-1); }
+            else { to.List(names, static (each, name) => each.String(name)); }
+            to.Bool(makes);
+        },
+        static answer =>
+        {
+            answer.Int32();
+            answer.List(static broker => (broker.Int32(), broker.String(), broker.Int32(), broker.NullableString()));
+            answer.NullableString();
+            answer.Int32();
+            return answer.List(static topic =>
+            {
+                var error = (StreamError)topic.Int16();
+                string name = topic.String();
+                KafkaClient.Demand(error, $"topic {name}");
+                topic.Bool();
+                List<(int Number, int Leader)> partitions = topic.List(static partition =>
+                {
+                    partition.Int16();
+                    (int number, int leader) = (partition.Int32(), partition.Int32());
+                    partition.List(static replica => replica.Int32());
+                    partition.List(static replica => replica.Int32());
+                    return (number, leader);
+                });
+                return new StreamTopic(name, [.. partitions.Order().Select(static partition => partition.Leader)]);
+            });
+        },
+        stop);
+
+    /// <summary>Returns the first offset at or after a time in each partition, or -1 if there is none.</summary>
+    /// <param name="client">The client.</param>
+    /// <param name="partitions">The partitions.</param>
+    /// <param name="time">Milliseconds since 1970, <see cref="Beginning"/> or <see cref="End"/>.</param>
+    /// <param name="stop">Cancels the request.</param>
+    /// <param name="allowsRefusals">Whether a partition that is missing or forbidden gets -1 too.</param>
+    public static Task<Dictionary<StreamPartition, long>> OffsetsAsync(
+        this KafkaClient client, IReadOnlyCollection<StreamPartition> partitions, long time, CancellationToken stop,
+        bool allowsRefusals = false) => client.AskAsync(
+        ListOffsets, 1,
+        to =>
+        {
+            to.Int32(-1);
+            to.ByTopic(partitions, (each, _) => each.Int64(time));
+        },
+        answer => answer.ByTopic((from, partition) =>
+        {
+            var error = (StreamError)from.Int16();
+            if (!allowsRefusals || KafkaClient.IsRetriable(error)) { KafkaClient.Demand(error, partition.ToString()); }
+            from.Int64();
+            return from.Int64();
+        }),
+        stop);
+
+    /// <summary>Returns the size of each partition in bytes; none if the user may not describe the cluster.</summary>
+    public static Task<Dictionary<StreamPartition, long>> SizesAsync(
+        this KafkaClient client, IReadOnlyCollection<StreamPartition> partitions, CancellationToken stop) =>
+        client.AskAsync(
+            DescribeLogDirs, 1,
+            to => to.ByTopic(partitions, static (_, _) => { }),
+            static answer =>
+            {
+                answer.Int32();
+                answer.Count(); // Quorate reports one directory.
+                answer.Int16();
+                answer.String();
+                return answer.ByTopic(static (from, _) => (Bytes: from.Int64(), from.Int64(), from.Bool()).Bytes);
+            },
+            stop);
+
+    /// <summary>Returns all settings of a topic, ordered by name.</summary>
+    public static Task<List<StreamSetting>> SettingsAsync(
+        this KafkaClient client, string topic, CancellationToken stop) => client.AskAsync(
+        DescribeConfigs, 1,
+        to =>
+        {
+            to.Count(1);
+            to.Int8((sbyte)SettingOwner.Topic);
+            to.String(topic);
+            to.Count(-1);
+            to.Bool(false);
+        },
+        answer =>
+        {
+            answer.Int32();
+            answer.Count();
+            KafkaClient.Demand((StreamError)answer.Int16(), $"topic {topic}", answer.NullableString());
+            answer.Int8();
+            answer.String();
+            return answer.List(static setting =>
+            {
+                (string name, string? value) = (setting.String(), setting.NullableString());
+                setting.Bool();
+                sbyte source = setting.Int8();
+                setting.Bool();
+                setting.List(static synonym => (synonym.String(), synonym.NullableString(), synonym.Int8()));
+                return new StreamSetting(name, value ?? "", source == DefaultSource);
+            });
+        },
+        stop);
+
+    /// <summary>Creates a topic. If <paramref name="partitions"/> is null, the server chooses the number.</summary>
+    public static Task CreateTopicAsync(
+        this KafkaClient client, string name, int? partitions,
+        IReadOnlyCollection<(string Name, string Value)> settings, CancellationToken stop) => client.AskAsync(
+        CreateTopics, 4,
+        to =>
+        {
+            to.Count(1);
+            to.String(name);
+            to.Int32(partitions ?? -1);
+            to.Int16(-1); // The replication factor is that of the keyspace.
+            to.Count(0);
+            to.List(settings, static (each, setting) =>
+            {
+                each.String(setting.Name);
+                each.String(setting.Value);
+            });
+            to.Int32(TimeoutMilliseconds);
+            to.Bool(false);
+        },
+        answer =>
+        {
+            answer.Int32();
+            answer.Count();
+            answer.String();
+            return Confirm((StreamError)answer.Int16(), name, answer.NullableString());
+        },
+        stop);
+
+    /// <summary>Deletes a topic with all its records.</summary>
+    public static Task DeleteTopicAsync(this KafkaClient client, string name, CancellationToken stop) =>
+        client.AskAsync(
+            DeleteTopics, 3,
+            to =>
+            {
+                to.Count(1);
+                to.String(name);
+                to.Int32(TimeoutMilliseconds);
+            },
+            answer =>
+            {
+                answer.Int32();
+                answer.Count();
+                answer.String();
+                return Confirm((StreamError)answer.Int16(), name, reason: null);
+            },
+            stop);
+
+    // A timeout is not retried: the retry of a change that did succeed would report that the topic exists, or is gone.
+    private static bool Confirm(StreamError error, string topic, string? reason)
+    {
+        if (error == StreamError.RequestTimedOut)
+        {
+            throw new StreamException(error, $"topic {topic}: the request timed out, and may still take effect");
+        }
+
+        KafkaClient.Demand(error, $"topic {topic}", reason);
+        return true;
+    }
+}

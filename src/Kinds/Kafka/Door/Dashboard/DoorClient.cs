@@ -1,0 +1,100 @@
+using System.IO.Pipelines;
+using System.Net;
+using System.Text;
+using Microsoft.AspNetCore.Connections;
+using Quorate.FrontDoors.Dashboard;
+using Quorate.Kafka.Door.Client;
+using Quorate.Kafka.Door.Wire;
+using Quorate.Kafka.Machine;
+
+namespace Quorate.Kafka.Door.Dashboard;
+
+/// <summary>
+/// The dashboard's connection to this member's Kafka door, in memory. The door treats it like any other client: it
+/// checks users and ACLs, and forwards the connection if this member has no replica. Requests are not retried.
+/// </summary>
+internal sealed class DoorClient : KafkaClient, IDisposable
+{
+    private const short SaslHandshake = 17;
+    private const short ApiVersions = 18;
+    private const short SaslAuthenticate = 36;
+
+    private readonly Stream _requests;
+    private readonly Stream _responses;
+    private readonly RequestChannel _channel;
+
+    /// <summary>Opens a connection.</summary>
+    /// <param name="serve">Serves the connection until it ends.</param>
+    /// <param name="host">The browser's address, for ACLs that name a host.</param>
+    public DoorClient(Func<ConnectionContext, Task> serve, string host)
+    {
+        // A door that has closed the connection reads no more, so writing a request must not wait for it.
+        var requests = new Pipe(new PipeOptions(pauseWriterThreshold: 0, useSynchronizationContext: false));
+        var responses = new Pipe(new PipeOptions(useSynchronizationContext: false));
+        (_requests, _responses) = (requests.Writer.AsStream(), responses.Reader.AsStream());
+        _channel = new RequestChannel(_requests, _responses);
+        var connection = new Connection(responses.Reader)
+        {
+            Transport = new Duplex(requests.Reader, responses.Writer),
+            RemoteEndPoint = IPAddress.TryParse(host, out IPAddress? address) ? new IPEndPoint(address, 0) : null,
+        };
+        _ = serve(connection).ContinueWith(
+            served => responses.Writer.Complete(served.Exception?.InnerException), TaskScheduler.Default);
+    }
+
+    /// <summary>Logs in if there is a login. Returns false if it is wrong, or is missing and required.</summary>
+    /// <exception cref="IOException">No member serves the keyspace.</exception>
+    public async Task<bool> TryLoginAsync(DashboardLogin? login, CancellationToken stop)
+    {
+        // The door answers this for every client, so a connection that ends later was refused and not lost.
+        await AskAsync(ApiVersions, 0, static _ => { }, static answer => answer.Int16(), stop).ConfigureAwait(false);
+        if (login is null)
+        {
+            try
+            {
+                await this.MetadataAsync([], makes: false, stop).ConfigureAwait(false);
+                return true;
+            }
+            catch (IOException e) when (e.InnerException is EndOfStreamException)
+            {
+                return false;
+            }
+        }
+
+        byte[] token = Encoding.UTF8.GetBytes($"\0{login.Name}\0{login.Password}");
+        await AskAsync(SaslHandshake, 1, static to => to.String("PLAIN"), static answer => answer.Int16(), stop)
+            .ConfigureAwait(false);
+        return await AskAsync(
+            SaslAuthenticate, 0, to => to.Blob(token), static answer => (StreamError)answer.Int16() == StreamError.None,
+            stop).ConfigureAwait(false);
+    }
+
+    /// <inheritdoc/>
+    public override async Task<T> AskAsync<T>(
+        short key, short version, Action<WireWriter> write, Func<WireReader, T> read, CancellationToken stop,
+        TimeSpan more = default)
+    {
+        try
+        {
+            return read(await _channel.CallAsync(key, version, write, stop).ConfigureAwait(false));
+        }
+        catch (EndOfStreamException e)
+        {
+            throw new IOException("no member serves the keyspace at the moment", e);
+        }
+    }
+
+    /// <summary>Closes the connection.</summary>
+    public void Dispose()
+    {
+        _requests.Dispose();
+        _responses.Dispose();
+    }
+
+    private sealed record Duplex(PipeReader Input, PipeWriter Output) : IDuplexPipe;
+
+    private sealed class Connection(PipeReader responses) : DefaultConnectionContext("dashboard")
+    {
+        public override void Abort(ConnectionAbortedException abortReason) => responses.CancelPendingRead();
+    }
+}

@@ -1,0 +1,68 @@
+using System.Text.Json.Nodes;
+using Quorate.FrontDoors.Dashboard;
+using Quorate.Kafka.Door.Client;
+using Quorate.Kafka.Machine.Records;
+
+namespace Quorate.Kafka.Door.Dashboard;
+
+/// <summary>The changes that the Streams page can make. The log gets the sentence of each result.</summary>
+internal static class StreamActions
+{
+    /// <summary>Writes one record to an existing topic.</summary>
+    public static async Task<DashboardAnswer> ProduceAsync(StreamCall call)
+    {
+        StreamQuestion question = call.Question;
+        var record = new StreamRecord(question.Bytes("key64"), question.Bytes("value64"))
+        {
+            Time = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
+            Headers = [.. question.List("headers").Select(static one => (one.Required("name"), one.Bytes("value64")))],
+        };
+        StreamTopic topic =
+            await call.Client.TopicAsync(question.Required("topic"), makes: false, call.Stop).ConfigureAwait(false);
+        StreamPartition[] partitions = topic.Partitions(question.Partition());
+        StreamPartition partition = partitions[record.Key is { } key
+            ? KeyPartitions.Of(key.Span, partitions.Length)
+            : Random.Shared.Next(partitions.Length)];
+        var records = new Dictionary<int, List<StreamRecord>> { [partition.Number] = [record] };
+        long offset = (await new StreamProducer(call.Client, topic.Name).WriteAsync(records, call.Stop)
+            .ConfigureAwait(false))[partition];
+        string done = $"Produced a message at offset {offset} in {partition}.";
+        var answer = new JsonObject { ["done"] = done, ["partition"] = partition.Number, ["offset"] = offset };
+        return DashboardAnswer.Json(answer) with { Outcome = done };
+    }
+
+    /// <summary>Creates a topic.</summary>
+    public static async Task<DashboardAnswer> CreateTopicAsync(StreamCall call)
+    {
+        string topic = call.Question.Required("topic");
+        int? partitions = (int?)call.Question.Number("partitions", min: 1, max: int.MaxValue);
+        (string, string)[] settings =
+            [.. call.Question.List("settings").Select(static one => (one.Required("name"), one.Text("value") ?? ""))];
+        await call.Client.CreateTopicAsync(topic, partitions, settings, call.Stop).ConfigureAwait(false);
+        return DashboardAnswer.Done($"Created the topic {topic}.");
+    }
+
+    /// <summary>Deletes a topic.</summary>
+    public static async Task<DashboardAnswer> DeleteTopicAsync(StreamCall call)
+    {
+        string topic = call.Question.Required("topic");
+        await call.Client.DeleteTopicAsync(topic, call.Stop).ConfigureAwait(false);
+        return DashboardAnswer.Done($"Deleted the topic {topic}.");
+    }
+
+    /// <summary>Resets the committed offsets of a consumer group that has no members.</summary>
+    public static async Task<DashboardAnswer> ResetOffsetsAsync(StreamCall call)
+    {
+        StreamQuestion question = call.Question;
+        int? partition = question.Partition();
+        string? topic = partition is null ? question.Text("topic") : question.Required("topic");
+        StreamPosition position = question.Position() ?? throw StreamQuestion.Invalid("'position' is missing.");
+        OffsetReset reset = await OffsetReset
+            .PlanAsync(call.Client, question.Required("group"), topic, partition, position, call.Stop)
+            .ConfigureAwait(false);
+        await reset.CommitAsync(call.Client, call.Stop).ConfigureAwait(false);
+        return DashboardAnswer.Done(reset.Changes is [var only]
+            ? $"Reset the group {reset.Group} to offset {only.Offset} in {only.Partition}."
+            : $"Reset the offsets of the group {reset.Group} in {reset.Changes.Count} partitions.");
+    }
+}

@@ -1,0 +1,175 @@
+using System.Text.Json.Nodes;
+using Quorate.Core;
+using Quorate.FrontDoors.Dashboard;
+using Quorate.Kafka.Door.Client;
+using Quorate.Kafka.Machine;
+using Quorate.Kafka.Machine.Groups;
+using Offsets = System.Collections.Generic.Dictionary<Quorate.Kafka.Door.Client.StreamPartition, long>;
+
+namespace Quorate.Kafka.Door.Dashboard;
+
+/// <summary>
+/// The tables that the Streams page polls: the topics and consumer groups whose names match, and the details of the
+/// topic and the group that are open. What the user may not see is left out.
+/// </summary>
+/// <param name="starts">The start offsets; -1 where the server has refused one.</param>
+/// <param name="ends">The end offsets, likewise.</param>
+/// <param name="sizes">The sizes that the server has reported.</param>
+internal sealed class StreamOverview(Offsets starts, Offsets ends, Offsets sizes)
+{
+    private const int MaxRows = 200;
+    private const int MaxDetails = 1000;
+    private const int MaxRankedGroups = 1000; // The lag of each group costs one request.
+
+    /// <summary>Answers the page.</summary>
+    public static async Task<DashboardAnswer> ReadAsync(StreamCall call)
+    {
+        (KafkaClient client, CancellationToken stop) = (call.Client, call.Stop);
+        string find = call.Question.Text("find") ?? "";
+        (string? openTopic, string? openGroup) = (call.Question.Text("topic"), call.Question.Text("group"));
+        bool Matches(string name) => name.Contains(find, StringComparison.OrdinalIgnoreCase);
+
+        List<StreamTopic> allTopics = await client.TopicsAsync(stop).ConfigureAwait(false);
+        List<StreamTopic> topics = allTopics.FindAll(one => Matches(one.Name));
+        StreamTopic? topic = allTopics.Find(one => one.Name == openTopic);
+        List<string> allGroups = await client.GroupNamesAsync(stop).ConfigureAwait(false);
+        string[] names =
+            [.. allGroups.Where(Matches).Take(MaxRankedGroups).Union(allGroups.Where(one => one == openGroup))];
+        var groups = new List<(StreamGroup Group, Offsets Committed)>();
+        foreach (StreamGroup one in await client.GroupsAsync(names, stop, allowsRefusals: true).ConfigureAwait(false))
+        {
+            groups.Add((one, await client.CommittedAsync(one.Name, null, stop).ConfigureAwait(false)));
+        }
+
+        HashSet<StreamPartition> partitions =
+        [
+            .. topics.Take(MaxRows).SelectMany(static one => one.Partitions()), .. topic?.Partitions() ?? [],
+            .. groups.SelectMany(static one => one.Committed.Keys),
+        ];
+        var overview = new StreamOverview(
+            await client.OffsetsAsync(partitions, TopicCalls.Beginning, stop, allowsRefusals: true)
+                .ConfigureAwait(false),
+            await client.OffsetsAsync(partitions, TopicCalls.End, stop, allowsRefusals: true).ConfigureAwait(false),
+            await client.SizesAsync(partitions, stop).ConfigureAwait(false));
+        JsonObject[] groupRows =
+        [
+            .. groups.Where(one => Matches(one.Group.Name)).Select(one => overview.Row(one.Group, one.Committed))
+                .OrderByDescending(static row => (long?)row["lag"] ?? 0).Take(MaxRows),
+        ];
+        var answer = new JsonObject
+        {
+            ["keyspaces"] = new JsonArray([.. StreamRoutes.Keyspaces(call.Node).Select(static one => (JsonNode)one)]),
+            ["keyspace"] = call.Keyspace,
+            ["topics"] = new JsonArray([.. topics.Take(MaxRows).Select(overview.Row)]),
+            ["moreTopics"] = Math.Max(0, topics.Count - MaxRows),
+            ["groups"] = new JsonArray(groupRows),
+            ["moreGroups"] = Math.Max(0, allGroups.Count(Matches) - MaxRows),
+        };
+        if (topic is not null) { answer["topic"] = await overview.DetailsAsync(call, topic).ConfigureAwait(false); }
+        if (groups.Find(one => one.Group.Name == openGroup) is ({ } group, { } committed))
+        {
+            answer["group"] = await overview.DetailsAsync(call, group, committed).ConfigureAwait(false);
+        }
+
+        return DashboardAnswer.Json(answer);
+    }
+
+    private static JsonObject SettingsOf(IEnumerable<StreamSetting> settings) =>
+        new(settings.Select(static setting => KeyValuePair.Create(setting.Name, (JsonNode?)setting.Value)));
+
+    private bool IsKnown(StreamPartition partition) => starts[partition] >= 0 && ends[partition] >= 0;
+
+    // Records below the start offset are gone, so they do not count as lag.
+    private long LagOf(StreamPartition partition, long committed) =>
+        Math.Max(0, partition.Between(Math.Max(committed, starts[partition]), ends[partition]));
+
+    private StreamPartition[] PlacesOf(Offsets committed) =>
+        [.. committed.Keys.Where(one => committed[one] >= 0 && IsKnown(one)).Order(StreamPartition.Order)];
+
+    private JsonObject Row(StreamTopic topic)
+    {
+        StreamPartition[] partitions = topic.Partitions();
+        var row = new JsonObject { ["name"] = topic.Name, ["partitions"] = partitions.Length };
+        if (partitions.All(IsKnown))
+        {
+            row["records"] = partitions.Sum(one => one.Between(starts[one], ends[one]));
+            row["appended"] = partitions.Sum(one => one.Between(0, ends[one]));
+        }
+
+        if (partitions.All(sizes.ContainsKey)) { row["bytes"] = partitions.Sum(one => sizes[one]); }
+        return row;
+    }
+
+    private JsonObject Row(StreamGroup group, Offsets committed)
+    {
+        var row = new JsonObject { ["name"] = group.Name, ["state"] = group.State, ["members"] = group.Members.Count };
+        if (PlacesOf(committed) is { Length: > 0 } places)
+        {
+            row["lag"] = places.Sum(one => LagOf(one, committed[one]));
+            row["topics"] = string.Join(", ", places.Select(static one => one.Topic).Distinct().Take(10));
+        }
+
+        return row;
+    }
+
+    private async Task<JsonObject> DetailsAsync(StreamCall call, StreamTopic topic)
+    {
+        var details = new JsonObject
+        {
+            ["name"] = topic.Name,
+            ["partitions"] = new JsonArray([.. topic.Partitions().Where(IsKnown).Take(MaxDetails).Select(one =>
+            {
+                var row = new JsonObject { ["partition"] = one.Number, ["start"] = starts[one], ["next"] = ends[one] };
+                if (sizes.TryGetValue(one, out long bytes)) { row["bytes"] = bytes; }
+                return row;
+            })]),
+        };
+        try
+        {
+            List<StreamSetting> all = await call.Client.SettingsAsync(topic.Name, call.Stop).ConfigureAwait(false);
+            details["settings"] = SettingsOf(all.Where(static setting => !setting.IsDefault));
+            details["defaults"] = SettingsOf(all.Where(static setting => setting.IsDefault));
+        }
+        catch (StreamException e)
+            when (e.Error is StreamError.TopicAuthorizationFailed or StreamError.UnknownTopicOrPartition)
+        {
+            // The user may not see the settings, or the topic has just been deleted.
+        }
+
+        return details;
+    }
+
+    private async Task<JsonObject> DetailsAsync(StreamCall call, StreamGroup group, Offsets committed)
+    {
+        var details = new JsonObject
+        {
+            ["name"] = group.Name,
+            ["protocol"] = group.Protocol,
+            ["members"] = new JsonArray([.. group.Members.Take(MaxDetails).Select(static member => new JsonObject
+            {
+                ["id"] = member.Id,
+                ["client"] = member.Client,
+                ["host"] = member.Host,
+                ["partitions"] = member.Partitions.Count,
+            })]),
+            ["places"] = new JsonArray([.. PlacesOf(committed).Take(MaxDetails).Select(one => new JsonObject
+            {
+                ["topic"] = one.Topic,
+                ["partition"] = one.Number,
+                ["offset"] = committed[one],
+                ["end"] = ends[one],
+                ["lag"] = LagOf(one, committed[one]),
+            })]),
+        };
+
+        // No Kafka request reports the generation, so only a member with a replica knows it.
+        using IReadView? view =
+            await StreamRoutes.ReadLocalAsync(call.Node, call.Keyspace, call.Stop).ConfigureAwait(false);
+        if (view is not null && GroupQueries.Find(view, group.Name) is { } state)
+        {
+            details["generation"] = state.Generation;
+        }
+
+        return details;
+    }
+}

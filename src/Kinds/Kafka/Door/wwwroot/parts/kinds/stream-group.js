@@ -1,0 +1,68 @@
+// An opened consumer group: its offsets, its members, and the form that resets the offsets.
+import { html, useState } from "../../view.js";
+import { visible } from "../bytes.js";
+import { count } from "../format.js";
+import { Form } from "../keys/editor.js";
+import { Facts, Table } from "../table.js";
+import { PartitionSelect, PositionFields, Select, positionOf } from "./stream-position.js";
+
+const memberColumns = [
+  { title: "Client ID", cell: (row) => visible(row.client) },
+  { title: "Member ID", cell: (row) => visible(row.id) },
+  { title: "Host", cell: (row) => row.host },
+  { title: "Assigned partitions", cell: (row) => count(row.partitions), isNumber: true },
+];
+
+export function Group({ of, topics, stream }) {
+  const [isResetting, setResetting] = useState(false);
+  const isActive = of.members.length > 0;
+  const offsetColumns = [
+    { title: "Topic", cell: (row) => html`<a href=${stream.link({ topic: row.topic })}>${row.topic}</a>` },
+    { title: "Partition", cell: (row) => String(row.partition), isNumber: true },
+    { title: "Committed offset", cell: (row) => String(row.offset), isNumber: true },
+    { title: "End offset", cell: (row) => String(row.end), isNumber: true },
+    { title: "Lag", cell: (row) => count(row.lag), isNumber: true },
+  ];
+  return html`<div class="key">
+    ${of.places.length === 0 ? html`<p class="quiet">The group has no committed offsets.</p>` : html`
+      <${Table} label=${`Offsets of ${of.name}`} rows=${of.places} keyOf=${(row) => `${row.topic}/${row.partition}`}
+        columns=${offsetColumns} />`}
+    ${isActive && html`
+      <${Table} label=${`Members of ${of.name}`} rows=${of.members} keyOf=${(row) => row.id}
+        columns=${memberColumns} />`}
+    <${Facts} of=${{ Generation: of.generation > 0 && count(of.generation), Assignor: visible(of.protocol) }} />
+    ${stream.mayChange && (isResetting
+      ? html`<${Reset} of=${of} topics=${topics} stream=${stream} close=${() => setResetting(false)} />`
+      : html`<p class="key-buttons">
+        <button disabled=${isActive} onClick=${() => setResetting(true)}>Reset offsets</button>
+        ${isActive && html`<span class="quiet">Stop the group's consumers first. Its state must be Empty.</span>`}
+      </p>`)}
+  </div>`;
+}
+
+function Reset({ of, topics, stream, close }) {
+  const [{ topic, partition }, setScope] = useState({ topic: "", partition: "" });
+  const [choice, setChoice] = useState({ position: "earliest" });
+  const names = [...new Set([...of.places.map((place) => place.topic), ...topics.map((one) => one.name)])];
+  const total = topics.find((one) => one.name === topic)?.partitions;
+  const numbers = total ? [...Array(total).keys()]
+    : of.places.filter((place) => place.topic === topic).map((place) => place.partition);
+  const send = () => stream.ask("reset-offsets", {
+    group: of.name, topic, partition: partition || null, ...positionOf(choice),
+  });
+  const done = (answer) => {
+    close();
+    stream.changed(answer);
+  };
+  return html`<${Form} label="Reset offsets" action="Commit new offsets" send=${send} done=${done} cancel=${close}>
+    <div class="pair">
+      <${Select} label="Topic" value=${topic} set=${(name) => setScope({ topic: name, partition: "" })}
+        options=${[["", "All with committed offsets"], ...names.map((name) => [name, name])]} />
+      ${topic && html`<${PartitionSelect} value=${partition} numbers=${numbers} any="All partitions"
+        set=${(number) => setScope({ topic, partition: number })} />`}
+      <${PositionFields} label="Reset to" choice=${choice} set=${setChoice}
+        options=${[["earliest", "Earliest (start offset)"], ["latest", "Latest (end offset)"]]} />
+    </div>
+    <p class="quiet">The group's consumers will continue at the new offsets, so they will repeat or skip messages.</p>
+  <//>`;
+}

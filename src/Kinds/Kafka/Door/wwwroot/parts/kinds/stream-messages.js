@@ -1,0 +1,199 @@
+// The messages of a topic, one page at a time. The search is in the address: position, offset, time, partition, filter.
+import { html, useEffect, useMemo, useRef, useState } from "../../view.js";
+import { narrow } from "../../route.js";
+import { Bytes, bytesOf, hexOf, textOf, visible } from "../bytes.js";
+import { count, size } from "../format.js";
+import { TextField } from "../keys/editor.js";
+import { Facts, Table } from "../table.js";
+import { PartitionSelect, PositionFields, positionOf } from "./stream-position.js";
+
+const PreviewBytes = 90;
+const MaxRows = 500; // Older pages are dropped from the table.
+const MaxIndent = 32;
+
+const idOf = (message) => `${message.partition}/${message.offset}`;
+const isCut = (of, field) => of[`${field}64`] !== undefined && bytesOf(of[`${field}64`]).length < of[`${field}Bytes`];
+
+function timeOf(time) {
+  const local = new Date(time - new Date(time).getTimezoneOffset() * 60_000);
+  return Number.isNaN(local.getTime()) ? String(time ?? "") : local.toISOString().replace("T", " ").slice(0, -1);
+}
+
+export function Messages({ topic, numbers, query, stream, version }) {
+  const { position = "latest", offset = "", time = "", partition = "", filter = "" } = query;
+  const search = { position, offset, time, partition, filter };
+  const searchId = JSON.stringify(search);
+  const [draft, setDraft] = useState(search);
+  const [found, setFound] = useState(null); // { messages, scanned, skipped, next }
+  const [status, setStatus] = useState({ isBusy: true });
+  const [opened, setOpened] = useState("");
+  const asked = useRef(0);
+
+  const load = async (before) => {
+    const number = ++asked.current;
+    setStatus({ isBusy: true });
+    try {
+      const page = await stream.ask("messages", {
+        topic, partition: partition || null, filter, ...positionOf(search), after: before?.next,
+      });
+      if (number !== asked.current) return;
+      setFound({
+        messages: [...(before?.messages ?? []), ...page.messages].slice(-MaxRows), next: page.next,
+        scanned: (before?.scanned ?? 0) + page.scanned, skipped: (before?.skipped ?? 0) + page.skipped,
+      });
+      setStatus({});
+    } catch (error) {
+      if (number !== asked.current) return;
+      setFound(before);
+      setStatus({ problem: error.message });
+    }
+  };
+  useEffect(() => {
+    setDraft(search);
+    load();
+  }, [searchId, version]);
+
+  const submit = (event) => {
+    event.preventDefault();
+    if (JSON.stringify(draft) === searchId) load();
+    else narrow(draft);
+  };
+  const toggle = (event, message) => {
+    event.preventDefault();
+    setOpened(opened === idOf(message) ? "" : idOf(message));
+  };
+  const columns = [
+    {
+      title: "Offset",
+      cell: (one) => html`<a href=${stream.link({ topic, partition: `${one.partition}`, position: "offset",
+        offset: `${one.offset}` })} aria-expanded=${String(opened === idOf(one))} class="name"
+        onClick=${(event) => toggle(event, one)}>${one.offset}</a>`,
+    },
+    { title: "Partition", cell: (one) => String(one.partition) },
+    { title: "Timestamp", cell: (one) => "time" in one && html`<span class="name">${timeOf(one.time)}</span>` },
+    { title: "Key", cell: (one) => html`<${Preview} of=${one} field="key" />` },
+    { title: "Value", cell: (one) => html`<${Preview} of=${one} field="value" />`, isWide: true },
+    { title: "Size", cell: (one) => size(one.valueBytes), isNumber: true, help: "Size of the value, uncompressed" },
+  ];
+  return html`
+    <form class="editor" aria-label="Search messages" onSubmit=${submit}>
+      <div class="pair">
+        <${PositionFields} label="Start at" choice=${draft} set=${setDraft}
+          options=${[["latest", "Newest"], ["earliest", "Oldest"]]} />
+        <${PartitionSelect} value=${draft.partition} numbers=${numbers} any="All partitions"
+          set=${(number) => setDraft({ ...draft, partition: number })} />
+        <${TextField} label="Filter" placeholder="Text in key, value or headers" value=${draft.filter}
+          set=${(text) => setDraft({ ...draft, filter: text })} />
+      </div>
+      <p class="key-buttons"><button class="main">Read messages</button>
+        <span class="quiet" role="status">${status.isBusy ? "Reading…" : found && summaryOf(found, filter)}</span></p>
+    </form>
+    ${status.problem && html`<p class="bad" role="alert">${visible(status.problem)}</p>`}
+    ${found?.skipped > 0 && html`<p class="warn">${count(found.skipped)} messages were skipped, because their batches
+      ${" "}decompress to more than 16 MiB. Read them with quorate stream consume.</p>`}
+    ${found?.messages.length > 0 && html`<${Table} label=${`Messages of ${topic}`} rows=${found.messages} keyOf=${idOf}
+      columns=${columns} opened=${(one) => opened === idOf(one)
+        && html`<${Message} first=${one} topic=${topic} stream=${stream} />`} />`}
+    ${found?.next && html`<p><button disabled=${status.isBusy} onClick=${() => load(found)}>
+      ${filter ? "Continue the search" : position === "latest" ? "Load older messages" : "Load newer messages"}
+    </button></p>`}`;
+}
+
+function summaryOf({ messages, scanned, next }, filter) {
+  const shown = `Showing ${count(messages.length)} message${messages.length === 1 ? "" : "s"}`;
+  return `${shown}${filter ? ` of ${count(scanned)} scanned` : ""}. ${next ? "" : "There are no more."}`;
+}
+
+function Preview({ of, field }) {
+  const base64 = of[`${field}64`];
+  if (base64 === undefined) return html`<span class="quiet">null</span>`;
+  const first = base64.slice(0, (PreviewBytes / 3) * 4);
+  const shown = textOf(bytesOf(first), true) === null ? first.slice(0, 32) : first; // Hex takes three times the room.
+  const isLonger = shown.length < base64.length;
+  return html`<${Bytes} of=${shown} isCut=${isLonger} />${isLonger && "…"}`;
+}
+
+// A page has only the beginning of a large message, so an opened one is read again by itself.
+function Message({ first, topic, stream }) {
+  const [of, setMessage] = useState(first);
+  const [problem, setProblem] = useState("");
+  useEffect(() => {
+    const isPartial = isCut(first, "key") || isCut(first, "value") || first.headers.some((one) => isCut(one, "value"));
+    if (!isPartial) return;
+    stream.ask("messages", { topic, partition: first.partition, position: "offset", offset: first.offset, limit: 1 })
+      .then(({ messages: [one] }) => one?.offset === first.offset && setMessage(one))
+      .catch((error) => setProblem(error.message));
+  }, []);
+  const header = (field) => (row) => html`<${Content} of=${row} field=${field} />`;
+  return html`<div class="key">
+    ${problem && html`<p class="bad" role="alert">${visible(problem)}</p>`}
+    <${Field} label="Key" of=${of} field="key" />
+    <${Field} label="Value" of=${of} field="value" />
+    ${of.headers.length > 0 && html`<${Table} label="Headers" rows=${of.headers.map((one, i) => ({ ...one, i }))}
+      keyOf=${(row) => row.i}
+      columns=${[{ title: "Header", cell: header("name") }, { title: "Value", cell: header("value") }]} />`}
+    <${Facts} of=${{ "Headers not shown": count(of.moreHeaders) }} />
+  </div>`;
+}
+
+const Content = ({ of, field }) => (of[`${field}64`] === undefined ? html`<span class="quiet">null</span>`
+  : html`<${Bytes} of=${of[`${field}64`]} most=${Infinity} isCut=${isCut(of, field)} />${isCut(of, field) && "…"}`);
+
+function Field({ label, of, field }) {
+  const [chosen, choose] = useState(null);
+  const base64 = of[`${field}64`];
+  const views = useMemo(() => base64 !== undefined && viewsOf(base64, isCut(of, field)), [base64]);
+  if (!views) return html`<p><b>${label}</b> <span class="quiet">null</span></p>`;
+  const view = views.find((one) => one.name === chosen) ?? views[0];
+  return html`
+    <p class="key-buttons"><b>${label}</b>
+      <span class="actions">${views.map(({ name }) => html`<button key=${name} aria-label=${`${label} as ${name}`}
+        aria-pressed=${String(name === view.name)} onClick=${() => choose(name)}>${name}</button>`)}</span>
+      <span class="quiet">${view.cutAt && `The first ${size(view.cutAt)} of `}${size(of[`${field}Bytes`])}</span></p>
+    <p class="value" tabindex="0" role="group" aria-label=${`${label} of the message`}>${view.content()}</p>`;
+}
+
+// The ways to show some bytes, the best first. Each is computed once, when it is first shown.
+function viewsOf(base64, isPartial) {
+  const bytes = bytesOf(base64);
+  const text = textOf(bytes, isPartial);
+  const view = (name, compute) => {
+    let content;
+    return { name, cutAt: isPartial && bytes.length, content: () => (content ??= compute()) };
+  };
+  return [
+    text !== null && isJson(text) && view("JSON", () => html`<span class="bytes">${indented(text)}</span>`),
+    text !== null && view("Text", () => html`<${Bytes} of=${base64} most=${Infinity} isCut=${isPartial} hasLines />`),
+    view("Hex", () => html`<span class="bytes">${hexDump(bytes)}</span>`),
+  ].filter(Boolean);
+}
+
+function isJson(text) {
+  try {
+    return JSON.parse(text) instanceof Object;
+  } catch {
+    return false;
+  }
+}
+
+// This works on the tokens, because JSON.stringify would round large numbers and drop repeated names.
+function indented(json) {
+  let depth = 0;
+  const line = () => `\n${"  ".repeat(Math.min(depth, MaxIndent))}`;
+  return json.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g, (token) => {
+    if (token[0] === '"') return visible(token);
+    if (token === "{" || token === "[") return depth++, token + line();
+    if (token === "}" || token === "]") return depth--, line() + token;
+    return token === "," ? token + line() : token === ":" ? ": " : token.replace(/\s/g, "");
+  });
+}
+
+function hexDump(bytes) {
+  const lines = [];
+  for (let at = 0; at < bytes.length; at += 16) {
+    const row = bytes.subarray(at, at + 16);
+    const text = Array.from(row, (byte) => (byte >= 32 && byte < 127 ? String.fromCharCode(byte) : ".")).join("");
+    lines.push(`${at.toString(16).padStart(6, "0")}  ${hexOf(row).padEnd(47)}  ${text}`);
+  }
+  return lines.join("\n");
+}

@@ -1,0 +1,227 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Quorate.Core;
+using Quorate.FrontDoors.Dashboard;
+using Quorate.Kafka.Door.Client;
+using Quorate.Kafka.Door.Dashboard;
+using Quorate.Kafka.Machine.Access;
+using Quorate.Kafka.Machine.Partitions;
+using Quorate.Kafka.Machine.Records;
+using Quorate.Tests.FrontDoors;
+using Quorate.Tests.Kafka.Machine;
+using Xunit;
+
+namespace Quorate.Tests.Kafka;
+
+/// <summary>What the Streams page reads and changes through the door.</summary>
+public sealed class StreamPageTests : IAsyncLifetime
+{
+    private const int Gzip = 1;
+
+    private readonly KafkaDoor _door = new();
+    private readonly DoorClient _client;
+
+    public StreamPageTests() => _client = _door.ConnectDashboard();
+
+    public async ValueTask InitializeAsync()
+    {
+        Assert.True(await _client.TryLoginAsync(null, default));
+        await AskAsync(
+            StreamActions.CreateTopicAsync,
+            """{"topic":"orders","partitions":3,"settings":[{"name":"retention.ms","value":"-1"}]}""");
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        _client.Dispose();
+        _door.Dispose();
+        return default;
+    }
+
+    [Fact]
+    public async Task The_overview_has_topics_groups_and_what_is_open()
+    {
+        await AppendAsync(0, 1, 2, 3);
+        await AppendAsync(1, 4);
+        await ResetAsync("""{"group":"billing","topic":"orders","partition":0,"position":"offset","offset":1}""");
+        JsonNode page = await AskAsync(StreamOverview.ReadAsync, """{"topic":"orders","group":"billing"}""");
+        Assert.StartsWith(
+            """[{"name":"orders","partitions":3,"records":4,"appended":4,"bytes":""", page["topics"]!.ToJsonString(),
+            StringComparison.Ordinal);
+        Assert.Equal(
+            """[{"name":"billing","state":"Empty","members":0,"lag":2,"topics":"orders"}]""",
+            page["groups"]!.ToJsonString());
+        Assert.Equal([3, 1, 0], page["topic"]!["partitions"]!.AsArray().Select(static one => (int)one!["next"]!));
+        Assert.Equal("""{"retention.ms":"-1"}""", page["topic"]!["settings"]!.ToJsonString());
+        Assert.Equal("delete", (string)page["topic"]!["defaults"]!["cleanup.policy"]!);
+        Assert.Equal(
+            """[{"topic":"orders","partition":0,"offset":1,"end":3,"lag":2}]""",
+            page["group"]!["places"]!.ToJsonString());
+        Assert.Equal(0, (int)page["group"]!["generation"]!);
+        Assert.Empty((await AskAsync(StreamOverview.ReadAsync, """{"find":"other"}"""))["topics"]!.AsArray());
+    }
+
+    [Theory]
+    [InlineData(""" "position":"latest" """, "9 8 7 6 5 4 3 2 1")]
+    [InlineData(""" "position":"earliest" """, "1 2 3 4 5 6 7 8 9")]
+    [InlineData(""" "position":"time","time":5 """, "5 6 7 8 9")]
+    [InlineData(""" "position":"time","time":10 """, "")]
+    [InlineData(""" "position":"offset","offset":"2" """, "5 8 9")]
+    [InlineData(""" "partition":1 """, "8 6 3")]
+    [InlineData(""" "filter":"ODD" """, "9 7 5 3 1")]
+    [InlineData(""" "filter":"odd","position":"earliest" """, "1 3 5 7 9")]
+    public async Task Pages_have_each_message_once_in_the_order_of_time(string search, string expected)
+    {
+        await AppendAsync(0, 1, 2, 5);
+        await AppendAsync(1, 3, 6, 8);
+        await AppendAsync(2, 4, 7);
+        await AppendAsync(0, 9);
+        foreach (int limit in (int[])[1, 2, 50])
+        {
+            List<JsonNode> pages = await ReadAllAsync($"{search},\"limit\":{limit}");
+            Assert.Equal(expected, string.Join(' ', pages.SelectMany(MessagesOf).Select(static one => one["time"])));
+            Assert.All(pages, page => Assert.InRange(MessagesOf(page).Count(), 0, limit));
+        }
+    }
+
+    // Each batch decompresses to 3 MiB, so the 24 of them exceed what one request scans.
+    [Theory]
+    [InlineData("latest", 0)]
+    [InlineData("earliest", 23)]
+    public async Task A_long_search_stops_and_can_be_continued(string position, int offset)
+    {
+        byte[] large = new byte[3 * 1024 * 1024];
+        byte[] hay = StreamsHarness.Batch(Gzip, new StreamRecord(null, large));
+        byte[] needle = StreamsHarness.Batch(Gzip, new StreamRecord("needle"u8.ToArray(), large));
+        for (int i = 0; i < 24; i++) { await AppendAsync(0, i == offset ? needle : hay); }
+        List<JsonNode> pages = await ReadAllAsync($"\"position\":\"{position}\",\"filter\":\"needle\"");
+        Assert.Empty(MessagesOf(pages[0]));
+        Assert.Equal(24, pages.Sum(static page => (int)page["scanned"]!));
+        JsonNode found = Assert.Single(pages.SelectMany(MessagesOf));
+        Assert.Equal((offset, large.Length), ((int)found["offset"]!, (int)found["valueBytes"]!));
+        Assert.Equal(1024 * 1024 / 50, Convert.FromBase64String((string)found["value64"]!).Length);
+    }
+
+    [Fact]
+    public async Task A_batch_that_decompresses_to_too_much_is_skipped_and_counted()
+    {
+        await AppendAsync(0, 1);
+        await AppendAsync(0, StreamsHarness.Batch(Gzip, new StreamRecord(null, new byte[PartitionScan.MaxBatchBytes])));
+        List<JsonNode> pages = await ReadAllAsync("\"position\":\"latest\"");
+        Assert.Equal(0, (int)Assert.Single(pages.SelectMany(MessagesOf))["offset"]!);
+        Assert.Equal(1, pages.Sum(static page => (int)page["skipped"]!));
+    }
+
+    [Fact]
+    public async Task A_produced_message_keeps_its_bytes_and_its_nulls()
+    {
+        JsonNode done = await AskAsync(
+            StreamActions.ProduceAsync,
+            """{"topic":"orders","key64":"/wA=","headers":[{"name":"a","value64":""},{"name":"a"}]}""");
+        Assert.Equal(KeyPartitions.Of([0xff, 0], 3), (int)done["partition"]!);
+        JsonObject message = Assert.Single(MessagesOf((await ReadAllAsync("\"limit\":1"))[0])).AsObject();
+        Assert.Equal(("/wA=", false), ((string)message["key64"]!, message.ContainsKey("value64")));
+        Assert.Equal(
+            """[{"name64":"YQ==","nameBytes":1,"value64":"","valueBytes":0},{"name64":"YQ==","nameBytes":1}]""",
+            message["headers"]!.ToJsonString());
+    }
+
+    [Theory]
+    [InlineData(""" "position":"earliest" """, "0 0 0")]
+    [InlineData(""" "position":"latest" """, "3 1 0")]
+    [InlineData(""" "position":"offset","offset":2 """, "2 1 0")]
+    [InlineData(""" "position":"time","time":15 """, "1 1 0")]
+    public async Task Offsets_are_reset_within_each_partition(string position, string expected)
+    {
+        await AppendAsync(0, 10, 20, 30);
+        await AppendAsync(1, 10);
+        await ResetAsync("""{"group":"billing","topic":"orders","position":"offset","offset":1}""");
+        await ResetAsync($$"""{"group":"billing",{{position}}}""");
+        Dictionary<StreamPartition, long> committed = await _client.CommittedAsync("billing", null, default);
+        Assert.Equal(expected, string.Join(' ', committed.OrderBy(one => one.Key.Number).Select(one => one.Value)));
+    }
+
+    [Theory]
+    [InlineData("""{"group":"billing","topic":"orders"}""", "'position' is missing")]
+    [InlineData("""{"group":"billing","position":"offset","offset":-1}""", "'offset' must be an integer")]
+    [InlineData("""{"group":7,"position":"latest"}""", "'group' must be a string")]
+    [InlineData("""{"group":"billing","position":"latest"}""", "has no committed offsets")]
+    [InlineData("""{"group":"billing","position":"latest","topic":"orders","partition":3}""", "no partition 3")]
+    public async Task A_wrong_reset_is_explained(string question, string expected) => Assert.Contains(
+        expected, (await Assert.ThrowsAsync<StreamException>(() => ResetAsync(question))).Message,
+        StringComparison.Ordinal);
+
+    [Fact]
+    public async Task Users_and_ACLs_apply_as_for_a_Kafka_client()
+    {
+        await AskAsync(StreamActions.CreateTopicAsync, """{"topic":"salaries"}""");
+        await AppendAsync(0, 1);
+        await _door.Node.AllowAsync(new Acl(
+            AclResource.Topic, AclPattern.Literal, "orders", "User:alice", "10.0.0.2", AclOperation.Read,
+            AclPermission.Allow));
+        await _door.Node.AddUsersAsync();
+        using DoorClient nobody = _door.ConnectDashboard("10.0.0.2");
+        using DoorClient alice = _door.ConnectDashboard("10.0.0.2");
+        Assert.False(await nobody.TryLoginAsync(null, default));
+        Assert.True(await alice.TryLoginAsync(new DashboardLogin("alice", "alice"), default));
+        Assert.True(await _client.TryLoginAsync(new DashboardLogin("alice", "alice"), default));
+
+        const string Orders = """{"topic":"orders","group":"billing","position":"earliest"}""";
+        Assert.Empty((await AskAsync(StreamOverview.ReadAsync, Orders))["topics"]!.AsArray()); // From another host.
+        JsonNode page = await AskAsync(StreamOverview.ReadAsync, Orders, alice);
+        Assert.Equal("""[{"name":"orders","partitions":3,"records":1,"appended":1}]""", page["topics"]!.ToJsonString());
+        Assert.Null(page["topic"]!["settings"]);
+        Assert.Single(MessagesOf(await AskAsync(MessageSearch.ReadAsync, Orders, alice)));
+        await RefusedAsync(MessageSearch.ReadAsync, """{"topic":"salaries"}""");
+        await RefusedAsync(StreamActions.ProduceAsync, Orders);
+        await RefusedAsync(StreamActions.CreateTopicAsync, """{"topic":"mine"}""");
+        await RefusedAsync(StreamActions.DeleteTopicAsync, Orders);
+        await RefusedAsync(StreamActions.ResetOffsetsAsync, Orders);
+
+        async Task RefusedAsync(Func<StreamCall, Task<DashboardAnswer>> serve, string question) => Assert.True(
+            AccessBook.IsRefusal(
+                (await Assert.ThrowsAsync<StreamException>(() => AskAsync(serve, question, alice))).Error));
+    }
+
+    private static IEnumerable<JsonNode> MessagesOf(JsonNode page) => page["messages"]!.AsArray()!;
+
+    private async Task<List<JsonNode>> ReadAllAsync(string search)
+    {
+        List<JsonNode> pages = [];
+        string after = "null";
+        do
+        {
+            Assert.InRange(pages.Count, 0, 50);
+            string question = $$"""{"topic":"orders",{{search}},"after":{{after}}}""";
+            pages.Add(await AskAsync(MessageSearch.ReadAsync, question));
+            after = pages[^1]["next"]?.ToJsonString() ?? "";
+        }
+        while (after.Length > 0);
+        return pages;
+    }
+
+    private Task<JsonNode> ResetAsync(string question) => AskAsync(StreamActions.ResetOffsetsAsync, question);
+
+    private async Task<JsonNode> AskAsync(
+        Func<StreamCall, Task<DashboardAnswer>> serve, string question, DoorClient? client = null)
+    {
+        using var body = JsonDocument.Parse(question);
+        var call = new StreamCall(client ?? _client, new(body.RootElement), "cache", _door.Node, default);
+        return JsonNode.Parse((await serve(call)).Body.Span)!;
+    }
+
+    // One batch, with a record for each timestamp.
+    private Task AppendAsync(int partition, params int[] times) => AppendAsync(partition, StreamsHarness.Batch(
+        codec: 0,
+        [.. times.Select(static time =>
+            new StreamRecord(null, Encoding.UTF8.GetBytes(time % 2 == 0 ? "even" : "odd")) { Time = time })]));
+
+    private async Task AppendAsync(int partition, byte[] batch)
+    {
+        var command = new ByteWriter();
+        Produce.Begin(command);
+        Produce.Add(command, "orders"u8, partition, batch);
+        await _door.Node.ProposeAsync(FakeNode.Shard, command.WrittenMemory);
+    }
+}
