@@ -261,6 +261,7 @@ public sealed class DashboardServer : IFrontDoor
         response.ContentType = answer.ContentType;
         if (answer.Status != StatusCodes.Status304NotModified) { response.ContentLength = answer.Body.Length; }
         if (answer.FileName is { } name) { response.Headers.ContentDisposition = $"attachment; filename=\"{name}\""; }
+        if (answer.Body.IsEmpty) { return; } // Kestrel refuses even an empty write after status 304.
         if (context.Request.Method != HttpMethods.Head) { await response.Body.WriteAsync(answer.Body, context.RequestAborted); }
     }
 }

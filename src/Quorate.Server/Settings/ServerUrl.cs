@@ -56,8 +56,4 @@ internal sealed record ServerUrl(string Text, string Host, int Port)
             ? $"has '{text}', which is not a URL of the form http://HOST:PORT or https://HOST:PORT"
             : "has a URL with a user name, a password or options";
     }
-
-    /// <summary>Parses a URL of one of these protocols, as <see cref="AddressText"/> does.</summary>
-    public static string? TryParseOwn(string text, UrlScheme[] schemes, out ServerUrl? url) =>
-        AddressText.TryParse("", text, new(schemes), out url, out string? problem) ? null : problem.Trim(' ', '.');
 }

@@ -99,8 +99,9 @@ public sealed class StreamClientTests : IDisposable
 
     private StreamClient Client(TimeSpan patience)
     {
-        Assert.Null(ServerUrl.TryParseOwn($"kafka://{_listener.LocalEndpoint}", [KafkaDoorKind.Scheme], out ServerUrl? url));
-        return new StreamClient([url!], new SslClientAuthenticationOptions(), user: null, patience);
+        string address = $"{_listener.LocalEndpoint}";
+        Assert.True(AddressText.TryParse("", address, new(KafkaDoorKind.Scheme), out ServerUrl? url, out _));
+        return new StreamClient([url], new SslClientAuthenticationOptions(), user: null, patience);
     }
 
     private static Task<int> AskAsync(StreamClient client) => client.AskAsync(Question, 1, static _ => { }, static answer => answer.Int32(), TestContext.Current.CancellationToken);

@@ -13,26 +13,7 @@ internal static class GroupCommands
     /// <summary>Creates <c>groups</c>.</summary>
     public static Verb Groups() => new Verb(
         "groups", "List the consumer groups with their state and number of members.",
-        "quorate stream groups", "quorate stream groups --format json").Runs(static async run =>
-    {
-        List<StreamGroup> groups = await run.Client.GroupsAsync(await run.Client.GroupNamesAsync(run.Stop), run.Stop);
-        if (run.IsJson)
-        {
-            var rows = new JsonArray([.. groups.Select(Json)]);
-            run.Output.WriteLine(new JsonObject { ["groups"] = rows }.ToJsonString());
-            return;
-        }
-
-        Table.Write(run.Output,
-        [
-            ["GROUP", "STATE", "MEMBERS", "PROTOCOL"],
-            .. groups.Select(static group => (string[])
-            [
-                TerminalText.Clean(group.Name), group.State, Number(group.Members.Count),
-                group.Protocol.Length == 0 ? "-" : TerminalText.Clean(group.Protocol),
-            ]),
-        ]);
-    });
+        "quorate stream groups", "quorate stream groups --format json").Runs(GroupsAsync);
 
     /// <summary>Creates <c>lag</c>.</summary>
     public static Verb Lag()
@@ -81,6 +62,27 @@ internal static class GroupCommands
                 ]),
             ]);
         });
+    }
+
+    private static async Task GroupsAsync(StreamRun run)
+    {
+        List<StreamGroup> groups = await run.Client.GroupsAsync(await run.Client.GroupNamesAsync(run.Stop), run.Stop);
+        if (run.IsJson)
+        {
+            var rows = new JsonArray([.. groups.Select(Json)]);
+            run.Output.WriteLine(new JsonObject { ["groups"] = rows }.ToJsonString());
+            return;
+        }
+
+        Table.Write(run.Output,
+        [
+            ["GROUP", "STATE", "MEMBERS", "PROTOCOL"],
+            .. groups.Select(static group => (string[])
+            [
+                TerminalText.Clean(group.Name), group.State, Number(group.Members.Count),
+                group.Protocol.Length == 0 ? "-" : TerminalText.Clean(group.Protocol),
+            ]),
+        ]);
     }
 
     // The partitions in which the group has a committed offset, and those that are assigned to its members.

@@ -16,30 +16,7 @@ internal static class TopicCommands
     public static Verb List() => new Verb(
         "list",
         "List the topics. RECORDS is the end offset minus the start offset; for a change topic it counts revisions.",
-        "quorate stream list", "quorate stream list --format json").Runs(static async run =>
-    {
-        List<StreamTopic> topics = await run.Client.TopicsAsync(run.Stop);
-        ILookup<string, Extent> extents =
-            (await ExtentsAsync(run, topics)).ToLookup(static extent => extent.Partition.Topic);
-        long Records(StreamTopic topic) => extents[topic.Name].Sum(static extent => extent.Records);
-        if (run.IsJson)
-        {
-            var rows = new JsonArray([.. topics.Select(topic => new JsonObject
-            {
-                ["name"] = topic.Name,
-                ["partitions"] = topic.Leaders.Length,
-                ["records"] = Records(topic),
-            })]);
-            run.Output.WriteLine(new JsonObject { ["topics"] = rows }.ToJsonString());
-            return;
-        }
-
-        Table.Write(run.Output,
-        [
-            ["TOPIC", "PARTITIONS", "RECORDS"],
-            .. topics.Select(topic => (string[])[topic.Name, Number(topic.Leaders.Length), Number(Records(topic))]),
-        ]);
-    });
+        "quorate stream list", "quorate stream list --format json").Runs(ListAsync);
 
     /// <summary>Creates <c>describe</c>.</summary>
     public static Verb Describe()
@@ -160,6 +137,31 @@ internal static class TopicCommands
 
     /// <summary>Formats a number for a table.</summary>
     public static string Number(long number) => number.ToString(CultureInfo.InvariantCulture);
+
+    private static async Task ListAsync(StreamRun run)
+    {
+        List<StreamTopic> topics = await run.Client.TopicsAsync(run.Stop);
+        ILookup<string, Extent> extents =
+            (await ExtentsAsync(run, topics)).ToLookup(static extent => extent.Partition.Topic);
+        long Records(StreamTopic topic) => extents[topic.Name].Sum(static extent => extent.Records);
+        if (run.IsJson)
+        {
+            var rows = new JsonArray([.. topics.Select(topic => new JsonObject
+            {
+                ["name"] = topic.Name,
+                ["partitions"] = topic.Leaders.Length,
+                ["records"] = Records(topic),
+            })]);
+            run.Output.WriteLine(new JsonObject { ["topics"] = rows }.ToJsonString());
+            return;
+        }
+
+        Table.Write(run.Output,
+        [
+            ["TOPIC", "PARTITIONS", "RECORDS"],
+            .. topics.Select(topic => (string[])[topic.Name, Number(topic.Leaders.Length), Number(Records(topic))]),
+        ]);
+    }
 
     private static Argument<string> TopicArgument() => new("topic") { Description = "Name of the topic." };
 

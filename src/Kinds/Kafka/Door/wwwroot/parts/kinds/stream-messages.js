@@ -7,7 +7,7 @@ import { TextField } from "../keys/editor.js";
 import { Facts, Table } from "../table.js";
 import { PartitionSelect, PositionFields, positionOf } from "./stream-position.js";
 
-const PreviewBytes = 90;
+const PreviewBytes = 60;
 const MaxRows = 500; // Older pages are dropped from the table.
 const MaxIndent = 32;
 
@@ -19,7 +19,7 @@ function timeOf(time) {
   return Number.isNaN(local.getTime()) ? String(time ?? "") : local.toISOString().replace("T", " ").slice(0, -1);
 }
 
-export function Messages({ topic, numbers, query, stream, version }) {
+export function Messages({ topic, numbers, query, stream }) {
   const { position = "latest", offset = "", time = "", partition = "", filter = "" } = query;
   const search = { position, offset, time, partition, filter };
   const searchId = JSON.stringify(search);
@@ -51,7 +51,7 @@ export function Messages({ topic, numbers, query, stream, version }) {
   useEffect(() => {
     setDraft(search);
     load();
-  }, [searchId, version]);
+  }, [searchId]);
 
   const submit = (event) => {
     event.preventDefault();
@@ -108,7 +108,7 @@ function Preview({ of, field }) {
   const base64 = of[`${field}64`];
   if (base64 === undefined) return html`<span class="quiet">null</span>`;
   const first = base64.slice(0, (PreviewBytes / 3) * 4);
-  const shown = textOf(bytesOf(first), true) === null ? first.slice(0, 32) : first; // Hex takes three times the room.
+  const shown = textOf(bytesOf(first), true) === null ? first.slice(0, 28) : first; // Hex takes three times the room.
   const isLonger = shown.length < base64.length;
   return html`<${Bytes} of=${shown} isCut=${isLonger} />${isLonger && "…"}`;
 }

@@ -10,6 +10,7 @@ import { PartitionSelect } from "./stream-position.js";
 
 const Changes = "changes.";
 const tabs = { "": "Messages", partitions: "Partitions", settings: "Settings" };
+const forms = { produce: "Produce a message", delete: "Delete topic" };
 
 const partitionColumns = [
   { title: "Partition", cell: (row) => String(row.partition) },
@@ -31,8 +32,7 @@ export const recordsOf = ({ name, records }) =>
   (records !== undefined && name.startsWith(Changes) ? plural(records, "revision") : count(records));
 
 export function Topic({ of, row, query, stream }) {
-  const [form, setForm] = useState(null); // "produce" or "delete"
-  const [produced, setProduced] = useState(0);
+  const [form, setForm] = useState(null);
   const isChanges = of.name.startsWith(Changes);
   const tab = query.tab ?? "";
   const numbers = row ? [...Array(row.partitions).keys()] : of.partitions.map((one) => one.partition);
@@ -40,25 +40,27 @@ export function Topic({ of, row, query, stream }) {
     plural(numbers.length, "partition"),
     row?.records !== undefined && plural(row.records, isChanges ? "revision" : "message"), size(row?.bytes),
   ];
+  const show = (name) => {
+    setForm(null);
+    narrow({ tab: name });
+  };
   const shared = { topic: of.name, stream, close: () => setForm(null) };
   return html`<section class="card key">
     <h2>${of.name} <span class="quiet">${summary.filter(Boolean).join(", ")}</span></h2>
     ${isChanges && html`<p class="quiet">This read-only topic holds the changes of the keyspace${" "}
       ${of.name.slice(Changes.length)} (change data capture).</p>`}
     <p class="key-buttons">
-      ${Object.entries(tabs).map(([name, text]) => html`<button key=${name} aria-pressed=${String(tab === name)}
-        onClick=${() => narrow({ tab: name })}>${text}</button>`)}
-      ${stream.mayChange && !isChanges && !form && html`
-        <button class="quiet" onClick=${() => setForm("produce")}>Produce a message</button>
-        <button class="quiet" onClick=${() => setForm("delete")}>Delete topic</button>`}
+      ${Object.entries(tabs).map(([name, text]) => html`<button key=${name}
+        aria-pressed=${String(!form && tab === name)} onClick=${() => show(name)}>${text}</button>`)}
+      ${stream.mayChange && !isChanges && Object.entries(forms).map(([name, text]) => html`<button key=${name}
+        aria-pressed=${String(form === name)} onClick=${() => setForm(name)}>${text}</button>`)}
     </p>
-    ${form === "produce" && html`
-      <${Produce} ...${shared} numbers=${numbers} produced=${() => setProduced(produced + 1)} />`}
-    ${form === "delete" && html`<${DeleteTopic} ...${shared} />`}
-    ${tab === "partitions" ? html`<${Table} label=${`Partitions of ${of.name}`} rows=${of.partitions}
+    ${form === "produce" ? html`<${Produce} ...${shared} numbers=${numbers} />`
+      : form === "delete" ? html`<${DeleteTopic} ...${shared} />`
+      : tab === "partitions" ? html`<${Table} label=${`Partitions of ${of.name}`} rows=${of.partitions}
         keyOf=${(one) => one.partition} columns=${partitionColumns} />`
       : tab === "settings" ? html`<${Settings} of=${of} />`
-      : html`<${Messages} topic=${of.name} numbers=${numbers} query=${query} stream=${stream} version=${produced} />`}
+      : html`<${Messages} topic=${of.name} numbers=${numbers} query=${query} stream=${stream} />`}
   </section>`;
 }
 
@@ -118,7 +120,7 @@ function DeleteTopic({ topic, stream, close }) {
   <//>`;
 }
 
-function Produce({ topic, numbers, stream, close, produced }) {
+function Produce({ topic, numbers, stream, close }) {
   const [key, setKey] = useState(() => draftOf());
   const [value, setValue] = useState(() => draftOf());
   const [isTombstone, setTombstone] = useState(false);
@@ -130,7 +132,6 @@ function Produce({ topic, numbers, stream, close, produced }) {
   });
   const done = (answer) => {
     close();
-    produced();
     stream.changed(answer);
   };
   return html`<${Form} label="Produce a message" action="Produce" send=${send} done=${done} cancel=${close}>
