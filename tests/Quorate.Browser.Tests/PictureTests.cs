@@ -24,6 +24,11 @@ public sealed class PictureTests(Site site)
         await page.KillLeaderAsync();
         await Expect(page.Locator(".member.leader")).ToHaveCountAsync(1);
         await Expect(page.Locator(".truth")).ToContainTextAsync("linearizable so far");
+
+        // Other keyspaces hold elections too. If the timeline listed them, a term would seem to have two leaders.
+        ILocator elections = page.Locator(".story li span", new() { HasText = "elected leader, term" });
+        await Expect(elections).Not.ToHaveCountAsync(0);
+        Assert.Distinct((await elections.AllInnerTextsAsync()).Select(static line => line.Split("term ")[1]));
         if (picture is not { Length: > 0 }) { return; }
         await page.WaitForTimeoutAsync(8000); // Some answers to draw.
         await page.ScreenshotAsync(new() { Path = picture });

@@ -1,11 +1,12 @@
 // What was done, and what the nodes did about it: the newest on top.
 import { html } from "../../view.js";
-import { moment, stepText } from "./scene.js";
+import { moment, runOf, stepText } from "./scene.js";
 
 const most = 60;
 
-/** Of all that nodes say, who leads the group that clients write to; the page of events has the rest. */
-const isTold = ({ name, text = "" }) => name === "became-leader" && !/group.(?!1\b)/.test(text);
+/** Only elections in the keyspace of the load are shown. The events of a simulation do not name their keyspace. */
+const isTold = (scene, { name, text = "" }) =>
+  name === "became-leader" && (runOf(scene) !== "processes" || text.startsWith("keyspace default:"));
 const wordsOf = ({ node, text = "" }) =>
   [`${node} elected leader`, ...(text.match(/term.\d+/) ?? [])].join(", ").replace("=", " ");
 
@@ -14,7 +15,8 @@ export function Story({ scene, table, perform }) {
   const steps = Object.entries(scene.steps ?? {}).map(([number, step]) => ({
     key: `step${number}`, at: step.at, text: stepText(step, table), isStep: true,
   }));
-  const events = Object.entries(scene.events ?? {}).filter(([, event]) => event.at >= began && isTold(event))
+  const events = Object.entries(scene.events ?? {})
+    .filter(([, event]) => event.at >= began && isTold(scene, event))
     .map(([number, event]) => ({ key: `event${number}`, at: (event.at - began) / 1000, text: wordsOf(event) }));
   const lines = [...steps, ...events].sort((a, b) => b.at - a.at).slice(0, most);
   return html`
