@@ -71,6 +71,7 @@ files = {"large": large, "lease": message((1, 3600), (2, 7))}
 for i in range(100): files[f"attach{i}"] = txn([], *[(2, message((1, b"~lease %d %d" % (i, k)), (2, b"v"), (3, 7))) for k in range(128)])
 for i, (name, rpc, body) in enumerate(requests): files[f"request{i}"] = body
 for name, body in files.items(): open(f"{work}/{name}.bin", "wb").write(b"\0" + len(body).to_bytes(4, "big") + body)
+open(f"{work}/half.json", "w").write('{"key":"fg==","value":"%s"}' % ("eHh4" * 166_000))
 open(f"{work}/requests", "w").writelines(f"{name}|{rpc}|request{i}.bin\n" for i, (name, rpc, body) in enumerate(requests))
 PYTHON
 
@@ -129,6 +130,19 @@ call_etcd() {
   for ((i = 0; i < $1; i++)); do cat "$work/outcome$i"; done | judge "$2"
 }
 
+# call_keyspaces CLIENTS: the same for puts that almost fill a memtable in each of 40 keyspaces.
+call_keyspaces() {
+  local i began=$SECONDS
+  for ((i = 0; i < $1; i++)); do
+    curl -s -o /dev/null -d "@$work/half.json" -w '%{http_code}\n' \
+      "$url/keyspaces/many[1-40]/v3/kv/put#[1-$(((30 + $1) / $1))]" >"$work/outcome$i" &
+  done
+  wait
+  for ((i = 0; i < $1; i++)); do
+    echo "$(grep -vc ^200 "$work/outcome$i")|$((SECONDS - began))| puts failed"
+  done | judge KV/Put
+}
+
 # call_others CLIENTS NAME: the same for a Redis or Kafka request.
 call_others() { others run "$2" "$1"; }
 
@@ -176,7 +190,7 @@ table_row() {
   for count in 1 "$clients"; do
     run "$count" "${@:2}"
     check "$1" "$count"
-    row+=" | $outcome | $put, $get"
+    row+=" | $outcome | $(awk -v a="$put" -v b="$get" 'BEGIN {printf "%d, %d", a * 1000, b * 1000}')"
     if ! kill -0 "$server" 2>/dev/null || grep -q event=fatal "$work/data-$starts.log"; then
       ((count > 1)) || row+=" | | "
       echo "$row | | has ended |"
@@ -198,7 +212,7 @@ restart() {
 start
 echo "$keys keys, $((memory_limit >> 20)) MiB for the $limit, $clients clients at once."
 echo
-echo "| request | alone | longest put, get, s | $clients at once | longest put, get, s | MiB resident | server |"
+echo "| request | alone | longest put, get, ms | $clients at once | longest put, get, ms | MiB resident | server |"
 echo "| --- | --- | --- | --- | --- | --- | --- |"
 while IFS='|' read -r name rpc body <&3; do
   [[ $name =~ $only ]] || continue
@@ -209,7 +223,12 @@ while IFS='|' read -r name rpc body <&3; do
   case $name in delete*) is_filled= ;; esac
 done 3<"$work/requests"
 
-is_filled= probed=
+is_filled= probed= name="puts of 500 KB into 40 keyspaces"
+if [[ $name =~ $only ]]; then
+  for i in {1..40}; do quorate keyspace create "many$i" --endpoints "$url" >/dev/null; done
+  table_row "$name" call_keyspaces || restart
+fi
+
 while read -r name <&3; do
   [[ $name =~ $only ]] || continue
   [ -n "$is_filled" ] || { others fill; is_filled=yes; }

@@ -1,3 +1,5 @@
+using Quorate.Storage.Engine;
+
 namespace Quorate.Node;
 
 /// <summary>How much of a container's memory managed objects may have. Set once for the process.</summary>
@@ -8,6 +10,13 @@ namespace Quorate.Node;
 internal static class ServerMemory
 {
     private const long Others = 80L * 1024 * 1024; // Code, stacks, buffers, and what an allocator keeps for later.
+
+    // Read before Prepare lowers it.
+    private static readonly long Available = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+
+    /// <summary>Bytes for all memtables: an eighth of the memory, and at least what one busy shard needs.</summary>
+    public static long ForMemTables(EngineOptions engine) =>
+        Math.Max(Available / 8, (engine.MaxWaitingMemTables + 1L) * engine.MemTableBytes);
 
     /// <summary>Sets the limit, if there is a container that needs one.</summary>
     /// <param name="beside">Bytes that may lie beside the heap, at most.</param>

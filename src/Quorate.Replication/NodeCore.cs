@@ -57,6 +57,7 @@ public sealed partial class NodeCore : IDisposable
         _runner = config.Placement is { } placement ? new(this, placement) : null;
         _stalls = new(this, _runner);
         Quotas = new(this, _runner);
+        WriteMemory = new(config, _awake);
     }
 
     /// <summary>The shards of this node, ordered by id.</summary>
@@ -97,6 +98,8 @@ public sealed partial class NodeCore : IDisposable
     public ImmutableArray<string> OverQuota => Quotas.Reached;
 
     internal QuotaWatch Quotas { get; }
+
+    internal WriteMemory WriteMemory { get; }
 
     /// <summary>
     /// What all members can do, as the host has found out: entries that this node makes as a leader say so, and are applied by it. Only ever raised, and only when each
@@ -191,6 +194,7 @@ public sealed partial class NodeCore : IDisposable
         _move.Tick();
         _stalls.Tick(_inFlight.Count);
         Quotas.Tick();
+        WriteMemory.Tick();
         _runner?.Tick();
         if (_isStopping && Now % Config.Raft.HeartbeatTicks == 0) { HandAllOver(); } // Who was asked before may have died.
         TickScrub();

@@ -182,6 +182,9 @@ internal sealed partial class Replica
     /// <summary>Bytes of its log in memory.</summary>
     public long LogBytes => _raft.LogBytes;
 
+    /// <inheritdoc cref="WriteMemory.PressureOn"/>
+    public int Pressure => _node.WriteMemory.PressureOn(this);
+
     /// <inheritdoc cref="LogRetention.IsBacklogged"/>
     public bool IsLogBacklogged => _log.IsBacklogged(_engine.Flushed.Index);
 
@@ -647,9 +650,10 @@ internal sealed partial class Replica
         if (!IsAsleep) { MarkDirty(); }
     }
 
-    private void ForgetLog()
+    /// <summary>Drops the flushed entries of the log, except for a tail for slow followers.</summary>
+    public void ForgetLog()
     {
-        long retained = _places.Count > 1 ? Config.LogRetainBytes : 0;
+        long retained = _places.Count > 1 ? _node.WriteMemory.RetainBytes : 0;
         if (Buggify("forget-log")) { retained = int.MinValue; }
         _log.Trim(LogIndex.Min(_engine.Flushed.Index, _snapshots.LastToForget), retained);
     }

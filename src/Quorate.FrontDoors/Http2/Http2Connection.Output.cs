@@ -259,7 +259,7 @@ internal sealed partial class Http2Connection
             stream.ReceiveWindow += paidBack;
             stream.Uncredited += paidBack;
             stream.Unread -= freed;
-            _unreadBytes -= freed;
+            _partial.RemoveUnread(freed);
             CreditStream(stream);
         }
     }
@@ -276,7 +276,7 @@ internal sealed partial class Http2Connection
             if (stream.Requests is not null)
             {
                 _streaming--;
-                _unreadBytes -= stream.Unread;
+                _partial.RemoveUnread(stream.Unread);
             }
 
             if (!stream.HasEnded)

@@ -52,7 +52,6 @@ internal sealed partial class Http2Connection
 
     // Under the lock.
     private int _answered; // In this second.
-    private long _unreadBytes; // Of streaming calls' requests.
     private int _running; // Calls that have not ended, whether or not the client still waits for them.
     private int _streaming; // Of them.
     private bool _isClosing;
@@ -463,7 +462,10 @@ internal sealed partial class Http2Connection
             isDispatched = stream.IsDispatched;
             if (stream.RemoteHasEnded) { mistake = Http2Error.StreamClosed; }
             else if (payload.Length > stream.ReceiveWindow) { mistake = Http2Error.FlowControl; }
-            else if (requests is not null && _unreadBytes + payload.Length > _limits.MaxPartialBytes) { mistake = Http2Error.EnhanceYourCalm; }
+            else if (requests is not null && !_partial.TryAddUnread(payload.Length, _limits.MaxPartialBytes))
+            {
+                mistake = Http2Error.EnhanceYourCalm;
+            }
             else
             {
                 stream.RemoteHasEnded = ends;
@@ -472,7 +474,6 @@ internal sealed partial class Http2Connection
                 if (requests is not null)
                 {
                     stream.Unread += (int)payload.Length;
-                    _unreadBytes += payload.Length;
                     CreditStream(stream);
                 }
 

@@ -6,7 +6,8 @@ namespace Quorate.FrontDoors.Http2;
 
 /// <summary>
 /// Collects the unary requests of one connection that arrive in several frames, and counts them against the memory
-/// budget until their calls end. Any thread may call <see cref="End"/>; the rest is for the reading loop.
+/// budget until their calls end. It also counts the unread requests of streaming calls, under the connection's lock.
+/// Any thread may call <see cref="End"/>; the rest is for the reading loop.
 /// </summary>
 /// <param name="context">The connection.</param>
 /// <param name="memory">The budget. Null for another member's connection, whose clients that member limits.</param>
@@ -18,6 +19,7 @@ internal sealed class PartialBodies(ConnectionContext context, RequestMemory? me
     private readonly Lock _gate = new();
     private MemoryClient? _client;
     private long _heldBytes; // Of requests that arrive or run.
+    private long _unreadBytes;
     private bool _hasGrown;
 
     /// <summary>The bytes of the requests that are not whole yet.</summary>
@@ -58,8 +60,24 @@ internal sealed class PartialBodies(ConnectionContext context, RequestMemory? me
         }
     }
 
+    /// <summary>Counts bytes of a streaming call. False if they exceed the connection's limit or the budget.</summary>
+    /// <remarks>They cannot wait: the call may need a later frame, a window update, before it reads them.</remarks>
+    public bool TryAddUnread(long bytes, long limit) => _unreadBytes + bytes <= limit && TryChangeUnread(bytes);
+
+    /// <summary>Releases bytes that a streaming call has read or left.</summary>
+    public void RemoveUnread(long bytes) => TryChangeUnread(-bytes);
+
     /// <inheritdoc/>
     public void Dispose() => _client?.Dispose();
+
+    private bool TryChangeUnread(long bytes)
+    {
+        const int Step = RequestMemory.SmallBytes;
+        long steps = ((_unreadBytes + bytes) / Step) - (_unreadBytes / Step);
+        if (steps != 0 && memory?.TryRegister(steps * Step) == false) { return false; }
+        _unreadBytes += bytes;
+        return true;
+    }
 
     private async ValueTask GrowAsync(RequestMemory budget)
     {

@@ -111,7 +111,7 @@ internal sealed class CommandAdmission
     // Says why a command is not admitted now; null if it is. The machine looks at the command only under a shortage.
     private RequestOutcome? Refusal(ReadOnlyMemory<byte> command, long waiting, long large, int more)
     {
-        bool isBusy = IsTooMuch(waiting, large, more, command.Length) || _replica.Engine.IsOverloaded;
+        bool isBusy = IsTooMuch(waiting, large, more, command.Length) || _replica.Pressure >= 1000;
         if (!isBusy && !_node.DiskNearlyFull) { return null; }
 
         // Host commands move replicas off full disks, and let groups forget what they gave away.

@@ -22,7 +22,7 @@ internal sealed class WriteThrottle(Replica replica)
         replica.Config.SlowedWriteBytes / 8,
         replica.Config.SlowedWriteBytes * Math.Max(0, 1000 - Pressure) / (1000 - SlowedFrom));
 
-    private int Pressure => replica.Engine.Pressure;
+    private int Pressure => replica.Pressure;
 
     /// <summary>Grants the bytes of the next tick.</summary>
     public void Tick()

@@ -43,8 +43,9 @@ internal static class ServerHost
         {
             if (!surroundings.IsGuest)
             {
+                // Memory comes first: each thread that starts before it gets a malloc arena that stays in use.
+                ServerMemory.Prepare(settings.BlockCacheBytes + ServerMemory.ForMemTables(settings.Engine));
                 ServerThreads.Prepare(log);
-                ServerMemory.Prepare(settings.BlockCacheBytes + ((settings.Engine.MaxWaitingMemTables + 1L) * settings.Engine.MemTableBytes));
             }
 
             if (ForeignData.Objection(settings.DataDir) is { } foreign) { throw new ClusterStartException(foreign); } // Before anything is made there.
@@ -130,6 +131,7 @@ internal static class ServerHost
             Wal = settings.Wal,
             Engine = settings.Engine,
             BlockCacheBytes = settings.BlockCacheBytes,
+            WriteMemoryBytes = ServerMemory.ForMemTables(settings.Engine),
             CatchUpLogBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 8,
             ScrubBytesPerSecond = settings.ScrubBytesPerSecond,
             ScrubTicks = 3_600_000 / settings.TickMilliseconds,

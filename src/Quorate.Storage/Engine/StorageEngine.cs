@@ -69,6 +69,9 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
         }
     }
 
+    /// <summary>True while a memtable is being flushed, or waits for its flush.</summary>
+    public bool HasWaitingMemTables => _waiting.Count > 0;
+
     /// <summary>Bytes of all live files; not those that only views and checkpoints still hold.</summary>
     public long DiskBytes => _tables.Bytes + _tables.Values.Bytes;
 

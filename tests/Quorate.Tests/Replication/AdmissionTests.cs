@@ -53,6 +53,40 @@ public sealed class AdmissionTests
         Assert.Equal(RequestOutcome.Done, last);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void The_memtables_of_all_shards_stay_within_one_budget(bool runsJobs)
+    {
+        const int Budget = 400_000;
+        const int Shards = 20;
+        var host = new Host { RunsJobs = runsJobs };
+        using NodeCore core = Open(host, shards: Shards, writeMemoryBytes: Budget);
+        Settle(core, host);
+        var outcomes = new HashSet<RequestOutcome>();
+        long peak = 0;
+        for (int tick = 0; tick < 100; tick++)
+        {
+            core.Tick(unixMilliseconds: 0, milliseconds: 0);
+            foreach (ShardId shard in core.Shards.Skip(1))
+            {
+                core.Propose(new Write(tick, 0, outcome => outcomes.Add(outcome)) { Shard = shard });
+            }
+
+            Settle(core, host);
+            peak = Math.Max(peak, core.Shards.Sum(shard => core.Find(shard)!.Engine.UnflushedBytes));
+        }
+
+        Assert.InRange(peak, Budget / 2, runsJobs ? Budget : Budget * 3 / 2);
+        Assert.Equal(!runsJobs, outcomes.Contains(RequestOutcome.TooBusy));
+
+        // The shard that holds nothing is not held up by the others.
+        RequestOutcome? small = null;
+        core.Propose(new Write(0, 0, outcome => small = outcome));
+        Settle(core, host);
+        Assert.Equal(RequestOutcome.Done, small);
+    }
+
     [Fact]
     public void Huge_commands_are_admitted_one_at_a_time()
     {
@@ -173,13 +207,20 @@ public sealed class AdmissionTests
     }
 
     // With a disk of the test's its log is written, and few entries are enough for a command to be too old.
-    private static NodeCore Open(Host host, int memTableBytes = 65_536, SimDisk? disk = null, ulong session = 5)
+    private static NodeCore Open(
+        Host host, int memTableBytes = 65_536, SimDisk? disk = null, ulong session = 5, int shards = 1,
+        long writeMemoryBytes = 0)
     {
         var config = new NodeConfig
         {
             Cluster = new(9),
             Node = Self,
-            Bootstrap = [new(Shard, Catalog.KeyValue.Id, [new(new(1), Self)])],
+            Bootstrap =
+            [
+                .. Enumerable.Range(1, shards).Select(static id =>
+                    new ShardDescriptor(new((ulong)id), Catalog.KeyValue.Id, [new(new(1), Self)])),
+            ],
+            WriteMemoryBytes = writeMemoryBytes,
             Machines = static (shard, id) => TestKinds.Catalog.Create(id, shard),
             Engine = new() { MemTableBytes = memTableBytes },
             SlowedWriteBytes = SlowedBytes,

@@ -251,7 +251,7 @@ internal sealed class KafkaConnection
         if (!share.TryOverdraw(answer.Bytes.Capacity)) { throw WireWriter.NoMemory(); }
         for (ReadOnlyMemory<byte> rest = answer.Bytes.WrittenMemory; !rest.IsEmpty;)
         {
-            int length = Math.Min(rest.Length, RequestMemory.PieceBytes);
+            int length = Math.Min(rest.Length, 2 * _session.Memory.SmallBytes);
             Write(rest.Span[..length]);
             rest = rest[length..];
             if ((await FlushAsync().ConfigureAwait(false)).IsCompleted) { return; }
@@ -270,7 +270,7 @@ internal sealed class KafkaConnection
         (KafkaCall call, Task done, int bytes) = _begun.Dequeue();
         _begunBytes -= bytes;
         await done.ConfigureAwait(false);
-        if (call.HasAnswer && call.Answer.Bytes.Length > RequestMemory.SmallBytes)
+        if (call.HasAnswer && call.Answer.Bytes.Length > _session.Memory.SmallBytes)
         {
             await SendLargeAsync(call.Answer).ConfigureAwait(false);
         }
@@ -278,6 +278,6 @@ internal sealed class KafkaConnection
 
         _session.GiveBack(call.Answer);
         _isEnding = call.EndsConnection;
-        if (_isEnding || _unsent >= RequestMemory.SmallBytes) { await FlushAsync().ConfigureAwait(false); }
+        if (_isEnding || _unsent >= _session.Memory.SmallBytes) { await FlushAsync().ConfigureAwait(false); }
     }
 }

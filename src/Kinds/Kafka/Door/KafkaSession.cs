@@ -129,7 +129,7 @@ internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndP
     public void GiveBack(WireWriter writer)
     {
         writer.Bytes.Clear();
-        writer.Trim(keyspace.Memory);
+        writer.Trim(Memory);
         _writers.Push(writer);
         Memory.Replies.Shrink(0);
     }

@@ -47,7 +47,7 @@ internal sealed class FetchRoom(KafkaCall call, int wantedBytes)
     public void Release(int begin)
     {
         call.Answer.Bytes.Truncate(begin);
-        call.Answer.Trim(call.Session.Memory.Memory);
+        call.Answer.Trim(_share.Client);
         _share.Shrink(0);
         Bytes = 0;
     }
@@ -60,8 +60,8 @@ internal sealed class FetchRoom(KafkaCall call, int wantedBytes)
     }
 
     // The first batch is allocated exactly. For further ones the buffer doubles.
-    private static long ShareFor(int bytes, int firstBatchBytes) =>
-        bytes + FieldBytes <= RequestMemory.SmallBytes ? 0
+    private long ShareFor(int bytes, int firstBatchBytes) =>
+        bytes + FieldBytes <= _share.Client.SmallBytes ? 0
         : bytes == firstBatchBytes ? bytes + (2 * FieldBytes)
         : 2L * bytes;
 }

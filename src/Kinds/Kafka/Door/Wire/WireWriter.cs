@@ -46,12 +46,12 @@ internal sealed class WireWriter
     }
 
     /// <summary>Gives up a large buffer if what was written is small.</summary>
-    public void Trim(RequestMemory memory)
+    public void Trim(MemoryClient client)
     {
         ByteWriter large = Bytes;
-        if (large.Capacity <= RequestMemory.SmallBytes || large.Length > RequestMemory.SmallBytes) { return; }
+        if (large.Capacity <= client.SmallBytes || large.Length > client.SmallBytes) { return; }
         MoveTo(new ByteWriter(large.Length));
-        Large.Add(large, large.Capacity, memory);
+        if (large.Capacity > RequestMemory.SmallBytes) { Large.Add(large, large.Capacity, client.Memory); }
     }
 
     /// <summary>A signed byte.</summary>
