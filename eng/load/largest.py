@@ -19,7 +19,7 @@ REDIS, KAFKA, MEMBERS = map(int, sys.argv[1:4])
 LARGE = b"x" * 16_700_000
 PARTITIONS = 16
 ORDINARY = 50
-NAMES_A_LIMIT = re.compile(r"limit|at most|more \w+ than it may")
+NAMES_A_LIMIT = re.compile(r"limit|at most")
 Request = Callable[[], None]
 
 
@@ -137,6 +137,7 @@ REQUESTS: dict[str, Callable[[], Request]] = {
     "Redis: DUMP of 140 MB": redis("DUMP", "list"),
     "Redis: SORT_RO of 140 MB": redis("SORT_RO", "list", "ALPHA", "LIMIT", 0, 1),
     "Redis: SMEMBERS": redis("SMEMBERS", "set"),
+    "Redis: SRANDMEMBER of a billion": redis("SRANDMEMBER", "set", -1_000_000_000),
     "Redis: ZUNION": redis("ZUNION", 2, "set", "scores"),
     "Redis: LCS of 5,000 bytes": redis("LCS", "text", "text", "LEN"),
     "Redis: script that reads 140 MB": script("return #redis.call('lrange', 'list', 0, -1)"),

@@ -1,3 +1,5 @@
+using Quorate.Core;
+
 namespace Quorate.Redis.Machine;
 
 /// <summary>What HRANDFIELD, SRANDMEMBER and ZRANDMEMBER have in common: one of chance; so many different ones; or, of a negative count, so many that may repeat.</summary>
@@ -37,7 +39,9 @@ internal static class RandomReply
         bool redisRefuses = hasValues && count is < -long.MaxValue / 2 or > long.MaxValue / 2;
         if (redisRefuses || count < -MostRepeating)
         {
-            call.RefuseAtLimit(Errors.OutOfRange, redisRefuses);
+            bool namesLimit = !redisRefuses && call.Data.Level >= FeatureLevel.BoundedRedis;
+            string limit = namesLimit ? $": the limit for a negative count is {MostRepeating}" : "";
+            call.RefuseAtLimit(Errors.OutOfRange + limit, redisRefuses);
             return;
         }
 

@@ -120,6 +120,11 @@ internal sealed class ScriptHost
             call.Runner.ScriptSteps -= _runtime.UsedSteps;
             isKept = result.End != LuaEnd.Exhausted;
             if (memory.IsBounded && _runtime.IsOutOfMemory) { throw memory.Exceeded(); }
+            if (!isKept && _runtime.UsedSteps >= most)
+            {
+                result = new(result.End, new LuaValue($"{result.Value} (the limit is {most})"));
+            }
+
             if (!isKept && !ownsUndo) { throw new LimitReachedException($"ERR {result.Value}"); }
             memory.Script = _runtime.UsedBytes;
             long room = memory.IsBounded ? memory.ReplyRoom : int.MaxValue;
