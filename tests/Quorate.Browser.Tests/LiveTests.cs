@@ -18,6 +18,27 @@ public sealed class LiveTests(Site site)
         await Expect(applied).Not.ToHaveTextAsync(before);
     });
 
+    // An idle cluster sends nothing after its first state, so a page that misses that one stays empty.
+    [Fact]
+    public Task A_state_that_arrives_before_the_first_frame_is_shown() => site.SeeAsync("overview", async page =>
+    {
+        await Expect(page.Locator(".tile").First).ToBeVisibleAsync();
+        string state = await page.EvaluateAsync<string>(
+            "async () => JSON.stringify((await import('./live.js')).live.state)");
+        await page.AddInitScriptAsync($$"""
+            window.EventSource = class extends EventTarget {
+              constructor() {
+                super();
+                const data = JSON.stringify({{state}});
+                queueMicrotask(() => this.dispatchEvent(new MessageEvent("state", { data })));
+              }
+              close() {}
+            };
+            """);
+        await page.ReloadAsync();
+        await Expect(page.Locator(".tile").First).ToBeVisibleAsync();
+    });
+
     // Goal: browsers open six connections to a server and each stream takes one, so pages that nobody sees must have none: the eighth opens.
     [Fact]
     public Task Many_tabs_can_be_open() => site.SeeAsync("overview", async page =>

@@ -1,5 +1,5 @@
 // The state that the server sends: all of it once, then what has changed (RFC 7396). What has not changed stays the same object.
-import { useEffect, useState } from "./view.js";
+import { useLayoutEffect, useState } from "./view.js";
 
 const listeners = new Set();
 
@@ -77,7 +77,8 @@ export function again() {
 /** The live state, for a component that is to be drawn anew with it. */
 export function useLive() {
   const [, again] = useState(0);
-  useEffect(() => {
+  // An ordinary effect runs only after the next frame, and would miss a state that arrives before that.
+  useLayoutEffect(() => {
     const listener = () => again((count) => count + 1);
     listeners.add(listener);
     return () => listeners.delete(listener);

@@ -1,7 +1,7 @@
 // What is seen stands in the address, so that it can be sent to somebody: #/nodes/n2?find=disk is { page: "nodes", rest: ["n2"], query: { find: "disk" } }.
 //   html`<a href=${link("nodes", ["n2"])}>`      a link; a step in the browser's history
 //   narrow({ find: "disk" })                     changes the query of where we are; no step. An empty value is left out
-import { useEffect, useState } from "./view.js";
+import { useLayoutEffect, useState } from "./view.js";
 
 const listeners = new Set();
 
@@ -24,7 +24,7 @@ export function narrow(change) {
 
 export function useRoute() {
   const [route, setRoute] = useState(read);
-  useEffect(() => {
+  useLayoutEffect(() => {
     const listener = () => setRoute(read());
     listeners.add(listener);
     addEventListener("hashchange", listener);
