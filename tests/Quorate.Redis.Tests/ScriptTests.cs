@@ -71,7 +71,8 @@ public sealed class ScriptTests
         _redis.Heard.Lines.Clear();
         string reply = _redis.Do("EVAL", "redis.call('set','a','2') redis.call('del','large') redis.call('hset','new','f','v') redis.call('flushall') while true do end", "0");
         Assert.Equal(
-            "-ERR script used more instructions than it may (the limit is 30000000); nothing of it has happened", reply);
+            "-ERR script used more instructions than it may (the limit is 30000000); nothing of it has happened",
+            reply);
         Assert.Equal("$1 1", _redis.Do("GET a"));
         Assert.Equal(":200", _redis.Do("HLEN large"));
         Assert.Equal(":2", _redis.Do("DBSIZE"));
