@@ -55,7 +55,7 @@ public sealed record NodeConfig
     /// <summary>Bytes of blocks kept in memory, shared by all shards. Default: 64 MiB; our own choice: a write reads its key's last version.</summary>
     public long BlockCacheBytes { get; init; } = 64L * 1024 * 1024;
 
-    /// <summary>Bytes for the memtables of all shards. Their retained logs get half as many. 0: no limit.</summary>
+    /// <summary>Bytes for the memtables of all shards. Their logs get as many again. 0: no limit.</summary>
     public long WriteMemoryBytes { get; init; }
 
     /// <summary>Bytes of tables a second that are read and checked in the background, of all shards together. Default: 0, none.</summary>

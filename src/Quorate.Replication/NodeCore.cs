@@ -57,7 +57,7 @@ public sealed partial class NodeCore : IDisposable
         _runner = config.Placement is { } placement ? new(this, placement) : null;
         _stalls = new(this, _runner);
         Quotas = new(this, _runner);
-        WriteMemory = new(config, _awake);
+        WriteMemory = new(config);
     }
 
     /// <summary>The shards of this node, ordered by id.</summary>

@@ -128,6 +128,7 @@ internal sealed partial class Replica
         _machine.Finish(_engine);
         _engine.Publish(position);
         _raft.Applied(position.Index);
+        _node.WriteMemory.Note(this);
         PublishMap();
         ReclaimIfWorthIt();
 

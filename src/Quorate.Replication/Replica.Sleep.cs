@@ -79,6 +79,16 @@ internal sealed partial class Replica
         WakeUp();
     }
 
+    /// <summary>True if it has entries or memtables in memory, and is in service.</summary>
+    public bool HasMemoryToRelease => !_isDiscarded && !IsTombstoned && _engine.UnflushedBytes + LogBytes > 0;
+
+    /// <summary>Flushes early and drops its entry buffer, because the node is short of memory.</summary>
+    public void ReleaseMemory()
+    {
+        if (!IsHalted) { RequestFlush(); }
+        _queue.Rest(KeptBytes);
+    }
+
     /// <summary>Its turn has come: all that it has applied goes to files.</summary>
     /// <returns>False if there is nothing to wait for.</returns>
     public bool FlushAsleep()

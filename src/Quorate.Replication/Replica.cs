@@ -182,6 +182,9 @@ internal sealed partial class Replica
     /// <summary>Bytes of its log in memory.</summary>
     public long LogBytes => _raft.LogBytes;
 
+    /// <summary>True while <see cref="WriteMemory"/> counts it.</summary>
+    public bool HoldsWriteMemory { get; set; }
+
     /// <inheritdoc cref="WriteMemory.PressureOn"/>
     public int Pressure => _node.WriteMemory.PressureOn(this);
 

@@ -88,6 +88,29 @@ public sealed class AdmissionTests
     }
 
     [Fact]
+    public void Sleeping_shards_count_against_the_budget()
+    {
+        const int Budget = 400_000;
+        var host = new Host { RunsJobs = true };
+        using NodeCore core = Open(host, shards: 20, writeMemoryBytes: Budget);
+        foreach (ShardId shard in core.Shards)
+        {
+            core.Propose(new Write(0, 0, static outcome => Assert.Equal(RequestOutcome.Done, outcome), 50_000)
+            {
+                Shard = shard,
+            });
+            for (int tick = 0; tick < 8; tick++)
+            {
+                Settle(core, host);
+                core.Tick(unixMilliseconds: 0, milliseconds: 0);
+            }
+        }
+
+        Settle(core, host);
+        Assert.InRange(core.Shards.Sum(shard => core.Find(shard)!.Engine.UnflushedBytes), 1, Budget);
+    }
+
+    [Fact]
     public void Huge_commands_are_admitted_one_at_a_time()
     {
         var host = new Host();
