@@ -82,6 +82,9 @@ internal sealed partial class Replica
     /// <summary>True if it has entries or memtables in memory, and is in service.</summary>
     public bool HasMemoryToRelease => !_isDiscarded && !IsTombstoned && _engine.UnflushedBytes + LogBytes > 0;
 
+    /// <summary>False while a snapshot transfer needs the entries that a flush would release.</summary>
+    public bool FlushShortensLog => _engine.Flushed.Index < _snapshots.LastToForget;
+
     /// <summary>Flushes early and drops its entry buffer, because the node is short of memory.</summary>
     public void ReleaseMemory()
     {

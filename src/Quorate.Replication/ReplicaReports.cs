@@ -25,7 +25,7 @@ internal sealed class ReplicaReports(
         var key = new StatusKey(
             raft.Role, raft.Term, raft.Vote, raft.Leader, raft.Commit, raft.LogBytes, engine.Applied.Index,
             raft.Membership, engine.DiskBytes + engine.UnflushedBytes, engine.HeldBytes, _leaderChanges, places,
-            engine.Pressure, engine.MergedBytes, check.Counts, replica.ScrubbedBytes, replica.ScrubDamage);
+            replica.Pressure, engine.MergedBytes, check.Counts, replica.ScrubbedBytes, replica.ScrubDamage);
         if (LastStatus is { } known && key == _statusKey) { return known; }
         _statusKey = key;
         return LastStatus = MakeStatus(engine, standbys);
@@ -84,7 +84,7 @@ internal sealed class ReplicaReports(
             ScrubDamage = replica.ScrubDamage,
             Operations = machine.Operations,
             Revision = replica.IsBlank ? 0 : machine.Revision,
-            WritePressure = engine.Pressure,
+            WritePressure = replica.Pressure,
             DebtBytes = engine.DebtBytes,
             FlushedBytes = engine.FlushedBytes,
             MergedBytes = engine.MergedBytes,

@@ -65,7 +65,7 @@ internal sealed class WriteMemory(NodeConfig config)
         {
             if (replica.LogBytes > RetainBytes) { replica.ForgetLog(); }
             bool isOverShare = (unflushed > half && replica.Engine.UnflushedBytes > _share)
-                || replica.LogBytes > 2 * logShare;
+                || (replica.LogBytes > 2 * logShare && replica.FlushShortensLog);
             if (isOverShare && !replica.Engine.HasWaitingMemTables) { replica.ReleaseMemory(); }
         }
     }

@@ -14,9 +14,12 @@ public sealed class RequestMemory
     // The node copies each request into its log and its WAL, and the collector needs room to replace such buffers.
     private const int HeapPartOfRequests = 12;
 
+    private const int LargeUnreadBytes = 2 * 1024 * 1024; // More than etcd's largest request.
+
     private readonly LineLimiter _limiter = new(TimeSpan.FromSeconds(10));
     private long _taken;
     private long _registered;
+    private long _unread;
 
     /// <summary>Creates a budget of this size. Default: 256 MiB.</summary>
     public RequestMemory(long bytes = 256 * 1024 * 1024)
@@ -87,17 +90,13 @@ public sealed class RequestMemory
     internal void Add(long amount) => Interlocked.Add(ref _taken, amount);
 
     /// <summary>Counts a registration, or with a negative number releases it. False if it does not fit.</summary>
-    internal bool TryRegister(long amount)
-    {
-        if (Interlocked.Add(ref _registered, amount) > MaxRegisteredBytes && amount > 0)
-        {
-            Interlocked.Add(ref _registered, -amount);
-            return false;
-        }
+    internal bool TryRegister(long amount) => TryCount(ref _registered, amount, MaxRegisteredBytes);
 
-        Add(amount);
-        return true;
-    }
+    /// <summary>The same for unread requests of streaming calls.</summary>
+    /// <param name="amount">The bytes to count or to release.</param>
+    /// <param name="held">What the connection holds. Large holders leave half of the limit to the others.</param>
+    internal bool TryCountUnread(long amount, long held) =>
+        TryCount(ref _unread, amount, held > LargeUnreadBytes ? MaxRegisteredBytes / 2 : MaxRegisteredBytes);
 
     /// <summary>Logs that a connection ends for lack of memory.</summary>
     internal void ReportDisconnect(string client, string reason)
@@ -106,5 +105,17 @@ public sealed class RequestMemory
         Log.Write(
             LogSeverity.Warning, "client-disconnected", new("client", client), new("reason", reason),
             new("limit", $"--request-memory-bytes is {Bytes}"), new("suppressed", suppressed));
+    }
+
+    private bool TryCount(ref long counter, long amount, long limit)
+    {
+        if (Interlocked.Add(ref counter, amount) > limit && amount > 0)
+        {
+            Interlocked.Add(ref counter, -amount);
+            return false;
+        }
+
+        Add(amount);
+        return true;
     }
 }

@@ -74,7 +74,7 @@ internal sealed class PartialBodies(ConnectionContext context, RequestMemory? me
     {
         const int Step = RequestMemory.SmallBytes;
         long steps = ((_unreadBytes + bytes) / Step) - (_unreadBytes / Step);
-        if (steps != 0 && memory?.TryRegister(steps * Step) == false) { return false; }
+        if (steps != 0 && memory?.TryCountUnread(steps * Step, _unreadBytes) == false) { return false; }
         _unreadBytes += bytes;
         return true;
     }

@@ -43,7 +43,7 @@ internal sealed class AddressReader(SettingReader values, List<string> problems)
     });
 
     /// <summary>Reads <c>--read-listen</c>.</summary>
-    public ImmutableArray<ReadListen> ReadListens() => Entries(SettingKeys.ReadListen, (raw, text) =>
+    public ImmutableArray<ReadListen> ReadListens(AddressForm form) => Entries(SettingKeys.ReadListen, (raw, text) =>
     {
         int equals = text.IndexOf('=', text.StartsWith(Bounded, StringComparison.Ordinal) ? Bounded.Length : 0);
         if (equals <= 0)
@@ -57,7 +57,7 @@ internal sealed class AddressReader(SettingReader values, List<string> problems)
             return Refuse<ReadListen>(raw, text, $"whose consistency level is not valid. Use {ReadLevelText.Forms}.");
         }
 
-        return Url(raw, text[(equals + 1)..], AddressForm.Client) is { } url ? new ReadListen(level, url) : null;
+        return Url(raw, text[(equals + 1)..], form) is { } url ? new ReadListen(level, url) : null;
     });
 
     /// <summary>Reads the flag of each kind, and then <c>--keyspace-listen</c>.</summary>

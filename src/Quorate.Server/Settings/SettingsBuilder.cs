@@ -92,10 +92,13 @@ internal sealed class SettingsBuilder
     {
         string name = _read.Text(SettingKeys.Name, "default");
         string token = _read.Text(SettingKeys.InitialClusterToken, defaults.Token);
-        ImmutableArray<ServerUrl> listenClient =
-            _addresses.Urls(SettingKeys.ListenClientUrls, AddressForm.Client, Local(2379));
-        ImmutableArray<ServerUrl> listenPeer =
-            _addresses.Urls(SettingKeys.ListenPeerUrls, AddressForm.Peer, Local(2380));
+        (TlsSettings clientTls, TlsSettings peerTls) = (Tls(TlsSettingKeys.Client), Tls(TlsSettingKeys.Peer));
+
+        // An operator who gives certificates must not get an unencrypted listener by leaving out the scheme.
+        AddressForm client = AddressForm.Client with { PrefersTls = clientTls.HasFiles || clientTls.Auto };
+        AddressForm peer = AddressForm.Peer with { PrefersTls = peerTls.HasFiles || peerTls.Auto };
+        ImmutableArray<ServerUrl> listenClient = _addresses.Urls(SettingKeys.ListenClientUrls, client, Local(2379));
+        ImmutableArray<ServerUrl> listenPeer = _addresses.Urls(SettingKeys.ListenPeerUrls, peer, Local(2380));
         ImmutableArray<InitialMember> members = Members(listenPeer, token);
         ImmutableArray<ServerUrl> advertisePeer = _addresses.Urls(
             SettingKeys.AdvertisePeerUrls, AddressReader.Like(listenPeer),
@@ -109,7 +112,7 @@ internal sealed class SettingsBuilder
             ListenClientUrls = listenClient,
             AdvertiseClientUrls = _addresses.Urls(
                 SettingKeys.AdvertiseClientUrls, AddressReader.Like(listenClient), Reachable(listenClient)),
-            ReadListens = _addresses.ReadListens(),
+            ReadListens = _addresses.ReadListens(client),
             KeyspaceListens = keyspacePorts,
             KeyspaceAdvertises = _addresses.KeyspaceAdvertises(keyspacePorts),
             ListenPeerUrls = listenPeer,
@@ -146,13 +149,13 @@ internal sealed class SettingsBuilder
             MergeSyncTarget = _read.Duration(SettingKeys.MergeSyncTarget, plain.MergeSyncTarget),
             Wal = plain.Wal with { SegmentBytes = _read.Number(SettingKeys.WalSegmentBytes, plain.Wal.SegmentBytes) },
             AllowPlaintext = _read.Switch(SettingKeys.AllowPlaintext, defaults.AllowPlaintext),
-            ClientTls = Tls(TlsSettingKeys.Client),
-            PeerTls = Tls(TlsSettingKeys.Peer),
+            ClientTls = clientTls,
+            PeerTls = peerTls,
             SelfSignedYears = _read.Number(SettingKeys.SelfSignedCertValidity, plain.SelfSignedYears),
             TlsMinVersion = _read.Choice(SettingKeys.TlsMinVersion, plain.TlsMinVersion),
             TlsMaxVersion = _read.Choice(SettingKeys.TlsMaxVersion, plain.TlsMaxVersion),
             CipherSuites = _read.List(SettingKeys.CipherSuites),
-            Door = Door(plain.Door, defaults),
+            Door = Door(plain.Door, defaults, client),
             Traces = new()
             {
                 IsOn = _read.Switch(SettingKeys.EnableTraces, plain.Traces.IsOn),
@@ -173,7 +176,7 @@ internal sealed class SettingsBuilder
         };
     }
 
-    private DoorSettings Door(DoorSettings plain, SettingsDefaults defaults) => new()
+    private DoorSettings Door(DoorSettings plain, SettingsDefaults defaults, AddressForm client) => new()
     {
         MaxRequestBytes = _read.Number(SettingKeys.MaxRequestBytes, plain.MaxRequestBytes),
         MaxTxnOps = _read.Number(SettingKeys.MaxTxnOps, plain.MaxTxnOps),
@@ -187,8 +190,9 @@ internal sealed class SettingsBuilder
         AutoCompactionMode = _read.Choice(SettingKeys.AutoCompactionMode, plain.AutoCompactionMode),
         AutoCompactionRetention = _read.Text(SettingKeys.AutoCompactionRetention, plain.AutoCompactionRetention),
         ListenMetricsUrls = _addresses.Urls(SettingKeys.ListenMetricsUrls, AddressForm.Metrics),
-        ListenClientHttpUrls = _addresses.Urls(SettingKeys.ListenClientHttpUrls, AddressForm.Client),
-        ListenAdminUrls = _addresses.Urls(SettingKeys.ListenAdminUrls, AddressForm.Dashboard),
+        ListenClientHttpUrls = _addresses.Urls(SettingKeys.ListenClientHttpUrls, client),
+        ListenAdminUrls = _addresses.Urls(
+            SettingKeys.ListenAdminUrls, AddressForm.Dashboard with { PrefersTls = client.PrefersTls }),
         AdminActions = _read.Switch(SettingKeys.AdminActions, plain.AdminActions),
         Metrics = _read.Choice(SettingKeys.Metrics, plain.Metrics),
         Cors = _read.List(SettingKeys.Cors),
