@@ -9,7 +9,7 @@ namespace Quorate.Redis.Machine;
 internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? scripts = null)
 {
     private const int MostLoggedBytes = 128 * 1024 * 1024;
-    private const string ReplyTooLarge = "ERR the reply is too large: ask for a part of it";
+    internal const string ReplyTooLarge = "ERR the reply is too large: ask for a part of it";
     private const int MostDenials = 128; // As many as ACL LOG keeps.
 
     private Prng? _random;
@@ -68,6 +68,9 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
 
     /// <summary>Up to which length the replies may grow.</summary>
     public long MostReplyBytes { get; set; } = MostLoggedBytes;
+
+    /// <summary>The limit of a page that a scan collects before it replies. Only a reader of a view sets one.</summary>
+    public long MaxPageBytes { get; set; } = long.MaxValue;
 
     /// <summary>Runs scripts.</summary>
     public ScriptHost Scripts => scripts ?? throw new InvariantException("a script has come where none can run");

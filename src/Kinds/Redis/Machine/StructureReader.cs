@@ -221,6 +221,19 @@ public sealed class StructureReader
         _runner.Run(words, reply);
     }
 
+    /// <summary>
+    /// Refuses commands that would reply with, or collect, more than this many bytes. For a reader that has no
+    /// <see cref="Room"/> and runs single commands.
+    /// </summary>
+    public void LimitReplies(int maxBytes)
+    {
+        (_runner.MostReplyBytes, _runner.MaxPageBytes) = (maxBytes, maxBytes);
+        _data.Memory.HoldsMuch = () =>
+        {
+            if (_data.Memory.Used > maxBytes) { throw new CommandLimitException(CommandRunner.ReplyTooLarge); }
+        };
+    }
+
     /// <summary>Returns true if WATCH must go through the log first, to mark that a key is absent.</summary>
     public bool NeedsMarker(int database, ReadOnlyMemory<byte> key)
     {

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
 using Quorate.Core;
@@ -121,6 +122,69 @@ public sealed class RedisEditTests : IAsyncLifetime
             [4096, 5000],
             page["elements"]!.AsArray()
                 .Select(static one => Convert.FromBase64String((string)one!["value64"]!).Length));
+    }
+
+    // The small elements lower the average, so the first attempt asks for too many.
+    [Theory]
+    [InlineData("RPUSH k {0}")]
+    [InlineData("SADD k {0}")]
+    [InlineData("ZADD k 1 {0}")]
+    [InlineData("HSET k {1} {0}")]
+    [InlineData("XADD k {1}-1 f {0}")]
+    public async Task Large_elements_come_in_pages_of_at_most_2_MiB(string add)
+    {
+        for (int i = 1; i <= 12; i++)
+        {
+            string value = new((char)('a' + i), i <= 6 ? 1 : 800_000);
+            await _redis.Do(string.Format(CultureInfo.InvariantCulture, add, value, i));
+        }
+
+        var digests = new List<string>();
+        string? next = null;
+        do
+        {
+            JsonNode page = (await _door.Ask("keys/show", _cookie, Body(next is null ? "" : $"after={next}"))).Body;
+            JsonNode[] values = [.. page["elements"]!.AsArray().Select(static one => one!["fields"]?[0] ?? one)];
+            Assert.InRange(values.Sum(static one => (int)one["bytes"]!), 0, 2 * 1024 * 1024);
+            digests.AddRange(values.Select(static one => (string)one["digest"]!));
+            next = (string?)page["next"];
+        }
+        while (next is not null && digests.Count <= 12);
+        Assert.Equal((12, 12), (digests.Count, digests.Distinct().Count()));
+    }
+
+    [Theory]
+    [InlineData("RPUSH k {0} b", "1")]
+    [InlineData("HSET k f {0}", null)]
+    public async Task An_element_above_2_MiB_is_reported_and_not_read(string add, string? next)
+    {
+        await _redis.Do(string.Format(CultureInfo.InvariantCulture, add, new string('x', 2_200_000)));
+        (int status, JsonNode page) = await _door.Ask("keys/show", _cookie, Body(""));
+        Assert.Equal((200, next), (status, (string?)page["next"]));
+        Assert.Empty(page["elements"]!.AsArray());
+        Assert.Contains("larger than 2 MiB", (string)page["notice"]!, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_field_is_editable_only_once_its_name_was_shown_whole()
+    {
+        await _redis.Do($"HSET k {new string('f', 5000)} a");
+        JsonNode field = (await _door.Ask("keys/show", _cookie, Body(""))).Body["elements"]![0]!;
+        Assert.Equal(4096, Convert.FromBase64String((string)field["fieldStart64"]!).Length);
+        Assert.Equal(400, await EditAsync("update", "value64=b", await ShownAsync()));
+        Assert.Equal(409, await EditAsync("remove", "", await ShownAsync()));
+        Assert.Equal(200, await EditAsync("update", "value64=b", await ShownAsync("element=0,most=5000")));
+        Assert.Equal("*1 $1 b", await _redis.Do("HVALS k"));
+    }
+
+    [Theory]
+    [InlineData("", 100)]
+    [InlineData("element=0", 150)]
+    public async Task A_stream_entry_shows_100_fields_unless_it_is_selected(string members, int shown)
+    {
+        await _redis.Do("XADD k 1-1" + string.Concat(Enumerable.Repeat(" f v", 150)));
+        JsonNode entry = (await _door.Ask("keys/show", _cookie, Body(members))).Body["elements"]![0]!;
+        Assert.Equal((shown, 150), (entry["fields"]!.AsArray().Count, (int)entry["fieldCount"]!));
     }
 
     // Another client writes between the dashboard's check and its transaction.

@@ -13,7 +13,12 @@ namespace Quorate.Redis.Door;
 /// <param name="keyspace">The keyspace's name, for the log.</param>
 internal sealed class KeyEditor(LocalClient client, KeyEdit edit, string keyspace)
 {
-    private const int MaxAttempts = 10;
+    /// <summary>How often a transaction is tried while other clients change its key.</summary>
+    public const int MaxAttempts = 10;
+
+    /// <summary>The refusal after the last attempt.</summary>
+    public const string Contended = "Other clients keep changing this key, so the edit was not applied. Try again.";
+
     private const string Missing = "The key does not exist. It may have expired or been deleted.";
     private const string Changed = "Another client has changed this value. Reload the key and try again.";
 
@@ -43,7 +48,7 @@ internal sealed class KeyEditor(LocalClient client, KeyEdit edit, string keyspac
             if (await client.TryCommitAsync(commands).ConfigureAwait(false)) { return Done(); }
         }
 
-        return Conflict("Other clients keep changing this key, so the edit was not applied. Try again.");
+        return Conflict(Contended);
     }
 
     // These commands check their own precondition, and reply 0 or null if it fails.

@@ -30,6 +30,9 @@ internal sealed class LocalClient : IDisposable
         keyspace.Access.Admit(_session);
     }
 
+    /// <summary>A larger reply is dropped unparsed, and an error takes its place. Null: there is no limit.</summary>
+    public int? MaxReplyBytes { get; set; }
+
     /// <summary>Connects, and runs <paramref name="use"/> with the request's login in a database.</summary>
     /// <returns>The answer of <paramref name="use"/>, or the error of the first command that fails.</returns>
     public static async ValueTask<DashboardAnswer> UseAsync(
@@ -62,7 +65,9 @@ internal sealed class LocalClient : IDisposable
         await _session.FinishAsync().ConfigureAwait(false);
         await _session.Output.FlushAsync().ConfigureAwait(false);
         if (!_pipe.Reader.TryRead(out ReadResult read)) { throw Lost(); }
-        byte[] reply = read.Buffer.ToArray();
+        byte[] reply = read.Buffer.Length > MaxReplyBytes
+            ? Encoding.UTF8.GetBytes($"-{RedisErrors.TooLarge}\r\n")
+            : read.Buffer.ToArray();
         _pipe.Reader.AdvanceTo(read.Buffer.End);
         return RespReply.Read(reply);
     }

@@ -9,7 +9,13 @@ namespace Quorate.Redis.Door;
 /// <summary>Reads the contents of a key of each Redis type, one page at a time.</summary>
 internal static class RedisElements
 {
-    private const int Rows = KeyQuestion.Rows;
+    /// <summary>The limit of the reply from which a page is made. It therefore bounds the response too.</summary>
+    public const int MaxReplyBytes = 2 * KeyQuestion.MostBytes;
+
+    private const int FewFields = 100; // Of a stream entry.
+    private const int MaxFields = 10_000; // Of the one stream entry that the request selects.
+    private const string TooLarge =
+        "The next element is larger than 2 MiB, so the dashboard cannot show it. Use a Redis client to read it.";
 
     // For each reply of TYPE, the command that returns the size.
     private static readonly FrozenDictionary<string, string> Counts = new Dictionary<string, string>
@@ -42,14 +48,35 @@ internal static class RedisElements
     {
         (byte[] key, string? after) = (question.Key, question.After);
         long first = long.TryParse(after, NumberStyles.None, CultureInfo.InvariantCulture, out long index) ? index : 0;
-        RespReply page = await read(type switch
+        ValueTask<RespReply> ReadPageAsync(int count) => read(type switch
         {
             "string" => ["GETRANGE", key, 0, question.Most], // One more byte shows whether the value is whole.
-            "list" => ["LRANGE", key, first, first + Rows - 1],
-            "zset" => ["ZRANGE", key, first, first + Rows - 1, "WITHSCORES"],
-            "stream" => ["XRANGE", key, after is null ? "-" : "(" + after, "+", "COUNT", Rows],
-            _ => [type == "hash" ? "HSCAN" : "SSCAN", key, after ?? "0", "COUNT", Rows],
-        }).ConfigureAwait(false);
+            "list" => ["LRANGE", key, first, first + count - 1],
+            "zset" => ["ZRANGE", key, first, first + count - 1, "WITHSCORES"],
+            "stream" => ["XRANGE", key, after is null ? "-" : "(" + after, "+", "COUNT", count],
+            _ => [type == "hash" ? "HSCAN" : "SSCAN", key, after ?? "0", "COUNT", count],
+        });
+
+        int rows = RowsThatFit(to);
+        RespReply page = await ReadPageAsync(rows).ConfigureAwait(false);
+        while (rows > 1 && RedisErrors.IsTooLarge(page))
+        {
+            rows /= 2;
+            page = await ReadPageAsync(rows).ConfigureAwait(false);
+        }
+
+        if (RedisErrors.IsTooLarge(page))
+        {
+            to["elements"] = new JsonArray();
+            to["notice"] = TooLarge;
+            if (type is "list" or "zset" && first + 1 < (long?)to["count"])
+            {
+                to["next"] = (first + 1).ToString(CultureInfo.InvariantCulture);
+            }
+
+            return null;
+        }
+
         if (page.IsError) { return page; }
         if (type == "string")
         {
@@ -63,33 +90,62 @@ internal static class RedisElements
         to["elements"] = new JsonArray(
         [
             .. elements.Select((items, i) =>
-                Describe(type, items, first + i, i == question.Element ? question.Most : KeyQuestion.FewBytes)),
+                i == question.Element
+                    ? Describe(type, items, first + i, question.Most, MaxFields)
+                    : Describe(type, items, first + i, KeyQuestion.FewBytes, FewFields)),
         ]);
-        if (isScan ? page.Items[0].ToString() != "0" : elements.Length == Rows)
+        if (isScan ? page.Items[0].ToString() != "0" : elements.Length == rows)
         {
             to["next"] = isScan ? page.Items[0].ToString()
                 : type == "stream" ? elements[^1][0].Items[0].ToString()
-                : (first + Rows).ToString(CultureInfo.InvariantCulture);
+                : (first + rows).ToString(CultureInfo.InvariantCulture);
         }
 
         return null;
     }
 
-    private static JsonObject Describe(string type, RespReply[] items, long index, int maxBytes) => type switch
-    {
-        "list" => WithValue(new() { ["at"] = index.ToString(CultureInfo.InvariantCulture) }, items[0], maxBytes),
-        "zset" => WithValue(new() { ["at"] = items[1].ToString() }, items[0], maxBytes),
-        "set" => WithValue([], items[0], maxBytes),
-        "hash" => Field(items, maxBytes),
-        _ => new()
-        {
-            ["at"] = items[0].Items[0].ToString(),
-            ["fields"] = new JsonArray([.. items[0].Items[1].Items.Chunk(2).Select(pair => Field(pair, maxBytes))]),
-        },
-    };
+    // An estimate from the average element. It spares most large keys the attempts that would fail.
+    private static int RowsThatFit(JsonObject key) =>
+        (long?)key["count"] is > 0 and long count && (long?)key["bytes"] is > 0 and long bytes
+            ? (int)Math.Clamp(MaxReplyBytes * count / bytes, 1, KeyQuestion.Rows)
+            : KeyQuestion.Rows;
 
-    private static JsonObject Field(RespReply[] pair, int maxBytes) =>
-        WithValue(new() { ["field64"] = Convert.ToBase64String(pair[0].Text!) }, pair[1], maxBytes);
+    private static JsonObject Describe(string type, RespReply[] items, long index, int maxBytes, int maxFields) =>
+        type switch
+        {
+            "list" => WithValue(new() { ["at"] = index.ToString(CultureInfo.InvariantCulture) }, items[0], maxBytes),
+            "zset" => WithValue(new() { ["at"] = items[1].ToString() }, items[0], maxBytes),
+            "set" => WithValue([], items[0], maxBytes),
+            "hash" => Field(items, maxBytes),
+            _ => Entry(items[0], maxBytes, maxFields),
+        };
+
+    private static JsonObject Entry(RespReply entry, int maxBytes, int maxFields)
+    {
+        IEnumerable<RespReply[]> pairs = entry.Items[1].Items.Chunk(2).Take(maxFields);
+        return new()
+        {
+            ["at"] = entry.Items[0].ToString(),
+            ["fields"] = new JsonArray([.. pairs.Select(pair => Field(pair, maxBytes))]),
+            ["fieldCount"] = entry.Items[1].Items.Length / 2,
+        };
+    }
+
+    private static JsonObject Field(RespReply[] pair, int maxBytes)
+    {
+        byte[] name = pair[0].Text!;
+        int maxNameBytes = Math.Max(maxBytes, KeyQuestion.FewBytes);
+        if (name.Length <= maxNameBytes)
+        {
+            return WithValue(new() { ["field64"] = Convert.ToBase64String(name) }, pair[1], maxBytes);
+        }
+
+        // The start of a name may be the name of another field, so the element gets nothing that an edit could use.
+        JsonObject cut = WithValue(new() { ["fieldStart64"] = Base64(name, maxNameBytes) }, pair[1], maxBytes);
+        cut["fieldBytes"] = name.Length;
+        cut.Remove("digest");
+        return cut;
+    }
 
     private static JsonObject WithValue(JsonObject to, RespReply value, int maxBytes)
     {

@@ -11,6 +11,13 @@ internal static class RedisErrors
     public const string Lost =
         "TIMEOUT The cluster did not reply in time. A change may or may not have been applied, so reload the key.";
 
+    /// <summary>The start of every error that refuses a reply for its size.</summary>
+    public const string TooLarge = "ERR the reply is too large";
+
+    /// <summary>True if the command may succeed when it asks for less.</summary>
+    public static bool IsTooLarge(RespReply reply) =>
+        reply.IsError && reply.ToString().StartsWith(TooLarge, StringComparison.Ordinal);
+
     /// <summary>Returns the error's text, with the HTTP status that fits its code.</summary>
     public static DashboardAnswer Answer(RespReply error, string keyspace)
     {

@@ -21,6 +21,9 @@ internal sealed class RedisKeys(INodeClient node, Keyspace keyspace, RedisKeyspa
 {
     private const int MaxSteps = 1000; // Of 100 keys each, if few of them have the prefix.
 
+    // Showing a key holds one reply and its copies outside the request memory budget.
+    private static readonly SemaphoreSlim Shows = new(4);
+
     private readonly bool _isLocal = keyspace.Shards.All(node.Shows);
 
     /// <inheritdoc/>
@@ -28,7 +31,7 @@ internal sealed class RedisKeys(INodeClient node, Keyspace keyspace, RedisKeyspa
     {
         string cursor = question.After ?? "0";
         int slot = CommandSlot.OfCursor(Encoding.Latin1.GetBytes(cursor));
-        return ReadAsync(question, request, slot, async read =>
+        return ReadAsync(question, request, slot, maxReplyBytes: null, async read =>
         {
             var rows = new JsonArray();
             for (int step = 0; step < MaxSteps && rows.Count < KeyQuestion.Rows; step++)
@@ -61,26 +64,18 @@ internal sealed class RedisKeys(INodeClient node, Keyspace keyspace, RedisKeyspa
     }
 
     /// <inheritdoc/>
-    public ValueTask<DashboardAnswer> ShowAsync(KeyQuestion question, DashboardRequest request) =>
-        ReadAsync(question, request, KeySlot.Of(question.Key), async read =>
+    public async ValueTask<DashboardAnswer> ShowAsync(KeyQuestion question, DashboardRequest request)
+    {
+        await Shows.WaitAsync(request.Stop).ConfigureAwait(false);
+        try
         {
-            RespReply found = await read("TYPE", question.Key).ConfigureAwait(false);
-            if (found.IsError && !found.ToString().StartsWith("NOPERM", StringComparison.Ordinal))
-            {
-                return RedisErrors.Answer(found, keyspace.Name);
-            }
-
-            JsonObject row = await DescribeAsync(read, question.Key).ConfigureAwait(false);
-            if ((string?)row["type"] is not { } type || type == "none")
-            {
-                return DashboardAnswer.Refuse(
-                    StatusCodes.Status404NotFound, "The key does not exist, or your user may not read it.");
-            }
-
-            return await RedisElements.AddAsync(read, type, question, row).ConfigureAwait(false) is { } error
-                ? RedisErrors.Answer(error, keyspace.Name)
-                : DashboardAnswer.Json(row);
-        });
+            return await ReadKeyAsync(question, request).ConfigureAwait(false);
+        }
+        finally
+        {
+            Shows.Release();
+        }
+    }
 
     /// <inheritdoc/>
     public ValueTask<DashboardAnswer> VersionsAsync(KeyQuestion question, DashboardRequest request) =>
@@ -90,17 +85,27 @@ internal sealed class RedisKeys(INodeClient node, Keyspace keyspace, RedisKeyspa
     public ValueTask<DashboardAnswer> PutAsync(KeyQuestion question, DashboardRequest request) =>
         LocalClient.UseAsync(served, request, question.Database, async client =>
         {
-            // SET would replace a key of any type.
-            string type = (await client.RunAsync("TYPE", question.Key).ConfigureAwait(false)).ToString();
-            if (type is not ("none" or "string"))
+            for (int attempt = 0; attempt < KeyEditor.MaxAttempts; attempt++)
             {
-                return DashboardAnswer.Refuse(
-                    StatusCodes.Status409Conflict, $"The key is a {type}, and keys/put writes strings. Use keys/edit.");
+                // SET would replace a key of any type.
+                await client.RunAsync("WATCH", question.Key).ConfigureAwait(false);
+                string type = (await client.RunAsync("TYPE", question.Key).ConfigureAwait(false)).ToString();
+                if (type is not ("none" or "string"))
+                {
+                    return DashboardAnswer.Refuse(
+                        StatusCodes.Status409Conflict,
+                        $"The key is a {type}, and keys/put writes strings. Use keys/edit.");
+                }
+
+                RedisWord[] write = ["SET", question.Key, question.Value, "KEEPTTL"];
+                if (await client.TryCommitAsync([write]).ConfigureAwait(false))
+                {
+                    return DashboardAnswer.Done(
+                        $"put {KeyRoutes.NameOf(question.Key)} in {keyspace.Name}, {question.Value.Length} bytes");
+                }
             }
 
-            await client.RunAsync("SET", question.Key, question.Value, "KEEPTTL").ConfigureAwait(false);
-            return DashboardAnswer.Done(
-                $"put {KeyRoutes.NameOf(question.Key)} in {keyspace.Name}, {question.Value.Length} bytes");
+            return DashboardAnswer.Refuse(StatusCodes.Status409Conflict, KeyEditor.Contended);
         });
 
     /// <inheritdoc/>
@@ -121,13 +126,38 @@ internal sealed class RedisKeys(INodeClient node, Keyspace keyspace, RedisKeyspa
                 served, request, question.Database, client => new KeyEditor(client, edit, keyspace.Name).ApplyAsync());
     }
 
+    private ValueTask<DashboardAnswer> ReadKeyAsync(KeyQuestion question, DashboardRequest request) =>
+        ReadAsync(question, request, KeySlot.Of(question.Key), RedisElements.MaxReplyBytes, async read =>
+        {
+            RespReply found = await read("TYPE", question.Key).ConfigureAwait(false);
+            if (found.IsError && !found.ToString().StartsWith("NOPERM", StringComparison.Ordinal))
+            {
+                return RedisErrors.Answer(found, keyspace.Name);
+            }
+
+            JsonObject row = await DescribeAsync(read, question.Key).ConfigureAwait(false);
+            if ((string?)row["type"] is not { } type || type == "none")
+            {
+                return DashboardAnswer.Refuse(
+                    StatusCodes.Status404NotFound, "The key does not exist, or your user may not read it.");
+            }
+
+            return await RedisElements.AddAsync(read, type, question, row).ConfigureAwait(false) is { } error
+                ? RedisErrors.Answer(error, keyspace.Name)
+                : DashboardAnswer.Json(row);
+        });
+
     private async ValueTask<DashboardAnswer> ReadAsync(
-        KeyQuestion question, DashboardRequest request, int slot, Func<RedisRead, ValueTask<DashboardAnswer>> use)
+        KeyQuestion question, DashboardRequest request, int slot, int? maxReplyBytes,
+        Func<RedisRead, ValueTask<DashboardAnswer>> use)
     {
         if (!_isLocal)
         {
-            return await LocalClient.UseAsync(served, request, question.Database, client => use(client.AskAsync))
-                .ConfigureAwait(false);
+            return await LocalClient.UseAsync(served, request, question.Database, client =>
+            {
+                client.MaxReplyBytes = maxReplyBytes;
+                return use(client.AskAsync);
+            }).ConfigureAwait(false);
         }
 
         ReadResult first = await node.ReadAsync(keyspace.Shard, ReadLevel.Local, request.Stop).ConfigureAwait(false);
@@ -151,6 +181,7 @@ internal sealed class RedisKeys(INodeClient node, Keyspace keyspace, RedisKeyspa
         if (read.View is not { } view) { return Refuse(read.Outcome); }
         var reader = new StructureReader(
             view, read.Clock, now, seed: 0, user, group: isFirst ? GroupKind.Only : GroupKind.Other);
+        if (maxReplyBytes is { } limit) { reader.LimitReplies(limit); }
         return await use(new RedisView(reader, question.Database).AskAsync).ConfigureAwait(false);
     }
 

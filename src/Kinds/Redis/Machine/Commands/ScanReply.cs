@@ -18,6 +18,7 @@ internal static class ScanReply
         if (scan.OmitsValues) { value = null; }
         var page = new ByteWriter();
         var items = new ReplyWriter(page) { Protocol = call.Reply.Protocol, IsLegacy = call.IsLegacy };
+        items.Allow(call.Runner.MaxPageBytes);
         long count = 0;
         ulong next = new FieldMap(call.Data, entry).Scan(scan.Cursor, scan.Count, (field, stored) =>
         {
@@ -26,6 +27,12 @@ internal static class ScanReply
             value?.Invoke(items, stored);
             count++;
         });
+
+        if (items.IsOverfull)
+        {
+            call.Reply.Error(CommandRunner.ReplyTooLarge);
+            return;
+        }
 
         call.Reply.Array(2);
         call.Reply.Bulk(next.ToString(CultureInfo.InvariantCulture));

@@ -10,11 +10,19 @@ import { Form, useElement } from "./editor.js";
 const nouns = { hash: "field", list: "element", set: "member", zset: "member", stream: "entry" };
 const positions = { list: "Index", zset: "Score", stream: "Entry ID" };
 
-const isWhole = (one) => (one.fields ? one.fields.every(isWhole) : bytesOf(one.value64).length === one.bytes);
+const isNameCut = (one) => one.fieldStart64 !== undefined;
+const isWhole = (one) => (one.fields
+  ? one.fields.length === one.fieldCount && one.fields.every(isWhole)
+  : !isNameCut(one) && isValueWhole(one));
+const isValueWhole = (one) => bytesOf(one.value64).length === one.bytes;
+
+const Name = ({ of }) => html`<${Bytes} of=${of.field64 ?? of.fieldStart64} isCut=${isNameCut(of)} />${
+  isNameCut(of) && html`<span class="quiet"> (the start of a name of ${size(of.fieldBytes)})</span>`}`;
 
 const Value = ({ of }) => html`
-  <span class="element"><${Bytes} of=${of.value64} most=${MaxBytes} isCut=${!isWhole(of)} /></span>
-  ${!isWhole(of) && html`<p class="quiet">Showing ${size(bytesOf(of.value64).length)} of ${size(of.bytes)}.</p>`}`;
+  <span class="element"><${Bytes} of=${of.value64} most=${MaxBytes} isCut=${!isValueWhole(of)} /></span>
+  ${!isValueWhole(of) && html`
+    <p class="quiet">Showing ${size(bytesOf(of.value64).length)} of ${size(of.bytes)}.</p>`}`;
 
 // Names an element as it was shown, so that the server can refuse a change if it is different by now.
 const identityOf = (type, { at, field64, digest, value64 }) => (
@@ -48,23 +56,27 @@ export function Elements({ first, question, mayChange, changed }) {
     ask("edit", { ...question, action: "remove", type, ...identityOf(type, row) }).then(changed));
   const form = (element) => html`<${ElementEditor} type=${type} element=${element} question=${question}
     done=${() => { setEdited(null); changed(); }} cancel=${() => setEdited(null)} />`;
-  const isEdited = (row) => (type === "hash" ? row.field64 === edited?.field64 : row.id === edited?.id);
+  const isEdited = (row) => (
+    type === "hash" ? !isNameCut(row) && row.field64 === edited?.field64 : row.id === edited?.id);
   const actions = (row) => (mayChange || !isWhole(row)) && html`<span class="actions">
     ${!isWhole(row) && html`<button onClick=${() => load(row.p, { element: row.i, most: MaxBytes })}
       disabled=${row.value64?.length > MaxBytes} title="Loads up to 1 MiB">Show all</button>`}
     ${mayChange && isWhole(row) && type !== "stream" && html`<button onClick=${() => setEdited(row)}>Edit</button>`}
-    ${mayChange && (isWhole(row) || nouns[type] !== "member") && html`
+    ${mayChange && !isNameCut(row) && (isWhole(row) || nouns[type] !== "member") && html`
       <${Sure} key=${row.digest ?? row.at} text="Remove" sure=${`Remove ${nouns[type]}`} run=${() => remove(row)} />`}
   </span>`;
   const contents = (row) => (row.fields
-    ? row.fields.map((field, i) => html`<div key=${i}><${Bytes} of=${field.field64} /> = <${Value} of=${field} /></div>`)
+    ? html`${row.fields.map((field, i) => html`<div key=${i}><${Name} of=${field} /> = <${Value} of=${field} /></div>`)}
+      ${row.fields.length < row.fieldCount && html`
+        <p class="quiet">Showing ${count(row.fields.length)} of ${count(row.fieldCount)} fields.</p>`}`
     : html`<${Value} of=${row} />`);
   return html`<${Table} label="Elements" rows=${rows} keyOf=${(row) => row.field64 ?? row.id} columns=${[
     { title: positions[type], cell: (row) => row.at },
-    { title: "Field", cell: (row) => row.field64 !== undefined && html`<${Bytes} of=${row.field64} />` },
+    { title: "Field", cell: (row) => type === "hash" && html`<${Name} of=${row} />` },
     { title: nouns[type] === "member" ? "Member" : type === "stream" ? "Fields" : "Value", cell: contents, isWide: true },
     { title: "Actions", cell: actions, isNumber: true, isWide: true },
   ]} opened=${(row) => isEdited(row) && form(edited)} />
+  ${pages.at(-1).notice && html`<p class="warn" role="status">${pages.at(-1).notice}</p>`}
   ${problem && html`<p class="bad" role="alert">${visible(problem)}</p>`}
   <p class="key-buttons">
     ${mayChange && html`<button onClick=${() => setEdited("new")}>Add ${nouns[type]}</button>`}
