@@ -34,6 +34,8 @@ internal sealed class IdleMemory : IDisposable
 
     private void Look()
     {
+        // A busy server cannot wait: malloc keeps what the block cache has freed, in each of its arenas.
+        if (ServerMemory.IsShort) { Libc.TrimHeap(); }
         TimeSpan worked = Environment.CpuUsage.TotalTime;
         _quietSeconds = worked - _worked > MostWork ? 0 : _quietSeconds + 1;
         _worked = worked;

@@ -14,6 +14,11 @@ internal static class ServerMemory
     // Read before Prepare lowers it.
     private static readonly long Available = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
+    private static long _trimAbove = long.MaxValue;
+
+    /// <summary>True if the process uses more than three quarters of its container's memory.</summary>
+    public static bool IsShort => _trimAbove != long.MaxValue && Environment.WorkingSet > _trimAbove;
+
     /// <summary>Bytes for all memtables: an eighth of the memory, and at least what one busy shard needs.</summary>
     public static long ForMemTables(EngineOptions engine) =>
         Math.Max(Available / 8, (engine.MaxWaitingMemTables + 1L) * engine.MemTableBytes);
@@ -25,6 +30,7 @@ internal static class ServerMemory
         GCMemoryInfo memory = GC.GetGCMemoryInfo();
         long whole = memory.HighMemoryLoadThresholdBytes / 9 * 10; // The threshold is nine tenths of what there is.
         if (HeapBytes(whole, memory.TotalAvailableMemoryBytes, beside) is not { } heap) { return; }
+        _trimAbove = whole / 4 * 3;
         if (OperatingSystem.IsLinux()) { Files.Libc.KeepHeapSmall(); }
         AppContext.SetData("GCHeapHardLimit", (ulong)heap);
         try

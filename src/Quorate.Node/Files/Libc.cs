@@ -64,7 +64,7 @@ internal static partial class Libc
         const int ArenaMax = -8;
         if (!NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "mallopt", out nint address)) { return; }
         var set = (delegate* unmanaged<int, int, int>)address;
-        _ = set(MmapThreshold, 512 * 1024);
+        _ = set(MmapThreshold, 128 * 1024);
         _ = set(ArenaMax, 1);
     }
 
