@@ -36,6 +36,13 @@ public sealed class StreamsTests(Site site)
         await ClickAsync("Reset offsets");
         await Named(AriaRole.Combobox, "Reset to").SelectOptionAsync("offset");
         await FillAsync("Offset", "4");
+        await ClickAsync("Preview");
+        await Expect(Named(AriaRole.Form, "Reset offsets").GetByRole(AriaRole.Alert))
+            .ToContainTextAsync("Choose a topic.");
+        await Named(AriaRole.Combobox, "Topic").SelectOptionAsync("orders");
+        await ClickAsync("Preview");
+        await Expect(Named(AriaRole.Table, "New offsets").GetByRole(AriaRole.Cell))
+            .ToHaveTextAsync(["orders", "0", "2", "4"]);
         await ClickAsync("Commit new offsets");
         await Expect(offsets).ToHaveTextAsync(["orders", "0", "4", "5", "1"]);
 

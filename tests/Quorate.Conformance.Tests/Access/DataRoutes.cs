@@ -107,6 +107,7 @@ internal static class DataRoutes
         ["keys/edit"] = Need.Rights,
         ["streams"] = Need.Rights,
         ["streams/messages"] = Need.Rights,
+        ["streams/preview-reset"] = Need.Rights,
         ["streams/produce"] = Need.Rights,
         ["streams/create-topic"] = Need.Rights,
         ["streams/delete-topic"] = Need.Rights,

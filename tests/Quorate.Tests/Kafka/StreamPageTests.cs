@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Dashboard;
 using Quorate.Kafka.Door.Client;
 using Quorate.Kafka.Door.Dashboard;
@@ -130,7 +131,7 @@ public sealed class StreamPageTests : IAsyncLifetime
     [Theory]
     [InlineData(""" "position":"earliest" """, "0 0 0")]
     [InlineData(""" "position":"latest" """, "3 1 0")]
-    [InlineData(""" "position":"offset","offset":2 """, "2 1 0")]
+    [InlineData(""" "topic":"orders","position":"offset","offset":2 """, "2 1 0")]
     [InlineData(""" "position":"time","time":15 """, "1 1 0")]
     public async Task Offsets_are_reset_within_each_partition(string position, string expected)
     {
@@ -142,8 +143,33 @@ public sealed class StreamPageTests : IAsyncLifetime
         Assert.Equal(expected, string.Join(' ', committed.OrderBy(one => one.Key.Number).Select(one => one.Value)));
     }
 
+    [Fact]
+    public async Task A_preview_changes_nothing_and_a_reset_logs_the_previous_offsets()
+    {
+        const string Latest = """{"group":"billing","topic":"orders","position":"latest"}""";
+        await AppendAsync(0, 1, 2, 3);
+        await ResetAsync("""{"group":"billing","topic":"orders","partition":0,"position":"offset","offset":1}""");
+        JsonArray changes = (await AskAsync(StreamActions.PreviewResetAsync, Latest))["changes"]!.AsArray();
+        Assert.Equal(3, changes.Count);
+        Assert.Equal("""{"topic":"orders","partition":0,"previous":"1","offset":"3"}""", changes[0]!.ToJsonString());
+        Assert.Null(changes[1]!["previous"]);
+        Assert.EndsWith(
+            "in 3 partitions. Previous offsets: orders/0=1, orders/1=none, orders/2=none.",
+            (await ServeAsync(StreamActions.ResetOffsetsAsync, Latest)).Outcome, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_reset_logs_at_most_100_previous_offsets()
+    {
+        await AskAsync(StreamActions.CreateTopicAsync, """{"topic":"wide","partitions":102}""");
+        DashboardAnswer answer = await ServeAsync(
+            StreamActions.ResetOffsetsAsync, """{"group":"billing","topic":"wide","position":"latest"}""");
+        Assert.EndsWith("wide/99=none and 2 more.", answer.Outcome, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("""{"group":"billing","topic":"orders"}""", "'position' is missing")]
+    [InlineData("""{"group":"billing","position":"offset","offset":1}""", "'topic' is missing")]
     [InlineData("""{"group":"billing","position":"offset","offset":-1}""", "'offset' must be an integer")]
     [InlineData("""{"group":7,"position":"latest"}""", "'group' must be a string")]
     [InlineData("""{"group":"billing","position":"latest"}""", "has no committed offsets")]
@@ -177,6 +203,7 @@ public sealed class StreamPageTests : IAsyncLifetime
         await RefusedAsync(StreamActions.ProduceAsync, Orders);
         await RefusedAsync(StreamActions.CreateTopicAsync, """{"topic":"mine"}""");
         await RefusedAsync(StreamActions.DeleteTopicAsync, Orders);
+        await RefusedAsync(StreamActions.PreviewResetAsync, Orders);
         await RefusedAsync(StreamActions.ResetOffsetsAsync, Orders);
 
         async Task RefusedAsync(Func<StreamCall, Task<DashboardAnswer>> serve, string question) => Assert.True(
@@ -204,11 +231,18 @@ public sealed class StreamPageTests : IAsyncLifetime
     private Task<JsonNode> ResetAsync(string question) => AskAsync(StreamActions.ResetOffsetsAsync, question);
 
     private async Task<JsonNode> AskAsync(
+        Func<StreamCall, Task<DashboardAnswer>> serve, string question, DoorClient? client = null) =>
+        JsonNode.Parse((await ServeAsync(serve, question, client)).Body.Span)!;
+
+    private async Task<DashboardAnswer> ServeAsync(
         Func<StreamCall, Task<DashboardAnswer>> serve, string question, DoorClient? client = null)
     {
         using var body = JsonDocument.Parse(question);
-        var call = new StreamCall(client ?? _client, new(body.RootElement), "cache", _door.Node, default);
-        return JsonNode.Parse((await serve(call)).Body.Span)!;
+        var memory = new RequestMemory();
+        var call = new StreamCall(client ?? _client, new(body.RootElement), "cache", _door.Node, memory, default);
+        DashboardAnswer answer = await serve(call);
+        Assert.Equal(0, memory.Taken); // A search releases all that it has counted.
+        return answer;
     }
 
     // One batch, with a record for each timestamp.

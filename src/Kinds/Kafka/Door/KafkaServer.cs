@@ -46,6 +46,9 @@ internal sealed class KafkaServer(KafkaServerOptions options) : ConnectionDoor<K
     /// <inheritdoc/>
     public override string Name => "kafka";
 
+    /// <summary>The memory budget of all doors.</summary>
+    public RequestMemory Memory => _options.Memory;
+
     /// <inheritdoc/>
     public override void WriteMetrics(MetricsText page, string? keyspace) =>
         StreamMetrics.Write(page, Keyspaces.Where(served => keyspace is null || served.Name == keyspace));

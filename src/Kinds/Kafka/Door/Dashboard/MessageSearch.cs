@@ -19,7 +19,7 @@ internal static class MessageSearch
 
     private static readonly TimeSpan MaxScanTime = TimeSpan.FromSeconds(3);
 
-    // A search holds one batch and its decompressed records outside the request memory budget.
+    // A search holds one fetch and one decompressed batch. Both count against the budget without waiting for it.
     private static readonly SemaphoreSlim Searches = new(2);
 
     /// <summary>Answers the page.</summary>

@@ -106,6 +106,15 @@ internal sealed class PartitionScan(StreamCall call, StreamPartition partition, 
         Fetched fetched = (await call.Client.FetchAsync(
             new Dictionary<StreamPartition, long> { [partition] = offset }, FetchBytes,
             partition.IsChanges ? ChangesWait : TimeSpan.Zero, call.Stop).ConfigureAwait(false))[partition];
+
+        // The bytes are released before the next fetch, whose response may have to wait for the same budget.
+        call.Memory.Add(fetched.Bytes);
+        try { return SearchBatches(fetched, offset, matches, limit); }
+        finally { call.Memory.Add(-fetched.Bytes); }
+    }
+
+    private long SearchBatches(Fetched fetched, long offset, List<FoundMessage> matches, int limit)
+    {
         long start = Bytes;
         Bytes += fetched.Bytes;
         foreach ((BatchHeader header, ReadOnlyMemory<byte> batch) in fetched.Batches)
@@ -125,6 +134,7 @@ internal sealed class PartitionScan(StreamCall call, StreamPartition partition, 
     private void Search(
         BatchHeader header, ReadOnlyMemory<byte> records, long from, List<FoundMessage> matches, int limit)
     {
+        int unpackedBytes = 0;
         if ((header.Attributes & BatchAttributes.Codec) != 0)
         {
             var unpacked = new ByteWriter();
@@ -132,9 +142,18 @@ internal sealed class PartitionScan(StreamCall call, StreamPartition partition, 
             Bytes += error == StreamError.None ? unpacked.Length : MaxBatchBytes;
             Skipped += error == StreamError.None ? 0 : header.Count;
             records = error == StreamError.None ? unpacked.WrittenMemory : default;
+            unpackedBytes = unpacked.Capacity;
         }
 
-        var walk = new RecordWalk(header, records.Span);
+        call.Memory.Add(unpackedBytes);
+        try { SearchRecords(header, records.Span, from, matches, limit); }
+        finally { call.Memory.Add(-unpackedBytes); }
+    }
+
+    private void SearchRecords(
+        BatchHeader header, ReadOnlySpan<byte> records, long from, List<FoundMessage> matches, int limit)
+    {
+        var walk = new RecordWalk(header, records);
         while ((isBackward || matches.Count < limit) && walk.Next() && walk.Offset < Until)
         {
             if (walk.Offset < from) { continue; }

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json.Nodes;
 using Quorate.FrontDoors.Dashboard;
 using Quorate.Kafka.Door.Client;
@@ -8,6 +9,8 @@ namespace Quorate.Kafka.Door.Dashboard;
 /// <summary>The changes that the Streams page can make. The log gets the sentence of each result.</summary>
 internal static class StreamActions
 {
+    private const int MaxLoggedOffsets = 100;
+
     /// <summary>Writes one record to an existing topic.</summary>
     public static async Task<DashboardAnswer> ProduceAsync(StreamCall call)
     {
@@ -50,19 +53,52 @@ internal static class StreamActions
         return DashboardAnswer.Done($"Deleted the topic {topic}.");
     }
 
-    /// <summary>Resets the committed offsets of a consumer group that has no members.</summary>
+    /// <summary>Returns the committed and the new offset of each partition of a reset. It changes nothing.</summary>
+    public static async Task<DashboardAnswer> PreviewResetAsync(StreamCall call)
+    {
+        OffsetReset reset = await PlanResetAsync(call).ConfigureAwait(false);
+
+        // The offsets are strings because JavaScript rounds large numbers.
+        var changes = new JsonArray([.. reset.Changes.Select(static change => new JsonObject
+        {
+            ["topic"] = change.Partition.Topic,
+            ["partition"] = change.Partition.Number,
+            ["previous"] = OffsetText(change.Previous),
+            ["offset"] = OffsetText(change.Offset),
+        })]);
+        return DashboardAnswer.Json(new JsonObject { ["changes"] = changes });
+    }
+
+    /// <summary>Resets the committed offsets of a group that has no members. The log gets the previous ones.</summary>
     public static async Task<DashboardAnswer> ResetOffsetsAsync(StreamCall call)
+    {
+        OffsetReset reset = await PlanResetAsync(call).ConfigureAwait(false);
+        await reset.CommitAsync(call.Client, call.Stop).ConfigureAwait(false);
+        string done = reset.Changes is [var only]
+            ? $"Reset the group {reset.Group} to offset {only.Offset} in {only.Partition}."
+            : $"Reset the offsets of the group {reset.Group} in {reset.Changes.Count} partitions.";
+        return DashboardAnswer.Done(done) with { Outcome = $"{done} Previous offsets: {PreviousOffsets(reset)}." };
+    }
+
+    private static Task<OffsetReset> PlanResetAsync(StreamCall call)
     {
         StreamQuestion question = call.Question;
         int? partition = question.Partition();
-        string? topic = partition is null ? question.Text("topic") : question.Required("topic");
         StreamPosition position = question.Position() ?? throw StreamQuestion.Invalid("'position' is missing.");
-        OffsetReset reset = await OffsetReset
-            .PlanAsync(call.Client, question.Required("group"), topic, partition, position, call.Stop)
-            .ConfigureAwait(false);
-        await reset.CommitAsync(call.Client, call.Stop).ConfigureAwait(false);
-        return DashboardAnswer.Done(reset.Changes is [var only]
-            ? $"Reset the group {reset.Group} to offset {only.Offset} in {only.Partition}."
-            : $"Reset the offsets of the group {reset.Group} in {reset.Changes.Count} partitions.");
+
+        // A partition's number and an offset have a meaning only within one topic.
+        string? topic =
+            partition is null && position.Offset is null ? question.Text("topic") : question.Required("topic");
+        return OffsetReset.PlanAsync(call.Client, question.Required("group"), topic, partition, position, call.Stop);
     }
+
+    private static string PreviousOffsets(OffsetReset reset)
+    {
+        IEnumerable<string> listed = reset.Changes.Take(MaxLoggedOffsets).Select(static change =>
+            $"{change.Partition.Topic}/{change.Partition.Number}={OffsetText(change.Previous) ?? "none"}");
+        int left = reset.Changes.Count - MaxLoggedOffsets;
+        return string.Join(", ", listed) + (left > 0 ? $" and {left} more" : "");
+    }
+
+    private static string? OffsetText(long offset) => offset < 0 ? null : offset.ToString(CultureInfo.InvariantCulture);
 }

@@ -20,9 +20,11 @@ namespace Quorate.Kafka.Door.Dashboard;
 /// <param name="Question">The request's fields.</param>
 /// <param name="Keyspace">The keyspace's name.</param>
 /// <param name="Node">This member.</param>
+/// <param name="Memory">This member's memory budget.</param>
 /// <param name="Stop">Cancelled when the browser has gone or the time is up.</param>
 internal sealed record StreamCall(
-    KafkaClient Client, StreamQuestion Question, string Keyspace, INodeClient Node, CancellationToken Stop);
+    KafkaClient Client, StreamQuestion Question, string Keyspace, INodeClient Node, RequestMemory Memory,
+    CancellationToken Stop);
 
 /// <summary>The routes of the Streams page. Each is a Kafka client of this member's door.</summary>
 internal static class StreamRoutes
@@ -35,6 +37,7 @@ internal static class StreamRoutes
     [
         Route("streams", StreamOverview.ReadAsync, isAction: false),
         Route("streams/messages", MessageSearch.ReadAsync, isAction: false),
+        Route("streams/preview-reset", StreamActions.PreviewResetAsync, isAction: false),
         Route("streams/produce", StreamActions.ProduceAsync, isAction: true),
         Route("streams/create-topic", StreamActions.CreateTopicAsync, isAction: true),
         Route("streams/delete-topic", StreamActions.DeleteTopicAsync, isAction: true),
@@ -89,15 +92,18 @@ internal static class StreamRoutes
                 }
             }
 
+            // A member has the door even if it has no Kafka port.
+            KafkaServer door = host.Doors.OfType<KafkaServer>().Single();
             using var client =
-                new DoorClient(connection => ConnectAsync(host, keyspace, connection), request.Session.From);
+                new DoorClient(connection => ConnectAsync(host, door, keyspace, connection), request.Session.From);
             if (!await client.TryLoginAsync(request.Login, time.Token).ConfigureAwait(false))
             {
                 return KeyRoutes.AskForLogin(keyspace, request.Login is null ? null : "Wrong user name or password.");
             }
 
             mayHaveChanged = isAction;
-            return await serve(new StreamCall(client, question, keyspace, node, time.Token)).ConfigureAwait(false);
+            var call = new StreamCall(client, question, keyspace, node, door.Memory, time.Token);
+            return await serve(call).ConfigureAwait(false);
         }
         catch (StreamException e)
         {
@@ -112,10 +118,8 @@ internal static class StreamRoutes
         }
     }
 
-    // A member has the door even if it has no Kafka port.
-    private static Task ConnectAsync(DoorHost host, string keyspace, ConnectionContext connection)
+    private static Task ConnectAsync(DoorHost host, KafkaServer door, string keyspace, ConnectionContext connection)
     {
-        KafkaServer door = host.Doors.OfType<KafkaServer>().Single();
         string scheme = KafkaDoorKind.Scheme.Clear;
         var address = new IPEndPoint(IPAddress.None, 0);
         var port = new DoorPort(scheme, address) { Keyspace = keyspace, NameElsewhere = scheme };

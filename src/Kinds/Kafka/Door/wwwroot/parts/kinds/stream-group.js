@@ -3,7 +3,7 @@ import { html, useState } from "../../view.js";
 import { visible } from "../bytes.js";
 import { count } from "../format.js";
 import { Form } from "../keys/editor.js";
-import { Facts, Table } from "../table.js";
+import { Facts, Table, useFirst } from "../table.js";
 import { PartitionSelect, PositionFields, Select, positionOf } from "./stream-position.js";
 
 const memberColumns = [
@@ -11,6 +11,13 @@ const memberColumns = [
   { title: "Member ID", cell: (row) => visible(row.id) },
   { title: "Host", cell: (row) => row.host },
   { title: "Assigned partitions", cell: (row) => count(row.partitions), isNumber: true },
+];
+
+const changeColumns = [
+  { title: "Topic", cell: (row) => row.topic },
+  { title: "Partition", cell: (row) => String(row.partition), isNumber: true },
+  { title: "Committed offset", cell: (row) => row.previous ?? "None", isNumber: true },
+  { title: "New offset", cell: (row) => row.offset, isNumber: true },
 ];
 
 export function Group({ of, topics, stream }) {
@@ -43,26 +50,44 @@ export function Group({ of, topics, stream }) {
 function Reset({ of, topics, stream, close }) {
   const [{ topic, partition }, setScope] = useState({ topic: "", partition: "" });
   const [choice, setChoice] = useState({ position: "earliest" });
+  const [plan, setPlan] = useState(null);
   const names = [...new Set([...of.places.map((place) => place.topic), ...topics.map((one) => one.name)])];
   const total = topics.find((one) => one.name === topic)?.partitions;
   const numbers = total ? [...Array(total).keys()]
     : of.places.filter((place) => place.topic === topic).map((place) => place.partition);
-  const send = () => stream.ask("reset-offsets", {
-    group: of.name, topic, partition: partition || null, ...positionOf(choice),
-  });
+  const needsTopic = choice.position === "offset";
+  const preview = async () => {
+    if (needsTopic && !topic) throw new Error("Choose a topic. An offset has a meaning only within one topic.");
+    const question = { group: of.name, topic, partition: partition || null, ...positionOf(choice) };
+    return { question, changes: (await stream.ask("preview-reset", question)).changes };
+  };
   const done = (answer) => {
     close();
     stream.changed(answer);
   };
-  return html`<${Form} label="Reset offsets" action="Commit new offsets" send=${send} done=${done} cancel=${close}>
+  if (plan) return html`<${Confirm} plan=${plan} stream=${stream} done=${done} cancel=${() => setPlan(null)} />`;
+  return html`<${Form} label="Reset offsets" action="Preview" send=${preview} done=${setPlan} cancel=${close}>
     <div class="pair">
       <${Select} label="Topic" value=${topic} set=${(name) => setScope({ topic: name, partition: "" })}
-        options=${[["", "All with committed offsets"], ...names.map((name) => [name, name])]} />
+        options=${[["", needsTopic ? "Choose a topic" : "All with committed offsets"],
+          ...names.map((name) => [name, name])]} />
       ${topic && html`<${PartitionSelect} value=${partition} numbers=${numbers} any="All partitions"
         set=${(number) => setScope({ topic, partition: number })} />`}
       <${PositionFields} label="Reset to" choice=${choice} set=${setChoice}
         options=${[["earliest", "Earliest (start offset)"], ["latest", "Latest (end offset)"]]} />
     </div>
+  <//>`;
+}
+
+// Sends the request that was previewed, even if the fields have changed while the preview was loading.
+function Confirm({ plan, stream, done, cancel }) {
+  const [rows, more] = useFirst(plan.changes);
+  const send = () => stream.ask("reset-offsets", plan.question);
+  // "Show more" stays outside the form, where a click on it would commit the offsets.
+  return html`<${Table} label="New offsets" rows=${rows} keyOf=${(row) => `${row.topic}/${row.partition}`}
+    columns=${changeColumns} />
+  ${more}
+  <${Form} label="Confirm the reset" action="Commit new offsets" send=${send} done=${done} cancel=${cancel}>
     <p class="quiet">The group's consumers will continue at the new offsets, so they will repeat or skip messages.</p>
   <//>`;
 }
