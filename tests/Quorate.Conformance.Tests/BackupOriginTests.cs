@@ -72,11 +72,11 @@ public sealed class BackupOriginTests : IDisposable
 
         // The compaction takes the revision that could be compared, though the changes since are still there.
         await WriteAsync(compactAt: 4, "later");
-        AssertSays("everything as of revision 4", Run(backup));
+        AssertSays("full backup as of revision 4", Run(backup));
         await WriteAsync(compactAt: 0, "last");
         AssertSays("revisions 5 to 5", Run(backup));
         File.Delete(Path.Combine(In("saved"), "000002.dump"));
-        AssertSays("everything as of revision 5", Run(backup));
+        AssertSays("full backup as of revision 5", Run(backup));
 
         // This history has the same keys and values, but not the compaction.
         FoundAgain();

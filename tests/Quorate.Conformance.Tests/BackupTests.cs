@@ -43,7 +43,7 @@ public sealed class BackupTests : IDisposable
         }
 
         string list = Tool.Quorate("backup", "list", _path).Succeeded();
-        Assert.Contains("everything as of", list, StringComparison.Ordinal);
+        Assert.Contains("full backup as of", list, StringComparison.Ordinal);
         Assert.Contains(" to ", list, StringComparison.Ordinal);
         Assert.DoesNotContain("damaged", Tool.Quorate("backup", "verify", _path).Succeeded(), StringComparison.Ordinal);
 
@@ -85,7 +85,7 @@ public sealed class BackupTests : IDisposable
             Ours("backup", "--to", team, "--keyspace", "team");
             Ours("kv", "put", "--keyspace", "team", "k", "2");
             Assert.Contains("revisions 3 to 3", Ours("backup", "--to", team, "--keyspace", "team"), StringComparison.Ordinal);
-            Assert.Contains("everything as of revision 5", Ours("backup", "--to", main), StringComparison.Ordinal);
+            Assert.Contains("full backup as of revision 5", Ours("backup", "--to", main), StringComparison.Ordinal);
 
             string Ours(params string[] args) => Tool.Quorate([.. args, "--endpoints", cluster.Endpoints]).Succeeded();
         }

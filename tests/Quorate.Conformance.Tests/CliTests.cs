@@ -18,12 +18,14 @@ public sealed class CliTests
         JsonNode well = JsonNode.Parse(Look(0, "\"leader\"", "--endpoints", cluster.Endpoints, "--format", "json"))!;
         Assert.True(well["healthy"]!.GetValue<bool>());
         Assert.Equal(["follower", "follower", "leader"], well["endpoints"]!.AsArray().Select(e => e!["role"]!.GetValue<string>()).Order());
-        Look(0, "3 of 3 endpoints are well.", "--cluster", "--endpoints", $"127.0.0.1:{cluster.Servers[0].ClientPort}");
+        Look(
+            0, "3 of 3 endpoints are healthy.", "--cluster", "--endpoints",
+            $"127.0.0.1:{cluster.Servers[0].ClientPort}");
         Assert.Equal(3, Look(0, "", "--watch", "--count", "3", "--interval", "0.1", "--format", "json", "--endpoints", cluster.Endpoints)
             .Split('\n', StringSplitOptions.RemoveEmptyEntries).Length);
 
         (await cluster.FindLeaderAsync()).Kill();
-        Look(Unhealthy, "2 of 3 endpoints are well.", "--endpoints", cluster.Endpoints);
+        Look(Unhealthy, "2 of 3 endpoints are healthy.", "--endpoints", cluster.Endpoints);
 
         foreach (ServerProcess server in cluster.Servers.Where(s => s.IsRunning)) { server.Kill(); }
         Assert.Equal(CannotConnect, Tool.Quorate("health", "--endpoints", cluster.Endpoints).ExitCode);
@@ -56,7 +58,7 @@ public sealed class CliTests
         string Of(string check) => string.Join(' ', findings.Where(f => f!["check"]!.GetValue<string>() == check).Select(f => f!.ToJsonString()));
         Assert.Contains("is in use by process", Of("data-directory"), StringComparison.Ordinal);
         Assert.DoesNotContain("problem", Of("ports-and-files"), StringComparison.Ordinal);
-        Assert.Contains("a synced write takes", Of("fsync"), StringComparison.Ordinal);
+        Assert.Contains("write and fsync latency", Of("fsync"), StringComparison.Ordinal);
         server.Stop();
         server.Start();
         server.WaitUntilReady(); // What the doctor did in its directory does not keep it from starting.

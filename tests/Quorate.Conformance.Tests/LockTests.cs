@@ -129,7 +129,9 @@ public sealed class LockTests
             "lock", "L", "--endpoints", cluster.Endpoints, "--ttl", "12", "--", "sh", "-c", "echo $$; sleep 1000; echo survived");
         string id = guarded.WaitForLines(1)[0];
         Tool.Result waited = Tool.Quorate("lock", "L", "--endpoints", cluster.Endpoints, "--wait", "1", "--", "true");
-        Assert.Equal((3, "somebody else had it all the time"), (waited.ExitCode, waited.Error.Trim()));
+        Assert.Equal(
+            (3, "--wait timed out while another client held the lock or leadership"),
+            (waited.ExitCode, waited.Error.Trim()));
         cluster.Servers[0].Kill();
         Assert.Equal(1, guarded.WaitForExit());
         Assert.Equal($"{id}\n", guarded.Output);

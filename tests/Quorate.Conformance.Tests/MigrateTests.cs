@@ -127,7 +127,7 @@ public sealed class MigrateTests
         await Put(left, "foreign", "write");
         await Put(source, "k001", "one more");
         Assert.Equal(3, migration.WaitForExit());
-        Assert.Contains("somebody else writes to it", migration.Error, StringComparison.Ordinal);
+        Assert.Contains("another client is writing to it", migration.Error, StringComparison.Ordinal);
         Directory.Delete(Path.GetDirectoryName(file)!, recursive: true);
     }
 

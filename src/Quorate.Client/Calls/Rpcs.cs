@@ -74,6 +74,10 @@ internal static class Rpcs
     public static Rpc<AlarmRequest, AlarmResponse> Alarm { get; } =
         new("etcdserverpb.Maintenance", "Alarm", AlarmResponse.Parser, static r => r.Action == AlarmRequest.Types.AlarmAction.Get);
 
+    /// <summary>Starts to reclaim disk space on the member that is called.</summary>
+    public static Rpc<DefragmentRequest, DefragmentResponse> Defragment { get; } =
+        new("etcdserverpb.Maintenance", "Defragment", DefragmentResponse.Parser, static _ => true);
+
     /// <summary>Members of the cluster.</summary>
     public static Rpc<MemberListRequest, MemberListResponse> MemberList { get; } =
         new("etcdserverpb.Cluster", "MemberList", MemberListResponse.Parser, static _ => true);

@@ -10,13 +10,20 @@ internal static class AuthCommand
 {
     /// <summary>Creates the verb.</summary>
     public static Command Create() => new Verb(
-        "auth", "Ask for users from now on, or no more.", "quorate auth enable", "quorate auth status", "quorate auth disable --user root")
+        "auth", "Enable or disable authentication.", "quorate auth enable", "quorate auth status",
+        "quorate auth disable --user root")
     {
-        new Verb("enable", "Ask for users from now on. Exit code 3 if no user root has the role root.", "quorate auth enable").With(
+        new Verb(
+            "enable", "Enable authentication. Exit code 3 unless a user root exists and has the role root.",
+            "quorate auth enable").With(
             Rpcs.AuthEnable, static _ => new AuthEnableRequest(), static (output, _, _) => output.WriteLine("Authentication Enabled")),
-        new Verb("disable", "Ask for users no more: whoever reaches a port may do everything.", "quorate auth disable --user root").With(
+        new Verb(
+            "disable", "Disable authentication. Any client that can reach a port then has full access.",
+            "quorate auth disable --user root").With(
             Rpcs.AuthDisable, static _ => new AuthDisableRequest(), static (output, _, _) => output.WriteLine("Authentication Disabled")),
-        new Verb("status", "Say whether users are asked for. Anybody may ask.", "quorate auth status", "quorate auth status --format json").With(
+        new Verb(
+            "status", "Show whether authentication is enabled. This needs no login.", "quorate auth status",
+            "quorate auth status --format json").With(
             Rpcs.AuthStatus, static _ => new AuthStatusRequest(), static (output, _, status) =>
             {
                 output.WriteLine($"Authentication Status: {(status.Enabled ? "true" : "false")}");

@@ -12,7 +12,7 @@ internal static class RoleCommand
 {
     /// <summary>Creates the verb.</summary>
     public static Command Create() => new Verb(
-        "role", "Manage roles: sets of permissions on keys.",
+        "role", "Manage roles, which are sets of permissions on keys.",
         "quorate role add readers", "quorate role grant-permission readers read --prefix app/", "quorate role get readers")
     {
         Add(), List(), Get(), Delete(), Grant(), Revoke(),
@@ -21,13 +21,17 @@ internal static class RoleCommand
     private static Verb Add()
     {
         Argument<string> role = Role();
-        return new Verb("add", "Add a role, without permissions. Exit code 3 if it exists.", "quorate role add readers") { role }.With(
+        return new Verb(
+            "add", "Create a role with no permissions. Exit code 3 if it already exists.", "quorate role add readers")
+        {
+            role,
+        }.With(
             Rpcs.RoleAdd,
             parsed => new AuthRoleAddRequest { Name = parsed.GetValue(role)! },
             (output, parsed, _) => output.WriteLine($"Role {parsed.GetValue(role)} created"));
     }
 
-    private static Verb List() => new Verb("list", "Show all roles.", "quorate role list").With(
+    private static Verb List() => new Verb("list", "List all roles.", "quorate role list").With(
         Rpcs.RoleList, static _ => new AuthRoleListRequest(), static (output, _, list) =>
         {
             foreach (string name in list.Roles) { output.WriteLine(name); }
@@ -50,7 +54,12 @@ internal static class RoleCommand
     private static Verb Delete()
     {
         Argument<string> role = Role();
-        return new Verb("delete", "Delete a role, of all users who have it too. Exit code 3 if there is none.", "quorate role delete readers") { role }.With(
+        return new Verb(
+            "delete", "Delete a role and revoke it from all users. Exit code 3 if it does not exist.",
+            "quorate role delete readers")
+        {
+            role,
+        }.With(
             Rpcs.RoleDelete,
             parsed => new AuthRoleDeleteRequest { Role = parsed.GetValue(role)! },
             (output, parsed, _) => output.WriteLine($"Role {parsed.GetValue(role)} deleted"));
@@ -59,10 +68,10 @@ internal static class RoleCommand
     private static Verb Grant()
     {
         (Argument<string> role, Keys keys) = (Role(), new Keys());
-        var type = new Argument<string>("read|write|readwrite") { Description = "What is permitted." };
+        var type = new Argument<string>("read|write|readwrite") { Description = "The access to grant." };
         type.AcceptOnlyFromAmong("read", "write", "readwrite");
         var verb = new Verb(
-            "grant-permission", "Permit a role to read or write a key, or a range of keys.",
+            "grant-permission", "Grant a role read or write access to a key or a range of keys.",
             "quorate role grant-permission readers read --prefix app/", "quorate role grant-permission readers readwrite greeting")
         {
             role, type,
@@ -87,7 +96,9 @@ internal static class RoleCommand
     {
         (Argument<string> role, Keys keys) = (Role(), new Keys());
         var verb = new Verb(
-            "revoke-permission", "Take a permission from a role; the keys are those that it was given for. Exit code 3 if it has no such permission.",
+            "revoke-permission",
+            "Revoke a permission from a role. Give the same key or range as when it was granted. Exit code 3 if the "
+            + "role has no such permission.",
             "quorate role revoke-permission readers --prefix app/")
         {
             role,
@@ -122,15 +133,27 @@ internal static class RoleCommand
         return $"[{first}, {end.ToStringUtf8()}){prefix}";
     }
 
-    private static Argument<string> Role() => AuthVerb.Name("name", "The role.");
+    private static Argument<string> Role() => AuthVerb.Name("name", "The name of the role.");
 
     // A key or a range, as all verbs take it.
     private sealed class Keys
     {
-        private readonly Argument<string> _key = new("key") { Description = "The key, or the first of a range." };
-        private readonly Argument<string?> _end = new("end") { Description = "End of the range; not part of it.", Arity = ArgumentArity.ZeroOrOne };
-        private readonly Option<bool> _prefix = new("--prefix") { Description = "All keys that start with KEY." };
-        private readonly Option<bool> _fromKey = new("--from-key") { Description = "All keys from KEY on." };
+        private readonly Argument<string> _key = new("key") { Description = "The key, or the start of a range." };
+        private readonly Argument<string?> _end = new("end")
+        {
+            Description = "The end of the range (exclusive).",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+
+        private readonly Option<bool> _prefix = new("--prefix")
+        {
+            Description = "Select all keys that start with <key>.",
+        };
+
+        private readonly Option<bool> _fromKey = new("--from-key")
+        {
+            Description = "Select all keys greater than or equal to <key>.",
+        };
 
         public void AddTo(Command verb)
         {

@@ -10,7 +10,7 @@ internal static class UserCommand
 {
     /// <summary>Creates the verb.</summary>
     public static Command Create() => new Verb(
-        "user", "Manage users. They are asked for once 'quorate auth enable' was done.",
+        "user", "Manage users. Clients must log in after 'quorate auth enable'.",
         "quorate user add alice", "quorate user grant-role alice readers", "quorate kv get greeting --user alice")
     {
         Add(), List(), Get(), Delete(), Password(), GrantRole(), RevokeRole(),
@@ -18,10 +18,16 @@ internal static class UserCommand
 
     private static Verb Add()
     {
-        Argument<string> user = AuthVerb.Name("name[:password]", "The user; the name ends at the first colon.");
-        var noPassword = new Option<bool>("--no-password") { Description = "It shows itself by a certificate only." };
+        Argument<string> user = AuthVerb.Name(
+            "name[:password]", "The name of the user, and optionally a password after the first colon.");
+        var noPassword = new Option<bool>("--no-password")
+        {
+            Description = "Create a user that authenticates only with a client certificate.",
+        };
         return new Verb(
-            "add", "Add a user. Without a password it is asked for on the terminal, else read from the standard input. Exit code 3 if the user exists.",
+            "add",
+            "Create a user. If you give no password, the command prompts for one or reads it from standard input. Exit "
+            + "code 3 if the user already exists.",
             "quorate user add alice", "quorate user add alice --no-password")
         {
             user, noPassword,
@@ -31,7 +37,12 @@ internal static class UserCommand
             {
                 (string name, string? password) = PasswordInput.Split(parsed.GetValue(user)!);
                 bool hasPassword = !parsed.GetValue(noPassword);
-                if (!hasPassword && password is not null) { throw new CliException(ExitCode.Usage, "give either a password or --no-password. Nothing was done."); }
+                if (!hasPassword && password is not null)
+                {
+                    throw new CliException(
+                        ExitCode.Usage, "Give either a password or --no-password. Nothing was changed.");
+                }
+
                 return new AuthUserAddRequest
                 {
                     Name = name,
@@ -42,7 +53,8 @@ internal static class UserCommand
             (output, parsed, _) => output.WriteLine($"User {PasswordInput.Split(parsed.GetValue(user)!).Name} created"));
     }
 
-    private static Verb List() => new Verb("list", "Show all users.", "quorate user list", "quorate user list --user root --format json").With(
+    private static Verb List() =>
+        new Verb("list", "List all users.", "quorate user list", "quorate user list --user root --format json").With(
         Rpcs.UserList, static _ => new AuthUserListRequest(), static (output, _, list) =>
         {
             foreach (string name in list.Users) { output.WriteLine(name); }
@@ -64,7 +76,12 @@ internal static class UserCommand
     private static Verb Delete()
     {
         Argument<string> user = User();
-        return new Verb("delete", "Delete a user; its tokens are worth nothing any more. Exit code 3 if there is none.", "quorate user delete alice") { user }.With(
+        return new Verb(
+            "delete", "Delete a user and invalidate its tokens. Exit code 3 if it does not exist.",
+            "quorate user delete alice")
+        {
+            user,
+        }.With(
             Rpcs.UserDelete,
             parsed => new AuthUserDeleteRequest { Name = parsed.GetValue(user)! },
             (output, parsed, _) => output.WriteLine($"User {parsed.GetValue(user)} deleted"));
@@ -74,7 +91,9 @@ internal static class UserCommand
     {
         Argument<string> user = User();
         return new Verb(
-            "passwd", "Change a user's password; it is asked for on the terminal, else read from the standard input. The user's tokens are worth nothing any more.",
+            "passwd",
+            "Change a user's password and invalidate its tokens. The command prompts for the password or reads it from "
+            + "standard input.",
             "quorate user passwd alice --user root")
         {
             user,
@@ -86,8 +105,11 @@ internal static class UserCommand
 
     private static Verb GrantRole()
     {
-        (Argument<string> user, Argument<string> role) = (User(), AuthVerb.Name("role", "The role."));
-        return new Verb("grant-role", "Give a user a role.", "quorate user grant-role alice readers") { user, role }.With(
+        (Argument<string> user, Argument<string> role) = (User(), AuthVerb.Name("role", "The name of the role."));
+        return new Verb("grant-role", "Grant a role to a user.", "quorate user grant-role alice readers")
+        {
+            user, role,
+        }.With(
             Rpcs.UserGrantRole,
             parsed => new AuthUserGrantRoleRequest { User = parsed.GetValue(user)!, Role = parsed.GetValue(role)! },
             (output, parsed, _) => output.WriteLine($"Role {parsed.GetValue(role)} is granted to user {parsed.GetValue(user)}"));
@@ -95,12 +117,15 @@ internal static class UserCommand
 
     private static Verb RevokeRole()
     {
-        (Argument<string> user, Argument<string> role) = (User(), AuthVerb.Name("role", "The role."));
-        return new Verb("revoke-role", "Take a role from a user.", "quorate user revoke-role alice readers") { user, role }.With(
+        (Argument<string> user, Argument<string> role) = (User(), AuthVerb.Name("role", "The name of the role."));
+        return new Verb("revoke-role", "Revoke a role from a user.", "quorate user revoke-role alice readers")
+        {
+            user, role,
+        }.With(
             Rpcs.UserRevokeRole,
             parsed => new AuthUserRevokeRoleRequest { Name = parsed.GetValue(user)!, Role = parsed.GetValue(role)! },
             (output, parsed, _) => output.WriteLine($"Role {parsed.GetValue(role)} is revoked from user {parsed.GetValue(user)}"));
     }
 
-    private static Argument<string> User() => AuthVerb.Name("name", "The user.");
+    private static Argument<string> User() => AuthVerb.Name("name", "The name of the user.");
 }

@@ -16,13 +16,23 @@ internal static class BackupCommand
     /// <summary>Creates the verb.</summary>
     public static Command Create()
     {
-        var to = new Option<string?>("--to") { Description = "Directory of the backups; made if it is not there.", HelpName = "directory" };
-        var every = new Option<string?>("--every") { Description = "Go on, and take one as often: 10m, 1h. Default: once.", HelpName = "time" };
+        var to = new Option<string?>("--to")
+        {
+            Description = "Backup directory. It is created if it does not exist.",
+            HelpName = "directory",
+        };
+        var every = new Option<string?>("--every")
+        {
+            Description = "Keep running, and take a backup at this interval, such as 10m or 1h. Default: take one "
+                + "backup.",
+            HelpName = "duration",
+        };
         EndpointsOption endpoints = Common.Endpoints();
         var verb = new Verb(
             "backup",
-            "Back up a running cluster to a directory: everything the first time, later the changes since. A run that was cut off is simply run again; "
-            + "what is in the directory is never changed. Where the history since the last run was compacted away, everything is taken anew.",
+            "Back up a keyspace of a running cluster to a directory. The first backup is full, and later ones are "
+            + "incremental. If the history since the last backup has been compacted, the backup is full again. "
+            + "Existing backups are never changed. If a run is interrupted, run it again.",
             "quorate backup --to ./backups", "quorate backup --to ./backups --every 10m", "quorate backup list ./backups",
             "quorate backup verify ./backups")
         {
@@ -30,7 +40,11 @@ internal static class BackupCommand
         };
         verb.SetAction(async (parsed, stop) =>
         {
-            if (parsed.GetValue(to) is not { Length: > 0 } directory) { throw new CliException(ExitCode.Usage, "--to is missing; name a directory."); }
+            if (parsed.GetValue(to) is not { Length: > 0 } directory)
+            {
+                throw new CliException(ExitCode.Usage, "--to is missing; give the backup directory.");
+            }
+
             TimeSpan? pause = parsed.GetValue(every) is { } text ? Pause(text) : null;
             TextWriter output = parsed.InvocationConfiguration.Output;
             if (pause is not { } wait)
@@ -68,9 +82,12 @@ internal static class BackupCommand
 
     private static Verb List()
     {
-        var path = new Argument<string>("directory") { Description = "A directory of backups." };
+        var path = new Argument<string>("directory") { Description = "The backup directory." };
         Option<string> format = Common.Format();
-        var verb = new Verb("list", "Print the catalogue.", "quorate backup list ./backups") { path, format };
+        var verb = new Verb("list", "List the backups in a directory.", "quorate backup list ./backups")
+        {
+            path, format,
+        };
         verb.SetAction(parsed =>
         {
             BackupDirectory directory = Existing(parsed.GetValue(path)!);
@@ -87,9 +104,10 @@ internal static class BackupCommand
 
     private static Verb Verify()
     {
-        var path = new Argument<string>("directory") { Description = "A directory of backups." };
+        var path = new Argument<string>("directory") { Description = "The backup directory." };
         var verb = new Verb(
-            "verify", "Read every file of the catalogue from its first byte to its last. Exit code 12 if one is damaged or missing.",
+            "verify",
+            "Read every backup in full and verify its checksums. Exit code 12 if a file is damaged or missing.",
             "quorate backup verify ./backups")
         {
             path,
@@ -122,18 +140,26 @@ internal static class BackupCommand
         : throw new CliException(ExitCode.Precondition, $"there is no directory {path}");
 
     private static TimeSpan Pause(string text) =>
-        GoDuration.TryParse(text, out TimeSpan pause) && pause >= TimeSpan.FromMilliseconds(100) && pause <= TimeSpan.FromDays(365)
+        DurationText.TryParse(text, out TimeSpan pause) && pause is { TotalMilliseconds: >= 100, TotalDays: <= 365 }
             ? pause
-            : throw new CliException(ExitCode.Usage, $"--every is '{text}'; it must be a time such as 10m or 1h30m, 100ms at least.");
+            : throw new CliException(
+                ExitCode.Usage,
+                $"--every is '{text}'; it must be a duration from 100ms to 365d, such as 10m or 1h30m.");
 
     private static void Print(TextWriter output, BackupEntry entry) => output.WriteLine(Text(entry));
 
     private static string Text(BackupEntry entry)
     {
         DumpHeader header = entry.Header;
+        string unit = header.Machine == Catalog.KeyValue.Id
+            ? "revision"
+            : $"{DoorTable.Kinds.Catalog.NameOf(header.Machine)} entry";
+        string content = header.IsIncrement
+            ? $"revisions {header.Since + 1} to {header.Revision}"
+            : $"full backup as of {unit} {header.Revision}";
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"{entry.Name}  {(header.IsIncrement ? $"revisions {header.Since + 1} to {header.Revision}" : $"everything as of {(header.Machine == Catalog.KeyValue.Id ? "revision" : $"{DoorTable.Kinds.Catalog.NameOf(header.Machine)} entry")} {header.Revision}")}{(header.Group == default ? "" : $" in {header.Group.Count} groups")}, "
+            $"{entry.Name}  {content}{(header.Group == default ? "" : $" in {header.Group.Count} shards")}, "
             + $"{entry.Bytes} bytes, {entry.Taken:u}, of {BackupOrigin.Describe(header)}");
     }
 

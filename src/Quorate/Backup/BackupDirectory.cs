@@ -106,7 +106,9 @@ internal sealed class BackupDirectory
         }
 
         DumpSummary found = DumpFile.Verify(path);
-        return found.Header == entry.Header ? found : throw new CorruptFileException(path, 0, "it is not the file of which the catalogue speaks");
+        return found.Header == entry.Header
+            ? found
+            : throw new CorruptFileException(path, 0, "it does not match its entry in the catalogue");
     }
 
     /// <summary>The catalogue's text.</summary>
@@ -135,7 +137,11 @@ internal sealed class BackupDirectory
     {
         int last = text.LastIndexOf("crc32c ", StringComparison.Ordinal);
         string crc = last < 0 ? "" : $"crc32c {Crc32C.Compute(Encoding.UTF8.GetBytes(text[..last])):x8}\n";
-        if (last < 0 || text[last..] != crc) { throw new CorruptFileException(path, Math.Max(0, last), "the checksum disagrees"); }
+        if (last < 0 || text[last..] != crc)
+        {
+            throw new CorruptFileException(path, Math.Max(0, last), "the checksum does not match");
+        }
+
         string[] lines = text[..last].Split('\n', StringSplitOptions.RemoveEmptyEntries);
         if (lines[0] != Format) { throw new CorruptFileException(path, 0, $"its format is '{lines[0]}'; this version reads '{Format}'"); }
         ImmutableArray<BackupEntry>.Builder entries = ImmutableArray.CreateBuilder<BackupEntry>();

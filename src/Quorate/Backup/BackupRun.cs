@@ -55,7 +55,9 @@ internal static class BackupRun
             if (header.Revision < least)
             {
                 throw new CliException(
-                    ExitCode.CannotConnect, $"the member that was asked is at revision {header.Revision}, the cluster at {least} or later. Nothing was added; try again, or another of --endpoints.");
+                    ExitCode.CannotConnect,
+                    $"The member that responded is at revision {header.Revision}, but the cluster is at {least} or "
+                    + "later. Nothing was added. Try again, or choose another member with --endpoints.");
             }
         }
         catch
@@ -81,7 +83,7 @@ internal static class BackupRun
         throw Refusal(
             directory,
             $"but the cluster has another history up to revision {directory.Entries[^1].Header.Revision}: it was "
-            + "founded again or restored under the same id");
+            + "created again or restored under the same id");
     }
 
     private static void DemandSameOrigin(BackupDirectory directory, DumpHeader header)
@@ -122,7 +124,9 @@ internal static class BackupRun
         }
         catch (IOException e)
         {
-            throw new CliException(ExitCode.Precondition, $"another backup to {path} is under way, or it cannot be written: {e.Message}", e);
+            throw new CliException(
+                ExitCode.Precondition,
+                $"another backup to {path} is in progress, or the directory is not writable: {e.Message}", e);
         }
     }
 }

@@ -20,30 +20,44 @@ internal static class RestoreCommand
     {
         var source = new Argument<string?>("source")
         {
-            Description = "What fills the keyspace default: a snapshot, of Quorate or of etcd, or a directory that 'quorate backup' fills.",
+            Description = "The source of the default keyspace: a Quorate or etcd snapshot, or a directory written by "
+                + "'quorate backup'.",
             Arity = ArgumentArity.ZeroOrOne,
         };
         var others = new Option<string[]>("--keyspace-from")
         {
-            Description = "What fills another keyspace, of whatever kind; made by this name. Repeatable, the same for each member.",
+            Description = "Restore another keyspace, of any protocol, under this name. Repeat the flag for each "
+                + "keyspace, and give the same ones for every member.",
             HelpName = "name=source",
         };
         var asDefault = new Option<bool>("--as-default")
         {
-            Description = "Fill the keyspace default although the source was taken from another keyspace.",
+            Description = "Restore into the default keyspace although the source was taken from another keyspace.",
         };
-        var revision = new Option<long>("--revision") { Description = "The state as of this revision. Default: the newest.", HelpName = "revision" };
-        var skipHash = new Option<bool>("--skip-hash-check") { Description = "Take a snapshot without its SHA-256, as one copied from a disk." };
+        var revision = new Option<long>("--revision")
+        {
+            Description = "Restore the state at this revision. Default: the latest.",
+            HelpName = "revision",
+        };
+        var skipHash = new Option<bool>("--skip-hash-check")
+        {
+            Description = "Accept a snapshot without a valid SHA-256, such as a database file copied from a disk.",
+        };
         var bump = new Option<long>("--bump-revision")
         {
-            Description = "Revisions to skip, so that clients never see one twice; needs --mark-compacted.",
+            Description = "Raise the revision by this amount, so that clients never see a revision twice. Requires "
+                + "--mark-compacted.",
             HelpName = "revisions",
         };
-        var mark = new Option<bool>("--mark-compacted") { Description = "Give up the history, so that watches of before start anew." };
+        var mark = new Option<bool>("--mark-compacted")
+        {
+            Description = "Mark the history as compacted, so that earlier watches have to start over.",
+        };
         var verb = new Verb(
             "restore",
-            "Make the data directory of a member of a new cluster. Run it for each member with the same source and the same --initial-cluster, "
-            + "then start them. Exit code 12 if the source is damaged: nothing is made of it.",
+            "Restore a snapshot or backup into the data directory of a member of a new cluster. Run it for each member "
+            + "with the same source and the same --initial-cluster, then start the members. Exit code 12 if the source "
+            + "is damaged; nothing is restored in that case.",
             "quorate restore backup.db --data-dir ./restored",
             "quorate restore ./backups --revision 1000 --name a --initial-cluster a=http://127.0.0.1:2380,b=http://127.0.0.1:22380 "
             + "--initial-advertise-peer-urls http://127.0.0.1:2380 --data-dir ./a",
@@ -69,13 +83,19 @@ internal static class RestoreCommand
             ];
             ServerSettings settings = SettingsBuilder.Build(SettingsDefaults.Start, problems, given);
             long skipped = parsed.GetValue(bump);
-            if (skipped < 0) { problems.Add($"--bump-revision is {skipped}; the least is 0."); }
+            if (skipped < 0) { problems.Add($"--bump-revision is {skipped}; it must be at least 0."); }
             if (skipped > 0 != parsed.GetValue(mark)) { problems.Add("--mark-compacted required if --bump-revision"); }
             ImmutableArray<(string Name, string Source)> named = Named(parsed.GetValue(others) ?? [], problems);
-            if (parsed.GetValue(source) is null && named.IsEmpty) { problems.Add("nothing to restore; name a source, or --keyspace-from NAME=SOURCE."); }
+            if (parsed.GetValue(source) is null && named.IsEmpty)
+            {
+                problems.Add("nothing to restore; give a source or --keyspace-from NAME=SOURCE.");
+            }
+
             if (parsed.GetValue(source) is null && (parsed.GetValue(revision) != 0 || parsed.GetValue(asDefault)))
             {
-                problems.Add("--revision and --as-default apply to the source of default alone, and there is none.");
+                problems.Add(
+                    "--revision and --as-default apply only to the source of the default keyspace, and none was "
+                    + "given.");
             }
 
             if (problems.Count > 0) { throw new CliException(ExitCode.Usage, string.Join(Environment.NewLine, problems)); }
@@ -87,7 +107,9 @@ internal static class RestoreCommand
             if (main.Kind != Catalog.KeyValue)
             {
                 throw new CliException(
-                    ExitCode.Precondition, $"{parsed.GetValue(source)} has a {main.Kind.Name} keyspace, and default is an etcd one; give --keyspace-from NAME={parsed.GetValue(source)}.");
+                    ExitCode.Precondition,
+                    $"{parsed.GetValue(source)} has a {main.Kind.Name} keyspace, but default is an etcd keyspace; give "
+                    + $"--keyspace-from NAME={parsed.GetValue(source)}.");
             }
 
             if (main.Newest is { Keyspace: not KeyspaceRules.DefaultName } other && !parsed.GetValue(asDefault))
@@ -107,8 +129,9 @@ internal static class RestoreCommand
             {
                 throw new CliException(
                     ExitCode.Usage,
-                    $"the new cluster would have the id of the one that was backed up ({settings.Cluster.Value:x16}), and its backups would be taken for a continuation of the old "
-                    + "history. Give --initial-cluster-token a value of its own.");
+                    "The new cluster would have the same ID as the one that was backed up "
+                    + $"({settings.Cluster.Value:x16}), so its backups would be mistaken for a continuation of the old "
+                    + "history. Give a different --initial-cluster-token.");
             }
 
             new RestoreRun(settings, catalog, skipped, parsed.GetValue(mark)).Make(main, keyspaces, parsed.InvocationConfiguration.Output);

@@ -70,7 +70,8 @@ internal abstract record RestorePlan(long Revision, long Compacted)
         if (header.IsIncrement)
         {
             throw new CliException(
-                ExitCode.Precondition, $"{path} has only the changes after revision {header.Since}; name the directory of the backups.");
+                ExitCode.Precondition,
+                $"{path} has only the changes after revision {header.Since}; give the backup directory instead.");
         }
 
         if (revision == 0) { revision = header.Revision; }
@@ -127,11 +128,16 @@ internal abstract record RestorePlan(long Revision, long Compacted)
         }
 
         throw new CliException(
-            ExitCode.Precondition, $"no backup in {path} has revision {revision}; 'quorate backup list {path}' shows those that are there.");
+            ExitCode.Precondition,
+            $"no backup in {path} has revision {revision}; 'quorate backup list {path}' lists the available "
+            + "revisions.");
     }
 
     private static MachineKind KindOf(Catalog catalog, string path, DumpHeader header) => catalog.Find(header.Machine)
-        ?? throw new CliException(ExitCode.Precondition, $"{path} has a keyspace of kind {header.Machine}, which this version does not know; use a newer one.");
+        ?? throw new CliException(
+            ExitCode.Precondition,
+            $"{path} has a keyspace of kind {header.Machine}, which this version does not support; use a newer "
+            + "version.");
 
     private static bool Has(DumpHeader first, long last, long revision) => revision >= First(first) && revision <= last;
 

@@ -102,7 +102,11 @@ internal sealed class RestoreRun(ServerSettings settings, Catalog catalog, long 
             source.Dump.NextGroup();
         }
 
-        lines.Add(string.Create(CultureInfo.InvariantCulture, $"Restored {records} records in {keyspace.Groups.Length} groups as the {plan.Kind.Name} keyspace {keyspace.Name}."));
+        lines.Add(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"Restored {records} records in {keyspace.Groups.Length} shards as the {plan.Kind.Name} keyspace "
+                + $"{keyspace.Name}."));
     }
 
     private long Fill(IStoreWriter store, RestorePlan plan, ImmutableArray<Keyspace> keyspaces, Action pause)

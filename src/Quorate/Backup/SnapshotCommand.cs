@@ -14,7 +14,9 @@ internal static class SnapshotCommand
 {
     /// <summary>Creates the verb.</summary>
     public static Command Create() => new Verb(
-        "snapshot", "Save the whole keyspace, with its history since the last compaction, to a file, and look at such files.",
+        "snapshot",
+        "Save and inspect snapshot files. A snapshot holds a whole keyspace with its history since the last "
+        + "compaction.",
         "quorate snapshot save backup.db", "quorate snapshot status backup.db")
     {
         Save(), Status(),
@@ -22,17 +24,22 @@ internal static class SnapshotCommand
 
     private static Verb Save()
     {
-        var path = new Argument<string>("file") { Description = "A file that does not exist yet." };
+        var path = new Argument<string>("file") { Description = "The file to create. It must not exist." };
         EndpointsOption endpoints = Common.Endpoints();
         var verb = new Verb(
-            "save", "Save a snapshot of a running server. The file is checked before it gets its name.", "quorate snapshot save backup.db")
+            "save", "Save a snapshot from a running server. The file is verified before it gets its final name.",
+            "quorate snapshot save backup.db")
         {
             path, endpoints,
         };
         verb.SetAction(async (parsed, stop) =>
         {
             string full = Path.GetFullPath(parsed.GetValue(path)!);
-            if (Path.Exists(full)) { throw new CliException(ExitCode.Precondition, $"{full} exists; name another file."); }
+            if (Path.Exists(full))
+            {
+                throw new CliException(ExitCode.Precondition, $"{full} already exists; choose another file name.");
+            }
+
             using RpcClient client = Common.Client(parsed, endpoints);
             var files = new RealFileSystem(Path.GetDirectoryName(full)!);
             string name = Path.GetFileName(full);
@@ -47,10 +54,10 @@ internal static class SnapshotCommand
 
     private static Verb Status()
     {
-        var path = new Argument<string>("file") { Description = "A snapshot." };
+        var path = new Argument<string>("file") { Description = "The snapshot file." };
         Option<string> format = Common.Format();
         var verb = new Verb(
-            "status", "Read a snapshot from its first byte to its last and say what is in it. Exit code 12 if it is damaged.",
+            "status", "Verify a snapshot file and print a summary. Exit code 12 if it is damaged.",
             "quorate snapshot status backup.db", "quorate snapshot status backup.db --format json")
         {
             path, format,

@@ -11,8 +11,8 @@ internal static class BenchCommand
     public static Command Create()
     {
         var verb = new Verb(
-            "bench", "Measure a server over the etcd v3 API, whoever made it.",
-            "quorate bench put --clients 64 --value-size 256 --seconds 10",
+            "bench", "Benchmark any server that implements the etcd v3 API, or the storage engine alone.",
+            "quorate bench put --clients 64 --value-size 256 --duration 10s",
             "quorate bench get --clients 64 --serializable",
             "quorate bench watch --watchers 1000 --clients 8",
             "quorate bench ycsb a --clients 64 --keys 100000",
@@ -40,7 +40,9 @@ internal static class BenchCommand
         var letter = new Argument<string>("workload") { Description = string.Join("; ", all.Select(w => $"{Letter(w)}: {w.Description}")) + "." };
         letter.AcceptOnlyFromAmong([.. all.Select(Letter)]);
         var verb = new Verb(
-            "ycsb", "Mixed loads: the core workloads of the Yahoo Cloud Serving Benchmark. Keys are zipfian (d: latest), each is written once before.",
+            "ycsb",
+            "Run a core workload of the Yahoo Cloud Serving Benchmark (YCSB). Each key is written once first. Keys "
+            + "follow a zipfian distribution, except in workload d, which favors the latest.",
             "quorate bench ycsb a --clients 64 --keys 100000", "quorate bench ycsb f --clients 64 --rate 2000", "quorate bench ycsb e --clients 16 --format json")
         {
             letter,

@@ -12,43 +12,78 @@ internal sealed class BenchOptions
 
     private readonly EndpointsOption _endpoints = new();
     private readonly Option<string> _format = Common.Format();
-    private readonly Option<int> _clients = Number("--clients", 1, "Requests in flight at once.");
-    private readonly Option<int?> _connections = new("--connections") { Description = "TCP connections. Default: one per 32 clients, at most 8, but one per endpoint; of watches 4, and one for the puts." };
-    private readonly Option<int> _keySize = Number("--key-size", 16, "Bytes of a key.");
-    private readonly Option<int> _valueSize = Number("--value-size", 256, "Bytes of a value.");
-    private readonly Option<int> _keys = Number("--keys", 10_000, "Different keys.");
-    private readonly Option<int> _watchedKeys = Number("--keys", 1, "Keys that the watches are spread over.");
-    private readonly Option<int> _watchers = Number("--watchers", 1000, "Watches, all connections together.");
-    private readonly Option<int?> _streams = new("--streams") { Description = "Streams that the watches are spread over. Default: one per 100 watches." };
-    private readonly Option<int> _leases = Number("--leases", 1000, "Different leases.");
-    private readonly Option<int> _rangeSize = Number("--range-size", 10, "Keys of a range. A power of ten makes the ranges those of a common prefix.");
-    private readonly Option<int> _limit = Number("--limit", 0, "Keys that an answer has at most; 0: all.");
+    private readonly Option<int> _clients = Number("--clients", 1, "Number of concurrent requests.");
+    private readonly Option<int?> _connections = new("--connections")
+    {
+        Description = "Number of TCP connections. Default: one per 32 clients, at most 8, but at least one per "
+            + "endpoint. The watch benchmark uses 4, plus one for the puts.",
+    };
+
+    private readonly Option<int> _keySize = Size("--key-size", 16, "Key size.");
+    private readonly Option<int> _valueSize = Size("--value-size", 256, "Value size, such as 256 or 4KB.");
+    private readonly Option<int> _keys = Number("--keys", 10_000, "Number of distinct keys.");
+    private readonly Option<int> _watchedKeys = Number("--keys", 1, "Number of watched keys.");
+    private readonly Option<int> _watchers = Number("--watchers", 1000, "Total number of watches.");
+    private readonly Option<int?> _streams = new("--streams")
+    {
+        Description = "Number of watch streams. Default: one per 100 watches.",
+    };
+
+    private readonly Option<int> _leases = Number("--leases", 1000, "Number of distinct leases.");
+    private readonly Option<int> _rangeSize = Number(
+        "--range-size", 10, "Keys per range. With a power of ten, each range is a common prefix.");
+    private readonly Option<int> _limit = Number("--limit", 0, "Maximum keys per response; 0 means no limit.");
 
     private readonly Option<KeyDistribution?> _distribution = new("--distribution")
     {
-        Description = "How keys are drawn: uniform, zipfian (a few much more often), latest (those written last), sequential (each once, then again).",
+        Description = "Key distribution: uniform, zipfian (a few hot keys), latest (recently written keys) or "
+            + "sequential (each key in turn).",
         HelpName = "name",
     };
 
     private readonly Option<ulong?> _seed = new("--seed")
     {
-        Description = "Draws the same keys as another run with this seed. Default: another one each time, since what was read a moment ago is in memory.",
+        Description = "Random seed. Runs with the same seed choose the same keys. Default: a new seed each time, "
+            + "because recently read keys are cached.",
     };
 
-    private readonly Option<long> _total = new("--total") { Description = "Measured requests. Default: as many as fit into --seconds." };
-    private readonly Option<double> _seconds = Number("--seconds", 10.0, "Measured time.");
-    private readonly Option<double> _warmUp = Number("--warm-up", 2.0, "Seconds of load before measuring.");
+    private readonly Option<long> _total = new("--total")
+    {
+        Description = "Number of requests to measure. Default: as many as fit into --duration.",
+    };
+
+    private readonly Option<double> _seconds = Duration("--duration", 10, "How long to measure.", "--seconds");
+    private readonly Option<double> _warmUp = Duration("--warm-up", 2, "How long to run before measuring.");
     private readonly Option<double> _rate = new("--rate")
     {
-        Description = "Open loop: requests started per second, latency measured from the planned start, so that a server "
-            + "that stalls cannot hide it. Default: closed loop, each client waits for its answer.",
+        Description = "Run an open loop at this many requests per second. Latency counts from each request's scheduled "
+            + "start, so server stalls are not hidden. Default: a closed loop, in which each client waits for its "
+            + "response.",
     };
 
-    private readonly Option<int> _keyspaces = new("--keyspaces") { Description = "Spread the puts over so many keyspaces in turn, bench-1, bench-2, ..., which must exist." };
-    private readonly Option<bool> _serializable = new("--serializable") { Description = "Reads may be stale." };
-    private readonly Option<bool> _skipFill = new("--skip-fill") { Description = "Do not write the keys before. Keys that are not there are counted, not errors." };
-    private readonly Option<string?> _compare = new("--compare") { Description = "Other server (or servers, by commas): rounds alternate between both.", HelpName = "urls" };
-    private readonly Option<int> _rounds = Number("--rounds", 3, "Rounds of a comparison.");
+    private readonly Option<int> _keyspaces = new("--keyspaces")
+    {
+        Description = "Distribute the puts over this many keyspaces: bench-1, bench-2 and so on. They must exist.",
+    };
+
+    private readonly Option<bool> _serializable = new("--serializable")
+    {
+        Description = "Use serializable reads, which may be stale.",
+    };
+
+    private readonly Option<bool> _skipFill = new("--skip-fill")
+    {
+        Description = "Do not write the keys first. Missing keys are counted, but not as errors.",
+    };
+
+    private readonly Option<string?> _compare = new("--compare")
+    {
+        Description = "Comma-separated addresses of a second cluster to compare with. The rounds alternate between the "
+            + "two.",
+        HelpName = "addresses",
+    };
+
+    private readonly Option<int> _rounds = Number("--rounds", 3, "Number of rounds with --compare.");
 
     /// <summary>Adds those that the workload has a use for.</summary>
     public void AddTo(Verb verb, BenchWorkload workload)
@@ -77,8 +112,9 @@ internal sealed class BenchOptions
         : throw new CliException(ExitCode.Usage, $"--rounds is {parsed.GetValue(_rounds)}; it must be 1 to 100.");
 
     /// <summary>The same plan for the server to compare with; null if there is none.</summary>
+    /// <remarks>It uses no keyspace, because only Quorate has them.</remarks>
     public BenchPlan? Other(ParseResult parsed, BenchPlan plan) => parsed.GetValue(_compare) is { } urls
-        ? LoggedIn(parsed, plan with { Endpoints = Common.EndpointUris(urls, _endpoints.HasTls(parsed)), Metadata = [], Turns = [] }, keyspace: null) // Keyspaces are Quorate's.
+        ? LoggedIn(parsed, plan with { Endpoints = OtherEndpoints(parsed, urls), Metadata = [], Turns = [] }, null)
         : null;
 
     /// <summary>The plan.</summary>
@@ -125,6 +161,9 @@ internal sealed class BenchOptions
             : throw new CliException(ExitCode.Usage, string.Join('\n', problems));
     }
 
+    private Uri[] OtherEndpoints(ParseResult parsed, string urls) =>
+        Common.EndpointUris(_compare.Name, urls, _endpoints.HasTls(parsed));
+
     // One token for all connections; in use it does not end.
     private BenchPlan LoggedIn(ParseResult parsed, BenchPlan plan, string? keyspace)
     {
@@ -140,6 +179,22 @@ internal sealed class BenchOptions
             throw VerbCalls.Explain(e, isWrite: false);
         }
     }
+
+    private static Option<int> Size(string name, int bytes, string description)
+    {
+        Option<int> option = Number(name, bytes, description);
+        (option.HelpName, option.CustomParser) = ("size", Quantity.SmallBytes);
+        return option;
+    }
+
+    private static Option<double> Duration(string name, int seconds, string description, params string[] aliases) =>
+        new(name, aliases)
+        {
+            Description = $"{description} A plain number means seconds. Default: {seconds}s.",
+            HelpName = "duration",
+            CustomParser = Quantity.Seconds,
+            DefaultValueFactory = _ => seconds,
+        };
 
     private static Option<T> Number<T>(string name, T value, string description) => new(name)
     {

@@ -99,7 +99,11 @@ internal sealed record BenchPlan
             if (Watchers is < 1 or > 100_000) { yield return $"--watchers is {Watchers}; it must be 1 to 100000."; }
             if (Streams < 1 || Streams > Watchers) { yield return $"--streams is {Streams}; it must be 1 to --watchers, {Watchers}."; }
             if (Connections < 1 || Connections > Math.Min(Streams, 256)) { yield return $"--connections is {Connections}; it must be 1 to --streams, {Streams}, and at most 256."; }
-            if (Keys > Watchers) { yield return $"--keys is {Keys}, more than --watchers, {Watchers}: nobody would watch some of them."; }
+            if (Keys > Watchers)
+            {
+                yield return $"--keys is {Keys}, more than --watchers, {Watchers}: some keys would have no watch.";
+            }
+
             if (ValueBytes < WatchLoad.StampBytes) { yield return $"--value-size is {ValueBytes}; a watched value needs {WatchLoad.StampBytes} bytes at least."; }
         }
         else if (Connections < 1 || Connections > Clients) { yield return $"--connections is {Connections}; it must be 1 to --clients, {Clients}."; }
@@ -112,9 +116,17 @@ internal sealed record BenchPlan
         if (KeyBytes < 10 && Workload.Inserts) { yield return $"--key-size is {KeyBytes}; a load that inserts keys needs 10 bytes at least."; }
         if (Turns.Length > 0 && Metadata.Any(m => m.Name == Turns[0].Name)) { yield return "--keyspaces and --keyspace contradict each other; give one of them."; }
         if (RangeSize is < 1 or > 100_000) { yield return $"--range-size is {RangeSize}; it must be 1 to 100000 keys."; }
-        if (Limit < 0) { yield return $"--limit is {Limit}; the least is 0, which means all."; }
-        if (Total < 0) { yield return $"--total is {Total}; the least is 0, which means --seconds decides."; }
-        if (!(Seconds is > 0 and <= 86_400)) { yield return $"--seconds is {Seconds}; it must be more than 0 and at most 86400."; }
+        if (Limit < 0) { yield return $"--limit is {Limit}; it must be at least 0, which means no limit."; }
+        if (Total < 0)
+        {
+            yield return $"--total is {Total}; it must be at least 0, which means that --duration applies.";
+        }
+
+        if (!(Seconds is > 0 and <= 86_400))
+        {
+            yield return $"--duration (--seconds) is {Seconds}; it must be more than 0 and at most 86400 seconds.";
+        }
+
         if (!(WarmUpSeconds is >= 0 and <= 3600)) { yield return $"--warm-up is {WarmUpSeconds}; it must be 0 to 3600 seconds."; }
         if (!(Rate is >= 0 and <= 10_000_000)) { yield return $"--rate is {Rate}; it must be 0 to 10000000 a second."; }
     }

@@ -27,34 +27,41 @@ internal sealed record BenchWorkload(string Name, string Description, params (Re
     /// <summary>It adds keys while it runs.</summary>
     public bool Inserts => Parts.Any(p => p.Kind.Keys == KeyUse.New);
 
-    public static BenchWorkload Put { get; } = new("put", "Write keys drawn at random.", (RequestKinds.Put, 100));
+    public static BenchWorkload Put { get; } = new("put", "Write random keys.", (RequestKinds.Put, 100));
 
-    public static BenchWorkload Get { get; } = new("get", "Read keys drawn at random, after writing each once.", (RequestKinds.Get, 100))
+    public static BenchWorkload Get { get; } = new(
+        "get", "Read random keys. Each key is written once first.", (RequestKinds.Get, 100))
     {
         Prepare = RequestKinds.Put,
     };
 
     public static BenchWorkload Range { get; } = new(
-        "range", "Read ranges of neighbouring keys, after writing each once. The answers must have all of them.", (RequestKinds.Range, 100))
+        "range",
+        "Read ranges of adjacent keys. Each key is written once first, and an incomplete response counts as an error.",
+        (RequestKinds.Range, 100))
     {
         Prepare = RequestKinds.Put,
     };
 
     public static BenchWorkload Txn { get; } = new(
-        "txn", "Compare and put: if the key exists, write it, else read it. Each is written once before.", (RequestKinds.Txn, 100))
+        "txn", "Run transactions that write a key if it exists and read it otherwise. Each key is written once first.",
+        (RequestKinds.Txn, 100))
     {
         Prepare = RequestKinds.Put,
     };
 
     public static BenchWorkload KeepAlive { get; } = new(
-        "keep-alive", "Renew leases drawn at random; they are granted before and revoked after it. One stream per client.", (RequestKinds.KeepAlive, 100))
+        "keep-alive",
+        "Renew random leases, with one stream per client. The leases are granted first and revoked afterwards.",
+        (RequestKinds.KeepAlive, 100))
     {
         Prepare = RequestKinds.LeaseGrant,
         ClearAway = RequestKinds.LeaseRevoke,
     };
 
     public static BenchWorkload Watch { get; } = new(
-        "watch", "Watch fan-out: watches on one key or several, puts to them, and the delay from a put to each watch's event.", (RequestKinds.Put, 100))
+        "watch", "Measure watch fan-out: the delay from a put to its event on each watch of the key.",
+        (RequestKinds.Put, 100))
     {
         Run = WatchRunner.Run,
     };

@@ -14,7 +14,9 @@ internal static class CertCommand
 
     /// <summary>Creates the verb.</summary>
     public static Command Create() => new Verb(
-        "cert", "Make an authority and certificates for development: ECDSA P-256, PEM, keys that only their owner can read.",
+        "cert",
+        "Create a certificate authority (CA) and TLS certificates for development. The keys are ECDSA P-256 in PEM "
+        + "format, readable only by their owner.",
         "quorate cert ca --dir certs", "quorate cert node a --hosts localhost,127.0.0.1 --dir certs", "quorate cert client alice --dir certs")
     {
         Authority(), Node(), Client(),
@@ -23,9 +25,14 @@ internal static class CertCommand
     private static Verb Authority()
     {
         Option<string> directory = Directory();
-        Option<int> days = Days(3650);
-        var name = new Option<string>("--name") { Description = "Its common name.", DefaultValueFactory = _ => "quorate development CA" };
-        var verb = new Verb("ca", "Make an authority: ca.crt and ca.key. Keep the key away from servers.", "quorate cert ca --dir certs")
+        Option<long> days = Days(3650);
+        var name = new Option<string>("--name")
+        {
+            Description = "Common name of the CA. Default: quorate development CA.",
+            DefaultValueFactory = _ => "quorate development CA",
+        };
+        var verb = new Verb(
+            "ca", "Create a CA: ca.crt and ca.key. Do not copy the key to the servers.", "quorate cert ca --dir certs")
         {
             directory, name, days,
         };
@@ -44,16 +51,16 @@ internal static class CertCommand
     private static Verb Node()
     {
         Option<string> directory = Directory();
-        Option<int> days = Days(365);
-        Argument<string> name = Name("The member's name, and the certificate's common name.");
+        Option<long> days = Days(365);
+        Argument<string> name = Name("The member's name, which becomes the certificate's common name.");
         var hosts = new Option<string>("--hosts")
         {
-            Description = "Names and addresses that others reach it at, by commas.",
+            Description = "Comma-separated host names and IP addresses of the member. Default: localhost,127.0.0.1.",
             HelpName = "hosts",
             DefaultValueFactory = _ => "localhost,127.0.0.1",
         };
         var verb = new Verb(
-            "node", "Make a member's certificate, for clients and for peers: NAME.crt and NAME.key.",
+            "node", "Create a member's certificate for client and peer connections: NAME.crt and NAME.key.",
             "quorate cert node a --hosts a.example.org,10.0.0.1 --dir certs")
         {
             name, hosts, directory, days,
@@ -61,7 +68,12 @@ internal static class CertCommand
         verb.SetAction(parsed =>
         {
             string[] all = parsed.GetValue(hosts)!.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
-            if (all.Length == 0) { throw new CliException(ExitCode.Usage, "--hosts is empty; a server's certificate names at least one host."); }
+            if (all.Length == 0)
+            {
+                throw new CliException(
+                    ExitCode.Usage, "--hosts is empty; a server certificate needs at least one host.");
+            }
+
             foreach (string host in all.Where(h => !IsHost(h)))
             {
                 throw new CliException(ExitCode.Usage, $"--hosts has '{host}', which is not a host name or IP address.");
@@ -72,7 +84,7 @@ internal static class CertCommand
             string pair = $"cert-file {CertificateFiles.Certificate(where, file)}";
             string key = $"key-file {CertificateFiles.Key(where, file)}";
             TextWriter output = parsed.InvocationConfiguration.Output;
-            output.WriteLine("Give the server, with https:// in its URLs:");
+            output.WriteLine("Start the server with https:// URLs and these flags:");
             output.WriteLine($"  --{pair} --{key} --trusted-ca-file {ca} --client-cert-auth");
             output.WriteLine($"  --peer-{pair} --peer-{key} --peer-trusted-ca-file {ca} --peer-client-cert-auth");
             return (int)ExitCode.Ok;
@@ -83,9 +95,10 @@ internal static class CertCommand
     private static Verb Client()
     {
         Option<string> directory = Directory();
-        Option<int> days = Days(365);
-        Argument<string> name = Name("The user's name: the certificate's common name.");
-        var verb = new Verb("client", "Make a client's certificate: NAME.crt and NAME.key.", "quorate cert client alice --dir certs")
+        Option<long> days = Days(365);
+        Argument<string> name = Name("The user's name, which becomes the certificate's common name.");
+        var verb = new Verb(
+            "client", "Create a client certificate: NAME.crt and NAME.key.", "quorate cert client alice --dir certs")
         {
             name, directory, days,
         };
@@ -95,7 +108,7 @@ internal static class CertCommand
             TextWriter output = parsed.InvocationConfiguration.Output;
             string options = $"--cacert {CertificateFiles.Certificate(where, AuthorityName)} " +
                 $"--cert {CertificateFiles.Certificate(where, file)} --key {CertificateFiles.Key(where, file)}";
-            output.WriteLine("Give etcdctl, or quorate kv, status and the other verbs that ask a server:");
+            output.WriteLine("Pass these flags to etcdctl, or to any quorate command that connects to a server:");
             output.WriteLine($"  --endpoints https://HOST:2379 {options}");
             return (int)ExitCode.Ok;
         });
@@ -103,12 +116,15 @@ internal static class CertCommand
     }
 
     private static (string Directory, string Name) Issue(
-        ParseResult parsed, Option<string> directory, Argument<string> name, string[] hosts, Option<int> days)
+        ParseResult parsed, Option<string> directory, Argument<string> name, string[] hosts, Option<long> days)
     {
         (string where, string file) = (parsed.GetValue(directory)!, parsed.GetValue(name)!);
         if (file == AuthorityName || file.AsSpan().IndexOfAnyExcept(Allowed) >= 0 || file.StartsWith('.') || file.Length > 64)
         {
-            throw new CliException(ExitCode.Usage, $"'{file}' cannot be a name here; it has letters, digits, '.', '_', '@' and '-', and is not '{AuthorityName}'.");
+            throw new CliException(
+                ExitCode.Usage,
+                $"'{file}' is not a valid name. Use up to 64 letters, digits, '.', '_', '@' and '-'. The name must not "
+                + $"start with '.' or be '{AuthorityName}'.");
         }
 
         try
@@ -123,7 +139,8 @@ internal static class CertCommand
         }
         catch (TlsFileException e)
         {
-            throw new CliException(ExitCode.Precondition, $"{e.Message}; make an authority first: quorate cert ca --dir {where}", e);
+            throw new CliException(
+                ExitCode.Precondition, $"{e.Message}; create a CA first: quorate cert ca --dir {where}", e);
         }
 
         Told(parsed.InvocationConfiguration.Output, where, file);
@@ -163,14 +180,25 @@ internal static class CertCommand
     private static bool IsHost(string text) => IPAddress.TryParse(text, out _) || Uri.CheckHostName(text.Replace("*.", "", StringComparison.Ordinal)) == UriHostNameType.Dns;
 
     private static Option<string> Directory() =>
-        new("--dir") { Description = "Where the files are. Default: certs.", HelpName = "path", DefaultValueFactory = _ => "certs" };
+        new("--dir")
+        {
+            Description = "Directory of the certificate files. Default: certs.",
+            HelpName = "path",
+            DefaultValueFactory = _ => "certs",
+        };
 
-    private static Option<int> Days(int otherwise) =>
-        new("--days") { Description = $"Days that it is valid; never longer than the authority. Default: {otherwise}.", DefaultValueFactory = _ => otherwise };
+    private static Option<long> Days(int otherwise) => new("--days")
+    {
+        Description = $"Validity period, limited to that of the CA. A plain number means days. Default: {otherwise}d.",
+        HelpName = "duration",
+        CustomParser = Quantity.WholeDays,
+        DefaultValueFactory = _ => otherwise,
+    };
 
     private static Argument<string> Name(string description) => new("name") { Description = description };
 
-    private static TimeSpan Validity(ParseResult parsed, Option<int> days) => parsed.GetValue(days) is >= 1 and <= 36_500 and int count
-        ? TimeSpan.FromDays(count)
+    private static TimeSpan Validity(ParseResult parsed, Option<long> days) =>
+        parsed.GetValue(days) is >= 1 and <= 36_500 and long count
+        ? TimeSpan.FromDays((int)count)
         : throw new CliException(ExitCode.Usage, $"--days is {parsed.GetValue(days)}; it must be 1 to 36500.");
 }

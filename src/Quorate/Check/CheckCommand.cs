@@ -20,24 +20,29 @@ internal static class CheckCommand
     /// <summary>Creates the verb.</summary>
     public static Command Create()
     {
-        var file = new Argument<string>("file") { Description = "A history: one JSON object a line, of any system, not only of Quorate." };
+        var file = new Argument<string>("file")
+        {
+            Description = "A history file with one JSON object per line. It may come from any system.",
+        };
         var model = new Option<string?>("--model", "-m")
         {
-            Description = "What the system promised. Default: what the first line of the file says.\n"
+            Description = "The model to check against. Default: the model named in the first line of the file.\n"
                 + string.Join('\n', Models.All.Select(m => $"{m.Name}: {m.About}")),
-            HelpName = string.Join('|', Models.All.Select(m => m.Name)),
+            HelpName = "model",
         };
         var level = new Option<string>("--level")
         {
-            Description = "For append: what transactions must satisfy.",
-            HelpName = string.Join('|', Levels.Keys),
+            Description = "Isolation level for the append model: strict-serializable (default), serializable or "
+                + "snapshot-isolation.",
+            HelpName = "level",
             DefaultValueFactory = _ => "strict-serializable",
         };
         level.AcceptOnlyFromAmong([.. Levels.Keys]);
         Option<string> format = Common.Format();
         var verb = new Verb(
             "check",
-            "Compare what clients saw with what they were promised. Exit code 0 if it fits, 12 if it cannot be, 2 if the file is no history.",
+            "Check a recorded history against a consistency model. Exit code 0 if it conforms, 12 if it violates the "
+            + "model, 2 if the file is not a history.",
             "quorate check history.jsonl", "quorate check history.jsonl --model set --format json",
             "quorate check history.jsonl --model append --level snapshot-isolation")
         {
@@ -53,7 +58,9 @@ internal static class CheckCommand
                 IModel chosen = Choose(path, parsed.GetValue(model), history);
                 if (history.Operations.Count == 0)
                 {
-                    throw new CliException(ExitCode.Precondition, $"{path} holds no operation, so there is nothing to check; did the recorder run?");
+                    throw new CliException(
+                        ExitCode.Precondition,
+                        $"{path} contains no operations, so there is nothing to check. Check that the recorder ran.");
                 }
 
                 Verdict verdict = chosen.Check(history, new CheckOptions
@@ -88,7 +95,8 @@ internal static class CheckCommand
         }
 
         return history.Model is null
-            ? throw new CliException(ExitCode.Usage, $"{path} does not say its model; name one with --model: {known}.")
+            ? throw new CliException(
+                ExitCode.Usage, $"{path} does not name its model; choose one with --model: {known}.")
             : Models.Find(history.Model) ?? throw new CliException(
                 ExitCode.Usage, $"{path}:1: \"model\" is \"{history.Model}\", which is none of {known}; name one with --model.");
     }
@@ -129,7 +137,7 @@ internal static class CheckCommand
             if (verdict.Violations.Count > MostShown)
             {
                 output.WriteLine();
-                output.WriteLine($"and {verdict.Violations.Count - MostShown} more; --format json tells all of them.");
+                output.WriteLine($"and {verdict.Violations.Count - MostShown} more; --format json prints all of them.");
             }
         }
 

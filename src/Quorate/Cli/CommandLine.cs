@@ -18,6 +18,7 @@ using Quorate.Keyspaces;
 using Quorate.Kv;
 using Quorate.Leases;
 using Quorate.Locks;
+using Quorate.Maintenance;
 using Quorate.Members;
 using Quorate.Migrate;
 using Quorate.Placements;
@@ -35,7 +36,8 @@ internal static class CommandLine
     public static RootCommand Create(Catalog? catalog = null)
     {
         var root = new RootCommand(
-            "Quorate: replicated state, served over the etcd v3 API. 'quorate dev' runs a cluster of three to play with.")
+            "Quorate is a Raft-replicated data store that serves the etcd, Redis and Kafka protocols, each from its "
+            + "own keyspaces. To try it, run 'quorate dev', which starts a local cluster of three members.")
         {
             DevCommand.Create(),
             StartCommand.Create(),
@@ -56,6 +58,8 @@ internal static class CommandLine
             UserCommand.Create(),
             RoleCommand.Create(),
             AuthCommand.Create(),
+            AlarmCommand.Create(),
+            DefragCommand.Create(),
             SnapshotCommand.Create(),
             RestoreCommand.Create(catalog ?? DoorTable.Kinds.Catalog),
             BackupCommand.Create(),
@@ -93,7 +97,7 @@ internal static class CommandLine
         ParseResult parsed = Create(catalog).Parse(args);
         if (parsed.Errors.Count > 0 && parsed.Action is ParseErrorAction)
         {
-            foreach (System.CommandLine.Parsing.ParseError problem in parsed.Errors) { error.WriteLine(problem.Message); }
+            foreach (string problem in UsageErrors.Of(parsed)) { error.WriteLine(problem); }
             error.WriteLine($"See 'quorate {Path(parsed.CommandResult)}--help'.");
             return (int)ExitCode.Usage;
         }
@@ -104,6 +108,7 @@ internal static class CommandLine
             return (int)ExitCode.Usage;
         }
 
+        foreach (string warning in UsageErrors.Warnings(parsed)) { error.WriteLine(warning); }
         return await Guard(
             () => parsed.InvokeAsync(new InvocationConfiguration
             {

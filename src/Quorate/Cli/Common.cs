@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.CommandLine;
 using Quorate.Client.Calls;
 using Quorate.Settings;
@@ -12,7 +13,7 @@ internal static class Common
     {
         var option = new Option<string>("--format", "-f")
         {
-            Description = "text for people, json for programs.",
+            Description = "Output format. Default: text.",
             DefaultValueFactory = _ => "text",
             HelpName = "text|json",
         };
@@ -29,28 +30,37 @@ internal static class Common
     /// <summary>The same for verbs that are about the whole cluster: without <c>--keyspace</c>.</summary>
     public static EndpointsOption ClusterEndpoints() => new(hasKeyspace: false);
 
-    /// <summary><c>--timeout seconds</c>.</summary>
+    /// <summary><c>--timeout</c>, in seconds.</summary>
     public static Option<double> Timeout(double seconds = 7) => new("--timeout")
     {
         // etcd's servers give up after 5 s and two election timeouts; waiting less would hide their answer.
-        Description = $"Seconds to wait for an answer. Default: {seconds}.",
-        HelpName = "seconds",
+        Description = "How long to wait, such as 500ms or 2m. A plain number means seconds. "
+            + $"Default: {DurationText.Format(TimeSpan.FromSeconds(seconds))}.",
+        HelpName = "duration",
+        CustomParser = Quantity.Seconds,
         DefaultValueFactory = _ => seconds,
     };
 
     /// <summary>The endpoints as URLs. <c>host:port</c> means http or, when something of TLS is given, https, as in etcdctl.</summary>
     /// <exception cref="CliException">One cannot be read.</exception>
     public static Uri[] EndpointUris(ParseResult parsed, EndpointsOption endpoints) =>
-        EndpointUris(parsed.GetValue(endpoints)!, endpoints.HasTls(parsed));
+        EndpointUris(endpoints.Name, parsed.GetValue(endpoints)!, endpoints.HasTls(parsed));
 
-    /// <summary>The same, for a list given elsewhere.</summary>
+    /// <summary>The same for the value of another flag.</summary>
     /// <exception cref="CliException">One cannot be read.</exception>
-    public static Uri[] EndpointUris(string text, bool preferTls)
-    {
-        string[] parts = text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
-        if (parts.Length == 0) { throw new CliException(ExitCode.Usage, "--endpoints is empty; name at least one URL."); }
-        return [.. parts.Select(p => EndpointUri(p, preferTls))];
-    }
+    public static Uri[] EndpointUris(string flag, string text, bool preferTls) =>
+        [.. Addresses(flag, text, AddressForm.Client with { PrefersTls = preferTls }).Select(url => new Uri(url))];
+
+    /// <summary>Parses comma-separated addresses into complete URLs.</summary>
+    /// <exception cref="CliException">One cannot be read.</exception>
+    public static string[] Addresses(string flag, string text, AddressForm form) =>
+        AddressText.TryParseList(flag, text, form, out ImmutableArray<ServerUrl> urls, out string? problem)
+            ? [.. urls.Select(static url => url.Text)]
+            : throw new CliException(ExitCode.Usage, problem);
+
+    /// <summary>The name or alias of an option that the user typed.</summary>
+    public static string TypedName(ParseResult parsed, Option option) =>
+        parsed.GetResult(option)?.IdentifierToken?.Value ?? option.Name;
 
     /// <summary>Creates a client of the endpoints.</summary>
     /// <param name="parsed">The command line.</param>
@@ -67,13 +77,5 @@ internal static class Common
         return seconds is > 0 and <= 86_400
             ? TimeSpan.FromSeconds(seconds)
             : throw new CliException(ExitCode.Usage, $"--timeout is {seconds}; it must be more than 0 and at most 86400 seconds.");
-    }
-
-    private static Uri EndpointUri(string text, bool preferTls)
-    {
-        string url = text.Contains("://", StringComparison.Ordinal) ? text : (preferTls ? "https://" : "http://") + text;
-        return ServerUrl.TryParse(url, out ServerUrl? parsed) is { } problem
-            ? throw new CliException(ExitCode.Usage, $"--endpoints {problem}.")
-            : new Uri(parsed!.Text);
     }
 }

@@ -37,10 +37,10 @@ internal static class CompletionsCommand
     /// <summary>Creates the verb.</summary>
     public static Command Create()
     {
-        var shell = new Argument<string>("shell") { Description = "bash, zsh or fish." };
+        var shell = new Argument<string>("shell") { Description = "The shell to print the script for." };
         shell.AcceptOnlyFromAmong("bash", "zsh", "fish");
         var verb = new Verb(
-            "completions", "Print a script that completes verbs and options in a shell.",
+            "completions", "Print a shell completion script.",
             "quorate completions bash > /etc/bash_completion.d/quorate", "source <(quorate completions zsh)",
             "quorate completions fish > ~/.config/fish/completions/quorate.fish")
         {

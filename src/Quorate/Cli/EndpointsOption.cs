@@ -12,20 +12,22 @@ namespace Quorate.Cli;
 /// </summary>
 internal sealed class EndpointsOption : Option<string>
 {
-    private readonly Option<string?> _cacert = File("--cacert", "Authorities that servers' certificates must come from, PEM. Default: this machine's.");
-    private readonly Option<string?> _cert = File("--cert", "Certificate to show to servers that ask for one, PEM.");
-    private readonly Option<string?> _key = File("--key", "Private key of --cert, PEM.");
+    private readonly Option<string?> _cacert = File(
+        "--cacert", "CA certificates (PEM) that verify the servers. Default: the system's trust store.");
+    private readonly Option<string?> _cert = File("--cert", "Client certificate (PEM), for servers that require one.");
+    private readonly Option<string?> _key = File("--key", "Private key (PEM) of --cert.");
 
     private readonly Option<bool> _skipVerify = new("--insecure-skip-tls-verify")
     {
-        Description = "Take any certificate of a server: for tests only.",
+        Description = "Do not verify the servers' certificates. Use this only for tests.",
         DefaultValueFactory = _ => Variable("--insecure-skip-tls-verify") is "true" or "1",
     };
 
     private readonly Option<string?>? _keyspace;
     private readonly Option<string?> _user = new("--user")
     {
-        Description = "User to log in as. Default: QUORATE_USER. The password: behind the colon, QUORATE_PASSWORD, or asked for on the terminal.",
+        Description = "User to authenticate as. The password comes from after the colon, from QUORATE_PASSWORD or from "
+            + "a prompt. Default: QUORATE_USER.",
         HelpName = "name[:password]",
         DefaultValueFactory = _ => Variable("--user"),
     };
@@ -40,14 +42,15 @@ internal sealed class EndpointsOption : Option<string>
         {
             _keyspace = new("--keyspace")
             {
-                Description = "Keyspace to ask. Default: QUORATE_KEYSPACE, else the one that the endpoints' ports serve.",
+                Description = "Keyspace to use. Default: QUORATE_KEYSPACE, or the keyspace that the endpoints serve.",
                 HelpName = "name",
                 DefaultValueFactory = _ => Variable("--keyspace"),
             };
         }
 
-        Description = "Servers to ask, separated by commas. Default: QUORATE_ENDPOINTS, else http://127.0.0.1:2379.";
-        HelpName = "urls";
+        Description = "Comma-separated server addresses: URL, HOST:PORT, HOST or PORT. Default: QUORATE_ENDPOINTS, or "
+            + "http://127.0.0.1:2379.";
+        HelpName = "addresses";
         DefaultValueFactory = _ => Variable("--endpoints") ?? "http://127.0.0.1:2379";
     }
 
@@ -70,7 +73,9 @@ internal sealed class EndpointsOption : Option<string>
     public string? Keyspace(ParseResult parsed) => _keyspace is null || parsed.GetValue(_keyspace) is not { } name ? null
         : KeyspaceRules.IsName(name) ? name
         : throw new CliException(
-            ExitCode.Usage, $"--keyspace is '{name}'; a keyspace's name is 1 to {KeyspaceRules.MaxNameLength} of a-z, 0-9, '.', '-' and '_', a letter or digit first.");
+            ExitCode.Usage,
+            $"--keyspace is '{name}'; a keyspace name has 1 to {KeyspaceRules.MaxNameLength} characters (a-z, 0-9, "
+            + "'.', '-' and '_') and starts with a letter or digit.");
 
     /// <summary>True if anything of TLS was asked for.</summary>
     public bool HasTls(ParseResult parsed) =>
@@ -82,7 +87,11 @@ internal sealed class EndpointsOption : Option<string>
     {
         if (!HasTls(parsed)) { return null; }
         (string? cert, string? key) = (parsed.GetValue(_cert), parsed.GetValue(_key));
-        if (cert is null != key is null) { throw new CliException(ExitCode.Usage, "--cert and --key belong together; one is missing."); }
+        if (cert is null != key is null)
+        {
+            throw new CliException(ExitCode.Usage, "--cert and --key must be given together.");
+        }
+
         try
         {
             return ClientTls.Options(parsed.GetValue(_cacert), cert, key, parsed.GetValue(_skipVerify));

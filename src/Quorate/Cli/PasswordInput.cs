@@ -15,8 +15,11 @@ internal static class PasswordInput
     {
         (string name, string? given) = Split(text);
         if (name.Length == 0) { throw new CliException(ExitCode.Usage, $"{option} has no name; give NAME or NAME:PASSWORD."); }
-        return new UserLogin(name, given ?? password ?? FromTerminal($"Password of {name}: ") ?? throw new CliException(
-            ExitCode.Usage, $"{option} {name} has no password; give {option} {name}:PASSWORD, set QUORATE_PASSWORD, or call from a terminal."));
+        password = given ?? password ?? FromTerminal($"Password for {name}: ") ?? throw new CliException(
+            ExitCode.Usage,
+            $"{option} {name} has no password; give {option} {name}:PASSWORD, set QUORATE_PASSWORD, or run the command "
+            + "in a terminal.");
+        return new UserLogin(name, password);
     }
 
     /// <summary>The name, and what is behind the first colon; null without one.</summary>
@@ -27,13 +30,17 @@ internal static class PasswordInput
     /// <exception cref="CliException">The two differ, or there is none.</exception>
     public static string New(string user)
     {
-        if (FromTerminal($"New password of {user}: ") is not { } typed)
+        if (FromTerminal($"New password for {user}: ") is not { } typed)
         {
             return Console.In.ReadLine() ?? throw new CliException(
-                ExitCode.Usage, "there is no password; give it on the standard input, or call from a terminal. Nothing was done.");
+                ExitCode.Usage,
+                "No password was given. Pass it on standard input, or run the command in a terminal. Nothing was "
+                + "changed.");
         }
 
-        return FromTerminal("The same again: ") == typed ? typed : throw new CliException(ExitCode.Usage, "the two are not the same. Nothing was done.");
+        return FromTerminal("Repeat the password: ") == typed
+            ? typed
+            : throw new CliException(ExitCode.Usage, "The passwords do not match. Nothing was changed.");
     }
 
     // Null if nobody sits there. Asked for beside the standard output, which may be a pipe.

@@ -12,7 +12,7 @@ internal static class VersionCommand
     {
         Option<string> format = Common.Format();
         var verb = new Verb(
-            "version", "Print the version, the commit it was built from, .NET and the operating system.",
+            "version", "Print the version, build commit, .NET runtime and operating system.",
             "quorate version", "quorate version --format json")
         {
             format,

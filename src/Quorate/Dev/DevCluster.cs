@@ -58,7 +58,8 @@ internal sealed class DevCluster : IDisposable
             if (Nodes.FirstOrDefault(n => n.ExitCode is not null) is { } ended)
             {
                 throw new CliException(
-                    ExitCode.Failed, $"{ended.Name} ended with code {ended.ExitCode}:\n{ended.LogTail()}\nIts log: {ended.LogPath}");
+                    ExitCode.Failed,
+                    $"{ended.Name} exited with code {ended.ExitCode}:\n{ended.LogTail()}\nIts log: {ended.LogPath}");
             }
 
             if (Stopwatch.GetElapsedTime(started) > timeout)

@@ -24,28 +24,53 @@ internal static class DevCommand
     /// <summary>Creates the verb.</summary>
     public static Command Create()
     {
-        var nodes = new Option<int>("--nodes", "-n") { Description = "Nodes, 1 to 5. Default: 3.", DefaultValueFactory = _ => 3 };
+        var nodes = new Option<int>("--nodes", "-n")
+        {
+            Description = "Number of members, 1 to 5. Default: 3.",
+            DefaultValueFactory = _ => 3,
+        };
         var dataDir = new Option<string?>("--data-dir")
         {
-            Description = "Where to keep data and logs. Default: a temporary directory, removed at the end.",
+            Description = "Directory for data and logs. Default: a temporary directory that is removed on exit.",
             HelpName = "path",
         };
-        var direct = new Option<bool>("--direct") { Description = "Link the nodes without the relays by which links are cut and slowed; for measuring." };
-        var trace = new Option<bool>("--trace") { Description = "Trace requests: the page shows where the time of each went, on all nodes." };
+        var portOffset = new Option<int>("--port-offset")
+        {
+            Description = "Add this number to all default ports: with 100, the first member's etcd port is 2479. "
+                + "A cluster in an existing --data-dir keeps its ports. Default: 0.",
+            HelpName = "number",
+        };
+        var direct = new Option<bool>("--direct")
+        {
+            Description = "Connect the members directly, without the relays that inject network faults. Use this for "
+                + "benchmarks.",
+        };
+        var trace = new Option<bool>("--trace")
+        {
+            Description = "Trace all requests. The dashboard shows where each request spent its time on all members.",
+        };
         var steps = new Option<string?>("--steps")
         {
-            Description = "Do the steps of a run of the lab again, say what came of it, and stop. Exit code 12: a promise was broken.",
+            Description = "Replay a run exported from the lab, print the result and exit. Exit code 12 if a guarantee "
+                + "was violated.",
             HelpName = "run.json",
         };
-        var noKeys = new Option<bool>("--no-keys") { Description = "Do not read keys; for scripts." };
-        var exitAfter = new Option<double?>("--exit-after") { Description = "Stop this many seconds after being ready.", HelpName = "seconds" };
+        var noKeys = new Option<bool>("--no-keys") { Description = "Ignore the keyboard. Use this in scripts." };
+        var exitAfter = new Option<double?>("--exit-after")
+        {
+            Description = "Exit this long after the cluster is ready. A plain number means seconds.",
+            HelpName = "duration",
+            CustomParser = static given => Quantity.Seconds(given),
+        };
         var verb = new Verb(
             "dev",
-            "Run a cluster on this machine, each node a process of its own, and a page that shows it, and breaks it. "
-            + "Keys: k kills the leader, r restarts dead nodes, i isolates the leader, m mends all, q quits.",
-            "quorate dev", "quorate dev --nodes 1", "quorate dev --data-dir ./play --no-keys --exit-after 30", "quorate dev --steps run.json --no-keys")
+            "Run a local development cluster with a dashboard and a fault injection lab. Each member is a separate "
+            + "process. Press k to kill the leader, r to restart stopped members, i to isolate the leader, h to heal "
+            + "all faults, and q to quit.",
+            "quorate dev", "quorate dev --nodes 1 --port-offset 100",
+            "quorate dev --data-dir ./play --no-keys --exit-after 30", "quorate dev --steps run.json --no-keys")
         {
-            nodes, dataDir, direct, trace, steps, noKeys, exitAfter,
+            nodes, dataDir, portOffset, direct, trace, steps, noKeys, exitAfter,
         };
         verb.SetAction(async parsed =>
         {
@@ -57,17 +82,27 @@ internal static class DevCommand
                 throw new CliException(ExitCode.Usage, $"--exit-after is {seconds}; it must be 0 to 86400 seconds.");
             }
 
+            int offset = parsed.GetValue(portOffset);
+            if (offset is < 0 or > DevPorts.MaxOffset)
+            {
+                throw new CliException(
+                    ExitCode.Usage, $"--port-offset is {offset}; it must be 0 to {DevPorts.MaxOffset}.");
+            }
+
             TimeSpan? after = parsed.GetValue(exitAfter) is { } s ? TimeSpan.FromSeconds(s) : null;
             using var signals = new StopSignals();
             bool hasKeys = !parsed.GetValue(noKeys) && !Console.IsInputRedirected;
             var screen = new DevScreen(parsed.InvocationConfiguration.Output, isTerminal: !Console.IsOutputRedirected, hasKeys);
-            return (int)await RunAsync(count, parsed.GetValue(dataDir), parsed.GetValue(direct), parsed.GetValue(trace), run, after, screen, signals);
+            return (int)await RunAsync(
+                count, offset, parsed.GetValue(dataDir), parsed.GetValue(direct), parsed.GetValue(trace), run, after,
+                screen, signals);
         });
         return verb;
     }
 
     private static async Task<ExitCode> RunAsync(
-        int count, string? dataDir, bool isDirect, bool isTraced, RunFile? run, TimeSpan? exitAfter, DevScreen screen, StopSignals signals)
+        int count, int portOffset, string? dataDir, bool isDirect, bool isTraced, RunFile? run, TimeSpan? exitAfter,
+        DevScreen screen, StopSignals signals)
     {
         ExitCode outcome = ExitCode.Ok;
         string directory = dataDir is null
@@ -77,7 +112,7 @@ internal static class DevCommand
         {
             using FileStream? turn = await DevPorts.TakeTurnAsync(signals.Token);
             var remarks = new List<string>();
-            NodePorts[] ports = DevPorts.Choose(count, dataDir is null ? null : directory, remarks);
+            NodePorts[] ports = DevPorts.Choose(count, portOffset, dataDir is null ? null : directory, remarks);
             foreach (string remark in remarks) { screen.Line(remark); }
             using var cluster = new DevCluster(ports, directory, isDirect || count == 1, isTraced);
             if (run is not null) { RunReplay.Check(run, new ProcessLab(cluster)); }
@@ -92,7 +127,12 @@ internal static class DevCommand
                 var load = new ProcessLoad(processes);
                 await using var lab = new LabHost(processes, load);
                 using var keys = new KeyRelay(cluster);
-                var options = new DashboardOptions { Ports = [PageAt(DevPorts.Dashboard())], Source = lab, Routes = [.. lab.Routes, .. new LessonRoutes(lab.Routes, processes.LoadUrls).All, .. keys.Routes] };
+                var options = new DashboardOptions
+                {
+                    Ports = [PageAt(DevPorts.Dashboard(portOffset))],
+                    Source = lab,
+                    Routes = [.. lab.Routes, .. new LessonRoutes(lab.Routes, processes.LoadUrls).All, .. keys.Routes],
+                };
                 await using DoorHost host = await ServeAsync(options, signals.Token);
                 screen.Ready(cluster, Stopwatch.GetElapsedTime(started), ((DashboardServer)host.Doors[0]).LinkOf(host.Addresses[0].Port));
                 using RunReplay? replay = run is null ? null : new RunReplay(run, processes, load);
@@ -141,8 +181,8 @@ internal static class DevCommand
             if (key == 'q') { return; }
             LabStep[] steps = StepsOf(key, cluster);
             foreach (LabStep step in steps) { screen.Line((await lab.DoQuietlyAsync(step)).Sentence); }
-            if (key == 'r' && steps.Length == 0) { screen.Line("all nodes run"); }
-            while (lab.News.TryDequeue(out string? news)) { screen.Line($"in the page: {news}"); }
+            if (key == 'r' && steps.Length == 0) { screen.Line("all nodes are running"); }
+            while (lab.News.TryDequeue(out string? news)) { screen.Line($"from the dashboard: {news}"); }
             bool isOver = replay is { IsOver: true };
             while (replay is not null && replay.Lines.TryDequeue(out string? told)) { screen.Line(told); }
             if (isOver) { return; }
@@ -152,7 +192,10 @@ internal static class DevCommand
                 if (node.IsRunning) { ended.Remove(node); }
                 else if (ended.Add(node))
                 {
-                    screen.Line(string.Create(CultureInfo.InvariantCulture, $"{node.Name} ended with code {node.ExitCode}; its log: {node.LogPath}"));
+                    screen.Line(
+                        string.Create(
+                            CultureInfo.InvariantCulture,
+                            $"{node.Name} exited with code {node.ExitCode}; its log: {node.LogPath}"));
                 }
             }
 
@@ -171,7 +214,7 @@ internal static class DevCommand
     {
         'k' => [new(LabActions.Kill, Node: "leader")],
         'i' => [new(LabActions.Isolate, Node: "leader")],
-        'm' => [new(LabActions.Mend)],
+        'h' or 'm' => [new(LabActions.Mend)],
         'r' => [.. cluster.Nodes.Where(static node => !node.IsRunning).Select(static node => new LabStep(LabActions.Restart, Node: node.Name))],
         _ => [],
     };

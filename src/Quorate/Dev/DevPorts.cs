@@ -19,6 +19,9 @@ internal readonly record struct NodePorts(int Client, int Peer, ImmutableArray<i
 /// <summary>Chooses ports: the usual ones of etcd's examples, or free ones where those are taken.</summary>
 internal static class DevPorts
 {
+    /// <summary>The largest <c>--port-offset</c>. It leaves all ports of the first node valid.</summary>
+    public const int MaxOffset = 50_000;
+
     private const string FileName = "dev.json";
 
     private static readonly TimeSpan LongestTurn = TimeSpan.FromSeconds(20);
@@ -48,10 +51,11 @@ internal static class DevPorts
 
     /// <summary>Chooses ports for a cluster.</summary>
     /// <param name="nodes">How many nodes.</param>
+    /// <param name="portOffset">Added to all default ports.</param>
     /// <param name="directory">A directory that outlives this run, or null. Its ports are kept: the ids of the members come from them.</param>
     /// <param name="remarks">Gets a sentence for each port that is not the usual one.</param>
     /// <exception cref="CliException">The directory's ports are taken, or it was made for another number of nodes.</exception>
-    public static NodePorts[] Choose(int nodes, string? directory, List<string> remarks)
+    public static NodePorts[] Choose(int nodes, int portOffset, string? directory, List<string> remarks)
     {
         var used = new HashSet<int>();
         if (directory is not null && Kept(directory) is { } kept)
@@ -63,35 +67,39 @@ internal static class DevPorts
             }
 
             // The ids of the members do not come from this one, and the first release wrote none.
-            kept = [.. kept.Select((p, i) => p with { Kinds = KindPorts(i, p.Kinds, used, remarks) })];
+            kept =
+            [
+                .. kept.Select((p, i) => p with { Kinds = KindPorts(portOffset + Offset(i), p.Kinds, used, remarks) }),
+            ];
             int[] taken = [.. kept.SelectMany(p => new[] { p.Client, p.Peer }).Where(p => !IsFree(p))];
             return taken.Length == 0 ? kept : throw new CliException(
                 ExitCode.Precondition,
-                $"the cluster in {directory} was made with port {string.Join(", ", taken)}, now taken by another program; free it, or use another directory.");
+                $"the cluster in {directory} uses port {string.Join(", ", taken)}, which another program has taken; "
+                + "free the port or use another directory.");
         }
 
         NodePorts[] ports = [.. Enumerable.Range(0, nodes).Select(i =>
         {
-            int offset = Offset(i);
+            int offset = portOffset + Offset(i);
             return new NodePorts(
                 FreeOr(2379 + offset, used, remarks), FreeOr(2380 + offset, used, remarks),
-                KindPorts(i, kept: [], used, remarks));
+                KindPorts(offset, kept: [], used, remarks));
         })];
         if (directory is not null) { Keep(directory, ports); }
         return ports;
     }
 
     /// <summary>Where the dashboard listens: beside etcd's ports, or 0, for a free one.</summary>
-    public static int Dashboard() => IsFree(2378) ? 2378 : 0;
+    public static int Dashboard(int portOffset) => IsFree(2378 + portOffset) ? 2378 + portOffset : 0;
 
     // 2379, 22379, 32379, ... as in etcd's Procfile.
     private static int Offset(int node) => node == 0 ? 0 : (node + 1) * 10_000;
 
     private static ImmutableArray<int> KindPorts(
-        int node, ImmutableArray<int> kept, HashSet<int> used, List<string> remarks) =>
+        int offset, ImmutableArray<int> kept, HashSet<int> used, List<string> remarks) =>
     [
         .. DoorTable.Kinds.All.Select((kind, i) =>
-            FreeOr(kept.ElementAtOrDefault(i) > 0 ? kept[i] : kind.Schemes[0].UsualPort + Offset(node), used, remarks)),
+            FreeOr(kept.ElementAtOrDefault(i) > 0 ? kept[i] : kind.Schemes[0].UsualPort + offset, used, remarks)),
     ];
 
     private static int FreeOr(int usual, HashSet<int> used, List<string> remarks)

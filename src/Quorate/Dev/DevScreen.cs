@@ -47,7 +47,7 @@ internal sealed class DevScreen
     {
         string first = cluster.Nodes[0].ClientUrl;
         Line(string.Create(CultureInfo.InvariantCulture, $"ready after {took.TotalSeconds:0.0} s"));
-        Line($"See it work, and make it fail: {page}");
+        Line($"Dashboard and lab: {page}");
         Line("");
         foreach (DevNode node in cluster.Nodes)
         {
@@ -65,7 +65,10 @@ internal sealed class DevScreen
         Line($"  quorate bench put --clients 64 --endpoints {cluster.Endpoints}");
         Line($"  curl -s {first}/version");
         Line("");
-        Line(_hasKeys ? "Keys: k kill -9 the leader, r restart dead nodes, i isolate the leader, m mend all, q quit" : "Ctrl-C stops all nodes.");
+        Line(
+            _hasKeys
+                ? "Keys: k kill -9 the leader, r restart dead nodes, i isolate the leader, h heal all faults, q quit"
+                : "Ctrl-C stops all nodes.");
     }
 
     /// <summary>Shows the state: in place on a terminal; else a line when it changes, and every 5 s while there are writes.</summary>

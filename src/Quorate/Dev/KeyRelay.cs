@@ -42,7 +42,7 @@ internal sealed class KeyRelay : IDisposable
         // With users on, nodes do not tell us who leads: then any that runs.
         if ((_cluster.Leader ?? _cluster.Nodes.FirstOrDefault(static node => node.Status is not null) ?? _cluster.Nodes.FirstOrDefault(static node => node.IsRunning)) is not { } node)
         {
-            return DashboardAnswer.Refuse(StatusCodes.Status503ServiceUnavailable, "No node answers now.");
+            return DashboardAnswer.Refuse(StatusCodes.Status503ServiceUnavailable, "No member is responding.");
         }
 
         try
@@ -59,7 +59,9 @@ internal sealed class KeyRelay : IDisposable
         }
         catch (Exception e) when (e is HttpRequestException or IOException || (e is OperationCanceledException && !request.Stop.IsCancellationRequested))
         {
-            return DashboardAnswer.Refuse(StatusCodes.Status503ServiceUnavailable, $"{node.Name} does not answer; whether anything was done is not known.");
+            return DashboardAnswer.Refuse(
+                StatusCodes.Status503ServiceUnavailable,
+                $"{node.Name} is not responding. The outcome of the request is unknown.");
         }
     }
 }

@@ -22,8 +22,9 @@ internal static class DiskChecks
         if (RealFileSystem.Objection(root) is { } objection)
         {
             yield return Finding.Problem(
-                "data-directory", $"{root} cannot be written: {objection.Message}", "everything that is acknowledged is stored there",
-                "name another one with --data-dir, or change its owner or rights");
+                "data-directory", $"{root} cannot be written: {objection.Message}",
+                "the server stores all acknowledged writes there",
+                "choose another directory with --data-dir, or change its owner or permissions");
             yield break;
         }
 
@@ -33,7 +34,9 @@ internal static class DiskChecks
         if (space is { } room) { yield return Room(existing, room); }
         TimeSpan[]? times = Measure(() => TimeSyncs(existing));
         yield return times is null
-            ? Finding.Problem("fsync", $"a file in {existing} cannot be written and synced", "no write could be acknowledged", "look at the disk: dmesg, mount, df")
+            ? Finding.Problem(
+                "fsync", $"a file in {existing} cannot be written and flushed to disk",
+                "no write could be acknowledged", "check the disk with dmesg, mount and df")
             : Sync(times);
     }
 
@@ -42,8 +45,10 @@ internal static class DiskChecks
     {
         (TimeSpan half, TimeSpan most) = (times[times.Length / 2], times[times.Length * 99 / 100]);
         string what = string.Create(
-            CultureInfo.InvariantCulture, $"a synced write takes {half.TotalMilliseconds:0.00} ms, one in a hundred {most.TotalMilliseconds:0.00} ms");
-        const string Why = "each write waits for the log of a majority to be synced, and a leader that waits too long is taken for dead";
+            CultureInfo.InvariantCulture,
+            $"write and fsync latency: p50 {half.TotalMilliseconds:0.00} ms, p99 {most.TotalMilliseconds:0.00} ms");
+        const string Why = "each write waits for an fsync on a quorum, and a leader that stalls too long is considered "
+            + "failed";
 
         // etcd's guide wants 99 of 100 below 10 ms; a tenth of a second is a heartbeat.
         return most.TotalMilliseconds switch
@@ -58,26 +63,35 @@ internal static class DiskChecks
     public static Finding Room(string path, DiskSpace space)
     {
         long reserve = Math.Min(Reserve, space.TotalBytes / 10);
-        string what = $"{space.FreeBytes >> 20} MiB of {space.TotalBytes >> 20} MiB are free where {path} is";
+        string what = $"{space.FreeBytes >> 20} MiB of {space.TotalBytes >> 20} MiB are free on the disk of {path}";
         return space.FreeBytes < reserve
-            ? Finding.Problem("disk-space", what, $"below {reserve >> 20} MiB writes are refused", "make room, or move the data directory to a larger disk")
+            ? Finding.Problem(
+                "disk-space", what, $"below {reserve >> 20} MiB the server rejects writes",
+                "free some space, or move the data directory to a larger disk")
             : space.FreeBytes < 8 * reserve
-                ? Finding.Warning("disk-space", what, $"below {reserve >> 20} MiB writes are refused; merging tables needs room for a while", "make room")
+                ? Finding.Warning(
+                    "disk-space", what,
+                    $"below {reserve >> 20} MiB the server rejects writes; compaction needs temporary space",
+                    "free some space")
                 : Finding.Ok("disk-space", what);
     }
 
     private static Finding State(string root)
     {
         const string Check = "data-directory";
-        if (!Directory.Exists(root)) { return Finding.Ok(Check, $"{root} is not there yet; the server creates it"); }
+        if (!Directory.Exists(root)) { return Finding.Ok(Check, $"{root} does not exist yet; the server creates it"); }
         string[] names = [.. Directory.EnumerateFileSystemEntries(root).Select(p => Path.GetFileName(p)!)];
-        if (names.Length == 0) { return Finding.Ok(Check, $"{root} is empty; the server begins a new store in it"); }
+        if (names.Length == 0) { return Finding.Ok(Check, $"{root} is empty; the server creates a new store in it"); }
         if (!names.Contains(DataDirectoryLock.FileName))
         {
             return Directory.Exists(Path.Combine(root, "member"))
                 ? Finding.Problem(
-                    Check, $"{root} holds the files of an etcd member", "they are not ours and are not read", "name an empty directory, and move the data over with etcd's clients")
-                : Finding.Warning(Check, $"{root} holds {names.Length} files that are not a server's", "a server shares its directory with nobody", "name an empty directory");
+                    Check, $"{root} holds the files of an etcd member", "Quorate does not read etcd's data directory",
+                    "choose an empty directory, and import the data with 'quorate migrate from-etcd' or 'quorate "
+                    + "restore'")
+                : Finding.Warning(
+                    Check, $"{root} holds {names.Length} files that do not belong to a server",
+                    "a server needs a directory of its own", "choose an empty directory");
         }
 
         try
@@ -90,7 +104,8 @@ internal static class DiskChecks
         }
 
         long bytes = Directory.EnumerateFiles(root, "*", SearchOption.AllDirectories).Sum(f => new FileInfo(f).Length);
-        return Finding.Ok(Check, $"{root} holds a stopped server's {bytes >> 20} MiB; 'quorate inspect' reads them");
+        return Finding.Ok(
+            Check, $"{root} holds {bytes >> 20} MiB of a stopped server; 'quorate inspect' can read the files");
     }
 
     // In a file of its own that has no name any more when the first byte is written: nothing stays, however this ends.

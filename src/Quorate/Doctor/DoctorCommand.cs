@@ -17,9 +17,10 @@ internal static class DoctorCommand
         Option<string> format = Common.Format();
         var verb = new Verb(
             "doctor",
-            "Check this machine and a server's settings, given as for 'quorate start': limits, memory, clock, disk space, time of a synced write, "
-            + "data directory, ports, certificates, the other members. Each finding says what, why, and what next. Changes nothing. "
-            + "Exit code 10 if there is a problem.",
+            "Diagnose this machine and a server's settings. Give the settings as for 'quorate start'. The checks cover "
+            + "file limits, memory, the clock, disk space, fsync latency, the data directory, ports, certificates and "
+            + "the other members. Each finding explains its cause and what to do. The command changes nothing. Exit "
+            + "code 10 if it finds a problem.",
             "quorate doctor", "quorate doctor --config /etc/quorate.json", "quorate doctor --data-dir /var/lib/quorate --format json")
         {
             format,

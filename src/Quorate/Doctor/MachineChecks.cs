@@ -15,12 +15,16 @@ internal static partial class MachineChecks
     /// <summary>Judges the limit of open files; -1 means unknown.</summary>
     public static Finding Files(long most) => most switch
     {
-        < 0 => Finding.Ok("file-limit", "the system does not tell its limit"),
+        < 0 => Finding.Ok("file-limit", "the system does not report its limit"),
         < LeastFiles => Finding.Problem(
-            "file-limit", $"at most {most} files may be open", "clients may have half as many connections, and tables have to be closed and opened again all the time",
+            "file-limit", $"at most {most} files may be open",
+            "client connections are limited to half of that, and the server must constantly close and reopen table "
+            + "files",
             "raise it: LimitNOFILE=65536 in the unit file, or ulimit -n 65536"),
         < EnoughFiles => Finding.Warning(
-            "file-limit", $"at most {most} files may be open", "clients may have half as many connections; a server with more files takes up to 10,000 a port",
+            "file-limit", $"at most {most} files may be open",
+            "client connections are limited to half of that; with a higher limit, a server accepts up to 10,000 per "
+            + "port",
             "raise it: LimitNOFILE=65536 in the unit file, or ulimit -n 65536"),
         _ => Finding.Ok("file-limit", $"{most} files may be open"),
     };
@@ -28,9 +32,10 @@ internal static partial class MachineChecks
     /// <summary>Judges the memory that this process may use, in bytes.</summary>
     public static Finding Memory(long bytes) => bytes < 512L << 20
         ? Finding.Warning(
-            "memory", $"{bytes >> 20} MiB may be used", "tables in memory, cache and requests in flight take some 300 MiB under load",
-            "give it more, or lower --mem-table-bytes")
-        : Finding.Ok("memory", $"{bytes >> 20} MiB may be used");
+            "memory", $"{bytes >> 20} MiB are available",
+            "memtables, caches and requests in flight need about 300 MiB under load",
+            "add memory, or lower --mem-table-bytes")
+        : Finding.Ok("memory", $"{bytes >> 20} MiB are available");
 
     /// <summary>Asks the kernel whether something keeps its clock.</summary>
     public static unsafe Finding Clock()
@@ -42,11 +47,12 @@ internal static partial class MachineChecks
         string now = DateTimeOffset.UtcNow.ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);
         return result switch
         {
-            < 0 => Finding.Ok("clock", $"{now} UTC; the kernel does not tell who keeps it"),
+            < 0 => Finding.Ok("clock", $"{now} UTC; the kernel does not report whether the clock is synchronized"),
             ClockIsNotKept => Finding.Warning(
-                "clock", $"{now} UTC, and nothing keeps it right", "certificates are judged by it and logs are compared by it; leases and reads do not need it",
+                "clock", $"{now} UTC, not synchronized",
+                "certificate validation and log timestamps depend on the clock; leases and reads do not",
                 "run an NTP client, such as chrony or systemd-timesyncd"),
-            _ => Finding.Ok("clock", $"{now} UTC, kept right"),
+            _ => Finding.Ok("clock", $"{now} UTC, synchronized"),
         };
     }
 

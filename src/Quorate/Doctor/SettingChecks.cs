@@ -18,16 +18,31 @@ internal static class SettingChecks
     {
         foreach (string problem in problems)
         {
-            yield return Finding.Problem("settings", problem, "the server does not start", "change the setting; 'quorate start --help' tells each one");
+            yield return Finding.Problem(
+                "settings", problem, "the server does not start",
+                "change the setting; 'quorate start --help' describes all settings");
         }
 
         if (problems.Count > 0) { yield break; }
-        foreach (string warning in settings.Warnings()) { yield return Finding.Warning("settings", warning, "the server starts with it", "change it if it is not meant"); }
-        if (BrowserRules.Danger(settings) is { } danger) { yield return Finding.Warning("browsers", danger, "only users with passwords keep it out, if there are any", BrowserRules.Advice); }
+        foreach (string warning in settings.Warnings())
+        {
+            yield return Finding.Warning(
+                "settings", warning, "the server starts anyway", "change the setting if this is not intended");
+        }
+
+        if (BrowserRules.Danger(settings) is { } danger)
+        {
+            yield return Finding.Warning(
+                "browsers", danger, "only password authentication, if it is enabled, prevents such access",
+                BrowserRules.Advice);
+        }
+
         if (settings.Members.Count() is var members && members > 1 && members % 2 == 0)
         {
             yield return Finding.Warning(
-                "settings", $"the cluster has {members} members", $"it bears the loss of {(members - 1) / 2}, as many as with {members - 1}", "use an odd number of members");
+                "settings", $"the cluster has {members} members",
+                $"it tolerates the loss of {(members - 1) / 2}, the same as a cluster of {members - 1}",
+                "use an odd number of members");
         }
 
         yield return Finding.Ok("settings", $"member {settings.Name} of {members}, data in {settings.DataDir}");
@@ -41,10 +56,12 @@ internal static class SettingChecks
         // While the server runs its ports are taken, by itself as far as can be told.
         foreach (string problem in problems.Where(p => !isRunning || !p.Contains("is taken", StringComparison.Ordinal)))
         {
-            yield return Finding.Problem("ports-and-files", problem, "the server does not start", "free the port or name another one; mend the file");
+            yield return Finding.Problem(
+                "ports-and-files", problem, "the server does not start",
+                "free the port or choose another one, or fix the file");
         }
 
-        if (problems.Length == 0) { yield return Finding.Ok("ports-and-files", "all addresses can be listened on"); }
+        if (problems.Length == 0) { yield return Finding.Ok("ports-and-files", "all listen addresses are available"); }
     }
 
     /// <summary>Until when certificates are good.</summary>
@@ -66,20 +83,24 @@ internal static class SettingChecks
     /// <summary>Until when the certificates in a file are good.</summary>
     public static Finding Certificate(string path, DateTimeOffset now)
     {
-        const string Why = "from its end on no new connection is made";
+        const string Why = "new connections fail after a certificate expires";
         try
         {
             DateTimeOffset end = TlsFiles.ReadAuthorities(path).Min(c => new DateTimeOffset(c.NotAfter.ToUniversalTime(), TimeSpan.Zero));
-            string what = $"{path} is good until {end:yyyy-MM-dd}";
+            string what = $"{path} is valid until {end:yyyy-MM-dd}";
             return end <= now
-                ? Finding.Problem("certificates", $"{path} ended on {end:yyyy-MM-dd}", Why, "put a new one in its place; the server takes it without a restart")
+                ? Finding.Problem(
+                    "certificates", $"{path} expired on {end:yyyy-MM-dd}", Why,
+                    "replace the file; the server reloads it without a restart")
                 : end - now < LeastLeft
-                    ? Finding.Warning("certificates", what, Why, "put a new one in its place; the server takes it without a restart")
+                    ? Finding.Warning(
+                        "certificates", what, Why, "replace the file; the server reloads it without a restart")
                     : Finding.Ok("certificates", what);
         }
         catch (TlsFileException e)
         {
-            return Finding.Problem("certificates", e.Message, "the server does not start", "name the right file");
+            return Finding.Problem(
+                "certificates", e.Message, "the server does not start", "give the path of a valid certificate");
         }
     }
 
@@ -90,14 +111,15 @@ internal static class SettingChecks
         try
         {
             await client.ConnectAsync(member.PeerUrl.Host, member.PeerUrl.Port, patience.Token);
-            return Finding.Ok("peers", $"{member.Name} is reached at {member.PeerUrl}");
+            return Finding.Ok("peers", $"{member.Name} is reachable at {member.PeerUrl}");
         }
         catch (Exception e) when (e is SocketException or OperationCanceledException)
         {
-            string reason = e is SocketException ? e.Message : $"no answer within {Patience.TotalSeconds:0} s";
+            string reason = e is SocketException ? e.Message : $"no response within {Patience.TotalSeconds:0} s";
             return Finding.Warning(
-                "peers", $"{member.Name} is not reached at {member.PeerUrl}: {reason}", "a cluster serves only while a majority reach each other",
-                "start it; if it runs, look at names, routes and firewalls in between");
+                "peers", $"{member.Name} is unreachable at {member.PeerUrl}: {reason}",
+                "a cluster is available only while a quorum of members can reach each other",
+                "start the member; if it is running, check DNS, routes and firewalls");
         }
     }
 }

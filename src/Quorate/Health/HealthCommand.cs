@@ -15,21 +15,33 @@ internal static class HealthCommand
     /// <summary>Creates the verb.</summary>
     public static Command Create()
     {
-        var cluster = new Option<bool>("--cluster") { Description = "Ask all members that the endpoints tell of, not only the endpoints." };
-        var watch = new Option<bool>("--watch") { Description = "Look again and again until Ctrl+C, and print what changes (JSON: every look)." };
+        var cluster = new Option<bool>("--cluster")
+        {
+            Description = "Check all members of the cluster, not only the given endpoints.",
+        };
+        var watch = new Option<bool>("--watch")
+        {
+            Description = "Repeat the check until Ctrl+C, and print changes. JSON output has every check.",
+        };
         var interval = new Option<double>("--interval")
         {
-            Description = "Seconds between two looks. Default: 1.",
-            HelpName = "seconds",
+            Description = "Time between checks with --watch. A plain number means seconds. Default: 1s.",
+            HelpName = "duration",
+            CustomParser = Quantity.Seconds,
             DefaultValueFactory = _ => 1,
         };
-        var count = new Option<int>("--count") { Description = "Looks to take with --watch. Default: 0, until Ctrl+C.", HelpName = "number" };
+        var count = new Option<int>("--count")
+        {
+            Description = "Number of checks with --watch. Default: 0, until Ctrl+C.",
+            HelpName = "number",
+        };
         var (endpoints, timeout, format) = (Common.Endpoints(), Common.Timeout(), Common.Format());
         var verb = new Verb(
             "health",
-            "Say of each endpoint whether it is well: reachable, with a leader, not far behind, without alarms, answering a linearizable read. "
-            + "A full or stalled disk and a failing background task count too. No login is required. "
-            + "Exit code 10 if one is not, 4 if none can be reached.",
+            "Check the health of each endpoint. A healthy endpoint is reachable, has a leader, is not far behind, has "
+            + "no alarms and serves a linearizable read. A full or stalled disk or a failing background task also "
+            + "makes it unhealthy. No login is required. Exit code 10 if an endpoint is unhealthy, 4 if none is "
+            + "reachable.",
             "quorate health", "quorate health --cluster --format json", "quorate health --endpoints http://127.0.0.1:2379,http://127.0.0.1:22379 --watch")
         {
             cluster, watch, interval, count, endpoints, timeout, format,
@@ -44,7 +56,7 @@ internal static class HealthCommand
             if (pause is not (>= 0.1 and <= 3600)) { throw new CliException(ExitCode.Usage, $"--interval is {pause}; it must be 0.1 to 3600 seconds."); }
             int looks = !parsed.GetValue(watch) ? 1 : parsed.GetValue(count) is > 0 and int wanted ? wanted : int.MaxValue;
             Uri[] asked = Common.EndpointUris(parsed, endpoints);
-            if (parsed.GetValue(cluster)) { asked = await MembersAsync(asked, access with { Keyspace = null }, wait); }
+            if (parsed.GetValue(cluster)) { asked = await MembersAsync(asked, access, wait); }
             using var signals = new StopSignals();
             return (int)await RunAsync(asked, access, wait, TimeSpan.FromSeconds(pause), looks, isJson, output, signals.Token);
         });
@@ -79,10 +91,10 @@ internal static class HealthCommand
         return code;
     }
 
-    // Members that have not started yet have no URL.
-    private static async Task<Uri[]> MembersAsync(Uri[] endpoints, EndpointAccess access, TimeSpan timeout)
+    /// <summary>A client URL of each member. Members that have not started yet have none.</summary>
+    public static async Task<Uri[]> MembersAsync(Uri[] endpoints, EndpointAccess access, TimeSpan timeout)
     {
-        using RpcClient client = access.Connect(endpoints);
+        using RpcClient client = (access with { Keyspace = null }).Connect(endpoints);
         MemberListResponse members = await VerbCalls.CallAsync(
             client, Rpcs.MemberList, new MemberListRequest(), timeout, isWrite: false, CancellationToken.None);
         Uri[] urls = [.. members.Members.Where(m => m.ClientURLs.Count > 0).Select(EndpointOf)];

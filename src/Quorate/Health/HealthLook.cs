@@ -12,6 +12,10 @@ internal sealed record HealthLook(IReadOnlyList<EndpointStatus> Endpoints)
     /// <summary>Entries that members may lag behind and still be called well: etcd's own bound for what it refuses writes at.</summary>
     public const ulong MostLag = 5000;
 
+    /// <summary>What is wrong with a member that has no usable client URL.</summary>
+    public const string UnusableUrl =
+        "advertises a URL that clients cannot connect to; start it with another --advertise-client-urls";
+
     /// <summary>The worst of it.</summary>
     public ExitCode Code => Endpoints.All(e => !e.IsReachable) ? ExitCode.CannotConnect
         : Endpoints.All(e => Verdict(e) == "ok") && Leaders.Count <= 1 ? ExitCode.Ok
@@ -41,7 +45,7 @@ internal sealed record HealthLook(IReadOnlyList<EndpointStatus> Endpoints)
     }
 
     private static EndpointStatus Misnamed(Uri endpoint) =>
-        new(endpoint, null, "tells clients a URL that nobody can connect to; start it with another --advertise-client-urls", 0, IsReachable: false);
+        new(endpoint, null, UnusableUrl, 0, IsReachable: false);
 
     /// <summary>Entries that a member has yet to apply of what any member knows to be committed; null if it did not answer.</summary>
     public ulong? Lag(EndpointStatus endpoint)
@@ -77,8 +81,8 @@ internal sealed record HealthLook(IReadOnlyList<EndpointStatus> Endpoints)
         foreach (string[] row in rows) { output.WriteLine(string.Join("  ", row.Select((cell, c) => cell.PadRight(widths[c]))).TrimEnd()); }
         int well = Endpoints.Count(e => Verdict(e) == "ok");
         output.WriteLine(Leaders.Count > 1 && Endpoints.Any(static e => e.IsHealthy)
-            ? "The members do not agree who leads."
-            : string.Create(CultureInfo.InvariantCulture, $"{well} of {Endpoints.Count} endpoints are well."));
+            ? "The members disagree about the leader."
+            : string.Create(CultureInfo.InvariantCulture, $"{well} of {Endpoints.Count} endpoints are healthy."));
     }
 
     /// <summary>The same for programs.</summary>

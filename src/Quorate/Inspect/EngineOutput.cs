@@ -185,7 +185,7 @@ internal static class EngineOutput
     private static void WriteDamage(TextWriter output, IReadOnlyCollection<FileDamage> damage)
     {
         foreach (FileDamage item in damage) { output.WriteLine($"  DAMAGED at {item.Offset}: {item.Defect}"); }
-        if (damage.Count == 0) { output.WriteLine("  good: every byte is as it was written"); }
+        if (damage.Count == 0) { output.WriteLine("  good: no damage found"); }
     }
 
     private static ExitCode CodeOf(IReadOnlyCollection<FileDamage> damage) => damage.Count == 0 ? ExitCode.Ok : ExitCode.Integrity;

@@ -11,7 +11,7 @@ internal static class InspectCommand
 {
     /// <summary>Creates the verb.</summary>
     public static Command Create() => new Verb(
-        "inspect", "Read the files of a stopped server. Changes nothing. Exit code 12 if something is damaged.",
+        "inspect", "Examine the files of a stopped server without changing them. Exit code 12 if a file is damaged.",
         "quorate inspect wal ./default.quorate", "quorate inspect manifest ./default.quorate/shards/1/gen-000001/MANIFEST",
         "quorate inspect sst ./default.quorate/shards/1/gen-000001/0000000000000001.sst --records")
     {
@@ -20,11 +20,11 @@ internal static class InspectCommand
 
     private static Verb Wal()
     {
-        var path = new Argument<string>("path") { Description = "A data directory, or its directory 'wal'." };
-        var records = new Option<bool>("--records") { Description = "Print each record too." };
+        var path = new Argument<string>("path") { Description = "A data directory, or its 'wal' subdirectory." };
+        var records = new Option<bool>("--records") { Description = "Also print each record." };
         Option<string> format = Common.Format();
         var verb = new Verb(
-            "wal", "Print the segments and batches of a log, and what opening it would say.",
+            "wal", "Print the segments and batches of the write-ahead log (WAL), and whether a server would accept it.",
             "quorate inspect wal ./default.quorate", "quorate inspect wal ./default.quorate --records --format json")
         {
             path, records, format,
@@ -42,11 +42,14 @@ internal static class InspectCommand
 
     private static Verb Table()
     {
-        var path = new Argument<string>("path") { Description = "A table, *.sst, or a file of values that tables point to, *.val." };
-        var records = new Option<bool>("--records") { Description = "Print each record too." };
+        var path = new Argument<string>("path")
+        {
+            Description = "A table file (*.sst), or a value file (*.val) that tables refer to.",
+        };
+        var records = new Option<bool>("--records") { Description = "Also print each record." };
         Option<string> format = Common.Format();
         var verb = new Verb(
-            "sst", "Print a table's properties and blocks, and whether every byte is as it was written.",
+            "sst", "Print a table's properties and blocks, and verify its checksums.",
             "quorate inspect sst ./default.quorate/shards/1/gen-000001/0000000000000001.sst --records")
         {
             path, records, format,
@@ -66,10 +69,10 @@ internal static class InspectCommand
 
     private static Verb Manifest()
     {
-        var path = new Argument<string>("path") { Description = "A manifest of an engine." };
+        var path = new Argument<string>("path") { Description = "The MANIFEST file of a shard's storage engine." };
         Option<string> format = Common.Format();
         var verb = new Verb(
-            "manifest", "Print the edits of a manifest and the tables they lead to.",
+            "manifest", "Print the edits in a manifest and the resulting tables.",
             "quorate inspect manifest ./default.quorate/shards/1/gen-000001/MANIFEST")
         {
             path, format,

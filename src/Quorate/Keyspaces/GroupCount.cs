@@ -10,7 +10,7 @@ using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Keyspaces;
 
-/// <summary>How many groups a new keyspace gets: <c>--groups</c>.</summary>
+/// <summary>How many groups a new keyspace gets: <c>--shards</c>.</summary>
 internal static class GroupCount
 {
     // Our own choices: enough for each member to lead several, also when the cluster has grown.
@@ -19,9 +19,10 @@ internal static class GroupCount
     private const int Most = 1024;
 
     /// <summary>The number that was given; null for auto.</summary>
-    public static int? Parse(string text) => text == "auto" ? null
+    public static int? Parse(string flag, string text) => text == "auto" ? null
         : int.TryParse(text, NumberStyles.Integer, CultureInfo.InvariantCulture, out int count) && count >= 1 ? count
-        : throw new CliException(ExitCode.Usage, $"--groups is {text}; a keyspace has 1 or more, or auto. Nothing was done.");
+        : throw new CliException(
+            ExitCode.Usage, $"{flag} is '{text}'; it must be at least 1, or auto. Nothing was changed.");
 
     /// <summary>What auto means in the cluster as it is now.</summary>
     public static async Task<int> ChooseAsync(RpcClient client, TimeSpan wait, CancellationToken cancellationToken)

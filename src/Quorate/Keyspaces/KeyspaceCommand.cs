@@ -5,20 +5,21 @@ using Quorate.Client.Calls;
 using Quorate.Doors;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Kv;
+using Quorate.Settings;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
-using Quorate.StateMachines.Common;
 
 namespace Quorate.Keyspaces;
 
 /// <summary><c>quorate keyspace create|update|delete|list|status</c>.</summary>
 internal static class KeyspaceCommand
 {
-    private const string NameHelp = "1 to 63 of a-z, 0-9, dot, dash and underscore; a letter or digit first.";
+    private const string NameHelp = "The keyspace name: 1 to 63 characters (a-z, 0-9, '.', '-' and '_'), starting with "
+        + "a letter or digit.";
 
     /// <summary>Creates the verb.</summary>
     public static Command Create() => new Verb(
-        "keyspace", "Create, change, delete and show keyspaces: stores of their own in one cluster, each a whole etcd, or of another kind.",
+        "keyspace", "Manage keyspaces. A keyspace is an independent store in the cluster that serves one protocol.",
         "quorate keyspace create team-a", "quorate kv put --keyspace team-a greeting hello", "quorate keyspace list",
         "quorate keyspace status --format json", "quorate keyspace delete team-a --yes")
     {
@@ -29,34 +30,42 @@ internal static class KeyspaceCommand
     {
         var name = new Argument<string>("name") { Description = NameHelp };
         Option<long> quota = Quota();
-        var kind = new Option<string>("--kind")
+        var kind = new Option<string>("--kind", "--protocol")
         {
-            Description = $"What its clients speak: {string.Join(", ", DoorTable.Kinds.Catalog.All.Select(static known => known.Name))}.",
-            HelpName = "kind",
+            Description = "The protocol that the keyspace serves: "
+                + string.Join(", ", DoorTable.Kinds.Catalog.All.Select(static known => known.Name))
+                + ". Default: etcd.",
+            HelpName = "protocol",
             DefaultValueFactory = _ => Catalog.KeyValue.Name,
         };
         var limit = new Option<string>("--maxmemory")
         {
-            Description = "Make it a cache of so many bytes: beyond them keys make room for new ones. Only of the kind redis.",
-            HelpName = "100mb",
+            Description = "Make the keyspace a cache of this size, such as 100MB. Beyond it, keys are evicted. Only "
+                + "for redis keyspaces.",
+            HelpName = "size",
         };
         var policy = new Option<string>("--maxmemory-policy")
         {
-            Description = "Which keys: allkeys-lru, allkeys-lfu, allkeys-random, volatile-lru, volatile-lfu, volatile-random, volatile-ttl.",
+            Description = "Eviction policy: allkeys-lru, allkeys-lfu, allkeys-random, volatile-lru, volatile-lfu, "
+                + "volatile-random, volatile-ttl.",
             HelpName = "policy",
         };
-        var groups = new Option<string>("--groups")
+        var groups = new Option<string>("--shards", "--groups")
         {
-            Description = "Spread its keys over so many Raft groups, so that all members share its writes; auto: four or more for each member. Only of the kind redis. Default: 1.",
+            Description = "Number of shards, so that all members share the writes. 'auto' chooses four or more per "
+                + "member. Only for redis keyspaces. Default: 1.",
             HelpName = "number",
             DefaultValueFactory = static _ => "1",
         };
         Option<string> copies = Copies();
         var (endpoints, timeout, format) = (Common.ClusterEndpoints(), Common.Timeout(), Common.Format());
         var verb = new Verb(
-            "create", "Create a keyspace, and wait until all endpoints serve it that can be reached. Exit code 3 if it exists, 5 if the outcome is unknown.",
-            "quorate keyspace create team-a", "quorate keyspace create team-b --quota-bytes 1073741824", "quorate keyspace create cache --kind redis --maxmemory 1gb",
-            "quorate keyspace create big --kind redis --groups 16", "quorate keyspace create large --copies 3")
+            "create",
+            "Create a keyspace. The command waits until every reachable endpoint serves it. Exit code 3 if it already "
+            + "exists, 5 if the outcome is unknown.",
+            "quorate keyspace create team-a", "quorate keyspace create team-b --quota-bytes 1GB",
+            "quorate keyspace create cache --kind redis --maxmemory 1gb",
+            "quorate keyspace create big --kind redis --shards 16", "quorate keyspace create large --replicas 3")
         {
             name, quota, kind, limit, policy, groups, copies, endpoints, timeout, format,
         };
@@ -65,9 +74,9 @@ internal static class KeyspaceCommand
             string created = parsed.GetValue(name)!;
             TimeSpan wait = Common.TimeoutOf(parsed, timeout);
             using RpcClient client = Common.Client(parsed, endpoints);
-            int? given = GroupCount.Parse(parsed.GetValue(groups)!);
+            int? given = GroupCount.Parse(Common.TypedName(parsed, groups), parsed.GetValue(groups)!);
             if (parsed.GetValue(kind) != Catalog.KeyValue.Name || given != 1) { await DemandKindsAsync(client, wait, cancellationToken); }
-            int wanted = CopiesOf(parsed.GetValue(copies));
+            int wanted = CopiesOf(parsed, copies);
             if (wanted > 0) { await DemandPlacesAsync(client, wait, cancellationToken); }
             int count = given ?? await GroupCount.ChooseAsync(client, wait, cancellationToken);
             KeyspaceResponse response = await VerbCalls.CallAsync(
@@ -88,14 +97,21 @@ internal static class KeyspaceCommand
             await VerbCalls.CallAsync(inside, Rpcs.AuthStatus, new AuthStatusRequest(), wait, isWrite: false, cancellationToken);
             EndpointAccess access = endpoints.Access(parsed);
             await Task.WhenAll(Common.EndpointUris(parsed, endpoints).Select(endpoint => WaitFor(created, access, endpoint, wait, cancellationToken)));
-            Tell(parsed, format, response, $"keyspace {created} created, shard {response.Shard}{(given is null ? $", {count} groups" : "")}");
+            Tell(
+                parsed, format, response,
+                $"keyspace {created} created, shard {response.Shard}{(given is null ? $" (first of {count})" : "")}");
             return (int)ExitCode.Ok;
         });
         return verb;
     }
 
-    private static long BytesOf(string? text) => text is null ? 0 : ByteSize.TryParse(text, out long bytes) && bytes > 0 ? bytes
-        : throw new CliException(ExitCode.Usage, $"--maxmemory is '{text}'; write a number of bytes, or one with kb, mb or gb: 100mb. Nothing was done.");
+    private static long BytesOf(string? text)
+    {
+        if (text is null) { return 0; }
+        if (SizeText.TryParse(text, out long bytes) && bytes > 0) { return bytes; }
+        throw new CliException(
+            ExitCode.Usage, $"--maxmemory is '{text}'; it must be a size above 0, such as 100MB. Nothing was changed.");
+    }
 
     // A server of the first release would pass over the kind, and make an etcd keyspace.
     private static async Task DemandKindsAsync(RpcClient client, TimeSpan wait, CancellationToken cancellationToken)
@@ -103,11 +119,19 @@ internal static class KeyspaceCommand
         KeyspaceListResponse seen = await VerbCalls.CallAsync(client, Rpcs.KeyspaceList, new KeyspaceListRequest { Name = KeyspaceRules.DefaultName }, wait, isWrite: false, cancellationToken);
         if (seen.Keyspaces.Any(static one => one.Kind.Length > 0)) { return; }
         throw new CliException(
-            ExitCode.Precondition, "This member runs an older version, which knows etcd keyspaces only. Nothing was done; start all members with this version first.");
+            ExitCode.Precondition,
+            "This member runs an older version, which supports only etcd keyspaces. Nothing was changed. Upgrade all "
+            + "members first.");
     }
 
-    private static int CopiesOf(string? text) => text is null or "all" ? 0 : text is "1" or "3" or "5" or "7" ? text[0] - '0'
-        : throw new CliException(ExitCode.Usage, $"--copies is '{text}'; it is 1, 3, 5, 7 or all. Nothing was done.");
+    private static int CopiesOf(ParseResult parsed, Option<string> copies) => parsed.GetValue(copies) switch
+    {
+        null or "all" => 0,
+        ['1' or '3' or '5' or '7'] text => text[0] - '0',
+        string text => throw new CliException(
+            ExitCode.Usage,
+            $"{Common.TypedName(parsed, copies)} is '{text}'; it must be 1, 3, 5, 7 or all. Nothing was changed."),
+    };
 
     // A server that does not know the number would pass over it, and give every member a copy.
     private static async Task DemandPlacesAsync(RpcClient client, TimeSpan wait, CancellationToken cancellationToken) =>
@@ -139,22 +163,25 @@ internal static class KeyspaceCommand
         Option<long> quota = Quota();
         var changes = new Option<string>("--changes")
         {
-            Description = "on: its changes are the topic changes.NAME for clients of Kafka, whoever may read that; also of the keyspace default. off: no more.",
+            Description = "Turn change data capture (CDC) on or off, also for the default keyspace. When it is on, "
+                + "every Kafka client that may read the topic changes.NAME sees all changes of the keyspace.",
             HelpName = "on|off",
         };
         changes.AcceptOnlyFromAmong("on", "off");
         var administrator = new Option<string>("--keyspace-user")
         {
-            Description = "With --changes on, if the keyspace requires a login: its root user, or a Redis user with "
-                + "all rights. Default: --user.",
+            Description = "Login for --changes on, if the keyspace requires authentication: its root user, or a Redis "
+                + "user with all permissions. Default: --user.",
             HelpName = "name[:password]",
         };
         Option<string> copies = Copies();
         var (endpoints, timeout, format) = (Common.ClusterEndpoints(), Common.Timeout(), Common.Format());
         var verb = new Verb(
             "update",
-            "Change a keyspace's quota, how many members hold it, or whether its changes are told; what is not given stays. Exit code 3 if there is no such keyspace, 5 if the outcome is unknown.",
-            "quorate keyspace update team-a --quota-bytes 2147483648", "quorate keyspace update default --copies 3", "quorate keyspace update default --changes on")
+            "Change a keyspace's quota, replication factor or change data capture. Settings that you omit stay "
+            + "unchanged. Exit code 3 if the keyspace does not exist, 5 if the outcome is unknown.",
+            "quorate keyspace update team-a --quota-bytes 2GB", "quorate keyspace update default --replicas 3",
+            "quorate keyspace update default --changes on")
         {
             name, quota, copies, changes, administrator, endpoints, timeout, format,
         };
@@ -164,14 +191,21 @@ internal static class KeyspaceCommand
             bool hasQuota = parsed.GetResult(quota) is { Implicit: false };
             string? told = parsed.GetValue(changes);
             string? number = parsed.GetValue(copies);
-            int wanted = CopiesOf(number);
-            if (!hasQuota && told is null && number is null) { throw new CliException(ExitCode.Usage, "Say what to change: --quota-bytes, --copies or --changes. Nothing was done."); }
+            int wanted = CopiesOf(parsed, copies);
+            if (!hasQuota && told is null && number is null)
+            {
+                throw new CliException(
+                    ExitCode.Usage,
+                    "Give at least one of --quota-bytes, --replicas and --changes. Nothing was changed.");
+            }
+
             string? login = parsed.GetValue(administrator);
             if (login is not null && (told != "on" || updated == KeyspaceRules.DefaultName))
             {
                 throw new CliException(
                     ExitCode.Usage,
-                    "--keyspace-user is only for --changes on with a keyspace other than default. Nothing was done.");
+                    "--keyspace-user is only for --changes on with a keyspace other than default. Nothing was "
+                    + "changed.");
             }
 
             using RpcClient client = Common.Client(parsed, endpoints);
@@ -221,10 +255,15 @@ internal static class KeyspaceCommand
     private static Verb Delete()
     {
         var name = new Argument<string>("name") { Description = NameHelp };
-        var yes = new Option<bool>("--yes") { Description = "Really: all keys, leases and watches of the keyspace go with it." };
+        var yes = new Option<bool>("--yes")
+        {
+            Description = "Confirm that all keys, leases and watches of the keyspace are deleted.",
+        };
         var (endpoints, timeout, format) = (Common.ClusterEndpoints(), Common.Timeout(), Common.Format());
         var verb = new Verb(
-            "delete", "Delete a keyspace and all it holds, for ever. Exit code 3 if there is no such keyspace, 5 if the outcome is unknown.",
+            "delete",
+            "Permanently delete a keyspace and all its data. Exit code 3 if it does not exist, 5 if the outcome is "
+            + "unknown.",
             "quorate keyspace delete team-a --yes")
         {
             name, yes, endpoints, timeout, format,
@@ -234,7 +273,9 @@ internal static class KeyspaceCommand
             if (!parsed.GetValue(yes))
             {
                 throw new CliException(
-                    ExitCode.Usage, $"All that keyspace {parsed.GetValue(name)} holds would be deleted for ever; give --yes to do it. Nothing was done.");
+                    ExitCode.Usage,
+                    $"This would permanently delete all data in keyspace {parsed.GetValue(name)}. Add --yes to "
+                    + "confirm. Nothing was changed.");
             }
 
             using RpcClient client = Common.Client(parsed, endpoints);
@@ -250,7 +291,9 @@ internal static class KeyspaceCommand
     private static Verb List()
     {
         var (endpoints, timeout, format) = (Common.ClusterEndpoints(), Common.Timeout(), Common.Format());
-        var verb = new Verb("list", "Show all keyspaces.", "quorate keyspace list", "quorate keyspace list --format json")
+        var verb = new Verb(
+            "list", "List all keyspaces with their sizes, shard counts and replication factors.",
+            "quorate keyspace list", "quorate keyspace list --format json")
         {
             endpoints, timeout, format,
         };
@@ -269,12 +312,21 @@ internal static class KeyspaceCommand
 
     private static Verb Status()
     {
+        var only = new Option<string?>("--keyspace")
+        {
+            Description = "Show only this keyspace. Default: all keyspaces.",
+            HelpName = "name",
+        };
         var (endpoints, timeout, format) = (Common.ClusterEndpoints(), Common.Timeout(), Common.Format());
         var verb = new Verb(
-            "status", "Show what each endpoint sees of each keyspace: leader, term, size, revision. Exit code 10 if one has no leader somewhere.",
-            "quorate keyspace status", "quorate keyspace status --endpoints http://127.0.0.1:2379,http://127.0.0.1:22379 --format json")
+            "status",
+            "Show each endpoint's view of the keyspaces: leader, term, size and revision. Exit code 10 if a keyspace "
+            + "has no leader on some endpoint, 3 if the keyspace of --keyspace does not exist.",
+            "quorate keyspace status",
+            "quorate keyspace status --endpoints http://127.0.0.1:2379,http://127.0.0.1:22379 --format json",
+            "quorate keyspace status --keyspace team-a")
         {
-            endpoints, timeout, format,
+            only, endpoints, timeout, format,
         };
         verb.SetAction(async (parsed, cancellationToken) =>
         {
@@ -284,8 +336,7 @@ internal static class KeyspaceCommand
             foreach (Uri endpoint in Common.EndpointUris(parsed, endpoints))
             {
                 using RpcClient client = access.Connect(endpoint);
-                answers.Add((endpoint, await VerbCalls.CallAsync(
-                    client, Rpcs.KeyspaceList, new KeyspaceListRequest(), wait, isWrite: false, cancellationToken)));
+                answers.Add((endpoint, await ListAsync(client, parsed.GetValue(only), wait, cancellationToken)));
             }
 
             string? mixed = ClusterGuard.Disagreement(answers.Select(a => (a.Endpoint, a.Answer.Header.ClusterId)));
@@ -298,20 +349,35 @@ internal static class KeyspaceCommand
         return verb;
     }
 
+    private static async Task<KeyspaceListResponse> ListAsync(
+        RpcClient client, string? only, TimeSpan wait, CancellationToken stop)
+    {
+        KeyspaceListResponse seen = await VerbCalls.CallAsync(
+            client, Rpcs.KeyspaceList, new KeyspaceListRequest { Name = only ?? "" }, wait, isWrite: false, stop);
+        if (only is null) { return seen; }
+
+        // Members of earlier releases ignore the name and return all keyspaces.
+        KeyspaceInfo found = seen.Keyspaces.FirstOrDefault(one => one.Name == only) ?? throw new CliException(
+            ExitCode.Precondition, $"There is no keyspace '{only}'. 'quorate keyspace list' lists the keyspaces.");
+        return new KeyspaceListResponse { Header = seen.Header, Keyspaces = { found } };
+    }
+
     // Other members hold it, and serve what this one is asked for it.
     private static bool IsElsewhere(KeyspaceInfo keyspace, KeyspaceListResponse seen) => !keyspace.IsHere && keyspace.Members.Count > 0 && !keyspace.Members.Contains(seen.Header.MemberId);
 
-    private static Option<string> Copies() => new("--copies")
+    private static Option<string> Copies() => new("--replicas", "--copies")
     {
-        Description = "How many members are to hold it: 1, 3, 5, 7 or all. Default of a new one: all. The cluster chooses which, and moves copies as members come and go.",
+        Description = "Replication factor: 1, 3, 5, 7 or all. The cluster chooses the members, and moves replicas as "
+            + "members join and leave. Default for a new keyspace: all.",
         HelpName = "number",
     };
 
     private static Option<long> Quota() => new("--quota-bytes")
     {
-        Description = "Size on disk at which the keyspace refuses writes, counting one replica of each shard. "
-            + "Default: 0, no quota of its own.",
-        HelpName = "bytes",
+        Description = "Size on disk, such as 8GB, at which the keyspace rejects writes. One replica of each shard "
+            + "counts. Default: 0, no quota of its own.",
+        HelpName = "size",
+        CustomParser = Quantity.Bytes,
     };
 
     private static void Tell(ParseResult parsed, Option<string> format, KeyspaceResponse response, string text)

@@ -12,9 +12,13 @@ internal static class KeyspaceTables
     public static void WriteList(TextWriter output, KeyspaceListResponse response) => Table.Write(
         output,
         [
-            ["NAME", "SHARD", "QUOTA", "SIZE", "REVISION", "KIND", "CHANGES", "GROUPS"],
+            ["NAME", "SHARD", "QUOTA", "SIZE", "REVISION", "KIND", "CHANGES", "SHARDS", "REPLICAS"],
             .. response.Keyspaces.Select(k => (string[])
-                [k.Name, Number(k.Shard), k.QuotaBytes == 0 ? "-" : Table.Size(k.QuotaBytes), Table.Size(k.DbSize), Revision(k), Kind(k), k.Changes ? "on" : "-", Number(Groups(k))]),
+            [
+                k.Name, Number(k.Shard), k.QuotaBytes == 0 ? "-" : Table.Size(k.QuotaBytes), Table.Size(k.DbSize),
+                Revision(k), Kind(k), k.Changes ? "on" : "-", Number(Groups(k)),
+                k.Copies == 0 ? "all" : Number((ulong)k.Copies),
+            ]),
         ]);
 
     /// <summary>A line for each keyspace and endpoint.</summary>
@@ -55,7 +59,7 @@ internal static class KeyspaceTables
     };
 
     private static string[] Row(KeyspaceInfo k, Uri endpoint, ulong self) => !k.IsHere
-        ? [k.Name, endpoint.OriginalString, "not here", "-", "-", "-", "-", "-", "-", Kind(k)]
+        ? [k.Name, endpoint.OriginalString, "no replica", "-", "-", "-", "-", "-", "-", Kind(k)]
         :
         [
             k.Name, endpoint.OriginalString, k.Leader == 0 ? "none" : k.Leader == self ? "yes" : "no", Number(k.RaftTerm), Number(k.RaftAppliedIndex),

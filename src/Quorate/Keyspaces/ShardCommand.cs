@@ -16,7 +16,7 @@ internal static class ShardCommand
 
     /// <summary>Creates the verb.</summary>
     public static Command Create() => new Verb(
-        "shard", "Show the Raft groups of keyspaces, move a copy of one, and split one of a keyspace that has several.",
+        "shard", "List and split shards, and move their replicas.",
         "quorate shard list", "quorate shard show 4", "quorate shard move 4 --from a --to d", "quorate shard split 4")
     {
         List(), Show(), Move(), Split(),
@@ -25,14 +25,20 @@ internal static class ShardCommand
     private static Verb List()
     {
         var (endpoints, timeout, format) = (Common.ClusterEndpoints(), Common.Timeout(), Common.Format());
-        var verb = new Verb("list", "Show all shards: whose they are, which slots of keys they have, who leads them.", "quorate shard list", "quorate shard list --format json") { endpoints, timeout, format };
+        var verb = new Verb(
+            "list", "List all shards with their keyspace, hash slots, leader and the members that hold their replicas.",
+            "quorate shard list", "quorate shard list --format json")
+        {
+            endpoints, timeout, format,
+        };
         verb.SetAction(async (parsed, cancellationToken) =>
         {
             using RpcClient client = Common.Client(parsed, endpoints);
-            KeyspaceListResponse seen = await ReadAsync(client, Common.TimeoutOf(parsed, timeout), cancellationToken);
+            TimeSpan wait = Common.TimeoutOf(parsed, timeout);
+            KeyspaceListResponse seen = await ReadAsync(client, wait, cancellationToken);
             TextWriter output = parsed.InvocationConfiguration.Output;
             if (Common.IsJson(parsed, format)) { KvOutput.Json(output, seen); }
-            else { Write(output, ShardsOf(seen)); }
+            else { Write(output, ShardsOf(seen), await NamesAsync(client, wait, cancellationToken)); }
             return (int)ExitCode.Ok;
         });
         return verb;
@@ -42,16 +48,28 @@ internal static class ShardCommand
     {
         Argument<ulong> number = Number();
         var (endpoints, timeout, format) = (Common.ClusterEndpoints(), Common.Timeout(), Common.Format());
-        var verb = new Verb("show", "Show one shard. Exit code 3 if there is none of that number.", "quorate shard show 4", "quorate shard show 4 --format json") { number, endpoints, timeout, format };
+        var verb = new Verb(
+            "show", "Show one shard and the members that hold it. Exit code 3 if it does not exist.",
+            "quorate shard show 4", "quorate shard show 4 --format json")
+        {
+            number, endpoints, timeout, format,
+        };
         verb.SetAction(async (parsed, cancellationToken) =>
         {
             using RpcClient client = Common.Client(parsed, endpoints);
-            KeyspaceListResponse seen = await ReadAsync(client, Common.TimeoutOf(parsed, timeout), cancellationToken);
+            TimeSpan wait = Common.TimeoutOf(parsed, timeout);
+            KeyspaceListResponse seen = await ReadAsync(client, wait, cancellationToken);
             (string Keyspace, GroupInfo Shard)[] found = [.. ShardsOf(seen).Where(one => one.Shard.Shard == parsed.GetValue(number))];
-            if (found.Length == 0) { throw new CliException(ExitCode.Precondition, $"There is no shard {parsed.GetValue(number)}. 'quorate shard list' shows all."); }
+            if (found.Length == 0)
+            {
+                throw new CliException(
+                    ExitCode.Precondition,
+                    $"There is no shard {parsed.GetValue(number)}. 'quorate shard list' lists the shards.");
+            }
+
             TextWriter output = parsed.InvocationConfiguration.Output;
             if (Common.IsJson(parsed, format)) { KvOutput.Json(output, found[0].Shard); }
-            else { Write(output, found); }
+            else { Write(output, found, await NamesAsync(client, wait, cancellationToken)); }
             return (int)ExitCode.Ok;
         });
         return verb;
@@ -60,12 +78,24 @@ internal static class ShardCommand
     private static Verb Move()
     {
         Argument<ulong> number = Number();
-        var from = new Option<string>("--from") { Description = "The member that gives up its copy: its name, or its id as member list shows it.", HelpName = "member", Required = true };
-        var to = new Option<string>("--to") { Description = "The member that gets one first.", HelpName = "member", Required = true };
+        var from = new Option<string>("--from")
+        {
+            Description = "The member to move the replica from: its name, or its ID from 'quorate member list'.",
+            HelpName = "member",
+            Required = true,
+        };
+        var to = new Option<string>("--to")
+        {
+            Description = "The member to move the replica to. It gets its replica before the old one is removed.",
+            HelpName = "member",
+            Required = true,
+        };
         var (endpoints, timeout, format) = (Common.ClusterEndpoints(), Common.Timeout(), Common.Format());
         var verb = new Verb(
             "move",
-            "Begin to move a copy of a shard that has a number of copies. It is not pinned there: balance may move it later. Exit code 3, with the reason, if it cannot be moved, 5 if the outcome is unknown.",
+            "Start moving a replica of a shard to another member. The keyspace must have a replication factor other "
+            + "than 'all'. The replica is not pinned, so rebalancing may move it again. Exit code 3, with the reason, "
+            + "if it cannot be moved, 5 if the outcome is unknown.",
             "quorate shard move 4 --from a --to d")
         {
             number, from, to, endpoints, timeout, format,
@@ -80,7 +110,13 @@ internal static class ShardCommand
                 client, Rpcs.ShardMove, new ShardMoveRequest { Shard = moved, From = giver.ID, To = taker.ID }, wait, isWrite: true, cancellationToken);
             TextWriter output = parsed.InvocationConfiguration.Output;
             if (Common.IsJson(parsed, format)) { KvOutput.Json(output, response); }
-            else { output.WriteLine($"shard {moved} moves from {giver.Name} to {taker.Name}; how far it is: quorate cluster status"); }
+            else
+            {
+                output.WriteLine(
+                    $"shard {moved} is moving from {giver.Name} to {taker.Name}; for progress, run: quorate cluster "
+                    + "status");
+            }
+
             return (int)ExitCode.Ok;
         });
         return verb;
@@ -89,11 +125,17 @@ internal static class ShardCommand
     private static Verb Split()
     {
         Argument<ulong> number = Number();
-        var at = new Option<int>("--at") { Description = "The first slot of the new group. Default: the middle of those that the shard has.", HelpName = "slot" };
+        var at = new Option<int>("--at")
+        {
+            Description = "First hash slot of the new shard. Default: the middle of the shard's slots.",
+            HelpName = "slot",
+        };
         var (endpoints, timeout, format) = (Common.ClusterEndpoints(), Common.Timeout(), Common.Format());
         var verb = new Verb(
             "split",
-            "Give the last slots of a shard to a new one, on the same members, and wait until that has a leader. Nothing is copied. Exit code 3 if it cannot be split, 5 if the outcome is unknown.",
+            "Split a shard of a sharded keyspace in two. The upper slots go to a new shard on the same members, and no "
+            + "data is copied. The command waits until the new shard has a leader. Exit code 3 if the shard cannot be "
+            + "split, 5 if the outcome is unknown.",
             "quorate shard split 4", "quorate shard split 4 --at 12000")
         {
             number, at, endpoints, timeout, format,
@@ -108,7 +150,14 @@ internal static class ShardCommand
             while (made is null)
             {
                 TimeSpan left = wait - Stopwatch.GetElapsedTime(start);
-                if (left <= TimeSpan.Zero) { throw new CliException(ExitCode.OutcomeUnknown, $"Shard {split} is being split; shard {begun.Shard} has no slots yet. 'quorate shard show {begun.Shard}' tells when it has."); }
+                if (left <= TimeSpan.Zero)
+                {
+                    throw new CliException(
+                        ExitCode.OutcomeUnknown,
+                        $"Shard {split} is still being split, and shard {begun.Shard} has no slots yet. Check with "
+                        + $"'quorate shard show {begun.Shard}'.");
+                }
+
                 GroupInfo[] shards = [.. ShardsOf(await ReadAsync(client, left, cancellationToken)).Select(static one => one.Shard)];
                 GroupInfo? child = shards.FirstOrDefault(one => one.Shard == begun.Shard);
                 if (child is null) { throw new CliException(ExitCode.Precondition, $"Shard {split} was not split: its members were changing, or its keyspace has become a cache. Try again."); }
@@ -124,7 +173,10 @@ internal static class ShardCommand
         return verb;
     }
 
-    private static Argument<ulong> Number() => new("shard") { Description = "Its number, as 'quorate shard list' shows it." };
+    private static Argument<ulong> Number() => new("shard")
+    {
+        Description = "The shard number from 'quorate shard list'.",
+    };
 
     private static Task<KeyspaceListResponse> ReadAsync(RpcClient client, TimeSpan wait, CancellationToken cancellationToken) =>
         VerbCalls.CallAsync(client, Rpcs.KeyspaceList, new KeyspaceListRequest(), wait, isWrite: false, cancellationToken);
@@ -134,15 +186,40 @@ internal static class ShardCommand
         ? keyspace.Parts.Select(part => (keyspace.Name, part))
         : [(keyspace.Name, new GroupInfo { Shard = keyspace.Shard, Leader = keyspace.Leader, Members = { keyspace.Members }, DbSize = keyspace.DbSize, RaftTerm = keyspace.RaftTerm, RaftAppliedIndex = keyspace.RaftAppliedIndex })]);
 
-    private static void Write(TextWriter output, IEnumerable<(string Keyspace, GroupInfo Shard)> shards) => Table.Write(
+    // The names are a convenience: without them, the table shows IDs.
+    private static async Task<Dictionary<ulong, string>> NamesAsync(
+        RpcClient client, TimeSpan wait, CancellationToken stop)
+    {
+        try
+        {
+            MemberListResponse list = await client.CallAsync(Rpcs.MemberList, new MemberListRequest(), wait, stop);
+            return list.Members.Where(static m => m.Name.Length > 0).ToDictionary(static m => m.ID, static m => m.Name);
+        }
+        catch (RpcFailure)
+        {
+            return [];
+        }
+    }
+
+    private static string Holders(GroupInfo shard, Dictionary<ulong, string> names) => shard.Members.Count == 0
+        ? "-"
+        : string.Join(
+            ',', shard.Members.Select(id => names.GetValueOrDefault(id, Table.Hex(id))).Order(StringComparer.Ordinal));
+
+    private static void Write(
+        TextWriter output, IEnumerable<(string Keyspace, GroupInfo Shard)> shards,
+        Dictionary<ulong, string> names) => Table.Write(
         output,
         [
-            ["SHARD", "KEYSPACE", "SLOTS", "LEADER", "TERM", "APPLIED", "SIZE", "MEMBERS", "SPLIT FROM"],
-            .. shards.Select(static one => (string[])
+            ["SHARD", "KEYSPACE", "SLOTS", "LEADER", "TERM", "APPLIED", "SIZE", "REPLICAS", "SPLIT FROM", "MEMBERS"],
+            .. shards.Select(one => (string[])
             [
-                Text(one.Shard.Shard), one.Keyspace, one.Shard.LastSlot == 0 ? "all" : $"{one.Shard.FirstSlot}-{one.Shard.LastSlot}{(one.Shard.IsBegun ? " soon" : "")}",
+                Text(one.Shard.Shard), one.Keyspace,
+                one.Shard.LastSlot == 0
+                    ? "all"
+                    : $"{one.Shard.FirstSlot}-{one.Shard.LastSlot}{(one.Shard.IsBegun ? " (pending)" : "")}",
                 one.Shard.Leader == 0 ? "none" : Table.Hex(one.Shard.Leader), Known(one.Shard.RaftTerm), Known(one.Shard.RaftAppliedIndex), Table.Size(one.Shard.DbSize),
-                Text((ulong)one.Shard.Members.Count), Known(one.Shard.SplitFrom),
+                Text((ulong)one.Shard.Members.Count), Known(one.Shard.SplitFrom), Holders(one.Shard, names),
             ]),
         ]);
 

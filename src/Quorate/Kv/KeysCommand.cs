@@ -15,7 +15,7 @@ internal static class KeysCommand
 
     /// <summary>Creates the verb.</summary>
     public static Command Create() => new Verb(
-        "kv", "Read and write keys over the etcd v3 API.",
+        "kv", "Read and write keys through the etcd v3 API.",
         "quorate kv put greeting hello", "quorate kv get greeting", "quorate kv get --prefix app/ --keys-only",
         "quorate kv del greeting --endpoints http://127.0.0.1:2379,http://127.0.0.1:22379")
     {
@@ -24,19 +24,32 @@ internal static class KeysCommand
 
     private static Verb Get()
     {
-        var key = new Argument<string>("key") { Description = "The key, or the first of a range." };
-        var end = new Argument<string?>("end") { Description = "End of the range; not part of it.", Arity = ArgumentArity.ZeroOrOne };
-        var prefix = new Option<bool>("--prefix") { Description = "All keys that start with KEY." };
-        var fromKey = new Option<bool>("--from-key") { Description = "All keys from KEY on." };
-        var revision = new Option<long>("--rev") { Description = "As of this revision. Default: the newest." };
-        var limit = new Option<long>("--limit") { Description = "Most keys to return. Default: all." };
-        var keysOnly = new Option<bool>("--keys-only") { Description = "No values." };
-        var valuesOnly = new Option<bool>("--print-value-only") { Description = "No keys." };
-        var countOnly = new Option<bool>("--count-only") { Description = "Only how many keys there are." };
-        var serializable = new Option<bool>("--serializable") { Description = "Read what the server has, which may be stale." };
+        var key = new Argument<string>("key") { Description = "The key, or the start of a range." };
+        var end = new Argument<string?>("end")
+        {
+            Description = "The end of the range (exclusive).",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+        var prefix = new Option<bool>("--prefix") { Description = "Select all keys that start with <key>." };
+        var fromKey = new Option<bool>("--from-key")
+        {
+            Description = "Select all keys greater than or equal to <key>.",
+        };
+        var revision = new Option<long>("--rev") { Description = "Read at this revision. Default: the latest." };
+        var limit = new Option<long>("--limit")
+        {
+            Description = "Maximum number of keys to return. Default: no limit.",
+        };
+        var keysOnly = new Option<bool>("--keys-only") { Description = "Print only the keys." };
+        var valuesOnly = new Option<bool>("--print-value-only") { Description = "Print only the values." };
+        var countOnly = new Option<bool>("--count-only") { Description = "Print only the number of keys." };
+        var serializable = new Option<bool>("--serializable")
+        {
+            Description = "Read the member's local state, which may be stale. By default, reads are linearizable.",
+        };
         var (endpoints, timeout, format) = (Common.Endpoints(), Common.Timeout(), Common.Format());
         var verb = new Verb(
-            "get", "Read one key or many. Exit code 3 if there is none.",
+            "get", "Read a key or a range of keys. Exit code 3 if no key matches.",
             "quorate kv get greeting", "quorate kv get --prefix app/ --limit 10", "quorate kv get greeting --rev 7 --format json")
         {
             key, end, prefix, fromKey, revision, limit, keysOnly, valuesOnly, countOnly, serializable, endpoints, timeout, format,
@@ -78,22 +91,55 @@ internal static class KeysCommand
     private static Verb Put()
     {
         var key = new Argument<string>("key") { Description = "The key." };
-        var value = new Argument<string?>("value") { Description = "The value. Left out, or '-': read from stdin.", Arity = ArgumentArity.ZeroOrOne };
-        var prevKv = new Option<bool>("--prev-kv") { Description = "Print what was there before." };
-        var lease = new Option<string?>("--lease") { Description = "The lease to hang the key on, hexadecimal; the key goes with it." };
+        var value = new Argument<string?>("value")
+        {
+            Description = "The value. If it is omitted or '-', it is read from standard input.",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+        var prevKv = new Option<bool>("--prev-kv") { Description = "Print the previous key and value." };
+        var lease = new Option<string?>("--lease")
+        {
+            Description = "Attach the key to this lease (hexadecimal ID). The key is deleted when the lease expires.",
+            HelpName = "id",
+        };
+        var ttl = new Option<long?>("--ttl")
+        {
+            Description = "Delete the key after this time, by attaching it to a new lease. A plain number means "
+                + "seconds.",
+            HelpName = "duration",
+            CustomParser = static given => Quantity.WholeSeconds(given),
+        };
         var (endpoints, timeout, format) = (Common.Endpoints(), Common.Timeout(), Common.Format());
         var verb = new Verb(
             "put", "Write a key. Exit code 5 if the outcome is unknown.",
-            "quorate kv put greeting hello", "quorate kv put config < config.json")
+            "quorate kv put greeting hello", "quorate kv put session alice --ttl 30s",
+            "quorate kv put config < config.json")
         {
-            key, value, prevKv, lease, endpoints, timeout, format,
+            key, value, prevKv, lease, ttl, endpoints, timeout, format,
         };
         verb.SetAction(async (parsed, cancellationToken) =>
         {
+            long? seconds = parsed.GetValue(ttl);
+            if (seconds < 1) { throw new CliException(ExitCode.Usage, $"--ttl is {seconds}; it must be at least 1s."); }
+            if (seconds is not null && parsed.GetValue(lease) is not null)
+            {
+                throw new CliException(ExitCode.Usage, "Give only one of --ttl and --lease.");
+            }
+
             ByteString bytes = parsed.GetValue(value) is { } text and not "-"
                 ? ByteString.CopyFromUtf8(text)
                 : await ReadInputAsync(cancellationToken);
             using RpcClient client = Common.Client(parsed, endpoints);
+            long leaseId = parsed.GetValue(lease) is { } id ? LeaseId.Parse(id) : 0;
+            if (seconds is not null)
+            {
+                // If the grant fails, the key is certainly unchanged, and a lease without keys expires by itself.
+                LeaseGrantResponse granted = await VerbCalls.CallAsync(
+                    client, Rpcs.LeaseGrant, new LeaseGrantRequest { TTL = seconds.Value },
+                    Common.TimeoutOf(parsed, timeout), isWrite: false, cancellationToken);
+                leaseId = granted.ID;
+            }
+
             PutResponse response = await VerbCalls.CallAsync(
                 client, Rpcs.Put,
                 new PutRequest
@@ -101,7 +147,7 @@ internal static class KeysCommand
                     Key = ByteString.CopyFromUtf8(parsed.GetValue(key)!),
                     Value = bytes,
                     PrevKv = parsed.GetValue(prevKv),
-                    Lease = parsed.GetValue(lease) is { } id ? LeaseId.Parse(id) : 0,
+                    Lease = leaseId,
                 },
                 Common.TimeoutOf(parsed, timeout), isWrite: true, cancellationToken);
             TextWriter output = parsed.InvocationConfiguration.Output;
@@ -119,14 +165,21 @@ internal static class KeysCommand
 
     private static Verb Delete()
     {
-        var key = new Argument<string>("key") { Description = "The key, or the first of a range." };
-        var end = new Argument<string?>("end") { Description = "End of the range; not part of it.", Arity = ArgumentArity.ZeroOrOne };
-        var prefix = new Option<bool>("--prefix") { Description = "All keys that start with KEY." };
-        var fromKey = new Option<bool>("--from-key") { Description = "All keys from KEY on." };
-        var prevKv = new Option<bool>("--prev-kv") { Description = "Print what was deleted." };
+        var key = new Argument<string>("key") { Description = "The key, or the start of a range." };
+        var end = new Argument<string?>("end")
+        {
+            Description = "The end of the range (exclusive).",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+        var prefix = new Option<bool>("--prefix") { Description = "Select all keys that start with <key>." };
+        var fromKey = new Option<bool>("--from-key")
+        {
+            Description = "Select all keys greater than or equal to <key>.",
+        };
+        var prevKv = new Option<bool>("--prev-kv") { Description = "Print the deleted keys and values." };
         var (endpoints, timeout, format) = (Common.Endpoints(), Common.Timeout(), Common.Format());
         var verb = new Verb(
-            "del", "Delete one key or many; prints how many. Exit code 3 if there was none.",
+            "del", "Delete a key or a range of keys, and print the number deleted. Exit code 3 if no key matches.",
             "quorate kv del greeting", "quorate kv del --prefix app/")
         {
             key, end, prefix, fromKey, prevKv, endpoints, timeout, format,
@@ -157,8 +210,9 @@ internal static class KeysCommand
         var (endpoints, timeout, format) = (Common.Endpoints(), Common.Timeout(), Common.Format());
         var verb = new Verb(
             "txn",
-            "Compare, then read and write at one revision. Reads etcdctl's text form from stdin: comparisons, an empty line, "
-            + "operations if all hold, an empty line, operations if not. Exit code 3 if a comparison did not hold.",
+            "Run an atomic transaction. The command reads etcdctl's text format from standard input: comparisons, an "
+            + "empty line, the operations on success, an empty line, and the operations on failure. Exit code 3 if a "
+            + "comparison fails.",
             "printf 'version(\"lock\") = \"0\"\\n\\nput lock me\\n\\nget lock\\n' | quorate kv txn")
         {
             endpoints, timeout, format,
@@ -190,7 +244,7 @@ internal static class KeysCommand
     {
         if ((end is null ? 0 : 1) + (isPrefix ? 1 : 0) + (isFromKey ? 1 : 0) > 1)
         {
-            throw new CliException(ExitCode.Usage, "give only one of END, --prefix and --from-key.");
+            throw new CliException(ExitCode.Usage, "Give only one of <end>, --prefix and --from-key.");
         }
 
         ByteString bytes = ByteString.CopyFromUtf8(key);
@@ -208,7 +262,10 @@ internal static class KeysCommand
         while ((read = await stdin.ReadAsync(piece, cancellationToken)) > 0)
         {
             buffer.Write(piece, 0, read);
-            if (buffer.Length > MaxInputBytes) { throw new CliException(ExitCode.Usage, $"stdin has more than {MaxInputBytes} bytes."); }
+            if (buffer.Length > MaxInputBytes)
+            {
+                throw new CliException(ExitCode.Usage, $"Standard input exceeds the limit of {MaxInputBytes} bytes.");
+            }
         }
 
         return ByteString.CopyFrom(buffer.GetBuffer(), 0, (int)buffer.Length);

@@ -100,8 +100,8 @@ internal static class StatusCommand
         var (endpoints, timeout, format) = (Common.Endpoints(), Common.Timeout(), Common.Format());
         var verb = new Verb(
             "status",
-            "Show every endpoint: member id, version, size, leader, term, index and health. Exit code 10 if one is not well, "
-            + "4 if none can be reached.",
+            "Show the status of each endpoint. The table has the member ID, version, size, leadership, Raft term, Raft "
+            + "index and health. Exit code 10 if an endpoint is unhealthy, 4 if none is reachable.",
             "quorate status", "quorate status --endpoints http://127.0.0.1:2379,http://127.0.0.1:22379 --format json")
         {
             endpoints, timeout, format,

@@ -123,7 +123,11 @@ internal static class TxnText
 
     private static RequestOp Put(List<string> words, List<string> flags, int number)
     {
-        if (words.Count != 2) { throw new TxnTextException(number, "put takes a key and a value; quote what has blanks"); }
+        if (words.Count != 2)
+        {
+            throw new TxnTextException(number, "put takes a key and a value; quote text that contains spaces");
+        }
+
         var put = new PutRequest { Key = ByteString.CopyFromUtf8(words[0]), Value = ByteString.CopyFromUtf8(words[1]) };
         foreach (string flag in flags)
         {
@@ -176,7 +180,7 @@ internal static class TxnText
     }
 
     private static TxnTextException Unknown(string flag, string verb, int number) =>
-        new(number, $"{verb} has no {flag} in a transaction");
+        new(number, $"{verb} does not support {flag} in a transaction");
 
     private static Compare.Types.CompareResult ReadOperator(string line, ref int at, int number)
     {

@@ -38,11 +38,13 @@ internal static class VerbCalls
         ExitCode code = CommandLine.CodeOf(e, isWrite);
         string meaning = code switch
         {
-            ExitCode.OutcomeUnknown => " (outcome unknown: the write may have happened, or may happen yet)",
+            ExitCode.OutcomeUnknown => " (outcome unknown: the write may have been applied, or may still be applied)",
             ExitCode.CannotConnect => " (nothing was sent)",
-            _ when isWrite && e.Message == FailureClassifier.NoSpace => " (Quorate did not carry it out; an etcd may have: read to see)",
+            _ when isWrite && e.Message == FailureClassifier.NoSpace =>
+                " (Quorate did not apply the write; if the server is etcd, read the key to check)",
             _ when e.Status == StatusCode.Unimplemented && e.Message.StartsWith("unknown ", StringComparison.Ordinal) =>
-                " (the server is of an older version, or no Quorate; nothing was done: ask another one with --endpoints)",
+                " (the server runs an older version or is not Quorate; nothing was changed; choose another server with "
+                + "--endpoints)",
             _ => "",
         };
         return new CliException(code, $"{e.Message}{meaning}", e);

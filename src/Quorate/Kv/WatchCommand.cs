@@ -13,19 +13,26 @@ internal static class WatchCommand
     /// <summary>Creates the verb.</summary>
     public static Command Create()
     {
-        var key = new Argument<string>("key") { Description = "The key, or the first of a range." };
-        var end = new Argument<string?>("end") { Description = "End of the range; not part of it.", Arity = ArgumentArity.ZeroOrOne };
-        var prefix = new Option<bool>("--prefix") { Description = "All keys that start with KEY." };
-        var fromKey = new Option<bool>("--from-key") { Description = "All keys from KEY on." };
-        var revision = new Option<long>("--rev") { Description = "From this revision on. Default: from now on." };
-        var prevKv = new Option<bool>("--prev-kv") { Description = "Print what was there before, too." };
-        var noPut = new Option<bool>("--no-put") { Description = "No puts." };
-        var noDelete = new Option<bool>("--no-delete") { Description = "No deletes." };
+        var key = new Argument<string>("key") { Description = "The key, or the start of a range." };
+        var end = new Argument<string?>("end")
+        {
+            Description = "The end of the range (exclusive).",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+        var prefix = new Option<bool>("--prefix") { Description = "Select all keys that start with <key>." };
+        var fromKey = new Option<bool>("--from-key")
+        {
+            Description = "Select all keys greater than or equal to <key>.",
+        };
+        var revision = new Option<long>("--rev") { Description = "Start at this revision. Default: only new changes." };
+        var prevKv = new Option<bool>("--prev-kv") { Description = "Also print the previous key and value." };
+        var noPut = new Option<bool>("--no-put") { Description = "Omit put events." };
+        var noDelete = new Option<bool>("--no-delete") { Description = "Omit delete events." };
         var (endpoints, format) = (Common.Endpoints(), Common.Format());
         var verb = new Verb(
             "watch",
-            "Print the changes of keys as they happen, until Ctrl+C. A broken stream is resumed at another endpoint, without a gap. "
-            + "Exit code 3 if the revision asked for is compacted.",
+            "Print changes to keys as they happen, until Ctrl+C. If the stream breaks, the watch resumes on another "
+            + "endpoint without missing an event. Exit code 3 if the requested revision has been compacted.",
             "quorate watch greeting", "quorate watch --prefix app/ --rev 7 --prev-kv", "quorate watch --prefix '' --format json")
         {
             key, end, prefix, fromKey, revision, prevKv, noPut, noDelete, endpoints, format,
@@ -69,7 +76,11 @@ internal static class WatchCommand
         }
         catch (CompactedException e) when (e.RestartFrom > 0)
         {
-            throw new CliException(ExitCode.Precondition, $"the changes before revision {e.RestartFrom} are compacted; begin there", e);
+            throw new CliException(
+                ExitCode.Precondition,
+                $"The changes before revision {e.RestartFrom} have been compacted. Start with --rev {e.RestartFrom} or "
+                + "later.",
+                e);
         }
         catch (QuorateException e) when (watch.Judge.CancelReason is { } reason)
         {

@@ -11,7 +11,7 @@ internal static class LeaseCommand
 {
     /// <summary>Creates the verb.</summary>
     public static Command Create() => new Verb(
-        "lease", "Grant, renew, show and revoke leases over the etcd v3 API.",
+        "lease", "Grant, renew, inspect and revoke leases through the etcd v3 API.",
         "quorate lease grant 60", "quorate kv put --lease 694d71ddacfda227 service/a up", "quorate lease keep-alive 694d71ddacfda227",
         "quorate lease timetolive 694d71ddacfda227 --keys", "quorate lease revoke 694d71ddacfda227", "quorate lease list")
     {
@@ -20,10 +20,20 @@ internal static class LeaseCommand
 
     private static Verb Grant()
     {
-        var seconds = new Argument<long>("ttl") { Description = "Seconds that it lives without a renewal; servers raise it to their least." };
-        var id = new Option<string?>("--id") { Description = "Its id, hexadecimal. Default: the server chooses." };
+        var seconds = new Argument<long>("ttl")
+        {
+            Description = "Time to live, such as 60, 10s or 5m. A plain number means seconds. The server raises a TTL "
+                + "that is below its minimum.",
+            CustomParser = Quantity.WholeSeconds,
+        };
+        var id = new Option<string?>("--id")
+        {
+            Description = "Lease ID in hexadecimal. Default: chosen by the server.",
+        };
         var (endpoints, timeout, format) = (Common.Endpoints(), Common.Timeout(), Common.Format());
-        var verb = new Verb("grant", "Create a lease. Exit code 5 if the outcome is unknown.", "quorate lease grant 60", "quorate lease grant 60 --id 1f")
+        var verb = new Verb(
+            "grant", "Create a lease. Exit code 5 if the outcome is unknown.", "quorate lease grant 60",
+            "quorate lease grant 5m --id 1f")
         {
             seconds, id, endpoints, timeout, format,
         };
@@ -43,10 +53,11 @@ internal static class LeaseCommand
 
     private static Verb Revoke()
     {
-        var id = new Argument<string>("id") { Description = "The lease, hexadecimal." };
+        var id = new Argument<string>("id") { Description = "The lease ID in hexadecimal." };
         var (endpoints, timeout, format) = (Common.Endpoints(), Common.Timeout(), Common.Format());
         var verb = new Verb(
-            "revoke", "End a lease: its keys are deleted, all in one revision. Exit code 5 if the outcome is unknown.", "quorate lease revoke 694d71ddacfda227")
+            "revoke", "Revoke a lease and delete its keys, all in one revision. Exit code 5 if the outcome is unknown.",
+            "quorate lease revoke 694d71ddacfda227")
         {
             id, endpoints, timeout, format,
         };
@@ -66,11 +77,13 @@ internal static class LeaseCommand
 
     private static Verb KeepAlive()
     {
-        var id = new Argument<string>("id") { Description = "The lease, hexadecimal." };
-        var once = new Option<bool>("--once") { Description = "Renew once, and end." };
+        var id = new Argument<string>("id") { Description = "The lease ID in hexadecimal." };
+        var once = new Option<bool>("--once") { Description = "Renew the lease once and exit." };
         var (endpoints, timeout, format) = (Common.Endpoints(), Common.Timeout(), Common.Format());
         var verb = new Verb(
-            "keep-alive", "Renew a lease after each third of its time, until stopped. Exit code 3 if it has ended.",
+            "keep-alive",
+            "Keep a lease alive until Ctrl+C. The command renews it after each third of its TTL. Exit code 3 if the "
+            + "lease has expired or was revoked.",
             "quorate lease keep-alive 694d71ddacfda227", "quorate lease keep-alive --once 694d71ddacfda227 --format json")
         {
             id, once, endpoints, timeout, format,
@@ -102,11 +115,12 @@ internal static class LeaseCommand
 
     private static Verb TimeToLive()
     {
-        var id = new Argument<string>("id") { Description = "The lease, hexadecimal." };
-        var keys = new Option<bool>("--keys") { Description = "Show the keys that hang on it too." };
+        var id = new Argument<string>("id") { Description = "The lease ID in hexadecimal." };
+        var keys = new Option<bool>("--keys") { Description = "Also list the keys attached to the lease." };
         var (endpoints, timeout, format) = (Common.Endpoints(), Common.Timeout(), Common.Format());
         var verb = new Verb(
-            "timetolive", "Show how long a lease has left. Exit code 3 if it has ended.", "quorate lease timetolive 694d71ddacfda227 --keys")
+            "timetolive", "Show the remaining TTL of a lease. Exit code 3 if it has expired or was revoked.",
+            "quorate lease timetolive 694d71ddacfda227 --keys")
         {
             id, keys, endpoints, timeout, format,
         };
@@ -131,7 +145,8 @@ internal static class LeaseCommand
     private static Verb List()
     {
         var (endpoints, timeout, format) = (Common.Endpoints(), Common.Timeout(), Common.Format());
-        var verb = new Verb("list", "List the leases, the one that ends first first.", "quorate lease list", "quorate lease list --format json")
+        var verb = new Verb(
+            "list", "List all leases in order of expiry.", "quorate lease list", "quorate lease list --format json")
         {
             endpoints, timeout, format,
         };

@@ -20,6 +20,8 @@ internal static class LeaseId
             isNegative ? text.AsSpan(1) : text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong id);
         return isId && id <= (isNegative ? 1UL << 63 : long.MaxValue)
             ? unchecked(isNegative ? -(long)id : (long)id)
-            : throw new CliException(ExitCode.Usage, $"'{text}' is no lease id; it must be a hexadecimal number, as 'quorate lease grant' prints it.");
+            : throw new CliException(
+                ExitCode.Usage,
+                $"'{text}' is not a lease ID. Give the hexadecimal number that 'quorate lease grant' printed.");
     }
 }

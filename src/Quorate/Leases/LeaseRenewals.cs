@@ -48,7 +48,8 @@ internal sealed class LeaseRenewals(RpcClient client, long lease, TimeSpan timeo
                 cancellationToken.ThrowIfCancellationRequested();
                 if (e.Status == StatusCode.DeadlineExceeded && Left <= Pause)
                 {
-                    throw new CliException(ExitCode.CannotConnect, "no answer in the time that the lease may have left", e);
+                    throw new CliException(
+                        ExitCode.CannotConnect, "No server responded within the remaining TTL of the lease.", e);
                 }
 
                 if (!MayPass(e.Status) || Left <= Pause) { throw new CliException(CommandLine.CodeOf(e, isWrite: false), e.Message, e); }

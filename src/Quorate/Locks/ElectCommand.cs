@@ -22,21 +22,33 @@ internal static class ElectCommand
     /// <summary>Creates the verb.</summary>
     public static Command Create()
     {
-        var name = new Argument<string>("name") { Description = "The election." };
-        var value = new Argument<string?>("value") { Description = "What the leader says, once it leads.", Arity = ArgumentArity.ZeroOrOne };
-        var listen = new Option<bool>("--listen", "-l") { Description = "Do not take part: print leaders and what they say, as it changes." };
+        var name = new Argument<string>("name") { Description = "The name of the election." };
+        var value = new Argument<string?>("value")
+        {
+            Description = "The value to publish as the leader.",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+        var listen = new Option<bool>("--listen", "-l")
+        {
+            Description = "Do not campaign. Print the leader and its value whenever they change.",
+        };
         var (ttl, wait) = (LockCommand.Ttl(), LockCommand.Wait());
         var (endpoints, timeout, format) = (Common.Endpoints(), Common.Timeout(), Common.Format());
         var verb = new Verb(
             "elect",
-            "Wait to be the leader, print the leader's key, value and fencing token, and lead until Ctrl+C. Exit code 1 if leadership was lost, 3 if --wait is over.",
+            "Campaign in a leader election. When elected, the command prints the leader's key, value and fencing "
+            + "token, and stays the leader until Ctrl+C. Exit code 1 if leadership is lost, 3 if --wait times out.",
             "quorate elect scheduler host-a:8080", "quorate elect scheduler --listen")
         {
             name, value, listen, ttl, wait, endpoints, timeout, format,
         };
         verb.SetAction(async (parsed, cancellationToken) =>
         {
-            if (parsed.GetValue(listen) != parsed.GetValue(value) is null) { throw new CliException(ExitCode.Usage, "give either VALUE or --listen."); }
+            if (parsed.GetValue(listen) != parsed.GetValue(value) is null)
+            {
+                throw new CliException(ExitCode.Usage, "Give either <value> or --listen.");
+            }
+
             using var signals = new StopSignals();
             using var stop = CancellationTokenSource.CreateLinkedTokenSource(signals.Token, cancellationToken);
             ByteString election = ByteString.CopyFromUtf8(parsed.GetValue(name)!);

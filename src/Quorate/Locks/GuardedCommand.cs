@@ -47,11 +47,16 @@ internal static partial class GuardedCommand
                 // Another user's, as below sudo: it is not ours to kill.
                 throw new CliException(
                     ExitCode.Failed,
-                    $"the lock was lost, since its lease could not be renewed in time, and the command (process {process.Id}) or a child of it STILL RUNS: it cannot be killed: {e.InnerException?.Message}", e);
+                    "the lock was lost because its lease could not be renewed in time, and the command (process "
+                    + $"{process.Id}) or one of its children IS STILL RUNNING and cannot be killed: "
+                    + $"{e.InnerException?.Message}",
+                    e);
             }
 
             await process.WaitForExitAsync(CancellationToken.None);
-            throw new CliException(ExitCode.Failed, "the lock was lost, since its lease could not be renewed in time; the command was killed");
+            throw new CliException(
+                ExitCode.Failed,
+                "the lock was lost because its lease could not be renewed in time; the command was killed");
         }
     }
 

@@ -18,19 +18,22 @@ internal static class LockCommand
     /// <summary>Creates the verb.</summary>
     public static Command Create()
     {
-        var name = new Argument<string>("name") { Description = "The lock." };
+        var name = new Argument<string>("name") { Description = "The name of the lock." };
         var command = new Argument<string[]>("command")
         {
-            Description = "Run while the lock is held, after '--'. Left out: the lock is held until Ctrl+C.",
+            Description = "The command to run while holding the lock, after '--'. Without one, the lock is held until "
+                + "Ctrl+C.",
             Arity = ArgumentArity.ZeroOrMore,
         };
         var (ttl, wait) = (Ttl(), Wait());
         var (endpoints, timeout, format) = (Common.Endpoints(), Common.Timeout(), Common.Format());
         var verb = new Verb(
             "lock",
-            "Wait for a lock and hold it while a command runs, or until Ctrl+C. The command finds the lock's key in QUORATE_LOCK_KEY and the "
-            + "fencing token in QUORATE_LOCK_REV; it is killed when the lock is lost. Exit code: the command's; 1 if the lock was lost; 3 if --wait is over.",
-            "quorate lock nightly -- ./backup.sh --all", "quorate lock nightly --ttl 30 --wait 5 -- ./backup.sh", "quorate lock nightly")
+            "Acquire a distributed lock and hold it while a command runs, or until Ctrl+C. The command gets the lock's "
+            + "key in QUORATE_LOCK_KEY and the fencing token in QUORATE_LOCK_REV. It is killed if the lock is lost. "
+            + "The exit code is that of the command, 1 if the lock is lost, or 3 if --wait times out.",
+            "quorate lock nightly -- ./backup.sh --all", "quorate lock nightly --ttl 30s --wait 5m -- ./backup.sh",
+            "quorate lock nightly")
         {
             name, command, ttl, wait, endpoints, timeout, format,
         };
@@ -56,12 +59,21 @@ internal static class LockCommand
 
             RangeResponse read = await VerbCalls.CallAsync(
                 client, Rpcs.Range, new RangeRequest { Key = key }, callTime, isWrite: false, CancellationToken.None);
-            if (read.Kvs.Count == 0) { throw new CliException(ExitCode.Failed, "the lock was lost as soon as it was held"); }
+            if (read.Kvs.Count == 0)
+            {
+                throw new CliException(ExitCode.Failed, "the lock was lost right after it was acquired");
+            }
+
             long token = read.Kvs[0].CreateRevision;
             if (parsed.GetValue(command) is { Length: > 0 } guarded)
             {
                 // That read may have taken long.
-                if (!lease.IsAlive) { throw new CliException(ExitCode.Failed, "the lock was lost as soon as it was held; the command was not started"); }
+                if (!lease.IsAlive)
+                {
+                    throw new CliException(
+                        ExitCode.Failed, "the lock was lost right after it was acquired; the command was not started");
+                }
+
                 if (stop.IsCancellationRequested) { return (int)ExitCode.Failed; }
                 return await GuardedCommand.RunAsync(guarded, key.ToStringUtf8(), token, lease.Lost, stop.Token);
             }
@@ -81,13 +93,20 @@ internal static class LockCommand
     /// <summary><c>--ttl</c>, for what is held.</summary>
     public static Option<long> Ttl() => new("--ttl")
     {
-        Description = "Seconds after which somebody else gets it if this process dies or loses the cluster. Default: 10.",
-        HelpName = "seconds",
+        Description = "TTL of the lease. If this process dies or loses contact with the cluster, another client takes "
+            + "over after this time. A plain number means seconds. Default: 10s.",
+        HelpName = "duration",
+        CustomParser = Quantity.WholeSeconds,
         DefaultValueFactory = _ => 10,
     };
 
     /// <summary><c>--wait</c>, for what is waited for.</summary>
-    public static Option<double?> Wait() => new("--wait") { Description = "Most seconds to wait for it. Default: as long as it takes.", HelpName = "seconds" };
+    public static Option<double?> Wait() => new("--wait")
+    {
+        Description = "Maximum time to wait. A plain number means seconds. Default: no limit.",
+        HelpName = "duration",
+        CustomParser = static given => Quantity.Seconds(given),
+    };
 
     /// <summary>The time to wait.</summary>
     /// <exception cref="CliException">It is out of range.</exception>
@@ -106,6 +125,7 @@ internal static class LockCommand
         await Task.Delay(Timeout.Infinite, end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return stop.IsCancellationRequested
             ? (int)ExitCode.Ok
-            : throw new CliException(ExitCode.Failed, "it was lost, since its lease could not be renewed in time");
+            : throw new CliException(
+                ExitCode.Failed, "the lock or leadership was lost because its lease could not be renewed in time");
     }
 }

@@ -95,6 +95,10 @@ internal static class LongCall
         await Task.Delay(Pause, waiting.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         stop.ThrowIfCancellationRequested();
         if (lease.Lost.IsCancellationRequested) { throw new CliException(ExitCode.Failed, "the lease could not be renewed in time"); }
-        if (waiting.IsCancellationRequested) { throw new CliException(ExitCode.Precondition, "somebody else had it all the time"); }
+        if (waiting.IsCancellationRequested)
+        {
+            throw new CliException(
+                ExitCode.Precondition, "--wait timed out while another client held the lock or leadership");
+        }
     }
 }

@@ -38,8 +38,12 @@ internal static class MemberCalls
         return found.Length switch
         {
             1 => found[0],
-            0 => throw new CliException(ExitCode.Precondition, $"there is no member '{nameOrId}'; quorate member list shows them. Nothing was done."),
-            _ => throw new CliException(ExitCode.Precondition, $"{found.Length} members are called '{nameOrId}'; name one by its id. Nothing was done."),
+            0 => throw new CliException(
+                ExitCode.Precondition,
+                $"There is no member '{nameOrId}'. 'quorate member list' lists the members. Nothing was changed."),
+            _ => throw new CliException(
+                ExitCode.Precondition,
+                $"{found.Length} members are named '{nameOrId}'. Give the member's ID instead. Nothing was changed."),
         };
     }
 }

@@ -5,6 +5,7 @@ using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Kv;
+using Quorate.Settings;
 
 namespace Quorate.Members;
 
@@ -13,7 +14,7 @@ internal static class MemberCommand
 {
     /// <summary>Creates the verb.</summary>
     public static Command Create() => new Verb(
-        "member", "Show and change the members of a cluster. Members are named by name or by id.",
+        "member", "List and change the members of a cluster. Identify a member by its name or ID.",
         "quorate member list", "quorate member add d --peer-urls http://10.0.0.4:2380 --learner", "quorate member promote d",
         "quorate member replace b", "quorate member remove 8e9e05c52164694d")
     {
@@ -23,7 +24,9 @@ internal static class MemberCommand
     private static Verb List()
     {
         var (endpoints, timeout, format) = (Common.ClusterEndpoints(), Common.Timeout(), Common.Format());
-        var verb = new Verb("list", "Show all members; linearizable.", "quorate member list", "quorate member list --format json")
+        var verb = new Verb(
+            "list", "List all members. The result is linearizable.", "quorate member list",
+            "quorate member list --format json")
         {
             endpoints, timeout, format,
         };
@@ -41,12 +44,19 @@ internal static class MemberCommand
 
     private static Verb Add()
     {
-        var name = new Argument<string>("name") { Description = "What the member will be called; it tells the cluster itself when it starts." };
+        var name = new Argument<string>("name")
+        {
+            Description = "The name of the new member. The cluster learns it when the member starts.",
+        };
         Option<string> urls = PeerUrls();
-        var learner = new Option<bool>("--learner") { Description = "Without a vote, until promoted: the safe way, since a voter that never starts counts as one that is down." };
+        var learner = new Option<bool>("--learner")
+        {
+            Description = "Add the member as a non-voting learner until you promote it. This is safer, because a voter "
+                + "that never starts counts as a failed member.",
+        };
         var (endpoints, timeout, format) = (Common.ClusterEndpoints(), Common.Timeout(), Common.Format());
         var verb = new Verb(
-            "add", "Add a member, and say what to start. Exit code 5 if the outcome is unknown.",
+            "add", "Add a member and print the flags to start it with. Exit code 5 if the outcome is unknown.",
             "quorate member add d --peer-urls http://10.0.0.4:2380 --learner")
         {
             name, urls, learner, endpoints, timeout, format,
@@ -55,7 +65,8 @@ internal static class MemberCommand
         {
             using RpcClient client = Common.Client(parsed, endpoints);
             MemberAddResponse response = await MemberCalls.AddAsync(
-                client, Split(parsed.GetValue(urls)!), parsed.GetValue(learner), Common.TimeoutOf(parsed, timeout), cancellationToken);
+                client, PeerUrlsOf(parsed, urls), parsed.GetValue(learner), Common.TimeoutOf(parsed, timeout),
+                cancellationToken);
             TextWriter output = parsed.InvocationConfiguration.Output;
             if (Common.IsJson(parsed, format)) { KvOutput.Json(output, response); }
             else
@@ -70,11 +81,16 @@ internal static class MemberCommand
     }
 
     private static Verb Promote() => Change(
-        "promote", "Give a learner its vote, once it is in sync. Exit code 3 if it is not, 5 if the outcome is unknown.", "promoted",
+        "promote",
+        "Promote a learner to a voting member. Exit code 3 if it has not caught up, 5 if the outcome is unknown.",
+        "promoted",
         Rpcs.MemberPromote, static id => new MemberPromoteRequest { ID = id });
 
     private static Verb Remove() => Change(
-        "remove", "Remove a member for ever: its id never comes back. Exit code 3 if the others need it, 5 if the outcome is unknown.", "removed",
+        "remove",
+        "Permanently remove a member. Its ID cannot be used again. Exit code 3 if the cluster still needs it, 5 if the "
+        + "outcome is unknown.",
+        "removed",
         Rpcs.MemberRemove, static id => new MemberRemoveRequest { ID = id });
 
     private static Verb MoveLeader()
@@ -82,7 +98,9 @@ internal static class MemberCommand
         Argument<string> member = Member();
         var (endpoints, timeout) = (Common.ClusterEndpoints(), Common.Timeout());
         var verb = new Verb(
-            "move-leader", "Hand leadership to a member. Needs the leader among the endpoints. Exit code 3 if there is no such voter.",
+            "move-leader",
+            "Transfer leadership to a member. The endpoints must include the current leader. Exit code 3 if there is "
+            + "no such voting member.",
             "quorate member move-leader b --endpoints http://10.0.0.1:2379,http://10.0.0.2:2379")
         {
             member, endpoints, timeout,
@@ -99,7 +117,7 @@ internal static class MemberCommand
                 StatusResponse status = await VerbCalls.CallAsync(one, Rpcs.Status, new StatusRequest(), wait, isWrite: false, cancellationToken);
                 if (status.Leader != status.Header.MemberId) { continue; }
                 await VerbCalls.CallAsync(one, Rpcs.MoveLeader, new MoveLeaderRequest { TargetID = to.ID }, wait, isWrite: true, cancellationToken);
-                parsed.InvocationConfiguration.Output.WriteLine($"member {Table.Hex(to.ID)} leads");
+                parsed.InvocationConfiguration.Output.WriteLine($"member {Table.Hex(to.ID)} is the leader");
                 return (int)ExitCode.Ok;
             }
 
@@ -114,7 +132,7 @@ internal static class MemberCommand
         Option<string> urls = PeerUrls();
         var (endpoints, timeout, format) = (Common.ClusterEndpoints(), Common.Timeout(), Common.Format());
         var verb = new Verb(
-            "update", "Change where its peers reach a member. Exit code 5 if the outcome is unknown.",
+            "update", "Change a member's peer URLs. Exit code 5 if the outcome is unknown.",
             "quorate member update b --peer-urls http://10.0.0.9:2380")
         {
             member, urls, endpoints, timeout, format,
@@ -125,7 +143,7 @@ internal static class MemberCommand
             using RpcClient client = Common.Client(parsed, endpoints);
             FrontDoors.Etcd.Protos.Member found = await MemberCalls.FindAsync(client, parsed.GetValue(member)!, wait, cancellationToken);
             var request = new MemberUpdateRequest { ID = found.ID };
-            request.PeerURLs.AddRange(Split(parsed.GetValue(urls)!));
+            request.PeerURLs.AddRange(PeerUrlsOf(parsed, urls));
             MemberUpdateResponse response = await VerbCalls.CallAsync(client, Rpcs.MemberUpdate, request, wait, isWrite: true, cancellationToken);
             Tell(parsed, format, response, $"member {Table.Hex(found.ID)} updated");
             return (int)ExitCode.Ok;
@@ -136,12 +154,16 @@ internal static class MemberCommand
     private static Verb Replace()
     {
         Argument<string> member = Member();
-        var noWait = new Option<bool>("--no-wait") { Description = "Do not wait for the new member to start; promote it later." };
+        var noWait = new Option<bool>("--no-wait")
+        {
+            Description = "Do not wait for the new member to start. You must then promote it yourself.",
+        };
         var (endpoints, timeout) = (Common.ClusterEndpoints(), Common.Timeout(600));
         var verb = new Verb(
             "replace",
-            "Replace a member whose disk is gone, at the same peer URL: remove it, add a learner under a fresh id, say what to start, and "
-            + "promote it once it is in sync. Can be repeated if it was interrupted. Exit code 5 if the outcome is unknown.",
+            "Replace a member that has lost its disk. The command removes the member, adds a learner with a new ID at "
+            + "the same peer URL, prints the flags to start it with, and promotes it when it has caught up. If it is "
+            + "interrupted, run it again. Exit code 5 if the outcome is unknown.",
             "quorate member replace b", "quorate member replace b --no-wait")
         {
             member, noWait, endpoints, timeout,
@@ -180,8 +202,9 @@ internal static class MemberCommand
                 // Its status is that of an unknown outcome, as in etcd; but the leader says it in place of proposing.
                 throw new CliException(
                     ExitCode.Precondition,
-                    $"{EtcdErrors.Unhealthy.Message}: the cluster or a keyspace needs this member. Nothing was done. "
-                    + $"Start the members that are down, or empty it first: quorate member drain {parsed.GetValue(member)}",
+                    $"{EtcdErrors.Unhealthy.Message}: the cluster or a keyspace needs this member. "
+                    + "Nothing was changed. Start the members that are down, or drain this one first: "
+                    + $"quorate member drain {parsed.GetValue(member)}",
                     e);
             }
         });
@@ -206,14 +229,23 @@ internal static class MemberCommand
         else { output.WriteLine(text); }
     }
 
-    private static Argument<string> Member() => new("member") { Description = "Its name, or its id as member list shows it." };
+    private static Argument<string> Member() => new("member")
+    {
+        Description = "The member's name, or its ID from 'quorate member list'.",
+    };
 
     private static Option<string> PeerUrls() => new("--peer-urls")
     {
-        Description = "Where its peers reach it; several with commas.",
-        HelpName = "urls",
+        Description = "Comma-separated addresses at which the other members reach it: URL, HOST:PORT or HOST.",
+        HelpName = "addresses",
         Required = true,
     };
 
-    private static string[] Split(string urls) => urls.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+    // A complete URL goes to the server as it was typed, because the server decides which ones it accepts.
+    private static string[] PeerUrlsOf(ParseResult parsed, Option<string> urls) =>
+    [
+        .. AddressText.Split(parsed.GetValue(urls)!).SelectMany(text => text.Contains("://", StringComparison.Ordinal)
+            ? [text]
+            : Common.Addresses(urls.Name, text, AddressForm.Peer)),
+    ];
 }

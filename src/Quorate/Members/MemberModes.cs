@@ -18,13 +18,20 @@ internal static class MemberModes
     public static Verb Drain()
     {
         Argument<string> member = Member();
-        var force = new Option<bool>("--force") { Description = "Also if the others have little room for it, or stand in too few zones." };
-        var noWait = new Option<bool>("--no-wait") { Description = "Do not wait until it is empty; quorate cluster status shows how far it is." };
+        var force = new Option<bool>("--force")
+        {
+            Description = "Drain even if the other members are short of disk space or span too few zones.",
+        };
+        var noWait = new Option<bool>("--no-wait")
+        {
+            Description = "Do not wait until the member is empty. 'quorate cluster status' shows the progress.",
+        };
         var (endpoints, timeout) = (Common.ClusterEndpoints(), Common.Timeout(3600));
         var verb = new Verb(
             "drain",
-            "Bring all that a member holds to the others, and wait until it is empty: then it can be removed at once. Ctrl+C ends the waiting alone. "
-            + "Exit code 3, with the reason, if the others cannot take it.",
+            "Move all replicas off a member, so that it can be removed at once. The command waits until the member is "
+            + "empty; Ctrl+C stops only the waiting. Exit code 3, with the reason, if the other members cannot take "
+            + "the replicas.",
             "quorate member drain c", "quorate member drain c --no-wait")
         {
             member, force, noWait, endpoints, timeout,
@@ -36,7 +43,7 @@ internal static class MemberModes
             TextWriter output = parsed.InvocationConfiguration.Output;
             TimeSpan wait = Common.TimeoutOf(parsed, timeout);
             FrontDoors.Etcd.Protos.Member found = await SetAsync(client, parsed.GetValue(member)!, "leaving", 0, parsed.GetValue(force), signals.Token);
-            output.WriteLine($"member {found.Name} is leaving");
+            output.WriteLine($"member {found.Name} is draining");
             return parsed.GetValue(noWait) ? (int)ExitCode.Ok : (int)await WaitAsync(client, found, wait, output, signals.Token);
         });
         return verb;
@@ -47,12 +54,16 @@ internal static class MemberModes
     {
         Argument<string> member = Member();
         var (endpoints, timeout) = (Common.ClusterEndpoints(), Common.Timeout());
-        var verb = new Verb("undrain", "Let a member that was leaving stay, and hold its part again.", "quorate member undrain c") { member, endpoints, timeout };
+        var verb = new Verb(
+            "undrain", "Cancel a drain, so that the member holds replicas again.", "quorate member undrain c")
+        {
+            member, endpoints, timeout,
+        };
         verb.SetAction(async (parsed, cancellationToken) =>
         {
             using RpcClient client = Common.Client(parsed, endpoints);
             FrontDoors.Etcd.Protos.Member found = await SetAsync(client, parsed.GetValue(member)!, "full", 0, force: false, cancellationToken);
-            parsed.InvocationConfiguration.Output.WriteLine($"member {found.Name} stays");
+            parsed.InvocationConfiguration.Output.WriteLine($"member {found.Name} is no longer draining");
             return (int)ExitCode.Ok;
         });
         return verb;
@@ -62,11 +73,18 @@ internal static class MemberModes
     public static Verb Maintenance()
     {
         Argument<string> member = Member();
-        var span = new Option<string>("--for") { Description = "How long it may be away: 30m, 2h. Until then nothing is made anew elsewhere.", HelpName = "time" };
-        var end = new Option<bool>("--end") { Description = "It is back." };
+        var span = new Option<string>("--for")
+        {
+            Description = "How long the member may be offline, such as 30m or 2h. Its replicas are not rebuilt "
+                + "elsewhere during this time.",
+            HelpName = "duration",
+        };
+        var end = new Option<bool>("--end") { Description = "End the maintenance." };
         var (endpoints, timeout) = (Common.ClusterEndpoints(), Common.Timeout());
         var verb = new Verb(
-            "maintenance", "Say that a member will be switched off for a while: the others lead in its place, and what it holds is not replaced.",
+            "maintenance",
+            "Put a member into maintenance mode before you take it offline. Other members take over its leaderships, "
+            + "and its replicas are not rebuilt elsewhere.",
             "quorate member maintenance c --for 30m", "quorate member maintenance c --end")
         {
             member, span, end, endpoints, timeout,
@@ -76,14 +94,20 @@ internal static class MemberModes
             string? text = parsed.GetValue(span);
             bool isEnd = parsed.GetValue(end);
             TimeSpan time = default;
-            if (isEnd == (text is not null) || (text is not null && (!GoDuration.TryParse(text, out time) || time < TimeSpan.FromSeconds(1))))
+            bool hasTime = text is not null && DurationText.TryParse(text, out time) && time.TotalSeconds >= 1;
+            if (isEnd ? text is not null : !hasTime)
             {
-                throw new CliException(ExitCode.Usage, "Say how long, --for 30m, or that it is over, --end. Nothing was done.");
+                throw new CliException(
+                    ExitCode.Usage,
+                    "Give either --for with a duration of at least 1s, such as 30m, or --end. Nothing was changed.");
             }
 
             using RpcClient client = Common.Client(parsed, endpoints);
             FrontDoors.Etcd.Protos.Member found = await SetAsync(client, parsed.GetValue(member)!, isEnd ? "full" : "maintenance", (long)time.TotalMilliseconds, force: false, cancellationToken);
-            parsed.InvocationConfiguration.Output.WriteLine(isEnd ? $"member {found.Name} is back" : $"member {found.Name} may be away for {text}");
+            parsed.InvocationConfiguration.Output.WriteLine(
+                isEnd
+                    ? $"member {found.Name} has left maintenance"
+                    : $"member {found.Name} is in maintenance for {text}");
             return (int)ExitCode.Ok;
         });
         return verb;
@@ -109,7 +133,10 @@ internal static class MemberModes
             {
                 if (await CopiesOfAsync(client, member) is { } copies && copies != told)
                 {
-                    output.WriteLine(copies == 0 ? $"it is empty; remove it: quorate member remove {member.Name}" : $"{copies} {(copies == 1 ? "copy" : "copies")} left");
+                    output.WriteLine(
+                        copies == 0
+                            ? $"the member is empty; to remove it, run: quorate member remove {member.Name}"
+                            : $"{copies} {(copies == 1 ? "replica" : "replicas")} left");
                     if (copies == 0) { return ExitCode.Ok; }
                     told = copies;
                 }
@@ -121,7 +148,9 @@ internal static class MemberModes
 
             await Task.Delay(LookEvery, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (!stop.IsCancellationRequested && Stopwatch.GetElapsedTime(start) < wait) { continue; }
-            output.WriteLine($"it goes on leaving; look: quorate cluster status; let it stay: quorate member undrain {member.Name}");
+            output.WriteLine(
+                "the drain continues; for progress, run 'quorate cluster status'; to cancel it, run: quorate member "
+                + $"undrain {member.Name}");
             return stop.IsCancellationRequested ? ExitCode.Ok : ExitCode.Unhealthy;
         }
     }
@@ -138,9 +167,15 @@ internal static class MemberModes
             if (fresh is null) { continue; }
             if (fresh.Header.MemberId != status.Header.MemberId) { return null; }
             throw new CliException(
-                ExitCode.Precondition, now is null ? $"member {member.Name} was removed meanwhile" : $"member {member.Name} was told to stay meanwhile; it holds {now.Copies} copies");
+                ExitCode.Precondition,
+                now is null
+                    ? $"member {member.Name} was removed in the meantime"
+                    : $"the drain of member {member.Name} was cancelled; it holds {now.Copies} replicas");
         }
     }
 
-    private static Argument<string> Member() => new("member") { Description = "Its name, or its id as member list shows it." };
+    private static Argument<string> Member() => new("member")
+    {
+        Description = "The member's name, or its ID from 'quorate member list'.",
+    };
 }

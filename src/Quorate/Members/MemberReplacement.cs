@@ -30,7 +30,8 @@ internal sealed class MemberReplacement(RpcClient client, TextWriter output)
             // A call that was interrupted has added it, and it may run by now.
             output.WriteLine(old.Name.Length == 0
                 ? $"member {Table.Hex(old.ID)} is a replacement that has not started yet"
-                : $"member {Table.Hex(old.ID)} is a replacement that has started; if its disk is lost too, first: quorate member remove {Table.Hex(old.ID)}");
+                : $"member {Table.Hex(old.ID)} is a replacement that has started; if its disk is lost too, first run: "
+                    + $"quorate member remove {Table.Hex(old.ID)}");
             return old.ID;
         }
 
@@ -46,7 +47,8 @@ internal sealed class MemberReplacement(RpcClient client, TextWriter output)
         catch (CliException e)
         {
             throw new CliException(
-                e.Code, $"{e.Message}; the old member is removed. Look with 'quorate member list', and if the new one is not there: "
+                e.Code,
+                $"{e.Message}; the old member was removed. If 'quorate member list' does not show the new one, run: "
                 + $"quorate member add {old.Name} --learner --peer-urls {string.Join(',', old.PeerURLs)}", e);
         }
     }
@@ -55,7 +57,7 @@ internal sealed class MemberReplacement(RpcClient client, TextWriter output)
     /// <exception cref="CliException">Time ran out, or it was refused for another reason.</exception>
     public async Task PromoteAsync(ulong id, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        output.WriteLine("waiting until it has started and is in sync...");
+        output.WriteLine("waiting for the new member to start and catch up...");
         for (long start = Stopwatch.GetTimestamp(); ; await Task.Delay(500, cancellationToken))
         {
             try
@@ -69,7 +71,8 @@ internal sealed class MemberReplacement(RpcClient client, TextWriter output)
                 MemberListResponse list = await MemberCalls.ListAsync(client, Wait, cancellationToken);
                 if (list.Members.FirstOrDefault(m => m.ID == id) is not { } member)
                 {
-                    throw new CliException(ExitCode.Precondition, $"member {Table.Hex(id)} was removed meanwhile", e);
+                    throw new CliException(
+                        ExitCode.Precondition, $"member {Table.Hex(id)} was removed in the meantime", e);
                 }
 
                 if (!member.IsLearner) { break; }
@@ -77,7 +80,8 @@ internal sealed class MemberReplacement(RpcClient client, TextWriter output)
             catch (RpcFailure e)
             {
                 throw new CliException(
-                    CommandLine.CodeOf(e, isWrite: true), $"{e.Message}; promote it later: quorate member promote {Table.Hex(id)}", e);
+                    CommandLine.CodeOf(e, isWrite: true),
+                    $"{e.Message}; to promote it later, run: quorate member promote {Table.Hex(id)}", e);
             }
         }
 

@@ -54,7 +54,11 @@ internal sealed class BboltFile : IDisposable
                 }
             }
 
-            if (newest is not { } meta) { throw new BboltException($"{path} is no bbolt database, or its headers are damaged"); }
+            if (newest is not { } meta)
+            {
+                throw new BboltException($"{path} is not a bbolt database, or its headers are damaged");
+            }
+
             _pageBytes = meta.PageBytes;
             _pages = length / _pageBytes;
             _root = meta.Root;
@@ -92,7 +96,7 @@ internal sealed class BboltFile : IDisposable
     private IEnumerable<(byte[] Key, byte[] Value, bool IsBucket)> WalkPage(ulong id, int depth, Budget budget)
     {
         // No page is in two places: who comes by more of them than there are goes round, or back and forth for ever.
-        if (budget.Pages-- == 0) { throw Damaged("its pages refer to each other in circles"); }
+        if (budget.Pages-- == 0) { throw Damaged("its pages refer to each other in a cycle"); }
         if (depth > MostDepth) { throw Damaged($"pages deeper than {MostDepth} levels"); }
         byte[] page = ReadPage(id);
         ushort flags = BinaryPrimitives.ReadUInt16LittleEndian(page.AsSpan(8));
@@ -141,7 +145,11 @@ internal sealed class BboltFile : IDisposable
     {
         if (id < 2 || id >= (ulong)_pages) { throw Damaged($"page {id} of {_pages}"); }
         byte[] header = Read((long)id * _pageBytes, PageHeaderBytes);
-        if (BinaryPrimitives.ReadUInt64LittleEndian(header) != id) { throw Damaged($"page {id} says that it is another"); }
+        if (BinaryPrimitives.ReadUInt64LittleEndian(header) != id)
+        {
+            throw Damaged($"page {id} has the wrong ID in its header");
+        }
+
         long bytes = (1 + (long)BinaryPrimitives.ReadUInt32LittleEndian(header.AsSpan(12))) * _pageBytes;
         return bytes <= MostPageBytes && ((long)id * _pageBytes) + bytes <= _length
             ? Read((long)id * _pageBytes, (int)bytes)

@@ -16,7 +16,7 @@ internal sealed record EtcdRestorePlan(string Path, bool SkipHash, bool HadAuth,
 {
     /// <inheritdoc/>
     public override string? Advice => Users == 0 ? null
-        : $"{Users} users and their roles were taken, without passwords; "
+        : $"{Users} users and their roles were restored without passwords; "
             + (HadAuth ? "AUTH WAS ON IN ETCD AND IS OFF HERE: before clients reach the members, " : "")
             + "set them with 'quorate user passwd', then 'quorate auth enable'.";
 

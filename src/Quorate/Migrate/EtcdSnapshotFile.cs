@@ -41,7 +41,9 @@ internal sealed class EtcdSnapshotFile : IDisposable
         bool hasHash = length % Sector == HashBytes;
         if (!hasHash && !skipHash)
         {
-            throw new BboltException($"{path} has no hash at its end: it is cut off, or the database of a member; for that, say --skip-hash-check");
+            throw new BboltException(
+                $"{path} has no hash at its end: it is truncated, or it is a member's database file, which needs "
+                + "--skip-hash-check");
         }
 
         long content = hasHash ? length - HashBytes : length;
@@ -178,7 +180,7 @@ internal sealed class EtcdSnapshotFile : IDisposable
         file.ReadExactly(buffer, 0, HashBytes);
         if (!hash.GetHashAndReset().AsSpan().SequenceEqual(buffer.AsSpan(0, HashBytes)))
         {
-            throw new BboltException($"{path}: its SHA-256 is not the one at its end: it is damaged; take it anew");
+            throw new BboltException($"{path}: its SHA-256 does not match, so it is damaged; take a new snapshot");
         }
     }
 

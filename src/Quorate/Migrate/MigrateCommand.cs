@@ -13,7 +13,7 @@ internal static class MigrateCommand
 {
     /// <summary>Creates the verb.</summary>
     public static Command Create() => new Verb(
-        "migrate", "Bring the data of an etcd or a Redis that is running to Quorate.",
+        "migrate", "Migrate data from a running etcd or Redis to Quorate.",
         "quorate migrate from-etcd --from http://etcd:2379 --to http://127.0.0.1:2379 --until-caught-up",
         "quorate migrate from-redis --from redis://:password@redis:6379 --to redis://127.0.0.1:6379")
     {
@@ -23,15 +23,20 @@ internal static class MigrateCommand
     private static Verb FromEtcd()
     {
         const string Rights = "with the role root";
-        var from = new MigrationSideOptions("from", "The etcd's URLs, separated by commas.", Rights);
-        var to = new MigrationSideOptions("to", "The Quorate's URLs, separated by commas.", Rights);
-        var once = new Option<bool>("--until-caught-up") { Description = "End when everything is there. Default: follow until Ctrl+C." };
+        var from = new MigrationSideOptions("from", "Comma-separated addresses of the source etcd.", Rights);
+        var to = new MigrationSideOptions(
+            "to", "Comma-separated addresses of the destination Quorate cluster.", Rights);
+        var once = new Option<bool>("--until-caught-up")
+        {
+            Description = "Exit when the destination has caught up. Default: follow changes until Ctrl+C.",
+        };
         Option<string> format = Common.Format();
         var verb = new Verb(
             "from-etcd",
-            "Copy all keys of an etcd and follow its changes, while both run; at the end compare both by hash. Into a cluster that was restored from a snapshot of "
-            + "that etcd, keys keep their revisions; into an empty one they are copied by value. Nobody else may write to the destination until then. "
-            + "Exit code 3 if it has other data, 12 if the hashes differ.",
+            "Copy all keys from a running etcd and follow its changes. At the end, the command compares both sides by "
+            + "hash. If the destination was restored from a snapshot of that etcd, keys keep their revisions. If it is "
+            + "empty, only keys, values and leases are copied. No other client may write to the destination during the "
+            + "migration. Exit code 3 if the destination has other data, 12 if the hashes differ.",
             "quorate migrate from-etcd --from http://etcd:2379 --to http://127.0.0.1:2379 --until-caught-up",
             "quorate migrate from-etcd --from https://etcd:2379 --from-cacert etcd-ca.pem --to http://127.0.0.1:2379")
         {
@@ -60,7 +65,8 @@ internal static class MigrateCommand
             }
             catch (Exception e) when (migration.Applied == 0 && stop.IsCancellationRequested && e is OperationCanceledException or RpcFailure { Status: StatusCode.Canceled })
             {
-                throw new CliException(ExitCode.Failed, "stopped before everything was copied; begin again with an empty cluster", e);
+                throw new CliException(
+                    ExitCode.Failed, "stopped before everything was copied; start again with an empty cluster", e);
             }
             catch (RpcFailure e)
             {
@@ -91,6 +97,6 @@ internal static class MigrateCommand
         output.WriteLine(isEqual
             ? $"equal at etcd's revision {migration.Applied}: {ours.Keys} keys{(migration.IsByRevision ? " with their revisions" : "")}, SHA-256 {ours.Sha256}"
             : $"DIFFERENT at etcd's revision {migration.Applied}: etcd has {theirs.Keys} keys, SHA-256 {theirs.Sha256}; Quorate {ours.Keys}, {ours.Sha256}. "
-                + "Did somebody else write to Quorate?");
+                + "Check whether another client wrote to Quorate.");
     }
 }

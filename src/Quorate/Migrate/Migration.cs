@@ -58,7 +58,8 @@ internal sealed class Migration : IDisposable
 
         if (destination > source)
         {
-            throw Refuse($"it is at revision {destination}, and etcd only at {source}: it was written to by others");
+            throw Refuse(
+                $"it is at revision {destination}, and etcd only at {source}: another client has written to it");
         }
 
         _tell($"comparing both at revision {destination}");
@@ -169,7 +170,10 @@ internal sealed class Migration : IDisposable
         catch (CompactedException e)
         {
             throw new CliException(
-                ExitCode.Precondition, $"etcd has compacted revision {Applied + 1} before it was followed; take a new snapshot, or begin again with an empty cluster", e);
+                ExitCode.Precondition,
+                $"etcd has compacted revision {Applied + 1} before it was followed; take a new snapshot, or start "
+                + "again with an empty cluster",
+                e);
         }
         catch (QuorateException e)
         {
@@ -258,7 +262,9 @@ internal sealed class Migration : IDisposable
         TxnResponse answer = await Send(txn, stop);
         if (IsByRevision && answer.Header.Revision != revision)
         {
-            throw Refuse($"it is at revision {answer.Header.Revision} where etcd is at {revision}: somebody else writes to it");
+            throw Refuse(
+                $"it is at revision {answer.Header.Revision} where etcd is at {revision}: "
+                + "another client is writing to it");
         }
 
         txn.Compare.Clear();
@@ -283,7 +289,9 @@ internal sealed class Migration : IDisposable
             {
                 throw new CliException(
                     ExitCode.Precondition,
-                    $"a revision of etcd has {txn.Success.Count} changes, more than the destination takes at once; start it with --max-txn-ops {txn.Success.Count} and run this again", e);
+                    $"a revision of etcd has {txn.Success.Count} changes, more than the destination accepts in one "
+                    + $"transaction; start it with --max-txn-ops {txn.Success.Count} and run this again",
+                    e);
             }
         }
     }
@@ -344,5 +352,7 @@ internal sealed class Migration : IDisposable
     }
 
     private CliException Refuse(string why) => new(
-        ExitCode.Precondition, $"{_to.Name} cannot follow: {why}. Begin with an empty cluster, or one that was restored from a snapshot of this etcd");
+        ExitCode.Precondition,
+        $"{_to.Name} cannot follow: {why}. Start with an empty cluster, or one that was restored from a "
+        + "snapshot of this etcd");
 }

@@ -20,13 +20,25 @@ internal sealed class MigrationSideOptions
     /// <param name="rights">What its user must be allowed to.</param>
     public MigrationSideOptions(string name, string description, string rights)
     {
-        _urls = new Option<string>("--" + name) { Description = description, HelpName = "urls", Required = true };
-        _cacert = new Option<string?>($"--{name}-cacert") { Description = "Authorities that its certificates must come from, PEM.", HelpName = "path" };
-        _cert = new Option<string?>($"--{name}-cert") { Description = "Certificate to show to it, PEM.", HelpName = "path" };
-        _key = new Option<string?>($"--{name}-key") { Description = "Private key of that certificate, PEM.", HelpName = "path" };
+        _urls = new Option<string>("--" + name) { Description = description, HelpName = "addresses", Required = true };
+        _cacert = new Option<string?>($"--{name}-cacert")
+        {
+            Description = $"CA certificates (PEM) that verify the --{name} server.",
+            HelpName = "path",
+        };
+        _cert = new Option<string?>($"--{name}-cert")
+        {
+            Description = $"Client certificate (PEM) for the --{name} server.",
+            HelpName = "path",
+        };
+        _key = new Option<string?>($"--{name}-key")
+        {
+            Description = $"Private key (PEM) of --{name}-cert.",
+            HelpName = "path",
+        };
         _user = new Option<string?>($"--{name}-user")
         {
-            Description = $"User to log in as there: one {rights}. Without a password, it is asked for on the terminal.",
+            Description = $"User {rights} on the --{name} server. If you give no password, the command prompts for it.",
             HelpName = "name[:password]",
         };
     }
@@ -51,7 +63,11 @@ internal sealed class MigrationSideOptions
     public SslClientAuthenticationOptions? Tls(ParseResult parsed)
     {
         (string? cacert, string? cert, string? key) = (parsed.GetValue(_cacert), parsed.GetValue(_cert), parsed.GetValue(_key));
-        if (cert is null != key is null) { throw new CliException(ExitCode.Usage, $"{_cert.Name} and {_key.Name} belong together; one is missing."); }
+        if (cert is null != key is null)
+        {
+            throw new CliException(ExitCode.Usage, $"{_cert.Name} and {_key.Name} must be given together.");
+        }
+
         try
         {
             return cacert is null && cert is null ? null : ClientTls.Options(cacert, cert, key, false);
@@ -66,6 +82,6 @@ internal sealed class MigrationSideOptions
     public RpcClient Connect(ParseResult parsed)
     {
         SslClientAuthenticationOptions? tls = Tls(parsed);
-        return new RpcClient(Common.EndpointUris(Urls(parsed), tls is not null), tls: tls, user: User(parsed));
+        return new RpcClient(Common.EndpointUris(Name, Urls(parsed), tls is not null), tls: tls, user: User(parsed));
     }
 }

@@ -11,12 +11,18 @@ internal static class ClusterCommand
 {
     /// <summary>Creates the verb.</summary>
     public static Command Create() => new Verb(
-        "cluster", "Show where copies of keyspaces are, what moves and why.", "quorate cluster status", "quorate cluster plan", "quorate cluster status --format json")
+        "cluster", "Show where replicas are placed, which are moving, and why.", "quorate cluster status",
+        "quorate cluster plan", "quorate cluster status --format json")
     {
         Show(
-            "status", "Show the members with what they hold, and the keyspaces that lack copies or move. Exit code 10 if one lacks copies or its majority.", PlacementTables.WriteStatus,
+            "status",
+            "Show the members and any shards that are under-replicated or moving. Exit code 10 if a shard is "
+            + "under-replicated or has lost quorum.",
+            PlacementTables.WriteStatus,
             static status => status.UnderReplicated + status.WithoutMajority > 0 ? ExitCode.Unhealthy : ExitCode.Ok),
-        Show("plan", "Show what the cluster does next so that every copy is where it should be, and why. Changes nothing.", PlacementTables.WritePlan, static _ => ExitCode.Ok),
+        Show(
+            "plan", "Show the next placement steps and their reasons. This changes nothing.", PlacementTables.WritePlan,
+            static _ => ExitCode.Ok),
     };
 
     private static Verb Show(string name, string help, Action<TextWriter, PlacementStatusResponse> write, Func<PlacementStatusResponse, ExitCode> codeOf)

@@ -16,7 +16,7 @@ internal static class PlacementTables
         Table.Write(
             output,
             [
-                ["ID", "NAME", "ZONE", "STATE", "COPIES", "LEADS", "DATA", "DISK"],
+                ["ID", "NAME", "ZONE", "STATE", "REPLICAS", "LEADS", "DATA", "DISK"],
                 .. status.Members.Select(member => (string[])
                 [
                     Table.Hex(member.Id), Or(member.Name), Or(member.Zone), StateOf(member), Number(member.Copies), Number(member.Leads), Table.Size(member.Bytes),
@@ -26,21 +26,35 @@ internal static class PlacementTables
         output.WriteLine();
         string[] news =
         [
-            .. Count(status.WithoutMajority, "has no majority and stands still", "have no majority and stand still"), .. Count(status.UnderReplicated, "lacks copies", "lack copies"),
-            .. Count(status.Moving, "has a copy on its way", "have a copy on its way"),
+            .. Count(
+                status.WithoutMajority, "has lost quorum and is unavailable", "have lost quorum and are unavailable"),
+            .. Count(status.UnderReplicated, "is under-replicated", "are under-replicated"),
+            .. Count(status.Moving, "has a replica in transfer", "have a replica in transfer"),
         ];
-        output.WriteLine($"{status.Groups} {(status.Groups == 1 ? "group" : "groups")}: {(news.Length == 0 ? WhatIsNext(status) : string.Join(", ", news))}");
-        if (status.IsOutage) { output.WriteLine("so many members are gone at once that nothing they hold is made anew elsewhere: bring them back, or remove those that will not come"); }
+        output.WriteLine(
+            $"{status.Groups} {(status.Groups == 1 ? "shard" : "shards")}: "
+            + $"{(news.Length == 0 ? WhatIsNext(status) : string.Join(", ", news))}");
+        if (status.IsOutage)
+        {
+            output.WriteLine(
+                "too many members are unreachable at once, so their replicas are not rebuilt elsewhere: restart them, "
+                + "or remove those that will not return");
+        }
+
         if (status.Voters.Count > 0 && status.Voters.Count < status.Members.Count(static member => !member.IsLearner))
         {
-            output.WriteLine($"members and keyspaces change by a majority of {Names(status, status.Voters)}; who of them is lost or leaves passes its vote on");
+            output.WriteLine(
+                $"changes to members and keyspaces need a quorum of {Names(status, status.Voters)}; if one of them is "
+                + "lost or drained, another member takes over its vote");
         }
 
         if (status.OnTooMany.Count > 0)
         {
             string names = string.Join(", ", status.OnTooMany.Take(MostNamed)) + (status.OnTooMany.Count > MostNamed ? " and others" : "");
             output.WriteLine(
-                $"warning: {names} {(status.OnTooMany.Count == 1 ? "is" : "are")} on all members, and each write goes to more than seven; fewer do: quorate keyspace update {status.OnTooMany[0]} --copies 5");
+                $"warning: {names} {(status.OnTooMany.Count == 1 ? "is" : "are")} on all members, and each write goes "
+                + "to more than seven; to reduce this, run: "
+                + $"quorate keyspace update {status.OnTooMany[0]} --replicas 5");
         }
 
         if (status.Notable.Count == 0) { return; }
@@ -48,11 +62,11 @@ internal static class PlacementTables
         Table.Write(
             output,
             [
-                ["KEYSPACE", "SHARD", "COPIES", "ON", "COMES TO", "LEAVES", "STATE"],
+                ["KEYSPACE", "SHARD", "REPLICAS", "MEMBERS", "MOVING TO", "MOVING FROM", "STATE"],
                 .. status.Notable.Select(group => (string[])
                 [
                     group.Keyspace, Number((long)group.Shard), group.Copies == 0 ? "all" : Number(group.Copies), Names(status, group.Members), Names(status, group.Coming), Names(status, group.Going),
-                    string.Join("; ", (string[])[!group.HasMajority ? "no majority" : group.IsShort ? "lacks copies" : "moves", .. group.Sent.Select(copy => ProgressOf(status, copy))]),
+                    StateOf(status, group),
                 ]),
             ]);
     }
@@ -64,11 +78,17 @@ internal static class PlacementTables
         if (status.Next.Count == 0)
         {
             output.WriteLine(
-                status.Moving > 0 ? $"nothing more until {(status.Moving == 1 ? "the copy that is on the way has" : "the copies that are on the way have")} arrived: quorate cluster status"
+                status.Moving > 0
+                    ? "no further steps until the "
+                        + $"{(status.Moving == 1 ? "replica in transfer has" : "replicas in transfer have")} arrived: "
+                        + "quorate cluster status"
                 : status.UnderReplicated > 0 && !status.IsOutage && status.Members.Any(static member => member is { SilenceMilliseconds: > 0, IsLost: false, Copies: > 0, Mode: "full" })
-                    ? "nothing yet: copies of silent members are made anew after --replace-after, if their keyspace has a number of copies; not to wait: quorate member drain NAME"
-                : status.UnderReplicated + status.WithoutMajority > 0 ? "nothing can be done now, though copies are missing: bring back members that are silent, or add some; look: quorate cluster status"
-                : "nothing to do: every copy is where it should be");
+                    ? "nothing yet: replicas of unreachable members are rebuilt after --replace-after, unless their "
+                        + "keyspace is on all members; to rebuild them now, run: quorate member drain NAME"
+                : status.UnderReplicated + status.WithoutMajority > 0
+                    ? "nothing can be done now, although replicas are missing: restart the unreachable members or "
+                        + "add new ones; for details, run: quorate cluster status"
+                : "nothing to do: all replicas are in place");
             return;
         }
 
@@ -87,9 +107,17 @@ internal static class PlacementTables
     // The map is there once all members can read it.
     private static bool WriteLacking(TextWriter output, PlacementStatusResponse status)
     {
-        if (status.Lacking.Count > 0) { output.WriteLine($"feature level {status.FeatureLevel}; not raised since these run an older version or do not answer: {string.Join(", ", status.Lacking)}"); }
+        if (status.Lacking.Count > 0)
+        {
+            output.WriteLine(
+                $"feature level {status.FeatureLevel}; not raised because these members run an older version or do not "
+                + $"respond: {string.Join(", ", status.Lacking)}");
+        }
+
         if (status.Members.Count > 0) { return false; }
-        output.WriteLine("each member has a copy of every keyspace; the cluster chooses places once all members run this version");
+        output.WriteLine(
+            "each member has a replica of every keyspace; automatic placement starts when all members run this "
+            + "version");
         return true;
     }
 
@@ -99,10 +127,11 @@ internal static class PlacementTables
         int leaders = status.Next.Count(static step => step.Reason == "leader");
         string[] next =
         [
-            .. Count(status.Next.Count - leaders, "copy is to move or go", "copies are to move or go"),
-            .. Count(leaders, "group is to have another leader", "groups are to have another leader"),
+            .. Count(
+                status.Next.Count - leaders, "replica will be moved or removed", "replicas will be moved or removed"),
+            .. Count(leaders, "shard will change its leader", "shards will change their leader"),
         ];
-        string now = status.Next.Count > leaders ? "all have their copies" : "all have their copies, where they should be";
+        string now = status.Next.Count > leaders ? "fully replicated" : "fully replicated, all replicas in place";
         return next.Length == 0 ? now : $"{now}; {string.Join(", ", next)}: quorate cluster plan";
     }
 
@@ -110,12 +139,20 @@ internal static class PlacementTables
     {
         string mode = member.Mode switch
         {
-            "leaving" => member.Copies == 0 ? "empty, may be removed" : "leaving",
+            "leaving" => member.Copies == 0 ? "empty, may be removed" : "draining",
             "maintenance" => $"maintenance, {Span(member.ModeMilliseconds)} left",
             _ => member.IsLearner ? "learner" : "",
         };
-        string silence = member.SilenceMilliseconds == 0 ? "" : member.IsLost ? $"lost, silent for {Span(member.SilenceMilliseconds)}" : $"silent for {Span(member.SilenceMilliseconds)}";
+        string silence = member.SilenceMilliseconds == 0
+            ? ""
+            : $"{(member.IsLost ? "lost, " : "")}unreachable for {Span(member.SilenceMilliseconds)}";
         return mode.Length + silence.Length == 0 ? "ok" : string.Join("; ", new[] { silence, mode }.Where(static part => part.Length > 0));
+    }
+
+    private static string StateOf(PlacementStatusResponse status, GroupPlacement group)
+    {
+        string state = !group.HasMajority ? "no quorum" : group.IsShort ? "under-replicated" : "moving";
+        return string.Join("; ", group.Sent.Select(copy => ProgressOf(status, copy)).Prepend(state));
     }
 
     // At the pace of all that has arrived so far.
@@ -127,18 +164,18 @@ internal static class PlacementTables
 
     private static string StepOf(PlacementStatusResponse status, PlannedStep step) => step switch
     {
-        { Reason: "leader" } => $"{NameOf(status, step.To)} leads in place of {NameOf(status, step.From)}",
-        { To: 0 } => $"{NameOf(status, step.From)} gives up its copy",
-        { From: 0 } => $"{NameOf(status, step.To)} gets a copy",
-        _ => $"copy to {NameOf(status, step.To)}, then {NameOf(status, step.From)} gives up its own",
+        { Reason: "leader" } => $"transfer leadership from {NameOf(status, step.From)} to {NameOf(status, step.To)}",
+        { To: 0 } => $"remove the replica on {NameOf(status, step.From)}",
+        { From: 0 } => $"add a replica on {NameOf(status, step.To)}",
+        _ => $"add a replica on {NameOf(status, step.To)}, then remove the one on {NameOf(status, step.From)}",
     };
 
     private static string WhyOf(PlacementStatusResponse status, PlannedStep step) => step.Reason switch
     {
-        "repair" => step.From == 0 ? "it has too few copies" : $"{NameOf(status, step.From)} is lost",
-        "leave" => $"{NameOf(status, step.From)} is leaving",
-        "surplus" => "it has more copies than it is to have",
-        "zones" => "too many copies stand in one zone",
+        "repair" => step.From == 0 ? "the shard is under-replicated" : $"{NameOf(status, step.From)} is lost",
+        "leave" => $"{NameOf(status, step.From)} is draining",
+        "surplus" => "the shard is over-replicated",
+        "zones" => "too many replicas are in one zone",
         "full-disk" => $"the disk of {NameOf(status, step.From)} is nearly full",
         "balance" => $"{NameOf(status, step.From)} holds more than its share",
         "leader" => $"{NameOf(status, step.From)} leads more than its share",

@@ -23,7 +23,13 @@ internal sealed class FactsFile(string path)
     /// <exception cref="CliException">The file is not one of facts, or another process holds it for too long.</exception>
     public void Change(Action<ReliabilityFacts> change)
     {
-        if (!path.EndsWith(".json", StringComparison.Ordinal)) { throw new CliException(ExitCode.Usage, $"{path}: a file of facts ends in .json; the page is written beside it"); }
+        if (!path.EndsWith(".json", StringComparison.Ordinal))
+        {
+            throw new CliException(
+                ExitCode.Usage,
+                $"{path}: the name of a results file must end in .json; the report is written next to it");
+        }
+
         string directory = Path.GetDirectoryName(Path.GetFullPath(path))!;
         if (!Directory.Exists(directory)) { throw new CliException(ExitCode.Precondition, $"there is no directory {directory}"); }
         using FileStream held = Hold();
@@ -41,7 +47,7 @@ internal sealed class FactsFile(string path)
         }
         catch (JsonException e)
         {
-            throw new CliException(ExitCode.Usage, $"{path} is no file of facts: {e.Message}", e);
+            throw new CliException(ExitCode.Usage, $"{path} is not a results file: {e.Message}", e);
         }
     }
 
@@ -59,7 +65,7 @@ internal sealed class FactsFile(string path)
             }
             catch (IOException e) when (DateTime.UtcNow >= until)
             {
-                throw new CliException(ExitCode.Failed, $"{path} is held by another process: {e.Message}", e);
+                throw new CliException(ExitCode.Failed, $"{path} is locked by another process: {e.Message}", e);
             }
             catch (IOException)
             {

@@ -10,14 +10,21 @@ internal static class ReportCommand
     /// <summary>Creates the verb.</summary>
     public static Verb Create()
     {
-        var facts = new Option<string>("--facts") { Description = "The file of facts. Default: docs/reliability.json.", HelpName = "file", DefaultValueFactory = _ => "docs/reliability.json" };
+        var facts = new Option<string>("--facts")
+        {
+            Description = "The results file. Default: docs/reliability.json.",
+            HelpName = "file",
+            DefaultValueFactory = _ => "docs/reliability.json",
+        };
         var add = new Option<string[]>("--add")
         {
-            Description = "Records to add first, one JSON object a line, as the suites with real processes and with planted bugs write them.",
+            Description = "Add these records first: one JSON object per line, as written by the test suites with real "
+                + "processes and planted bugs.",
             HelpName = "file",
         };
         var verb = new Verb(
-            "report", "Make the page of figures (reliability.md, beside the facts) from what was recorded.",
+            "report",
+            "Generate the reliability report from the recorded results. It is written next to the results file.",
             "quorate sim report", "quorate sim --seeds 1..20000 --record docs/reliability.json", "quorate sim report --add real.jsonl --add planted.jsonl")
         {
             facts, add,

@@ -12,7 +12,8 @@ internal readonly record struct SeedRange(ulong First, ulong? Last)
     /// <summary>Reads the text of <c>--seeds</c>.</summary>
     /// <exception cref="CliException">It is no range.</exception>
     public static SeedRange Parse(string text) => TryParse(text) ?? throw new CliException(
-        ExitCode.Usage, $"--seeds is '{text}'; it must be one seed, or the first and the last: 7, 1..200, or 1.. with --minutes.");
+        ExitCode.Usage,
+        $"--seeds is '{text}'; it must be one seed or a range, such as 7, 1..200, or 1.. with --minutes.");
 
     private static SeedRange? TryParse(string text)
     {

@@ -18,37 +18,68 @@ internal static class SimCommand
     /// <summary>Creates the verb over other scenarios, for tests of the verb.</summary>
     internal static Command Create(IReadOnlyList<Scenario> scenarios)
     {
-        var seeds = new Option<string?>("--seeds") { Description = "The seeds to run: A..B, or A.. with --minutes.", HelpName = "A..B" };
-        var seed = new Option<ulong?>("--seed") { Description = "One seed." };
-        var minutes = new Option<double?>("--minutes") { Description = "Begin no run after this much real time. Default: 1, if no seeds are named." };
+        var seeds = new Option<string?>("--seeds")
+        {
+            Description = "Range of seeds to run: A..B, or A.. together with --minutes.",
+            HelpName = "A..B",
+        };
+        var seed = new Option<ulong?>("--seed") { Description = "Run a single seed." };
+        var minutes = new Option<double?>("--minutes")
+        {
+            Description = "Start no new run after this much real time. A plain number means minutes. Default: 1m if no "
+                + "seeds are given.",
+            HelpName = "duration",
+            CustomParser = static given => Quantity.Minutes(given),
+        };
         var scenario = new Option<string>("--scenario")
         {
-            Description = string.Join('\n', scenarios.Select(s => $"{s.Name}: {s.About}")),
-            HelpName = string.Join('|', scenarios.Select(s => s.Name)),
+            Description = $"Scenario to run; 'quorate sim list' describes them. Default: {scenarios[0].Name}.",
+            HelpName = "name",
             DefaultValueFactory = _ => scenarios[0].Name,
         };
-        var jobs = new Option<int?>("--jobs", "-j") { Description = "Runs at the same time. Default: one per core." };
-        var mostFailures = new Option<int>("--failures") { Description = "Begin no run after so many failed. Default: 5.", DefaultValueFactory = _ => 5 };
-        var report = new Option<string?>("--report") { Description = "Write the verdict and a line for each run to a file, as JSON.", HelpName = "file" };
-        var trace = new Option<string?>("--trace") { Description = "Write all that happens in the run of one seed to a file, a line each.", HelpName = "file" };
-        var history = new Option<string?>("--history")
+        var jobs = new Option<int?>("--jobs", "-j") { Description = "Number of parallel runs. Default: one per core." };
+        var mostFailures = new Option<int>("--max-failures", "--failures")
         {
-            Description = "Write what the clients of one seed asked and heard to a file, for 'quorate check'; of further workloads to files beside it.",
+            Description = "Start no new run after this many failures. Default: 5.",
+            DefaultValueFactory = _ => 5,
+        };
+        var report = new Option<string?>("--report")
+        {
+            Description = "Write the overall result and the result of each run to a JSON file.",
             HelpName = "file",
         };
-        var shrink = new Option<bool>("--shrink") { Description = "Make the first failed seed smaller: fewer faults, less time, fewer clients, nodes and shards." };
-        var record = new Option<string?>("--record") { Description = "Add the runs to a file of facts, and make the page of figures anew.", HelpName = "file" };
+        var trace = new Option<string?>("--trace")
+        {
+            Description = "Write every event of a single seed to a file, one per line.",
+            HelpName = "file",
+        };
+        var history = new Option<string?>("--history")
+        {
+            Description = "Write the client history of a single seed to a file for 'quorate check'. Further workloads "
+                + "get their own files next to it.",
+            HelpName = "file",
+        };
+        var shrink = new Option<bool>("--shrink")
+        {
+            Description = "Minimize the first failing seed: fewer faults, clients, nodes and shards, and less time.",
+        };
+        var record = new Option<string?>("--record")
+        {
+            Description = "Add the runs to a results file and regenerate the reliability report.",
+            HelpName = "file",
+        };
         var steps = new Option<string?>("--steps")
         {
-            Description = "Do a run of the lab again, from its run.json, event by event; with --seeds the same steps under other seeds.",
+            Description = "Replay a run exported from the lab, event by event. With --seeds, run the same steps under "
+                + "other seeds.",
             HelpName = "file",
         };
         Option<string> format = Common.Format();
         var cuts = new SimCutOptions();
         var verb = new Verb(
             "sim",
-            "Run whole clusters under seeded faults in a simulator, and judge what clients saw. The same seed is the same run. "
-                + "Exit code 0 if every promise held, 12 if one did not or nothing happened.",
+            "Test whole clusters in a deterministic simulator with fault injection. The same seed always produces the "
+            + "same run. Exit code 0 if all guarantees held, 12 if one was violated or the runs tested nothing.",
             "quorate sim", "quorate sim --seeds 1..200", "quorate sim --minutes 10 --seeds 1000..", "quorate sim --seed 17 --trace trace.txt",
             "quorate sim --seeds 1..200 --shrink", "quorate sim --steps run.json", "quorate sim list")
         {
@@ -66,7 +97,14 @@ internal static class SimCommand
             if (parsed.GetValue(steps) is { } file)
             {
                 Option? strange = ((Option[])[minutes, scenario, mostFailures, shrink, history, report, record]).FirstOrDefault(option => parsed.GetResult(option) is { Implicit: false });
-                if (strange is not null) { throw new CliException(ExitCode.Usage, $"{strange.Name} is not for --steps, which takes --seed, --seeds, --jobs, --trace and --format."); }
+                if (strange is not null)
+                {
+                    throw new CliException(
+                        ExitCode.Usage,
+                        $"{Common.TypedName(parsed, strange)} cannot be combined with --steps, which accepts only "
+                        + "--seed, --seeds, --jobs, --trace and --format.");
+                }
+
                 var replay = new StepsReplay(file);
                 SeedRange others = parsed.GetValue(seeds) is null && parsed.GetValue(seed) is null ? replay.OwnSeed : Range(parsed.GetValue(seeds), parsed.GetValue(seed), ref limit);
                 OnlyForOne("--trace", parsed.GetValue(trace), others);
@@ -80,7 +118,7 @@ internal static class SimCommand
             SimCuts cut = cuts.Read(parsed);
             if (!cut.IsEmpty && parsed.GetValue(record) is not null)
             {
-                throw new CliException(ExitCode.Usage, $"--record counts whole runs only, and {cut} leaves something out.");
+                throw new CliException(ExitCode.Usage, $"--record counts whole runs only, and {cut} restricts them.");
             }
 
             var request = new SimRequest
@@ -90,7 +128,8 @@ internal static class SimCommand
                 Cuts = cut,
                 Jobs = Within("--jobs", parsed.GetValue(jobs) ?? Environment.ProcessorCount, 1, 256),
                 Within = limit is { } given ? TimeSpan.FromMinutes(given) : null,
-                MostFailures = Within("--failures", parsed.GetValue(mostFailures), 1, int.MaxValue),
+                MostFailures = Within(
+                    Common.TypedName(parsed, mostFailures), parsed.GetValue(mostFailures), 1, int.MaxValue),
                 Shrink = parsed.GetValue(shrink),
                 Trace = parsed.GetValue(trace),
                 History = parsed.GetValue(history),
@@ -107,7 +146,11 @@ internal static class SimCommand
     {
         Option<string> format = Common.Format();
         var list = new Verb(
-            "list", "Print the scenarios, and the faults that --without knows.", "quorate sim list", "quorate sim list --format json") { format };
+            "list", "List the scenarios, and the faults that --without accepts.", "quorate sim list",
+            "quorate sim list --format json")
+        {
+            format,
+        };
         list.SetAction(parsed =>
         {
             TextWriter output = parsed.InvocationConfiguration.Output;
@@ -132,10 +175,12 @@ internal static class SimCommand
 
     private static Verb Diff()
     {
-        var a = new Argument<string>("a") { Description = "A trace." };
-        var b = new Argument<string>("b") { Description = "Another one." };
+        var a = new Argument<string>("a") { Description = "The first trace file." };
+        var b = new Argument<string>("b") { Description = "The second trace file." };
         var diff = new Verb(
-            "diff", "Compare two traces: exit code 0 if they are equal, else 1 and the first event in which they differ.",
+            "diff",
+            "Compare two traces and print the first event that differs. Exit code 0 if they are equal, 1 if they "
+            + "differ.",
             "quorate sim --seed 17 --trace a.txt", "quorate sim diff a.txt b.txt")
         {
             a, b,
@@ -146,7 +191,10 @@ internal static class SimCommand
 
     private static void OnlyForOne(string option, string? file, SeedRange range)
     {
-        if (file is not null && range.Count != 1) { throw new CliException(ExitCode.Usage, $"{option} is for one seed; say --seed N."); }
+        if (file is not null && range.Count != 1)
+        {
+            throw new CliException(ExitCode.Usage, $"{option} needs a single seed; give --seed N.");
+        }
     }
 
     private static SeedRange Range(string? seeds, ulong? seed, ref double? minutes)
@@ -156,11 +204,19 @@ internal static class SimCommand
             throw new CliException(ExitCode.Usage, string.Create(CultureInfo.InvariantCulture, $"--minutes is {minutes}; it must be more than 0 and at most 10000."));
         }
 
-        if (seeds is not null && seed is not null) { throw new CliException(ExitCode.Usage, "--seed and --seeds: name one of them."); }
+        if (seeds is not null && seed is not null)
+        {
+            throw new CliException(ExitCode.Usage, "Give only one of --seed and --seeds.");
+        }
+
         if (seed is { } one) { return new(one, one); }
         SeedRange range = seeds is null ? new(1, null) : SeedRange.Parse(seeds);
         if (seeds is null) { minutes ??= DefaultMinutes; }
-        if (range.Last is null && minutes is null) { throw new CliException(ExitCode.Usage, $"--seeds is '{seeds}', which has no end; say --minutes too."); }
+        if (range.Last is null && minutes is null)
+        {
+            throw new CliException(ExitCode.Usage, $"--seeds is '{seeds}', which has no end; give --minutes too.");
+        }
+
         return range;
     }
 

@@ -8,14 +8,30 @@ namespace Quorate.Sim;
 /// <summary>The options that leave something out of every run; <see cref="SimCuts.ToString"/> writes them.</summary>
 internal sealed class SimCutOptions
 {
-    private readonly Option<string?> _without = new("--without") { Description = "Faults to leave out, by commas; 'quorate sim list' names them.", HelpName = "faults" };
-    private readonly Option<string?> _withoutWorkload = new("--without-workload") { Description = "Workloads to leave out, by commas.", HelpName = "workloads" };
-    private readonly Option<double?> _span = new("--span") { Description = "Simulated seconds under faults, at most.", HelpName = "seconds" };
-    private readonly Option<int?> _clients = new("--clients") { Description = "Clients of each workload, at most." };
-    private readonly Option<int?> _keys = new("--keys") { Description = "Keys of each workload, at most." };
-    private readonly Option<int?> _nodes = new("--nodes") { Description = "Nodes, at most." };
-    private readonly Option<int?> _shards = new("--shards") { Description = "Shards, at most." };
-    private readonly Option<int?> _spares = new("--spares") { Description = "Spare nodes, at most." };
+    private readonly Option<string?> _without = new("--without")
+    {
+        Description = "Comma-separated faults to disable. 'quorate sim list' lists them.",
+        HelpName = "faults",
+    };
+
+    private readonly Option<string?> _withoutWorkload = new("--without-workload")
+    {
+        Description = "Comma-separated workloads to disable.",
+        HelpName = "workloads",
+    };
+
+    private readonly Option<double?> _span = new("--span")
+    {
+        Description = "Maximum simulated time with faults. A plain number means seconds.",
+        HelpName = "duration",
+        CustomParser = static given => Quantity.Seconds(given),
+    };
+
+    private readonly Option<int?> _clients = new("--clients") { Description = "Maximum clients per workload." };
+    private readonly Option<int?> _keys = new("--keys") { Description = "Maximum keys per workload." };
+    private readonly Option<int?> _nodes = new("--nodes") { Description = "Maximum number of nodes." };
+    private readonly Option<int?> _shards = new("--shards") { Description = "Maximum number of shards." };
+    private readonly Option<int?> _spares = new("--spares") { Description = "Maximum number of spare nodes." };
 
     /// <summary>Adds the options to a verb.</summary>
     public void AddTo(Command verb)
@@ -30,7 +46,10 @@ internal sealed class SimCutOptions
         string[] without = Names(parsed.GetValue(_without));
         if (without.FirstOrDefault(name => !SimFault.Names.Contains(name)) is { } unknown)
         {
-            throw new CliException(ExitCode.Usage, $"--without names '{unknown}', which is no fault; there are {string.Join(", ", SimFault.Names)}.");
+            throw new CliException(
+                ExitCode.Usage,
+                $"--without names '{unknown}', which is not a fault; the faults are "
+                + $"{string.Join(", ", SimFault.Names)}.");
         }
 
         double? seconds = parsed.GetValue(_span);

@@ -144,7 +144,8 @@ internal sealed class SimSession
             () => _request.Scenario.Plan(seed), cut => { if (!_request.IsJson) { _output.WriteLine($"  still fails: {cut}"); } }, stop);
         if (!shrinker.Shrink(_request.Cuts))
         {
-            throw new CliException(ExitCode.Failed, $"seed {seed} failed once and then did not: its run does not depend on the seed alone");
+            throw new CliException(
+                ExitCode.Failed, $"seed {seed} failed once and then passed, so its run is not deterministic");
         }
 
         string replay = SimVerdict.Replay(_request.Scenario, seed, shrinker.Cuts);
@@ -152,7 +153,7 @@ internal sealed class SimSession
         {
             _output.WriteLine($"smallest after {shrinker.Runs} runs: {shrinker.Plan().ToText()}");
             _output.WriteLine($"  {SimVerdict.SentenceOf(shrinker.Failure)}");
-            _output.WriteLine($"  again: {replay}");
+            _output.WriteLine($"  replay: {replay}");
         }
 
         return new()

@@ -35,7 +35,10 @@ internal sealed class SimSweep
         Thread[] threads = [.. Enumerable.Range(0, Jobs).Select(i => new Thread(Work) { Name = $"sim-{i}", IsBackground = true })];
         foreach (Thread thread in threads) { thread.Start(); }
         foreach (Thread thread in threads) { thread.Join(); }
-        if (broken is not null) { throw new InvalidOperationException($"the simulator itself broke: {broken.Message}", broken); }
+        if (broken is not null)
+        {
+            throw new InvalidOperationException($"the simulator itself failed: {broken.Message}", broken);
+        }
 
         void Work()
         {

@@ -38,10 +38,10 @@ internal sealed class SimVerdict
 
     /// <summary>Why a sweep without a failure proves nothing; null if it does prove something.</summary>
     public string? Canary =>
-        Totals.Runs == 0 ? "no run came to its end"
-        : Totals.Operations == 0 ? "no client asked anything in any run"
-        : Cuts.IsEmpty && Quiet.Length == _runs.Count ? "no fault struck, or no client was answered, in any run"
-        : NeverStruck is { Length: > 0 } rows ? $"never struck, though planned often: {string.Join(", ", rows)}"
+        Totals.Runs == 0 ? "no run finished"
+        : Totals.Operations == 0 ? "no client sent a request in any run"
+        : Cuts.IsEmpty && Quiet.Length == _runs.Count ? "no fault was injected, or no client got a response, in any run"
+        : NeverStruck is { Length: > 0 } rows ? $"often planned but never injected: {string.Join(", ", rows)}"
         : null;
 
     /// <summary>Seeds of runs that planned faults of which none struck, or in which nothing was acknowledged.</summary>
@@ -75,10 +75,13 @@ internal sealed class SimVerdict
     /// <summary>One line.</summary>
     public string Line()
     {
-        string word = Totals.Failures > 0 ? "FAILED" : Canary is { } why ? $"PROVES NOTHING ({why})" : "passed";
+        string word = Totals.Failures > 0 ? "FAILED" : Canary is { } why ? $"INCONCLUSIVE ({why})" : "passed";
         string simulated = Totals.Simulated.TotalHours < 0.1
             ? string.Create(CultureInfo.InvariantCulture, $"{Totals.Simulated.TotalSeconds:0.0} simulated seconds")
             : string.Create(CultureInfo.InvariantCulture, $"{Totals.Simulated.TotalHours:0.00} simulated hours");
+        ulong[] quiet = Quiet;
+        string quietSeeds =
+            quiet.Length > MostQuietShown ? $"{quiet.Length} of them" : $"seed {string.Join(", ", quiet)}";
         double ratio = Took > TimeSpan.Zero ? Totals.Simulated / Took : 0;
         return string.Create(
             CultureInfo.InvariantCulture,
@@ -86,7 +89,7 @@ internal sealed class SimVerdict
             + string.Create(
                 CultureInfo.InvariantCulture,
                 $"{Totals.Events} events, {Totals.Operations} operations, {Totals.Strikes} faults, {Totals.Failures} failures; trace {Totals.TraceHash:x16}")
-            + (Quiet is { Length: > 0 } quiet ? $"; no fault struck, or no client was answered, in {(quiet.Length > MostQuietShown ? $"{quiet.Length} of them" : $"seed {string.Join(", ", quiet)}")}" : "")
+            + (quiet.Length > 0 ? $"; no fault was injected, or no client got a response, in {quietSeeds}" : "")
             + (WasStopped ? "; stopped early" : "");
     }
 
@@ -110,7 +113,7 @@ internal sealed class SimVerdict
         (string sentence, string[] last) = Parts(run.Failure!);
         output.WriteLine($"seed {run.Seed} caught by {run.Failure!.Net}: {sentence}");
         foreach (string change in last.TakeLast(changes)) { output.WriteLine("  " + change); }
-        output.WriteLine($"  again: {ReplayOf(run.Seed)}");
+        output.WriteLine($"  replay: {ReplayOf(run.Seed)}");
     }
 
     /// <summary>Everything.</summary>

@@ -53,9 +53,14 @@ internal sealed class StepsReplay
         }
 
         int broken = outcomes.Values.Count(static outcome => outcome.IsBroken);
-        if (!isJson && seeds.Count > 1) { output.WriteLine($"{outcomes.Count} seeds, a promise broke in {broken}"); }
+        if (!isJson && seeds.Count > 1) { output.WriteLine($"{outcomes.Count} seeds, {broken} violated a guarantee"); }
         bool provesNothing = outcomes.Count == 0 || outcomes.Values.All(static outcome => outcome.Operations == 0);
-        if (provesNothing && !isJson) { output.WriteLine("No client asked anything, so there is no verdict; the file's member 'load' says what they do."); }
+        if (provesNothing && !isJson)
+        {
+            output.WriteLine(
+                "No client sent a request, so there is no verdict. The 'load' field of the file defines the workload.");
+        }
+
         return broken > 0 ? ExitCode.Integrity : provesNothing ? ExitCode.Failed : ExitCode.Ok;
     }
 
@@ -79,7 +84,8 @@ internal sealed class StepsReplay
         }
         catch (SimulationException found)
         {
-            return new(true, $"the simulator's own checks ended the run ({found.Net})", found.Message, hash, 1);
+            return new(
+                true, $"an invariant check of the simulator ended the run ({found.Net})", found.Message, hash, 1);
         }
         finally
         {

@@ -20,7 +20,7 @@ internal static class TraceDiff
             (string? ofA, string? ofB) = (a.ReadLine(), b.ReadLine());
             if (ofA != ofB)
             {
-                output.WriteLine($"the traces part at line {line}");
+                output.WriteLine($"the traces diverge at line {line}");
                 foreach (string same in common) { output.WriteLine("    " + same); }
                 WriteSide(output, "A", ofA, a);
                 WriteSide(output, "B", ofB, b);

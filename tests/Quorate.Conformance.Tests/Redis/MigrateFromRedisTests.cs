@@ -99,7 +99,8 @@ public sealed class MigrateFromRedisTests
         Tool.Run(Tool.Find("redis-cli"), cli, Large + "SET soon 1 PX 100000\nSELECT 3\nLPUSH l a b\nHSET h f v\nXADD s 1-1 f v\nXGROUP CREATE s g 0\n").Succeeded();
         Tool.Result copied = Migrate("se%3Acret");
         Assert.Equal("equal: 5 keys\n", copied.Succeeded());
-        Assert.Contains("takes no replica (ERR unknown command 'PSYNC'", copied.Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "does not allow replication (ERR unknown command 'PSYNC'", copied.Error, StringComparison.Ordinal);
         using RedisClient copy = quorate.Connect(0);
         Assert.Equal("40000", copy.Do("ZCARD large"));
         Assert.InRange(long.Parse(copy.Do("PTTL soon"), CultureInfo.InvariantCulture), 1, 100_000);

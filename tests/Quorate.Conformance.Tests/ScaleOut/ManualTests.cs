@@ -88,7 +88,9 @@ public sealed class ManualTests(ITestOutputHelper output) : IDisposable
 
             await DemandMetricsAsync(underReplicated: 0, withoutMajority: 0);
             Assert.All((await _racks.KeyspaceAsync(Racks.Keyspace)).Parts.Skip(1), part => Assert.Equal(3, part.Members.Select(id => _racks.Of(_racks[id]).Zone).Distinct().Count()));
-            Assert.Contains($"{Groups + 2} groups: all have their copies, where they should be", _racks.Run("cluster status").Succeeded(), StringComparison.Ordinal);
+            Assert.Contains(
+                $"{Groups + 2} shards: fully replicated, all replicas in place",
+                _racks.Run("cluster status").Succeeded(), StringComparison.Ordinal);
         });
     }
 
@@ -123,7 +125,9 @@ public sealed class ManualTests(ITestOutputHelper output) : IDisposable
             GroupInfo group = (await _racks.KeyspaceAsync(Racks.Keyspace)).Parts.Single(part => part.Shard == shard);
             drained = _racks[group.Leader == 0 ? group.Members[0] : group.Leader]; // Who does not hold a new group hears only in some seconds who leads it.
         });
-        Assert.EndsWith($"it is empty; remove it: quorate member remove {drained.Name}\n", await _racks.DoAsync($"member drain {drained.Name} --timeout 100"), StringComparison.Ordinal);
+        Assert.EndsWith(
+            $"the member is empty; to remove it, run: quorate member remove {drained.Name}\n",
+            await _racks.DoAsync($"member drain {drained.Name} --timeout 100"), StringComparison.Ordinal);
         await _racks.UntilAsync(async () =>
         {
             Assert.Equal(0, await _racks.MetricAsync(drained, "quorate_groups"));
@@ -138,7 +142,8 @@ public sealed class ManualTests(ITestOutputHelper output) : IDisposable
 
         // Whoever answers, it knows of groups that it does not hold too.
         await _racks.UntilAsync(() => Assert.DoesNotMatch(" none | 0 B ", _racks.Run("shard list").Succeeded()));
-        Assert.Equal($"member {drained.Name} stays\n", await _racks.DoAsync($"member undrain {drained.Name}"));
+        Assert.Equal(
+            $"member {drained.Name} is no longer draining\n", await _racks.DoAsync($"member undrain {drained.Name}"));
         await Eventually.HoldsAsync(async () => Assert.InRange(await SentBytesAsync() - sent, 3 * ValueBytes, long.MaxValue));
     }
 
@@ -165,17 +170,24 @@ public sealed class ManualTests(ITestOutputHelper output) : IDisposable
         await _racks.UntilAsync(() => Assert.True(_racks.Of(dead) is { IsLost: true, Copies: 2, Leads: 0 }, $"not replaced: {_racks.Status}"));
         Assert.False(_racks.Of(away).IsLost);
         Assert.All(_racks.Servers.Zip(before), pair => Assert.DoesNotMatch($"reason=repair .* from={_racks.Of(away).Id:x} ", pair.First.Log[pair.Second..]));
-        await _racks.UntilAsync(() => Assert.Matches($@" {away.Name} +west/rack\d +silent for [^;]+; maintenance, \d+ min left ", _racks.Run("cluster status").Output));
+        await _racks.UntilAsync(
+            () => Assert.Matches(
+                $@" {away.Name} +west/rack\d +unreachable for [^;]+; maintenance, \d+ min left ",
+                _racks.Run("cluster status").Output));
 
-        Assert.Equal($"member {away.Name} is back\n", await _racks.DoAsync($"member maintenance {away.Name} --end"));
+        Assert.Equal(
+            $"member {away.Name} has left maintenance\n",
+            await _racks.DoAsync($"member maintenance {away.Name} --end"));
         await _racks.UntilAsync(async () =>
         {
             Assert.True(_racks.Of(away) is { IsLost: true, Copies: 3 }, $"not replaced: {_racks.Status}");
             await DemandMetricsAsync(underReplicated: 3, withoutMajority: 1);
             Tool.Result status = _racks.Run("cluster status");
             Assert.Equal((int)ExitCode.Unhealthy, status.ExitCode);
-            Assert.Contains("1 has no majority and stands still, 3 lack copies", status.Output, StringComparison.Ordinal);
-            Assert.Matches($@"\nsingle +\d+ +1 +{away.Name} .* no majority", status.Output);
+            Assert.Contains(
+                "1 has lost quorum and is unavailable, 3 are under-replicated", status.Output,
+                StringComparison.Ordinal);
+            Assert.Matches($@"\nsingle +\d+ +1 +{away.Name} .* no quorum", status.Output);
         });
         await DemandDataAsync(_racks.Planner);
         await _racks.UntilAsync(() => DemandOwnersAsync([_racks.Planner]));
@@ -186,7 +198,9 @@ public sealed class ManualTests(ITestOutputHelper output) : IDisposable
     private async Task RecoverAsync(ServerProcess away, ServerProcess dead)
     {
         away.Start();
-        Assert.Contains("it is empty", await _racks.DoAsync($"member drain {dead.Name} --timeout 100"), StringComparison.Ordinal);
+        Assert.Contains(
+            "the member is empty", await _racks.DoAsync($"member drain {dead.Name} --timeout 100"),
+            StringComparison.Ordinal);
         await _racks.UntilAsync(() =>
         {
             if (_racks.Status.Members.Any(member => member.Name == dead.Name)) { _racks.Run($"member remove {dead.Name}").Succeeded(); }
@@ -199,7 +213,9 @@ public sealed class ManualTests(ITestOutputHelper output) : IDisposable
             Assert.True(_racks.Of(away).Copies >= Groups + 2, $"its rack has not a copy of everything again: {_racks.Status}");
             await DemandMetricsAsync(underReplicated: 0, withoutMajority: 0);
             _racks.Run("cluster status").Succeeded();
-            Assert.Matches(@"^(nothing to do: every copy is where it should be\n|KEYSPACE .*\n(.* leads in place of .*\n)+)$", _racks.Run("cluster plan").Succeeded());
+            Assert.Matches(
+                @"^(nothing to do: all replicas are in place\n|KEYSPACE .*\n(.* transfer leadership from .*\n)+)$",
+                _racks.Run("cluster plan").Succeeded());
         });
         await DemandDataAsync(away);
         Assert.Contains("alone", await _racks.DoAsync("kv get --keyspace single key"), StringComparison.Ordinal);

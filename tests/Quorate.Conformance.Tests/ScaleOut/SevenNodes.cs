@@ -121,7 +121,7 @@ internal sealed class SevenNodes : IDisposable
     {
         Tool.Result result = Try();
         for (var watch = Stopwatch.StartNew(); result.ExitCode == (int)ExitCode.OutcomeUnknown && watch.Elapsed < Patience;) { result = Try(); }
-        Assert.Contains("it is empty", result.Succeeded(), StringComparison.Ordinal);
+        Assert.Contains("the member is empty", result.Succeeded(), StringComparison.Ordinal);
 
         Tool.Result Try() => Tool.Run(ServerProcess.Binary, ["member", "drain", server.Name, "--endpoints", Endpoints, "--timeout", "120"], seconds: 150);
     }
@@ -140,7 +140,11 @@ internal sealed class SevenNodes : IDisposable
             },
             "the removal",
             () => result.Error);
-        if (!isUnknown || !result.Error.Contains("there is no member", StringComparison.Ordinal)) { result.Succeeded(); }
+        if (!isUnknown || !result.Error.Contains("There is no member", StringComparison.Ordinal))
+        {
+            result.Succeeded();
+        }
+
         Assert.Equal(0, server.WaitForExit());
 
         bool IsToBeRepeated()

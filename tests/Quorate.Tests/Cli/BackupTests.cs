@@ -39,7 +39,7 @@ public sealed class BackupTests : IDisposable
         {
             (int code, _, string error) = await Run(args);
             Assert.Equal((int)ExitCode.Integrity, code);
-            Assert.Contains("the checksum disagrees", error, StringComparison.Ordinal);
+            Assert.Contains("the checksum does not match", error, StringComparison.Ordinal);
         }
 
         Assert.Equal(["catalogue", "lock"], Directory.GetFileSystemEntries(_path).Select(Path.GetFileName).Order(StringComparer.Ordinal));

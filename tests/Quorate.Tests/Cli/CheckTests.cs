@@ -66,10 +66,12 @@ public sealed class CheckTests : IDisposable
     {
         await Refused(ExitCode.Usage, ":2: this is not one JSON object", "{\"history\":1,\"model\":\"set\"}\n{\"process\":1,");
         await Refused(ExitCode.Usage, ":1: the set model knows add and read, and this is \"write\"", """{"process":1,"type":"invoke","f":"write","time":1}""", "--model", "set");
-        await Refused(ExitCode.Usage, "does not say its model; name one with --model", """{"process":1,"type":"invoke","f":"add","time":1}""");
+        await Refused(
+            ExitCode.Usage, "does not name its model; choose one with --model",
+            """{"process":1,"type":"invoke","f":"add","time":1}""");
         await Refused(ExitCode.Usage, "--model is 'sets'; it must be one of", Legal, "--model", "sets");
         await Refused(ExitCode.Usage, ":1: \"model\" is \"graph\"", "{\"history\":1,\"model\":\"graph\"}");
-        await Refused(ExitCode.Precondition, "holds no operation", "{\"history\":1,\"model\":\"set\"}");
+        await Refused(ExitCode.Precondition, "contains no operations", "{\"history\":1,\"model\":\"set\"}");
     }
 
     [Fact]

@@ -43,7 +43,7 @@ public sealed class DoctorTests : IDisposable
     [Fact]
     public void The_directory_is_recognized_and_left_as_it_is()
     {
-        Assert.Contains("not there yet", FindingOf("new").What, StringComparison.Ordinal);
+        Assert.Contains("does not exist yet", FindingOf("new").What, StringComparison.Ordinal);
         Assert.False(Directory.Exists(Path.Combine(_directory, "new")));
         Assert.Contains("is empty", FindingOf("empty", create: true).What, StringComparison.Ordinal);
         Assert.Empty(Directory.EnumerateFileSystemEntries(Path.Combine(_directory, "empty")));
@@ -56,7 +56,7 @@ public sealed class DoctorTests : IDisposable
 
         Directory.CreateDirectory(Path.Combine(_directory, "used"));
         using (DataDirectoryLock.Take(Path.Combine(_directory, "used"))) { Assert.Contains("in use by", FindingOf("used").What, StringComparison.Ordinal); }
-        Assert.Contains("a stopped server's", FindingOf("used").What, StringComparison.Ordinal);
+        Assert.Contains("MiB of a stopped server", FindingOf("used").What, StringComparison.Ordinal);
         File.WriteAllText(Path.Combine(_directory, "file"), "");
         Assert.Equal(Severity.Problem, FindingOf("file").Severity);
     }

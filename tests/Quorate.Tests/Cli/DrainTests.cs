@@ -33,7 +33,17 @@ public class DrainTests
         using var client = new RpcClient([new Uri($"http://{door.Address}")]);
         using var output = new StringWriter();
         Task<ExitCode> waiting = MemberModes.WaitAsync(client, new Member { ID = empty.Node.Value, Name = "d" }, TimeSpan.FromMinutes(1), output, default);
-        if (isLeaving) { Assert.Equal((ExitCode.Ok, "it is empty; remove it: quorate member remove d"), (await waiting, output.ToString().TrimEnd())); }
-        else { Assert.StartsWith("member d was told to stay meanwhile", (await Assert.ThrowsAsync<CliException>(() => waiting)).Message, StringComparison.Ordinal); }
+        if (isLeaving)
+        {
+            Assert.Equal(
+                (ExitCode.Ok, "the member is empty; to remove it, run: quorate member remove d"),
+                (await waiting, output.ToString().TrimEnd()));
+        }
+        else
+        {
+            Assert.StartsWith(
+                "the drain of member d was cancelled", (await Assert.ThrowsAsync<CliException>(() => waiting)).Message,
+                StringComparison.Ordinal);
+        }
     }
 }

@@ -52,7 +52,7 @@ public sealed class EngineBenchTests : IDisposable
         var error = new StringWriter();
         int code = await CommandLine.RunAsync(["bench", "engine", "fillseq", "--num", "10", "--dir", _directory], TextWriter.Null, error);
         Assert.Equal((int)ExitCode.Precondition, code);
-        Assert.Contains("Nothing was touched", error.ToString(), StringComparison.Ordinal);
+        Assert.Contains("Nothing was changed", error.ToString(), StringComparison.Ordinal);
         Assert.Equal([file], Directory.GetFileSystemEntries(_directory));
     }
 

@@ -22,8 +22,11 @@ public sealed class GroupCountTests
     [Fact]
     public void A_number_or_auto_is_taken_and_nothing_else()
     {
-        Assert.Equal(16, GroupCount.Parse("16"));
-        Assert.Null(GroupCount.Parse("auto"));
-        foreach (string text in new[] { "0", "-1", "", "many", "1.5", "99999999999" }) { Assert.Throws<CliException>(() => GroupCount.Parse(text)); }
+        Assert.Equal(16, GroupCount.Parse("--shards", "16"));
+        Assert.Null(GroupCount.Parse("--shards", "auto"));
+        foreach (string text in new[] { "0", "-1", "", "many", "1.5", "99999999999" })
+        {
+            Assert.Throws<CliException>(() => GroupCount.Parse("--shards", text));
+        }
     }
 }

@@ -44,7 +44,7 @@ public sealed class HealthTests
         var text = new StringWriter();
         look.Write(text);
         Assert.Contains("connection refused", text.ToString(), StringComparison.Ordinal);
-        Assert.Contains("1 of 2 endpoints are well.", text.ToString(), StringComparison.Ordinal);
+        Assert.Contains("1 of 2 endpoints are healthy.", text.ToString(), StringComparison.Ordinal);
         var json = look.Json();
         Assert.False(json["healthy"]!.GetValue<bool>());
         Assert.Equal("leader", json["endpoints"]![0]!["role"]!.GetValue<string>());

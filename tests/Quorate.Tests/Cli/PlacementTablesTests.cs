@@ -17,9 +17,9 @@ public sealed class PlacementTablesTests
         PlacementStatusResponse status = StatusOf(members: 3, voters: 3);
         var group = new GroupPlacement { Keyspace = "big", Shard = 2, Copies = 3, HasMajority = true, Sent = { new CopyProgress { To = 3, Bytes = 1L << 30, Total = 4L << 30, Milliseconds = 60_000 } } };
         status.Notable.Add(group);
-        Assert.Contains("moves; n3 has 25 % of 4 GiB, 3 min left", TextOf(status), StringComparison.Ordinal);
+        Assert.Contains("moving; n3 has 25 % of 4 GiB, 3 min left", TextOf(status), StringComparison.Ordinal);
         group.Sent[0].Bytes = 0;
-        Assert.Contains("moves; n3 has 0 % of 4 GiB\n", TextOf(status), StringComparison.Ordinal);
+        Assert.Contains("moving; n3 has 0 % of 4 GiB\n", TextOf(status), StringComparison.Ordinal);
     }
 
     // Goal: who votes for the cluster is told only where not all do.
@@ -28,14 +28,18 @@ public sealed class PlacementTablesTests
     [InlineData(7, 5, true)]
     [InlineData(7, 0, false)] // An older server does not say.
     public void Who_votes_is_told_where_not_all_do(int members, int voters, bool isTold) =>
-        Assert.Equal(isTold, TextOf(StatusOf(members, voters)).Contains("by a majority of n1,n2,n3,n4,n5;", StringComparison.Ordinal));
+        Assert.Equal(
+            isTold,
+            TextOf(StatusOf(members, voters)).Contains("need a quorum of n1,n2,n3,n4,n5;", StringComparison.Ordinal));
 
     // Goal: nobody reads that all is where it should be while the plan has copies to move; who leads them says nothing about that.
     [Theory]
-    [InlineData("1 group: all have their copies, where they should be\n")]
-    [InlineData("1 group: all have their copies, where they should be; 1 group is to have another leader: quorate cluster plan\n", "leader")]
-    [InlineData("1 group: all have their copies; 1 copy is to move or go: quorate cluster plan\n", "balance")]
-    [InlineData("1 group: all have their copies; 2 copies are to move or go, 1 group is to have another leader: quorate cluster plan\n", "balance", "surplus", "leader")]
+    [InlineData("1 shard: fully replicated, all replicas in place\n")]
+    [InlineData("1 shard: fully replicated, all replicas in place; 1 shard will change its leader: quorate cluster "
+        + "plan\n", "leader")]
+    [InlineData("1 shard: fully replicated; 1 replica will be moved or removed: quorate cluster plan\n", "balance")]
+    [InlineData("1 shard: fully replicated; 2 replicas will be moved or removed, 1 shard will change its leader: "
+        + "quorate cluster plan\n", "balance", "surplus", "leader")]
     public void What_is_planned_is_not_where_it_should_be(string told, params string[] reasons)
     {
         PlacementStatusResponse status = StatusOf(members: 3, voters: 3);

@@ -79,7 +79,9 @@ public sealed class RestoreKeyspaceTests : IDisposable
         string data = Path.Combine(_path, "data");
         (int code, string output, string error) = await RunAsync("restore", "--keyspace-from", $"cache={directory.Files.Root}", "--keyspace-from", $"other={dump}", "--data-dir", data);
         Assert.Equal((0, ""), (code, error));
-        Assert.Contains($"Restored {found.Records} records in 4 groups as the redis keyspace cache.", output, StringComparison.Ordinal);
+        Assert.Contains(
+            $"Restored {found.Records} records in 4 shards as the redis keyspace cache.", output,
+            StringComparison.Ordinal);
         using NodeCore node = Open(data);
         Assert.Equal([2UL, 3, 4, 5, 6, 7, 8, 9], node.Keyspaces.Shards.Select(static shard => shard.Value));
         foreach (Keyspace keyspace in node.Keyspaces.All)
@@ -168,7 +170,9 @@ public sealed class RestoreKeyspaceTests : IDisposable
     {
         string dump = await SaveAsync(new FakeNode(TinyMachine.Kind), "cache.db");
         string data = Path.Combine(_path, "data");
-        await DemandAsync(ExitCode.Precondition, "has a tiny keyspace, and default is an etcd one; give --keyspace-from NAME=", "restore", dump, "--data-dir", data);
+        await DemandAsync(
+            ExitCode.Precondition, "has a tiny keyspace, but default is an etcd keyspace; give --keyspace-from NAME=",
+            "restore", dump, "--data-dir", data);
         await DemandAsync(ExitCode.Usage, "nothing to restore", "restore", "--data-dir", data);
         foreach (string bad in new[] { "cache", "cache=", "=x", "Cache=x", "default=x" })
         {

@@ -31,9 +31,11 @@ public sealed class SimTests
         Assert.Equal(ExitCode.Integrity, code);
         Assert.StartsWith("seed 3 caught by Histories: it is always wrong", output, StringComparison.Ordinal);
         Assert.Contains("\nFAILED: 1 seed, ", output, StringComparison.Ordinal);
-        string again = output.Split('\n').Single(line => line.Contains("again: ", StringComparison.Ordinal)).Trim();
+        string again = output.Split('\n').Single(line => line.Contains("replay: ", StringComparison.Ordinal)).Trim();
         Assert.Equal(
-            "again: quorate sim --seed 3 --scenario picky --without CrashLeader,Partitions --span 2.5 --clients 2 --keys 1 --nodes 1 --shards 1 --spares 0", again);
+            "replay: quorate sim --seed 3 --scenario picky --without CrashLeader,Partitions --span 2.5 --clients 2 "
+            + "--keys 1 --nodes 1 --shards 1 --spares 0",
+            again);
 
         (code, string repeated, _) = await Run(again.Split(' ')[3..]);
         Assert.Equal(ExitCode.Integrity, code);
@@ -71,7 +73,8 @@ public sealed class SimTests
     {
         (ExitCode code, string output, _) = await Run("--seed", "1", "--scenario", "idle");
         Assert.Equal(ExitCode.Integrity, code);
-        Assert.StartsWith("PROVES NOTHING (no client asked anything in any run): 1 seed, ", output, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "INCONCLUSIVE (no client sent a request in any run): 1 seed, ", output, StringComparison.Ordinal);
     }
 
     // Goal: a sweep says which runs prove nothing of faults, and is no success if none struck, or one that was planned often never did.
@@ -80,12 +83,14 @@ public sealed class SimTests
     {
         SimVerdict verdict = new() { Scenario = Scenarios.Swarm, Cuts = new() };
         verdict.Add(Result(1, ["P1"]));
-        Assert.Equal("no fault struck, or no client was answered, in any run", verdict.Canary);
+        Assert.Equal("no fault was injected, or no client got a response, in any run", verdict.Canary);
         for (ulong seed = 2; seed <= 59; seed++) { verdict.Add(Result(seed, ["P1", "P2"], "P1")); }
         Assert.Null(verdict.Canary);
-        Assert.Contains("; no fault struck, or no client was answered, in seed 1", verdict.Line(), StringComparison.Ordinal);
+        Assert.Contains(
+            "; no fault was injected, or no client got a response, in seed 1", verdict.Line(),
+            StringComparison.Ordinal);
         for (ulong seed = 60; seed <= 61; seed++) { verdict.Add(Result(seed, ["P1", "P2"], "P1")); }
-        Assert.Equal("never struck, though planned often: P2", verdict.Canary);
+        Assert.Equal("often planned but never injected: P2", verdict.Canary);
         Assert.Equal(ExitCode.Integrity, verdict.Code);
         verdict.Add(Result(62, ["P1", "P2"], "P2"));
         Assert.Null(verdict.Canary);
@@ -112,15 +117,17 @@ public sealed class SimTests
     {
         (ExitCode code, string output, _) = await Run("--seeds", "4..5", "--scenario", "picky", "--span", "2", "--shrink");
         Assert.Equal(ExitCode.Integrity, code);
-        string smallest = output.Split('\n').Last(line => line.Contains("again: ", StringComparison.Ordinal)).Trim();
-        Assert.StartsWith("again: quorate sim --seed 4 --scenario picky --without ", smallest, StringComparison.Ordinal);
+        string smallest = output.Split('\n').Last(line => line.Contains("replay: ", StringComparison.Ordinal)).Trim();
+        Assert.StartsWith(
+            "replay: quorate sim --seed 4 --scenario picky --without ", smallest, StringComparison.Ordinal);
         Assert.Contains("--clients 1 --keys 1", smallest, StringComparison.Ordinal);
         (code, string repeated, _) = await Run(smallest.Split(' ')[3..]);
         Assert.Equal(ExitCode.Integrity, code);
         Assert.StartsWith("seed 4 caught by Histories: it is always wrong", repeated, StringComparison.Ordinal);
 
         (_, string json, _) = await Run("--seed", "4", "--scenario", "picky", "--span", "2", "--shrink", "--format", "json");
-        Assert.Equal(smallest, "again: " + JsonElement.Parse(json).GetProperty("shrunk").GetProperty("replay").GetString());
+        Assert.Equal(
+            smallest, "replay: " + JsonElement.Parse(json).GetProperty("shrunk").GetProperty("replay").GetString());
     }
 
     // Goal: the traces of a seed are equal, and those of two different runs part at a line that is shown with what came before it.
@@ -139,13 +146,14 @@ public sealed class SimTests
             Assert.Matches(@"^equal: \d{3,} lines\n$", output);
             (code, output, _) = await Run("diff", paths[0], paths[2]);
             Assert.Equal(ExitCode.Failed, code);
-            Assert.Contains("the traces part at line 1\n", output, StringComparison.Ordinal);
+            Assert.Contains("the traces diverge at line 1\n", output, StringComparison.Ordinal);
             Assert.Contains("\nB > # seed 3: ", output, StringComparison.Ordinal);
 
             await File.WriteAllLinesAsync(paths[0], ["one", "two", "three"]);
             await File.WriteAllLinesAsync(paths[1], ["one", "two", "drei"]);
             (_, output, _) = await Run("diff", paths[0], paths[1]);
-            Assert.Equal("the traces part at line 3\n    one\n    two\nA > three\nA   (end)\nB > drei\nB   (end)\n", output);
+            Assert.Equal(
+                "the traces diverge at line 3\n    one\n    two\nA > three\nA   (end)\nB > drei\nB   (end)\n", output);
             Assert.Equal(ExitCode.Precondition, (await Assert.ThrowsAsync<CliException>(() => Run("diff", paths[0], paths[0] + ".no"))).Code);
         }
         finally
@@ -228,16 +236,17 @@ public sealed class SimTests
     }
 
     [Theory]
-    [InlineData("--seeds is '9..3'; it must be one seed, or the first and the last", "--seeds", "9..3")]
+    [InlineData("--seeds is '9..3'; it must be one seed or a range", "--seeds", "9..3")]
     [InlineData("--seeds is '1..2..3'", "--seeds", "1..2..3")]
     [InlineData("--seeds is '-1'", "--seeds=-1")]
     [InlineData("--seeds is '1..', which has no end; say --minutes too.", "--seeds", "1..")]
-    [InlineData("--seed and --seeds: name one of them.", "--seeds", "1..2", "--seed", "1")]
+    [InlineData("Give only one of --seed and --seeds.", "--seeds", "1..2", "--seed", "1")]
     [InlineData("--scenario is 'x'; it must be one of swarm, picky, idle.", "--scenario", "x")]
-    [InlineData("--without names 'Crash', which is no fault; there are ", "--without", "Crash")]
-    [InlineData("--trace is for one seed; say --seed N.", "--seeds", "1..2", "--trace", "x")]
+    [InlineData("--without names 'Crash', which is not a fault; the faults are ", "--without", "Crash")]
+    [InlineData("--trace needs a single seed; give --seed N.", "--seeds", "1..2", "--trace", "x")]
     [InlineData("--record counts whole runs only, and --span 3 leaves something out.", "--span", "3", "--record", "x.json")]
-    [InlineData("x.txt: a file of facts ends in .json; the page is written beside it", "--record", "x.txt")]
+    [InlineData("x.txt: the name of a results file must end in .json; the report is written next to "
+        + "it", "--record", "x.txt")]
     [InlineData("--jobs is 0; it must be at least 1 and at most 256.", "--jobs", "0")]
     [InlineData("--minutes is 0; it must be more than 0", "--minutes", "0")]
     [InlineData("--span is -1; it must be more than 0", "--span", "-1")]

@@ -85,7 +85,9 @@ public sealed class EtcdSnapshotFileTests : IDisposable
 
         File.WriteAllBytes(_path, bytes);
         using var file = new EtcdSnapshotFile(_path, skipHash: true);
-        Assert.Contains("circles", Assert.Throws<BboltException>(() => file.Versions().Count()).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "in a cycle", Assert.Throws<BboltException>(() => file.Versions().Count()).Message,
+            StringComparison.Ordinal);
     }
 
     private static void WriteHeader(Span<byte> page, int id, ushort flags, ushort count)

@@ -41,8 +41,14 @@ public sealed class RedisMigrationTests
         Assert.Equal(("redis", 6379, null, null, null), Parts("redis://redis"));
         Assert.Equal(("10.0.0.1", 7000, null, "p:@", 3), Parts("redis://:p%3A%40@10.0.0.1:7000/3"));
         Assert.Equal(("redis", 6379, "me", "p", null), Parts("rediss://me:p@redis/"));
+        Assert.Equal(("redis", 6380, null, null, null), Parts("redis:6380"));
+        Assert.Equal(("127.0.0.1", 6380, null, null, null), Parts("6380"));
+        Assert.DoesNotMatch("secret", Assert.Throws<CliException>(() => Parts("redis://:secret@redis/x")).Message);
         Assert.NotNull(RedisServer.Parse("--from", "rediss://redis", tls: null).Tls);
-        foreach (string wrong in (string[])["redis:6379", "http://redis", "redis://redis/x", "redis://"]) { Assert.Throws<CliException>(() => Parts(wrong)); }
+        foreach (string wrong in (string[])["redis:port", "http://redis", "redis://redis/x", "redis://"])
+        {
+            Assert.Throws<CliException>(() => Parts(wrong));
+        }
 
         static (string, int, string?, string?, int?) Parts(string url)
         {

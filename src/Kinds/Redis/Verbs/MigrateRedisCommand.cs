@@ -13,14 +13,27 @@ internal static class MigrateRedisCommand
     /// <summary>Creates the verb.</summary>
     public static Verb Create()
     {
-        var from = new MigrationSideOptions("from", "The Redis: redis://[user:password@]host:port, rediss:// with TLS, /N behind it for one database only. Or the path of an RDB file.", "that may do all");
-        var to = new MigrationSideOptions("to", "The Quorate: redis://host:port. Several members, separated by commas, may take over from each other.", "that may do all");
-        var once = new Option<bool>("--until-caught-up") { Description = "End when everything is there. Default: follow until Ctrl+C." };
+        var from = new MigrationSideOptions(
+            "from",
+            "The source: redis://[user:password@]host:port, HOST:PORT, or the path of an RDB file. Use rediss:// for "
+            + "TLS, and append /N to copy only database N.",
+            "with all permissions");
+        var to = new MigrationSideOptions(
+            "to",
+            "The destination: redis://host:port, HOST:PORT, HOST or PORT. Give several members, separated by commas, "
+            + "for failover.",
+            "with all permissions");
+        var once = new Option<bool>("--until-caught-up")
+        {
+            Description = "Exit when the destination has caught up. Default: follow changes until Ctrl+C.",
+        };
         Option<string> format = Common.Format();
         var verb = new Verb(
             "from-redis",
-            "Copy all keys of a Redis into an empty keyspace and follow its changes, while both run; at the end compare both, key by key. Where the source allows no replicas, it is "
-            + "copied without following. Nobody else may write to the destination until then. Exit code 3 if it has data, 12 if the two differ or a file is damaged.",
+            "Copy all keys from a running Redis into an empty keyspace and follow its changes. At the end, the command "
+            + "compares both sides key by key. If the source does not allow replication, the command copies it without "
+            + "following. No other client may write to the destination during the migration. Exit code 3 if the "
+            + "destination has data, 12 if the two sides differ or a file is damaged.",
             "quorate migrate from-redis --from redis://:password@redis:6379 --to redis://127.0.0.1:6379",
             "quorate migrate from-redis --from dump.rdb --to redis://127.0.0.1:6379")
         {
@@ -31,10 +44,21 @@ internal static class MigrateRedisCommand
         verb.SetAction(parsed =>
         {
             TextWriter error = TextWriter.Synchronized(parsed.InvocationConfiguration.Error);
-            RedisServer? source = from.Urls(parsed).Contains("://", StringComparison.Ordinal) ? Servers(parsed, from)[0] : null;
+            RedisServer? source = IsAddress(from.Urls(parsed)) ? Servers(parsed, from)[0] : null;
             RedisServer[] destination = Servers(parsed, to);
-            if (destination.Any(static server => server.Database is not null)) { throw new CliException(ExitCode.Usage, $"{to.Name} names a database; keys stay in the one they are in."); }
-            if (source is null && !File.Exists(from.Urls(parsed))) { throw new CliException(ExitCode.Usage, $"{from.Name} is '{from.Urls(parsed)}': there is no such file, and it is no URL."); }
+            if (destination.Any(static server => server.Database is not null))
+            {
+                throw new CliException(
+                    ExitCode.Usage, $"{to.Name} names a database; remove it, because keys keep their database number.");
+            }
+
+            if (source is null && !File.Exists(from.Urls(parsed)))
+            {
+                throw new CliException(
+                    ExitCode.Usage,
+                    $"{from.Name} is '{from.Urls(parsed)}': there is no such file, and it is not a URL or HOST:PORT.");
+            }
+
             using var signals = new StopSignals();
             using var migration = new RedisMigration(source, destination, error.WriteLine);
             try
@@ -55,7 +79,8 @@ internal static class MigrateRedisCommand
             }
             catch (OperationCanceledException e)
             {
-                throw new CliException(ExitCode.Failed, "stopped before everything was copied; begin again with an empty keyspace", e);
+                throw new CliException(
+                    ExitCode.Failed, "stopped before everything was copied; start again with an empty keyspace", e);
             }
             catch (IOException e)
             {
@@ -64,6 +89,10 @@ internal static class MigrateRedisCommand
         });
         return verb;
     }
+
+    // A bare name is taken for a file, so that a mistyped file name is not looked up as a host.
+    private static bool IsAddress(string text) => !File.Exists(text) && !Path.IsPathRooted(text)
+        && (text.Contains(':', StringComparison.Ordinal) || text == "localhost" || ushort.TryParse(text, out _));
 
     private static RedisServer[] Servers(ParseResult parsed, MigrationSideOptions side)
     {
@@ -95,8 +124,9 @@ internal static class MigrateRedisCommand
         else if (different > 0)
         {
             output.WriteLine(comparison is null
-                ? $"{keys} keys copied, but {different} could not be taken along"
-                : $"DIFFERENT: {different} keys, such as {string.Join(", ", comparison.Examples)}; the destination has {keys}. Did somebody write to one of them meanwhile?");
+                ? $"{keys} keys copied, but {different} could not be migrated"
+                : $"DIFFERENT: {different} keys, such as {string.Join(", ", comparison.Examples)}; the destination has "
+                    + $"{keys}. Check whether a client wrote to either side during the migration.");
         }
         else
         {

@@ -52,7 +52,13 @@ internal sealed class RedisDestination(IReadOnlyList<RedisServer> servers, Actio
             keys += link.Demand("DBSIZE").Integer;
         }
 
-        if (keys > 0) { throw new CliException(ExitCode.Precondition, $"{link.Server} has {keys} keys already; begin with an empty keyspace (FLUSHALL)"); }
+        if (keys > 0)
+        {
+            throw new CliException(
+                ExitCode.Precondition,
+                $"{link.Server} already has {keys} keys; start with an empty keyspace (FLUSHALL)");
+        }
+
         link.Demand("SELECT", "0");
         link.Demand("SET", Counter, Count);
         link.Demand("WATCH", Counter);
@@ -106,7 +112,12 @@ internal sealed class RedisDestination(IReadOnlyList<RedisServer> servers, Actio
                     _sent.Clear();
                     (_isOpen, _failure) = (false, null);
                 }
-                else if (count != $"{_run} {_number - 1}") { throw new CliException(ExitCode.Precondition, $"somebody else writes to the destination: its {Counter} is '{count}'"); }
+                else if (count != $"{_run} {_number - 1}")
+                {
+                    throw new CliException(
+                        ExitCode.Precondition,
+                        $"another client is writing to the destination: its {Counter} is '{count}'");
+                }
                 else { SendGroup(); }
             }
             catch (IOException e)
@@ -202,7 +213,11 @@ internal sealed class RedisDestination(IReadOnlyList<RedisServer> servers, Actio
     {
         const int Before = 2; // SELECT and DEL.
         var refused = new List<int>();
-        if (link.Reader.Read() is { IsError: true } refusal) { throw new CliException(ExitCode.Failed, $"{link.Server} takes no transaction: {refusal}"); }
+        if (link.Reader.Read() is { IsError: true } refusal)
+        {
+            throw new CliException(ExitCode.Failed, $"{link.Server} rejected a transaction: {refusal}");
+        }
+
         for (int i = 0; i < Before + _sent.Count + 2; i++)
         {
             if (link.Reader.Read() is { IsError: true } error && i >= Before && i < Before + _sent.Count)

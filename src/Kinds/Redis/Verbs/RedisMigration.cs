@@ -51,7 +51,9 @@ internal sealed class RedisMigration(RedisServer? from, IReadOnlyList<RedisServe
         }
         else
         {
-            tell($"{source} takes no replica ({refusal.TrimStart('-')}): copying key by key; what changes meanwhile is not followed");
+            tell(
+                $"{source} does not allow replication ({refusal.TrimStart('-')}): copying key by key; changes during "
+                + "the copy are not followed");
             Scan(source, stop);
         }
 
@@ -110,7 +112,9 @@ internal sealed class RedisMigration(RedisServer? from, IReadOnlyList<RedisServe
             {
                 if (goal < long.MaxValue && Environment.TickCount64 - lastCommand > Patience.TotalMilliseconds)
                 {
-                    throw new CliException(ExitCode.Failed, $"{from} is at {goal} and has sent only what came before {at}; is it well?");
+                    throw new CliException(
+                        ExitCode.Failed,
+                        $"{from} is at replication offset {goal} but has sent data only up to {at}; check its health");
                 }
 
                 replica.Commands.Wait(BetweenLooks);
@@ -176,12 +180,17 @@ internal sealed class RedisMigration(RedisServer? from, IReadOnlyList<RedisServe
             TellCopied();
         }
 
-        if (reader.Problem is { } problem) { throw new CliException(ExitCode.Integrity, $"what {from} has sent cannot be used: {problem}; begin again with an empty keyspace"); }
+        if (reader.Problem is { } problem)
+        {
+            throw new CliException(
+                ExitCode.Integrity,
+                $"the data from {from} cannot be used: {problem}; start again with an empty keyspace");
+        }
     }
 
     private void Lose(ReadOnlySpan<byte> key, string why)
     {
-        if (Lost++ < MostLossesTold) { tell($"'{Encoding.UTF8.GetString(key)}' is left out: {why}"); }
+        if (Lost++ < MostLossesTold) { tell($"'{Encoding.UTF8.GetString(key)}' was skipped: {why}"); }
     }
 
     private void Add(int database, Arguments command, CancellationToken stop, bool isForAll = false)
@@ -189,7 +198,10 @@ internal sealed class RedisMigration(RedisServer? from, IReadOnlyList<RedisServe
         if (!isForAll && from?.Database is { } only && only != database) { return; }
         if (database >= RedisDestination.Databases)
         {
-            throw new CliException(ExitCode.Precondition, $"the source has keys in database {database}; here are {RedisDestination.Databases}. Choose one: redis://host:port/0");
+            throw new CliException(
+                ExitCode.Precondition,
+                $"the source has keys in database {database}; Quorate has {RedisDestination.Databases} databases. "
+                + "Select one, for example redis://host:port/0");
         }
 
         _destination.Add(database, command, stop);
@@ -236,7 +248,7 @@ internal sealed class RedisMigration(RedisServer? from, IReadOnlyList<RedisServe
         }
         catch (IOException e)
         {
-            tell($"{e.Message}; taking what it has sent");
+            tell($"{e.Message}; using the data received so far");
             return _replica!.Received;
         }
     }

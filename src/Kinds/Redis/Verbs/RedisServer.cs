@@ -1,6 +1,8 @@
 using System.Globalization;
 using System.Net.Security;
 using Quorate.Cli;
+using Quorate.FrontDoors.Host;
+using Quorate.Settings;
 
 namespace Quorate.Redis.Verbs;
 
@@ -15,16 +17,29 @@ internal sealed record RedisServer(string Host, int Port, string? User, string? 
 {
     private const int UsualPort = 6379;
 
-    /// <summary>Reads <c>redis://[[user]:password@]host[:port][/database]</c>, or <c>rediss://</c> for TLS.</summary>
+    private static readonly AddressForm Form = new(new UrlScheme("redis", "rediss", UsualPort));
+
+    /// <summary>
+    /// Reads <c>redis://[[user]:password@]host[:port][/database]</c>, <c>rediss://</c> for TLS, or a short address.
+    /// </summary>
     /// <exception cref="CliException">It is no such URL.</exception>
     public static RedisServer Parse(string option, string text, SslClientAuthenticationOptions? tls)
     {
+        if (!text.Contains("://", StringComparison.Ordinal))
+        {
+            text = Common.Addresses(option, text, Form with { PrefersTls = tls is not null })[0];
+        }
+
         int database = 0;
         bool isUrl = Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && url.Scheme is "redis" or "rediss" && url.Host.Length > 0;
         string path = isUrl ? url!.AbsolutePath.Trim('/') : "";
         if (!isUrl || (path.Length > 0 && !int.TryParse(path, NumberStyles.None, CultureInfo.InvariantCulture, out database)))
         {
-            throw new CliException(ExitCode.Usage, $"{option} is '{text}'; it must be like redis://127.0.0.1:6379, or rediss://user:password@host:6379 with TLS.");
+            // The value is not quoted, because it may contain a password.
+            throw new CliException(
+                ExitCode.Usage,
+                $"{option} is not a Redis URL. Use redis://127.0.0.1:6379, or rediss://user:password@host:6379/0 with "
+                + "TLS, a login and a database. Percent-encode special characters in the password.");
         }
 
         string[] login = url!.UserInfo.Split(':', 2);

@@ -145,7 +145,11 @@ internal sealed class ReplicaLink : IDisposable
     private void ReceiveSnapshot()
     {
         string line = NextLine(_link);
-        if (line[0] != '$') { throw new CliException(ExitCode.Failed, $"{_server} sends no snapshot, but says: {line}"); }
+        if (line[0] != '$')
+        {
+            throw new CliException(ExitCode.Failed, $"{_server} sent no snapshot; it replied: {line}");
+        }
+
         bool hasMark = line.StartsWith("$EOF:", StringComparison.Ordinal);
         byte[] mark = hasMark ? Encoding.ASCII.GetBytes(line[5..]) : [];
         long left = hasMark ? long.MaxValue : long.Parse(line.AsSpan(1), CultureInfo.InvariantCulture);
@@ -154,7 +158,7 @@ internal sealed class ReplicaLink : IDisposable
         while (left > 0)
         {
             int count = _link.Reader.ReadSome(bytes.AsSpan(kept, (int)Math.Min(bytes.Length - kept, left)));
-            if (count == 0) { throw new IOException("it has closed the connection before all was copied"); }
+            if (count == 0) { throw new IOException("the server closed the connection before the copy was complete"); }
             left -= count;
             count += kept;
             kept = Math.Min(mark.Length, count);
@@ -204,7 +208,9 @@ internal sealed class ReplicaLink : IDisposable
                 if (words[0] == "+FULLRESYNC")
                 {
                     throw new CliException(
-                        ExitCode.Precondition, $"{_server} does not know any more what it did since {Received}; begin again with an empty keyspace, or with a larger repl-backlog-size there");
+                        ExitCode.Precondition,
+                        $"{_server} no longer has its replication backlog from offset {Received}; start again with an "
+                        + "empty keyspace, or with a larger repl-backlog-size there");
                 }
 
                 answer = $"{_server}: {answer[1..]}; trying again";

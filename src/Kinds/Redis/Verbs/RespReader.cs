@@ -63,7 +63,7 @@ internal sealed class RespReader(RdbSource source)
             _bytes.Raw(_buffer.AsSpan(_at, length < 0 ? _end - _at : length));
             _at = length < 0 ? _end : _at + length + 1;
             if (length >= 0) { return Encoding.UTF8.GetString(_bytes.Written.TrimEnd((byte)'\r')); }
-            if (_bytes.Length > MostLineBytes) { throw new IOException("it does not speak Redis' protocol"); }
+            if (_bytes.Length > MostLineBytes) { throw new IOException("the server does not use the Redis protocol"); }
         }
     }
 
@@ -71,7 +71,7 @@ internal sealed class RespReader(RdbSource source)
     public RedisReply Read()
     {
         string line = ReadLine();
-        if (line.Length == 0) { throw new IOException("it does not speak Redis' protocol"); }
+        if (line.Length == 0) { throw new IOException("the server does not use the Redis protocol"); }
         int count = line[0] is '$' or '*' ? Count(line) : 0;
         if (line[0] == '$') { return new RedisReply('$', ReadText(count), []); }
         if (line[0] != '*') { return new RedisReply(line[0], Encoding.UTF8.GetBytes(line[1..]), []); }
@@ -139,7 +139,7 @@ internal sealed class RespReader(RdbSource source)
 
     private static int Count(string line) => int.TryParse(line.AsSpan(1), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out int count)
         ? count
-        : throw new IOException($"it does not speak Redis' protocol, but says: {line}");
+        : throw new IOException($"the server does not use the Redis protocol; it sent: {line}");
 
     private byte[]? ReadText(int length)
     {
@@ -164,7 +164,7 @@ internal sealed class RespReader(RdbSource source)
 
     private void Demand()
     {
-        if (!HasMore && !Fill()) { throw new IOException("it has closed the connection"); }
+        if (!HasMore && !Fill()) { throw new IOException("the server closed the connection"); }
     }
 
     private bool Fill()

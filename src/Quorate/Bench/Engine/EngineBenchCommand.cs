@@ -11,27 +11,54 @@ internal static class EngineBenchCommand
     {
         var workloads = new Argument<string>("workloads")
         {
-            Description = $"One or more of {string.Join(", ", EngineWorkload.All.Select(static w => w.Name))}; by commas, one after another on the same data.",
+            Description = $"One or more of {string.Join(", ", EngineWorkload.All.Select(static w => w.Name))}, "
+                + "separated by commas. They run in order on the same data.",
         };
         var defaults = new EngineBenchPlan { Workloads = [] };
-        var directory = new Option<string?>("--dir") { Description = "Where the data is kept. Default: a temporary directory, deleted at the end." };
-        var sync = new Option<bool>("--sync") { Description = "A write waits until it is durable. Default: until the system has it." };
-        var threads = Number("--threads", "Threads that each do the whole workload.", defaults.Threads);
-        var num = Number("--num", "Different keys, and operations of each thread without --seconds.", defaults.Num);
-        var keySize = Number("--key-size", "Bytes of a key.", defaults.KeyBytes);
-        var valueSize = Number("--value-size", "Bytes of a value.", defaults.ValueBytes);
-        var streams = Number("--streams", "Streams whose rows fillstreams writes in turn.", defaults.Streams);
-        var bulk = new Option<bool>("--bulk") { Description = "Values of 256 bytes and more go to files of their own, as batches of streams do: merges leave them alone." };
-        var seconds = Number("--seconds", "Time of each workload but fillseq and fillstreams; 0: until --num operations are done.", defaults.Seconds);
-        var seekNexts = Number("--seek-nexts", "Records that seekrandom reads after each seek.", defaults.SeekNexts);
-        var cache = Number("--cache-bytes", "Bytes of the block cache.", defaults.CacheBytes);
-        var memTable = Number("--mem-table-bytes", "Bytes at which a memtable is flushed.", defaults.MemTableBytes);
+        var directory = new Option<string?>("--dir")
+        {
+            Description = "Data directory. Default: a temporary directory that is removed on exit.",
+        };
+        var sync = new Option<bool>("--sync")
+        {
+            Description = "Make each write wait for an fsync. By default, a write waits only until the operating "
+                + "system has it.",
+        };
+        var threads = Number("--threads", "Number of threads. Each runs the whole workload.", defaults.Threads);
+        var num = Number(
+            "--num", "Number of distinct keys, and of operations per thread if no --duration is given.", defaults.Num);
+        var keySize = Number("--key-size", "Key size.", defaults.KeyBytes);
+        var valueSize = Number("--value-size", "Value size, such as 256 or 4KB.", defaults.ValueBytes);
+        var streams = Number("--streams", "Number of streams that fillstreams writes to in turn.", defaults.Streams);
+        var bulk = new Option<bool>("--bulk")
+        {
+            Description = "Store values of 256 bytes or more in separate files that compaction does not rewrite, as "
+                + "stream batches are.",
+        };
+        var seconds = Number(
+            "--duration",
+            "Duration of each workload except fillseq and fillstreams. A plain number means seconds; 0 runs --num "
+            + "operations.",
+            defaults.Seconds);
+        var seekNexts = Number(
+            "--seek-nexts", "Number of records that seekrandom reads after each seek.", defaults.SeekNexts);
+        var cache = Number("--cache-bytes", "Size of the block cache.", defaults.CacheBytes);
+        var memTable = Number("--mem-table-bytes", "Size at which a memtable is flushed.", defaults.MemTableBytes);
+        seconds.Aliases.Add("--seconds");
+        (seconds.HelpName, seconds.CustomParser) = ("duration", Quantity.Seconds);
+        (cache.HelpName, cache.CustomParser) = ("size", Quantity.Bytes);
+        foreach (Option<int> size in (Option<int>[])[keySize, valueSize, memTable])
+        {
+            (size.HelpName, size.CustomParser) = ("size", Quantity.SmallBytes);
+        }
+
         Option<string> format = Common.Format();
         var verb = new Verb(
             "engine",
-            "Measure the storage engine alone, in this process: its log, tables and compaction on real files. Workloads and options mean what they do in RocksDB's db_bench.",
+            "Benchmark the storage engine alone. It runs in this process with its log, tables and compaction on real "
+            + "files. Workloads and options have the same meaning as in RocksDB's db_bench.",
             "quorate bench engine fillrandom,overwrite,readrandom,seekrandom --num 1000000",
-            "quorate bench engine fillrandom --sync --threads 64 --seconds 10 --format json")
+            "quorate bench engine fillrandom --sync --threads 64 --duration 10s --format json")
         {
             workloads, directory, sync, threads, num, keySize, valueSize, streams, bulk, seconds, seekNexts, cache, memTable, format,
         };
@@ -75,7 +102,9 @@ internal static class EngineBenchCommand
         foreach (string name in names.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
         {
             chosen.Add(EngineWorkload.All.FirstOrDefault(w => w.Name == name) ?? throw new CliException(
-                ExitCode.Usage, $"'{name}' is no workload; there are {string.Join(", ", EngineWorkload.All.Select(static w => w.Name))}."));
+                ExitCode.Usage,
+                $"'{name}' is not a workload; the workloads are "
+                + $"{string.Join(", ", EngineWorkload.All.Select(static w => w.Name))}."));
         }
 
         return chosen;

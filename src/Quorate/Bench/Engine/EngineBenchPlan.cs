@@ -52,11 +52,19 @@ internal sealed record EngineBenchPlan
         if (Num is < 1 or > 1_000_000_000) { yield return $"--num is {Num}; it must be 1 to 1000000000."; }
         if (KeyBytes is < EngineKey.NumberBytes or > 32 * 1024) { yield return $"--key-size is {KeyBytes}; it must be {EngineKey.NumberBytes} to 32768."; }
         if (ValueBytes is < 0 or > 1024 * 1024) { yield return $"--value-size is {ValueBytes}; it must be 0 to 1048576."; }
-        if (Streams < 1) { yield return $"--streams is {Streams}; the least is 1."; }
-        if (Seconds is < 0 or > 86_400 || !double.IsFinite(Seconds)) { yield return $"--seconds is {Seconds}; it must be 0 to 86400."; }
+        if (Streams < 1) { yield return $"--streams is {Streams}; it must be at least 1."; }
+        if (Seconds is < 0 or > 86_400 || !double.IsFinite(Seconds))
+        {
+            yield return $"--duration (--seconds) is {Seconds}; it must be 0 to 86400 seconds.";
+        }
+
         if (SeekNexts is < 0 or > 1_000_000) { yield return $"--seek-nexts is {SeekNexts}; it must be 0 to 1000000."; }
-        if (CacheBytes < 0) { yield return $"--cache-bytes is {CacheBytes}; the least is 0."; }
-        if (MemTableBytes < 64 * 1024) { yield return $"--mem-table-bytes is {MemTableBytes}; the least is 65536."; }
-        if (Workloads.Count == 0) { yield return "no workload is named."; }
+        if (CacheBytes < 0) { yield return $"--cache-bytes is {CacheBytes}; it must be at least 0."; }
+        if (MemTableBytes < 64 * 1024)
+        {
+            yield return $"--mem-table-bytes is {MemTableBytes}; it must be at least 65536.";
+        }
+
+        if (Workloads.Count == 0) { yield return "Give at least one workload."; }
     }
 }

@@ -40,7 +40,9 @@ internal static class EngineBenchRunner
         if (Directory.EnumerateFileSystemEntries(root).Any())
         {
             throw new CliException(
-                ExitCode.Precondition, $"{root} is not empty and was not made by this command; name an empty or new directory. Nothing was touched.");
+                ExitCode.Precondition,
+                $"{root} is not empty and was not created by this command; choose an empty or new directory. Nothing "
+                + "was changed.");
         }
 
         File.WriteAllText(mark, "Data of 'quorate bench engine'; may be deleted.\n");

@@ -1,0 +1,126 @@
+using System.CommandLine;
+using System.CommandLine.Parsing;
+
+namespace Quorate.Cli;
+
+/// <summary>Explains what is wrong with a command line, and suggests the option or command that was meant.</summary>
+internal static class UsageErrors
+{
+    /// <summary>One sentence or two for each error of the parser.</summary>
+    public static IEnumerable<string> Of(ParseResult parsed)
+    {
+        // An unknown word causes most other errors. Its value is not shown, because it may be a password.
+        Command command = parsed.CommandResult.Command;
+        string[] unknown = [.. MistypedOptions(parsed), .. parsed.UnmatchedTokens.Where(IsOption).Select(FlagOf)];
+        if (unknown.Length > 0)
+        {
+            return unknown.Select(flag => $"Unknown option '{flag}'.{Suggestion(flag, OptionsOf(command))}");
+        }
+
+        if (parsed.UnmatchedTokens is not [string word, ..]) { return parsed.Errors.Select(Explain); }
+        return command.Subcommands.Count > 0
+            ? [$"Unknown command '{word}'.{Suggestion(word, command.Subcommands.Select(static c => c.Name))}"]
+            : [$"Unexpected argument '{word}'."];
+    }
+
+    /// <summary>
+    /// Warnings for a valid command line. An argument may start with two dashes, so the parser takes a mistyped option
+    /// for a key or a value.
+    /// </summary>
+    public static IEnumerable<string> Warnings(ParseResult parsed) => MistypedOptions(parsed).Select(flag =>
+        $"Warning: '{flag}' is not an option, so it is used as an argument."
+        + Suggestion(flag, OptionsOf(parsed.CommandResult.Command)));
+
+    /// <summary>The flag as the user typed it, or the name of the argument as the help shows it.</summary>
+    public static string NameOf(SymbolResult result) => result switch
+    {
+        OptionResult option => option.IdentifierToken?.Value ?? option.Option.Name,
+        { Parent: OptionResult option } => NameOf(option),
+        _ => $"<{((ArgumentResult)result).Argument.Name}>",
+    };
+
+    // The parser's own message for a value of the wrong type names a .NET type.
+    private static string Explain(ParseError error)
+    {
+        Type? type = error.SymbolResult switch
+        {
+            OptionResult option => option.Option.ValueType,
+            ArgumentResult argument => argument.Argument.ValueType,
+            _ => null,
+        };
+        if (type is null || error.SymbolResult is not { Tokens: [.., Token token] } result
+            || !error.Message.Contains("as expected type", StringComparison.Ordinal))
+        {
+            return error.Message;
+        }
+
+        return $"{NameOf(result)} is '{token.Value}'; it must be {Expected(Nullable.GetUnderlyingType(type) ?? type)}.";
+    }
+
+    private static string Expected(Type type) => type.IsEnum
+        ? "one of " + string.Join(", ", Enum.GetNames(type)).ToLowerInvariant()
+        : Type.GetTypeCode(type) switch
+        {
+            TypeCode.Boolean => "true or false",
+            TypeCode.Double => "a number",
+            TypeCode.UInt64 => "a whole number that is not negative",
+            TypeCode.Int32 => $"a whole number up to {int.MaxValue}",
+            _ => "a whole number",
+        };
+
+    // Arguments before "--" that look like one of the command's options.
+    private static IEnumerable<string> MistypedOptions(ParseResult parsed) => parsed.CommandResult.Children
+        .OfType<ArgumentResult>()
+        .SelectMany(static argument => argument.Tokens)
+        .Select(static token => token.Value)
+        .Intersect(parsed.Tokens.TakeWhile(static t => t.Type != TokenType.DoubleDash).Select(static t => t.Value))
+        .Where(static word => word.StartsWith("--", StringComparison.Ordinal))
+        .Select(FlagOf)
+        .Where(flag => Suggestion(flag, OptionsOf(parsed.CommandResult.Command)).Length > 0);
+
+    private static bool IsOption(string word) => word is ['-', '-' or (>= 'a' and <= 'z'), ..];
+
+    private static string FlagOf(string word) => word.Split('=')[0];
+
+    private static IEnumerable<string> OptionsOf(Command command) => command.Options
+        .Where(static option => !option.Hidden)
+        .SelectMany(static option => option.Aliases.Prepend(option.Name))
+        .Where(static name => name.Length > 2)
+        .Append("--help");
+
+    // The closest name, or else one that the word abbreviates. Empty if there is neither.
+    private static string Suggestion(string word, IEnumerable<string> names)
+    {
+        string typed = word.TrimStart('-').ToLowerInvariant();
+        int maxEdits = typed.Length <= 4 ? 1 : 2;
+        string? best = names
+            .Select(name => (Name: name, Edits: Edits(typed, name.TrimStart('-'))))
+            .Where(one => one.Edits <= maxEdits
+                || (typed.Length >= 3 && one.Name.TrimStart('-').StartsWith(typed, StringComparison.Ordinal)))
+            .OrderBy(static one => one.Edits)
+            .Select(static one => one.Name)
+            .FirstOrDefault();
+        return best is null ? "" : $" Did you mean '{best}'?";
+    }
+
+    // Edit distance in which swapping two adjacent letters counts as one edit.
+    private static int Edits(string a, string b)
+    {
+        (int[] older, int[] old) = ([], [.. Enumerable.Range(0, b.Length + 1)]);
+        for (int i = 1; i <= a.Length; i++)
+        {
+            int[] row = new int[b.Length + 1];
+            row[0] = i;
+            for (int j = 1; j <= b.Length; j++)
+            {
+                row[j] = Math.Min(Math.Min(old[j], row[j - 1]) + 1, old[j - 1] + (a[i - 1] == b[j - 1] ? 0 : 1));
+                bool isSwap = i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1];
+                if (isSwap) { row[j] = Math.Min(row[j], older[j - 2] + 1); }
+            }
+
+            (older, old) = (old, row);
+        }
+
+        return old[b.Length];
+    }
+}

@@ -1,0 +1,20 @@
+using Quorate.Dev;
+using Xunit;
+
+namespace Quorate.Tests.Cli;
+
+public sealed class DevPortsTests
+{
+    // Another program may hold any port, so each is either the expected one or reported as taken.
+    [Fact]
+    public void An_offset_moves_the_ports_of_all_protocols()
+    {
+        var remarks = new List<string>();
+        NodePorts node = Assert.Single(DevPorts.Choose(nodes: 1, portOffset: 123, directory: null, remarks));
+        int[] chosen = [node.Client, node.Peer, .. node.Kinds];
+        int[] expected = [2379 + 123, 2380 + 123, 6379 + 123, 9092 + 123];
+        Assert.All(expected, port => Assert.True(
+            chosen.Contains(port) || remarks.Exists(r => r.StartsWith($"port {port} ", StringComparison.Ordinal)),
+            $"port {port} was not tried"));
+    }
+}
