@@ -89,9 +89,6 @@ internal sealed class BenchOptions
     public void AddTo(Verb verb, BenchWorkload workload)
     {
         _clients.Aliases.Add("-c");
-        verb.Add(_endpoints);
-        verb.Add(_clients);
-        verb.Add(_connections);
         Option[] own = workload.IsAboutLeases ? [_leases]
             : workload == BenchWorkload.Watch ? [_watchers, _streams, _watchedKeys, _keySize, _valueSize]
             : [_keySize, _valueSize, _keys];
@@ -99,8 +96,10 @@ internal sealed class BenchOptions
         Option[] fills = workload.Prepare == RequestKinds.Put ? [_skipFill] : [];
         Option[] ranges = workload.Parts.Any(p => p.Kind == RequestKinds.Range) ? [_rangeSize, _limit] : [];
         Option[] spread = workload == BenchWorkload.Put ? [_keyspaces] : [];
-        Option[] all = [.. spread, .. own, _distribution, _seed, .. ranges, .. reads, .. fills, _total, _seconds, _warmUp, _rate, _compare, _rounds, _format];
-        foreach (Option option in all) { verb.Add(option); }
+        verb.AddGroup("Load options", _clients, _connections, _rate);
+        verb.AddGroup("Data options", [.. spread, .. own, _distribution, _seed, .. ranges, .. reads, .. fills]);
+        verb.AddGroup("Measurement options", _total, _seconds, _warmUp, _compare, _rounds, _format);
+        verb.Add(_endpoints);
     }
 
     /// <summary>True if JSON was asked for.</summary>

@@ -74,7 +74,7 @@ internal static class CommandLine
         };
         foreach (Option option in root.Options)
         {
-            if (option is HelpOption { Action: HelpAction help }) { option.Action = new ExamplesHelp(help); }
+            if (option is HelpOption) { option.Action = new HelpPage(); }
             if (option is VersionOption) { option.Action = new VersionLine(); }
         }
 
@@ -98,7 +98,7 @@ internal static class CommandLine
         if (parsed.Errors.Count > 0 && parsed.Action is ParseErrorAction)
         {
             foreach (string problem in UsageErrors.Of(parsed)) { error.WriteLine(problem); }
-            error.WriteLine($"See 'quorate {Path(parsed.CommandResult)}--help'.");
+            error.WriteLine($"See '{HelpPage.PathOf(parsed.CommandResult)} --help'.");
             return (int)ExitCode.Usage;
         }
 
@@ -159,9 +159,6 @@ internal static class CommandLine
             return (int)ExitCode.Failed;
         }
     }
-
-    private static string Path(System.CommandLine.Parsing.CommandResult result) =>
-        result.Parent is System.CommandLine.Parsing.CommandResult parent ? Path(parent) + result.Command.Name + " " : "";
 
     private sealed class VersionLine : SynchronousCommandLineAction
     {

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
+using Quorate.Settings;
 
 namespace Quorate.Cli;
 
@@ -88,39 +89,13 @@ internal static class UsageErrors
         .Where(static name => name.Length > 2)
         .Append("--help");
 
-    // The closest name, or else one that the word abbreviates. Empty if there is neither.
+    // The closest name, or else the shortest one that the word abbreviates. Empty if there is neither.
     private static string Suggestion(string word, IEnumerable<string> names)
     {
-        string typed = word.TrimStart('-').ToLowerInvariant();
-        int maxEdits = typed.Length <= 4 ? 1 : 2;
-        string? best = names
-            .Select(name => (Name: name, Edits: Edits(typed, name.TrimStart('-'))))
-            .Where(one => one.Edits <= maxEdits
-                || (typed.Length >= 3 && one.Name.TrimStart('-').StartsWith(typed, StringComparison.Ordinal)))
-            .OrderBy(static one => one.Edits)
-            .Select(static one => one.Name)
-            .FirstOrDefault();
-        return best is null ? "" : $" Did you mean '{best}'?";
-    }
-
-    // Edit distance in which swapping two adjacent letters counts as one edit.
-    private static int Edits(string a, string b)
-    {
-        (int[] older, int[] old) = ([], [.. Enumerable.Range(0, b.Length + 1)]);
-        for (int i = 1; i <= a.Length; i++)
-        {
-            int[] row = new int[b.Length + 1];
-            row[0] = i;
-            for (int j = 1; j <= b.Length; j++)
-            {
-                row[j] = Math.Min(Math.Min(old[j], row[j - 1]) + 1, old[j - 1] + (a[i - 1] == b[j - 1] ? 0 : 1));
-                bool isSwap = i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1];
-                if (isSwap) { row[j] = Math.Min(row[j], older[j - 2] + 1); }
-            }
-
-            (older, old) = (old, row);
-        }
-
-        return old[b.Length];
+        if (Spelling.Hint(word, names) is { Length: > 0 } hint) { return hint; }
+        string? longer = names
+            .Where(name => word.TrimStart('-').Length >= 3 && name.StartsWith(word, StringComparison.Ordinal))
+            .MinBy(static name => name.Length);
+        return longer is null ? "" : $" Did you mean {longer}?";
     }
 }

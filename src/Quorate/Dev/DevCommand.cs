@@ -65,7 +65,7 @@ internal static class DevCommand
         var verb = new Verb(
             "dev",
             "Run a local development cluster with a dashboard and a fault injection lab. Each member is a separate "
-            + "process. Press k to kill the leader, r to restart stopped members, i to isolate the leader, h to heal "
+            + "process. Press k to kill the leader, r to restart stopped members, i to isolate the leader, m to heal "
             + "all faults, and q to quit.",
             "quorate dev", "quorate dev --nodes 1 --port-offset 100",
             "quorate dev --data-dir ./play --no-keys --exit-after 30", "quorate dev --steps run.json --no-keys")
@@ -214,7 +214,7 @@ internal static class DevCommand
     {
         'k' => [new(LabActions.Kill, Node: "leader")],
         'i' => [new(LabActions.Isolate, Node: "leader")],
-        'h' or 'm' => [new(LabActions.Mend)],
+        'm' => [new(LabActions.Mend)],
         'r' => [.. cluster.Nodes.Where(static node => !node.IsRunning).Select(static node => new LabStep(LabActions.Restart, Node: node.Name))],
         _ => [],
     };

@@ -67,7 +67,7 @@ internal sealed class DevScreen
         Line("");
         Line(
             _hasKeys
-                ? "Keys: k kill -9 the leader, r restart dead nodes, i isolate the leader, h heal all faults, q quit"
+                ? "Keys: k kill -9 the leader, r restart dead nodes, i isolate the leader, m heal all faults, q quit"
                 : "Ctrl-C stops all nodes.");
     }
 

@@ -90,12 +90,12 @@ internal static class EtcdCommand
         output.WriteLine("Each flag is also an environment variable: --data-dir is ETCD_DATA_DIR.");
         output.WriteLine();
         output.WriteLine("Options:");
-        SettingHelp.WriteEntry(
+        HelpPage.WriteEntry(
             output, "--config-file <path>", "An etcd YAML file. If it is set, other flags and variables are ignored.");
-        SettingHelp.WriteEntry(
+        HelpPage.WriteEntry(
             output, "--feature-gates <list>",
             "etcd's feature gates, as Name=true. Only CompactHashCheck and InitialCorruptCheck have an effect.");
-        SettingHelp.WriteEntry(output, "--version", "Print the version of the etcd API and of Quorate.");
+        HelpPage.WriteEntry(output, "--version", "Print the version of the etcd API and of Quorate.");
         output.WriteLine();
         SettingHelp.Write(
             output, EtcdFlags.Supported.Select(static key => key with { Default = key.EtcdDefault ?? key.Default }));

@@ -44,10 +44,8 @@ internal sealed class MigrationSideOptions
     }
 
     /// <summary>Gives a verb these options.</summary>
-    public void AddTo(Command verb)
-    {
-        foreach (Option option in new Option[] { _urls, _cacert, _cert, _key, _user }) { verb.Add(option); }
-    }
+    public void AddTo(Verb verb) => verb.AddGroup(
+        Name == "--from" ? "Source options" : "Destination options", _urls, _cacert, _cert, _key, _user);
 
     /// <summary>The option with the URLs.</summary>
     public string Name => _urls.Name;

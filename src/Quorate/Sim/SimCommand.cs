@@ -83,8 +83,9 @@ internal static class SimCommand
             "quorate sim", "quorate sim --seeds 1..200", "quorate sim --minutes 10 --seeds 1000..", "quorate sim --seed 17 --trace trace.txt",
             "quorate sim --seeds 1..200 --shrink", "quorate sim --steps run.json", "quorate sim list")
         {
-            seeds, seed, minutes, scenario, jobs, mostFailures, shrink, trace, history, report, record, steps, format,
+            seeds, seed, minutes, scenario, jobs, mostFailures, shrink, steps,
         };
+        verb.AddGroup("Output options", trace, history, report, record, format);
         cuts.AddTo(verb);
         verb.Add(List(scenarios));
         verb.Add(Diff());

@@ -34,10 +34,8 @@ internal sealed class SimCutOptions
     private readonly Option<int?> _spares = new("--spares") { Description = "Maximum number of spare nodes." };
 
     /// <summary>Adds the options to a verb.</summary>
-    public void AddTo(Command verb)
-    {
-        foreach (Option option in (Option[])[_without, _withoutWorkload, _span, _clients, _keys, _nodes, _shards, _spares]) { verb.Add(option); }
-    }
+    public void AddTo(Verb verb) => verb.AddGroup(
+        "Options that restrict each run", _without, _withoutWorkload, _span, _clients, _keys, _nodes, _shards, _spares);
 
     /// <summary>Reads them.</summary>
     /// <exception cref="CliException">One is wrong.</exception>

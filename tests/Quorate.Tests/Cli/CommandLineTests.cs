@@ -76,7 +76,23 @@ public class CommandLineTests
             Assert.Contains("Examples:", output, StringComparison.Ordinal);
             Assert.Contains("quorate " + string.Join(' ', verb), output, StringComparison.Ordinal);
             if (verb[0] != "etcd") { Assert.Contains("Exit codes:", output, StringComparison.Ordinal); }
+            string[] lines = output[..output.IndexOf("Examples:", StringComparison.Ordinal)].Split('\n');
+            Assert.All(lines, static line => Assert.True(line.Length <= 120, line));
         }
+    }
+
+    [Theory]
+    [InlineData("", "serves the etcd, Redis and Kafka protocols")]
+    [InlineData("sim", "\nOutput options:\n  --trace <file>\n      Write every event")]
+    [InlineData("bench put", "\nLoad options:\n  -c, --clients <number>\n")]
+    [InlineData("keyspace create", "\n  --replicas, --copies <number>\n")]
+    [InlineData("shard move", "\n  --from <member> (required)\n")]
+    [InlineData("kv put", "\nUsage:\n  quorate kv put <key> [<value>] [options]\n")]
+    public async Task Help_shows_usage_groups_and_aliases(string command, string expected)
+    {
+        string[] words = command.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        (_, string output, _) = await RunAsync([.. words, "--help"]);
+        Assert.Contains(expected, output.ReplaceLineEndings("\n"), StringComparison.Ordinal);
     }
 
     [Theory]

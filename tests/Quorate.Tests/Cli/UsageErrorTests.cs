@@ -8,12 +8,12 @@ namespace Quorate.Tests.Cli;
 public sealed class UsageErrorTests
 {
     [Theory]
-    [InlineData("status --endpoint a", "Unknown option '--endpoint'. Did you mean '--endpoints'?")]
-    [InlineData("start --data /x", "Unknown option '--data'. Did you mean '--data-dir'?")]
-    [InlineData("status --usre=root:secret", "Unknown option '--usre'. Did you mean '--user'?")]
+    [InlineData("status --endpoint a", "Unknown option '--endpoint'. Did you mean --endpoints?")]
+    [InlineData("start --data /x", "Unknown option '--data'. Did you mean --data-dir?")]
+    [InlineData("status --usre=root:secret", "Unknown option '--usre'. Did you mean --user?")]
     [InlineData("status --password secret", "Unknown option '--password'.")]
-    [InlineData("kv get --prefx a b", "Unknown option '--prefx'. Did you mean '--prefix'?")]
-    [InlineData("statsu", "Unknown command 'statsu'. Did you mean 'status'?")]
+    [InlineData("kv get --prefx a b", "Unknown option '--prefx'. Did you mean --prefix?")]
+    [InlineData("statsu", "Unknown command 'statsu'. Did you mean status?")]
     [InlineData("kv nonsense", "Unknown command 'nonsense'.")]
     [InlineData("kv get a b c", "Unexpected argument 'c'.")]
     [InlineData("kv get a --limit many", "--limit is 'many'; it must be a whole number.")]
