@@ -31,10 +31,10 @@ internal static class Common
     public static EndpointsOption ClusterEndpoints() => new(hasKeyspace: false);
 
     /// <summary><c>--timeout</c>, in seconds.</summary>
-    public static Option<double> Timeout(double seconds = 7) => new("--timeout")
+    public static Option<double> Timeout(double seconds = 7, string purpose = "for a response") => new("--timeout")
     {
         // etcd's servers give up after 5 s and two election timeouts; waiting less would hide their answer.
-        Description = "How long to wait, such as 500ms or 2m. A plain number means seconds. "
+        Description = $"How long to wait {purpose}, such as 500ms or 2m. A plain number means seconds. "
             + $"Default: {DurationText.Format(TimeSpan.FromSeconds(seconds))}.",
         HelpName = "duration",
         CustomParser = Quantity.Seconds,

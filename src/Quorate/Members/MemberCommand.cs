@@ -158,7 +158,7 @@ internal static class MemberCommand
         {
             Description = "Do not wait for the new member to start. You must then promote it yourself.",
         };
-        var (endpoints, timeout) = (Common.ClusterEndpoints(), Common.Timeout(600));
+        var (endpoints, timeout) = (Common.ClusterEndpoints(), Common.Timeout(600, "for the new member to catch up"));
         var verb = new Verb(
             "replace",
             "Replace a member that has lost its disk. The command removes the member, adds a learner with a new ID at "

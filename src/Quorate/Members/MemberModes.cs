@@ -26,7 +26,7 @@ internal static class MemberModes
         {
             Description = "Do not wait until the member is empty. 'quorate cluster status' shows the progress.",
         };
-        var (endpoints, timeout) = (Common.ClusterEndpoints(), Common.Timeout(3600));
+        var (endpoints, timeout) = (Common.ClusterEndpoints(), Common.Timeout(3600, "until the member is empty"));
         var verb = new Verb(
             "drain",
             "Move all replicas off a member, so that it can be removed at once. The command waits until the member is "

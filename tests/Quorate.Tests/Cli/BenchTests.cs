@@ -187,7 +187,9 @@ public class BenchTests
             Rate = double.NaN,
         };
         string[] problems = [.. plan.Problems()];
-        foreach (string option in new[] { "--clients", "--connections", "--value-size", "--keys", "--total", "--seconds", "--warm-up", "--rate" })
+        string[] options =
+            ["--clients", "--connections", "--value-size", "--keys", "--total", "--duration", "--warm-up", "--rate"];
+        foreach (string option in options)
         {
             Assert.Contains(problems, p => p.StartsWith(option, StringComparison.Ordinal));
         }

@@ -75,9 +75,10 @@ public class CommandLineTests
             Assert.Empty(error);
             Assert.Contains("Examples:", output, StringComparison.Ordinal);
             Assert.Contains("quorate " + string.Join(' ', verb), output, StringComparison.Ordinal);
-            if (verb[0] != "etcd") { Assert.Contains("Exit codes:", output, StringComparison.Ordinal); }
+            if (verb[0] == "etcd") { continue; } // It writes its own help.
+            Assert.Contains("Exit codes:", output, StringComparison.Ordinal);
             string[] lines = output[..output.IndexOf("Examples:", StringComparison.Ordinal)].Split('\n');
-            Assert.All(lines, static line => Assert.True(line.Length <= 120, line));
+            Assert.All(lines, static line => Assert.True(line.TrimEnd().Length <= 100, line));
         }
     }
 
