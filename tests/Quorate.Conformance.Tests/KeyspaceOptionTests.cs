@@ -12,13 +12,13 @@ public sealed class KeyspaceOptionTests
     [
         ("create", "--quota-bytes 5000000", ["5000000", "5000000", "5000000"]),
         ("create", "--quota-bytes -1", ["refused", "refused", "refused"]),
-        ("create", "--groups 2", ["refused", "\"groups\":2", "refused"]),
-        ("create", "--copies 1", ["\"copies\":1", "\"copies\":1", "\"copies\":1"]),
+        ("create", "--shards 2", ["refused", "\"groups\":2", "refused"]),
+        ("create", "--replicas 1", ["\"copies\":1", "\"copies\":1", "\"copies\":1"]),
         ("create", "--maxmemory-policy allkeys-lfu", ["refused", "refused", "refused"]),
         ("create", "--maxmemory 2mb --maxmemory-policy allkeys-lfu", ["refused", "\"redis\"", "refused"]),
         ("update", "--quota-bytes 6000000", ["6000000", "6000000", "6000000"]),
         ("update", "--quota-bytes -1", ["refused", "refused", "refused"]),
-        ("update", "--copies 1", ["\"copies\":1", "\"copies\":1", "\"copies\":1"]),
+        ("update", "--replicas 1", ["\"copies\":1", "\"copies\":1", "\"copies\":1"]),
         ("update", "--changes on", ["\"changes\":true", "\"changes\":true", "refused"]),
         ("update", "--changes off --keyspace-user a:b", ["refused", "refused", "refused"]),
     ];
