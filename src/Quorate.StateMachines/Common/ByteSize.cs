@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Quorate.StateMachines.Common;
 
-/// <summary>Sizes with a unit, as flags and settings write them.</summary>
+/// <summary>Parses the memory values of CONFIG SET. Replicas run it, so its grammar must not change.</summary>
 public static class ByteSize
 {
     /// <summary>Parses a size such as <c>100mb</c>. A unit that ends in b counts in powers of 1,024.</summary>
