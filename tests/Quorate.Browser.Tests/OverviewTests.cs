@@ -30,20 +30,18 @@ public sealed class OverviewTests(Site site)
     [Fact]
     public Task Charts_survive_a_reload() => site.SeeAsync("overview", async page =>
     {
-        const string Samples = "JSON.parse(localStorage['quorate.history']).series.requests";
         ILocator chart = page.Locator(".chart").First;
         await Expect(chart).ToHaveAttributeAsync("aria-label", new Regex(@"\d"));
-        await page.GotoAsync(site.Origin + "icon.svg");
-        Assert.NotEqual(0, await page.EvaluateAsync<int>($"{Samples}.length"));
 
-        // Five minutes of samples, which the page cannot have taken by itself.
-        await page.EvaluateAsync(
+        // Before the next load, adds five minutes to the samples that the page has saved.
+        await page.AddInitScriptAsync(
             """
             const kept = JSON.parse(localStorage["quorate.history"]);
-            kept.series.requests.unshift(...Array(300).fill(7));
+            if (!sessionStorage.isExtended) kept.series.requests.unshift(...Array(300).fill(7));
+            sessionStorage.isExtended = true;
             localStorage["quorate.history"] = JSON.stringify(kept);
             """);
-        await page.GotoAsync(site.Origin);
+        await page.ReloadAsync();
         await Expect(chart).ToContainTextAsync("10 min ago");
         await page.ReloadAsync();
         await Expect(chart).ToContainTextAsync("10 min ago");

@@ -160,7 +160,9 @@ public sealed partial class Site : IAsyncDisposable
 
     // The browser itself says so in the console when a server is gone, has no leader for a moment, or wants a login. The page must say it too; tests see to that.
     private static bool IsExpected(string text) => text.Contains("net::ERR_", StringComparison.Ordinal) || text.Contains("status of 401", StringComparison.Ordinal)
-        || text.Contains("status of 503", StringComparison.Ordinal);
+        || text.Contains("status of 503", StringComparison.Ordinal)
+        || (text.Contains("status of 404", StringComparison.Ordinal) // The key that is shown has been deleted.
+            && text.Contains("api/keys/show", StringComparison.Ordinal));
 
     private async Task<IBrowser> BrowserAsync()
     {
