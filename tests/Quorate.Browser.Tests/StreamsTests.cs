@@ -30,7 +30,7 @@ public sealed class StreamsTests(Site site)
         await Expect(Cell(groups, Group, "Lag")).ToHaveTextAsync("3");
         await Expect(Cell(groups, Group, "State")).ToHaveTextAsync("Empty");
 
-        await Named(AriaRole.Link, Group).ClickAsync();
+        await groups.GetByRole(AriaRole.Link, new() { Name = Group }).ClickAsync();
         ILocator offsets = Named(AriaRole.Table, $"Offsets of {Group}").GetByRole(AriaRole.Cell);
         await Expect(offsets).ToHaveTextAsync(["orders", "0", "2", "5", "3"]);
         await ClickAsync("Reset offsets");
