@@ -9,7 +9,7 @@ namespace Quorate.Node;
 /// </remarks>
 internal static class ServerMemory
 {
-    private const long Others = 80L * 1024 * 1024; // Code, stacks, buffers, and what an allocator keeps for later.
+    private const long Others = 56L * 1024 * 1024; // Code, stacks, buffers, and what an allocator keeps for later.
 
     // Read before Prepare lowers it.
     private static readonly long Available = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;

@@ -7,9 +7,9 @@ public sealed class ServerMemoryTests
 {
     // Goal: heap, blocks and memtables fit into a container together; nobody else's heap changes. In MiB: all memory, the heap's by itself, what lies beside it, the heap's then.
     [Theory]
-    [InlineData(512, 384, 144, 288L)]
+    [InlineData(512, 384, 144, 312L)]
     [InlineData(256, 192, 96, 128L)]
-    [InlineData(1024, 768, 240, 704L)]
+    [InlineData(1024, 768, 240, 728L)]
     [InlineData(4096, 3072, 816, null)]
     [InlineData(512, 128, 176, null)] // By the operator's own limit.
     [InlineData(512, 512, 208, null)] // A machine, not a container.

@@ -12,6 +12,7 @@ namespace Quorate.Redis.Door;
 internal sealed class RedisKeyspace : KeyspaceHandle, IChangeListener
 {
     private const int MostRefreshes = 60;
+    private const int MaxQueuedMessageBytes = 1024 * 1024; // A larger message is sent at once, which saves a copy.
     private static readonly TimeSpan BetweenRefreshes = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan BetweenLooks = TimeSpan.FromMilliseconds(20);
 
@@ -360,7 +361,16 @@ internal sealed class RedisKeyspace : KeyspaceHandle, IChangeListener
     /// <inheritdoc/>
     public void Published(ReadOnlySpan<byte> channel, ReadOnlySpan<byte> message, bool isSharded)
     {
-        if (HasSubscribers) { Post(channel.ToArray(), ByteArrays.Copy(message), isSharded); }
+        if (!HasSubscribers) { return; }
+        if (message.Length <= MaxQueuedMessageBytes)
+        {
+            Post(channel.ToArray(), message.ToArray(), isSharded);
+            return;
+        }
+
+        Deliver(); // Earlier messages come first.
+        Channels.Deliver(channel, message, isSharded);
+        Feeds.Publish(_applying, channel, message, isSharded);
     }
 
     /// <inheritdoc/>

@@ -67,7 +67,7 @@ internal sealed class MemberFeeds(RedisKeyspace keyspace)
     }
 
     /// <summary>Sends a message to the members that have asked for those of its shard.</summary>
-    public void Publish(ShardId shard, byte[] channel, byte[] text, bool isSharded)
+    public void Publish(ShardId shard, ReadOnlySpan<byte> channel, ReadOnlySpan<byte> text, bool isSharded)
     {
         if (!HasSubscribers) { return; }
         ByteWriter? item = null;
