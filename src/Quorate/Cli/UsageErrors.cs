@@ -21,6 +21,7 @@ internal static class UsageErrors
         if (parsed.UnmatchedTokens is not [string word, ..]) { return parsed.Errors.Select(Explain); }
         return command.Subcommands.Count > 0
             ? [$"Unknown command '{word}'.{Suggestion(word, command.Subcommands.Select(static c => c.Name))}"]
+            : MayBePassword(parsed) ? ["Unexpected argument. It is not shown, because it may be a password."]
             : [$"Unexpected argument '{word}'."];
     }
 
@@ -81,7 +82,11 @@ internal static class UsageErrors
 
     private static bool IsOption(string word) => word is ['-', '-' or (>= 'a' and <= 'z'), ..];
 
-    private static string FlagOf(string word) => word.Split('=')[0];
+    private static bool MayBePassword(ParseResult parsed) =>
+        parsed.Tokens.Any(static token => token.Value is "user" or "--user");
+
+    // A value may follow a short option directly, as in -pSECRET.
+    private static string FlagOf(string word) => word is ['-', not '-', ..] ? word[..2] : word.Split('=')[0];
 
     private static IEnumerable<string> OptionsOf(Command command) => command.Options
         .Where(static option => !option.Hidden)

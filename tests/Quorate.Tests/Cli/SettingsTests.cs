@@ -183,6 +183,13 @@ public class SettingsTests
     }
 
     [Theory]
+    [InlineData("auto-tls", "listen-client-urls")]
+    [InlineData("auto-tls", "listen-admin-urls")]
+    [InlineData("peer-auto-tls", "listen-peer-urls")]
+    public void An_address_without_a_scheme_uses_tls_if_there_are_certificates(string tls, string flag) => Assert.Equal(
+        "https://127.0.0.1:5000", Build(($"--{tls}", "true"), ($"--{flag}", "5000")).Settings.Values[flag]);
+
+    [Theory]
     [InlineData("redis-listen", "redis://:hunter2@localhost")]
     [InlineData("listen-client-urls", "http://root:hunter2,hunter2@localhost:2379")]
     [InlineData("keyspace-listen", "redis://:hunter2=@localhost")]

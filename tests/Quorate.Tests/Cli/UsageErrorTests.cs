@@ -16,6 +16,8 @@ public sealed class UsageErrorTests
     [InlineData("statsu", "Unknown command 'statsu'. Did you mean status?")]
     [InlineData("kv nonsense", "Unknown command 'nonsense'.")]
     [InlineData("kv get a b c", "Unexpected argument 'c'.")]
+    [InlineData("user add alice hunter2", "Unexpected argument. It is not shown")]
+    [InlineData("status -phunter2", "Unknown option '-p'.")]
     [InlineData("kv get a --limit many", "--limit is 'many'; it must be a whole number.")]
     [InlineData("bench put -c x", "-c is 'x'; it must be a whole number up to 2147483647.")]
     [InlineData("bench put --distribution odd", "--distribution is 'odd'; it must be one of uniform, ")]
