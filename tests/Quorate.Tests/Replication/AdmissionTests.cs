@@ -107,7 +107,9 @@ public sealed class AdmissionTests
         }
 
         Settle(core, host);
-        Assert.InRange(core.Shards.Sum(shard => core.Find(shard)!.Engine.UnflushedBytes), 1, Budget);
+        Assert.True(core.Find(Shard)!.IsAsleep);
+        Assert.All(core.Shards, shard => Assert.True(core.StatusOf(shard)!.DiskBytes > 50_000));
+        Assert.InRange(core.Shards.Sum(shard => core.Find(shard)!.Engine.UnflushedBytes), 0, Budget);
     }
 
     [Fact]
