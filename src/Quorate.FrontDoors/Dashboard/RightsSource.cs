@@ -24,6 +24,12 @@ internal sealed class RightsSource(IDashboardSource source, string? onlyShows, b
             foreach ((string _, JsonNode? request) in state[list] as JsonObject ?? []) { request?.AsObject().Remove("key64"); }
         }
 
+        // The text of an action names the key or topic that it changed.
+        foreach ((string _, JsonNode? logged) in state["events"] as JsonObject ?? [])
+        {
+            if ((string?)logged?["name"] == "admin-action") { logged["text"] = "Only root can see the details."; }
+        }
+
         return state;
     }
 

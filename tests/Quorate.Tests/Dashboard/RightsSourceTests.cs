@@ -18,9 +18,26 @@ public sealed class RightsSourceTests
         JsonObject Request(bool isRoot) => new RightsSource(new Source(), onlyShows: null, isRoot).State()[list]!["1"]!.AsObject();
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Only_root_sees_which_key_an_action_changed(bool isRoot)
+    {
+        JsonNode logged = new RightsSource(new Source(), onlyShows: null, isRoot).State()["events"]!["1"]!;
+        Assert.Equal(isRoot, (string?)logged["text"] == "deleted secret");
+    }
+
     private sealed class Source : IDashboardSource
     {
-        public JsonObject State() => new() { ["slow"] = Requests(), ["traces"] = Requests() };
+        public JsonObject State() => new()
+        {
+            ["slow"] = Requests(),
+            ["traces"] = Requests(),
+            ["events"] = new JsonObject
+            {
+                ["1"] = new JsonObject { ["name"] = "admin-action", ["text"] = "deleted secret" },
+            },
+        };
 
         public IDisposable Watch() => throw new NotSupportedException();
 
