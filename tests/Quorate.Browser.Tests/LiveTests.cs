@@ -67,6 +67,39 @@ public sealed class LiveTests(Site site)
         await Expect(page.GetByRole(AriaRole.Alert)).ToHaveCountAsync(0);
     });
 
+    // Goal: the next user of a tab does not inherit the keyspace passwords of the last one.
+    [Fact]
+    public Task Keyspace_logins_end_with_the_session() => site.SeeAsync("overview", async page =>
+    {
+        Task LogInAsync() => page.EvaluateAsync(
+            "async () => { (await import('./parts/keys/ask.js')).login('redis', 'default', 'secret'); }");
+        Task<bool> SendsLoginAsync() => page.EvaluateAsync<bool>(
+            """
+            async () => {
+              const { ask } = await import("./parts/keys/ask.js");
+              const real = window.fetch;
+              window.fetch = async (_, { headers }) => new Response(String("X-Quorate-Login" in headers));
+              const answer = ask("list", { keyspace: "redis" });
+              window.fetch = real;
+              return await answer;
+            }
+            """);
+
+        await Expect(page.Locator(".tile").First).ToBeVisibleAsync();
+        await LogInAsync();
+        Assert.True(await SendsLoginAsync());
+        await page.EvaluateAsync("async () => { (await import('./live.js')).again(); }"); // As Log out and Log in do.
+        Assert.False(await SendsLoginAsync());
+
+        await Expect(page.Locator(".tile").First).ToBeVisibleAsync();
+        await LogInAsync();
+        await page.Context.ClearCookiesAsync();
+        await ShowAsync(page, "hidden");
+        await ShowAsync(page, "visible");
+        await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("Open the login link");
+        Assert.False(await SendsLoginAsync());
+    });
+
     // Goal: bytes of strangers cannot pass for something else, whatever they are.
     [Theory]
     [InlineData("PGI+eDwvYj4=", "<b>x</b>")]

@@ -14,6 +14,9 @@ namespace Quorate.FrontDoors.Dashboard;
 /// <param name="users">Checks the passwords of users; null where there are none.</param>
 internal sealed class DashboardSessions(Func<string?> token, Func<Logins?> users)
 {
+    /// <summary>What a login form shows in place of etcd's error text.</summary>
+    public const string WrongPassword = "The user name or password is wrong.";
+
     private const int Most = 1000;
     private static readonly TimeSpan LongestRest = TimeSpan.FromHours(12); // Of a user; a working day.
 
@@ -32,6 +35,7 @@ internal sealed class DashboardSessions(Func<string?> token, Func<Logins?> users
     {
         if (users() is not { } logins) { return (null, "Authentication is not enabled."); }
         (long revision, EtcdError? error) = await logins.Recognize(name, password, stop).ConfigureAwait(false);
+        if (error == EtcdErrors.AuthFailed) { return (null, WrongPassword); }
         return error is null ? (Add(new Entry(name, revision, [])), null) : (null, error.Message);
     }
 

@@ -21,6 +21,11 @@ internal static class EtcdCaller
         if (request.Login is not { } login) { return (call, KeyRoutes.AskForLogin(keyspace)); }
         (long _, EtcdError? error) =
             await service.Admin.Logins.Recognize(login.Name, login.Password, request.Stop).ConfigureAwait(false);
+        if (error == EtcdErrors.AuthFailed)
+        {
+            return (call, KeyRoutes.AskForLogin(keyspace, DashboardSessions.WrongPassword));
+        }
+
         return error is null ? (call with { CertificateUser = login.Name }, null) : (call, KeyRoutes.AskForLogin(keyspace, error.Message));
     }
 }

@@ -74,7 +74,9 @@ public static class KeyRoutes
                     : $"The keyspace '{keyspace.Name}' does not store keys. Choose another keyspace.");
         }
 
-        if (question.Key.Length == 0 && path != "keys/list")
+        // etcd has no empty key. Elsewhere it is a key like any other, if the request names it.
+        bool hasKey = question.Key.Length > 0 || (keys is not EtcdKeys && request.Body.TryGetProperty("key64", out _));
+        if (!hasKey && path != "keys/list")
         {
             return DashboardAnswer.Refuse(StatusCodes.Status400BadRequest, "'key64' must name a key, in base64.");
         }

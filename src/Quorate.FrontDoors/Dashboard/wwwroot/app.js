@@ -45,7 +45,7 @@ function App() {
         ${problem ? html`<${Trouble} />` : html`<${Summary} state=${state} />`}
         ${state && !state.lab && !problem && html`<${User} />`}<${ThemeButton} /><${Help} />
       </header>
-      <main ref=${main} id="main" tabindex="-1" class=${problem ? "stale" : ""}>
+      <main ref=${main} id="main" tabindex="-1" class=${problem && !login ? "stale" : ""}>
         ${login === "password" ? html`<${Login} />` : state && html`<${page.view} state=${state} route=${route} />`}
       </main>
     </div>

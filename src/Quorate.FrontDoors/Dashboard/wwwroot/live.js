@@ -1,7 +1,9 @@
 // The state that the server sends: all of it once, then what has changed (RFC 7396). What has not changed stays the same object.
 import { useLayoutEffect, useState } from "./view.js";
+import { forgetLogins } from "./parts/keys/ask.js";
 
 const listeners = new Set();
+const tabs = new BroadcastChannel("session"); // All tabs share the session's cookie.
 
 /** The newest state; and if the server does not answer, or not to us: `problem`, "gone" or its own sentence, since when, and whether a `login` by "password" or "link" helps. */
 export const live = { state: null, problem: "", since: 0, login: "" };
@@ -26,9 +28,15 @@ function take(state) {
   fail("");
 }
 
+// Drops what belongs to the session. Without a state the page is unmounted, and loses what it has loaded.
+function forget() {
+  forgetLogins();
+  live.state = null;
+}
+
 function fail(problem, login = "") {
   if (problem && !live.problem) live.since = Date.now();
-  if (login) live.state = null; // It was for somebody who is logged in.
+  if (login) forget();
   live.problem = problem;
   live.login = login;
   for (const listener of listeners) listener();
@@ -61,17 +69,26 @@ async function lost() {
   }
 }
 
+const look = () => (document.visibilityState === "hidden" ? close() : open());
+
+function restart() {
+  close();
+  forget();
+  fail("");
+  look();
+}
+
 /** Begins. A page that nobody sees has no stream: browsers allow six to a server. */
 export function start() {
-  const look = () => (document.visibilityState === "hidden" ? close() : open());
+  tabs.onmessage = restart;
   document.addEventListener("visibilitychange", look);
   look();
 }
 
-/** Asks anew at once: somebody has logged in, or out. */
+/** Starts again in every tab, because a user has logged in or out. */
 export function again() {
-  close();
-  open();
+  tabs.postMessage("changed");
+  restart();
 }
 
 /** The live state, for a component that is to be drawn anew with it. */

@@ -67,6 +67,7 @@ public sealed class DashboardAccessTests
             Assert.True(status == 400 && ((string)told["error"]!).Contains('\'', StringComparison.Ordinal), $"{wrong}: {status} {told}");
         }
 
+        Assert.Equal(400, (await door.Ask("keys/show", cookie, new JsonObject { ["key64"] = "" })).Status);
         Assert.Equal((0, 0), (door.Touches, door.Node.Proposals));
         string line = "";
         while (!line.StartsWith("data: ", StringComparison.Ordinal)) { line = (await stream.ReadLineAsync(TestContext.Current.CancellationToken))!; }

@@ -121,6 +121,11 @@ public sealed class KeyRoutesTests
         Assert.Equal((200, 200), ((await door.Ask("keys/put", cookie, Redis("text"))).Status, (await door.Ask("keys/delete", cookie, Redis("list"))).Status));
         Assert.NotNull((await Show(door, cookie, "text"))["ttl"]);
         Assert.Equal(404, (await door.Ask("keys/show", cookie, Redis("list"))).Status);
+
+        // The empty key is a key in Redis, but a request must name it.
+        await Run(door, "SET  e");
+        Assert.Equal("ZQ==", (string)(await Show(door, cookie, ""))["value64"]!);
+        Assert.Equal(400, (await door.Ask("keys/delete", cookie, new JsonObject { ["keyspace"] = "cache" })).Status);
     }
 
     [Fact]

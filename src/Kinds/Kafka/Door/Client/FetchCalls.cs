@@ -8,7 +8,11 @@ namespace Quorate.Kafka.Door.Client;
 /// <param name="Next">The offset of the next fetch.</param>
 /// <param name="Bytes">The size of all batches, including those that were left out.</param>
 /// <param name="Batches">The batches with committed records. The first may begin before the requested offset.</param>
-internal sealed record Fetched(long Next, int Bytes, List<(BatchHeader Header, ReadOnlyMemory<byte> Bytes)> Batches);
+internal sealed record Fetched(long Next, int Bytes, List<(BatchHeader Header, ReadOnlyMemory<byte> Bytes)> Batches)
+{
+    /// <summary>The last stable offset, if an open transaction keeps it below the end offset.</summary>
+    public long? HiddenFrom { get; init; }
+}
 
 /// <summary>Fetches with the isolation level read_committed: open and aborted transactions are left out.</summary>
 internal static class FetchCalls
@@ -49,8 +53,8 @@ internal static class FetchCalls
     private static Fetched Read(WireReader from, StreamPartition partition, long next)
     {
         var error = (StreamError)from.Int16();
-        from.Int64();
-        from.Int64();
+        long end = from.Int64();
+        long stable = from.Int64();
         var aborted = new Queue<(long Producer, long First)>(
             from.List(static one => (one.Int64(), one.Int64())).OrderBy(static one => one.Item2));
         ReadOnlyMemory<byte> all = from.Bytes() ?? default;
@@ -76,6 +80,6 @@ internal static class FetchCalls
             rest = rest[header.Length..];
         }
 
-        return new(next, all.Length, batches);
+        return new(next, all.Length, batches) { HiddenFrom = stable < end ? stable : null };
     }
 }

@@ -48,6 +48,16 @@ internal static class MessageSearch
         };
         JsonNode[] left = [.. scans.Where(static scan => scan.From < scan.Until).Select(RangeOf)];
         if (left.Length > 0) { answer["next"] = new JsonArray(left); }
+        if (scans.Find(static scan => scan.HiddenFrom is not null) is { HiddenFrom: { } offset } blocked)
+        {
+            answer["hidden"] = new JsonObject
+            {
+                ["partition"] = blocked.Partition.Number,
+                ["from"] = offset.ToString(CultureInfo.InvariantCulture),
+                ["partitions"] = scans.Count(static scan => scan.HiddenFrom is not null),
+            };
+        }
+
         return DashboardAnswer.Json(answer);
     }
 

@@ -49,6 +49,9 @@ internal sealed class PartitionScan(StreamCall call, StreamPartition partition, 
     /// <summary>The records in batches that were too large, or could not be decompressed.</summary>
     public long Skipped { get; private set; }
 
+    /// <summary>The offset from which an open transaction hid the records at the last fetch, or null.</summary>
+    public long? HiddenFrom { get; private set; }
+
     /// <summary>Returns up to <paramref name="limit"/> matches in the order of the search.</summary>
     /// <param name="limit">The maximum number of matches.</param>
     /// <param name="mayContinue">Asked after each step. The first step is always taken, so the range shrinks.</param>
@@ -106,6 +109,7 @@ internal sealed class PartitionScan(StreamCall call, StreamPartition partition, 
         Fetched fetched = (await call.Client.FetchAsync(
             new Dictionary<StreamPartition, long> { [partition] = offset }, FetchBytes,
             partition.IsChanges ? ChangesWait : TimeSpan.Zero, call.Stop).ConfigureAwait(false))[partition];
+        HiddenFrom = fetched.HiddenFrom;
 
         // The bytes are released before the next fetch, whose response may have to wait for the same budget.
         call.Memory.Add(fetched.Bytes);

@@ -16,6 +16,9 @@ import { Table } from "../parts/table.js";
 const Pause = 250; // ms, while the user types
 const PageRows = 100;
 const MaxRequests = 16; // For one page. A response can be short: it ends with its shard.
+const EmptyKey = "-"; // In the address, where an empty value means that no key is open. It is not valid base64.
+
+const idOf = (row) => row.key64 || EmptyKey;
 
 export const Keys = ({ state, route }) => (route.rest[1] === "runs"
   ? html`<${Runs} keyspace=${route.rest[0]} query=${route.query} />`
@@ -42,9 +45,9 @@ function List({ state, route }) {
     return { ...last, rows: [...new Map([...(before?.rows ?? []), ...rows].map((row) => [row.key64, row])).values()] };
   };
   // The opened key may be outside the page, if it was just created or its address was shared.
-  const withOpened = async (next, key64) => {
-    if (!key64 || next.rows.some((row) => row.key64 === key64)) return next;
-    const row = await ask("show", { ...place, key64, most: 1 }).catch(() => null);
+  const withOpened = async (next, id) => {
+    if (!id || next.rows.some((row) => idOf(row) === id)) return next;
+    const row = await ask("show", { ...place, key64: id === EmptyKey ? "" : id, most: 1 }).catch(() => null);
     return row ? { ...next, rows: [row, ...next.rows] } : next;
   };
   const load = async (before, opened = key) => {
@@ -72,8 +75,9 @@ function List({ state, route }) {
   const seen = (one) => setPage((old) => ({
     ...old, rows: old.rows?.map((row) => (row.key64 === one.key64 ? one : row)),
   }));
-  const opener = ({ key64 }) => html`<a href=${link("keys", [keyspace], { ...route.query, key: key64 === key ? "" : key64 })}
-    aria-expanded=${String(key64 === key)}><${Bytes} of=${key64} most=${256} /></a>`;
+  const opener = (row) => html`<a
+    href=${link("keys", [keyspace], { ...route.query, key: idOf(row) === key ? "" : idOf(row) })}
+    aria-expanded=${String(idOf(row) === key)}><${Bytes} of=${row.key64} most=${256} /></a>`;
   const mayChange = state.can?.actions;
   const nothing = page?.next ? "No match so far. Load more to continue the scan."
     : prefix ? "No key has this prefix." : "This keyspace has no keys.";
@@ -101,14 +105,14 @@ function List({ state, route }) {
       ${page?.problem && html`<p class="bad" role="alert">${visible(page.problem)}</p>`}
       ${page?.login && html`<${Login} keyspace=${keyspace} done=${() => load()} />`}
       ${page?.rows?.length === 0 && html`<p class="quiet">${nothing}</p>`}
-      ${page?.rows?.length > 0 && html`<${Table} label="Keys" rows=${page.rows} keyOf=${(row) => row.key64} columns=${[
+      ${page?.rows?.length > 0 && html`<${Table} label="Keys" rows=${page.rows} keyOf=${idOf} columns=${[
         { title: "Key", cell: opener, isWide: true },
         { title: "Type", cell: (row) => typeNames[row.type] },
         { title: "Elements", cell: (row) => count(row.count), isNumber: true },
         { title: "Size", cell: (row) => size(row.bytes), isNumber: true },
         { title: "Revision", cell: (row) => count(row.revision), isNumber: true, help: "Revision of the last change" },
         { title: "TTL", cell: (row) => span(row.ttl) || (row.lease && "Leased"), isNumber: true, help: "Time to live" },
-      ]} opened=${(row) => row.key64 === key && html`
+      ]} opened=${(row) => idOf(row) === key && html`
         <${Key} place=${place} row=${row} mayChange=${mayChange} seen=${seen} deleted=${() => show("")} />`} />`}
       ${page?.next && html`<p><button onClick=${() => load(page)}>Load more</button></p>`}
     </section>

@@ -5,16 +5,20 @@ import { base64Of } from "./base64.js";
 /** The server sends at most so many bytes of a value. */
 export const MaxBytes = 1048576;
 
-const logins = {};
+const logins = new Map();
 
-export const login = (keyspace, name, password) => (logins[keyspace] = base64Of(new TextEncoder().encode(`${name}:${password}`)));
+export const login = (keyspace, name, password) =>
+  logins.set(keyspace, base64Of(new TextEncoder().encode(`${name}:${password}`)));
+
+/** The logins belong to one session of the dashboard, so live.js calls this when a session ends or begins. */
+export const forgetLogins = () => logins.clear();
 
 export const ask = (what, body) => askAs(`keys/${what}`, body);
 
 /** Calls any route with the login that was given for the keyspace of the body. */
 export async function askAs(path, body) {
   const headers = { "Content-Type": "application/json", "X-Quorate": "1" };
-  if (logins[body.keyspace]) headers["X-Quorate-Login"] = logins[body.keyspace];
+  if (logins.has(body.keyspace)) headers["X-Quorate-Login"] = logins.get(body.keyspace);
   const answer = await fetch(`api/${path}`, { method: "POST", headers, body: JSON.stringify(body) }).catch(() => {
     throw new Error("The server is unreachable.");
   });

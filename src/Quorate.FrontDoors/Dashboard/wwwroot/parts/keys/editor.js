@@ -76,11 +76,22 @@ export function Form({ label, action = "Save", send, done, cancel, children }) {
   </form>`;
 }
 
-/** Milliseconds from "90", "90s", "15m", "2h" or "7d". */
+const units = { ms: 1, s: 1e3, m: 6e4, h: 36e5, d: 864e5 };
+const MaxTtl = 36500 * units.d; // The server's limit.
+
+/** Milliseconds from "90", "90s", "15m", "1h30m" or "7d". */
 function ttlOf(text) {
-  const [, number, unit] = text.trim().match(/^(\d+(?:\.\d+)?)\s*(ms|s|m|h|d)?$/) ?? [];
-  const ttl = Math.round(number * { ms: 1, s: 1e3, m: 6e4, h: 36e5, d: 864e5 }[unit ?? "s"]);
-  if (!(ttl > 0)) throw new Error("The TTL must be a positive number of seconds, or a duration such as 15m, 2h or 7d.");
+  let sum = 0;
+  const duration = text.trim().replace(/^[\d.]+$/, "$&s");
+  const rest = duration.replace(/(\d+(?:\.\d+)?)\s*(ms|s|m|h|d)\s*/g, (_, number, unit) => {
+    sum += number * units[unit];
+    return "";
+  });
+  const ttl = Math.round(sum);
+  if (rest || ttl < 1) {
+    throw new Error("The TTL must be a positive number of seconds, or a duration such as 15m, 1h30m or 7d.");
+  }
+  if (ttl > MaxTtl) throw new Error("The TTL must be at most 36500d (100 years).");
   return ttl;
 }
 

@@ -1,5 +1,5 @@
 // An opened consumer group: its offsets, its members, and the form that resets the offsets.
-import { html, useState } from "../../view.js";
+import { html, useEffect, useRef, useState } from "../../view.js";
 import { visible } from "../bytes.js";
 import { count } from "../format.js";
 import { Form } from "../keys/editor.js";
@@ -83,11 +83,17 @@ function Reset({ of, topics, stream, close }) {
 function Confirm({ plan, stream, done, cancel }) {
   const [rows, more] = useFirst(plan.changes);
   const send = () => stream.ask("reset-offsets", plan.question);
+  const warning = useRef();
+  useEffect(() => {
+    warning.current?.closest("form").scrollIntoView({ block: "center" });
+  }, []);
   // "Show more" stays outside the form, where a click on it would commit the offsets.
-  return html`<${Table} label="New offsets" rows=${rows} keyOf=${(row) => `${row.topic}/${row.partition}`}
+  return html`<h3>Preview of the offset reset</h3>
+  <${Table} label="New offsets" rows=${rows} keyOf=${(row) => `${row.topic}/${row.partition}`}
     columns=${changeColumns} />
   ${more}
   <${Form} label="Confirm the reset" action="Commit new offsets" send=${send} done=${done} cancel=${cancel}>
-    <p class="quiet">The group's consumers will continue at the new offsets, so they will repeat or skip messages.</p>
+    <p ref=${warning} class="quiet">
+      The group's consumers will continue at the new offsets, so they will repeat or skip messages.</p>
   <//>`;
 }

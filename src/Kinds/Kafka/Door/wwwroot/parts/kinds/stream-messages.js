@@ -24,7 +24,7 @@ export function Messages({ topic, numbers, query, stream }) {
   const search = { position, offset, time, partition, filter };
   const searchId = JSON.stringify(search);
   const [draft, setDraft] = useState(search);
-  const [found, setFound] = useState(null); // { messages, scanned, skipped, next }
+  const [found, setFound] = useState(null); // { messages, scanned, skipped, hidden, next }
   const [status, setStatus] = useState({ isBusy: true });
   const [opened, setOpened] = useState("");
   const asked = useRef(0);
@@ -40,6 +40,7 @@ export function Messages({ topic, numbers, query, stream }) {
       setFound({
         messages: [...(before?.messages ?? []), ...page.messages].slice(-MaxRows), next: page.next,
         scanned: (before?.scanned ?? 0) + page.scanned, skipped: (before?.skipped ?? 0) + page.skipped,
+        hidden: page.hidden ?? before?.hidden,
       });
       setStatus({});
     } catch (error) {
@@ -89,6 +90,7 @@ export function Messages({ topic, numbers, query, stream }) {
         <span class="quiet" role="status">${status.isBusy ? "Reading…" : found && summaryOf(found, filter)}</span></p>
     </form>
     ${status.problem && html`<p class="bad" role="alert">${visible(status.problem)}</p>`}
+    ${found?.hidden && html`<p class="warn">${noteOf(found.hidden)}</p>`}
     ${found?.skipped > 0 && html`<p class="warn">${count(found.skipped)} messages were skipped, because their batches
       ${" "}decompress to more than 16 MiB. Read them with quorate stream consume.</p>`}
     ${found?.messages.length > 0 && html`<${Table} label=${`Messages of ${topic}`} rows=${found.messages} keyOf=${idOf}
@@ -102,6 +104,12 @@ export function Messages({ topic, numbers, query, stream }) {
 function summaryOf({ messages, scanned, next }, filter) {
   const shown = `Showing ${count(messages.length)} message${messages.length === 1 ? "" : "s"}`;
   return `${shown}${filter ? ` of ${count(scanned)} scanned` : ""}. ${next ? "" : "There are no more."}`;
+}
+
+function noteOf({ partition, from, partitions }) {
+  return `An open transaction hides offset ${from} and all later messages of partition ${partition}. `
+    + (partitions > 1 ? `In all, ${count(partitions)} partitions have an open transaction. ` : "")
+    + "Read the messages again after the producer has committed or aborted it.";
 }
 
 function Preview({ of, field }) {
