@@ -85,7 +85,7 @@ internal static class HealthCommand
             output.Flush();
             gist = look.Gist;
             if (i + 1 < looks) { await Task.Delay(pause, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); }
-            if (stop.IsCancellationRequested) { break; }
+            if (stop.IsCancellationRequested || OutputPipe.IsClosed(output)) { break; }
         }
 
         return code;

@@ -52,7 +52,9 @@ internal static class WatchCommand
             if (parsed.GetValue(noDelete)) { request.Filters.Add(WatchCreateRequest.Types.FilterType.Nodelete); }
             using RpcClient client = Common.Client(parsed, endpoints);
             bool isJson = Common.IsJson(parsed, format);
-            await RunAsync(client, request, response => Print(parsed.InvocationConfiguration.Output, response, isJson), cancellationToken);
+            TextWriter output = parsed.InvocationConfiguration.Output;
+            using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            await RunAsync(client, request, response => Print(output, response, isJson, stop), stop.Token);
             return (int)ExitCode.Ok;
         });
         return verb;
@@ -93,7 +95,7 @@ internal static class WatchCommand
         }
     }
 
-    private static void Print(TextWriter output, WatchResponse response, bool isJson)
+    private static void Print(TextWriter output, WatchResponse response, bool isJson, CancellationTokenSource stop)
     {
         if (isJson) { KvOutput.Json(output, response); }
         else
@@ -108,5 +110,6 @@ internal static class WatchCommand
         }
 
         output.Flush();
+        OutputPipe.CancelIfClosed(output, stop);
     }
 }

@@ -58,7 +58,7 @@ internal static class ElectCommand
             using RpcClient client = Common.Client(parsed, endpoints);
             if (parsed.GetValue(listen))
             {
-                await ListenAsync(client, election, leader => Print(output, leader, isJson), stop.Token);
+                await ListenAsync(client, election, leader => Print(output, leader, isJson, stop), stop.Token);
                 return (int)ExitCode.Ok;
             }
 
@@ -128,10 +128,11 @@ internal static class ElectCommand
         }
     }
 
-    private static void Print(TextWriter output, LeaderResponse leader, bool isJson)
+    private static void Print(TextWriter output, LeaderResponse leader, bool isJson, CancellationTokenSource stop)
     {
         if (isJson) { KvOutput.Json(output, leader); }
         else { KvOutput.Keys(output, [leader.Kv], keysOnly: false, valuesOnly: false); }
         output.Flush();
+        OutputPipe.CancelIfClosed(output, stop);
     }
 }

@@ -67,6 +67,23 @@ public sealed class StreamVerbTests(KafkaDoorTests.Nodes nodes) : IClassFixture<
             .Split('\n').ElementAtOrDefault(1)?.Split(' ', StringSplitOptions.RemoveEmptyEntries).ElementAtOrDefault(3);
     }
 
+    // The record is larger than a pipe's buffer, so the command cannot finish writing it before head exits.
+    [Fact]
+    public void A_consumer_stops_when_its_output_is_closed_and_commits_nothing_unwritten()
+    {
+        string line = new('x', 500_000);
+        Run(line, "produce", "piped");
+        string[] piped =
+        [
+            "-c", "set -o pipefail; \"$@\" | head -c 1", "bash", ServerProcess.Binary,
+            "stream", "consume", "piped", "--from-beginning", "--endpoints", _kafka.Brokers, "--timeout", "60",
+        ];
+        string bash = Tool.Find("bash");
+        Assert.Equal("x", Tool.Run(bash, piped).Succeeded());
+        Assert.Equal("x", Tool.Run(bash, [.. piped, "--group", "piped"]).Succeeded());
+        Assert.Equal(line + "\n", Run(null, "consume", "piped", "--group", "piped", "--count", "1"));
+    }
+
     [Fact]
     public void What_is_wrong_is_said()
     {

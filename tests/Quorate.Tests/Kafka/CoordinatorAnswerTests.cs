@@ -1,6 +1,9 @@
+using Quorate.Kafka.Door.Client;
+using Quorate.Kafka.Door.Dashboard;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
+using Quorate.Kafka.Machine.Records;
 using Quorate.Kafka.Verbs;
 using Quorate.Replication;
 using Xunit;
@@ -59,6 +62,18 @@ public sealed class CoordinatorAnswerTests : IDisposable
         _door.Node.Outcome = RequestOutcome.NoLeader;
         Assert.Equal((expected, -1), await InitAsync(_door.Connect(), id));
         Assert.Throws<IOException>(() => StreamClient.Demand(expected, "producer")); // The stream commands retry it.
+    }
+
+    [Fact]
+    public async Task Only_the_stream_commands_and_the_dashboard_get_a_final_error_for_a_full_disk()
+    {
+        _door.Node.Outcome = RequestOutcome.NoSpace;
+        Assert.Equal((StreamError.CoordinatorLoadInProgress, -1), await InitAsync(_door.Connect(), null));
+        using DoorClient client = _door.ConnectDashboard();
+        var records = new Dictionary<int, List<StreamRecord>> { [0] = [new(null, null)] };
+        StreamException refusal = await Assert.ThrowsAsync<StreamException>(
+            () => new StreamProducer(client, "t").WriteAsync(records, TestContext.Current.CancellationToken));
+        Assert.StartsWith("producer: the disk is full", refusal.Message, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -107,6 +107,8 @@ public sealed class StreamConsoleTests : IAsyncDisposable
         await ExpectAsync("describe orders --all", 0, "cleanup.policy=delete (default)");
         await ExpectAsync("create other --config colour=red", 1, "colour");
         await ExpectAsync("create other --retention 5", 2, "--retention is '5'");
+        await ExpectAsync("create other --config retention.ms=7d", 1, "must be a whole number, at least -1");
+        await ExpectAsync("reset-offsets biling --topic orders --to-earliest", 0, "group biling does not exist");
 
         Assert.True(AddressText.TryParse("", KafkaPort, new(KafkaDoorKind.Scheme), out ServerUrl? url, out _));
         using var client = new StreamClient([url], new(), user: null, Eventually.Deadline);
@@ -127,6 +129,8 @@ public sealed class StreamConsoleTests : IAsyncDisposable
         }
 
         await ExpectAsync("reset-offsets billing --to-earliest", 0, "Nothing was changed");
+        string known = (await StreamAsync("reset-offsets billing --topic orders --to-earliest")).Text;
+        Assert.StartsWith("TOPIC", known, StringComparison.Ordinal); // No warning precedes the table.
         await ExpectAsync("reset-offsets billing --to-earliest --to-latest --execute", 2, "exactly one");
 
         // The server refuses a reset that was planned before a member joined, too.

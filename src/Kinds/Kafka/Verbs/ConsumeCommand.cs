@@ -107,7 +107,7 @@ internal static class ConsumeCommand
                         if (isWanted) { left -= records.Write(one, record); }
                     }
 
-                    records.Flush();
+                    if (!records.TryFlush()) { return; }
                 }
             }
             catch (OperationCanceledException) when (stop.IsCancellationRequested)
@@ -130,7 +130,7 @@ internal static class ConsumeCommand
                     member.Done(partition, record.Offset);
                 }
 
-                output.Flush();
+                if (!output.TryFlush()) { return; }
                 await member.CommitAsync(stop);
             }
         }
@@ -168,10 +168,12 @@ internal static class ConsumeCommand
             return 1;
         }
 
-        public void Flush()
+        // False if the output is closed. Any record since the last call may then have been discarded.
+        public bool TryFlush()
         {
             _pipe?.Flush();
             output.Flush();
+            return !OutputPipe.IsClosed(output);
         }
 
         private static string Text(ReadOnlyMemory<byte>? bytes) => Encoding.UTF8.GetString((bytes ?? default).Span);

@@ -78,6 +78,13 @@ internal sealed class ResetOffsetsCommand
         if (partition is not null && topic is null) { throw Usage("--partition needs --topic."); }
         OffsetReset reset = await OffsetReset.PlanAsync(
             run.Client, parsed.GetValue(_group)!, topic, partition, PositionOf(parsed), run.Stop);
+        if (reset.CreatesGroup)
+        {
+            parsed.InvocationConfiguration.Error.WriteLine(
+                $"Warning: the consumer group {reset.Group} does not exist, so --execute creates it. "
+                + "'quorate stream groups' lists the groups.");
+        }
+
         bool executes = parsed.GetValue(_execute);
         try
         {

@@ -34,13 +34,18 @@ internal static class InitProducerIdApi
     {
         var command = new ByteWriter();
         NewProducer.Write(command);
-        (StreamError error, ReadOnlyMemory<byte> reply) = await GroupRequests.ProposeAsync(call, command).ConfigureAwait(false);
+        (StreamError error, ReadOnlyMemory<byte> reply) =
+            await call.Session.Keyspace.ProposeAsync(command.WrittenMemory, call.Session.Gone).ConfigureAwait(false);
         if (error == StreamError.None) { return (error, NewProducer.ReadReply(reply.Span), 0); }
-        call.Note(error);
+
+        // The stream commands and the dashboard report a full disk. Kafka's clients must get an error that they retry.
+        bool reportsDisk = error == StreamError.StorageError && call.Session.ClientId == Listings.CommandLineClientId;
+        if (reportsDisk || AccessBook.IsRefusal(error)) { return (error, -1, -1); }
+        call.Note(StreamError.CoordinatorNotAvailable);
 
         // After COORDINATOR_NOT_AVAILABLE, the Java client looks for the coordinator of its transactional id, even if
         // it has none. After this error it simply retries.
-        return (error == StreamError.CoordinatorNotAvailable ? StreamError.CoordinatorLoadInProgress : error, -1, -1);
+        return (StreamError.CoordinatorLoadInProgress, -1, -1);
     }
 
     private static async ValueTask<(StreamError, long, short)> TakeAsync(KafkaCall call, string id, int patience, (long Producer, short Epoch) asker)

@@ -7,6 +7,9 @@ namespace Quorate.Kafka.Door.Client;
 /// <param name="Changes">The committed offset (-1 for none) and the new offset of each partition, in order.</param>
 internal sealed record OffsetReset(string Group, List<(StreamPartition Partition, long Previous, long Offset)> Changes)
 {
+    /// <summary>True if the group does not exist, so that the commit creates it.</summary>
+    public bool CreatesGroup { get; private init; }
+
     /// <summary>Computes the new offsets without committing them.</summary>
     /// <param name="client">The client.</param>
     /// <param name="group">The consumer group. It need not exist if a topic is named.</param>
@@ -19,10 +22,8 @@ internal sealed record OffsetReset(string Group, List<(StreamPartition Partition
         KafkaClient client, string group, string? topic, int? partition, StreamPosition position,
         CancellationToken stop)
     {
-        if ((await client.GroupsAsync([group], stop).ConfigureAwait(false))[0].Members.Count > 0)
-        {
-            throw HasMembers(group);
-        }
+        StreamGroup described = (await client.GroupsAsync([group], stop).ConfigureAwait(false))[0];
+        if (described.Members.Count > 0) { throw HasMembers(group); }
 
         Dictionary<StreamPartition, long> committed =
             await client.CommittedAsync(group, null, stop).ConfigureAwait(false);
@@ -38,8 +39,9 @@ internal sealed record OffsetReset(string Group, List<(StreamPartition Partition
 
         Dictionary<StreamPartition, (long Start, long Offset, long End)> resolved =
             await position.ResolveAsync(client, partitions, stop).ConfigureAwait(false);
-        return new(
-            group, [.. partitions.Select(one => (one, committed.GetValueOrDefault(one, -1), resolved[one].Offset))]);
+        List<(StreamPartition Partition, long Previous, long Offset)> changes =
+            [.. partitions.Select(one => (one, committed.GetValueOrDefault(one, -1), resolved[one].Offset))];
+        return new(group, changes) { CreatesGroup = described.State == "Dead" && committed.Count == 0 };
     }
 
     /// <summary>Commits the new offsets. The server refuses them if a member has joined in the meantime.</summary>

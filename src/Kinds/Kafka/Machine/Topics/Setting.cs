@@ -33,9 +33,9 @@ public sealed record Setting(string Name, SettingType Type, string Default, stri
             SettingType.Boolean when Choices.IsEmpty => (bool.TryParse(value, out _), "true or false"),
             SettingType.String when Choices.IsEmpty => (value.Length is > 0 and <= 100, "1 to 100 characters"),
             SettingType.Int => (TryNumber(value, out long number) && number >= Least && number <= Maximum,
-                $"a number from {Least} to {Maximum}"),
+                $"a whole number from {Least} to {Maximum}"),
             SettingType.Long => (TryNumber(value, out long number) && number >= Least,
-                Least == long.MinValue ? "a number" : $"at least {Least}"),
+                Least == long.MinValue ? "a whole number" : $"a whole number, at least {Least}"),
             SettingType.Double => (
                 double.TryParse(value, NumberStyles.Float, CultureInfo.InvariantCulture, out double part)
                     && part is >= 0 and <= 1,
