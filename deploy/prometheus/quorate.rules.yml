@@ -109,7 +109,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has a replica that diverged from the others or has damaged files"
-          description: The replica is rebuilt automatically if a majority of replicas agree. Replace a disk that corrupts data.
+          description: The replica is rebuilt automatically if a quorum of replicas agrees. Replace a disk that corrupts data.
       - alert: QuorateFileDescriptors
         expr: process_open_fds{job=~".*quorate.*"} / process_max_fds{job=~".*quorate.*"} > 0.8
         for: 5m

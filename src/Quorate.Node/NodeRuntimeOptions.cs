@@ -59,15 +59,15 @@ public sealed record NodeRuntimeOptions
         }
 
         if (JobThreads is < 1 or > 64) { yield return $"jobThreads is {JobThreads}; it must be from 1 to 64."; }
-        if (MaxInboxRequests < 1) { yield return $"maxInboxRequests is {MaxInboxRequests}; the least is 1."; }
-        if (MaxInboxBytes < 64 * 1024) { yield return $"maxInboxBytes is {MaxInboxBytes}; the least is 65536."; }
+        if (MaxInboxRequests < 1) { yield return $"maxInboxRequests is {MaxInboxRequests}; the minimum is 1."; }
+        if (MaxInboxBytes < 64 * 1024) { yield return $"maxInboxBytes is {MaxInboxBytes}; the minimum is 65536."; }
         if (MaxCommandBytes < 1024 || MaxCommandBytes > Peer.MaxFrameBytes / 2)
         {
             yield return $"maxCommandBytes is {MaxCommandBytes}; it must be from 1024 to half of peer.maxFrameBytes, {Peer.MaxFrameBytes}.";
         }
 
         if (SyncTarget < TimeSpan.Zero || SyncTarget > TimeSpan.FromMinutes(1)) { yield return $"syncTarget is {SyncTarget}; it must be from 0 to 1 minute."; }
-        if (ReserveBytes < 0) { yield return $"reserveBytes is {ReserveBytes}; the least is 0."; }
+        if (ReserveBytes < 0) { yield return $"reserveBytes is {ReserveBytes}; the minimum is 0."; }
         if (StopTimeout < TimeSpan.Zero || StopTimeout > TimeSpan.FromHours(1))
         {
             yield return $"stopTimeout is {StopTimeout}; it must be from 0 to 1 hour.";

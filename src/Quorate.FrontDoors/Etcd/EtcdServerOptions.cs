@@ -78,7 +78,7 @@ public record EtcdServiceOptions
             yield return $"etcd.maxRequestBytes is {MaxRequestBytes}; it must be from 1024 to 67108864 (64 MiB).";
         }
 
-        if (QuotaBytes < 0) { yield return $"etcd.quotaBytes is {QuotaBytes}; the least is 0, which means no quota."; }
+        if (QuotaBytes < 0) { yield return $"etcd.quotaBytes is {QuotaBytes}; the minimum is 0 (no quota)."; }
         if (ElectionTimeout <= TimeSpan.Zero || ElectionTimeout > TimeSpan.FromHours(1))
         {
             yield return $"etcd.electionTimeout is {ElectionTimeout}; it must be more than 0 and at most 1 hour.";
@@ -156,12 +156,12 @@ public sealed record EtcdServerOptions : EtcdServiceOptions
 
         if (MaxStreamsPerConnection < 1)
         {
-            yield return $"etcd.maxStreamsPerConnection is {MaxStreamsPerConnection}; the least is 1.";
+            yield return $"etcd.maxStreamsPerConnection is {MaxStreamsPerConnection}; the minimum is 1.";
         }
 
         if ((KeepAliveInterval != TimeSpan.Zero && KeepAliveInterval < TimeSpan.FromSeconds(1)) || KeepAliveTimeout < TimeSpan.FromSeconds(1))
         {
-            yield return $"etcd.keepAlive is {KeepAliveInterval} and {KeepAliveTimeout}; the least is 1 s.";
+            yield return $"etcd.keepAlive is {KeepAliveInterval} and {KeepAliveTimeout}; the minimum is 1 s.";
         }
 
         if (RetentionTime < TimeSpan.Zero || RetentionRevisions < 0 || (RetentionTime > TimeSpan.Zero && RetentionRevisions > 0))

@@ -31,7 +31,7 @@ public sealed record DoorHostOptions
     /// <summary>Says what is wrong with these options, in the operator's words. Empty if nothing is.</summary>
     public IEnumerable<string> Problems()
     {
-        if (MaxConnections < 1) { yield return $"doors.maxConnections is {MaxConnections}; the least is 1."; }
+        if (MaxConnections < 1) { yield return $"doors.maxConnections is {MaxConnections}; the minimum is 1."; }
         if (FirstBytesTimeout <= TimeSpan.Zero || FirstBytesTimeout > TimeSpan.FromHours(1))
         {
             yield return $"doors.firstBytesTimeout is {FirstBytesTimeout}; it must be more than 0 and at most 1 hour.";

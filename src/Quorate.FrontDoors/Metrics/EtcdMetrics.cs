@@ -67,10 +67,10 @@ internal sealed class EtcdMetrics
             "Replica consistency checks started since startup.", checks.Rounds);
         page.One(
             "quorate_replica_check_mismatches_total", "counter",
-            "Replicas whose state differed from that of the majority.", checks.Mismatches);
+            "Replicas whose state differed from the state that a quorum agreed on.", checks.Mismatches);
         page.One(
             "quorate_replica_check_undecided_total", "counter",
-            "Consistency checks in which no majority agreed.", checks.Undecided);
+            "Consistency checks in which no quorum of replicas agreed.", checks.Undecided);
         page.One(
             "quorate_replica_repairs_total", "counter",
             "Times that this member's replica was discarded and rebuilt.", checks.Repairs);

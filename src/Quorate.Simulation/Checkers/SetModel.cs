@@ -15,7 +15,9 @@ internal sealed class SetModel : IModel
 {
     public string Name => "set";
 
-    public string About => "a grow-only set: no acknowledged add is lost, nothing is invented, nothing seen vanishes (linearizable)";
+    public string About =>
+        "A grow-only set is linearizable. No acknowledged add is lost, reads return only added values, "
+        + "and a value that was read never disappears.";
 
     public Verdict Check(History history, CheckOptions options)
     {
@@ -121,7 +123,9 @@ internal sealed class SetHistory
                 }
                 else if (element.Add is null)
                 {
-                    Find("invented value", $"A read of the set{_name} shows a value that nobody added.", element, read.Operation);
+                    Find(
+                        "invented value", $"A read of the set{_name} shows a value that no client added.",
+                        element, read.Operation);
                 }
                 else if (element.Add.Outcome == HistoryOutcome.Failed)
                 {
@@ -129,7 +133,10 @@ internal sealed class SetHistory
                 }
                 else if (element.Add.Invoked > read.Operation.Returned)
                 {
-                    Find("value from the future", $"A read of the set{_name} shows a value before anybody asked to add it.", element, read.Operation, element.Add);
+                    Find(
+                        "value from the future",
+                        $"A read of the set{_name} shows a value before any client tried to add it.",
+                        element, read.Operation, element.Add);
                 }
 
                 element.Mark = read;

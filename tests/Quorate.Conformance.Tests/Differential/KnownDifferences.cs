@@ -42,9 +42,9 @@ internal static class KnownDifferences
         Known("^users/too long a password", $"{As36}: a password has at most 72 bytes; 3.4 silently ignores the rest"),
         Known("^users/permissions/.* perm",
             "Permissions of one key are sorted by range end; etcd's order is arbitrary"),
-        Known(@"^users are asked for/not judged by 3\.4",
+        Known(@"^users with authentication enabled/not judged by 3\.4",
             "As etcd 3.7; 3.4 authorizes these requests partly or not at all"),
-        Known("^users are asked for/.*(maintenance|snapshot)",
+        Known("^users with authentication enabled/.*(maintenance|snapshot)",
             $"{As36}: the Maintenance service denies access with the same status as other services"),
 
         Known("^(lease|maintenance|cluster changes|users)/.*json http$",

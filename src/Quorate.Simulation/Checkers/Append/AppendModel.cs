@@ -16,7 +16,7 @@ internal sealed class AppendModel : IModel
 
     public string Name => "append";
 
-    public string About => "transactions that read and append to lists, serializable in real time (see --level)";
+    public string About => "Transactions that read and append to lists are strictly serializable (see --level).";
 
     public Verdict Check(History history, CheckOptions options)
     {

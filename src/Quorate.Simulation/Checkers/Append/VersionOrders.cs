@@ -30,7 +30,8 @@ internal static class VersionOrders
                 if (!met.Add(value)) { findings.Add("duplicate", $"A read of {list.Name} shows {value} twice; it was appended once.", read.By); }
                 if (!list.Appends.TryGetValue(value, out ListAppend? append))
                 {
-                    findings.Add("garbage read", $"A read of {list.Name} shows {value}, which nobody appended.", read.By);
+                    findings.Add(
+                        "garbage read", $"A read of {list.Name} shows {value}, which no client appended.", read.By);
                 }
                 else if (append.By.Source.Outcome == HistoryOutcome.Failed)
                 {

@@ -75,7 +75,7 @@ internal sealed class AnswerRules(StoreTable table, Findings findings)
     {
         if (prev is not null && prev.Key != table.Keys[key])
         {
-            findings.Add("wrong keys", $"A put of {table.Keys[key]} was told of {prev.Key} as the version before.", by);
+            findings.Add("wrong keys", $"A put of {table.Keys[key]} returned {prev.Key} as the previous version.", by);
         }
         else if (prev is not null) { CheckVersion(by, key, prev, by.Revision); }
         else if (table.IsThere(key)) { AccuseMissing(by, key, by.Revision - 1); }

@@ -21,7 +21,9 @@ internal sealed class EtcdModel : IModel
     public string Name => "etcd";
 
     /// <inheritdoc/>
-    public string About => "an etcd store: each change has one revision, every answer is the store at its revision, watches tell all of it once";
+    public string About =>
+        "Each change to an etcd store has one revision. Every response matches the store at its revision, "
+        + "and watches deliver each change exactly once.";
 
     /// <inheritdoc/>
     public Verdict Check(History history, CheckOptions options)

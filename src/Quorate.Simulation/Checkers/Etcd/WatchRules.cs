@@ -105,7 +105,10 @@ internal sealed class WatchRules
                 {
                     if (revision < last)
                     {
-                        return Accuse("bookmarkable", $"a progress notice names revision {revision} after the event of revision {last} was told", previous, by);
+                        return Accuse(
+                            "bookmarkable",
+                            $"it received a progress notice for revision {revision} after an event of revision {last}",
+                            previous, by);
                     }
 
                     if (revision > noticed) { (noticed, notice) = (revision, by); }
@@ -114,9 +117,19 @@ internal sealed class WatchRules
 
                 if (!CheckEvents(by, previous, events, seen)) { return false; }
                 long told = events[0].Kv.Mod;
-                if (told < last) { return Accuse("ordered", $"revision {told} was told after revision {last}", previous, by); }
+                if (told < last)
+                {
+                    return Accuse("ordered", $"it received revision {told} after revision {last}", previous, by);
+                }
+
                 if (told == last) { return Accuse("atomic", $"the events of revision {told} came in more than one response", previous, by); }
-                if (told <= noticed) { return Accuse("bookmarkable", $"revision {told} was told after a progress notice for revision {noticed}", notice, by); }
+                if (told <= noticed)
+                {
+                    return Accuse(
+                        "bookmarkable", $"it received revision {told} after a progress notice for revision {noticed}",
+                        notice, by);
+                }
+
                 (last, previous) = (told, by);
             }
 
@@ -129,12 +142,12 @@ internal sealed class WatchRules
             {
                 if (!request.Span.Contains(e.Kv.Key) || (e.IsPut ? request.NoPut : request.NoDelete))
                 {
-                    return Accuse("filter", $"it was told \"{e}\", which it did not ask for", by);
+                    return Accuse("filter", $"it received \"{e}\", which it did not request", by);
                 }
 
                 if (!seen.Add((e.Kv.Key, e.Kv.Mod, e.IsPut)) && changes.Count(c => c.Revision == e.Kv.Mod && c.Key == e.Kv.Key && c.IsPut == e.IsPut) < 2)
                 {
-                    return Accuse("unique", $"it was told twice: {e}", previous, by);
+                    return Accuse("unique", $"it received an event twice: {e}", previous, by);
                 }
             }
 
@@ -150,7 +163,11 @@ internal sealed class WatchRules
 
         private bool CheckRevision(EtcdOperation by, long revision, EtcdEvent[] events)
         {
-            if (revision < _from) { return Accuse("resumable", $"it begins at revision {_from}, and revision {revision} was told", by); }
+            if (revision < _from)
+            {
+                return Accuse("resumable", $"it starts at revision {_from}, but received revision {revision}", by);
+            }
+
             if (_from == 0) { _from = revision; }
             if (!Skip(revision, _last == 0 ? "resumable" : "reliable", "A later event came", by)) { return false; }
             _last = revision;
@@ -165,7 +182,7 @@ internal sealed class WatchRules
                 Change change = changes[_next];
                 if (_from > 0 && change.Revision >= _from && change.IsCertain)
                 {
-                    return Accuse(rule, $"{Name(change)} was not told. {what}", change.After.By, operation);
+                    return Accuse(rule, $"{Name(change)} was not delivered. {what}", change.After.By, operation);
                 }
             }
 
@@ -181,7 +198,13 @@ internal sealed class WatchRules
             foreach (EtcdEvent e in events)
             {
                 Change? change = Array.Find(made, c => c.Key == e.Kv.Key && c.IsPut == e.IsPut);
-                if (change is null) { return Accuse("event nobody made", $"it was told \"{e}\", but revision {revision} did not do that", operation); }
+                if (change is null)
+                {
+                    return Accuse(
+                        "event nobody made", $"it received \"{e}\", but revision {revision} made no such change",
+                        operation);
+                }
+
                 if (e.IsPut && change.After.Differs(e.Kv) is { } difference)
                 {
                     string rule = (e.Kv.Version == 1) != (e.Kv.Create == e.Kv.Mod) ? "isCreate" : "wrong version";
@@ -192,7 +215,9 @@ internal sealed class WatchRules
             }
 
             Change? left = Array.Find(made, c => c.IsCertain && !events.Any(e => e.Kv.Key == c.Key && e.IsPut == c.IsPut));
-            return left is null || Accuse("atomic", $"{Name(left)} was not told with the other changes of its revision", left.After.By, operation);
+            return left is null || Accuse(
+                "atomic", $"{Name(left)} was not delivered with the other changes of its revision",
+                left.After.By, operation);
         }
 
         private bool ComparePrevious(EtcdOperation operation, Change change, EtcdEvent e)

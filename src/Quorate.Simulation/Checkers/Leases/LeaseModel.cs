@@ -15,7 +15,9 @@ internal sealed class LeaseModel : IModel
 {
     public string Name => "lease";
 
-    public string About => "leases: none ends early, its keys vanish together, and what has ended does not come back";
+    public string About =>
+        "No lease expires early. The keys of a lease are deleted together, "
+        + "and an expired or revoked lease never returns.";
 
     public Verdict Check(History history, CheckOptions options)
     {

@@ -16,7 +16,9 @@ internal sealed class LockModel : IModel
 {
     public string Name => "lock";
 
-    public string About => "locks: no two holders at once for certain, fencing tokens rise, a guarded resource accepts no old token";
+    public string About =>
+        "No two clients provably hold a lock at the same time. Fencing tokens increase, "
+        + "and a guarded resource rejects stale tokens.";
 
     public Verdict Check(History history, CheckOptions options)
     {

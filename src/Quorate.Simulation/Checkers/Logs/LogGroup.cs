@@ -74,7 +74,10 @@ internal sealed class LogGroup(IReadOnlyCollection<LogPartition> partitions, Fin
         }
         else if (member.Offset > 0 && told.Length == 0)
         {
-            findings.Add("invented commit", $"A member began at offset {member.Offset} of {partition.Name}, and nobody had told that the group is there.", LogPartition.Shown(member.Operation));
+            findings.Add(
+                "invented commit",
+                $"A member began at offset {member.Offset} of {partition.Name}, which no member had committed.",
+                LogPartition.Shown(member.Operation));
         }
     }
 

@@ -15,7 +15,9 @@ internal sealed class LogModel : IModel
 {
     public string Name => "log";
 
-    public string About => "a partitioned log: acknowledged records are never lost, doubled, reordered or invented; consumers skip nothing";
+    public string About =>
+        "A partitioned log never loses, duplicates or reorders acknowledged records. "
+        + "It returns only records that were sent, and consumers skip none.";
 
     public Verdict Check(History history, CheckOptions options)
     {
@@ -174,7 +176,8 @@ internal sealed class LogPartition(string name, Findings findings)
     {
         if (!_sends.TryGetValue(value, out HistoryOperation? send))
         {
-            findings.Add("invented record", $"{value} was read from the log {name}, and nobody sent it.", Shown(read));
+            findings.Add(
+                "invented record", $"{value} was read from the log {name}, but no client sent it.", Shown(read));
         }
         else if (send.Outcome == HistoryOutcome.Failed)
         {

@@ -11,7 +11,9 @@ internal sealed class QueueModel : IModel
 {
     public string Name => "queue";
 
-    public string About => "queues: each element is popped once at the most and in its turn, none is lost, and no pop misses what is there";
+    public string About =>
+        "Each element of a queue is popped at most once and in order. No element is lost, "
+        + "and no pop misses an available element.";
 
     public Verdict Check(History history, CheckOptions options)
     {
@@ -109,7 +111,9 @@ internal sealed class OneQueue(string name, Findings findings)
     private Element? Find(string value, HistoryOperation seenBy)
     {
         if (_elements.TryGetValue(value, out Element? element) && element.Push.Outcome != HistoryOutcome.Failed && element.Push.Invoked <= seenBy.Returned) { return element; }
-        string why = element is null ? "nobody pushed it" : element.Push.Outcome == HistoryOutcome.Failed ? "its push was refused as without effect" : "it was pushed only later";
+        string why = element is null ? "no client pushed it"
+            : element.Push.Outcome == HistoryOutcome.Failed ? "its push was reported to have had no effect"
+            : "it was pushed only later";
         findings.Add("invented element", $"{value} came out of the queue {name}, and {why}.", element is null ? [Shown(seenBy)] : [Shown(element.Push), Shown(seenBy)]);
         return null;
     }

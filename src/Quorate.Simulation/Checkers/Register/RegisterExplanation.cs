@@ -50,13 +50,15 @@ internal static class RegisterExplanation
             {
                 HistoryOperation? refused = register.All.FirstOrDefault(o => o.Outcome == HistoryOutcome.Failed && SetsSame(o, seer.Source!));
                 return refused is null
-                    ? ("phantom value", $"{Name(seer)} saw a value that nobody ever wrote.")
-                    : ("refused write seen", $"{Name(seer)} saw the value of {LabelOf(refused)}{Values.At(refused.Invoke)}, which was told to have had no effect.");
+                    ? ("phantom value", $"{Name(seer)} saw a value that no client wrote.")
+                    : ("refused write seen",
+                        $"{Name(seer)} saw the value of {LabelOf(refused)}{Values.At(refused.Invoke)}, "
+                        + "which was reported to have had no effect.");
             }
 
             if (setters.All(o => seer.Returned < o.Invoked))
             {
-                return ("value from the future", $"{Name(seer)} saw a value before anybody asked to write it.");
+                return ("value from the future", $"{Name(seer)} saw a value before any client tried to write it.");
             }
         }
 
@@ -69,7 +71,9 @@ internal static class RegisterExplanation
 
         if (part.FirstOrDefault(o => o.Kind == RegisterKind.Mismatch) is { } mismatch)
         {
-            return ("wrong mismatch", $"{Name(mismatch)} was told that the register held another value than expected; all that time it held that value.");
+            return (
+                "wrong mismatch",
+                $"{Name(mismatch)} reported a mismatch, but the register held the expected value the whole time.");
         }
 
         foreach (RegisterOperation seer in part.Where(o => o.Sees).OrderByDescending(o => o.Invoked))

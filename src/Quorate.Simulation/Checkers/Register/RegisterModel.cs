@@ -11,7 +11,7 @@ internal sealed class RegisterModel : IModel
 
     public string Name => "register";
 
-    public string About => "linearizable registers with read, write and compare-and-set";
+    public string About => "Registers with read, write and compare-and-set are linearizable.";
 
     public Verdict Check(History history, CheckOptions options)
     {

@@ -13,7 +13,8 @@ internal sealed class UserModel : IModel
 {
     public string Name => "users";
 
-    public string About => "permissions: what is refused has no effect, and nothing gets through by what was certainly taken away";
+    public string About =>
+        "A denied request has no effect, and no request succeeds with a permission that was provably revoked.";
 
     public Verdict Check(History history, CheckOptions options)
     {

@@ -144,7 +144,7 @@ internal static class AuthCases
         Teardown = Teardown,
     };
 
-    public static readonly CaseGroup Asked = new("Users are asked for", Enabled,
+    public static readonly CaseGroup Asked = new("Users with authentication enabled", Enabled,
     [
         new("logged in", AsUser + """
             Authenticate {"name":"u","password":"wrong"}
