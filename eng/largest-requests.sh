@@ -18,7 +18,8 @@ BENCH_QUORATE_FLAGS="${BENCH_QUORATE_FLAGS:-}
   --redis-listen 127.0.0.1:$((port + 1)) --kafka-listen 127.0.0.1:$((port + 2))"
 
 # A Redis collection has a quarter as many members as etcd has keys, because 16 clients rewrite it one after the other.
-others() { python3 -B eng/load/largest.py $((port + 1)) $((port + 2)) "${MEMBERS:-$((keys / 4))}" "$@"; }
+# The clients run at a low priority: 50 of them on two cores would starve both the server and the probes.
+others() { nice -n 15 python3 -B eng/load/largest.py $((port + 1)) $((port + 2)) "${MEMBERS:-$((keys / 4))}" "$@"; }
 
 # Requests as protobuf, a file for each, and the list of them: name | RPC | file.
 python3 - "$work" <<'PYTHON'
