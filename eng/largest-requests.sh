@@ -15,7 +15,8 @@ most_wait=1 # Seconds.
 url="http://127.0.0.1:$port"
 server_command=start
 BENCH_QUORATE_FLAGS="${BENCH_QUORATE_FLAGS:-}
-  --redis-listen 127.0.0.1:$((port + 1)) --kafka-listen 127.0.0.1:$((port + 2))"
+  --redis-listen 127.0.0.1:$((port + 1)) --kafka-listen 127.0.0.1:$((port + 2))
+  --keyspace-listen second=redis://127.0.0.1:$((port + 3))"
 
 # A Redis collection has a quarter as many members as etcd has keys, because 16 clients rewrite it one after the other.
 # The clients run at a low priority: 50 of them on two cores would starve both the server and the probes.
@@ -121,6 +122,7 @@ start() {
   wait_ready "$url" 60 >/dev/null
   wait_for_log "data-$starts" event=ready
   quorate keyspace create other --endpoints "$url" >/dev/null
+  quorate keyspace create second --kind redis --endpoints "$url" >/dev/null
 }
 
 # call_etcd CLIENTS RPC BODY: prints the outcomes, as "judge" does.
@@ -239,6 +241,7 @@ done 3< <(others list)
 echo
 if ((${#failures[@]} > 0)); then
   printf '%s\n' "${failures[@]}" >&2
+  grep -h level=error "$work"/data-*.log | cut -c1-400 >&2 || true
   exit 1
 fi
 echo "Nothing ended, and no small request waited for more than $most_wait s."

@@ -19,6 +19,7 @@ REDIS, KAFKA, MEMBERS = map(int, sys.argv[1:4])
 LARGE = b"x" * 16_700_000
 PARTITIONS = 16
 ORDINARY = 50
+SECOND_REDIS = REDIS + 2
 NAMES_A_LIMIT = re.compile(r"limit|at most")
 Request = Callable[[], None]
 
@@ -119,6 +120,16 @@ def pipelines() -> None:
         list(threads.map(lambda client: client.send(encoded, 16), [Redis(REDIS) for _ in range(10)]))
 
 
+def sort_and_store() -> None:
+    """Runs a read and a write that each use all the memory of a command, in two keyspaces."""
+    with ThreadPoolExecutor(2) as threads:
+        read = threads.submit(Redis(REDIS), "SORT_RO", "list", "ALPHA", "LIMIT", 0, 1)
+        write = threads.submit(Redis(SECOND_REDIS), "SORT", "list", "ALPHA", "STORE", "sorted")
+    errors = [error for error in (read.exception(), write.exception()) if error is not None]
+    if errors:
+        raise min(errors, key=lambda error: isinstance(error, Refused))
+
+
 def script(source: str) -> Callable[[], Request]:
     return redis("EVAL", source, 0)
 
@@ -136,6 +147,7 @@ REQUESTS: dict[str, Callable[[], Request]] = {
     "Redis: LPOP of 140 MB": redis("LPOP", "list", 140_000),
     "Redis: DUMP of 140 MB": redis("DUMP", "list"),
     "Redis: SORT_RO of 140 MB": redis("SORT_RO", "list", "ALPHA", "LIMIT", 0, 1),
+    "Redis: SORT_RO and SORT STORE of 140 MB together": lambda: sort_and_store,
     "Redis: SMEMBERS": redis("SMEMBERS", "set"),
     "Redis: SRANDMEMBER of a billion": redis("SRANDMEMBER", "set", -1_000_000_000),
     "Redis: ZUNION": redis("ZUNION", 2, "set", "scores"),
@@ -169,7 +181,8 @@ def fill() -> None:
         client("SADD", "set", *(f"{i:036}" for i in range(first, first + 5000)))
     client("ZUNIONSTORE", "scores", 1, "set")
     for _ in range(140):
-        client("RPUSH", "list", *[b"j" * 1000] * 1000)
+        for each in (client, Redis(SECOND_REDIS)):
+            each("RPUSH", "list", *[b"j" * 1000] * 1000)
     client("MSET", "string", LARGE, "text", b"t" * 5000)
     for topic, partitions in (("large", PARTITIONS), ("ordinary", 1), ("wide", 50_000)):
         Kafka(KAFKA).create(topic, partitions)

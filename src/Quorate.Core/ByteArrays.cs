@@ -19,14 +19,17 @@ public static class ByteArrays
     /// <summary>Returns a copy of the bytes.</summary>
     public static byte[] Copy(ReadOnlySpan<byte> bytes)
     {
-        if (bytes.Length < LargeBytes) { return bytes.ToArray(); }
-        byte[] copy = AllocateLarge(bytes.Length);
-        bytes.CopyTo(copy);
-        return copy;
+        try
+        {
+            return bytes.ToArray();
+        }
+        catch (OutOfMemoryException)
+        {
+            ReleaseFreeRegions();
+            return bytes.ToArray();
+        }
     }
 
-    // The collector keeps free regions for later allocations. They count against the heap limit, and a large array fits
-    // into none of them. Only an aggressive collection releases them all.
     private static byte[] AllocateLarge(int length)
     {
         try
@@ -35,8 +38,13 @@ public static class ByteArrays
         }
         catch (OutOfMemoryException)
         {
-            GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+            ReleaseFreeRegions();
             return new byte[length];
         }
     }
+
+    // The collector keeps free regions for later allocations. They count against the heap limit, and each suits only
+    // arrays of some sizes. Only an aggressive collection releases them all.
+    private static void ReleaseFreeRegions() =>
+        GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
 }

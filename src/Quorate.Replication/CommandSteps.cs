@@ -36,7 +36,8 @@ internal sealed class CommandSteps(NodeCore node, Replica replica) : ICommandSte
     // A step may wait long for a merge. If it waits even longer, the disk is full or hangs.
     private long MaxStallTicks => 10L * node.Config.RequestTicks;
 
-    private bool WaitsForMemory => _needsMemory && node.LargeCommand is { } other && other != this;
+    private bool WaitsForMemory =>
+        _needsMemory && node.LargeCommand is { } holder && (holder != this || !node.ClaimLargeMemory());
 
     /// <inheritdoc/>
     public void Defer(Action rest)
@@ -58,6 +59,7 @@ internal sealed class CommandSteps(NodeCore node, Replica replica) : ICommandSte
     {
         if (IsWaiting) { return false; }
         if (_needsMemory) { node.LargeCommand = this; }
+        if (WaitsForMemory) { return false; }
         _lastStepTick = node.Now;
         if (_fiber!.Run())
         {
@@ -80,7 +82,7 @@ internal sealed class CommandSteps(NodeCore node, Replica replica) : ICommandSte
     {
         _fiber?.Dispose();
         (_fiber, _needsMemory) = (null, false);
-        if (node.LargeCommand == this) { node.LargeCommand = null; }
+        if (node.LargeCommand == this) { node.EndLargeCommand(); }
     }
 
     // Views keep older memtables alive meanwhile, so only one may wait for its flush.

@@ -352,6 +352,16 @@ public interface INodeHost
     /// <summary>Creates the fiber on which a long command is applied in steps.</summary>
     IFiber NewFiber(Action work);
 
+    /// <summary>
+    /// Asks for the memory of a large command, which a large read may hold. False: ask again at the next tick.
+    /// </summary>
+    bool ClaimLargeMemory() => true;
+
+    /// <summary>Ends the claim, whether or not it was granted.</summary>
+    void ReturnLargeMemory()
+    {
+    }
+
     /// <summary>Logs a change of state.</summary>
     void Report(NodeEvent change);
 

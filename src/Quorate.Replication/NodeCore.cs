@@ -375,6 +375,14 @@ public sealed partial class NodeCore : IDisposable
     /// <summary>The one long command of this node that may hold much memory; null if there is none.</summary>
     internal CommandSteps? LargeCommand { get; set; }
 
+    internal bool ClaimLargeMemory() => _host.ClaimLargeMemory();
+
+    internal void EndLargeCommand()
+    {
+        LargeCommand = null;
+        _host.ReturnLargeMemory();
+    }
+
     internal void Published(ShardId shard) => _host.Published(shard);
 
     internal void Progressed(ShardId shard, LogIndex last, LogIndex durable, LogIndex commit) => _host.Progressed(shard, last, durable, commit);

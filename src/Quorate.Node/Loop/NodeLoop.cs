@@ -25,6 +25,7 @@ internal sealed class NodeLoop : INodeHost, IPeerReceiver
 {
     private const int MostTurnsAtDoor = 8;
 
+    private readonly LargeCommandTurn _largeTurn = new();
     private readonly Inbox _inbox;
     private readonly INodeLog _log;
     private readonly TimeProvider _wallClock;
@@ -102,6 +103,10 @@ internal sealed class NodeLoop : INodeHost, IPeerReceiver
     void INodeHost.Run(NodeJob job) => _jobs!.Post(job);
 
     IFiber INodeHost.NewFiber(Action work) => new ThreadFiber(work);
+
+    bool INodeHost.ClaimLargeMemory() => _largeTurn.Claim().IsCompleted;
+
+    void INodeHost.ReturnLargeMemory() => _largeTurn.Return();
 
     void INodeHost.Report(NodeEvent change)
     {

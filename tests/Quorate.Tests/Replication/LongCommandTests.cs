@@ -49,6 +49,35 @@ public sealed class LongCommandTests
     }
 
     [Fact]
+    public void A_large_write_and_large_reads_take_turns()
+    {
+        using var gate = new SemaphoreSlim(1, 1);
+        using var node = new TestNode(new SimDisk()) { LargeTurn = new(gate) };
+        (LargeCommandTurn first, LargeCommandTurn second, LargeCommandTurn gone) = (new(gate), new(gate), new(gate));
+        node.Fill();
+        Assert.True(first.TryTake());
+        Assert.False(gone.Claim().IsCompleted);
+        gone.Return();
+
+        // The script holds 20 MB, and then works for many steps.
+        Request large = node.Propose(
+            "EVAL local\tt={}for\ti=1,20\tdo\tt[i]=string.rep('x',1e6)..i\tend\t"
+            + "return\tredis.call('sunionstore','copy','users') 0");
+        for (int i = 0; i < 1000; i++) { node.Turn(); }
+        Assert.Null(large.Outcome);
+        Assert.False(second.TryTake());
+        Task queued = second.Claim();
+
+        first.Return();
+        Eventually.True(() => node.LargeTurn.Claim().IsCompleted);
+        Assert.False(queued.IsCompleted);
+        node.Core.Tick(unixMilliseconds: 0, milliseconds: 0);
+        node.RunUntil(() => large.Outcome is not null);
+        Assert.Equal((RequestOutcome.Done, $":{Members}\r\n"), (large.Outcome, large.Reply));
+        Eventually.True(() => queued.IsCompleted);
+    }
+
+    [Fact]
     [Trait("Category", "Long")]
     public void A_crash_at_any_step_leaves_all_or_nothing_and_the_log_completes_the_command()
     {
@@ -138,6 +167,12 @@ public sealed class LongCommandTests
         }
 
         public NodeCore Core { get; }
+
+        public LargeCommandTurn LargeTurn { get; init; } = new(gate: null);
+
+        public bool ClaimLargeMemory() => LargeTurn.Claim().IsCompleted;
+
+        public void ReturnLargeMemory() => LargeTurn.Return();
 
         public void Fill()
         {

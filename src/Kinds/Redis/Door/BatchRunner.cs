@@ -156,6 +156,7 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
                     return LeaveOrFail(read.Outcome);
                 }
 
+                if (_room.NeedsTurn) { await _room.TakeTurnAsync(view, session.Stops).ConfigureAwait(false); }
                 if (!_isBrief && _keyspace.Scheduler.HasThreads) { await default(PoolThread); }
                 if (!TryReadView(shard, view, read.Clock, out bool isDone, out bool needsLog))
                 {

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
+using Quorate.Node;
 using Quorate.Redis.Machine;
 
 namespace Quorate.Redis.Door;
@@ -18,6 +19,7 @@ internal sealed class GroupReplyRoom(MemoryShare share, ByteWriter replies) : IR
     public const string Refusal = "TRYAGAIN other replies have used up the memory (--request-memory-bytes)";
 
     private MemoryShare? _scratch;
+    private LargeCommandTurn? _turn;
 
     /// <inheritdoc/>
     public long Bytes { get; private set; } = Math.Max(replies.Capacity, RequestMemory.SmallBytes);
@@ -40,5 +42,12 @@ internal sealed class GroupReplyRoom(MemoryShare share, ByteWriter replies) : IR
         (_scratch ??= new MemoryShare(share.Client.Memory.Scratch, share.Client)).TryOverdraw(bytes);
 
     /// <inheritdoc/>
-    public void ReturnScratch() => _scratch?.Shrink(0);
+    public bool TryTakeTurn() => (_turn ??= new()).TryTake();
+
+    /// <inheritdoc/>
+    public void ReturnScratch()
+    {
+        _scratch?.Shrink(0);
+        _turn?.Return();
+    }
 }

@@ -1,6 +1,7 @@
 using System.Numerics;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
+using Quorate.Node;
 using Quorate.Redis.Machine;
 
 namespace Quorate.Redis.Door;
@@ -10,6 +11,11 @@ namespace Quorate.Redis.Door;
 /// <param name="replies">Gets the replies.</param>
 internal sealed class ReplyRoom(MemoryShare share, ByteWriter replies) : IReplyRoom
 {
+    private LargeCommandTurn? _turn;
+
+    /// <summary>True if the last run of a command stopped because another large command had the turn.</summary>
+    public bool NeedsTurn { get; private set; }
+
     /// <inheritdoc/>
     public long Bytes => Math.Max(share.Bytes, share.Client.SmallBytes);
 
@@ -40,7 +46,33 @@ internal sealed class ReplyRoom(MemoryShare share, ByteWriter replies) : IReplyR
         share.Client.Scratch.GrowAsync(bytes, stop);
 
     /// <inheritdoc/>
-    public void ReturnScratch() => share.Client.Scratch.Shrink(0);
+    public bool TryTakeTurn()
+    {
+        NeedsTurn = !(_turn ??= new()).TryTake();
+        return !NeedsTurn;
+    }
+
+    /// <summary>Waits for the turn. The caller has its view already, because a new view may wait for a write.</summary>
+    /// <param name="view">It is given back if the wait is cancelled.</param>
+    /// <param name="stop">Cancels the wait.</param>
+    public async ValueTask TakeTurnAsync(IReadView view, CancellationToken stop)
+    {
+        NeedsTurn = false;
+        try { await _turn!.Claim().WaitAsync(stop).ConfigureAwait(false); }
+        catch (OperationCanceledException)
+        {
+            ReturnScratch();
+            view.GiveBack();
+            throw;
+        }
+    }
+
+    /// <inheritdoc/>
+    public void ReturnScratch()
+    {
+        share.Client.Scratch.Shrink(0);
+        _turn?.Return();
+    }
 
     /// <summary>Releases the memory if the replies have turned out to be small.</summary>
     public void Trim()

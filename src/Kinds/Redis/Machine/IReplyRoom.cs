@@ -15,6 +15,9 @@ public interface IReplyRoom
     /// <summary>Takes memory for what a command collects before it replies, if that needs no wait.</summary>
     bool TryTakeScratch(long bytes);
 
-    /// <summary>Returns that memory.</summary>
+    /// <summary>Takes the turn for commands that collect very much, if that needs no wait.</summary>
+    bool TryTakeTurn();
+
+    /// <summary>Returns that memory and the turn.</summary>
     void ReturnScratch();
 }

@@ -5,6 +5,8 @@ namespace Quorate.Redis.Machine;
 /// <summary>Runs commands that only read over views, outside the log. One after the other: who has many keeps it.</summary>
 public sealed class StructureReader
 {
+    private const long LargeBytes = 16 * 1024 * 1024; // A read that holds more takes turns with large writes.
+
     private const long MostReplyBytes = 256L * 1024 * 1024; // On this node alone.
 
     private readonly ByteWriter _headRecord = new();
@@ -196,9 +198,14 @@ public sealed class StructureReader
     // The command's need is unknown until it ends, so it takes all that it may use.
     private void TakeScratch()
     {
-        if (_scratch > 0 || Room is null) { return; }
-        _scratch = _data.Memory.Limit;
-        if (!Room.TryTakeScratch(_scratch)) { throw new NoScratchException(); }
+        if (Room is null) { return; }
+        if (_scratch == 0)
+        {
+            _scratch = _data.Memory.Limit;
+            if (!Room.TryTakeScratch(_scratch)) { throw new NoScratchException(); }
+        }
+
+        if (_data.Memory.Used > LargeBytes && !Room.TryTakeTurn()) { throw new NoScratchException(); }
     }
 
     // All keys of a pipeline at once: in a large store each is several misses of the processor's cache, which need not wait for each other.

@@ -1,0 +1,44 @@
+namespace Quorate.Node;
+
+/// <summary>
+/// A claim to run a command that holds much memory. A small heap has room for only one such command, be it a write on
+/// the node's loop or a read in a door, so they take turns in order of arrival. One caller at a time.
+/// </summary>
+/// <remarks>The holder must not wait for a write, because that write may need the turn.</remarks>
+/// <param name="gate">Admits one holder; null admits all.</param>
+internal sealed class LargeCommandTurn(SemaphoreSlim? gate)
+{
+    private const long SmallHeapBytes = 1024 * 1024 * 1024;
+
+    // The heap belongs to the process, so all nodes in it share the turn.
+    private static readonly SemaphoreSlim? HeapGate =
+        GC.GetGCMemoryInfo().TotalAvailableMemoryBytes < SmallHeapBytes ? new(1, 1) : null;
+
+    private Task? _claim;
+
+    /// <summary>Creates a claim on the heap of this process.</summary>
+    public LargeCommandTurn()
+        : this(HeapGate)
+    {
+    }
+
+    /// <summary>Takes the turn if it is free. Otherwise the caller does not join the queue.</summary>
+    public bool TryTake()
+    {
+        if (_claim is null && gate?.Wait(0) == true) { _claim = Task.CompletedTask; }
+        return gate is null || _claim is { IsCompleted: true };
+    }
+
+    /// <summary>Joins the queue, unless the caller is in it. The task ends when the caller has the turn.</summary>
+    public Task Claim() => gate is null ? Task.CompletedTask : _claim ??= gate.WaitAsync();
+
+    /// <summary>Passes the turn on, now or as soon as it arrives.</summary>
+    public void Return()
+    {
+        if (_claim is not { } claim) { return; }
+        _claim = null;
+        _ = claim.ContinueWith(
+            _ => gate!.Release(), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously,
+            TaskScheduler.Default);
+    }
+}
