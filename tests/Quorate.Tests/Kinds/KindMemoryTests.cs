@@ -27,7 +27,7 @@ public sealed class KindMemoryTests
         var ledger = new Ledger(kind);
         await ledger.BeginAsync(client);
         for (int i = 0; i < 8; i++) { await ledger.WriteAsync(client, size: 1_000_000); }
-        long before = GC.GetTotalMemory(forceFullCollection: true);
+        long before = LiveBytes();
 
         KindConnection[] silent = [.. Enumerable.Range(0, Clients).Select(_ => door.Connect())];
         try
@@ -39,7 +39,7 @@ public sealed class KindMemoryTests
                 Assert.Equal([Answer.Done], await ledger.AppendAsync(client, 10));
                 Assert.InRange(_memory.Taken, 0, Budget);
                 Assert.InRange(_memory.Overdrawn, 0, 9 * MiB); // One reply.
-                long grown = GC.GetTotalMemory(forceFullCollection: true) - before;
+                long grown = LiveBytes() - before;
                 Assert.InRange(grown, long.MinValue, Budget + (9 * MiB) + (Clients * MiB));
             }
         }
@@ -84,5 +84,14 @@ public sealed class KindMemoryTests
 
         Assert.All(await writes, static answers => Assert.Equal([Answer.Done], answers));
         await Eventually.TrueAsync(() => _memory.Taken + _memory.Overdrawn == 0, "the release of all memory");
+    }
+
+    // GC.GetTotalMemory would also count the garbage that the door's threads make after the collection.
+    private static long LiveBytes()
+    {
+        GC.Collect();
+        GC.WaitForPendingFinalizers();
+        GC.Collect();
+        return GC.GetGCMemoryInfo(GCKind.FullBlocking).PromotedBytes;
     }
 }
