@@ -80,6 +80,18 @@ public static class FeatureLevel
     /// <summary>What a Redis command may cost the members that apply it is bounded; long commands take steps.</summary>
     public const int BoundedRedis = 12;
 
+    /// <summary>Shards that have lost their quorum can be recovered from a surviving replica.</summary>
+    public const int Recovery = 13;
+
+    /// <summary>A keyspace can be restored into a running cluster.</summary>
+    public const int LiveRestore = 13;
+
+    /// <summary>The cluster takes backups on a schedule.</summary>
+    public const int BackupSchedule = 13;
+
+    /// <summary>Users can have rights in every keyspace, and the cluster can be locked.</summary>
+    public const int ClusterUsers = 13;
+
     /// <summary>This build's.</summary>
-    public const int Newest = BoundedRedis;
+    public const int Newest = ClusterUsers;
 }
