@@ -4,6 +4,39 @@ evaluation_interval: 1m
 tests:
   - interval: 1m
     input_series:
+      - {series: 'quorate_certificate_start_timestamp_seconds{instance="a", side="peer", certificate="server"}', values: '0x120'}
+      - {series: 'quorate_certificate_expiry_timestamp_seconds{instance="a", side="peer", certificate="server"}', values: '6000x120'}
+      - {series: 'quorate_certificate_start_timestamp_seconds{instance="a", side="peer", certificate="ca"}', values: '-300000000x120'}
+      - {series: 'quorate_certificate_expiry_timestamp_seconds{instance="a", side="peer", certificate="ca"}', values: '2000000x120'}
+      - {series: 'quorate_audit_events_dropped_total{instance="a"}', values: '0x10 3x110'}
+    alert_rule_test:
+      - {eval_time: 70m, alertname: QuorateCertificateExpiresSoon}
+      - eval_time: 90m
+        alertname: QuorateCertificateExpiresSoon
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, side: peer, certificate: server}
+            exp_annotations:
+              summary: the server certificate on the peer side of a expires in 10m 0s
+              description: Replace the file. The member loads it without a restart.
+      - {eval_time: 90m, alertname: QuorateCertificateExpired}
+      - {eval_time: 110m, alertname: QuorateCertificateExpiresSoon}
+      - eval_time: 110m
+        alertname: QuorateCertificateExpired
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a, side: peer, certificate: server}
+            exp_annotations:
+              summary: the server certificate on the peer side of a has expired
+              description: New connections fail. Replace the file. The member loads it without a restart.
+      - {eval_time: 9m, alertname: QuorateAuditEventsDropped}
+      - eval_time: 12m
+        alertname: QuorateAuditEventsDropped
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: events are missing from the audit log of a
+              description: Its destination fails or is too slow, or clients cause thousands of different refusals.
+  - interval: 1m
+    input_series:
       - {series: 'up{job="quorate", instance="a"}', values: '1x20'}
       - {series: 'up{job="quorate", instance="b"}', values: '1x4 0x15'}
       - {series: 'up{job="quorate", instance="c"}', values: '1x9 0x10'}

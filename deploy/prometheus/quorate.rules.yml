@@ -110,6 +110,24 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has a replica that diverged from the others or has damaged files"
           description: The replica is rebuilt automatically if a quorum of replicas agrees. Replace a disk that corrupts data.
+      - alert: QuorateCertificateExpiresSoon
+        expr: (quorate_certificate_expiry_timestamp_seconds - time() > 0 < 14 * 86400) < (quorate_certificate_expiry_timestamp_seconds - quorate_certificate_start_timestamp_seconds) / 5
+        labels: {severity: warning}
+        annotations:
+          summary: "the {{ $labels.certificate }} certificate on the {{ $labels.side }} side of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          description: Replace the file. The member loads it without a restart.
+      - alert: QuorateCertificateExpired
+        expr: quorate_certificate_expiry_timestamp_seconds <= time()
+        labels: {severity: critical}
+        annotations:
+          summary: "the {{ $labels.certificate }} certificate on the {{ $labels.side }} side of {{ $labels.instance }} has expired"
+          description: New connections fail. Replace the file. The member loads it without a restart.
+      - alert: QuorateAuditEventsDropped
+        expr: increase(quorate_audit_events_dropped_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "events are missing from the audit log of {{ $labels.instance }}"
+          description: Its destination fails or is too slow, or clients cause thousands of different refusals.
       - alert: QuorateFileDescriptors
         expr: process_open_fds{job=~".*quorate.*"} / process_max_fds{job=~".*quorate.*"} > 0.8
         for: 5m

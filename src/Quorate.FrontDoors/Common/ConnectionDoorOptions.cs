@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Quorate.FrontDoors.Audit;
 using Quorate.FrontDoors.Dashboard.Reports;
 using Quorate.FrontDoors.Host;
 using Quorate.Node;
@@ -19,6 +20,9 @@ public abstract record ConnectionDoorOptions
 
     /// <summary>The memory budget of all doors. Default: a budget of its own.</summary>
     public RequestMemory Memory { get; init; } = new();
+
+    /// <summary>Records logins and changes of users. Default: nothing is recorded.</summary>
+    internal AuditLog Audit { get; init; } = AuditLog.None;
 
     /// <summary>Creates the default keyspaces. The door calls it once, when it starts. Default: none.</summary>
     public Func<CancellationToken, Task> MakeKeyspaces { get; init; } = static _ => Task.CompletedTask;

@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.FrontDoors.Audit;
 using Quorate.FrontDoors.Dashboard.Reports;
 using Quorate.FrontDoors.Routing;
 using Quorate.Node;
@@ -30,6 +31,9 @@ internal abstract class KeyspaceHandle(INodeClient node, string name, int kind, 
 
     /// <summary>The memory budget of all doors. Default: a budget of its own.</summary>
     public RequestMemory Memory { get; init; } = new();
+
+    /// <summary>Records logins and changes of users. Default: nothing is recorded.</summary>
+    public AuditLog Audit { get; init; } = AuditLog.None;
 
     /// <summary>True if a keyspace has this name, of whatever kind.</summary>
     public bool Exists => node.Keyspaces.Find(Name) is not null;

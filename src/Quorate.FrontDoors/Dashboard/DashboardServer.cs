@@ -6,11 +6,13 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
+using Quorate.FrontDoors.Audit;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Http;
 using Quorate.FrontDoors.Metrics;
 using Quorate.Node.Logging;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.FrontDoors.Dashboard;
 
@@ -150,15 +152,42 @@ public sealed class DashboardServer : IFrontDoor
         _log.Write(
             answer.Status < 400 ? LogSeverity.Info : LogSeverity.Warning, "admin-action",
             new("action", route.Path), new("user", session.User), new("from", session.From), new("outcome", answer.Outcome ?? (answer.Status < 400 ? "done" : "refused")));
+        Audit(context, "dashboard-action", session.User, answer.Status, "", new LogField("action", route.Path));
         return answer;
     }
 
-    private static async ValueTask<DashboardAnswer> CallAsync(HttpContext context, DashboardRoute route, DashboardSession session)
+    private void Audit(
+        HttpContext context, string name, string user, int status, string keyspace,
+        params ImmutableArray<LogField> details)
+    {
+        AuditOutcome outcome = status switch
+        {
+            < StatusCodes.Status400BadRequest => AuditOutcome.Ok,
+            StatusCodes.Status401Unauthorized or StatusCodes.Status403Forbidden => AuditOutcome.Denied,
+            < StatusCodes.Status500InternalServerError => AuditOutcome.Failed,
+            _ => AuditOutcome.Unknown,
+        };
+        string from = context.Connection.RemoteIpAddress?.ToString() ?? "";
+        _host.Options.Audit.Write(new(name, "dashboard", keyspace, user, from, outcome) { Details = details });
+    }
+
+    private async ValueTask<DashboardAnswer> CallAsync(
+        HttpContext context, DashboardRoute route, DashboardSession session)
     {
         (JsonElement body, string? problem) = route.IsAction || route.OnlyAsks ? await RequestBody.ReadAsync(context.Request) : default;
-        return problem is null
-            ? await route.Serve(new DashboardRequest(session, context.Request.Query, body, context.RequestAborted) { Login = LoginOf(context.Request) })
-            : DashboardAnswer.Refuse(StatusCodes.Status400BadRequest, problem);
+        if (problem is not null) { return DashboardAnswer.Refuse(StatusCodes.Status400BadRequest, problem); }
+        DashboardLogin? login = LoginOf(context.Request);
+        DashboardAnswer answer = await route.Serve(
+            new DashboardRequest(session, context.Request.Query, body, context.RequestAborted) { Login = login });
+
+        // A keyspace's own user sends the password with each request.
+        if (login is not null)
+        {
+            string keyspace = RequestBody.Text(body, "keyspace") ?? context.Request.Query["keyspace"].ToString();
+            Audit(context, AuditEvent.Login, login.Name, answer.Status, keyspace);
+        }
+
+        return answer;
     }
 
     private async ValueTask StreamAsync(HttpContext context, DashboardSession session)
@@ -188,11 +217,13 @@ public sealed class DashboardServer : IFrontDoor
         }
         else if (_sessions.Begin(context.Request.Query["t"]) is { } session)
         {
+            Audit(context, AuditEvent.Login, "", StatusCodes.Status200OK, "");
             DashboardAccess.SetCookie(context, session);
             context.Response.Redirect("./");
         }
         else
         {
+            Audit(context, AuditEvent.Login, "", StatusCodes.Status403Forbidden, "");
             string text = $"This login link is invalid or no longer valid. {_options.WhereIsTheLink}\n";
             return new(StatusCodes.Status403Forbidden, "text/plain; charset=utf-8", Encoding.UTF8.GetBytes(text));
         }
@@ -214,6 +245,8 @@ public sealed class DashboardServer : IFrontDoor
         if (!await _sessions.AskForUsersAsync(context.RequestAborted)) { return await AskForLoginAsync(context); }
         (string? session, problem) = await _sessions.BeginAsync(name, password, context.RequestAborted);
         string from = context.Connection.RemoteIpAddress?.ToString() ?? "?";
+        int status = session is null ? StatusCodes.Status403Forbidden : StatusCodes.Status200OK;
+        Audit(context, AuditEvent.Login, name, status, KeyspaceRules.DefaultName);
         if (session is null)
         {
             if (_limiter.MayWrite("login", out long suppressed)) { _log.Write(LogSeverity.Warning, "admin-login-refused", new("from", from), new("reason", problem!), new("suppressed", suppressed)); }

@@ -45,6 +45,9 @@ internal readonly record struct EtcdCall(
     /// <summary>It is the server's own doing, not a client's: it may do everything.</summary>
     public bool IsMember { get; init; }
 
+    /// <summary>The client's address, for the audit log; null if it is not known.</summary>
+    public string? From { get; init; }
+
     /// <summary>How fresh its reads must be; null: as its message says.</summary>
     public ReadWish? Reads { get; init; }
 

@@ -41,7 +41,8 @@ public sealed class EtcdServer : IShardDoor
 
         var limiter = new LineLimiter(TimeSpan.FromMinutes(1));
         Ports = options.Ports;
-        _doors = new KeyspaceDoors(options with { Doors = host.Doors, Slow = host.Slow }, log, (rpc, exception) =>
+        options = options with { Doors = host.Doors, Slow = host.Slow, Audit = host.Options.Audit };
+        _doors = new KeyspaceDoors(options, log, (rpc, exception) =>
         {
             if (!limiter.MayWrite(rpc, out long suppressed)) { return; }
             log.Write(

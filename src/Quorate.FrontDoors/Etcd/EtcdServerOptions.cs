@@ -1,9 +1,11 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.FrontDoors.Audit;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Dashboard.Reports;
 using Quorate.FrontDoors.Host;
 using Quorate.Node;
+using Quorate.Node.Tls;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
 
@@ -65,6 +67,12 @@ public record EtcdServiceOptions
 
     /// <summary>All doors of the node, this one among them: who asks the default keyspace for health or metrics is told of all. Default: none.</summary>
     public IReadOnlyList<IFrontDoor> Doors { get; init; } = [];
+
+    /// <summary>The certificates whose expiry the metrics report. Default: none.</summary>
+    public ImmutableArray<CertificateReloader> Certificates { get; init; } = [];
+
+    /// <summary>Records logins and administrative calls. Default: nothing is recorded.</summary>
+    internal AuditLog Audit { get; init; } = AuditLog.None;
 
     /// <summary>How users show who they are. It matters once users are asked for.</summary>
     public EtcdAuthOptions Auth { get; init; } = new();

@@ -1,3 +1,5 @@
+using Quorate.FrontDoors.Audit;
+
 namespace Quorate.FrontDoors.Etcd;
 
 // What all RPCs that last share: they end when the server stops, and streams, if their callers want a leader, when there is none.
@@ -21,6 +23,14 @@ internal sealed partial class EtcdService
     /// <returns>Why it failed; null if it did not.</returns>
     /// <exception cref="IOException">The connection broke.</exception>
     public async ValueTask<EtcdError?> Serve(EtcdStreamRpc rpc, IEtcdStream stream, EtcdCall call)
+    {
+        var audited = AuditedCall.Begin(Served, rpc.Path, request: null, call);
+        EtcdError? error = EtcdErrors.Canceled;
+        try { return error = await Dispatch(rpc, stream, call).ConfigureAwait(false); }
+        finally { audited?.End(request: null, error); }
+    }
+
+    private async ValueTask<EtcdError?> Dispatch(EtcdStreamRpc rpc, IEtcdStream stream, EtcdCall call)
     {
         if (call.Reads is not null && ObjectionTo(call.Reads) is { } objection) { return objection; }
         if (Served.Refusal(call, rpc.AllowedOnLearner) is { } refusal) { return refusal; }

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using Quorate.Core;
 using Quorate.FrontDoors.Admin;
+using Quorate.FrontDoors.Audit;
 using Quorate.Node;
 
 namespace Quorate.FrontDoors.Etcd;
@@ -51,6 +52,18 @@ internal sealed partial class EtcdService
 
     /// <summary>Serves one unary RPC.</summary>
     public ValueTask<EtcdResult> Serve(EtcdRpc rpc, IMessage request, EtcdCall call) =>
+        AuditedCall.Begin(Served, rpc.Path, request, call) is { } audited
+            ? ServeAudited(rpc, request, call, audited)
+            : Dispatch(rpc, request, call);
+
+    private async ValueTask<EtcdResult> ServeAudited(EtcdRpc rpc, IMessage request, EtcdCall call, AuditedCall audited)
+    {
+        EtcdResult result = EtcdErrors.Canceled; // After an exception, the outcome is unknown.
+        try { return result = await Dispatch(rpc, request, call).ConfigureAwait(false); }
+        finally { audited.End(request, result.Error); }
+    }
+
+    private ValueTask<EtcdResult> Dispatch(EtcdRpc rpc, IMessage request, EtcdCall call) =>
         call.Reads is not null && ObjectionTo(call.Reads) is { } objection ? new(objection)
         : rpc.Access is EtcdAccess.Everyone or EtcdAccess.ByRequest ? rpc.Handler(this, request, call)
         : ServeIfAllowed(rpc, request, call);

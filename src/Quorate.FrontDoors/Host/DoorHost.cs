@@ -102,6 +102,7 @@ public sealed class DoorHost : IAsyncDisposable
         foreach (IFrontDoor door in _doors) { await door.DisposeAsync().ConfigureAwait(false); }
         if (_app is not null) { await _app.DisposeAsync().ConfigureAwait(false); }
         _threads?.Dispose();
+        await Options.Audit.DisposeAsync().ConfigureAwait(false);
     }
 
     /// <summary>Serves the connections on which other members send what their clients ask; null: nobody does.</summary>

@@ -1,3 +1,4 @@
+using Quorate.FrontDoors.Audit;
 using Quorate.FrontDoors.Traces;
 using Quorate.Node.Health;
 using Quorate.Node.Tls;
@@ -24,6 +25,9 @@ public sealed record DoorHostOptions
 
     /// <summary>Time that <see cref="DoorHost.StopAsync"/> gives requests in flight. Default: 8 s, one more than the node gives a request.</summary>
     public TimeSpan DrainTimeout { get; init; } = TimeSpan.FromSeconds(8);
+
+    /// <summary>The audit log of all doors. The host closes it after them.</summary>
+    internal AuditLog Audit { get; init; } = AuditLog.None;
 
     /// <summary>Measures how long a connection to another member has been silent or idle.</summary>
     internal TimeProvider CallClock { get; init; } = TimeProvider.System;

@@ -21,6 +21,7 @@ internal enum HeaderName : byte
     ReadLevel,
     User,
     OwnLease,
+    Client,
 }
 
 /// <summary>A header as the tables of HPACK keep it. Its text is made once, however many requests refer to it.</summary>
@@ -68,6 +69,7 @@ internal sealed class HpackField(byte[] name, byte[] value)
         13 when name.SequenceEqual("quorate-lease"u8) => HeaderName.OwnLease,
         13 when name.SequenceEqual("grpc-encoding"u8) => HeaderName.GrpcEncoding,
         13 when name.SequenceEqual("authorization"u8) => HeaderName.Authorization,
+        14 when name.SequenceEqual("quorate-client"u8) => HeaderName.Client,
         16 when name.SequenceEqual("quorate-keyspace"u8) => HeaderName.Keyspace,
         _ => HeaderName.Other,
     };

@@ -88,7 +88,7 @@ internal sealed partial class Http2Connection
     public bool IsOfMember { get; }
 
     /// <summary>The client's address.</summary>
-    public string Client => _context.RemoteEndPoint?.ToString() ?? "";
+    public string Client => field ??= _context.RemoteEndPoint?.ToString() ?? "";
 
     /// <summary>The address that it came to.</summary>
     public string Server => _context.LocalEndPoint?.ToString() ?? "";

@@ -16,6 +16,7 @@ internal sealed class Http2Stream : IHeaderSink
     private readonly ArrayBufferWriter<byte> _otherHeaders = new(); // Of each, its name and its value, both with a line's end.
     private byte[]? _body;
     private string? _toldUser;
+    private string? _toldClient;
 
     public Http2Stream(Http2Connection connection)
     {
@@ -67,6 +68,9 @@ internal sealed class Http2Stream : IHeaderSink
 
     /// <summary>The user that the client's certificate names; null if it names nobody. Another member that has sent the call on says so, and is believed; whatever a client says is not.</summary>
     public string? User => Connection.IsOfMember ? _toldUser : Connection.User;
+
+    /// <summary>The client's address. As with <see cref="User"/>, only a member can name another one.</summary>
+    public string Client => _toldClient ?? Connection.Client;
 
     /// <summary>Cancelled when the client gives the call up, the connection breaks, or the time of <see cref="CancelAfter"/> has passed.</summary>
     public CancellationToken Stop => _stop.Token;
@@ -151,6 +155,7 @@ internal sealed class Http2Stream : IHeaderSink
         to.Add("traceparent"u8, TraceParent);
         to.Add("quorate-read"u8, ReadLevel ?? Host.ReadLevelText.Of(Connection.Port?.ReadLevel));
         to.Add("quorate-lease"u8, OwnLease);
+        to.Add("quorate-client"u8, Client);
         to.Add("quorate-user"u8, User is { } user ? Etcd.GrpcMessageText.Encode(user) : null);
     }
 
@@ -175,6 +180,7 @@ internal sealed class Http2Stream : IHeaderSink
             case HeaderName.TraceParent: TraceParent = value; break;
             case HeaderName.ReadLevel: ReadLevel = value; break;
             case HeaderName.OwnLease: OwnLease = Connection.IsOfMember ? value : null; break; // It is revoked in the server's name.
+            case HeaderName.Client: _toldClient = Connection.IsOfMember ? value : null; break;
             case HeaderName.User: _toldUser = Etcd.GrpcMessageText.Decode(value); break;
             default: break;
         }
@@ -243,6 +249,7 @@ internal sealed class Http2Stream : IHeaderSink
         bool isStopped = !_stop.TryReset(); // Ends its timer, too, whatever becomes of the object.
         if (isStopped || IsAborted || Requests is not null || _otherHeaders.Capacity > MostKeptBytes) { return false; }
         (Method, Authority, Path, ContentType, Encoding, Timeout, Token, Authorization, Keyspace, TraceParent, ReadLevel, OwnLease, Served, _toldUser) = (null, null, null, null, null, null, null, null, null, null, null, null, null, null);
+        _toldClient = null;
         _otherHeaders.ResetWrittenCount();
         RequiresLeader = IsGrpc = HasSentHeaders = RemoteHasEnded = HasEnded = IsDispatched = false;
         Call = null;

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
+using System.Net;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
@@ -61,6 +62,12 @@ internal sealed class HttpExchange(IHttp2Server server, Http2Stream stream) : IH
             features.Set<IHttpResponseBodyFeature>(answer);
             features.Set<IHttpRequestLifetimeFeature>(this);
             features.Set<IHttpMinResponseDataRateFeature>(this);
+            if (stream.Connection.IsOfMember && IPEndPoint.TryParse(stream.Client, out IPEndPoint? client))
+            {
+                features.Set<IHttpConnectionFeature>(
+                    new HttpConnectionFeature { RemoteIpAddress = client.Address, RemotePort = client.Port });
+            }
+
             await server.ServeAsync(new DefaultHttpContext(features)).ConfigureAwait(false);
             await answer.CompleteAsync().ConfigureAwait(false);
         }

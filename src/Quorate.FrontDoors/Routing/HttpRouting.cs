@@ -16,7 +16,10 @@ internal sealed class HttpRoutedCall(CallRouter router, HttpContext context, str
 {
     // What is between two ends of one connection, or said anew here.
     private static readonly string[] Local =
-        ["connection", "keep-alive", "transfer-encoding", "te", "trailer", "upgrade", "proxy-connection", "expect", "host", "date", "content-length", "content-type", "quorate-user", KeyspaceChoice.Header];
+    [
+        "connection", "keep-alive", "transfer-encoding", "te", "trailer", "upgrade", "proxy-connection", "expect",
+        "host", "date", "content-length", "content-type", "quorate-user", "quorate-client", KeyspaceChoice.Header,
+    ];
 
     private readonly HpackDecoder _headers = new(maxListBytes: 64 * 1024);
 
@@ -49,6 +52,7 @@ internal sealed class HttpRoutedCall(CallRouter router, HttpContext context, str
         to.Add(":path"u8, request.Path + request.QueryString);
         to.Add("content-type"u8, "application/json"); // Whatever the client calls it: the gateway takes nothing else.
         to.Add("quorate-keyspace"u8, Keyspace);
+        to.Add("quorate-client"u8, context.Connection.RemoteIpAddress?.ToString());
         if (!request.Headers.ContainsKey(ReadWish.Header)) { to.Add("quorate-read"u8, ReadLevelText.Of(context.Features.Get<DoorPort>()?.ReadLevel)); }
         foreach ((string name, StringValues values) in request.Headers)
         {

@@ -22,6 +22,7 @@ public sealed class CertificateReloader
     private readonly string _name;
     private readonly INodeLog _log;
     private readonly TimeProvider _clock;
+    private readonly Dictionary<string, (DateTimeOffset NotAfter, double Days)> _warned = [];
     private volatile TlsMaterial _material;
     private long _lastLook;
 
@@ -60,6 +61,29 @@ public sealed class CertificateReloader
     /// <param name="host">Name or address that is called.</param>
     /// <param name="refused">Told why the server's certificate is not taken; the handshake fails then.</param>
     public SslClientAuthenticationOptions ForClient(string host, Action<TlsObjection> refused) => Current().ForClient(host, refused);
+
+    /// <summary>The periods of validity of the certificates, by the files as they are now.</summary>
+    public IEnumerable<CertificateValidity> Validities() => Current().Validities(_name);
+
+    /// <summary>Logs each certificate that expires soon or has expired, at once and then daily.</summary>
+    /// <remarks>Call it periodically, from one thread at a time.</remarks>
+    public void WarnOfExpiry()
+    {
+        DateTimeOffset now = _clock.GetUtcNow();
+        foreach (CertificateValidity one in Validities().Where(one => one.ExpiresSoon(now)))
+        {
+            bool isExpired = one.NotAfter <= now;
+            var warning = (one.NotAfter, Days: Math.Ceiling((one.NotAfter - now).TotalDays));
+            if (_warned.GetValueOrDefault(one.Role) == warning) { continue; }
+            _warned[one.Role] = warning;
+            _log.Write(
+                isExpired ? LogSeverity.Error : LogSeverity.Warning,
+                isExpired ? "certificate-expired" : "certificate-expires-soon", new("side", _name),
+                new("file", one.File), new("subject", one.Certificate.Subject),
+                new("valid-to", Text(one.Certificate.NotAfter)),
+                new("message", "replace the file; the server loads it without a restart"));
+        }
+    }
 
     private TlsMaterial Current()
     {

@@ -79,6 +79,26 @@ internal sealed class TlsMaterial
             _options.TakesAnyServer || Judge(certificate, chain, errors, host, refused),
     };
 
+    /// <summary>The periods of validity of our certificates and of the authority.</summary>
+    public IEnumerable<CertificateValidity> Validities(string side)
+    {
+        yield return new(side, "server", _options.CertificateFile, FirstToExpire(Context));
+        if (_options.CallerCertificateFile is { } caller)
+        {
+            yield return new(side, "client", caller, FirstToExpire(CallerContext));
+        }
+
+        if (_authorities is null) { yield break; }
+
+        // A bundle may keep an authority that has been replaced. Our issuer counts, or else the one that lasts longest.
+        string issuer = (Context.IntermediateCertificates.LastOrDefault() ?? Context.TargetCertificate).Issuer;
+        yield return new(
+            side, "ca", _options.TrustedCaFile!, _authorities.MaxBy(one => (one.Subject == issuer, one.NotAfter))!);
+
+        static X509Certificate2 FirstToExpire(SslStreamCertificateContext chain) =>
+            chain.IntermediateCertificates.Prepend(chain.TargetCertificate).MinBy(static one => one.NotAfter)!;
+    }
+
     /// <summary>True if the certificate names the host; a common name that looks like one does not count, as in Go.</summary>
     public static bool IsFor(X509Certificate2 certificate, string host)
     {

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Quorate.FrontDoors.Audit;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Dashboard.Reports;
 using Quorate.FrontDoors.Host;
@@ -25,7 +26,11 @@ namespace Quorate.Doors;
 /// <param name="Log">For the door's own lines.</param>
 internal sealed record DoorStart(
     ServerSettings Settings, ClusterStart Cluster, NodeRuntime Node, DoorKinds Kinds, NodeSource Dashboard,
-    RequestMemory Memory, DoorHost Host, INodeLog Log);
+    RequestMemory Memory, DoorHost Host, INodeLog Log)
+{
+    /// <summary>The certificates of both sides, as far as they use TLS.</summary>
+    public ImmutableArray<CertificateReloader> Certificates { get; init; } = [];
+}
 
 /// <summary>The protocols that this server speaks. To add one, add its kind to <see cref="NewKinds"/>.</summary>
 internal static class DoorTable
@@ -44,12 +49,18 @@ internal static class DoorTable
     /// <exception cref="IOException">An address cannot be listened on.</exception>
     public static Task<DoorHost> OpenAsync(
         ServerSettings settings, ClusterStart cluster, NodeRuntime node, DoorKinds kinds, NodeSource dashboard,
-        RequestTraces? traces, CertificateReloader? tls, INodeLog log)
+        RequestTraces? traces, ServerCertificates tls, INodeLog log)
     {
         var memory = new RequestMemory(settings.RequestMemoryBytes) { Log = log };
+        var audit = new AuditLog(
+            AuditDestination.Open(settings.Door.AuditLog), node.Node.Value, log, TimeProvider.System);
         return DoorHost.StartAsync(
-            new DoorHostOptions { Tls = tls, Traces = traces, Supervisor = node.Supervisor },
-            host => Doors(new DoorStart(settings, cluster, node, kinds, dashboard, memory, host, log)), log);
+            new DoorHostOptions { Tls = tls.Client, Traces = traces, Supervisor = node.Supervisor, Audit = audit },
+            host => Doors(new DoorStart(settings, cluster, node, kinds, dashboard, memory, host, log)
+            {
+                Certificates = tls.All,
+            }),
+            log);
     }
 
     /// <summary>A port as the operator wrote it.</summary>

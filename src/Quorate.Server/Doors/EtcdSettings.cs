@@ -34,6 +34,7 @@ internal static class EtcdSettings
             MaxRequestBytes = settings.Door.MaxRequestBytes,
             MaxTxnOps = settings.Door.MaxTxnOps,
             Memory = start.Memory,
+            Certificates = start.Certificates,
             Auth = new EtcdAuthOptions
             {
                 TokenLife = TimeSpan.FromSeconds(settings.Door.AuthTokenSeconds),

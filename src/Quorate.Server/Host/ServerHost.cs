@@ -28,7 +28,7 @@ internal static class ServerHost
     {
         surroundings ??= new ServerSurroundings();
         NodeRuntime node;
-        CertificateReloader? clientTls;
+        ServerCertificates tls;
         ClusterStart start;
         PeerTable table;
         FeatureLevelPoller levels;
@@ -51,8 +51,10 @@ internal static class ServerHost
             if (ForeignData.Objection(settings.DataDir) is { } foreign) { throw new ClusterStartException(foreign); } // Before anything is made there.
             settings = await ClusterJoin.EnterAsync(settings, log, stop);
             held = ServerTls.MakeAutomatic(settings);
-            clientTls = ServerTls.Keep(ServerTls.ForClients(settings), "client", log);
-            peer = surroundings.Links(PeerOptions(settings, ServerTls.Keep(ServerTls.ForPeers(settings), "peer", log)));
+            tls = new(
+                ServerTls.Keep(ServerTls.ForClients(settings), "client", log),
+                ServerTls.Keep(ServerTls.ForPeers(settings), "peer", log));
+            peer = surroundings.Links(PeerOptions(settings, tls.Peer));
             var files = new RealFileSystem(Path.GetFullPath(settings.DataDir));
             start = ClusterStart.Decide(settings, files, peer.Streams, log, stop);
             var runs = new RunBook(files, start.Node);
@@ -98,6 +100,7 @@ internal static class ServerHost
         await using (table)
         await using (levels)
         await using (identity)
+        using (tls.WatchExpiry(node.Supervisor))
         using (surroundings.IsGuest ? null : new IdleMemory(node))
         {
             table.Start(node);
@@ -108,7 +111,7 @@ internal static class ServerHost
             using OtlpExporter? exporter = ServerTraces.Exporter(settings, log);
             await using RequestTraces? traces = ServerTraces.Start(settings, node, report, peer.Streams, exporter);
             return await ServeAsync(
-                settings, start, node, kinds, table, levels, identity.Doubt, source, traces, clientTls,
+                settings, start, node, kinds, table, levels, identity.Doubt, source, traces, tls,
                 log, surroundings, stop);
         }
     }
@@ -185,8 +188,8 @@ internal static class ServerHost
 
     private static async Task<ExitCode> ServeAsync(
         ServerSettings settings, ClusterStart start, NodeRuntime node, DoorKinds kinds, PeerTable table,
-        FeatureLevelPoller levels, Task<string> doubt, NodeSource source, RequestTraces? traces, CertificateReloader? tls, INodeLog log,
-        ServerSurroundings surroundings, CancellationToken stop)
+        FeatureLevelPoller levels, Task<string> doubt, NodeSource source, RequestTraces? traces, ServerCertificates tls,
+        INodeLog log, ServerSurroundings surroundings, CancellationToken stop)
     {
         ServiceManager manager = surroundings.IsGuest ? ServiceManager.None : ServiceManager.OfThisProcess;
         node.IsCatchingUp = true;

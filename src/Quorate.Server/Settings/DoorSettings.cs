@@ -72,6 +72,9 @@ internal sealed record DoorSettings
     /// <summary><c>text</c>, <c>json</c> or <c>console</c>.</summary>
     public string LogFormat { get; init; } = "text";
 
+    /// <summary>The destination of the audit log; empty if there is none.</summary>
+    public string AuditLog { get; init; } = "";
+
     /// <summary>What is listened on besides client and peer URLs.</summary>
     public IEnumerable<(SettingKey Key, ImmutableArray<ServerUrl> Urls)> OtherUrls =>
         [(SettingKeys.ListenMetricsUrls, ListenMetricsUrls), (SettingKeys.ListenClientHttpUrls, ListenClientHttpUrls), (SettingKeys.ListenAdminUrls, ListenAdminUrls)];

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Quorate.FrontDoors.Audit;
 using Quorate.Host;
 using Quorate.Node.Files;
 using Quorate.Node.Tls;
@@ -41,6 +42,7 @@ internal static class MachineProbe
         .. settings.Paths,
         .. ((string?[])[settings.Door.Jwt?.PublicKey, settings.Door.Jwt?.PrivateKey]).OfType<string>().Select(p => (SettingKeys.AuthToken, p)),
         .. settings.Door.LogOutputs.Where(static o => o is not ("default" or "stderr" or "stdout" or "systemd/journal")).Select(o => (SettingKeys.LogOutputs, o)),
+        .. new[] { settings.Door.AuditLog }.Where(AuditDestination.IsFile).Select(path => (SettingKeys.AuditLog, path)),
     ];
 
     private static string? JwtProblem(ServerSettings settings)

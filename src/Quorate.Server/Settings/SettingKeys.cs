@@ -477,6 +477,11 @@ internal static class SettingKeys
         EtcdDefault = "json",
     };
 
+    public static readonly SettingKey AuditLog = new(
+        "audit-log", "target", "none",
+        "The destination of the audit log: a file path, `stdout` or `stderr`. The log has one JSON line for each login "
+        + "and each change of users, members and keyspaces.");
+
     public static readonly SettingKey EnableTraces = new(
         "enable-distributed-tracing", "bool", "false, unless OTEL_EXPORTER_OTLP_ENDPOINT is set",
         "Record OpenTelemetry traces of the requests that clients trace, and of a sample of the others.");
@@ -542,7 +547,7 @@ internal static class SettingKeys
             PeerCrlFile, PeerCertAllowedCn, PeerCertAllowedHostname, PeerAutoTls),
         new("TLS options", SelfSignedCertValidity, TlsMinVersion, TlsMaxVersion, CipherSuites),
         new("Dashboard and metrics", ListenAdminUrls, AdminActions, ListenMetricsUrls, Metrics),
-        new("Logging", LogLevel, LogOutputs, LogFormat),
+        new("Logging", LogLevel, LogOutputs, LogFormat, AuditLog),
         new("Tracing", EnableTraces, TraceAddress, TraceServiceName, TraceInstanceId, TraceSamplingRate),
     ];
 

@@ -200,6 +200,7 @@ internal sealed class SettingsBuilder
         LogLevel = _read.Choice(SettingKeys.LogLevel, plain.LogLevel, LogLevelOf),
         LogOutputs = _read.List(SettingKeys.LogOutputs, string.Join(',', plain.LogOutputs)),
         LogFormat = _read.Choice(SettingKeys.LogFormat, defaults.LogFormat),
+        AuditLog = _read.Text(SettingKeys.AuditLog, "") is var audit and not "none" ? audit : "",
     };
 
     private TlsSettings Tls(TlsSettingKeys keys) => new()

@@ -38,7 +38,7 @@ internal static class EtcdFlags
         SettingKeys.KeepAliveInterval, SettingKeys.KeepAliveTimeout, SettingKeys.AutoCompactionMode,
         SettingKeys.AutoCompactionRetention, SettingKeys.ListenMetricsUrls, SettingKeys.ListenClientHttpUrls,
         SettingKeys.Metrics, SettingKeys.Cors, SettingKeys.HostWhitelist,
-        SettingKeys.LogLevel, SettingKeys.LogOutputs, SettingKeys.LogFormat,
+        SettingKeys.LogLevel, SettingKeys.LogOutputs, SettingKeys.LogFormat, SettingKeys.AuditLog,
         SettingKeys.EnableTraces, SettingKeys.TraceAddress, SettingKeys.TraceServiceName, SettingKeys.TraceInstanceId,
         SettingKeys.TraceSamplingRate, SettingKeys.ListenAdminUrls, SettingKeys.AdminActions,
     ];

@@ -26,12 +26,15 @@ public sealed class ProtectedServer : IDisposable
     {
         string[] names = ["read", "admin", "kafka", .. Protections.Values.Skip(1).Select(one => one.Keyspace)];
         _ports = names.Zip(ServerProcess.FreePorts(names.Length)).ToDictionary();
+        string directory = Directory.CreateTempSubdirectory("quorate-access-").FullName;
+        AuditFile = Path.Combine(directory, "audit.jsonl");
         _cluster = new ClusterProcesses(
-            1, "start", Directory.CreateTempSubdirectory("quorate-access-").FullName,
+            1, "start", directory,
             [
                 "--bcrypt-cost", "4", "--read-listen", $"any={Url("read")}", "--kafka-listen", Address("kafka"),
                 "--listen-admin-urls", Url("admin"), "--admin-actions", "--enable-distributed-tracing",
-                "--distributed-tracing-address", "none", "--distributed-tracing-sampling-rate", "1000000",
+                "--audit-log", AuditFile, "--distributed-tracing-address", "none",
+                "--distributed-tracing-sampling-rate", "1000000",
                 .. Protections.Values.Skip(1).SelectMany(one => (string[])
                 [
                     "--keyspace-listen",
@@ -62,6 +65,8 @@ public sealed class ProtectedServer : IDisposable
     };
 
     internal string Endpoint => _cluster.Servers[0].Endpoint.OriginalString;
+
+    internal string AuditFile { get; }
 
     internal string Scratch => _cluster.DataDirectory;
 
@@ -114,6 +119,7 @@ public sealed class ProtectedServer : IDisposable
         request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/grpc");
         request.Headers.Add("quorate-keyspace", keyspace);
         request.Headers.Add("quorate-user", "root"); // Only members may say who their client is.
+        request.Headers.Add("quorate-client", "192.0.2.1:1");
         if (token is not null) { request.Headers.Add("token", token); }
         using HttpResponseMessage answer = await Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
         byte[] bytes = new byte[4096];

@@ -65,6 +65,52 @@ public sealed class CertificateReloaderTests : IDisposable
         Assert.NotEqual(first, Shown(keeper));
     }
 
+    [Fact]
+    public void An_expiry_is_logged_daily_until_the_file_is_replaced()
+    {
+        var clock = new CalendarClock { Now = DateTimeOffset.UtcNow };
+        var keeper = new CertificateReloader(_authority.Options("a"), "peer", _log, clock);
+        CertificateValidity[] all = [.. keeper.Validities()];
+        Assert.Equal(
+            [("server", _authority.CertFile("a")), ("ca", _authority.CaFile)], all.Select(one => (one.Role, one.File)));
+        TimeSpan life = all[0].NotAfter - all[0].NotBefore;
+        Assert.True(all[0].ExpiresSoon(all[0].NotAfter - (life / 100)));
+        Assert.False(all[0].ExpiresSoon(all[0].NotAfter - (life / 4)));
+
+        Assert.Equal((0, 0), WarningsAt(clock.Now));
+        Assert.Equal((1, 0), WarningsAt(all[0].NotAfter.AddMinutes(-2)));
+        Assert.Equal((1, 0), WarningsAt(all[0].NotAfter.AddMinutes(-1)));
+        Assert.Equal((1, 1), WarningsAt(all[0].NotAfter.AddMinutes(1)));
+        Assert.Equal((1, 1), WarningsAt(all[0].NotAfter.AddHours(23)));
+        Assert.Equal((1, 2), WarningsAt(all[0].NotAfter.AddHours(25)));
+
+        _authority.Issue("a", hosts: ["localhost"], expired: true);
+        clock.Now += TimeSpan.FromSeconds(2);
+        Assert.True(keeper.Validities().First().NotAfter < DateTimeOffset.UtcNow);
+
+        (int Soon, int Expired) WarningsAt(DateTimeOffset now)
+        {
+            clock.Now = now;
+            keeper.WarnOfExpiry();
+            string[] lines = [.. _log.Lines.Where(line => line.Contains("a.crt", StringComparison.Ordinal)
+                && !line.Contains("ca.crt", StringComparison.Ordinal))];
+            return (
+                lines.Count(static line => line.Contains("certificate-expires-soon", StringComparison.Ordinal)),
+                lines.Count(static line => line.Contains("certificate-expired", StringComparison.Ordinal)));
+        }
+    }
+
+    private sealed class CalendarClock : TimeProvider
+    {
+        public DateTimeOffset Now { get; set; }
+
+        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
+
+        public override long GetTimestamp() => Now.UtcTicks;
+
+        public override DateTimeOffset GetUtcNow() => Now;
+    }
+
     // Goal: at the start a file that cannot be used is an error that names it.
     [Fact]
     public void A_missing_file_is_named_at_the_start()

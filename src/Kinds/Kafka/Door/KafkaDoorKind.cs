@@ -33,6 +33,7 @@ internal sealed class KafkaDoorKind : DoorKind
         Ports = context.Ports,
         Log = context.Log,
         Slow = context.Host.Slow,
+        Audit = context.Host.Options.Audit,
         Memory = context.Memory,
         PlaceOf = port =>
         {

@@ -64,6 +64,7 @@ internal sealed class KafkaServer(KafkaServerOptions options) : ConnectionDoor<K
         new(_options.Node, name, _options.Log, catalog: _options.Catalog)
         {
             SlowRequests = _options.Slow,
+            Audit = _options.Audit,
             Memory = _options.Memory,
         };
 

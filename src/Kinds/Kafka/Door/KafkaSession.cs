@@ -1,11 +1,14 @@
+using System.Collections.Immutable;
 using System.Net;
 using Quorate.Core;
+using Quorate.FrontDoors.Audit;
 using Quorate.FrontDoors.Common;
 using Quorate.Kafka.Door.Access;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Node;
+using Quorate.Node.Logging;
 using Quorate.Replication;
 
 namespace Quorate.Kafka.Door;
@@ -45,6 +48,27 @@ internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndP
 
     /// <summary>True if the client has yet to log in, as far as this node knows.</summary>
     public bool IsStranger => Caller.User.Length == 0 && keyspace.Access.WasOn;
+
+    /// <summary>Records a request of this client in the audit log.</summary>
+    /// <param name="name">The name of the event.</param>
+    /// <param name="error">What the client is told.</param>
+    /// <param name="user">The name that it logs in with; null: its user.</param>
+    /// <param name="details">What the request named.</param>
+    public void Audit(string name, StreamError error, string? user = null, params ImmutableArray<LogField> details)
+    {
+        AuditOutcome outcome = error switch
+        {
+            StreamError.None => AuditOutcome.Ok,
+            StreamError.SaslAuthenticationFailed or StreamError.ClusterAuthorizationFailed => AuditOutcome.Denied,
+            StreamError.RequestTimedOut => AuditOutcome.Unknown,
+            _ => AuditOutcome.Failed,
+        };
+        keyspace.Audit.Write(new(name, KafkaKind.Machine.Name, keyspace.Name, user ?? Caller.User, Host, outcome)
+        {
+            Reason = error == StreamError.None ? null : error.ToString(),
+            Details = details,
+        });
+    }
 
     /// <summary>The port's name among those of a node.</summary>
     public string Listener { get; } = listener;

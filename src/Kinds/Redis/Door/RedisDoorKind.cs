@@ -33,6 +33,7 @@ internal sealed class RedisDoorKind : DoorKind
         Node = context.Node,
         Listeners = _listeners,
         Slow = context.Host.Slow,
+        Audit = context.Host.Options.Audit,
         Memory = context.Memory,
         Ports = context.Ports,
         PlaceOf = context.PlaceOf,

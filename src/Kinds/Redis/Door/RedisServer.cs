@@ -83,6 +83,7 @@ internal sealed class RedisServer(RedisServerOptions options) : ConnectionDoor<R
         _options.Node, _options.Listeners, name, RedisKind.Machine.Id)
     {
         SlowRequests = _options.Slow,
+        Audit = _options.Audit,
         Memory = _options.Memory,
 
         // A random range needs neither a leader nor a clock. Ids stay below 2^53, since clients keep them in

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using Quorate.Core;
+using Quorate.FrontDoors.Audit;
 using Quorate.FrontDoors.Sockets;
 using Quorate.Node;
 using Quorate.Redis.Machine;
@@ -189,6 +190,11 @@ internal sealed class RedisSession
         if (spec is null || Refuses(spec, words))
         {
             if ((spec ?? CommandTable.Resolve(words)) is { } rejected) { Keyspace.Counters[rejected].Reject(); }
+            if (spec is not null && AuditedCommands.Describe(this, spec, words) is { } refused)
+            {
+                AuditedCommands.Record(this, refused, _bytes.Written);
+            }
+
             return AnswerAsync(words, spoils: true);
         }
 
@@ -359,11 +365,29 @@ internal sealed class RedisSession
         }
 
         Runner.Add(spec, words, isWriting: !spec.IsReadOnly || spec.HasAny(CommandTraits.Scripting));
+        if (AuditedCommands.Describe(this, spec, words) is { } audited)
+        {
+            await FinishAuditedAsync(audited).ConfigureAwait(false);
+            return;
+        }
+
         Func<ValueTask>? before =
             spec.HasAny(CommandTraits.ChangesSettings | CommandTraits.ChangesUsers) ? Keyspace.RefreshEverywhereAsync
             : spec.HasAny(CommandTraits.Publishes) && !AnswersForCluster ? () => CountReceiversAsync(spec, words)
             : null;
         await FinishAsync(before).ConfigureAwait(false);
+    }
+
+    private async ValueTask FinishAuditedAsync(AuditEvent command)
+    {
+        bool isRecorded = false;
+        await FinishAsync(() =>
+        {
+            isRecorded = true;
+            AuditedCommands.Record(this, command, _bytes.Written);
+            return Keyspace.RefreshEverywhereAsync();
+        }).ConfigureAwait(false);
+        if (!isRecorded) { AuditedCommands.Record(this, command, reply: []); }
     }
 
     // The wait is bounded: a subscriber that never reads must reach the limit and be disconnected.

@@ -79,11 +79,13 @@ internal sealed class SessionAccess(RedisSession session)
             {
                 var denial = new AccessDenial(AccessReason.Password, Encoding.Latin1.GetString(words[0]));
                 _keyspace.Access.Log.Add(asked, denial, session);
+                AuditedCommands.RecordLogin(session, asked, isRight: false);
                 reply.Error("WRONGPASS invalid username-password pair or user is disabled.");
                 return false;
             }
 
             if (!_keyspace.Access.TryEnter(session, user)) { continue; }
+            AuditedCommands.RecordLogin(session, asked, isRight: true);
             _isNew = false;
             return true;
         }

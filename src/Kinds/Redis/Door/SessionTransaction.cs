@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.FrontDoors.Audit;
 using Quorate.Node;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
@@ -206,6 +207,12 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
             transaction.Slot = all;
         }
 
+        if (AuditedCommands.Describe(session, spec, words) is { } audited)
+        {
+            (transaction.Audited ??= []).Add((transaction.Batch.Count, audited));
+            transaction.VerbBytes += (2 * (int)words.Length) + (4 * VerbOverheadBytes);
+        }
+
         if (DoorVerbs.Find(spec) is { } verb && (!spec.IsOfMachine || spec.Group == "pubsub"))
         {
             transaction.Verbs.Add((transaction.Count, verb, words.Clone()));
@@ -267,6 +274,7 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
         int count = transaction.Count; // The runner empties the batch.
         session.Tracking.Begin(batch, isTransaction: true);
         await session.Runner.RunTransactionAsync(batch, slot).ConfigureAwait(false);
+        if (transaction.Audited is { } audited) { AuditedCommands.RecordTransaction(session, audited, _bytes.Written); }
         if (transaction.ChangesSettings) { await _keyspace.RefreshEverywhereAsync().ConfigureAwait(false); }
         if (transaction.Verbs.Count > 0 && !session.IsClosing &&
             _bytes.Written[0] == (byte)'*' && !_bytes.Written.StartsWith("*-1"u8))
@@ -353,5 +361,7 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
         public int Slot { get; set; } = CommandSlot.None; // Of its keys, in a spread keyspace.
 
         public bool ChangesSettings { get; set; }
+
+        public List<(int Place, AuditEvent Command)>? Audited { get; set; }
     }
 }

@@ -9,7 +9,7 @@ internal static class EtcdCaller
     /// <summary>What goes with his requests to the keyspace; or the answer that asks him for his name there.</summary>
     public static async ValueTask<(EtcdCall Call, DashboardAnswer? Refusal)> IdentifyAsync(EtcdService service, string keyspace, DashboardRequest request)
     {
-        var call = new EtcdCall(RequireLeader: false, request.Stop);
+        var call = new EtcdCall(RequireLeader: false, request.Stop) { From = request.Session.From };
         if (!await service.Admin.Logins.AsksForUsers(request.Stop).ConfigureAwait(false))
         {
             // The keyspace's own protocol may have users.

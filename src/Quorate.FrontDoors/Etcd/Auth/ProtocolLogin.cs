@@ -16,14 +16,26 @@ internal static class ProtocolLogin
     public static string TokenOf(string name, string password) =>
         Scheme + Convert.ToBase64String(Encoding.UTF8.GetBytes($"{name}:{password}"));
 
+    /// <summary>The name that a token claims; null if it is not such a token.</summary>
+    public static string? NameOf(string? token) =>
+        TryRead(token, out ReadOnlySpan<byte> name, out _) ? Encoding.UTF8.GetString(name) : null;
+
     /// <summary>True if a token names an administrator, as of a view.</summary>
-    public static bool IsAdministrator(IProtocolUsers users, IReadView view, string? token)
+    public static bool IsAdministrator(IProtocolUsers users, IReadView view, string? token) =>
+        TryRead(token, out ReadOnlySpan<byte> name, out ReadOnlySpan<byte> password)
+        && users.IsAdministrator(view, name, password);
+
+    private static bool TryRead(string? token, out ReadOnlySpan<byte> name, out ReadOnlySpan<byte> password)
     {
+        name = password = default;
         if (token?.StartsWith(Scheme, StringComparison.Ordinal) != true) { return false; }
         byte[] bytes = new byte[token.Length];
         if (!Convert.TryFromBase64Chars(token.AsSpan(Scheme.Length), bytes, out int length)) { return false; }
         ReadOnlySpan<byte> login = bytes.AsSpan(0, length);
         int colon = login.IndexOf((byte)':');
-        return colon >= 0 && users.IsAdministrator(view, login[..colon], login[(colon + 1)..]);
+        if (colon < 0) { return false; }
+        name = login[..colon];
+        password = login[(colon + 1)..];
+        return true;
     }
 }

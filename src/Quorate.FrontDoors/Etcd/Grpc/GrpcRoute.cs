@@ -50,6 +50,7 @@ internal abstract class GrpcRoute(EtcdService service, int maxMessageBytes, Door
         return new EtcdCall(
             stream.RequiresLeader, stream.Stop, stream.User, stream.Token ?? TokenHeader.WithoutBearer(stream.Authorization))
         {
+            From = stream.Client,
             Reads = ReadWish.Of(stream.ReadLevel, stream.Connection.Port?.ReadLevel, stream.TellServed),
             OwnLease = stream.OwnLease is not null && long.TryParse(stream.OwnLease, out long lease) ? lease : 0,
             MayGoOnElsewhere = stream.OwnLease is not null && stream.Connection.IsOfMember ? () => stream.Connection.HasEnded : null,
@@ -69,7 +70,7 @@ internal abstract class GrpcRoute(EtcdService service, int maxMessageBytes, Door
         string? token = stream.Token ?? TokenHeader.WithoutBearer(stream.Authorization);
         string user = Served.Access.NameOf(new EtcdCall(RequireLeader: false, default, stream.User, token));
         byte[] key = Served.MayReportKeys ? SlowRequests.Cut(subject.Key.Span) : [];
-        return new("etcd", Meter.Call, key, took, status == GrpcStatus.OK ? "ok" : subject.Refusal ?? status.ToString(), stream.Connection.Client, user, subject.Times);
+        return new("etcd", Meter.Call, key, took, status == GrpcStatus.OK ? "ok" : subject.Refusal ?? status.ToString(), stream.Client, user, subject.Times);
     }
 
     // The caller's own deadline explains all that fails after it (etcd answers with the context's error, too).

@@ -74,6 +74,7 @@ internal sealed class JsonGateway
             context.Request.Headers["Grpc-Metadata-hasleader"] == "true", context.RequestAborted,
             Token: TokenHeader.Of(context.Request.Headers, TokenHeader.Json))
         {
+            From = context.Connection.RemoteIpAddress?.ToString(),
             Reads = ReadWish.Of(
                 context.Request.Headers.TryGetValue(ReadWish.Header, out var wish) ? wish.ToString() : null, context.Features.Get<DoorPort>()?.ReadLevel,
                 served => context.Response.Headers[ReadWish.AnswerHeader] = served),

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Text;
 using Quorate.Core;
+using Quorate.FrontDoors.Audit;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Replication;
@@ -28,6 +29,7 @@ internal sealed class SaslLogin(KafkaSession session, KafkaKeyspace keyspace)
 
     private string? _mechanism;
     private ScramExchange? _exchange;
+    private string _name = ""; // What the client claims, for the audit log.
     private KvUser? _user; // Whom the exchange is with.
 
     /// <summary>What clients can choose.</summary>
@@ -42,7 +44,7 @@ internal sealed class SaslLogin(KafkaSession session, KafkaKeyspace keyspace)
     /// <summary>The client chooses a mechanism. False if there is no such one.</summary>
     public bool Choose(string mechanism, bool hasBareTokens)
     {
-        _exchange = null;
+        (_exchange, _name) = (null, "");
         _mechanism = Mechanisms.Contains(mechanism) ? mechanism : null;
         TakesBareTokens = hasBareTokens && _mechanism is not null;
         return _mechanism is not null;
@@ -61,6 +63,7 @@ internal sealed class SaslLogin(KafkaSession session, KafkaKeyspace keyspace)
         byte[]? answer = await AnswerAsync(token.Span).ConfigureAwait(false);
         if (answer is not null) { return new(StreamError.None, null, answer); }
         _mechanism = null;
+        session.Audit(AuditEvent.Login, StreamError.SaslAuthenticationFailed, _name);
         await Task.Delay((int)Math.Clamp(begun + FailureMilliseconds - Environment.TickCount64, 0, FailureMilliseconds), session.Gone).ConfigureAwait(false);
         return new(StreamError.SaslAuthenticationFailed, "Wrong user name or password.", default);
     }
@@ -111,12 +114,14 @@ internal sealed class SaslLogin(KafkaSession session, KafkaKeyspace keyspace)
         session.Caller = new StreamCaller(user.Name, user.PasswordRevision, session.Host);
         _mechanism = null;
         TakesBareTokens = false;
+        session.Audit(AuditEvent.Login, StreamError.None);
         return answer;
     }
 
     // By a linearizable view: a password that was changed at another node opens nothing here, and a new one is good at once. Also what nobody outside knows: root's password as stored.
     private async ValueTask<(KvUser? User, ReadOnlyMemory<byte> Hidden)> FindAsync(string name)
     {
+        _name = name;
         using IReadView? view = await keyspace.ReadAsync(ReadLevel.Linearizable, session.Gone).ConfigureAwait(false);
         if (view is null) { throw new OperationCanceledException("Nobody can say now whether he is right: clients take a refusal for good, but connect again."); }
         return (AuthQueries.User(view, name), AuthQueries.User(view, KvUser.Root)?.Password ?? default);

@@ -46,6 +46,7 @@ internal static class AclsApi
         call.Answer.List(acls, (to, acl) =>
         {
             string? objection = acl.Objection();
+            Audit(call, "acl-create", objection is null ? error : StreamError.InvalidRequest, acl);
             call.WriteError(objection is null ? error : StreamError.InvalidRequest);
             to.String(objection);
         });
@@ -60,6 +61,8 @@ internal static class AclsApi
         (StreamError error, ReadOnlyMemory<byte> reply) = await call.Session.Keyspace.ProposeAsync(command.WrittenMemory, call.Session.Gone).ConfigureAwait(false);
         List<List<Acl>> found = [];
         if (error == StreamError.None) { (error, found) = DeleteAcls.ReadReply(reply.Span); }
+        if (error != StreamError.None) { call.Session.Audit("acl-delete", error); }
+        foreach (Acl acl in found.SelectMany(static acls => acls)) { Audit(call, "acl-delete", error, acl); }
         call.Answer.Int32(0);
         call.Answer.List([.. filters.Select((_, i) => i < found.Count ? found[i] : [])], (to, deleted) =>
         {
@@ -76,6 +79,11 @@ internal static class AclsApi
             });
         });
     }
+
+    private static void Audit(KafkaCall call, string name, StreamError error, Acl acl) => call.Session.Audit(
+        name, error, user: null, new("principal", acl.Principal), new("host", acl.Host),
+        new("permission", $"{acl.Permission}"), new("operation", $"{acl.Operation}"),
+        new("resource", $"{acl.Resource}"), new("pattern", $"{acl.Pattern}"), new("name", acl.Name));
 
     private static AclFilter ReadFilter(WireReader from, short version)
     {

@@ -4,6 +4,7 @@ using Quorate.Kafka.Door.Access;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
+using Quorate.Node.Logging;
 using Quorate.Replication;
 using Quorate.StateMachines.Common;
 
@@ -76,6 +77,7 @@ internal static class ScramUsersApi
                 if (error == StreamError.None) { error = (StreamError)new ByteReader(reply.Span).U16(); }
             }
 
+            call.Session.Audit("user-password", error, user: null, new LogField("name", user.Key));
             answers.Add((user.Key, error));
         }
 

@@ -1,0 +1,34 @@
+using Google.Protobuf;
+using Quorate.FrontDoors.Etcd;
+
+namespace Quorate.FrontDoors.Audit;
+
+/// <summary>Records one call of the client port in the audit log.</summary>
+internal sealed class AuditedCall
+{
+    private readonly ServedKeyspace _served;
+    private readonly string _event;
+    private readonly EtcdCall _call;
+    private readonly string _user;
+
+    private AuditedCall(ServedKeyspace served, string name, EtcdCall call)
+    {
+        (_served, _event, _call) = (served, name, call);
+        _user = UserName(); // The call may end the caller's own token.
+    }
+
+    /// <summary>Returns null if the call is not audited.</summary>
+    public static AuditedCall? Begin(ServedKeyspace served, string path, IMessage? request, EtcdCall call) =>
+        served.Options.Audit.IsOn && AuditedRpcs.EventOf(path, request) is { } name ? new(served, name, call) : null;
+
+    /// <summary>Records the call, unless another member takes it over.</summary>
+    public void End(IMessage? request, EtcdError? error)
+    {
+        if (error == EtcdErrors.KeyspaceNotHere) { return; }
+        string user = _user.Length > 0 ? _user : UserName(); // This member may not have known the token before.
+        _served.Options.Audit.Write(
+            AuditedRpcs.Describe(_event, _served.Options.Keyspace, user, _call, request, error));
+    }
+
+    private string UserName() => ProtocolLogin.NameOf(_call.Token) ?? _served.Access.NameOf(_call);
+}

@@ -1,0 +1,108 @@
+using System.Collections;
+using System.Collections.Frozen;
+using System.Globalization;
+using Google.Protobuf;
+using Google.Protobuf.Reflection;
+using Quorate.FrontDoors.Etcd;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Node.Logging;
+
+namespace Quorate.FrontDoors.Audit;
+
+/// <summary>Says which RPCs of the client port are audited, and what their lines show.</summary>
+internal static class AuditedRpcs
+{
+    /// <summary>The name of the event for each audited RPC, by its path.</summary>
+    public static readonly FrozenDictionary<string, string> Events = new Dictionary<string, string>
+    {
+        ["/etcdserverpb.Auth/Authenticate"] = AuditEvent.Login,
+        ["/etcdserverpb.Auth/AuthEnable"] = "auth-enable",
+        ["/etcdserverpb.Auth/AuthDisable"] = "auth-disable",
+        ["/etcdserverpb.Auth/UserAdd"] = "user-add",
+        ["/etcdserverpb.Auth/UserDelete"] = "user-delete",
+        ["/etcdserverpb.Auth/UserChangePassword"] = "user-password",
+        ["/etcdserverpb.Auth/UserGrantRole"] = "user-grant-role",
+        ["/etcdserverpb.Auth/UserRevokeRole"] = "user-revoke-role",
+        ["/etcdserverpb.Auth/RoleAdd"] = "role-add",
+        ["/etcdserverpb.Auth/RoleDelete"] = "role-delete",
+        ["/etcdserverpb.Auth/RoleGrantPermission"] = "role-grant",
+        ["/etcdserverpb.Auth/RoleRevokePermission"] = "role-revoke",
+        ["/etcdserverpb.Cluster/MemberAdd"] = "member-add",
+        ["/etcdserverpb.Cluster/MemberPromote"] = "member-promote",
+        ["/etcdserverpb.Cluster/MemberUpdate"] = "member-update",
+        ["/etcdserverpb.Cluster/MemberRemove"] = "member-remove",
+        ["/placementpb.Placements/SetMode"] = "member-mode",
+        ["/placementpb.Placements/Move"] = "shard-move",
+        ["/keyspacepb.Keyspaces/Split"] = "shard-split",
+        ["/keyspacepb.Keyspaces/Create"] = "keyspace-create",
+        ["/keyspacepb.Keyspaces/Update"] = "keyspace-update",
+        ["/keyspacepb.Keyspaces/Changes"] = "keyspace-changes",
+        ["/keyspacepb.Keyspaces/Copies"] = "keyspace-replicas",
+        ["/keyspacepb.Keyspaces/Delete"] = "keyspace-delete",
+        ["/etcdserverpb.Maintenance/MoveLeader"] = "leader-transfer",
+        ["/etcdserverpb.Maintenance/Alarm"] = "alarm",
+        [EtcdRpcs.Snapshot] = "snapshot",
+    }.ToFrozenDictionary();
+
+    // A text that is not listed may be a secret. The key and its range end are those of a permission.
+    private static readonly FrozenSet<string> ShownTexts =
+        ["key", "kind", "max_memory_policy", "mode", "name", "peerURLs", "range_end", "role", "user"];
+
+    /// <summary>Returns the name of the event for a request; null if the request only reads.</summary>
+    public static string? EventOf(string path, IMessage? request) =>
+        request is AlarmRequest { Action: AlarmRequest.Types.AlarmAction.Get } ? null : Events.GetValueOrDefault(path);
+
+    /// <summary>Describes a call that has ended.</summary>
+    public static AuditEvent Describe(
+        string name, string keyspace, string user, EtcdCall call, IMessage? request, EtcdError? error)
+    {
+        List<LogField> details = [];
+        if (request is AuthenticateRequest login) { user = login.Name; }
+        else if (request is not null) { AddFields(details, request); }
+        return new(name, EtcdServer.DoorName, keyspace, user, call.From ?? "", OutcomeOf(error))
+        {
+            Reason = error?.Message,
+            Details = [.. details],
+        };
+    }
+
+    /// <summary>Classifies the error that a client got.</summary>
+    public static AuditOutcome OutcomeOf(EtcdError? error) => error switch
+    {
+        null => AuditOutcome.Ok,
+        { Status: GrpcStatus.PermissionDenied or GrpcStatus.Unauthenticated } => AuditOutcome.Denied,
+        { Status: GrpcStatus.Unavailable or GrpcStatus.DeadlineExceeded or GrpcStatus.Canceled } =>
+            AuditOutcome.Unknown,
+        _ when error == EtcdErrors.AuthFailed || error == EtcdErrors.UserNameEmpty
+            || error == EtcdErrors.NoPasswordUser => AuditOutcome.Denied,
+        _ => AuditOutcome.Failed,
+    };
+
+    /// <summary>True if lines show a field.</summary>
+    public static bool IsShown(FieldDescriptor field) =>
+        field.FieldType is FieldType.Bytes or FieldType.String ? ShownTexts.Contains(field.Name) : !field.IsMap;
+
+    private static void AddFields(List<LogField> details, IMessage message)
+    {
+        foreach (FieldDescriptor field in message.Descriptor.Fields.InFieldNumberOrder().Where(IsShown))
+        {
+            object? value = field.Accessor.GetValue(message);
+            foreach (object? one in value as IList ?? new[] { value })
+            {
+                if (details.Count > AuditLine.MaxDetails) { return; }
+                if (one is IMessage inner) { AddFields(details, inner); }
+                else if (TextOf(field, one) is { Length: > 0 } text) { details.Add(new(field.Name, text)); }
+            }
+        }
+    }
+
+    // Member ids are hexadecimal everywhere else.
+    private static string? TextOf(FieldDescriptor field, object? value) => value switch
+    {
+        ByteString bytes => System.Text.Encoding.UTF8.GetString(bytes.Span[..Math.Min(bytes.Length, 1024)]),
+        bool flag => flag ? "true" : null,
+        ulong id when field.Name.EndsWith("id", StringComparison.OrdinalIgnoreCase) || field.Name is "member"
+            or "from" or "to" => id.ToString("x", CultureInfo.InvariantCulture),
+        _ => Convert.ToString(value, CultureInfo.InvariantCulture),
+    };
+}

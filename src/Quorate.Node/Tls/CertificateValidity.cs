@@ -1,0 +1,26 @@
+using System.Security.Cryptography.X509Certificates;
+
+namespace Quorate.Node.Tls;
+
+/// <summary>The period of validity of a certificate that a member uses.</summary>
+/// <param name="Side"><c>client</c> or <c>peer</c>.</param>
+/// <param name="Role"><c>server</c>, <c>client</c> (shown to other servers) or <c>ca</c>.</param>
+/// <param name="File">The file that holds it.</param>
+/// <param name="Certificate">Of a chain, the certificate that expires first.</param>
+public sealed record CertificateValidity(string Side, string Role, string File, X509Certificate2 Certificate)
+{
+    private static readonly TimeSpan MaxNotice = TimeSpan.FromDays(14);
+
+    /// <summary>When it became valid.</summary>
+    public DateTimeOffset NotBefore => Certificate.NotBefore.ToUniversalTime();
+
+    /// <summary>When it expires.</summary>
+    public DateTimeOffset NotAfter => Certificate.NotAfter.ToUniversalTime();
+
+    /// <summary>
+    /// True if less than two weeks and less than a fifth of its life remain. Issuers renew a short-lived certificate
+    /// earlier than that. The alert rule has the same condition.
+    /// </summary>
+    public bool ExpiresSoon(DateTimeOffset now) =>
+        NotAfter - now < MaxNotice && NotAfter - now < (NotAfter - NotBefore) / 5;
+}

@@ -1,0 +1,86 @@
+using System.Text.Json.Nodes;
+using Quorate.Conformance.Tests.Redis;
+using Xunit;
+using static Quorate.Conformance.Tests.Access.ProtectedServer;
+
+namespace Quorate.Conformance.Tests.Access;
+
+/// <summary>The audit log of a real server, for every protocol.</summary>
+[Trait("Category", "Long")]
+public sealed class AuditTests(ProtectedServer server) : IClassFixture<ProtectedServer>
+{
+    private const string Wrong = "wrong-guess";
+
+    [Fact]
+    public async Task The_client_port_records_logins_changes_and_snapshots()
+    {
+        server.Run(ClusterRoot, "user", "add", "carol:of-carol").Succeeded();
+        server.Run(ClusterRoot, "snapshot", "save", Path.Combine(server.Scratch, "audited.db")).Succeeded();
+        server.Run("app:pw", "user", "delete", "carol");
+        server.Run(ClusterRoot, "user", "delete", "nobody");
+        Assert.Null(await server.TokenAsync("team", $"mallory:{Wrong}"));
+        await server.GrpcAsync("default", "/etcdserverpb.Auth/AuthDisable", [], token: null);
+        await ExpectAsync(
+            "login etcd default root ok", "user-add etcd default root ok name=carol", "snapshot etcd default root ok",
+            "user-delete etcd default app denied name=carol", "user-delete etcd default root failed name=nobody",
+            "login etcd team mallory denied", "auth-disable etcd default  denied", "auth-enable etcd events  ok",
+            "keyspace-create etcd default  ok name=cache");
+    }
+
+    [Fact]
+    public async Task Redis_records_logins_and_changes_of_users_also_in_a_transaction()
+    {
+        using var redis = new RedisClient(server.Port("cache"));
+        foreach (string command in (string[])
+        [
+            "ACL DELUSER app", $"AUTH ops {Wrong}", "AUTH ops of-cache", "ACL SETUSER erin on >of-erin ~erin:*",
+            "ACL SETUSER frank of-frank", "MULTI", $"SET audited {Secret}", "ACL DELUSER erin",
+            "ACL DELUSER default", "EXEC",
+        ])
+        {
+            redis.Do(command);
+        }
+
+        await ExpectAsync(
+            "user-delete redis cache  denied name=app", "login redis cache ops denied", "login redis cache ops ok",
+            "user-set redis cache ops ok name=erin rules=on >(password) ~erin:*",
+            "user-set redis cache ops failed name=frank", "user-delete redis cache ops ok name=erin",
+            "user-delete redis cache ops failed name=default", "user-password redis cache default ok name=default");
+    }
+
+    [Fact]
+    public async Task Kafka_and_the_dashboard_record_logins()
+    {
+        string[] list = ["stream", "list", "--endpoints", server.Address("events"), "--user"];
+        Tool.Quorate([.. list, "root:of-events"]).Succeeded();
+        Tool.Quorate([.. list, $"app:{Wrong}"]);
+        await server.DashboardAsync(null, "login", $$"""{"name":"app","password":"{{Wrong}}"}""");
+        await server.DashboardAsync(ClusterRoot, "session", body: null);
+        await ExpectAsync(
+            "login kafka events root ok", "login kafka events app denied", "login dashboard default app denied",
+            "login dashboard default root ok");
+    }
+
+    // Each text is the beginning of a line's summary. No line has a secret, or an address that a client made up.
+    private async Task ExpectAsync(params string[] expected)
+    {
+        string text = "";
+        await Eventually.TrueAsync(
+            () =>
+            {
+                text = File.ReadAllText(server.AuditFile);
+                string[] lines = [.. text.Split('\n')[..^1].Select(Summary)];
+                return expected.All(one => lines.Any(line => line.StartsWith(one, StringComparison.Ordinal)));
+            },
+            detail: () => text);
+        Assert.DoesNotMatch($"of-[a-z]+|{Wrong}|{Secret}|[0-9a-f]{{32}}", text);
+        Assert.All(text.Split('\n')[..^1], line => Assert.Equal("127.0.0.1", (string?)JsonNode.Parse(line)!["from"]));
+    }
+
+    private static string Summary(string text)
+    {
+        JsonNode line = JsonNode.Parse(text)!;
+        return $"{line["event"]} {line["protocol"]} {line["keyspace"]} {line["user"]} {line["outcome"]} "
+            + string.Join(' ', line["details"]?.AsObject().Select(static one => $"{one.Key}={one.Value}") ?? []);
+    }
+}

@@ -1,0 +1,169 @@
+using System.Collections.Concurrent;
+using System.Text;
+using System.Text.Json.Nodes;
+using Google.Protobuf.Reflection;
+using Quorate.FrontDoors.Audit;
+using Quorate.FrontDoors.Etcd;
+using Quorate.Tests.House;
+using Quorate.Tests.Node;
+using Xunit;
+
+namespace Quorate.Tests.FrontDoors;
+
+public sealed class AuditLogTests
+{
+    private static readonly AuditEvent Change = new("user-add", "etcd", "default", "root", "[::1]:7", AuditOutcome.Ok);
+    private static readonly AuditEvent Login = Change with { Name = AuditEvent.Login };
+
+    private readonly ConcurrentQueue<JsonNode> _lines = new();
+    private readonly RecordingLog _log = new();
+    private readonly FakeTime _time = new();
+
+    [Fact]
+    public async Task Repeated_logins_are_counted_and_changes_are_not()
+    {
+        await using (AuditLog audit = Open())
+        {
+            for (int port = 1; port <= 5; port++) { audit.Write(Login with { From = $"[::ffff:10.0.0.1]:{port}" }); }
+            audit.Write(Change);
+            audit.Write(Change);
+            _time.Advance(AuditLog.Window);
+            audit.Write(Login with { From = "10.0.0.1" });
+        }
+
+        Assert.Equal(
+            ["login 10.0.0.1 1", "user-add ::1 1", "user-add ::1 1", "login 10.0.0.1 4", "login 10.0.0.1 1"],
+            _lines.Select(static line => $"{line["event"]} {line["from"]} {line["count"]}"));
+    }
+
+    [Fact]
+    public async Task A_flood_of_refusals_hides_neither_a_login_nor_a_change()
+    {
+        await using (AuditLog audit = Open())
+        {
+            for (int i = 0; i < AuditLog.MaxDistinct + 7; i++)
+            {
+                audit.Write(Login with { User = $"guess{i}", Outcome = AuditOutcome.Denied });
+            }
+
+            audit.Write(Login);
+            audit.Write(Change);
+            _time.Advance(AuditLog.Window);
+            await Eventually.TrueAsync(() => _lines.Count == AuditLog.MaxDistinct + 3);
+            Assert.Equal(7, audit.Dropped);
+        }
+
+        Assert.Equal(
+            ["login 1", "user-add 1", "events-dropped 7"],
+            _lines.Skip(AuditLog.MaxDistinct).Select(static line => $"{line["event"]} {line["count"]}"));
+    }
+
+    [Fact]
+    public async Task A_name_cannot_forge_a_line_or_make_it_long()
+    {
+        const string Forged = "x\"}\n{\"event\":\"forged";
+        await using (AuditLog audit = Open())
+        {
+            audit.Write(Change with
+            {
+                User = Forged,
+                Details = [new("name", "\ud800" + new string('n', 100_000)), .. Enumerable.Repeat(
+                    new Quorate.Node.Logging.LogField("rules", "r"), 1000)],
+            });
+        }
+
+        JsonNode line = Assert.Single(_lines);
+        Assert.Equal((Forged, true), ((string)line["user"]!, (bool)line["details"]!["truncated"]!));
+        Assert.InRange(line.ToJsonString().Length, 0, 1000);
+    }
+
+    [Fact]
+    public async Task A_destination_that_fails_is_reported_and_used_again()
+    {
+        int calls = 0;
+        await using var audit = new AuditLog(
+            bytes =>
+            {
+                if (Interlocked.Increment(ref calls) == 1) { throw new IOException("No space left on device"); }
+                Take(bytes);
+            },
+            member: 1, _log, _time);
+        audit.Write(Change);
+        await Eventually.TrueAsync(() => _log.Count("audit-log-failed") == 1);
+        _time.Advance(AuditLog.Window);
+        await Eventually.TrueAsync(() => !_lines.IsEmpty);
+        Assert.Equal(("events-dropped", 1), ((string)Assert.Single(_lines)["event"]!, audit.Dropped));
+    }
+
+    [Fact]
+    public void A_file_is_private_and_survives_rotation_and_a_torn_line()
+    {
+        DirectoryInfo directory = Directory.CreateTempSubdirectory("quorate-audit-");
+        try
+        {
+            string path = Path.Combine(directory.FullName, "audit");
+            Assert.Throws<IOException>(() => AuditDestination.Open(Path.Combine(path, "missing")));
+            Action<byte[]> append = AuditDestination.Open(path)!;
+            append("one\n"u8.ToArray());
+            File.Move(path, path + ".1");
+            append("to"u8.ToArray());
+            append("three\n"u8.ToArray());
+            Assert.Equal(("one\n", "to\nthree\n"), (File.ReadAllText(path + ".1"), File.ReadAllText(path)));
+            Assert.True(
+                OperatingSystem.IsWindows()
+                || File.GetUnixFileMode(path) == (UnixFileMode.UserRead | UnixFileMode.UserWrite));
+        }
+        finally
+        {
+            directory.Delete(recursive: true);
+        }
+    }
+
+    // Whoever adds an RPC decides here whether it is audited.
+    [Fact]
+    public void Every_administrative_RPC_is_audited_and_documented()
+    {
+        string[] onlyRead =
+        [
+            "AuthStatus", "Check", "Defragment", "Downgrade", "Hash", "List", "MemberList", "RoleGet", "RoleList",
+            "Status", "UserGet", "UserList", "Watch",
+        ];
+        string[] paths = [.. Requests().Select(static rpc => rpc.Path)];
+        Assert.Empty(AuditedRpcs.Events.Keys.Except(paths));
+        Assert.Equal(
+            onlyRead,
+            paths.Where(static path => !EtcdRpcs.IsAboutKeys(path)).Except(AuditedRpcs.Events.Keys)
+                .Select(static path => path[(path.LastIndexOf('/') + 1)..]).Distinct().Order(StringComparer.Ordinal));
+        string page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "operations", "audit.md"));
+        Assert.All(AuditedRpcs.Events.Values, name => Assert.Contains($"`{name}`", page, StringComparison.Ordinal));
+    }
+
+    // Whoever adds a text to an audited request decides whether lines show it.
+    [Fact]
+    public void Secrets_and_data_in_requests_are_hidden()
+    {
+        string[] hidden = ["hashedPassword", "keyspace_token", "password"];
+        Assert.Equal(
+            hidden,
+            Requests().Where(static rpc => AuditedRpcs.Events.ContainsKey(rpc.Path))
+                .SelectMany(static rpc => Hidden(rpc.Type)).Distinct().Order(StringComparer.Ordinal));
+
+        static IEnumerable<string> Hidden(MessageDescriptor type) =>
+            type.Fields.InFieldNumberOrder().SelectMany(static field => !AuditedRpcs.IsShown(field) ? [field.Name]
+                : field.FieldType == FieldType.Message ? Hidden(field.MessageType) : []);
+    }
+
+    private static IEnumerable<(string Path, MessageDescriptor Type)> Requests() =>
+        EtcdRpcs.All.Select(static rpc => (rpc.Path, rpc.RequestType))
+            .Concat(EtcdRpcs.Streams.Select(static rpc => (rpc.Path, rpc.RequestType)));
+
+    private AuditLog Open() => new(Take, member: 1, _log, _time);
+
+    private void Take(byte[] bytes)
+    {
+        foreach (string line in Encoding.UTF8.GetString(bytes).Split('\n')[..^1])
+        {
+            _lines.Enqueue(JsonNode.Parse(line)!);
+        }
+    }
+}
