@@ -6,6 +6,23 @@ namespace Quorate.Replication;
 /// <summary>From a data directory to replicas: those that were there, many at once, and those that a new node begins with.</summary>
 public sealed partial class NodeCore
 {
+    /// <summary>Opens the replicas of a <see cref="StoppedNode"/>, which has no log to write to.</summary>
+    internal static NodeCore OpenStopped(IFileSystem files, NodeConfig config, INodeHost host, WalRecovery recovery)
+    {
+        var node = new NodeCore(files, directory: 0, config, host, session: 1, new Prng(1));
+        try
+        {
+            node.OpenReplicas(recovery);
+        }
+        catch
+        {
+            node.Dispose();
+            throw;
+        }
+
+        return node;
+    }
+
     private void OpenReplicas(WalRecovery recovery)
     {
         ReplicaStore.CheckHasAll(Files, recovery);

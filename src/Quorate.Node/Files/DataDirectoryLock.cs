@@ -69,6 +69,35 @@ public sealed class DataDirectoryLock : IDisposable
         }
     }
 
+    /// <summary>Keeps servers out of a directory without writing to it, so it works on read-only media too.</summary>
+    /// <param name="root">The data directory.</param>
+    /// <returns>Null if the directory has no lock file, as in a copy that no server has opened.</returns>
+    /// <exception cref="DataDirectoryInUseException">A server has the lock.</exception>
+    /// <exception cref="IOException">The lock file cannot be opened or locked.</exception>
+    public static DataDirectoryLock? TakeToRead(string root)
+    {
+        string path = Path.Combine(root, FileName);
+        if (!File.Exists(path)) { return null; }
+        if (OperatingSystem.IsWindows())
+        {
+            try { return new(File.OpenHandle(path, FileMode.Open, FileAccess.Read, FileShare.Read)); }
+            catch (IOException e) when (DiskExceptions.FromException(e, "lock", path).Fault == DiskFault.InUse)
+            {
+                throw new DataDirectoryInUseException($"the data directory {root} is in use by another process");
+            }
+        }
+
+        SafeFileHandle file = Libc.OpenToRead(path);
+        if (!file.IsInvalid && Libc.Lock(file, Libc.LockSharedNoWait) == 0) { return new(file); }
+        int errno = Marshal.GetLastPInvokeError();
+        using (file)
+        {
+            throw errno == Libc.WouldBlock
+                ? new DataDirectoryInUseException($"the data directory {root} is in use by {Holder(file)}")
+                : DiskExceptions.FromErrno(errno, "lock", path);
+        }
+    }
+
     /// <summary>Lets the directory go.</summary>
     public void Dispose() => _file.Dispose();
 

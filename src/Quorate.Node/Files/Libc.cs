@@ -28,6 +28,8 @@ internal static partial class Libc
 
     public const int LockExclusiveNoWait = 2 | 4; // LOCK_EX | LOCK_NB.
 
+    public const int LockSharedNoWait = 1 | 4; // LOCK_SH | LOCK_NB.
+
     public const int WillNeed = 3; // POSIX_FADV_WILLNEED.
 
     public const int DoNotNeed = 4; // POSIX_FADV_DONTNEED.
@@ -44,6 +46,8 @@ internal static partial class Libc
     private const int SinceStart = 7; // CLOCK_BOOTTIME.
 
     public static SafeFileHandle OpenDirectory(string path) => Open(path, ReadOnlyCloseOnExec, mode: 0);
+
+    public static SafeFileHandle OpenToRead(string path) => Open(path, ReadOnlyCloseOnExec, mode: 0);
 
     public static SafeFileHandle OpenOrCreate(string path) => Open(path, ReadWriteCreateCloseOnExec, OwnerOnly);
 

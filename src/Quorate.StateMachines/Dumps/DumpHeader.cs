@@ -1,3 +1,4 @@
+using System.Globalization;
 using Quorate.Core;
 using Quorate.StateMachines.Cluster;
 
@@ -24,11 +25,19 @@ public readonly record struct DumpGroup(int Number, int Count, SlotRange Slots)
 public sealed record DumpHeader(ulong Cluster, long Since, long Revision, long Compacted, string Program)
 {
     private const string KeyspaceMark = ", keyspace ";
+    private const string ReplicasMark = ", replicas ";
+    private const string QuotaMark = ", quota ";
 
     /// <summary>The name of the keyspace; null if an earlier release did not record it.</summary>
     public string? Keyspace => Program.IndexOf(KeyspaceMark, StringComparison.Ordinal) is >= 0 and int at
         ? Program[(at + KeyspaceMark.Length)..].Replace('~', '_')
         : Shard == ShardId.First ? KeyspaceRules.DefaultName : null;
+
+    /// <summary>The replication factor; 0 for all members, or if an earlier release did not record it.</summary>
+    public int Replicas => (int)Math.Min(KeyspaceRules.MostCopies, NumberAfter(ReplicasMark));
+
+    /// <summary>The keyspace's quota; 0 for none, or if an earlier release did not record it.</summary>
+    public long QuotaBytes => NumberAfter(QuotaMark);
 
     /// <summary>Id of the keyspace's kind.</summary>
     public int Machine { get; init; } = Catalog.KeyValue.Id;
@@ -54,6 +63,18 @@ public sealed record DumpHeader(ulong Cluster, long Since, long Revision, long C
     /// </summary>
     public DumpHeader Named(string keyspace) =>
         this with { Program = Program + KeyspaceMark + keyspace.Replace('_', '~') };
+
+    /// <summary>Records the keyspace's settings in <see cref="Program"/>. Call it before <see cref="Named"/>.</summary>
+    public DumpHeader WithSettings(int replicas, long quotaBytes) =>
+        this with { Program = Program + Marked(ReplicasMark, replicas) + Marked(QuotaMark, quotaBytes) };
+
+    private static string Marked(string mark, long number) =>
+        number == 0 ? "" : mark + number.ToString(CultureInfo.InvariantCulture);
+
+    private long NumberAfter(string mark) => Program.Split(mark) is [_, var rest, ..]
+        && long.TryParse(rest.Split(',')[0], NumberStyles.None, CultureInfo.InvariantCulture, out long number)
+        ? number
+        : 0;
 
     internal void Write(ByteWriter writer)
     {

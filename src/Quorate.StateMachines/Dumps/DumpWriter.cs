@@ -8,7 +8,7 @@ public sealed class DumpWriter : IDisposable
     // A frame ends after the record that reaches this.
     private const int FrameBytes = 64 * 1024;
 
-    private readonly IDumpRecords _records;
+    private readonly IDumpRecords? _records;
     private Stage _stage;
     private ulong _number;
     private ulong _written;
@@ -23,6 +23,9 @@ public sealed class DumpWriter : IDisposable
         Header = header;
         _records = kind.Dumps.Records(view, header);
     }
+
+    /// <summary>Begins a dump without records, which stands in for a shard whose data is lost.</summary>
+    public DumpWriter(DumpHeader header) => Header = header;
 
     private enum Stage
     {
@@ -52,7 +55,7 @@ public sealed class DumpWriter : IDisposable
     }
 
     /// <inheritdoc/>
-    public void Dispose() => _records.Dispose();
+    public void Dispose() => _records?.Dispose();
 
     private void WriteHeader(ByteWriter output)
     {
@@ -67,7 +70,7 @@ public sealed class DumpWriter : IDisposable
         int start = DumpFrame.Begin(output, DumpFrame.RecordsKind);
         while (_stage == Stage.Records && output.Length - start < FrameBytes)
         {
-            output.Bytes(_records.Key);
+            output.Bytes(_records!.Key);
             output.Bytes(_records.Value);
             _written++;
             Advance();
@@ -86,5 +89,5 @@ public sealed class DumpWriter : IDisposable
         _stage = Stage.Done;
     }
 
-    private void Advance() => _stage = _records.MoveNext() ? Stage.Records : Stage.End;
+    private void Advance() => _stage = _records?.MoveNext() == true ? Stage.Records : Stage.End;
 }

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using System.Net.Security;
 using System.Text.Json.Nodes;
 using Quorate.Cli;
 using Quorate.Client.Calls;
@@ -10,16 +11,16 @@ using Quorate.StateMachines;
 
 namespace Quorate.Backup;
 
-/// <summary><c>quorate backup</c>, <c>quorate backup list|verify</c>.</summary>
+/// <summary><c>quorate backup</c> and <c>quorate backup list|verify|export</c>.</summary>
 internal static class BackupCommand
 {
     /// <summary>Creates the verb.</summary>
     public static Command Create()
     {
-        var to = new Option<string?>("--to")
+        Option<string?> to = To();
+        var all = new Option<bool>("--all")
         {
-            Description = "Backup directory. It is created if it does not exist.",
-            HelpName = "directory",
+            Description = "Back up the whole cluster: every keyspace with its settings and users.",
         };
         var every = new Option<string?>("--every")
         {
@@ -27,117 +28,266 @@ internal static class BackupCommand
                 + "backup.",
             HelpName = "duration",
         };
+        var logins = new KeyspaceLoginOption();
+        var places = new PlaceOptions();
         EndpointsOption endpoints = Common.Endpoints();
         var verb = new Verb(
             "backup",
-            "Back up a keyspace of a running cluster to a directory. The first backup is full, and later ones are "
-            + "incremental. If the history since the last backup has been compacted, the backup is full again. "
+            "Back up a running cluster, or one of its keyspaces. With --all, each backup is full and contains the "
+            + "whole cluster. Without it, the first backup of the keyspace is full, and later ones are incremental. "
             + "Existing backups are never changed. If a run is interrupted, run it again.",
-            "quorate backup --to ./backups", "quorate backup --to ./backups --every 10m", "quorate backup list ./backups",
-            "quorate backup verify ./backups")
+            "quorate backup --all --to ./backups", "quorate backup --to ./backups-default --every 10m",
+            "quorate backup list ./backups", "quorate backup verify ./backups")
         {
-            to, every, endpoints, List(), Verify(),
+            to, all, every, logins, endpoints, List(), Verify(), Export(),
         };
+        foreach (Option option in places.Options) { verb.Add(option); }
         verb.SetAction(async (parsed, stop) =>
         {
-            if (parsed.GetValue(to) is not { Length: > 0 } directory)
-            {
-                throw new CliException(ExitCode.Usage, "--to is missing; give the backup directory.");
-            }
-
+            string place = PlaceOf(parsed, to);
             TimeSpan? pause = parsed.GetValue(every) is { } text ? Pause(text) : null;
-            TextWriter output = parsed.InvocationConfiguration.Output;
-            if (pause is not { } wait)
+            if (!parsed.GetValue(all))
             {
-                using RpcClient client = Common.Client(parsed, endpoints);
-                Print(output, await BackupRun.OnceAsync(client, directory, stop));
-                return (int)ExitCode.Ok;
+                await DemandOneKeyspaceAsync(parsed, place, logins, stop);
+                return (int)await RepeatAsync(parsed, pause, () => KeyspaceAsync(parsed, endpoints, place, stop), stop);
             }
 
-            for (bool isFirst = true; !stop.IsCancellationRequested; isFirst = false)
+            if (endpoints.NamesKeyspace(parsed))
             {
-                try
-                {
-                    // Another client each time: certificates and authorities are renewed while this runs.
-                    using RpcClient client = Common.Client(parsed, endpoints);
-                    Print(output, await BackupRun.OnceAsync(client, directory, stop));
-                }
-                catch (CliException e) when (e.Code is ExitCode.CannotConnect or ExitCode.Failed || (e.Code == ExitCode.Usage && !isFirst))
-                {
-                    // A cluster that is away for a while is no reason to stop backing it up, nor are files that are being replaced.
-                    parsed.InvocationConfiguration.Error.WriteLine(e.Message);
-                }
-                catch (OperationCanceledException)
-                {
-                    break;
-                }
-
-                await Task.Delay(wait, stop).ContinueWith(static _ => { }, TaskScheduler.Default);
+                throw new CliException(ExitCode.Usage, "--all backs up every keyspace. Leave out --keyspace or --all.");
             }
 
-            return (int)ExitCode.Ok;
+            using IBackupStore store = OpenForCluster(parsed, places, place);
+            Func<string, EndpointAccess> access = logins.Access(parsed, endpoints);
+            return await Interruptible.RunAsync(signal =>
+                RepeatAsync(parsed, pause, () => ClusterAsync(parsed, endpoints, access, store, signal), signal));
         });
         return verb;
     }
 
+    private static async Task<ExitCode> RepeatAsync(
+        ParseResult parsed, TimeSpan? pause, Func<Task> backUp, CancellationToken stop)
+    {
+        if (pause is not { } wait)
+        {
+            await backUp();
+            return ExitCode.Ok;
+        }
+
+        for (bool isFirst = true; !stop.IsCancellationRequested; isFirst = false)
+        {
+            try
+            {
+                await backUp();
+            }
+            catch (CliException e)
+                when (e.Code is ExitCode.CannotConnect or ExitCode.Failed || (e.Code == ExitCode.Usage && !isFirst))
+            {
+                // The cluster may be down for a while, or its certificate files may be being replaced.
+                parsed.InvocationConfiguration.Error.WriteLine(e.Message);
+            }
+            catch (OperationCanceledException)
+            {
+                break;
+            }
+
+            await Task.Delay(wait, stop).ContinueWith(static _ => { }, TaskScheduler.Default);
+        }
+
+        return ExitCode.Ok;
+    }
+
+    // Each run has a new client, because certificates are renewed while the command runs.
+    private static async Task KeyspaceAsync(
+        ParseResult parsed, EndpointsOption endpoints, string directory, CancellationToken stop)
+    {
+        using RpcClient client = Common.Client(parsed, endpoints);
+        parsed.InvocationConfiguration.Output.WriteLine(Text(await BackupRun.OnceAsync(client, directory, stop)));
+    }
+
+    private static async Task ClusterAsync(
+        ParseResult parsed, EndpointsOption endpoints, Func<string, EndpointAccess> access, IBackupStore store,
+        CancellationToken stop)
+    {
+        SslClientAuthenticationOptions? renewed = endpoints.Tls(parsed);
+        var source = new RpcBackupSource(
+            Common.EndpointUris(parsed, endpoints), keyspace => access(keyspace) with { Tls = renewed });
+        try
+        {
+            await WriteAsync(
+                parsed, progress => ClusterBackup.WriteAsync(source, store, BackupManifest.Manual, progress, stop));
+        }
+        catch (BackupInterruptedException e)
+        {
+            throw new CliException(
+                ExitCode.CannotConnect,
+                $"{e.Message}. No backup was written. Check the cluster with 'quorate status', and give several "
+                + "members as --endpoints.", e);
+        }
+    }
+
+    private static async Task WriteAsync(ParseResult parsed, Func<ProgressLine, Task<BackupManifest>> write)
+    {
+        InvocationConfiguration console = parsed.InvocationConfiguration;
+        using var progress = new ProgressLine(console.Error);
+        BackupManifest backup = await write(progress);
+        progress.Clear();
+        ClusterBackupListing.Print(backup, console.Output, console.Error);
+    }
+
+    private static async Task DemandOneKeyspaceAsync(
+        ParseResult parsed, string place, Option logins, CancellationToken stop)
+    {
+        if (PlaceOptions.IsRemote(place) || parsed.GetResult(logins) is { Implicit: false })
+        {
+            throw new CliException(
+                ExitCode.Usage, $"A URL in --to, and {logins.Name}, need --all. Nothing was backed up.");
+        }
+
+        using var store = new DirectoryBackupStore(place);
+        if (BackupDirectory.IsAt(place) || (await BackupShelf.ListAsync(store, stop)).Count == 0) { return; }
+        throw new CliException(
+            ExitCode.Precondition, $"{place} holds cluster backups. Add --all, or give another directory with --to.");
+    }
+
+    private static IBackupStore OpenForCluster(ParseResult parsed, PlaceOptions places, string place) =>
+        !PlaceOptions.IsRemote(place) && BackupDirectory.IsAt(place)
+            ? throw new CliException(
+                ExitCode.Precondition, $"{place} holds the backups of one keyspace. Give another directory with --to.")
+            : places.Open(parsed, place);
+
+    private static Verb Export()
+    {
+        var directory = new Argument<string>("directory") { Description = "The data directory of a stopped member." };
+        Option<string?> to = To();
+        var places = new PlaceOptions();
+        var verb = new Verb(
+            "export",
+            "Write the data of a stopped member as a cluster backup. The command applies the member's whole log, names "
+            + "the shards that the member does not hold, and never changes the directory. Exit code 3 if the member is "
+            + "running, 12 if its files are damaged.",
+            "quorate backup export ./default.quorate --to ./backups")
+        {
+            directory, to,
+        };
+        foreach (Option option in places.Options) { verb.Add(option); }
+        verb.SetAction((parsed, _) => Interruptible.RunAsync(async stop =>
+        {
+            (string from, string place) = (parsed.GetValue(directory)!, PlaceOf(parsed, to));
+            if (from.Length > 0 && !PlaceOptions.IsRemote(place) && WithSeparator(place).StartsWith(
+                WithSeparator(from), StringComparison.Ordinal))
+            {
+                throw new CliException(ExitCode.Usage, "--to is inside the data directory. Give a place outside it.");
+            }
+
+            using IBackupStore store = OpenForCluster(parsed, places, place);
+            Catalog catalog = DoorTable.Kinds.Catalog;
+            await WriteAsync(parsed, progress => StoppedMemberSource.ExportAsync(from, store, catalog, progress, stop));
+            return ExitCode.Ok;
+        }));
+        return verb;
+
+        static string WithSeparator(string path) => Path.GetFullPath(path + Path.DirectorySeparatorChar);
+    }
+
     private static Verb List()
     {
-        var path = new Argument<string>("directory") { Description = "The backup directory." };
+        var path = new Argument<string>("directory") { Description = "The place that holds the backups." };
         Option<string> format = Common.Format();
-        var verb = new Verb("list", "List the backups in a directory.", "quorate backup list ./backups")
+        var places = new PlaceOptions();
+        var verb = new Verb("list", "List the backups in a place, oldest first.", "quorate backup list ./backups")
         {
             path, format,
         };
-        verb.SetAction(parsed =>
+        foreach (Option option in places.Options) { verb.Add(option); }
+        verb.SetAction(async (parsed, stop) =>
         {
-            BackupDirectory directory = Existing(parsed.GetValue(path)!);
-            foreach (BackupEntry entry in directory.Entries)
+            (string place, string? id) = ChosenBackup.Locate(parsed.GetValue(path)!, id: null);
+            (TextWriter output, bool asJson) = (parsed.InvocationConfiguration.Output, Common.IsJson(parsed, format));
+            foreach (BackupEntry entry in Existing(place, id)?.Entries ?? [])
             {
-                parsed.InvocationConfiguration.Output.WriteLine(
-                    Common.IsJson(parsed, format) ? Json(entry).ToJsonString() : Text(entry));
+                output.WriteLine(asJson ? Json(entry).ToJsonString() : Text(entry));
             }
 
-            return (int)ExitCode.Ok;
+            using IBackupStore store = places.Open(parsed, place);
+            IEnumerable<StoredBackup> backups = await FindAsync(store, id, stop);
+            bool isGood = await ClusterBackupListing.ListAsync(store, backups, asJson, output, stop);
+            return (int)(isGood ? ExitCode.Ok : ExitCode.Integrity);
         });
         return verb;
     }
 
     private static Verb Verify()
     {
-        var path = new Argument<string>("directory") { Description = "The backup directory." };
+        var path = new Argument<string>("directory") { Description = "The place that holds the backups." };
+        Option<string?> only = ChosenBackup.IdOption("all backups");
+        var places = new PlaceOptions();
         var verb = new Verb(
             "verify",
             "Read every backup in full and verify its checksums. Exit code 12 if a file is damaged or missing.",
             "quorate backup verify ./backups")
         {
-            path,
+            path, only,
         };
-        verb.SetAction(parsed =>
+        foreach (Option option in places.Options) { verb.Add(option); }
+        verb.SetAction(async (parsed, stop) =>
         {
-            BackupDirectory directory = Existing(parsed.GetValue(path)!);
-            bool isWhole = true;
-            foreach (BackupEntry entry in directory.Entries)
+            (string place, string? id) = ChosenBackup.Locate(parsed.GetValue(path)!, parsed.GetValue(only));
+            InvocationConfiguration console = parsed.InvocationConfiguration;
+            bool isGood = Existing(place, id) is not { } directory || Verify(directory, console.Output);
+            using IBackupStore store = places.Open(parsed, place);
+            IReadOnlyList<StoredBackup> backups = await FindAsync(store, id, stop);
+            isGood &= await ClusterBackupListing.VerifyAsync(store, backups, console.Output, console.Error, stop);
+            if ((backups.Count > 0 || PlaceOptions.IsRemote(place)) && !backups.Any(static one => one.IsComplete))
             {
-                try
-                {
-                    directory.Verify(entry);
-                    parsed.InvocationConfiguration.Output.WriteLine($"{entry.Name} good");
-                }
-                catch (CorruptFileException e)
-                {
-                    isWhole = false;
-                    parsed.InvocationConfiguration.Output.WriteLine($"{entry.Name} damaged: {e.Message}");
-                }
+                throw new CliException(ExitCode.Precondition, $"{store.Place} has no complete backup.");
             }
 
-            return (int)(isWhole ? ExitCode.Ok : ExitCode.Integrity);
+            return (int)(isGood ? ExitCode.Ok : ExitCode.Integrity);
         });
         return verb;
     }
 
-    private static BackupDirectory Existing(string path) => Directory.Exists(path)
-        ? BackupDirectory.Read(path)
-        : throw new CliException(ExitCode.Precondition, $"there is no directory {path}");
+    private static bool Verify(BackupDirectory directory, TextWriter output)
+    {
+        bool isGood = true;
+        foreach (BackupEntry entry in directory.Entries)
+        {
+            try
+            {
+                directory.Verify(entry);
+                output.WriteLine($"{entry.Name} good");
+            }
+            catch (CorruptFileException e)
+            {
+                isGood = false;
+                output.WriteLine($"{entry.Name} damaged: {e.Message}");
+            }
+        }
+
+        return isGood;
+    }
+
+    private static async Task<IReadOnlyList<StoredBackup>> FindAsync(
+        IBackupStore store, string? id, CancellationToken stop) =>
+        id is null ? await BackupShelf.ListAsync(store, stop) : [new(id, default, IsComplete: true, [])];
+
+    private static Option<string?> To() => new("--to")
+    {
+        Description = "The place for the backups. A directory is created if it does not exist.",
+        HelpName = "directory",
+    };
+
+    private static string PlaceOf(ParseResult parsed, Option<string?> to) =>
+        parsed.GetValue(to) is { Length: > 0 } place
+            ? place
+            : throw new CliException(ExitCode.Usage, "--to is missing; give the backup directory.");
+
+    // The backups of one keyspace in a place; null if it is remote, or if a cluster backup was named.
+    private static BackupDirectory? Existing(string place, string? id) =>
+        PlaceOptions.IsRemote(place) || id is not null ? null
+        : Directory.Exists(place) ? BackupDirectory.Read(place)
+        : throw new CliException(ExitCode.Precondition, $"there is no directory {place}");
 
     private static TimeSpan Pause(string text) =>
         DurationText.TryParse(text, out TimeSpan pause) && pause is { TotalMilliseconds: >= 100, TotalDays: <= 365 }
@@ -145,8 +295,6 @@ internal static class BackupCommand
             : throw new CliException(
                 ExitCode.Usage,
                 $"--every is '{text}'; it must be a duration from 100ms to 365d, such as 10m or 1h30m.");
-
-    private static void Print(TextWriter output, BackupEntry entry) => output.WriteLine(Text(entry));
 
     private static string Text(BackupEntry entry)
     {

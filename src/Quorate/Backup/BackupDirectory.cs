@@ -43,6 +43,9 @@ internal sealed class BackupDirectory
     /// <summary>The directory's files.</summary>
     public RealFileSystem Files => _files;
 
+    /// <summary>True if a path is a directory with the backups of one keyspace.</summary>
+    public static bool IsAt(string path) => File.Exists(Path.Combine(path, CatalogueName));
+
     /// <summary>Reads the catalogue; a directory without one has no backups.</summary>
     /// <exception cref="CorruptFileException">The catalogue is damaged. Nothing is changed then, ever.</exception>
     public static BackupDirectory Read(string path)

@@ -20,13 +20,12 @@ internal sealed class DumpFile : IDisposable
 {
     private const int BlockBytes = 512;
 
-    private readonly FileStream _file;
+    private readonly Stream _file;
 
-    private DumpFile(FileStream file, long dumpBytes, string path)
+    private DumpFile(Stream file, Func<Span<byte>, int> read, string path)
     {
         _file = file;
-        file.Position = 0;
-        Dump = new DumpReader(new BufferedStream(new Part(file, dumpBytes), 256 * 1024), path);
+        Dump = new DumpReader(new BufferedStream(new CallbackStream(read), 256 * 1024), path);
     }
 
     /// <summary>What is in it, from the first record on.</summary>
@@ -47,7 +46,7 @@ internal sealed class DumpFile : IDisposable
             long dumpBytes = hasHash ? file.Length - SHA256.HashSizeInBytes : file.Length;
             if (!hasHash && !skipHash) { throw new CorruptFileException(path, file.Length, "snapshot missing hash but --skip-hash-check=false"); }
             if (hasHash && !skipHash) { CheckHash(file, dumpBytes, path); }
-            return new DumpFile(file, dumpBytes, path);
+            return new DumpFile(file, Start(file, dumpBytes), path);
         }
         catch
         {
@@ -56,25 +55,72 @@ internal sealed class DumpFile : IDisposable
         }
     }
 
+    /// <summary>Opens a file of a cluster backup. Its SHA-256 is compared when the dump's last byte is read.</summary>
+    /// <param name="file">The content. This object disposes of it.</param>
+    /// <param name="expected">What the manifest says of it.</param>
+    /// <param name="path">The file, for messages.</param>
+    /// <param name="progress">Gets the number of bytes read so far.</param>
+    /// <exception cref="CorruptFileException">It is no dump.</exception>
+    public static DumpFile Open(Stream file, BackupFile expected, string path, Action<long> progress)
+    {
+        var sha = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        long dumpBytes = expected.Bytes - SHA256.HashSizeInBytes;
+        long position = 0;
+        try
+        {
+            return new DumpFile(file, Read, path);
+        }
+        catch
+        {
+            file.Dispose();
+            throw;
+        }
+
+        int Read(Span<byte> buffer)
+        {
+            if (position == dumpBytes) { return 0; }
+            int count = file.Read(buffer[..(int)Math.Min(buffer.Length, dumpBytes - position)]);
+            sha.AppendData(buffer[..count]);
+            progress(position += count);
+            if (position < dumpBytes) { return count; }
+
+            // One more byte than the trailing hash, so that a file that is too long is detected.
+            Span<byte> rest = stackalloc byte[SHA256.HashSizeInBytes + 1];
+            sha.AppendData(rest[..file.ReadAtLeast(rest, rest.Length, throwOnEndOfStream: false)]);
+            using (sha)
+            {
+                return Convert.ToHexStringLower(sha.GetHashAndReset()) == expected.Sha256
+                    ? count
+                    : throw new CorruptFileException(path, 0, "its SHA-256 does not match the manifest");
+            }
+        }
+    }
+
     /// <summary>Reads all of a file and checks it.</summary>
     public static DumpSummary Verify(string path, bool skipHash = false)
     {
         using DumpFile file = Open(path, skipHash);
+        return file.ReadToEnd();
+    }
+
+    /// <summary>Reads and checks all of a dump that was just opened.</summary>
+    public DumpSummary ReadToEnd()
+    {
         List<DumpHeader> groups = [];
         do
         {
-            groups.Add(file.Dump.Header);
-            while (file.Dump.MoveNext()) { }
+            groups.Add(Dump.Header);
+            while (Dump.MoveNext()) { }
         }
-        while (file.Dump.NextGroup());
-        return new(groups[0], file.Dump.Records) { Groups = groups.Count > 1 ? [.. groups] : [] };
+        while (Dump.NextGroup());
+        return new(groups[0], Dump.Records) { Groups = groups.Count > 1 ? [.. groups] : [] };
     }
 
     public void Dispose() => _file.Dispose();
 
     private static void CheckHash(FileStream file, long dumpBytes, string path)
     {
-        byte[] found = SHA256.HashData(new Part(file, dumpBytes));
+        byte[] found = SHA256.HashData(new CallbackStream(Start(file, dumpBytes)));
         byte[] expected = new byte[SHA256.HashSizeInBytes];
         file.Position = dumpBytes;
         file.ReadExactly(expected);
@@ -85,50 +131,10 @@ internal sealed class DumpFile : IDisposable
         }
     }
 
-    /// <summary>The first bytes of a file, from its start.</summary>
-    private sealed class Part : Stream
+    // Reads the first bytes of a file, from its start.
+    private static Func<Span<byte>, int> Start(FileStream file, long bytes)
     {
-        private readonly FileStream _file;
-        private long _left;
-
-        public Part(FileStream file, long bytes)
-        {
-            _file = file;
-            _left = bytes;
-            file.Position = 0;
-        }
-
-        public override bool CanRead => true;
-
-        public override bool CanSeek => false;
-
-        public override bool CanWrite => false;
-
-        public override long Length => throw new NotSupportedException();
-
-        public override long Position
-        {
-            get => throw new NotSupportedException();
-            set => throw new NotSupportedException();
-        }
-
-        public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
-
-        public override int Read(Span<byte> buffer)
-        {
-            int read = _file.Read(buffer[..(int)Math.Min(buffer.Length, _left)]);
-            _left -= read;
-            return read;
-        }
-
-        public override void Flush()
-        {
-        }
-
-        public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-        public override void SetLength(long value) => throw new NotSupportedException();
-
-        public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
+        file.Position = 0;
+        return buffer => file.Read(buffer[..(int)Math.Min(buffer.Length, bytes - file.Position)]);
     }
 }

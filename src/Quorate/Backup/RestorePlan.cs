@@ -26,6 +26,37 @@ internal abstract record RestorePlan(long Revision, long Compacted)
         : File.Exists(source) && EtcdSnapshotFile.Claims(source) ? EtcdRestorePlan.Of(source, revision, skipHash)
         : OfFile(source, revision, skipHash, catalog);
 
+    /// <summary>Plans the restore of one full dump.</summary>
+    /// <param name="name">The dump, for messages.</param>
+    /// <param name="found">The result of its verification.</param>
+    /// <param name="revision">0: the newest.</param>
+    /// <param name="open">Opens it again.</param>
+    /// <param name="catalog">The kinds of keyspace.</param>
+    /// <exception cref="CliException">The dump does not have that revision.</exception>
+    public static RestorePlan OfDump(
+        string name, DumpSummary found, long revision, Func<DumpFile> open, Catalog catalog)
+    {
+        DumpHeader header = found.Header;
+        if (header.IsIncrement)
+        {
+            throw new CliException(
+                ExitCode.Precondition,
+                $"{name} has only the changes after revision {header.Since}; give the backup directory instead.");
+        }
+
+        if (revision == 0) { revision = header.Revision; }
+        Demand(name, First(header), header.Revision, revision);
+        return new DumpRestorePlan([open], revision, Math.Min(header.Compacted, revision))
+        {
+            Kind = KindOf(catalog, name, header),
+            Clock = header.Clock,
+            Groups = found.Groups,
+            Newest = header,
+            Replicas = header.Replicas,
+            QuotaBytes = header.QuotaBytes,
+        };
+    }
+
     /// <summary>Adds everything to a store, but its revisions.</summary>
     /// <param name="import">Passes over what is later than <see cref="Revision"/>.</param>
     /// <param name="pause">Called after each record.</param>
@@ -42,6 +73,15 @@ internal abstract record RestorePlan(long Revision, long Compacted)
 
     /// <summary>As <see cref="DumpHeader.Clock"/>.</summary>
     public long Clock { get; init; }
+
+    /// <summary>The keyspace's replication factor; 0 for all members, or if the source does not record it.</summary>
+    public int Replicas { get; init; }
+
+    /// <summary>The keyspace's quota; 0 for none, or if the source does not record it.</summary>
+    public long QuotaBytes { get; init; }
+
+    /// <summary>True if the source records that the keyspace had a change topic.</summary>
+    public bool Changes { get; init; }
 
     /// <summary>The cluster whose incremental backups go on where the source is; null: none's.</summary>
     public ulong? Continued { get; init; }
@@ -63,27 +103,8 @@ internal abstract record RestorePlan(long Revision, long Compacted)
         throw new CliException(ExitCode.Precondition, $"{source} has revisions {first} to {last}, and not {revision}.");
     }
 
-    private static DumpRestorePlan OfFile(string path, long revision, bool skipHash, Catalog catalog)
-    {
-        DumpSummary found = DumpFile.Verify(path, skipHash);
-        DumpHeader header = found.Header;
-        if (header.IsIncrement)
-        {
-            throw new CliException(
-                ExitCode.Precondition,
-                $"{path} has only the changes after revision {header.Since}; give the backup directory instead.");
-        }
-
-        if (revision == 0) { revision = header.Revision; }
-        Demand(path, First(header), header.Revision, revision);
-        return new DumpRestorePlan([path], revision, Math.Min(header.Compacted, revision), skipHash)
-        {
-            Kind = KindOf(catalog, path, header),
-            Clock = header.Clock,
-            Groups = found.Groups,
-            Newest = header,
-        };
-    }
+    private static RestorePlan OfFile(string path, long revision, bool skipHash, Catalog catalog) =>
+        OfDump(path, DumpFile.Verify(path, skipHash), revision, () => DumpFile.Open(path, skipHash), catalog);
 
     private static (string Directory, int Origin)? OriginIn(string source) =>
         !File.Exists(source) && source.LastIndexOf('@') is > 0 and int at && Directory.Exists(source[..at])
@@ -114,8 +135,8 @@ internal abstract record RestorePlan(long Revision, long Compacted)
             ImmutableArray<DumpHeader> groups = [];
             foreach (BackupEntry entry in chain) { groups = directory.Verify(entry).Groups; }
             var plan = new DumpRestorePlan(
-                [.. chain.Select(entry => directory.PathOf(entry))], revision,
-                chain.Select(entry => entry.Header.Compacted).Where(compacted => compacted <= revision).Max(), SkipHash: false);
+                [.. chain.Select(entry => (Func<DumpFile>)(() => DumpFile.Open(directory.PathOf(entry))))], revision,
+                chain.Select(entry => entry.Header.Compacted).Where(compacted => compacted <= revision).Max());
             return plan with
             {
                 Continued = entries[^1].Header.Cluster,
@@ -123,6 +144,8 @@ internal abstract record RestorePlan(long Revision, long Compacted)
                 Clock = entries[last].Header.Clock,
                 Groups = groups,
                 Newest = entries[last].Header,
+                Replicas = entries[last].Header.Replicas,
+                QuotaBytes = entries[last].Header.QuotaBytes,
                 IsOneOfSeveral = entries.Length < directory.Entries.Length,
             };
         }
@@ -145,11 +168,10 @@ internal abstract record RestorePlan(long Revision, long Compacted)
 }
 
 /// <summary>From dumps of Quorate.</summary>
-/// <param name="Files">A dump of everything, and perhaps the increments that follow it. Each was read and is whole.</param>
+/// <param name="Files">Open a full dump and the increments that follow it. Each has been verified.</param>
 /// <param name="Revision">Where to stop.</param>
 /// <param name="Compacted">History before this revision is not there; -1: all is.</param>
-/// <param name="SkipHash">Whether the SHA-256 behind a dump may be missing or wrong.</param>
-internal sealed record DumpRestorePlan(ImmutableArray<string> Files, long Revision, long Compacted, bool SkipHash)
+internal sealed record DumpRestorePlan(ImmutableArray<Func<DumpFile>> Files, long Revision, long Compacted)
     : RestorePlan(Revision, Compacted)
 {
     /// <inheritdoc/>
@@ -157,13 +179,13 @@ internal sealed record DumpRestorePlan(ImmutableArray<string> Files, long Revisi
     {
         for (int i = 0; i < Files.Length; i++)
         {
-            using DumpFile file = DumpFile.Open(Files[i], SkipHash);
+            using DumpFile file = Files[i]();
             import.AddDump(file.Dump, withState: i == Files.Length - 1, pause);
         }
     }
 
     /// <inheritdoc/>
-    public override DumpFile OpenGroups() => DumpFile.Open(Files[^1], SkipHash); // Of such a keyspace each dump has everything.
+    public override DumpFile OpenGroups() => Files[^1](); // Of such a keyspace each dump has everything.
 }
 
 /// <summary>Of nothing: a keyspace as it is when it was just made.</summary>

@@ -77,6 +77,10 @@ internal sealed class EndpointsOption : Option<string>
             $"--keyspace is '{name}'; a keyspace name has 1 to {KeyspaceRules.MaxNameLength} characters (a-z, 0-9, "
             + "'.', '-' and '_') and starts with a letter or digit.");
 
+    /// <summary>True if the command line itself has <c>--keyspace</c>.</summary>
+    public bool NamesKeyspace(ParseResult parsed) =>
+        _keyspace is not null && parsed.GetResult(_keyspace) is { Implicit: false };
+
     /// <summary>True if anything of TLS was asked for.</summary>
     public bool HasTls(ParseResult parsed) =>
         parsed.GetValue(_cacert) is not null || parsed.GetValue(_cert) is not null || parsed.GetValue(_key) is not null || parsed.GetValue(_skipVerify);

@@ -124,7 +124,8 @@ internal static class KeyspaceCommand
             + "members first.");
     }
 
-    private static int CopiesOf(ParseResult parsed, Option<string> copies) => parsed.GetValue(copies) switch
+    /// <summary>Reads a replication factor; 0 stands for all members.</summary>
+    public static int CopiesOf(ParseResult parsed, Option<string> copies) => parsed.GetValue(copies) switch
     {
         null or "all" => 0,
         ['1' or '3' or '5' or '7'] text => text[0] - '0',

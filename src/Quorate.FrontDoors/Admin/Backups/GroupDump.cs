@@ -30,7 +30,9 @@ internal static class GroupDump
             Clock = kind.Id == Catalog.KeyValue.Id ? 0 : ShardClock.Read(view),
             Group = group,
         };
-        if (shard != ShardId.First && node.Keyspaces.Find(shard) is { } own) { header = header.Named(own.Name); }
+        Keyspace? own = shard == ShardId.First ? null : node.Keyspaces.Find(shard);
+        header = header.WithSettings(node.CopiesOf(own?.PlacedShards.First() ?? shard), own?.QuotaBytes ?? 0);
+        if (own is not null) { header = header.Named(own.Name); }
 
         // Keys that went to another group meanwhile would be in neither.
         if (group != default && kind.Slots?.SlotsOf(view) is { } slots && slots != group.Slots) { return (header, EtcdErrors.KeyspaceGroupsChange); }

@@ -1,0 +1,131 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.Storage.Wal;
+
+namespace Quorate.Replication;
+
+/// <summary>What a stopped node holds of a shard.</summary>
+/// <param name="Unconfirmed">The applied entries that the node did not know to be committed.</param>
+/// <param name="HasLeft">True if the replica had been removed from its shard, so that its state may be old.</param>
+public readonly record struct StoppedReplica(ulong Unconfirmed, bool HasLeft);
+
+/// <summary>
+/// The state of a stopped node after every entry in its log. That includes the entries that the node did not know to be
+/// committed, because a follower learns of a commit only after the client has. Nothing is proposed or sent.
+/// </summary>
+public sealed class StoppedNode : IDisposable
+{
+    private readonly Host _host;
+    private readonly NodeCore _node;
+    private readonly SortedDictionary<ShardId, StoppedReplica> _replicas = [];
+
+    private StoppedNode(Host host, NodeCore node) => (_host, _node) = (host, node);
+
+    /// <summary>The keyspaces and their placement, as far as the node knew them.</summary>
+    public ShardMap Map => _node.Map;
+
+    /// <summary>Reads the log, and applies it to a copy of the replicas.</summary>
+    /// <param name="directory">The data directory. It is only read.</param>
+    /// <param name="copy">A copy of its shards and of its file "peers". Tables and value files are only read.</param>
+    /// <param name="config">The node's ids and state machines.</param>
+    /// <param name="newFiber">Creates the fiber for a long command.</param>
+    /// <param name="applying">Is called before each slice of a shard's log. It may throw to give up.</param>
+    /// <exception cref="CorruptFileException">The log is damaged, or a table that an entry needs.</exception>
+    public static StoppedNode Open(
+        IFileSystem directory, IFileSystem copy, NodeConfig config, Func<Action, IFiber> newFiber,
+        Action<ShardId> applying)
+    {
+        ReplicaStore.CheckHasLog(directory, NodeCore.WalDirectory);
+        WalRecovery log = WriteAheadLog.Read(directory, NodeCore.WalDirectory);
+        ImmutableArray<RecoveredShard> committed =
+        [
+            .. log.Shards.Select(static shard => shard.Entries is [.., var last]
+                ? shard with { HardState = shard.HardState with { Commit = last.Index } }
+                : shard),
+        ];
+        var known = log.Shards.ToDictionary(static shard => shard.Shard, static shard => shard.HardState.Commit);
+        var host = new Host(newFiber);
+        var stopped = new StoppedNode(host, NodeCore.OpenStopped(copy, config, host, log with { Shards = committed }));
+        try
+        {
+            foreach (ShardId shard in stopped._node.Shards)
+            {
+                stopped.Replay(stopped._node.FindAny(shard)!, known.GetValueOrDefault(shard), applying);
+            }
+        }
+        catch
+        {
+            stopped.Dispose();
+            throw;
+        }
+
+        return stopped;
+    }
+
+    /// <summary>What the node holds of a shard; null if it has no replica, or a damaged or unfilled one.</summary>
+    public StoppedReplica? Find(ShardId shard) => _replicas.TryGetValue(shard, out StoppedReplica held) ? held : null;
+
+    /// <summary>Opens the state of a shard that <see cref="Find"/> has found.</summary>
+    public IReadView OpenView(ShardId shard) => _node.FindAny(shard)!.Engine.OpenReadView();
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        // A job holds its files open until it is completed. After this failure, a replica starts no other job.
+        var failure = new DiskException(DiskFault.InUse, "run", "a job", "the node is closing");
+        foreach (NodeJob job in _host.Jobs.ToArray()) { _node.JobDone(job, failure); }
+        _host.Jobs.Clear();
+        _node.Dispose();
+    }
+
+    private void Replay(Replica replica, LogIndex knownCommit, Action<ShardId> applying)
+    {
+        LogIndex confirmed = LogIndex.Max(knownCommit, replica.Applied);
+        for (_node.CollectNow(replica); replica.HasCommitted; _node.CollectNow(replica))
+        {
+            applying(replica.Shard);
+            replica.ApplySlice(_node.Config.SliceBytes);
+            RunJobs(withMerges: replica.IsUnfinished);
+        }
+
+        if (replica.IsBlank || replica.IsHalted || replica.Membership.Voters.IsEmpty) { return; }
+        ulong unconfirmed = replica.Applied.Value - Math.Min(confirmed.Value, replica.Applied.Value);
+        _replicas[replica.Shard] = new(unconfirmed, replica.IsTombstoned);
+    }
+
+    // Flushes bound the memory. Merges could rewrite the whole store, so they run only if a long command may need them.
+    private void RunJobs(bool withMerges)
+    {
+        while (_host.Jobs.Find(job => withMerges || !job.IsMerge) is { } job)
+        {
+            job.Run();
+            _host.Jobs.Remove(job);
+            _node.JobDone(job, failure: null);
+        }
+    }
+
+    private sealed class Host(Func<Action, IFiber> newFiber) : INodeHost
+    {
+        public List<NodeJob> Jobs { get; } = [];
+
+        public void Run(NodeJob job) => Jobs.Add(job);
+
+        public IFiber NewFiber(Action work) => newFiber(work);
+
+        public void Send(NodeId to, ReadOnlyMemory<byte> frame)
+        {
+        }
+
+        public void Persist(WalBatch batch)
+        {
+        }
+
+        public void Report(NodeEvent change)
+        {
+        }
+
+        public void Published(ShardId shard)
+        {
+        }
+    }
+}

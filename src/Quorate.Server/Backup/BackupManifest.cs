@@ -1,0 +1,113 @@
+using System.Collections.Immutable;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using Quorate.Core;
+using Quorate.StateMachines.Cluster;
+
+namespace Quorate.Backup;
+
+/// <summary>The length and checksum of a file of a backup.</summary>
+/// <param name="Bytes">Its length.</param>
+/// <param name="Sha256">The SHA-256 of the whole file, in hexadecimal.</param>
+internal sealed record BackupFile(long Bytes, string Sha256);
+
+/// <summary>A keyspace in a backup.</summary>
+/// <param name="Settings">Its name and settings.</param>
+/// <param name="Shards">The number of its shards.</param>
+/// <param name="Revision">The revision or log entry of its first shard.</param>
+/// <param name="File">Its dump.</param>
+internal sealed record KeyspaceBackup(KeyspaceSettings Settings, int Shards, long Revision, BackupFile File);
+
+/// <summary>Describes a complete backup of a cluster. Backups.md has the format.</summary>
+/// <param name="Format">The version of the format.</param>
+/// <param name="Id">The name of the backup's folder.</param>
+/// <param name="Cluster">The id of the cluster, as 16 hexadecimal digits.</param>
+/// <param name="Program">The program that wrote the backup.</param>
+/// <param name="Origin"><see cref="Manual"/>, <see cref="Scheduled"/> or <see cref="Exported"/>.</param>
+/// <param name="Started">When the backup started, in UTC.</param>
+/// <param name="Finished">When its last dump was stored, in UTC.</param>
+/// <param name="Notes">Sentences that the operator must read before relying on the backup.</param>
+/// <param name="Keyspaces">The keyspaces.</param>
+internal sealed record BackupManifest(
+    int Format, string Id, string Cluster, string Program, string Origin, DateTime Started, DateTime Finished,
+    ImmutableArray<string> Notes, ImmutableArray<KeyspaceBackup> Keyspaces)
+{
+    /// <summary>The origin of a backup that a command took.</summary>
+    public const string Manual = "manual";
+
+    /// <summary>The origin of a backup that the cluster took on its schedule.</summary>
+    public const string Scheduled = "schedule";
+
+    /// <summary>The origin of a backup that was read from the directory of a stopped member.</summary>
+    public const string Exported = "export";
+
+    /// <summary>The format that this version reads and writes.</summary>
+    public const int CurrentFormat = 1;
+
+    private const int HashDigits = 2 * SHA256.HashSizeInBytes;
+
+    /// <summary>The total length of the backup's files, without the manifest.</summary>
+    [JsonIgnore]
+    public long Bytes => Keyspaces.Sum(static keyspace => keyspace.File.Bytes);
+
+    private static ReadOnlySpan<byte> BeforeHash => ",\n  \"sha256\": \""u8;
+
+    private static ReadOnlySpan<byte> AfterHash => "\"\n}\n"u8;
+
+    /// <summary>Reads what <see cref="Encode"/> wrote.</summary>
+    /// <param name="bytes">The content of the file.</param>
+    /// <param name="path">The file, for messages.</param>
+    /// <exception cref="CorruptFileException">It is damaged, or has an unknown format.</exception>
+    public static BackupManifest Decode(ReadOnlySpan<byte> bytes, string path)
+    {
+        int length = bytes.Length - BeforeHash.Length - HashDigits - AfterHash.Length;
+        if (length < 0 || !bytes[length..].SequenceEqual(EndOf(bytes[..length])))
+        {
+            throw new CorruptFileException(path, Math.Max(0, length), "the checksum does not match");
+        }
+
+        try
+        {
+            var reader = new Utf8JsonReader(bytes);
+            JsonElement json = JsonElement.ParseValue(ref reader);
+            if (json.TryGetProperty("format", out JsonElement format) && format.GetRawText() != "1")
+            {
+                throw new CorruptFileException(path, 0, "it has a newer format than this version reads");
+            }
+
+            return json.Deserialize(ManifestJson.Default.BackupManifest) is { } manifest && manifest.IsValid()
+                ? manifest
+                : throw new CorruptFileException(path, 0, "it lists an invalid keyspace");
+        }
+        catch (JsonException e)
+        {
+            throw new CorruptFileException(path, 0, e.Message);
+        }
+    }
+
+    /// <summary>Writes a JSON object whose last property is the SHA-256 of all text before it.</summary>
+    public byte[] Encode()
+    {
+        byte[] json = JsonSerializer.SerializeToUtf8Bytes(this, ManifestJson.Default.BackupManifest);
+        ReadOnlySpan<byte> open = json.AsSpan(0, json.Length - "\n}".Length);
+        return [.. open, .. EndOf(open)];
+    }
+
+    private static byte[] EndOf(ReadOnlySpan<byte> open) =>
+        [.. BeforeHash, .. Encoding.ASCII.GetBytes(Convert.ToHexStringLower(SHA256.HashData(open))), .. AfterHash];
+
+    // File names are derived from the names of keyspaces, so those must not lead out of the backup's folder.
+    private bool IsValid() =>
+        Keyspaces.All(static keyspace => keyspace is { Shards: > 0, File.Bytes: > SHA256.HashSizeInBytes }
+            && keyspace.Settings is { QuotaBytes: >= 0 } settings && KeyspaceRules.IsName(settings.Name)
+            && KeyspaceRules.IsNumberOfCopies(settings.Replicas))
+        && Keyspaces.DistinctBy(static keyspace => keyspace.Settings.Name).Count() == Keyspaces.Length;
+}
+
+[JsonSerializable(typeof(BackupManifest))]
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower, WriteIndented = true, NewLine = "\n",
+    RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
+internal sealed partial class ManifestJson : JsonSerializerContext;

@@ -1,0 +1,110 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Security.Cryptography;
+using Quorate.Core;
+
+namespace Quorate.Backup;
+
+/// <summary>A backup's folder in a store.</summary>
+/// <param name="Id">The name of the folder.</param>
+/// <param name="Started">When the backup started, in UTC, to the second.</param>
+/// <param name="IsComplete">False if it has no manifest: it is still being written, or a crash interrupted it.</param>
+/// <param name="Files">The names of its files in the store.</param>
+internal sealed record StoredBackup(string Id, DateTime Started, bool IsComplete, ImmutableArray<string> Files);
+
+/// <summary>Names, lists and deletes the cluster backups of a store.</summary>
+internal static class BackupShelf
+{
+    private const string TimeFormat = "yyyyMMdd'T'HHmmss'Z-'";
+    private const int TimeLength = 17;
+
+    // Several times the manifest of a cluster with the maximum number of keyspaces.
+    private const int MaxManifestBytes = 32 * 1024 * 1024;
+
+    /// <summary>Creates the id of a backup that starts now. Ids sort by time.</summary>
+    /// <param name="label">Ends the id: a-z, 0-9 and '-'. Default: the milliseconds and a random number.</param>
+    public static string NewId(string? label = null)
+    {
+        DateTime now = DateTime.UtcNow;
+        label ??= now.ToString("fff", CultureInfo.InvariantCulture)
+            + RandomNumberGenerator.GetHexString(5, lowercase: true);
+        return now.ToString(TimeFormat, CultureInfo.InvariantCulture) + label;
+    }
+
+    /// <summary>When the backup with an id started; null if the text is no id.</summary>
+    public static DateTime? StartOf(string id) =>
+        id.Length > TimeLength
+        && id[TimeLength..].All(static c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c == '-')
+        && DateTime.TryParseExact(
+            id.AsSpan(0, TimeLength), TimeFormat, CultureInfo.InvariantCulture,
+            DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal, out DateTime started)
+            ? started
+            : null;
+
+    /// <summary>The name of a backup's manifest.</summary>
+    public static string ManifestOf(string id) => $"{id}/manifest.json";
+
+    /// <summary>The name of a keyspace's dump.</summary>
+    public static string DumpOf(string id, string keyspace) => $"{id}/keyspace-{keyspace}.dump";
+
+    /// <summary>A file of a store, for messages.</summary>
+    public static string PathOf(IBackupStore store, string name) => $"{store.Place.TrimEnd('/')}/{name}";
+
+    /// <summary>Lists the backups, oldest first, without reading a file.</summary>
+    public static async Task<IReadOnlyList<StoredBackup>> ListAsync(IBackupStore store, CancellationToken stop)
+    {
+        List<StoredBackup> backups = [];
+        IEnumerable<IGrouping<string, string>> folders = (await store.ListAsync(stop))
+            .Where(static name => name.Count(static c => c == '/') == 1)
+            .GroupBy(static name => name[..name.IndexOf('/', StringComparison.Ordinal)])
+            .OrderBy(static folder => folder.Key, StringComparer.Ordinal);
+        foreach (IGrouping<string, string> folder in folders)
+        {
+            if (StartOf(folder.Key) is not { } started) { continue; }
+            backups.Add(new(folder.Key, started, folder.Contains(ManifestOf(folder.Key)), [.. folder]));
+        }
+
+        return backups;
+    }
+
+    /// <summary>Reads the manifest of a complete backup.</summary>
+    /// <exception cref="CorruptFileException">The manifest is damaged or missing.</exception>
+    public static async Task<BackupManifest> ReadAsync(IBackupStore store, string id, CancellationToken stop)
+    {
+        string path = PathOf(store, ManifestOf(id));
+        await using Stream file = await OpenAsync(store, ManifestOf(id), stop);
+        using var content = new MemoryStream();
+        byte[] buffer = new byte[16 * 1024];
+        for (int count; (count = await file.ReadAsync(buffer, stop)) > 0;)
+        {
+            content.Write(buffer, 0, count);
+            if (content.Length > MaxManifestBytes) { throw new CorruptFileException(path, 0, "it is too long"); }
+        }
+
+        return BackupManifest.Decode(content.ToArray(), path) with { Id = id }; // The folder may have been renamed.
+    }
+
+    /// <summary>Opens a file that a backup must have.</summary>
+    /// <exception cref="CorruptFileException">The file is missing.</exception>
+    public static async Task<Stream> OpenAsync(IBackupStore store, string name, CancellationToken stop)
+    {
+        try
+        {
+            return await store.OpenAsync(name, stop);
+        }
+        catch (FileNotFoundException)
+        {
+            throw new CorruptFileException(PathOf(store, name), 0, "it is missing");
+        }
+    }
+
+    /// <summary>Deletes a backup. The manifest goes first, so that a partly deleted backup is incomplete.</summary>
+    public static async Task DeleteAsync(IBackupStore store, StoredBackup backup, CancellationToken stop)
+    {
+        string manifest = ManifestOf(backup.Id);
+        foreach (string name in backup.Files.Remove(manifest).Prepend(manifest))
+        {
+            await store.DeleteAsync(name, stop);
+        }
+    }
+}

@@ -1,0 +1,178 @@
+using System.Globalization;
+using System.Security.Cryptography;
+using Quorate.StateMachines;
+
+namespace Quorate.Backup;
+
+/// <summary>How far a backup has come.</summary>
+/// <param name="Keyspace">The keyspace that is being written.</param>
+/// <param name="Number">Its position among the keyspaces, from 1.</param>
+/// <param name="Count">The number of keyspaces.</param>
+/// <param name="Bytes">The bytes written so far, of all keyspaces.</param>
+internal readonly record struct BackupProgress(string Keyspace, int Number, int Count, long Bytes);
+
+/// <summary>Writes one backup of a whole cluster.</summary>
+internal sealed class ClusterBackup
+{
+    // The pauses add up to half a minute, which outlasts an election and the restart of a member.
+    private const int MaxAttempts = 10;
+    private const int MaxHeaderBytes = 1024;
+
+    private readonly IBackupSource _source;
+    private readonly IBackupStore _store;
+    private readonly string _id;
+    private readonly List<string> _files = [];
+
+    private ClusterBackup(IBackupSource source, IBackupStore store, string id) =>
+        (_source, _store, _id) = (source, store, id);
+
+    /// <summary>Writes a backup. If that fails, no manifest exists, and the files written so far are deleted.</summary>
+    /// <param name="source">The cluster.</param>
+    /// <param name="store">The place.</param>
+    /// <param name="origin">As <see cref="BackupManifest.Origin"/>.</param>
+    /// <param name="progress">Is called for every piece, so it must be quick.</param>
+    /// <param name="stop">Cancels the backup.</param>
+    public static Task<BackupManifest> WriteAsync(
+        IBackupSource source, IBackupStore store, string origin, IProgress<BackupProgress>? progress,
+        CancellationToken stop) => WriteAsync(source, store, BackupShelf.NewId(), origin, progress, stop);
+
+    /// <summary>Writes a backup under an unused id from <see cref="BackupShelf.NewId"/>.</summary>
+    public static async Task<BackupManifest> WriteAsync(
+        IBackupSource source, IBackupStore store, string id, string origin, IProgress<BackupProgress>? progress,
+        CancellationToken stop)
+    {
+        var backup = new ClusterBackup(source, store, id);
+        try
+        {
+            return await backup.RunAsync(origin, progress, stop);
+        }
+        catch
+        {
+            await backup.DiscardAsync();
+            throw;
+        }
+    }
+
+    private async Task<BackupManifest> RunAsync(
+        string origin, IProgress<BackupProgress>? progress, CancellationToken stop)
+    {
+        DateTime started = DateTime.UtcNow;
+        ClusterContents contents = await _source.DescribeAsync(stop);
+        List<KeyspaceBackup> keyspaces = [];
+        List<string> notes = [.. contents.Notes];
+        long done = 0;
+        foreach ((int index, KeyspaceSettings keyspace) in contents.Keyspaces.Index())
+        {
+            void Report(long bytes) =>
+                progress?.Report(new(keyspace.Name, index + 1, contents.Keyspaces.Length, done + bytes));
+
+            if (await WriteKeyspaceAsync(contents.Cluster, keyspace, Report, stop) is { } written)
+            {
+                keyspaces.Add(written);
+                done += written.File.Bytes;
+            }
+            else { notes.Add($"Keyspace {keyspace.Name} was deleted during the backup, and is not included."); }
+        }
+
+        var manifest = new BackupManifest(
+            BackupManifest.CurrentFormat, _id, contents.Cluster.ToString("x16", CultureInfo.InvariantCulture),
+            $"quorate {BuildInfo.Version}", origin, started, DateTime.UtcNow, [.. notes], [.. keyspaces]);
+        await WriteFileAsync(BackupShelf.ManifestOf(_id), to => to.WriteAsync(manifest.Encode(), stop).AsTask(), stop);
+        return manifest;
+    }
+
+    // Returns null if the keyspace was deleted after the backup began.
+    private async Task<KeyspaceBackup?> WriteKeyspaceAsync(
+        ulong cluster, KeyspaceSettings keyspace, Action<long> report, CancellationToken stop)
+    {
+        for (int attempt = 0; ; attempt++)
+        {
+            try
+            {
+                report(0);
+                return await WriteDumpAsync(cluster, keyspace, attempt, report, stop);
+            }
+            catch (BackupInterruptedException e)
+            {
+                if (attempt + 1 == MaxAttempts)
+                {
+                    throw new BackupInterruptedException(
+                        $"Keyspace {keyspace.Name} could not be read in {MaxAttempts} attempts: {e.Message}", e);
+                }
+            }
+
+            await Task.Delay(Math.Min(5000, 250 << attempt), stop);
+            if (await FindAgainAsync(cluster, keyspace, stop) is not { } current) { return null; }
+            keyspace = current;
+        }
+    }
+
+    private async Task<KeyspaceSettings?> FindAgainAsync(
+        ulong cluster, KeyspaceSettings keyspace, CancellationToken stop)
+    {
+        try
+        {
+            ClusterContents now = await _source.DescribeAsync(stop);
+            return now.Cluster == cluster ? now.Keyspaces.FirstOrDefault(one => one.Name == keyspace.Name) : keyspace;
+        }
+        catch (BackupInterruptedException)
+        {
+            return keyspace; // The next attempt reports the failure if it lasts.
+        }
+    }
+
+    private async Task<KeyspaceBackup> WriteDumpAsync(
+        ulong cluster, KeyspaceSettings keyspace, int attempt, Action<long> report, CancellationToken stop)
+    {
+        KeyspaceBackup? written = null;
+        await WriteFileAsync(BackupShelf.DumpOf(_id, keyspace.Name), WriteContentAsync, stop);
+        return written!;
+
+        async Task WriteContentAsync(Stream file)
+        {
+            using var sha = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+            using var start = new MemoryStream();
+            long length = 0;
+            await using var dump = new CallbackStream((bytes, _) =>
+            {
+                stop.ThrowIfCancellationRequested();
+                start.Write(bytes.Span[..Math.Min(bytes.Length, MaxHeaderBytes - (int)start.Length)]);
+                sha.AppendData(bytes.Span);
+                length += bytes.Length;
+                report(length);
+                return file.WriteAsync(bytes, stop);
+            });
+            await _source.DumpAsync(keyspace, attempt, dump, stop);
+            await dump.WriteAsync(sha.GetCurrentHash(), stop); // The file is a snapshot, which ends in its SHA-256.
+            start.Position = 0;
+            DumpHeader header = new DumpReader(start, $"the dump of keyspace {keyspace.Name}").Header;
+            if (header.Cluster != cluster || header.Shard.Value != keyspace.Shard)
+            {
+                throw new BackupInterruptedException("the member sent another keyspace of the same name");
+            }
+
+            var summary = new BackupFile(length, Convert.ToHexStringLower(sha.GetCurrentHash()));
+            written = new(keyspace, Math.Max(1, header.Group.Count), header.Revision, summary);
+        }
+    }
+
+    // The name is noted first, because a write whose response was lost may have succeeded.
+    private Task WriteFileAsync(string name, Func<Stream, Task> write, CancellationToken stop)
+    {
+        _files.Add(name);
+        return _store.WriteAsync(name, write, stop);
+    }
+
+    private async Task DiscardAsync()
+    {
+        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(10));
+        try
+        {
+            foreach (string name in Enumerable.Reverse(_files)) { await _store.DeleteAsync(name, limit.Token); }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or OperationCanceledException)
+        {
+            // The caller reports the first failure. What remains is listed as an incomplete backup.
+        }
+    }
+}

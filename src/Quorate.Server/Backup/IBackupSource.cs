@@ -1,0 +1,42 @@
+using System.Collections.Immutable;
+
+namespace Quorate.Backup;
+
+/// <summary>Supplies the content of a cluster backup.</summary>
+internal interface IBackupSource
+{
+    /// <summary>Reads the current keyspaces. It is called again after a dump has failed.</summary>
+    /// <exception cref="BackupInterruptedException">Another attempt may succeed.</exception>
+    Task<ClusterContents> DescribeAsync(CancellationToken stop);
+
+    /// <summary>Writes the full dump of a keyspace, shard after shard, without a SHA-256 behind it.</summary>
+    /// <param name="keyspace">The keyspace.</param>
+    /// <param name="attempt">Counts from 0, so that the source can ask another member each time.</param>
+    /// <param name="to">Takes asynchronous writes only.</param>
+    /// <param name="stop">Cancels the dump.</param>
+    /// <exception cref="BackupInterruptedException">Another attempt may succeed, or the keyspace is gone.</exception>
+    Task DumpAsync(KeyspaceSettings keyspace, int attempt, Stream to, CancellationToken stop);
+}
+
+/// <summary>What the cluster, rather than the keyspace's own data, records about a keyspace.</summary>
+/// <param name="Name">Its name.</param>
+/// <param name="Kind">The name of its kind.</param>
+/// <param name="Shard">Its first shard, which distinguishes it from other keyspaces that had the same name.</param>
+/// <param name="Replicas">Its replication factor; 0 for all members.</param>
+/// <param name="QuotaBytes">Its quota; 0 for none.</param>
+/// <param name="Changes">True if its changes are published as a topic.</param>
+internal sealed record KeyspaceSettings(
+    string Name, string Kind, ulong Shard, int Replicas, long QuotaBytes, bool Changes);
+
+/// <summary>What a cluster contains, apart from the data of its keyspaces.</summary>
+/// <param name="Cluster">The id of the cluster.</param>
+/// <param name="Keyspaces">The keyspaces to back up.</param>
+internal sealed record ClusterContents(ulong Cluster, ImmutableArray<KeyspaceSettings> Keyspaces)
+{
+    /// <summary>Sentences that the operator must read before relying on the backup.</summary>
+    public ImmutableArray<string> Notes { get; init; } = [];
+}
+
+/// <summary>A source failed in a way that may pass, for example because a member stopped.</summary>
+internal sealed class BackupInterruptedException(string message, Exception? inner = null)
+    : IOException(message, inner);

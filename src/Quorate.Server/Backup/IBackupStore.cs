@@ -1,0 +1,27 @@
+namespace Quorate.Backup;
+
+/// <summary>
+/// A place that holds backups, such as a directory or a bucket. File names are relative and use '/'. Every failure is
+/// an <see cref="IOException"/> with a message for the operator.
+/// </summary>
+internal interface IBackupStore : IDisposable
+{
+    /// <summary>The place as the operator named it, without secrets.</summary>
+    string Place { get; }
+
+    /// <summary>Lists the files of the place and of its folders. A place that does not exist is empty.</summary>
+    Task<IReadOnlyList<string>> ListAsync(CancellationToken stop);
+
+    /// <summary>Opens a file for sequential reads, synchronous or asynchronous.</summary>
+    /// <exception cref="FileNotFoundException">The file does not exist.</exception>
+    Task<Stream> OpenAsync(string name, CancellationToken stop);
+
+    /// <summary>Writes a file of unknown length. It appears, durably, only if <paramref name="write"/> ends.</summary>
+    /// <param name="name">The name of the file.</param>
+    /// <param name="write">Writes the content asynchronously. If it throws, the store discards it and rethrows.</param>
+    /// <param name="stop">Cancels the write.</param>
+    Task WriteAsync(string name, Func<Stream, Task> write, CancellationToken stop);
+
+    /// <summary>Deletes a file, if it exists.</summary>
+    Task DeleteAsync(string name, CancellationToken stop);
+}

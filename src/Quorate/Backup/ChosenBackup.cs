@@ -1,0 +1,163 @@
+using System.CommandLine;
+using System.Security.Cryptography;
+using System.Text;
+using Quorate.Cli;
+using Quorate.Core;
+using Quorate.StateMachines;
+
+namespace Quorate.Backup;
+
+/// <summary>One cluster backup that a command reads. It owns its store.</summary>
+internal sealed class ChosenBackup(IBackupStore store, BackupManifest manifest) : IDisposable
+{
+    /// <summary>Describes the backup.</summary>
+    public BackupManifest Manifest => manifest;
+
+    /// <summary><c>--backup ID</c>.</summary>
+    public static Option<string?> IdOption(string byDefault) => new("--backup")
+    {
+        Description = $"The id of a cluster backup, as 'quorate backup list' prints it. Default: {byDefault}.",
+        HelpName = "id",
+    };
+
+    /// <summary>
+    /// Splits the path of a backup's own folder into its place and id. Any other path is returned with the given id.
+    /// </summary>
+    public static (string Place, string? Id) Locate(string path, string? id)
+    {
+        if (id is not null) { return (path, id); }
+        if (PlaceOptions.IsRemote(path))
+        {
+            string url = path.TrimEnd('/');
+            int slash = url.LastIndexOf('/');
+            return BackupShelf.StartOf(url[(slash + 1)..]) is null ? (path, null) : (url[..slash], url[(slash + 1)..]);
+        }
+
+        if (!File.Exists(BackupShelf.ManifestOf(path))) { return (path, null); }
+        string full = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
+        return Path.GetDirectoryName(full) is { } place ? (place, Path.GetFileName(full)) : (path, null);
+    }
+
+    /// <summary>Opens the backup that a command line names.</summary>
+    /// <returns>Null if the source is a file, or a directory without cluster backups.</returns>
+    /// <exception cref="CliException">There is no such backup, or the operator must choose one.</exception>
+    public static async Task<ChosenBackup?> OpenAsync(
+        ParseResult parsed, PlaceOptions places, string source, string? id, CancellationToken stop)
+    {
+        (string place, id) = Locate(source, id);
+        if (id is null && !PlaceOptions.IsRemote(place) && BackupDirectory.IsAt(place)) { return null; }
+        IBackupStore store = places.Open(parsed, place);
+        try
+        {
+            if (await ChooseAsync(store, id, stop) is { } manifest) { return new(store, manifest); }
+        }
+        catch
+        {
+            store.Dispose();
+            throw;
+        }
+
+        store.Dispose();
+        return null;
+    }
+
+    /// <summary>Finds a keyspace.</summary>
+    /// <exception cref="CliException">The backup does not have it.</exception>
+    public KeyspaceBackup Find(string keyspace) =>
+        manifest.Keyspaces.FirstOrDefault(one => one.Settings.Name == keyspace) ?? throw new CliException(
+            ExitCode.Precondition,
+            $"Backup {manifest.Id} has no keyspace {keyspace}. Nothing was restored. It has "
+            + $"{string.Join(", ", manifest.Keyspaces.Select(static one => one.Settings.Name))}. Choose an earlier "
+            + "backup with --backup if the keyspace had already been deleted.");
+
+    /// <summary>A number that identifies a keyspace of this backup, and is never 0.</summary>
+    public ulong IdentityOf(KeyspaceBackup keyspace) =>
+        BitConverter.ToUInt64(SHA256.HashData(Encoding.UTF8.GetBytes($"{manifest.Id} {keyspace.File.Sha256}"))) | 1;
+
+    /// <summary>Reads a keyspace's dump in full, and verifies all checksums.</summary>
+    /// <exception cref="CorruptFileException">The dump is damaged or missing.</exception>
+    public DumpSummary Verify(KeyspaceBackup keyspace, ProgressLine progress, CancellationToken stop)
+    {
+        using DumpFile file = Open(keyspace, "Verifying", progress, stop);
+        return file.ReadToEnd();
+    }
+
+    /// <summary>Verifies a keyspace's dump, and plans its restore.</summary>
+    /// <param name="keyspace">The keyspace.</param>
+    /// <param name="revision">The revision to restore; 0 for the newest.</param>
+    /// <param name="catalog">The kinds of keyspace.</param>
+    /// <param name="progress">Shows how much was read, now and during the restore.</param>
+    /// <param name="stop">Cancels the reads, now and during the restore.</param>
+    public RestorePlan Plan(
+        KeyspaceBackup keyspace, long revision, Catalog catalog, ProgressLine progress, CancellationToken stop) =>
+        RestorePlan.OfDump(
+            $"keyspace {keyspace.Settings.Name} of backup {manifest.Id}", Verify(keyspace, progress, stop), revision,
+            () => Open(keyspace, "Restoring", progress, stop), catalog) with
+        {
+            Replicas = keyspace.Settings.Replicas,
+            QuotaBytes = keyspace.Settings.QuotaBytes,
+            Changes = keyspace.Settings.Changes,
+        };
+
+    /// <inheritdoc/>
+    public void Dispose() => store.Dispose();
+
+    private static async Task<BackupManifest?> ChooseAsync(IBackupStore store, string? id, CancellationToken stop)
+    {
+        if (id is not null && !PlaceOptions.IsRemote(store.Place)
+            && File.Exists(Path.Combine(store.Place, BackupShelf.ManifestOf(id))))
+        {
+            return await BackupShelf.ReadAsync(store, id, stop); // The folder may have a name that is no id.
+        }
+
+        IReadOnlyList<StoredBackup> all = await BackupShelf.ListAsync(store, stop);
+        if (all.Count == 0 && id is null && !PlaceOptions.IsRemote(store.Place)) { return null; }
+        StoredBackup[] fitting = [.. all.Where(backup => backup.IsComplete && backup.Id == (id ?? backup.Id))];
+        if (fitting is not [.. var older, var newest])
+        {
+            throw new CliException(
+                ExitCode.Precondition,
+                $"{store.Place} has no complete backup{(id is null ? "" : $" with the id {id}")}. "
+                + $"'quorate backup list {store.Place}' lists its backups.");
+        }
+
+        BackupManifest chosen = await BackupShelf.ReadAsync(store, newest.Id, stop);
+        foreach (StoredBackup backup in older)
+        {
+            if (await IsOfAnotherClusterAsync(store, backup.Id, chosen.Cluster, stop))
+            {
+                throw new CliException(
+                    ExitCode.Precondition,
+                    $"{store.Place} has backups of several clusters. Nothing was restored. Choose one with --backup; "
+                    + $"'quorate backup list {store.Place}' lists them.");
+            }
+        }
+
+        return chosen;
+    }
+
+    private static async Task<bool> IsOfAnotherClusterAsync(
+        IBackupStore store, string id, string cluster, CancellationToken stop)
+    {
+        try
+        {
+            return (await BackupShelf.ReadAsync(store, id, stop)).Cluster != cluster;
+        }
+        catch (CorruptFileException)
+        {
+            return false; // A damaged older backup must not block the restore of a good one.
+        }
+    }
+
+    // The readers of dumps are synchronous. The command has a thread to spare for the wait.
+    private DumpFile Open(KeyspaceBackup keyspace, string action, ProgressLine progress, CancellationToken stop)
+    {
+        string name = BackupShelf.DumpOf(manifest.Id, keyspace.Settings.Name);
+        Stream file = BackupShelf.OpenAsync(store, name, stop).GetAwaiter().GetResult();
+        return DumpFile.Open(file, keyspace.File, BackupShelf.PathOf(store, name), bytes =>
+        {
+            stop.ThrowIfCancellationRequested();
+            progress.Show($"{action} {keyspace.Settings.Name}: {ProgressLine.Part(bytes, keyspace.File.Bytes)}");
+        });
+    }
+}

@@ -1,0 +1,144 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+using Quorate.Cli;
+using Quorate.Core;
+
+namespace Quorate.Backup;
+
+/// <summary>Prints, lists and verifies cluster backups.</summary>
+internal static class ClusterBackupListing
+{
+    /// <summary>Prints a backup that was just written.</summary>
+    public static void Print(BackupManifest backup, TextWriter output, TextWriter error)
+    {
+        Table.Write(
+            output,
+            [
+                ["KEYSPACE", "KIND", "SHARDS", "REPLICAS", "QUOTA", "CHANGES", "SIZE"],
+                .. backup.Keyspaces.Select(static keyspace => Row(keyspace)),
+            ]);
+        PrintNotes(backup, error);
+        output.WriteLine($"Backup {backup.Id} is complete: {Summary(backup)}.");
+    }
+
+    /// <summary>Prints what the operator must know before relying on a backup.</summary>
+    public static void PrintNotes(BackupManifest backup, TextWriter error)
+    {
+        foreach (string note in backup.Notes) { error.WriteLine($"Note: {TerminalText.Clean(note)}"); }
+    }
+
+    /// <summary>The size, time and cluster of a backup.</summary>
+    public static string Summary(BackupManifest backup) => string.Create(
+        CultureInfo.InvariantCulture,
+        $"{backup.Keyspaces.Length} keyspace{(backup.Keyspaces.Length == 1 ? "" : "s")}, {Table.Size(backup.Bytes)}, "
+        + $"{backup.Started:u}, cluster {TerminalText.Clean(backup.Cluster)}");
+
+    /// <summary>Prints one line for each backup. Returns false if a manifest is damaged.</summary>
+    public static async Task<bool> ListAsync(
+        IBackupStore store, IEnumerable<StoredBackup> backups, bool asJson, TextWriter output, CancellationToken stop)
+    {
+        bool isGood = true;
+        foreach (StoredBackup stored in backups)
+        {
+            (BackupManifest? backup, string state) = (null, "incomplete");
+            try
+            {
+                if (stored.IsComplete) { backup = await BackupShelf.ReadAsync(store, stored.Id, stop); }
+            }
+            catch (CorruptFileException)
+            {
+                (isGood, state) = (false, "damaged");
+            }
+
+            if (asJson)
+            {
+                JsonObject json = backup is null ? new() { ["id"] = stored.Id, ["state"] = state } : Json(backup);
+                output.WriteLine(json.ToJsonString());
+            }
+            else if (backup is null) { output.WriteLine($"{stored.Id}  {state}"); }
+            else
+            {
+                output.WriteLine($"{backup.Id}  {TerminalText.Clean(backup.Origin)}, {Summary(backup)}");
+                foreach (string note in backup.Notes) { output.WriteLine($"  Note: {TerminalText.Clean(note)}"); }
+            }
+        }
+
+        return isGood;
+    }
+
+    /// <summary>Reads backups in full. Returns false if one is damaged.</summary>
+    public static async Task<bool> VerifyAsync(
+        IBackupStore store, IEnumerable<StoredBackup> backups, TextWriter output, TextWriter error,
+        CancellationToken stop)
+    {
+        using var progress = new ProgressLine(error);
+        bool isGood = true;
+        foreach (StoredBackup stored in backups)
+        {
+            List<string> damage = stored.IsComplete ? await FindDamageAsync(store, stored.Id, progress, stop) : [];
+            progress.Clear();
+            foreach (string defect in damage) { output.WriteLine($"{stored.Id} damaged: {defect}"); }
+            if (damage.Count == 0) { output.WriteLine($"{stored.Id} {(stored.IsComplete ? "good" : "incomplete")}"); }
+            isGood &= damage.Count == 0;
+        }
+
+        return isGood;
+    }
+
+    private static async Task<List<string>> FindDamageAsync(
+        IBackupStore store, string id, ProgressLine progress, CancellationToken stop)
+    {
+        ChosenBackup backup;
+        try
+        {
+            backup = new(store, await BackupShelf.ReadAsync(store, id, stop)); // The caller disposes of the store.
+        }
+        catch (CorruptFileException e)
+        {
+            return [e.Message];
+        }
+
+        List<string> damage = [];
+        foreach (KeyspaceBackup keyspace in backup.Manifest.Keyspaces)
+        {
+            try { backup.Verify(keyspace, progress, stop); }
+            catch (CorruptFileException e) { damage.Add(e.Message); }
+        }
+
+        return damage;
+    }
+
+    private static string[] Row(KeyspaceBackup keyspace)
+    {
+        (string name, string kind, _, int replicas, long quota, bool changes) = keyspace.Settings;
+        return
+        [
+            name, kind, keyspace.Shards.ToString(CultureInfo.InvariantCulture),
+            replicas == 0 ? "all" : replicas.ToString(CultureInfo.InvariantCulture),
+            quota == 0 ? "-" : Table.Size(quota), changes ? "on" : "-", Table.Size(keyspace.File.Bytes),
+        ];
+    }
+
+    private static JsonObject Json(BackupManifest backup) => new()
+    {
+        ["id"] = backup.Id,
+        ["state"] = "complete",
+        ["origin"] = backup.Origin,
+        ["cluster"] = backup.Cluster,
+        ["started"] = backup.Started.ToString("u", CultureInfo.InvariantCulture),
+        ["finished"] = backup.Finished.ToString("u", CultureInfo.InvariantCulture),
+        ["bytes"] = backup.Bytes,
+        ["notes"] = new JsonArray([.. backup.Notes.Select(static note => (JsonNode)note)]),
+        ["keyspaces"] = new JsonArray([.. backup.Keyspaces.Select(static keyspace => new JsonObject
+        {
+            ["name"] = keyspace.Settings.Name,
+            ["kind"] = keyspace.Settings.Kind,
+            ["shards"] = keyspace.Shards,
+            ["replicas"] = keyspace.Settings.Replicas,
+            ["quotaBytes"] = keyspace.Settings.QuotaBytes,
+            ["changes"] = keyspace.Settings.Changes,
+            ["revision"] = keyspace.Revision,
+            ["bytes"] = keyspace.File.Bytes,
+        })]),
+    };
+}

@@ -1,0 +1,59 @@
+using Quorate.Node.Files;
+
+namespace Quorate.Backup;
+
+/// <summary>
+/// A temporary copy of the replicas in a data directory, on which the log can be replayed. The storage engine never
+/// changes a table or a value file, so those are symbolic links and take no space.
+/// </summary>
+internal sealed class DirectoryCopy : IDisposable
+{
+    private DirectoryCopy(string path) => Files = new(path);
+
+    /// <summary>The copy.</summary>
+    public RealFileSystem Files { get; }
+
+    /// <summary>Copies a data directory into the system's temporary directory.</summary>
+    public static DirectoryCopy Of(string directory)
+    {
+        var copy = new DirectoryCopy(Directory.CreateTempSubdirectory("quorate-export-").FullName);
+        try
+        {
+            string peers = Path.Combine(directory, "peers");
+            if (File.Exists(peers)) { CopyContent(peers, Path.Combine(copy.Files.Root, "peers")); }
+            CopyFolder(Path.Combine(Path.GetFullPath(directory), "shards"), Path.Combine(copy.Files.Root, "shards"));
+        }
+        catch
+        {
+            copy.Dispose();
+            throw;
+        }
+
+        return copy;
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => Directory.Delete(Files.Root, recursive: true);
+
+    private static void CopyFolder(string from, string to)
+    {
+        Directory.CreateDirectory(to);
+        foreach (string entry in Directory.EnumerateFileSystemEntries(from))
+        {
+            string target = Path.Combine(to, Path.GetFileName(entry));
+            if (Directory.Exists(entry)) { CopyFolder(entry, target); }
+            else if (IsImmutable(entry) && !OperatingSystem.IsWindows()) { File.CreateSymbolicLink(target, entry); }
+            else { CopyContent(entry, target); } // On Windows, only administrators may create symbolic links.
+        }
+    }
+
+    private static bool IsImmutable(string path) => Path.GetExtension(path) is ".sst" or ".val";
+
+    // Unlike File.Copy, this does not make the copy of a read-only file read-only.
+    private static void CopyContent(string from, string to)
+    {
+        using FileStream source = File.OpenRead(from);
+        using FileStream target = File.Create(to);
+        source.CopyTo(target);
+    }
+}

@@ -1,0 +1,125 @@
+using System.Security.Cryptography;
+using Google.Protobuf;
+using Quorate.Cli;
+using Quorate.Client;
+using Quorate.Client.Calls;
+using Quorate.Core;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.StateMachines;
+using Quorate.StateMachines.Cluster;
+
+namespace Quorate.Backup;
+
+/// <summary>Supplies a cluster backup from a running cluster. After a failure it moves to the next endpoint.</summary>
+/// <param name="endpoints">The members to ask. A member forwards the calls for keyspaces that it does not hold.</param>
+/// <param name="access">Gives the login and certificates for a keyspace.</param>
+internal sealed class RpcBackupSource(Uri[] endpoints, Func<string, EndpointAccess> access) : IBackupSource
+{
+    private static readonly TimeSpan CallTime = TimeSpan.FromSeconds(10);
+
+    private int _endpoint;
+
+    /// <summary>True if a server refused a call because of who made it.</summary>
+    public static bool IsDenied(RpcFailure e) =>
+        FailureClassifier.ToException(e, mayHaveHappened: false) is AccessDeniedException;
+
+    /// <inheritdoc/>
+    public async Task<ClusterContents> DescribeAsync(CancellationToken stop)
+    {
+        using RpcClient client =
+            access(KeyspaceRules.DefaultName).Connect([.. endpoints[_endpoint..], .. endpoints[.._endpoint]]);
+        KeyspaceListResponse list;
+        try
+        {
+            list = await client.CallAsync(
+                Rpcs.KeyspaceList, new KeyspaceListRequest(), 3 * CallTime, attemptTime: CallTime, stop);
+        }
+        catch (RpcFailure e)
+        {
+            throw Explain(e, "The cluster refused to list its keyspaces", "Pass the cluster's root user as --user.");
+        }
+
+        return new(
+            list.Header.ClusterId,
+            [
+                .. list.Keyspaces.Select(static one => new KeyspaceSettings(
+                    one.Name, one.Kind.Length > 0 ? one.Kind : Catalog.KeyValue.Name, one.Shard, one.Copies,
+                    one.QuotaBytes, one.Changes)),
+            ]);
+    }
+
+    /// <inheritdoc/>
+    public async Task DumpAsync(KeyspaceSettings keyspace, int attempt, Stream to, CancellationToken stop)
+    {
+        if (attempt > 0) { _endpoint = (_endpoint + 1) % endpoints.Length; }
+        using RpcClient client = access(keyspace.Name).Connect(endpoints[_endpoint]);
+        try
+        {
+            // A snapshot is a member's own state, which may lag. This linearizable read tells how far it must be.
+            AuthStatusResponse now = await client.CallAsync(Rpcs.AuthStatus, new AuthStatusRequest(), CallTime, stop);
+            await ReceiveAsync(client, now.Header.Revision, to, stop);
+        }
+        catch (RpcFailure e)
+        {
+            throw Explain(
+                e, $"Keyspace {keyspace.Name} refused the backup",
+                $"Pass its administrator as --keyspace-user {keyspace.Name}=USER:PASSWORD, or give --user the right "
+                + $"with 'quorate role grant-keyspace ROLE admin {keyspace.Name}'. After 'quorate auth lock', the "
+                + "cluster's root user may back up every keyspace.");
+        }
+    }
+
+    // The last message is the SHA-256 of all others, so each message is written only when the next one has arrived.
+    private static async Task ReceiveAsync(RpcClient client, long minRevision, Stream to, CancellationToken stop)
+    {
+        await using RpcStream<SnapshotRequest, SnapshotResponse> stream =
+            client.OpenStream(Rpcs.Snapshot, endpoint: 0, requireLeader: false, stop);
+        await stream.WriteAsync(new SnapshotRequest());
+        await stream.CompleteAsync();
+        ByteString last = (await stream.ReadAsync())?.Blob ?? ByteString.Empty;
+        long revision = RevisionOf(last);
+        if (revision < minRevision)
+        {
+            throw new BackupInterruptedException(
+                $"the member is at revision {revision}, but the cluster is at {minRevision} or later");
+        }
+
+        using var sha = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        for (; await stream.ReadAsync() is { } response; last = response.Blob)
+        {
+            sha.AppendData(last.Span);
+            await to.WriteAsync(last.Memory, stop);
+        }
+
+        if (!last.Span.SequenceEqual(sha.GetHashAndReset()))
+        {
+            throw new BackupInterruptedException("the data that arrived does not match the member's SHA-256");
+        }
+    }
+
+    private static long RevisionOf(ByteString header)
+    {
+        try
+        {
+            return new DumpReader(new MemoryStream(header.ToByteArray()), "the snapshot").Header.Revision;
+        }
+        catch (CorruptFileException e)
+        {
+            throw new BackupInterruptedException(e.Message, e);
+        }
+    }
+
+    private static Exception Explain(RpcFailure e, string refusal, string remedy)
+    {
+        if (IsDenied(e))
+        {
+            return new CliException(ExitCode.Failed, $"{refusal}: {e.Message}. No backup was written. {remedy}", e);
+        }
+
+        // "Not found" means that the keyspace was deleted, which the writer finds out before its next attempt.
+        return e.Kind != FailureKind.Final || e.Status == StatusCode.NotFound
+            ? new BackupInterruptedException(e.Message, e)
+            : new CliException(
+                CommandLine.CodeOf(e, isWrite: false), $"{refusal}: {e.Message}. No backup was written.", e);
+    }
+}

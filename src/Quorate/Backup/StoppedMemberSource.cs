@@ -1,0 +1,181 @@
+using System.Collections.Immutable;
+using Quorate.Cli;
+using Quorate.Core;
+using Quorate.Node;
+using Quorate.Node.Files;
+using Quorate.Replication;
+using Quorate.StateMachines;
+using Quorate.StateMachines.Cluster;
+using Quorate.StateMachines.KeyValue;
+
+namespace Quorate.Backup;
+
+/// <summary>Supplies a cluster backup from the data directory of a stopped member, which it never changes.</summary>
+internal sealed class StoppedMemberSource : IBackupSource
+{
+    private const long CacheBytes = 32 * 1024 * 1024;
+
+    private readonly StoppedNode _node;
+    private readonly DirectoryOwner _owner;
+    private readonly Catalog _catalog;
+
+    private StoppedMemberSource(StoppedNode node, DirectoryOwner owner, Catalog catalog) =>
+        (_node, _owner, _catalog) = (node, owner, catalog);
+
+    /// <summary>True if a path is a member's data directory.</summary>
+    public static bool IsDataDirectory(string path) =>
+        File.Exists(Path.Combine(path, "identity")) && Directory.Exists(Path.Combine(path, "shards"));
+
+    /// <summary>Writes the content of a data directory as a cluster backup.</summary>
+    /// <exception cref="CliException">It is no data directory, has no data, or is in use.</exception>
+    public static async Task<BackupManifest> ExportAsync(
+        string directory, IBackupStore store, Catalog catalog, ProgressLine progress, CancellationToken stop)
+    {
+        try
+        {
+            RealFileSystem? files = IsDataDirectory(directory) ? new(directory) : null;
+            if (files is null || NodeCore.OwnerOf(files) is not { HasData: true } owner)
+            {
+                throw new CliException(
+                    ExitCode.Precondition, $"{directory} is not the data directory of a member, or holds no data.");
+            }
+
+            using DataDirectoryLock? held = DataDirectoryLock.TakeToRead(directory);
+            using var copy = DirectoryCopy.Of(directory);
+            using var node = StoppedNode.Open(
+                files, copy.Files, ConfigOf(owner, catalog), static work => new ThreadFiber(work), shard =>
+                {
+                    stop.ThrowIfCancellationRequested();
+                    progress.Show($"Replaying the log of {shard}");
+                });
+            var source = new StoppedMemberSource(node, owner, catalog);
+            return await ClusterBackup.WriteAsync(source, store, BackupManifest.Exported, progress, stop);
+        }
+        catch (DataDirectoryInUseException e)
+        {
+            throw new CliException(
+                ExitCode.Precondition,
+                $"Nothing was exported, because {e.Message}. Stop the member, or use 'quorate backup --all'.", e);
+        }
+        catch (WrongDataDirectoryException e)
+        {
+            throw new CliException(ExitCode.Precondition, $"Nothing was exported: {e.Message}", e);
+        }
+    }
+
+    /// <inheritdoc/>
+    public Task<ClusterContents> DescribeAsync(CancellationToken stop)
+    {
+        ShardMap map = _node.Map;
+        List<KeyspaceSettings> keyspaces = [];
+        List<string> notes = [];
+        List<StoppedReplica> replicas = [];
+        foreach (Keyspace keyspace in map.Keyspaces.All.Prepend(Find(KeyspaceRules.DefaultName)))
+        {
+            // The first shard has the keyspace's users. Without them, the other shards would be restored unprotected.
+            if (_node.Find(keyspace.Shard) is null)
+            {
+                notes.Add(
+                    $"Keyspace {keyspace.Name} is missing: the member has no usable replica of {keyspace.Shard}.");
+                continue;
+            }
+
+            foreach ((ShardId shard, SlotRange slots, bool isHeld) in PartsOf(keyspace))
+            {
+                if (!isHeld)
+                {
+                    notes.Add(
+                        $"Keyspace {keyspace.Name} lacks the keys of slots {slots.First} to {slots.Last}: the member "
+                        + $"has no usable replica of {shard}.");
+                    continue;
+                }
+
+                replicas.Add(_node.Find(shard)!.Value);
+                if (!replicas[^1].HasLeft) { continue; }
+                notes.Add($"Keyspace {keyspace.Name} may be outdated: the member had been removed from {shard}.");
+            }
+
+            int copies = map.Placements?.Find(keyspace.PlacedShards.First())?.Copies ?? 0;
+            keyspaces.Add(new(
+                keyspace.Name, _catalog.NameOf(keyspace.Machine), keyspace.Shard.Value, copies, keyspace.QuotaBytes,
+                map.Keyspaces.Told.Contains(keyspace.Name)));
+        }
+
+        if (keyspaces.Count == 0)
+        {
+            throw new CliException(ExitCode.Precondition, $"Nothing was exported. {string.Join(' ', notes)}");
+        }
+
+        long unconfirmed = replicas.Sum(static replica => (long)replica.Unconfirmed);
+        notes.Add(
+            $"This is the state of member {_owner.Node.Value:x16} alone. It lacks writes that had not reached that "
+            + "member."
+            + (unconfirmed == 0 ? "" : $" It includes {unconfirmed} of its log entries without proof of commit."));
+        return Task.FromResult(new ClusterContents(_owner.Cluster.Value, [.. keyspaces]) { Notes = [.. notes] });
+    }
+
+    /// <inheritdoc/>
+    public async Task DumpAsync(KeyspaceSettings keyspace, int attempt, Stream to, CancellationToken stop)
+    {
+        Keyspace found = Find(keyspace.Name);
+        MachineKind kind = _catalog.Find(found.Machine)!;
+        ImmutableArray<Part> parts = PartsOf(found);
+        var frame = new ByteWriter(128 * 1024);
+        foreach ((int number, Part part) in parts.Index())
+        {
+            using IReadView? view = part.IsHeld ? _node.OpenView(part.Shard) : null;
+            DumpHeader header = new DumpHeader(_owner.Cluster.Value, 0, 1, 1, $"quorate {BuildInfo.Version}")
+            {
+                Machine = kind.Id,
+                Shard = part.Shard,
+                Clock = view is null || kind.Id == Catalog.KeyValue.Id ? 0 : ShardClock.Read(view),
+                Group = found.IsSpread ? new(number, parts.Length, part.Slots) : default,
+            }.WithSettings(keyspace.Replicas, keyspace.QuotaBytes);
+            if (part.Shard != ShardId.First) { header = header.Named(keyspace.Name); }
+            KvRefusal refusal = view is null ? KvRefusal.None : kind.Dumps.Describe(view, ref header);
+            Invariant.Holds(refusal == KvRefusal.None, $"a full dump was refused: {refusal}");
+            using DumpWriter writer = view is null ? new(header) : new(view, header, kind);
+            for (; writer.MoveNext(frame); frame.Clear()) { await to.WriteAsync(frame.WrittenMemory, stop); }
+        }
+    }
+
+    private static NodeConfig ConfigOf(DirectoryOwner owner, Catalog catalog) => new()
+    {
+        Cluster = owner.Cluster,
+        Node = owner.Node,
+        Bootstrap = [],
+        Machines = (shard, id) => catalog.Create(id, shard),
+        ClusterMachine = Catalog.Cluster.Id,
+        BlockCacheBytes = CacheBytes,
+    };
+
+    private Keyspace Find(string name) =>
+        _node.Map.Keyspaces.Find(name) ?? new(name, ShardId.First, Catalog.KeyValue.Id, [], QuotaBytes: 0);
+
+    // During a split, the map and the replicas may be at different steps. Each replica's own record of its slots
+    // decides, because only that matches its data.
+    private ImmutableArray<Part> PartsOf(Keyspace keyspace)
+    {
+        if (!keyspace.IsSpread) { return [new(keyspace.Shard, default, IsHeld: true)]; }
+        List<Part> held = [];
+        foreach (ShardId shard in keyspace.AllShards.Where(shard => _node.Find(shard) is not null))
+        {
+            using IReadView view = _node.OpenView(shard);
+            SlotRange slots = _catalog.Find(keyspace.Machine)!.Slots!.SlotsOf(view) ?? keyspace.FirstSlotsOf(shard);
+            held.Add(new(shard, slots, IsHeld: true));
+        }
+
+        ImmutableArray<Part>.Builder parts = ImmutableArray.CreateBuilder<Part>();
+        for (int slot = 0; slot < SlotRange.Count; slot = parts[^1].Slots.Last + 1)
+        {
+            Part? next = held.Where(part => part.Slots.First >= slot).MinBy(static part => part.Slots.First);
+            KeyspaceGroup group = keyspace.AfterSplit().GroupOf(slot);
+            int last = Math.Min(group.Slots.Last, (next?.Slots.First ?? SlotRange.Count) - 1);
+            parts.Add(next?.Slots.First == slot ? next : new(group.Shard, new(slot, last), IsHeld: false));
+        }
+
+        return parts.DrainToImmutable();
+    }
+
+    private sealed record Part(ShardId Shard, SlotRange Slots, bool IsHeld);
+}
