@@ -160,6 +160,15 @@ public interface IStateMachine
     /// <summary>As <see cref="IClusterMachine.Keyspaces"/>; none in a machine that is none.</summary>
     KeyspaceList Keyspaces => (this as IClusterMachine)?.Keyspaces ?? KeyspaceList.Empty;
 
+    /// <summary>
+    /// The copy of the cluster's users that it has applied. While the cluster is locked, the host serves a keyspace
+    /// only if this says so too.
+    /// </summary>
+    AccessMark Access => AccessMark.None;
+
+    /// <summary>True for the command that changes <see cref="Access"/>. Reads no state.</summary>
+    bool CopiesUsers(ReadOnlySpan<byte> command) => false;
+
     /// <summary>Writes what it kept back while it applied several commands. Called before their effects are published.</summary>
     void Finish(IStoreWriter store);
 

@@ -117,6 +117,15 @@ public sealed class KeyspaceList
     /// <summary>Names of those whose changes are told as a topic of event streams; the first shard's may be among them.</summary>
     public ImmutableSortedSet<string> Told { get; init; } = ImmutableSortedSet.Create<string>(StringComparer.Ordinal);
 
+    /// <summary>
+    /// 0 until the cluster's users have rights in other keyspaces. From then on it is odd while the cluster is locked,
+    /// and even otherwise. Each lock and each unlock gives it a new value.
+    /// </summary>
+    public ulong LockId { get; private init; }
+
+    /// <summary>True if every keyspace is closed to anonymous clients.</summary>
+    public bool IsLocked => LockId % 2 == 1;
+
     /// <summary>Ordered by name.</summary>
     public IEnumerable<Keyspace> All => _byName.Values;
 
@@ -142,18 +151,35 @@ public sealed class KeyspaceList
         var next = new ShardId(Math.Max(Next.Value, keyspace.AllShards.Max().Value + 1));
         IEnumerable<KeyValuePair<ShardId, Keyspace>> shards = keyspace.AllShards.Select(shard => KeyValuePair.Create(shard, keyspace));
         ShardId[] gone = [.. Find(keyspace.Name)?.AllShards.Except(keyspace.AllShards) ?? []]; // Of a split that was refused.
-        return new(next, _byName.SetItem(keyspace.Name, keyspace), _byShard.RemoveRange(gone).SetItems(shards), _changes.With(keyspace.AllShards.Concat(gone))) { Told = Told };
+        return new(
+            next, _byName.SetItem(keyspace.Name, keyspace), _byShard.RemoveRange(gone).SetItems(shards),
+            _changes.With(keyspace.AllShards.Concat(gone)))
+        {
+            Told = Told,
+            LockId = LockId,
+        };
     }
 
     /// <summary>The list without one of its keyspaces.</summary>
     public KeyspaceList Without(Keyspace keyspace)
     {
         ArgumentNullException.ThrowIfNull(keyspace);
-        return new(Next, _byName.Remove(keyspace.Name), _byShard.RemoveRange(keyspace.AllShards), _changes.With(keyspace.AllShards)) { Told = Told.Remove(keyspace.Name) };
+        return new(
+            Next, _byName.Remove(keyspace.Name), _byShard.RemoveRange(keyspace.AllShards),
+            _changes.With(keyspace.AllShards))
+        {
+            Told = Told.Remove(keyspace.Name),
+            LockId = LockId,
+        };
     }
 
     /// <summary>The list with others whose changes are told.</summary>
-    public KeyspaceList WithTold(ImmutableSortedSet<string> told) => new(Next, _byName, _byShard, _changes) { Told = told };
+    public KeyspaceList WithTold(ImmutableSortedSet<string> told) =>
+        new(Next, _byName, _byShard, _changes) { Told = told, LockId = LockId };
+
+    /// <summary>The list with another <see cref="LockId"/>.</summary>
+    public KeyspaceList WithLock(ulong lockId) =>
+        new(Next, _byName, _byShard, _changes) { Told = Told, LockId = lockId };
 
     /// <summary>
     /// The shards in which this list differs from one that it was made of, change by change: so who follows it need not walk all of it. Null if that is not known, or not any more.

@@ -130,6 +130,9 @@ public interface INodeClient
     /// <summary>Whether this node has a state of the shard to show: not without a replica of it, nor while that is being filled.</summary>
     bool Shows(ShardId shard) => StatusOf(shard) is not null;
 
+    /// <inheritdoc cref="NodeCore.AccessOf"/>
+    AccessMark? AccessOf(ShardId shard) => null;
+
     /// <summary>The members that hold the shard, those first that are to keep it, as far as this node knows; it may be among them.</summary>
     IReadOnlyList<NodeId> HoldersOf(ShardId shard) => [];
 

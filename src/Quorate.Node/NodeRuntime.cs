@@ -222,6 +222,9 @@ public sealed class NodeRuntime : INodeClient, IReaderThread, IAsyncDisposable
     public bool Shows(ShardId shard) => _core.Shows(shard);
 
     /// <inheritdoc/>
+    public AccessMark? AccessOf(ShardId shard) => _core.AccessOf(shard);
+
+    /// <inheritdoc/>
     public IReadOnlyList<NodeId> HoldersOf(ShardId shard) => _core.Map.HoldersOf(shard);
 
     /// <inheritdoc/>

@@ -219,6 +219,7 @@ public sealed partial class NodeCore : IDisposable
     {
         Invariant.Holds(!HostCommand.Is(request.Command.Span), $"a command for {request.Shard} is one of the host's");
         if (_isStopping) { request.Complete(RequestOutcome.Stopping, default); }
+        else if (IsRefusedForLock(request)) { request.Reject(RequestOutcome.NoShard); }
         else if (FindReplica(request.Shard) is { } replica) { replica.Propose(request); }
         else if (request.Identity is not null || !TryGoOn(request)) { request.Reject(RequestOutcome.NoShard); }
     }
@@ -228,17 +229,31 @@ public sealed partial class NodeCore : IDisposable
     {
         if (_isStopping) { request.Complete(RequestOutcome.Stopping, null); }
         else if (request.Level.Seen is { } seen && seen.IsAheadOf(Keyspaces)) { ReadMapFirst(request); }
+        else if (AwaitsLock(request.Shard)) { request.Complete(RequestOutcome.NoShard, null); }
         else if (FindReplica(request.Shard) is { } replica && !(request.Level.Kind == ReadKind.Session && Keyspaces.IsDeleted(request.Shard))) { replica.Read(request); }
         else { request.Complete(RequestOutcome.NoShard, null); }
     }
 
     /// <summary>What this node has applied of a shard, or null if it has no such shard, or its replica has left and waits for the map. Any thread.</summary>
     /// <exception cref="ObjectDisposedException">The state was just replaced by a snapshot: call again.</exception>
-    public IReadView? OpenLocalView(ShardId shard) =>
+    public IReadView? OpenLocalView(ShardId shard) => !AwaitsLock(shard) &&
         _replicas.TryGetValue(shard, out Replica? replica) && !replica.IsBlank && !replica.IsHalted && !(replica.IsTombstoned && Map.Places(shard)) ? replica.Engine.OpenReadView() : null;
 
     /// <summary>Whether this node has a state of the shard to show: not while its replica waits for its first snapshot, or for one in place of damaged files. Any thread.</summary>
-    public bool Shows(ShardId shard) =>
+    public bool Shows(ShardId shard) => HasState(shard) && !AwaitsLock(shard);
+
+    /// <summary>The copy of the cluster's users that this node has of a shard; null without a state. Any thread.</summary>
+    public AccessMark? AccessOf(ShardId shard) => HasState(shard) ? FindAny(shard)?.Access : null;
+
+    // In a locked cluster, no client reaches a new or restored keyspace before its replica here has applied the lock.
+    private bool AwaitsLock(ShardId shard) =>
+        Keyspaces is { IsLocked: true } list && FindAny(shard) is { Access.IsLocked: false }
+        && list.Find(shard) is { } keyspace && list.Find(keyspace.Name)?.Shard == shard;
+
+    private bool IsRefusedForLock(ProposeRequest request) =>
+        AwaitsLock(request.Shard) && !FindAny(request.Shard)!.CopiesUsers(request.Command.Span);
+
+    private bool HasState(ShardId shard) =>
         _replicas.TryGetValue(shard, out Replica? replica) && replica is { IsBlank: false, IsHalted: false, IsTombstoned: false } && !replica.Membership.Voters.IsEmpty && !IsGoing(replica);
 
     // It is placed elsewhere and has no vote any more: doors have others serve who asks now, and what it took before is answered before its group lets it go.

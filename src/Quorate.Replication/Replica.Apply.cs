@@ -139,8 +139,19 @@ internal sealed partial class Replica
         _node.Published(Shard);
     }
 
+    /// <summary>The <see cref="IStateMachine.Access"/> of the published state. Any thread.</summary>
+    public AccessMark Access
+    {
+        get => Volatile.Read(ref field);
+        private set => Volatile.Write(ref field, value);
+    } = AccessMark.None;
+
+    /// <inheritdoc cref="IStateMachine.CopiesUsers"/>
+    public bool CopiesUsers(ReadOnlySpan<byte> command) => _machine.CopiesUsers(command);
+
     private void PublishMap()
     {
+        Access = _machine.Access;
         bool isKeeper = Shard == _node.Map.Keeper ? _records.State is ClusterRecordsState.Kept or ClusterRecordsState.Frozen
             : Shard == ShardId.Cluster && _records.State == ClusterRecordsState.Kept;
         if (isKeeper) { _node.MapPublished(Shard, _cluster?.Keyspaces ?? KeyspaceList.Empty, KeepsMap ? _cluster?.Placements : null, Placements, _engine.Applied.Index); }

@@ -13,4 +13,7 @@ public interface IProtocolUsers
 
     /// <summary>True if the password is that of a user who may run every command on every key.</summary>
     bool IsAdministrator(IReadView view, ReadOnlySpan<byte> name, ReadOnlySpan<byte> password);
+
+    /// <summary>The names of the users who can log in with a password.</summary>
+    IEnumerable<string> Names(IReadView view);
 }

@@ -122,6 +122,22 @@ internal static class Rpcs
     public static Rpc<KeyspaceListRequest, KeyspaceListResponse> KeyspaceList { get; } =
         new("keyspacepb.Keyspaces", "List", KeyspaceListResponse.Parser, static _ => true);
 
+    /// <summary>Locks or unlocks the cluster.</summary>
+    public static Rpc<LockClusterRequest, AccessResponse> SetLock { get; } =
+        new("accesspb.Access", "SetLock", AccessResponse.Parser);
+
+    /// <summary>Grants a role a right in a keyspace.</summary>
+    public static Rpc<KeyspaceGrantRequest, AccessResponse> KeyspaceGrant { get; } =
+        new("accesspb.Access", "Grant", AccessResponse.Parser);
+
+    /// <summary>Revokes such a right.</summary>
+    public static Rpc<KeyspaceRevokeRequest, AccessResponse> KeyspaceRevoke { get; } =
+        new("accesspb.Access", "Revoke", AccessResponse.Parser);
+
+    /// <summary>Lists the rights of a role in keyspaces.</summary>
+    public static Rpc<KeyspaceGrantsRequest, KeyspaceGrantsResponse> KeyspaceGrants { get; } =
+        new("accesspb.Access", "Grants", KeyspaceGrantsResponse.Parser, static _ => true);
+
     /// <summary>Adds a member.</summary>
     public static Rpc<MemberAddRequest, MemberAddResponse> MemberAdd { get; } =
         new("etcdserverpb.Cluster", "MemberAdd", MemberAddResponse.Parser);

@@ -14,13 +14,15 @@ internal sealed class AdminService
     {
         var records = new ClusterRecords(served);
         var passwords = new Passwords(served.Options.Kinds.Find(served.Machine)?.PasswordForm ?? PasswordForm.Hash);
+        var spreader = new UserSpreader(served.Node);
         Members = new MemberAdmin(served, records);
         Placement = new PlacementAdmin(served, records);
-        Keyspaces = new KeyspaceAdmin(served, records, Placement);
+        Keyspaces = new KeyspaceAdmin(served, records, Placement, spreader);
         Listing = new KeyspaceListing(served, records);
         Shards = new ShardAdmin(served, records);
-        Users = new UserAdmin(served, passwords);
-        Logins = new Logins(served, passwords, Users);
+        Users = new UserAdmin(served, passwords, spreader);
+        Logins = new Logins(served, passwords, Users, spreader);
+        Access = new ClusterAccessAdmin(served, Users, spreader);
         Backups = new BackupAdmin(served);
     }
 
@@ -41,6 +43,9 @@ internal sealed class AdminService
 
     /// <summary>Manages users and roles.</summary>
     public UserAdmin Users { get; }
+
+    /// <summary>Manages the lock, and the rights of roles in keyspaces.</summary>
+    public ClusterAccessAdmin Access { get; }
 
     /// <summary>Logs users in.</summary>
     public Logins Logins { get; }

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
 using Quorate.Node;
+using Quorate.StateMachines.Common;
 
 namespace Quorate.FrontDoors.Common;
 
@@ -21,6 +22,9 @@ internal sealed class Passwords
 
     // The processors are the process's, whichever keyspace is logged in to.
     private static readonly SemaphoreSlim Turns = new(ServerThreads.Cores);
+
+    // Every kind of keyspace has the passwords of the cluster's users in the form of the default keyspace.
+    private static readonly Passwords OfCluster = new(PasswordForm.Hash);
 
     private readonly Lock _gate = new();
     private readonly byte[] _secret = RandomNumberGenerator.GetBytes(32);
@@ -58,11 +62,52 @@ internal sealed class Passwords
         return IsRemembered(proof) || await Work(() => Compare(hash, password, proof), stop).ConfigureAwait(false);
     }
 
+    /// <summary>Finds the user that a name and a password mean; null if there is none.</summary>
+    /// <param name="copied">The cluster's user with that name, which comes first.</param>
+    /// <param name="own">The keyspace's user with that name.</param>
+    /// <param name="password">The password.</param>
+    /// <param name="cost">Of hashes that are made now.</param>
+    /// <param name="stop">Ends the wait for a processor.</param>
+    public async ValueTask<KvUser?> Recognize(
+        ClusterUser? copied, KvUser? own, string password, int cost, CancellationToken stop)
+    {
+        if (copied is { Password.IsEmpty: false })
+        {
+            if (await IsRightFor(copied, password, stop).ConfigureAwait(false)) { return copied.AsUser; }
+            if (own is null) { return null; }
+        }
+
+        ReadOnlyMemory<byte> hash = own is { HasPassword: true } ? own.Password : default;
+        if (!await IsRight(hash, password, cost, stop).ConfigureAwait(false) || hash.IsEmpty) { return null; }
+        NoteOwnLogin(copied, password);
+        return own;
+    }
+
+    /// <summary>True if the password is that of a user of the cluster.</summary>
+    public static async ValueTask<bool> IsRightFor(ClusterUser user, string password, CancellationToken stop) =>
+        !user.Password.IsEmpty && !OfCluster.IsRemembered(~OfCluster.ProofOf(user.Password.Span, password))
+        && await OfCluster.IsRight(user.Password, password, cost: 0, stop).ConfigureAwait(false);
+
+    /// <summary>
+    /// Remembers that the right password of a keyspace's user is wrong for the cluster's user with the same name. The
+    /// next logins of the former then need no slow comparison.
+    /// </summary>
+    public static void NoteOwnLogin(ClusterUser? copied, string password)
+    {
+        if (copied is not null) { OfCluster.Remember(~OfCluster.ProofOf(copied.Password.Span, password)); }
+    }
+
     private bool Compare(ReadOnlyMemory<byte> hash, string password, UInt128 proof)
     {
         // Of equal logins that waited together one does the work.
         if (IsRemembered(proof)) { return true; }
         if (!_form.IsOf(hash, password)) { return false; }
+        Remember(proof);
+        return true;
+    }
+
+    private void Remember(UInt128 proof)
+    {
         long now = _milliseconds();
         lock (_gate)
         {
@@ -73,8 +118,6 @@ internal sealed class Passwords
 
             _right[proof] = now + RememberedMilliseconds;
         }
-
-        return true;
     }
 
     private bool IsRemembered(UInt128 proof)

@@ -96,6 +96,26 @@ internal static class EtcdErrors
         "permission denied: this keyspace has a Redis password or ACL users. Log in as a Redis user that may run all "
         + "commands on all keys (+@all ~*), for example with --user default:PASSWORD");
 
+    public static readonly EtcdError ClusterLocked = Of(
+        GrpcStatus.FailedPrecondition,
+        "authentication cannot be disabled while the cluster is locked; run 'quorate auth unlock' first");
+
+    public static readonly EtcdError TooManyGrants = Of(
+        GrpcStatus.FailedPrecondition,
+        $"a role has at most {KeyspaceGrant.MaxPerRole} keyspace grants; use a second role, or * for all keyspaces");
+
+    public static readonly EtcdError ClusterUsersInDefault = Of(
+        GrpcStatus.FailedPrecondition,
+        "the cluster's users and its lock are managed through the default keyspace; omit --keyspace");
+
+    public static EtcdError InvalidGrant(string problem) => Invalid(problem);
+
+    public static EtcdError UsersNotCopied(IReadOnlyCollection<string> keyspaces) => Of(
+        GrpcStatus.DeadlineExceeded,
+        "the change is saved, but these keyspaces do not have the cluster's current users and lock yet: "
+        + string.Join(", ", keyspaces.Take(10)) + (keyspaces.Count > 10 ? $" and {keyspaces.Count - 10} more" : "")
+        + ". They get them as soon as they have a quorum; see 'quorate status'");
+
     public static EtcdError AdministratorNeeded(string keyspace) => Of(
         GrpcStatus.PermissionDenied,
         $"permission denied: keyspace {keyspace} requires a login, and its change topic would publish all its data. "
@@ -343,6 +363,8 @@ internal static class EtcdErrors
     {
         KvRefusal.EmptyKey => EmptyKey,
         KvRefusal.KeyNotFound => KeyNotFound,
+        KvRefusal.ClusterLocked => ClusterLocked,
+        KvRefusal.TooManyGrants => TooManyGrants,
         KvRefusal.ProtocolLoginNeeded => ProtocolLoginNeeded,
         KvRefusal.ValueProvided => ValueProvided,
         KvRefusal.LeaseProvided => LeaseProvided,

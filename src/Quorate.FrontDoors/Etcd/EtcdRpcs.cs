@@ -177,6 +177,14 @@ internal static class EtcdRpcs
             static (s, r, c) => s.Admin.Users.RoleGrantPermission(r, c)),
         Unary("/etcdserverpb.Auth/RoleRevokePermission", "/v3/auth/role/revoke", EtcdAccess.ByRequest, AuthRoleRevokePermissionRequest.Parser,
             static (s, r, c) => s.Admin.Users.RoleRevokePermission(r, c)),
+        Unary("/accesspb.Access/SetLock", "/v3/access/lock", EtcdAccess.Root, LockClusterRequest.Parser,
+            static (s, r, c) => s.Admin.Access.SetLock(r, c)),
+        Unary("/accesspb.Access/Grant", "/v3/access/grant", EtcdAccess.Root, KeyspaceGrantRequest.Parser,
+            static (s, r, c) => s.Admin.Access.Grant(r, c)),
+        Unary("/accesspb.Access/Revoke", "/v3/access/revoke", EtcdAccess.Root, KeyspaceRevokeRequest.Parser,
+            static (s, r, c) => s.Admin.Access.Revoke(r, c)),
+        Unary("/accesspb.Access/Grants", "/v3/access/grants", EtcdAccess.Root, KeyspaceGrantsRequest.Parser,
+            static (s, r, c) => s.Admin.Access.Grants(r, c)),
         Unary("/grpc.health.v1.Health/Check", null, EtcdAccess.Everyone, HealthCheckRequest.Parser, static (s, r, c) => s.HealthCheck(r, c)),
         Unary("/grpc.health.v1.Health/List", null, EtcdAccess.Everyone, HealthListRequest.Parser, static (s, r, c) => s.HealthList(r, c)),
     ];
@@ -230,7 +238,7 @@ internal static class EtcdRpcs
         "/etcdserverpb.KV/Range", "/etcdserverpb.Lease/LeaseTimeToLive", "/etcdserverpb.Lease/LeaseLeases", "/v3electionpb.Election/Leader", "/keyspacepb.Keyspaces/List",
         "/placementpb.Placements/Status",
         "/etcdserverpb.Cluster/MemberList", "/etcdserverpb.Auth/AuthStatus", "/etcdserverpb.Auth/UserGet", "/etcdserverpb.Auth/UserList", "/etcdserverpb.Auth/RoleGet",
-        "/etcdserverpb.Auth/RoleList",
+        "/etcdserverpb.Auth/RoleList", "/accesspb.Access/Grants",
     ];
 
     /// <summary>True if whichever member shows the keyspace can serve an RPC for another one.</summary>

@@ -26,6 +26,7 @@ public sealed class EtcdServer : IShardDoor
     private readonly DoorHost _host;
     private readonly Catalog _catalog;
     private readonly AdministratorCheck _administrators;
+    private readonly UserReconciler _reconciler;
 
     /// <summary>Creates it.</summary>
     /// <param name="options">Where and what.</param>
@@ -66,6 +67,7 @@ public sealed class EtcdServer : IShardDoor
         _node = options.Node;
         _catalog = options.Kinds.Catalog;
         _administrators = new(options.Node, options.Auth, _catalog);
+        _reconciler = new(options.Node);
         host.Elsewhere = _doors.Connections;
         host.ServeMember = connection => new Http2Connection(connection, _doors, OfMembers(limits)).RunAsync();
     }
@@ -101,6 +103,8 @@ public sealed class EtcdServer : IShardDoor
         ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop) =>
         AdministratorCheck.IsQuestion(question.Span)
             ? _administrators.AnswerAsync(shard, question, stop)
+            : AccessQuestions.IsQuestion(question.Span)
+            ? AccessQuestions.AnswerAsync(_node, _catalog, shard, question, stop)
             : GroupDump.AnswerAsync(_node, _catalog, shard, question, stop);
 
     /// <summary>The API of a keyspace, for what this process serves itself; null: there is none of that name now.</summary>
@@ -111,6 +115,7 @@ public sealed class EtcdServer : IShardDoor
     public void Start()
     {
         _doors.Start();
+        _reconciler.Start();
         _members?.Taker = _host.Take;
     }
 
@@ -131,7 +136,11 @@ public sealed class EtcdServer : IShardDoor
     }
 
     /// <inheritdoc/>
-    public ValueTask DisposeAsync() => _doors.DisposeAsync();
+    public async ValueTask DisposeAsync()
+    {
+        await _reconciler.DisposeAsync().ConfigureAwait(false);
+        await _doors.DisposeAsync().ConfigureAwait(false);
+    }
 
     // One connection brings the calls of many clients, whose limits their own member keeps.
     private static ConnectionLimits OfMembers(ConnectionLimits ofClients) => ofClients with

@@ -64,6 +64,7 @@ internal sealed partial class EtcdService
         if (read.Request is not LeaderRequest request) { return read.Error ?? EtcdErrors.CutShort; }
         using CancellationTokenRegistration stopped = WakeOnStop(stream, call);
         KeyValue? told = null;
+        var guard = new WatchGuard(Served.Access.Gate, OpenLocal);
         while (true)
         {
             (IReadView? view, EtcdError? error) = await Served.Read(
@@ -79,6 +80,7 @@ internal sealed partial class EtcdService
             KeyValue? leader;
             using (view)
             {
+                guard.Admit(view, call);
                 revision = KvQueries.CurrentRevision(view);
                 leader = Single(view, QueueEntry.First(request.Name));
             }
@@ -92,14 +94,17 @@ internal sealed partial class EtcdService
             if (leader is null)
             {
                 leader = await FirstToCome(stream, request.Name, revision + 1, call).ConfigureAwait(false);
-                if (leader is null) { continue; }
+                if (leader is null || IsRevoked()) { continue; }
                 revision = leader.ModRevision;
                 told = leader;
                 await Tell(stream, Served.Header(revision), leader, call).ConfigureAwait(false);
             }
 
-            told = await Follow(stream, told!, revision + 1, call).ConfigureAwait(false);
+            told = await Follow(stream, told!, revision + 1, call, IsRevoked).ConfigureAwait(false);
         }
+
+        // The next read then ends the call with the reason.
+        bool IsRevoked() => guard.IsDue && guard.Check([NeedsOf(request.Name)]) is not null;
     }
 
     private async ValueTask<EtcdResult> Proclaim(LeaderKey leader, ByteString value, EtcdCall call)
@@ -130,7 +135,8 @@ internal sealed partial class EtcdService
     }
 
     // Tells what the leader proclaims, until its key is deleted or the watch is lost. Returns what was told last.
-    private async ValueTask<KeyValue> Follow(IEtcdStream stream, KeyValue leader, long start, EtcdCall call)
+    private async ValueTask<KeyValue> Follow(
+        IEtcdStream stream, KeyValue leader, long start, EtcdCall call, Func<bool> isRevoked)
     {
         using KeyWatch watch = NewWatch(stream);
         watch.Add(leader.Key, ByteString.Empty, start, deletesOnly: false);
@@ -138,7 +144,7 @@ internal sealed partial class EtcdService
         {
             foreach (Event change in response.Events.Select(Event.Parser.ParseFrom))
             {
-                if (change.Type == Event.Types.EventType.Delete) { return leader; }
+                if (change.Type == Event.Types.EventType.Delete || isRevoked()) { return leader; }
                 leader = change.Kv;
                 await Tell(stream, response.Header, leader, call).ConfigureAwait(false);
             }

@@ -21,6 +21,7 @@ internal sealed partial class EtcdService
     {
         var session = new WatchSession(
             Watches, OpenLocal, Served.Header, stream.Wake, _options.MaxRequestBytes, _options.MaxWatchQueueBytes);
+        var guard = new WatchGuard(Served.Access.Gate, OpenLocal);
         using CancellationTokenRegistration stopped = call.Stop.UnsafeRegister(static waiting => ((IEtcdStream)waiting!).Wake(), stream);
         using var reads = CancellationTokenSource.CreateLinkedTokenSource(call.Stop);
         try
@@ -36,7 +37,8 @@ internal sealed partial class EtcdService
 
                     if (read.Request is WatchRequest request)
                     {
-                        (string? reason, EtcdError? unjudged) = await Denied(request, call).ConfigureAwait(false);
+                        (string? reason, EtcdError? unjudged) =
+                            await Denied(request, call, guard).ConfigureAwait(false);
                         if (unjudged is not null) { return unjudged; }
                         if (reason is not null) { session.Refuse(reason); }
                         else { session.Take(request); }
@@ -48,6 +50,7 @@ internal sealed partial class EtcdService
 
                 if (session.Failure is { } failure)
                 {
+                    if (guard.IsDue && guard.Check(RangesOf(session)) is { } revoked) { return revoked; }
                     if (failure == EtcdErrors.KeyspaceNotHere) { await Leave(stream, session, reading, reads, call.Stop).ConfigureAwait(false); }
                     return failure;
                 }
@@ -55,6 +58,7 @@ internal sealed partial class EtcdService
                 bool hasWritten = false;
                 while (session.TryTake(out EncodedWatchResponse response))
                 {
+                    if (guard.IsDue && guard.Check(RangesOf(session)) is { } revoked) { return revoked; }
                     await stream.WriteAsync(response, call.Stop).ConfigureAwait(false);
                     hasWritten = true;
 
@@ -100,16 +104,24 @@ internal sealed partial class EtcdService
     }
 
     // Why a watch is refused to its caller, in etcd's form; or why nobody can tell, which ends the stream. Whoever may begin one keeps it, as in etcd.
-    private async ValueTask<(string? Reason, EtcdError? Unjudged)> Denied(WatchRequest request, EtcdCall call)
+    private async ValueTask<(string? Reason, EtcdError? Unjudged)> Denied(
+        WatchRequest request, EtcdCall call, WatchGuard guard)
     {
         if (request.CreateRequest is not { StartRevision: >= 0 } create) { return default; }
         ByteString key = create.Key.IsEmpty ? ByteString.CopyFrom(0) : create.Key;
         (ReadResult read, EtcdError? error) = await Served.Access.Open(
             ReadLevel.Local, call, KvNeeds.Range(key.Memory, create.RangeEnd.Memory)).ConfigureAwait(false);
-        read.View?.Dispose();
+        using (IReadView? view = read.View)
+        {
+            if (view is not null) { guard.Admit(view, call); }
+        }
+
         if (error is null) { return default; }
         return read.Outcome == RequestOutcome.Done ? ($"rpc error: code = {error.Status} desc = {error.Message}", null) : (null, error);
     }
+
+    private static IEnumerable<KvNeeds> RangesOf(WatchSession session) => session.Watchers.Select(
+        static watcher => KvNeeds.Range(watcher.Key, watcher.End is [] ? [0] : watcher.End));
 
     private async ValueTask<bool> CatchUp(WatchSession session, CancellationToken stop)
     {
@@ -136,6 +148,18 @@ internal sealed partial class EtcdService
     private IReadView? OpenLocal()
     {
         ValueTask<ReadResult> read = _node.ReadAsync(_shard, ReadLevel.Local);
-        return read.IsCompletedSuccessfully ? read.Result.View : throw new InvariantException("a local read waits");
+        if (!read.IsCompletedSuccessfully) { throw new InvariantException("a local read waits"); }
+        IReadView? view = read.Result.View;
+        try
+        {
+            // A WatchGuard must learn of a change of users before any event of this view is sent.
+            if (view is not null) { Served.Access.Gate.StateOf(view); }
+            return view;
+        }
+        catch
+        {
+            view?.Dispose();
+            throw;
+        }
     }
 }

@@ -60,7 +60,12 @@ internal sealed class ShardRouting(CallRouter router, INodeClient node, DoorHost
         string name = context.Request.Path.Value![Paths.Length..];
         byte[] question = await CommandRouting.ReadAllAsync(context.Request.BodyReader, context.RequestAborted).ConfigureAwait(false);
         (ShardId shard, int length) = ReadShard(question);
-        ShardAnswer answer = length == 0 || !node.Shows(shard) || host.Doors.FirstOrDefault(door => door.Name == name) is not IShardDoor door ? new(RequestOutcome.NoShard, default)
+
+        // A replica that waits for the cluster's lock is not shown, but it must receive that lock.
+        bool isHere = node.Shows(shard) || node.AccessOf(shard) is not null;
+        ShardAnswer answer = length == 0 || !isHere
+            || host.Doors.FirstOrDefault(door => door.Name == name) is not IShardDoor door
+            ? new(RequestOutcome.NoShard, default)
             : await door.AnswerAsync(shard, question.AsMemory(length), context.RequestAborted).ConfigureAwait(false);
         if (answer.Outcome is RequestOutcome.NoShard or RequestOutcome.Stopping)
         {

@@ -18,7 +18,8 @@ internal sealed class ClusterBooks(Catalog catalog)
     public void Open(IStoreReader store) => _keyspaces.Open(store);
 
     /// <summary>As <see cref="IClusterMachine.IsAboutCluster"/>.</summary>
-    public static bool IsAbout(ReadOnlySpan<byte> command) => KvCommand.KindOf(command) is >= KvCommand.Kind.MemberAdd and < (KvCommand.Kind)100;
+    public static bool IsAbout(ReadOnlySpan<byte> command) => KvCommand.KindOf(command)
+        is (>= KvCommand.Kind.MemberAdd and < (KvCommand.Kind)100) or KvCommand.Kind.KeyspacesLock;
 
     /// <summary>As <see cref="IClusterMachine.ChangesMembers"/>.</summary>
     public static bool ChangesMembers(ReadOnlySpan<byte> command) =>
@@ -49,6 +50,11 @@ internal sealed class ClusterBooks(Catalog catalog)
             case KvCommand.KeyspaceDelete gone:
                 refusal = _keyspaces.Delete(gone, command.Level, store, out keyspace);
                 break;
+            case KvCommand.KeyspacesLock change:
+                refusal = _keyspaces.Lock(change, store);
+                if (refusal == KvRefusal.None) { new KvReply.AuthDone(revision).Encode(reply); }
+                else { KvReply.EncodeRefused(reply, revision, refusal); }
+                return true;
             case KvCommand.MemberAdd or KvCommand.MemberPromote or KvCommand.MemberRemove or KvCommand.MemberUpdate
                 or KvCommand.MemberPublish or KvCommand.MemberSeed:
                 (refusal, ulong member) = MemberBook.Apply(decoded, store);

@@ -114,7 +114,7 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
     {
         // A full cluster gets room by new members, and by copies that go there.
         KvCommand.Kind.KeyspaceDelete or KvCommand.Kind.KeyspaceCopies => CommandUrgency.FreesSpace,
-        KvCommand.Kind.KeyspaceUpdate => CommandUrgency.FreesSpace,
+        KvCommand.Kind.KeyspaceUpdate or KvCommand.Kind.KeyspacesLock => CommandUrgency.FreesSpace,
         >= KvCommand.Kind.MemberAdd and <= KvCommand.Kind.MemberSetMode => CommandUrgency.FreesSpace,
         _ => CommandUrgency.Ordinary,
     };

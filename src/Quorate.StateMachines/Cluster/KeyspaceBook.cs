@@ -27,6 +27,9 @@ internal sealed class KeyspaceBook(Catalog catalog)
     /// <summary>...to before here.</summary>
     public static ReadOnlySpan<byte> Upper => [RecordKind + 1];
 
+    // No name of DeletedKeyspaces begins with 00.
+    private static ReadOnlySpan<byte> LockKey => [CounterKind, 0xFF, 0x00];
+
     /// <summary>The keyspaces; another object after each change.</summary>
     public KeyspaceList List { get; private set; } = KeyspaceList.Empty;
 
@@ -34,7 +37,29 @@ internal sealed class KeyspaceBook(Catalog catalog)
     public void Open(IStoreReader store) => List = ReadAll(store);
 
     /// <summary>The keyspaces of a store.</summary>
-    public static KeyspaceList ReadAll(IStoreReader store)
+    public static KeyspaceList ReadAll(IStoreReader store) => store.TryGet(LockKey, out ReadOnlySpan<byte> value)
+        ? ReadKeyspaces(store).WithLock(new ByteReader(value[1..]).U64())
+        : ReadKeyspaces(store);
+
+    /// <summary>Writes <see cref="KeyspaceList.LockId"/>.</summary>
+    public static void WriteLock(IStoreWriter store, ulong lockId)
+    {
+        var value = new ByteWriter(16);
+        value.U8(Format);
+        value.U64(lockId);
+        store.Put(LockKey, value.Written);
+    }
+
+    /// <summary>Changes <see cref="KeyspaceList.LockId"/>, unless another command has changed it first.</summary>
+    public KvRefusal Lock(KvCommand.KeyspacesLock change, IStoreWriter store)
+    {
+        if (change.Expected != List.LockId) { return KvRefusal.OldAuthRevision; }
+        WriteLock(store, change.LockId);
+        List = List.WithLock(change.LockId);
+        return KvRefusal.None;
+    }
+
+    private static KeyspaceList ReadKeyspaces(IStoreReader store)
     {
         ImmutableSortedSet<string> told = ReadTold(store);
         if (!store.TryGet([CounterKind], out ReadOnlySpan<byte> counter)) { return told.IsEmpty ? KeyspaceList.Empty : new(KeyspaceList.Empty.Next, []) { Told = told }; }

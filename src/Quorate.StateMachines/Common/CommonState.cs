@@ -55,8 +55,9 @@ internal sealed class CommonState
     /// <summary>As <see cref="IStateMachine.MarkDiverged"/>: the alarm of no member.</summary>
     public void MarkDiverged(IStoreWriter store) => _alarms.Apply(new(Raise: true, Member: 0, KvAlarmType.Corrupt), store);
 
-    /// <summary>True for records that mean nothing in another cluster: tokens, alarms.</summary>
-    public static bool IsOfCluster(ReadOnlySpan<byte> key) => key[0] is AuthStore.TokenKind or AlarmStore.Kind;
+    /// <summary>True for records that mean nothing in another cluster: tokens, alarms, its users.</summary>
+    public static bool IsOfCluster(ReadOnlySpan<byte> key) =>
+        key[0] is AuthStore.TokenKind or AlarmStore.Kind || ClusterUsers.IsCopiedRow(key);
 
     /// <summary>What answers call the revision of such a keyspace: the entry of its log.</summary>
     public static long RevisionAt(LogIndex index) => (long)index.Value;

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Quorate.Core;
 using Quorate.StateMachines.KeyValue;
 
@@ -22,6 +23,9 @@ public abstract class KindMachine
     /// <inheritdoc cref="IStateMachine.ReplyBytes"/>
     public long ReplyBytes { get; protected set; }
 
+    /// <inheritdoc cref="IStateMachine.Access"/>
+    public AccessMark Access => Users.Mark;
+
     /// <summary>When the kind has something to do, by the shard's clock; null if it has nothing.</summary>
     protected virtual long? OwnDeadline => null;
 
@@ -42,8 +46,17 @@ public abstract class KindMachine
     public void Apply(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
     {
         ReplyBytes = 0;
+        (AccessMark before, long revision) = (Access, Users.Revision);
         if (!_common.TryApply(command, store, reply)) { ApplyOwn(command, store, reply); }
+        else if (!ReferenceEquals(before, Access) && revision != Users.Revision)
+        {
+            ClusterUsersChanged(command, store, isNewlyLocked: Access.IsLocked && !before.IsLocked);
+        }
     }
+
+    /// <inheritdoc cref="IStateMachine.CopiesUsers"/>
+    [SuppressMessage("Performance", "CA1822", Justification = "It implements the interface for derived classes.")]
+    public bool CopiesUsers(ReadOnlySpan<byte> command) => KvCommand.KindOf(command) == KvCommand.Kind.UsersCopy;
 
     /// <inheritdoc cref="IStateMachine.ApplyTimer(LogIndex, long, IStoreWriter)"/>
     public void ApplyTimer(LogIndex index, long due, IStoreWriter store)
@@ -57,6 +70,17 @@ public abstract class KindMachine
 
     /// <summary>Returns the earlier of two deadlines. Null means never.</summary>
     protected static long? Earlier(long? one, long? other) => other is null || one < other ? one : other;
+
+    /// <summary>True for a command about users, which must work on a full disk.</summary>
+    protected static bool IsAboutUsers(ReadOnlySpan<byte> command) => KvCommand.IsAboutUsers(command);
+
+    /// <summary>Lets a kind with users of its own protocol follow a new copy of the cluster's users.</summary>
+    /// <param name="command">The command that brought the copy.</param>
+    /// <param name="store">The store, which has the copy.</param>
+    /// <param name="isNewlyLocked">True if clients that came in without a password must now lose their access.</param>
+    protected virtual void ClusterUsersChanged(in CommittedCommand command, IStoreWriter store, bool isNewlyLocked)
+    {
+    }
 
     /// <summary>Reads what the kind keeps in memory. The shared state is open already.</summary>
     protected virtual void OpenOwn(IStoreReader store)

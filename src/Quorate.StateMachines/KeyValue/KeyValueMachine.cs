@@ -125,9 +125,15 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
             => CommandUrgency.FreesSpace,
 
         // Next to no space; and who cannot log in can delete nothing either.
-        >= KvCommand.Kind.AuthEnable and <= KvCommand.Kind.TokenAdd => CommandUrgency.FreesSpace,
+        >= KvCommand.Kind.AuthEnable and <= KvCommand.Kind.KeyspacesLock => CommandUrgency.FreesSpace,
         _ => CommandUrgency.Ordinary,
     };
+
+    /// <inheritdoc/>
+    public AccessMark Access => _auth.Mark;
+
+    /// <inheritdoc/>
+    public bool CopiesUsers(ReadOnlySpan<byte> command) => KvCommand.KindOf(command) == KvCommand.Kind.UsersCopy;
 
     /// <inheritdoc/>
     public KeyspaceList Keyspaces => _cluster.Keyspaces;

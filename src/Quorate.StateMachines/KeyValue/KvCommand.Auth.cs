@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.StateMachines.Common;
 
@@ -75,6 +76,38 @@ public abstract partial record KvCommand
     /// <param name="Hash">See <see cref="TokenAdd"/>.</param>
     /// <param name="LifeMilliseconds">How long it is good from now on, at least.</param>
     public sealed record TokenRenew(ReadOnlyMemory<byte> Hash, long LifeMilliseconds) : Auth;
+
+    /// <summary>Replaces a role's grant for the same keyspace and prefix. Only for the default keyspace.</summary>
+    /// <param name="Role">The role.</param>
+    /// <param name="Grant">With <see cref="KeyspaceRight.None"/>, the command revokes the grant.</param>
+    public sealed record KeyspaceGrantSet(string Role, KeyspaceGrant Grant) : Auth;
+
+    /// <summary>Locks the cluster, which enables authentication, or unlocks it. Only for the default keyspace.</summary>
+    /// <param name="IsLocked">True to lock it.</param>
+    /// <param name="Released">The <see cref="KeyspaceList.LockId"/> that an unlock releases.</param>
+    public sealed record ClusterLock(bool IsLocked, ulong Released = 0) : Auth;
+
+    /// <summary>Stores the password of a user of the default keyspace in the form that another kind needs.</summary>
+    /// <param name="User">The user.</param>
+    /// <param name="Password">The stored hash of the same password. If that has changed, nothing is stored.</param>
+    /// <param name="Machine">The id of the kind.</param>
+    /// <param name="Verifier">The password in the form of that kind.</param>
+    public sealed record VerifierSet(
+        string User, ReadOnlyMemory<byte> Password, int Machine, ReadOnlyMemory<byte> Verifier) : Auth;
+
+    /// <summary>Replaces a keyspace's copy of the cluster's users and of the lock.</summary>
+    /// <param name="Mark">The new mark. The command is refused unless its sequence number is the next one.</param>
+    /// <param name="Users">The users with rights in the keyspace.</param>
+    public sealed record UsersCopy(AccessMark Mark, ImmutableArray<ClusterUser> Users) : Auth;
+
+    /// <summary>Sets <see cref="KeyspaceList.LockId"/> in the cluster's records.</summary>
+    /// <param name="Expected">The command is refused unless this is the present value.</param>
+    /// <param name="LockId">The new value.</param>
+    public sealed record KeyspacesLock(ulong Expected, ulong LockId) : KvCommand;
+
+    /// <summary>True if a payload is a command about users. Those work on a full disk.</summary>
+    internal static bool IsAboutUsers(ReadOnlySpan<byte> payload) =>
+        KindOf(payload) is >= Kind.AuthEnable and <= Kind.KeyspacesLock;
 
     /// <summary>
     /// True if what a client may do by this command is decided where it is applied, or by the leader that judges it, so that it must say who sends it. The others are the
@@ -179,6 +212,28 @@ public abstract partial record KvCommand
                 writer.Bytes(renew.Hash.Span);
                 writer.VarInt(renew.LifeMilliseconds);
                 break;
+            case KeyspaceGrantSet set:
+                writer.U8((byte)Kind.KeyspaceGrantSet);
+                writer.Text(set.Role);
+                set.Grant.Write(writer);
+                break;
+            case ClusterLock change:
+                writer.U8((byte)Kind.ClusterLock);
+                writer.Bool(change.IsLocked);
+                writer.U64(change.Released);
+                break;
+            case VerifierSet set:
+                writer.U8((byte)Kind.VerifierSet);
+                writer.Text(set.User);
+                writer.Bytes(set.Password.Span);
+                writer.VarUInt((ulong)set.Machine);
+                writer.Bytes(set.Verifier.Span);
+                break;
+            case UsersCopy copy:
+                writer.U8((byte)Kind.UsersCopy);
+                copy.Mark.Write(writer);
+                ClusterUser.WriteAll(writer, copy.Users);
+                break;
             default:
                 throw Invariant.Unreachable(command);
         }
@@ -201,6 +256,11 @@ public abstract partial record KvCommand
         Kind.RoleRevoke => new RoleRevoke(reader.Text(), Bytes(ref reader, payload), Bytes(ref reader, payload)),
         Kind.TokenAdd => new TokenAdd(reader.Text(), unchecked((long)reader.VarUInt()), Bytes(ref reader, payload), reader.VarInt()),
         Kind.TokenRenew => new TokenRenew(Bytes(ref reader, payload), reader.VarInt()),
+        Kind.KeyspaceGrantSet => new KeyspaceGrantSet(reader.Text(), KeyspaceGrant.Read(ref reader)),
+        Kind.ClusterLock => new ClusterLock(reader.Bool(), reader.U64()),
+        Kind.VerifierSet => new VerifierSet(
+            reader.Text(), Bytes(ref reader, payload), reader.Count(int.MaxValue), Bytes(ref reader, payload)),
+        Kind.UsersCopy => new UsersCopy(AccessMark.Read(ref reader), ClusterUser.ReadAll(ref reader)),
         _ => null,
     };
 }

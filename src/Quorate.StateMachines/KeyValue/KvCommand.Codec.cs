@@ -42,6 +42,11 @@ public abstract partial record KvCommand
         RoleRevoke = 51,
         TokenAdd = 52,
         TokenRenew = 53,
+        KeyspaceGrantSet = 54,
+        ClusterLock = 55,
+        VerifierSet = 56,
+        UsersCopy = 57,
+        KeyspacesLock = 58,
         Alarm = 70,
         CheckBegin = 71,
         CheckReport = 72,
@@ -266,6 +271,11 @@ public abstract partial record KvCommand
                 writer.Text(tell.Name);
                 writer.Bool(tell.IsTold);
                 break;
+            case KeyspacesLock change:
+                writer.U8((byte)Kind.KeyspacesLock);
+                writer.U64(change.Expected);
+                writer.U64(change.LockId);
+                break;
             case KeyspaceDelete delete:
                 writer.U8((byte)Kind.KeyspaceDelete);
                 writer.Text(delete.Name);
@@ -379,6 +389,8 @@ public abstract partial record KvCommand
                 return depth == 1 ? new KeyspaceUpdate(reader.Text(), reader.VarInt()) : null;
             case Kind.KeyspaceTell:
                 return depth == 1 ? new KeyspaceTell(reader.Text(), reader.Bool()) : null;
+            case Kind.KeyspacesLock:
+                return depth == 1 ? new KeyspacesLock(reader.U64(), reader.U64()) : null;
             case Kind.KeyspaceDelete:
                 return depth == 1 ? new KeyspaceDelete(reader.Text()) : null;
             case >= Kind.MemberAdd and <= Kind.MemberSetMode:

@@ -17,7 +17,7 @@ public sealed class KvDumpContent : DumpContent
     private const byte LastOfKeyspaces = 0x10;
 
     /// <summary>True for the agenda of leases, their attachments, users' tokens, alarms, comparisons, members and keyspaces. Asked of records behind the index of changes.</summary>
-    internal static bool IsLeftOut(ReadOnlySpan<byte> key) =>
+    internal static bool IsLeftOut(ReadOnlySpan<byte> key) => ClusterUsers.IsCopiedRow(key) ||
         key[0] is Agenda or LeaseKeys.Kind or AuthStore.TokenKind or AlarmStore.Kind or CheckBook.Kind or (>= FirstOfMembers and <= LastOfKeyspaces) or RemovalSteps.Kind;
 
     /// <inheritdoc/>

@@ -82,6 +82,9 @@ public sealed class KvImport : KeyspaceImport
     {
         Attach(pause);
         new KvMeta(current, compacted).Write(_store);
+
+        // Dumps of the other keyspaces lack the lock, so a restored cluster must know it before it serves them.
+        if (AuthStore.ReadState(_store).IsLocked) { KeyspaceBook.WriteLock(_store, lockId: 1); }
     }
 
     private void AddVersion(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)

@@ -101,6 +101,12 @@ public enum KvRefusal : byte
     /// <summary>No such user, or not that password. etcd: "authentication failed, invalid user ID or password".</summary>
     AuthFailed = 55,
 
+    /// <summary>Authentication cannot be disabled while the cluster is locked.</summary>
+    ClusterLocked = 125,
+
+    /// <summary>The role has <see cref="Common.KeyspaceGrant.MaxPerRole"/> grants already.</summary>
+    TooManyGrants = 126,
+
     /// <summary>Too few members have started for the group after the change. etcd: "re-configuration failed due to not enough started members".</summary>
     NotEnoughStarted = 80,
 

@@ -5,13 +5,13 @@ using Quorate.FrontDoors.Etcd.Protos;
 
 namespace Quorate.Auth;
 
-/// <summary><c>quorate auth enable|disable|status</c>.</summary>
+/// <summary><c>quorate auth enable|disable|lock|unlock|status</c>.</summary>
 internal static class AuthCommand
 {
     /// <summary>Creates the verb.</summary>
     public static Command Create() => new Verb(
-        "auth", "Enable or disable authentication.", "quorate auth enable", "quorate auth status",
-        "quorate auth disable --user root")
+        "auth", "Enable or disable authentication, or lock the whole cluster.", "quorate auth lock",
+        "quorate auth enable", "quorate auth status", "quorate auth disable --user root")
     {
         new Verb(
             "enable", "Enable authentication. Exit code 3 unless a user root exists and has the role root.",
@@ -21,6 +21,8 @@ internal static class AuthCommand
             "disable", "Disable authentication. Any client that can reach a port then has full access.",
             "quorate auth disable --user root").With(
             Rpcs.AuthDisable, static _ => new AuthDisableRequest(), static (output, _, _) => output.WriteLine("Authentication Disabled")),
+        LockCommand.Lock(),
+        LockCommand.Unlock(),
         new Verb(
             "status", "Show whether authentication is enabled. This needs no login.", "quorate auth status",
             "quorate auth status --format json").With(

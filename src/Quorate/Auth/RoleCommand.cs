@@ -12,10 +12,11 @@ internal static class RoleCommand
 {
     /// <summary>Creates the verb.</summary>
     public static Command Create() => new Verb(
-        "role", "Manage roles, which are sets of permissions on keys.",
+        "role", "Manage roles, which are sets of permissions on keys and keyspaces.",
         "quorate role add readers", "quorate role grant-permission readers read --prefix app/", "quorate role get readers")
     {
         Add(), List(), Get(), Delete(), Grant(), Revoke(),
+        KeyspaceGrantCommand.Grant(), KeyspaceGrantCommand.Revoke(), KeyspaceGrantCommand.List(),
     };
 
     private static Verb Add()

@@ -4,6 +4,7 @@ using Quorate.FrontDoors.Metrics;
 using Quorate.FrontDoors.Traces;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Node;
+using Quorate.StateMachines.Common;
 
 namespace Quorate.Kafka.Door;
 
@@ -26,7 +27,7 @@ internal static class KafkaTrace
 
     private static SlowRequest Describe(KafkaCall call, TimeSpan took) => new(
         "kafka", call.Api.Name, SlowRequests.Cut(Encoding.UTF8.GetBytes(call.Subject.Name ?? "")), took, call.Error == default ? "ok" : TraceNames.Constant(call.Error),
-        call.Session.Address, call.Session.Caller.User, call.Times);
+        call.Session.Address, ClusterUser.Shown(call.Session.Caller.User), call.Times);
 
     // By OpenTelemetry's conventions for messaging (semantic conventions 1.45, "Messaging spans", "Kafka").
     private static TracedRequest Trace(KafkaCall call, long begun, TimeSpan took)

@@ -36,7 +36,8 @@ public sealed class KafkaMachine : KindMachine, IStateMachine
     }
 
     /// <inheritdoc/>
-    public CommandUrgency UrgencyOf(ReadOnlySpan<byte> command) => StreamWorks.UrgencyOf(NumberOf(command));
+    public CommandUrgency UrgencyOf(ReadOnlySpan<byte> command) =>
+        IsAboutUsers(command) ? CommandUrgency.FreesSpace : StreamWorks.UrgencyOf(NumberOf(command));
 
     /// <inheritdoc/>
     /// <remarks>Consumer groups and compaction continue over the quota, because they help to free space.</remarks>

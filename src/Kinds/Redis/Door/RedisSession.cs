@@ -156,7 +156,7 @@ internal sealed class RedisSession
     public AccessUser? User => Access.User;
 
     /// <summary>The user's name.</summary>
-    public string UserName => (Access.User ?? AccessUser.Open).Name;
+    public string UserName => (Access.User ?? AccessUser.Open).ShownName;
 
     /// <summary>True if the client has asked which member has which slots. It is then redirected to leaders.</summary>
     public bool FollowsMap { get; set; }

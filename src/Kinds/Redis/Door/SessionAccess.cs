@@ -65,9 +65,13 @@ internal sealed class SessionAccess(RedisSession session)
                 return false;
             }
 
-            AccessUser? user;
-            using (view) { user = new StructureReader(view, read.Clock, unixTime: 0, seed: 0).FindUser(asked); }
-            if (name == 0 && user!.NeedsNoPassword)
+            RedisLogin login;
+            using (view)
+            {
+                login = new(new StructureReader(view, read.Clock, unixTime: 0, seed: 0), name > 0 ? asked : null);
+            }
+
+            if (name == 0 && login.NeedsNoPassword)
             {
                 reply.Error(
                     "ERR AUTH <password> called without any password configured for the default user. " +
@@ -75,7 +79,7 @@ internal sealed class SessionAccess(RedisSession session)
                 return false;
             }
 
-            if (user is null || !user.Takes(words[password]))
+            if (await login.TryAsync(words[password].ToArray(), session.Gone).ConfigureAwait(false) is not { } user)
             {
                 var denial = new AccessDenial(AccessReason.Password, Encoding.Latin1.GetString(words[0]));
                 _keyspace.Access.Log.Add(asked, denial, session);
@@ -126,7 +130,7 @@ internal sealed class SessionAccess(RedisSession session)
         bool isQueued = session.Transaction.IsOpen;
         if ((!isQueued && DoorVerbs.Find(spec) is null) || user.Judge(spec, words) is not { } denial) { return null; }
         CommandContext context = isQueued ? CommandContext.Transaction : CommandContext.Single;
-        _keyspace.Access.Log.Add(user.Name, denial with { Context = context }, session);
+        _keyspace.Access.Log.Add(user.ShownName, denial with { Context = context }, session);
         return denial.Error;
     }
 

@@ -70,7 +70,7 @@ internal sealed class SessionHandover(RedisSession session)
         known.Text(session.Name);
         known.Text(session.LibraryName);
         known.Text(session.LibraryVersion);
-        known.Text(session.Access.IsNew ? "" : session.UserName);
+        known.Text(session.Access.IsNew ? "" : session.User?.Name ?? AccessUser.Default);
         known.VarUInt(session.User?.Made ?? 0);
         session.Transaction.WriteWatched(known);
         known.Raw(_unserved.Bytes.Written);

@@ -133,7 +133,7 @@ public sealed class CommandBatch
     public void Write(ByteWriter to, int database, int protocol, bool isTransaction, AccessUser? user = null, bool isNew = false)
     {
         bool isTold = TellsUser && user is { IsUnlimited: false };
-        bool isNamed = isTold || user is { Name: not AccessUser.Default };
+        bool isNamed = isTold || user is { Name: not AccessUser.Default } or { Made: not 0 };
         bool isOwn = user is null || (TellsUser && !isTold);
         to.U8(Format);
         to.U8((byte)((protocol == 3 ? Resp3 : 0) | (isTransaction ? Transaction : 0) | (isNamed ? Named : 0) | (isOwn ? Own : 0) | (isNew ? Newcomer : 0) | (Origin != 0 ? HasOrigin : 0) | (isTold ? Told : 0) | (LastSlot is null ? 0 : HasLast)));

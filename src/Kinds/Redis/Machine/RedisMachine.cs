@@ -130,6 +130,13 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     }
 
     /// <inheritdoc/>
+    protected override void ClusterUsersChanged(in CommittedCommand command, IStoreWriter store, bool isNewlyLocked)
+    {
+        Pacer.Begin(steps: null);
+        AccessBook.FollowCluster(Begin(command, store), isNewlyLocked);
+    }
+
+    /// <inheritdoc/>
     protected override void ApplyOwnTimer(LogIndex index, long due, IStoreWriter store)
     {
         if (_subscribersDue <= due)
@@ -220,6 +227,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     public CommandUrgency UrgencyOf(ReadOnlySpan<byte> command) =>
         command is [SubscriberTable.Format, ..] && command.Length < 2 * SubscriberTable.FullCommandBytes
             ? CommandUrgency.MovesDeadline :
+        IsAboutUsers(command) ? CommandUrgency.FreesSpace :
         command is [Eviction.Format, ..] || !CommandBatch.TakesSpace(command) ? CommandUrgency.FreesSpace : CommandUrgency.Ordinary;
 
     /// <inheritdoc/>
@@ -289,7 +297,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     private void EndRun(CommandRunner runner, BatchRun? run, IStoreWriter store, ByteWriter reply, ulong origin)
     {
         Dataset data = runner.Data;
-        if (runner.IsAwaited && runner.Denials.Count > 0) { listener?.Denied(runner.User!.Name, runner.Denials); }
+        if (runner.IsAwaited && runner.Denials.Count > 0) { listener?.Denied(runner.User!.ShownName, runner.Denials); }
         if (origin != 0) { listener?.Begins(0); }
         ref byte first = ref reply.Patch(0, 1)[0];
         first = (byte)data.Database;

@@ -18,7 +18,9 @@ namespace Quorate.FrontDoors.Admin;
 /// <param name="served">The keyspace that is called.</param>
 /// <param name="records">The cluster's records.</param>
 /// <param name="placement">Chooses the members for a new keyspace.</param>
-internal sealed class KeyspaceAdmin(ServedKeyspace served, ClusterRecords records, PlacementAdmin placement)
+/// <param name="spreader">Copies the cluster's users to a new keyspace.</param>
+internal sealed class KeyspaceAdmin(
+    ServedKeyspace served, ClusterRecords records, PlacementAdmin placement, UserSpreader spreader)
 {
     private const string UsualPolicy = "allkeys-lru";
 
@@ -66,7 +68,9 @@ internal sealed class KeyspaceAdmin(ServedKeyspace served, ClusterRecords record
             Places = places,
         };
         EtcdResult result = await records.ProposeInDefault(create, call).ConfigureAwait(false);
-        if (limit is null || result.Error is not null) { return result; }
+        if (result.Error is not null) { return result; }
+        if (await spreader.SpreadAsync(call.Stop, request.Name).ConfigureAwait(false) is { } late) { return late; }
+        if (limit is null) { return result; }
 
         // It is there, empty, and as soon as it is served its first command makes a cache of it.
         return await TellKeyspace(request.Name, kind, limit, call).ConfigureAwait(false)

@@ -17,7 +17,8 @@ namespace Quorate.FrontDoors.Admin;
 /// <param name="served">The keyspace that is called.</param>
 /// <param name="passwords">Hashes and compares passwords.</param>
 /// <param name="users">Replicates new tokens.</param>
-internal sealed class Logins(ServedKeyspace served, Passwords passwords, UserAdmin users)
+/// <param name="spreader">Copies the cluster's users to the keyspaces.</param>
+internal sealed class Logins(ServedKeyspace served, Passwords passwords, UserAdmin users, UserSpreader spreader)
 {
     private const int TokenBytes = 32;
 
@@ -35,22 +36,34 @@ internal sealed class Logins(ServedKeyspace served, Passwords passwords, UserAdm
                 await served.Read(
                     ReadLevel.Linearizable, call, allowedOnLearner: false, KvNeeds.Nothing).ConfigureAwait(false);
             if (view is null) { return error!; }
-            KvUser? user;
+            ClusterUser? copied;
+            KvUser? own;
             ResponseHeader header;
-            long revision;
+            KvAuthState state;
+            EtcdResult otherwise;
             using (view)
             {
-                KvAuthState state = _auth.StateOf(view);
-                if (!state.IsEnabled) { return AuthenticateProtocolUser(view, request); }
-                (revision, header) = (state.Revision, served.Header(served.RevisionOf(view)));
-                user = AuthQueries.User(view, request.Name);
+                (state, header) = (_auth.StateOf(view), served.Header(served.RevisionOf(view)));
+                (copied, own) = AuthQueries.Candidates(view, request.Name);
+                otherwise = AuthenticateProtocolUser(view, state, request);
+                bool mayBeOfCluster = copied is not null && _auth.ProtocolUsers?.RequireLogin(view) == true;
+                if (!state.IsEnabled && !mayBeOfCluster) { return otherwise; }
+                if (!state.IsEnabled) { own = null; }
             }
 
-            if (user is { HasPassword: false }) { return EtcdErrors.NoPasswordUser; }
-            bool isRight = await passwords.IsRight(
-                user?.Password ?? default, request.Password, _options.Auth.PasswordCost,
-                call.Stop).ConfigureAwait(false);
-            if (user is null || !isRight) { return EtcdErrors.AuthFailed; }
+            if (copied is null && otherwise.Error is null) { return otherwise; }
+            if (copied is null && own is { HasPassword: false }) { return EtcdErrors.NoPasswordUser; }
+            KvUser? user = await passwords.Recognize(
+                copied, own, request.Password, _options.Auth.PasswordCost, call.Stop).ConfigureAwait(false);
+            if (user is null) { return otherwise; }
+            if (state.IsSource && await users.AddVerifiers(user.Name, user.Password, request.Password, call.Stop)
+                .ConfigureAwait(false))
+            {
+                // The login succeeds even if a keyspace is down.
+                _ = await spreader.TrySpreadAsync(call.Stop).ConfigureAwait(false);
+            }
+
+            long revision = state.Revision;
             if (_options.Auth.SignedTokens is { } signed)
             {
                 // If the password was changed while it was compared, the revision is an old one.
@@ -95,11 +108,13 @@ internal sealed class Logins(ServedKeyspace served, Passwords passwords, UserAdm
             _shard, hasLeader ? ReadLevel.Linearizable : ReadLevel.Local, stop).ConfigureAwait(false);
         if (read.View is not { } view) { return (0, EtcdErrors.Of(read.Outcome)); }
         KvUser? user;
-        using (view) { user = AuthQueries.User(view, name); }
-        bool isRight = await passwords.IsRight(
-            user is { HasPassword: true } ? user.Password : default, password, _options.Auth.PasswordCost,
-            stop).ConfigureAwait(false);
-        return user is { HasPassword: true } && isRight ? (user.PasswordRevision, null) : (0, EtcdErrors.AuthFailed);
+        ClusterUser? copied;
+        using (view) { (copied, user) = AuthQueries.Candidates(view, name); }
+
+        // Callers go on with the name alone, which means the cluster's user if there is one.
+        user = await passwords.Recognize(
+            copied, copied is null ? user : null, password, _options.Auth.PasswordCost, stop).ConfigureAwait(false);
+        return user is not null ? (user.PasswordRevision, null) : (0, EtcdErrors.AuthFailed);
     }
 
     /// <summary>Whether a user has the role root; null if he is gone, or has another password by now.</summary>
@@ -110,7 +125,8 @@ internal sealed class Logins(ServedKeyspace served, Passwords passwords, UserAdm
         using (view)
         {
             // A password may be newer than this node's state.
-            if (AuthQueries.User(view, name) is not { } user || user.PasswordRevision > passwordRevision)
+            (ClusterUser? copied, KvUser? own) = AuthQueries.Candidates(view, name);
+            if ((copied?.AsUser ?? own) is not { } user || user.PasswordRevision > passwordRevision)
             {
                 return null;
             }
@@ -120,13 +136,14 @@ internal sealed class Logins(ServedKeyspace served, Passwords passwords, UserAdm
     }
 
     // Any other client continues without a login, and is refused where that matters.
-    private EtcdResult AuthenticateProtocolUser(IReadView view, AuthenticateRequest request)
+    private EtcdResult AuthenticateProtocolUser(IReadView view, in KvAuthState state, AuthenticateRequest request)
     {
+        if (state is { IsEnabled: true, IsOnlyLocked: false }) { return EtcdErrors.AuthFailed; }
         string token = ProtocolLogin.TokenOf(request.Name, request.Password);
         return _auth.ProtocolUsers is { } own && own.RequireLogin(view)
             && ProtocolLogin.IsAdministrator(own, view, token)
             ? EtcdResult.Of(new AuthenticateResponse { Header = served.Header(served.RevisionOf(view)), Token = token })
-            : EtcdErrors.AuthNotEnabled;
+            : state.IsEnabled ? EtcdErrors.AuthFailed : EtcdErrors.AuthNotEnabled;
     }
 
     private static string NewToken() => Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(TokenBytes));

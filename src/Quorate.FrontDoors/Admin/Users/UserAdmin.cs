@@ -4,6 +4,7 @@ using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
@@ -15,7 +16,8 @@ namespace Quorate.FrontDoors.Admin;
 /// </summary>
 /// <param name="served">The keyspace that is called.</param>
 /// <param name="passwords">Hashes and compares passwords.</param>
-internal sealed class UserAdmin(ServedKeyspace served, Passwords passwords)
+/// <param name="spreader">Copies the cluster's users to the keyspaces.</param>
+internal sealed class UserAdmin(ServedKeyspace served, Passwords passwords, UserSpreader spreader)
 {
     private readonly EtcdServiceOptions _options = served.Options;
     private readonly AuthGate _auth = served.Access.Gate;
@@ -45,7 +47,8 @@ internal sealed class UserAdmin(ServedKeyspace served, Passwords passwords)
             await Hash(hasPassword ? request.Password : null, call.Stop).ConfigureAwait(false);
         return error is not null ? error : await Administer(
             new KvCommand.UserAdd(request.Name, password, hasPassword), call,
-            static header => new AuthUserAddResponse { Header = header }).ConfigureAwait(false);
+            static header => new AuthUserAddResponse { Header = header },
+            () => AddVerifiers(request.Name, password, request.Password, call.Stop)).ConfigureAwait(false);
     }
 
     // To oneself, or to root.
@@ -77,7 +80,8 @@ internal sealed class UserAdmin(ServedKeyspace served, Passwords passwords)
             await Hash(request.Password.Length > 0 ? request.Password : null, call.Stop).ConfigureAwait(false);
         return error is not null ? error : await Administer(
             new KvCommand.UserSetPassword(request.Name, password), call,
-            static header => new AuthUserChangePasswordResponse { Header = header }).ConfigureAwait(false);
+            static header => new AuthUserChangePasswordResponse { Header = header },
+            () => AddVerifiers(request.Name, password, request.Password, call.Stop)).ConfigureAwait(false);
     }
 
     public ValueTask<EtcdResult> UserGrantRole(AuthUserGrantRoleRequest request, EtcdCall call) => Administer(
@@ -130,8 +134,14 @@ internal sealed class UserAdmin(ServedKeyspace served, Passwords passwords)
             static header => new AuthRoleRevokePermissionResponse { Header = header });
 
     /// <summary>Replicates a change of users, roles or tokens, and builds the response.</summary>
+    /// <remarks>A change of the cluster's users is answered once every keyspace has it.</remarks>
+    /// <param name="command">The change.</param>
+    /// <param name="call">The caller.</param>
+    /// <param name="answer">Builds the response.</param>
+    /// <param name="then">Runs after the change, before it is copied to the keyspaces.</param>
     public async ValueTask<EtcdResult> Administer(
-        KvCommand.Auth command, EtcdCall call, Func<ResponseHeader, IMessage> answer)
+        KvCommand.Auth command, EtcdCall call, Func<ResponseHeader, IMessage> answer,
+        Func<ValueTask<bool>>? then = null)
     {
         // Otherwise anyone could become root of a keyspace that its protocol protects, and then take a snapshot.
         if (_auth.ProtocolUsers is not null && !call.IsMember)
@@ -145,13 +155,56 @@ internal sealed class UserAdmin(ServedKeyspace served, Passwords passwords)
         var bytes = new ByteWriter();
         command.Encode(bytes);
         (KvReply? reply, EtcdError? error) = await served.Replicate(bytes.WrittenMemory, call).ConfigureAwait(false);
-        return reply switch
-        {
-            null => error!,
-            KvReply.Refused refused => EtcdErrors.Of(refused.Refusal),
-            _ => EtcdResult.Of(answer(served.Header(reply.Revision))),
-        };
+        if (reply is null) { return error!; }
+        if (reply is KvReply.Refused refused) { return EtcdErrors.Of(refused.Refusal); }
+        if (then is not null) { await then().ConfigureAwait(false); }
+        bool isCopied = served.IsDefault && !call.IsMember;
+        return isCopied && await spreader.SpreadAsync(call.Stop).ConfigureAwait(false) is { } pending
+            ? pending
+            : EtcdResult.Of(answer(served.Header(reply.Revision)));
     }
+
+    /// <summary>Stores a password of a user of the cluster in the forms that other kinds need, if it lacks any.</summary>
+    /// <param name="name">The user.</param>
+    /// <param name="hash">The stored hash of the password.</param>
+    /// <param name="password">The password.</param>
+    /// <param name="stop">Gives up. The user's next login to the default keyspace tries again.</param>
+    /// <returns>True if it stored something.</returns>
+    public async ValueTask<bool> AddVerifiers(
+        string name, ReadOnlyMemory<byte> hash, string password, CancellationToken stop)
+    {
+        if (!served.IsDefault || hash.IsEmpty || served.Node.Level < FeatureLevel.ClusterUsers) { return false; }
+        DoorKind[] kinds;
+        ReadResult read = await served.Node.ReadAsync(served.Shard, ReadLevel.Local, stop).ConfigureAwait(false);
+        using (IReadView? view = read.View)
+        {
+            if (view is null || !_auth.StateOf(view).KeepsVerifiers || AuthQueries.User(view, name) is not { } user)
+            {
+                return false;
+            }
+
+            kinds = [.. KindsWithoutVerifier(view, user)];
+        }
+
+        bool hasStored = false;
+        foreach (DoorKind kind in kinds)
+        {
+            byte[] verifier = await new Passwords(kind.PasswordForm)
+                .Hash(password, _options.Auth.PasswordCost, stop).ConfigureAwait(false);
+            EtcdResult stored = await Administer(
+                new KvCommand.VerifierSet(name, hash, kind.Machine.Id, verifier),
+                new EtcdCall(RequireLeader: false, stop) { IsMember = true },
+                static header => header).ConfigureAwait(false);
+            hasStored |= stored.Error is null;
+        }
+
+        return hasStored;
+    }
+
+    /// <summary>The kinds that need a form of a user's password which the default keyspace lacks.</summary>
+    public IEnumerable<DoorKind> KindsWithoutVerifier(IReadView view, KvUser user) => _options.Kinds.All.Where(kind =>
+        kind.PasswordForm != PasswordForm.Hash && !user.Password.IsEmpty
+        && ClusterUsers.VerifierOf(view, user, kind.Machine.Id).IsEmpty);
 
     private async ValueTask<EtcdResult> Look(
         EtcdCall call, KvNeeds needs, Func<IReadView, ResponseHeader, EtcdResult> look)

@@ -40,6 +40,9 @@ internal sealed class AuthGate
     /// </summary>
     public bool WasOff => _known is { State.IsEnabled: false };
 
+    /// <summary>The newest state that <see cref="StateOf"/> has seen.</summary>
+    public KvAuthState LastState => _known?.State ?? default;
+
     /// <summary>Whether users are asked for, as of a view.</summary>
     public KvAuthState StateOf(IReadView view)
     {
@@ -57,6 +60,13 @@ internal sealed class AuthGate
         if (call.IsMember) { return (KvCaller.Member, KvRefusal.None); }
         if (call.Token is { } token)
         {
+            // The lock leaves the administrators of the keyspace's protocol their rights.
+            if (ProtocolUsers is { } users && StateOf(view).IsOnlyLocked
+                && ProtocolLogin.IsAdministrator(users, view, token))
+            {
+                return (KvCaller.Member, KvRefusal.None);
+            }
+
             if (_verify is not null)
             {
                 return _verify(token) is { } signed
@@ -80,12 +90,14 @@ internal sealed class AuthGate
     {
         KvAuthState state = StateOf(view);
         if (needs.IsNothing) { return KvRefusal.None; }
-        if (!state.IsEnabled) { return needs.IsRoot ? CheckProtocolLogin(view, call) : KvRefusal.None; }
+        if (!state.IsEnabled) { return needs.IsRoot ? CheckProtocolLogin(view, state, call) : KvRefusal.None; }
         (KvCaller caller, KvRefusal refusal) = Identify(call, view);
-        return refusal == KvRefusal.None
-            ? AccessRules.Check(view, state, caller, AccessOf(view, state, caller), needs)
-            : refusal;
+        return refusal == KvRefusal.None ? Check(view, state, caller, needs) : refusal;
     }
+
+    /// <summary>Judges a read of a caller that was identified before.</summary>
+    public KvRefusal Check(IReadView view, in KvAuthState state, in KvCaller caller, in KvNeeds needs) =>
+        AccessRules.Check(view, state, caller, AccessOf(view, state, caller), needs);
 
     /// <summary>True of what only tells that the request's credential is not good, as of a state that may be an old one.</summary>
     public static bool IsAboutCredential(KvRefusal refusal) =>
@@ -93,16 +105,21 @@ internal sealed class AuthGate
             or KvRefusal.ProtocolLoginNeeded;
 
     // What takes the role root in other keyspaces takes an administrator of the protocol here.
-    private KvRefusal CheckProtocolLogin(IReadView view, EtcdCall call) =>
+    private KvRefusal CheckProtocolLogin(IReadView view, in KvAuthState state, EtcdCall call) =>
         ProtocolUsers is not { } users || call.IsMember || !users.RequireLogin(view)
-            || ProtocolLogin.IsAdministrator(users, view, call.Token)
+            || ProtocolLogin.IsAdministrator(users, view, call.Token) || IsClusterAdministrator(view, state, call)
             ? KvRefusal.None
             : KvRefusal.ProtocolLoginNeeded;
+
+    private bool IsClusterAdministrator(IReadView view, in KvAuthState state, EtcdCall call) =>
+        state.HasCopy && Identify(call, view) is (var caller, KvRefusal.None)
+        && AccessOf(view, state, caller) is { OfCluster: not null }
+        && Check(view, state with { IsEnabled = true }, caller, KvNeeds.Root) == KvRefusal.None;
 
     private KvUserAccess? AccessOf(IReadView view, in KvAuthState state, in KvCaller caller)
     {
         if (caller.User.Length == 0) { return null; }
-        lock (_gate) { return _access.Find(view, state.Revision, caller.User); }
+        lock (_gate) { return _access.Find(view, state.Revision, caller.User, caller.IsCertified); }
     }
 
     private sealed record Known(LogIndex Index, KvAuthState State);

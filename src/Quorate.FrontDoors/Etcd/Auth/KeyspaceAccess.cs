@@ -132,7 +132,7 @@ internal sealed class KeyspaceAccess
         {
             ValueTask<ReadResult> read = _node.ReadAsync(_shard, ReadLevel.Local); // It is there at once.
             return read.IsCompletedSuccessfully && read.Result.View is { } view
-                ? SenderOf(view, call).Caller?.User ?? ""
+                ? ClusterUser.Shown(SenderOf(view, call).Caller?.User ?? "")
                 : "";
         }
         catch (IOException)

@@ -18,9 +18,19 @@ internal sealed class AuthBook
     /// <summary>As <see cref="IStateMachine.NextDeadline"/>, of tokens.</summary>
     public long? NextDeadline => _tokens.NextDeadline;
 
+    // While the cluster is locked, its root administers the keyspace, and may remove the keyspace's own.
+    private bool NeedsRoot => _state.IsEnabled && !Mark.IsLocked;
+
+    /// <summary>As <see cref="KvAuthState.Revision"/>.</summary>
+    public long Revision => _state.Revision;
+
+    /// <summary>As <see cref="IStateMachine.Access"/>.</summary>
+    public AccessMark Mark { get; private set; } = AccessMark.None;
+
     public void Open(IStoreReader store)
     {
         _state = AuthStore.ReadState(store);
+        Mark = _state.HasCopy ? ClusterUsers.ReadMark(store)! : AccessMark.None;
         _access.Forget();
         _tokens.Open(store);
     }
@@ -43,7 +53,7 @@ internal sealed class AuthBook
         switch (command)
         {
             case KvCommand.AuthEnable:
-                return Enable(store);
+                return Enable(store, keepsVerifiers: _state.IsSource);
             case KvCommand.AuthDisable:
                 return Disable(store);
             case KvCommand.UserAdd add:
@@ -69,28 +79,38 @@ internal sealed class AuthBook
             case KvCommand.TokenRenew renew:
                 TokenBook.Renew(renew, clock, store);
                 return KvRefusal.None;
+            case KvCommand.KeyspaceGrantSet set:
+                return SetGrant(set, store);
+            case KvCommand.ClusterLock change:
+                return SetLock(change, store);
+            case KvCommand.VerifierSet set:
+                return SetVerifier(set, store);
+            case KvCommand.UsersCopy copy:
+                return Copy(copy, store);
             default:
                 throw Invariant.Unreachable(command);
         }
     }
 
     private KvUserAccess? UserOf(IStoreReader store, in KvCaller caller) =>
-        caller.User.Length == 0 ? null : _access.Find(store, _state.Revision, caller.User);
+        caller.User.Length == 0 ? null : _access.Find(store, _state.Revision, caller.User, caller.IsCertified);
 
-    private KvRefusal Enable(IStoreWriter store)
+    private KvRefusal Enable(IStoreWriter store, bool keepsVerifiers)
     {
-        if (_state.IsEnabled) { return KvRefusal.None; }
+        if (_state.IsEnabled && !_state.IsOnlyLocked) { return KvRefusal.None; }
         if (AuthStore.FindUser(store, KvUser.Root) is not { } root) { return KvRefusal.RootUserMissing; }
         if (!root.IsRoot) { return KvRefusal.RootRoleMissing; }
-        SetState(_state with { IsEnabled = true }, store);
+        if (!keepsVerifiers) { ClusterUsers.DeleteVerifiers(store, user: null); }
+        SetState(_state with { IsEnabled = true, IsOnlyLocked = false }, store);
         return KvRefusal.None;
     }
 
     private KvRefusal Disable(IStoreWriter store)
     {
         if (!_state.IsEnabled) { return KvRefusal.None; }
+        if (_state.IsLocked) { return KvRefusal.ClusterLocked; }
         long revision = _state.Revision + 1;
-        SetState(new KvAuthState(IsEnabled: false, revision, TokensSince: revision), store);
+        SetState(_state with { IsEnabled = false, Revision = revision, TokensSince = revision }, store);
         return KvRefusal.None;
     }
 
@@ -105,9 +125,10 @@ internal sealed class AuthBook
 
     private KvRefusal DeleteUser(string name, IStoreWriter store)
     {
-        if (_state.IsEnabled && name == KvUser.Root) { return KvRefusal.InvalidAuthManagement; }
+        if (NeedsRoot && name == KvUser.Root) { return KvRefusal.InvalidAuthManagement; }
         if (AuthStore.FindUser(store, name) is null) { return KvRefusal.UserNotFound; }
         AuthStore.DeleteUser(store, name);
+        ClusterUsers.DeleteVerifiers(store, name);
         Changed(store);
         return KvRefusal.None;
     }
@@ -115,6 +136,7 @@ internal sealed class AuthBook
     private KvRefusal SetPassword(KvCommand.UserSetPassword set, IStoreWriter store)
     {
         if (AuthStore.FindUser(store, set.Name) is not { } user) { return KvRefusal.UserNotFound; }
+        ClusterUsers.DeleteVerifiers(store, set.Name);
         Changed(store);
         AuthStore.WriteUser(store, user with { Password = user.HasPassword ? set.Password : default, PasswordRevision = _state.Revision });
         return KvRefusal.None;
@@ -132,7 +154,7 @@ internal sealed class AuthBook
 
     private KvRefusal RevokeRole(string name, string role, IStoreWriter store)
     {
-        if (_state.IsEnabled && name == KvUser.Root && role == KvUser.Root) { return KvRefusal.InvalidAuthManagement; }
+        if (NeedsRoot && name == KvUser.Root && role == KvUser.Root) { return KvRefusal.InvalidAuthManagement; }
         if (AuthStore.FindUser(store, name) is not { } user) { return KvRefusal.UserNotFound; }
         if (!user.Roles.Contains(role)) { return KvRefusal.RoleNotGranted; }
         AuthStore.WriteUser(store, user with { Roles = user.Roles.Remove(role) });
@@ -151,9 +173,10 @@ internal sealed class AuthBook
 
     private KvRefusal DeleteRole(string name, IStoreWriter store)
     {
-        if (_state.IsEnabled && name == KvUser.Root) { return KvRefusal.InvalidAuthManagement; }
+        if (NeedsRoot && name == KvUser.Root) { return KvRefusal.InvalidAuthManagement; }
         if (AuthStore.FindRole(store, name) is null) { return KvRefusal.RoleNotFound; }
         AuthStore.DeleteRole(store, name);
+        if (_state.IsSource) { ClusterUsers.WriteGrants(store, name, []); }
         foreach (KvUser user in AuthStore.ReadUsers(store))
         {
             if (user.Roles.Contains(name)) { AuthStore.WriteUser(store, user with { Roles = user.Roles.Remove(name) }); }
@@ -188,12 +211,69 @@ internal sealed class AuthBook
     private KvRefusal AddToken(KvCommand.TokenAdd add, long clock, IStoreWriter store)
     {
         if (add.Hash.Length != AuthStore.HashBytes) { return KvRefusal.Malformed; }
-        if (!_state.IsEnabled) { return KvRefusal.AuthNotEnabled; }
-        if (AuthStore.FindUser(store, add.User) is not { HasPassword: true } user) { return KvRefusal.AuthFailed; }
+
+        // A user of the cluster needs a token also where only the users of a protocol protect the keyspace.
+        KvUser? copied = ClusterUsers.FindQualified(store, add.User)?.AsUser;
+        if (!_state.IsEnabled && copied is null) { return KvRefusal.AuthNotEnabled; }
+        if ((copied ?? AuthStore.FindUser(store, add.User)) is not { HasPassword: true } user)
+        {
+            return KvRefusal.AuthFailed;
+        }
 
         // The password was compared before the command was proposed, and may have been changed since.
         if (user.PasswordRevision != add.PasswordRevision) { return KvRefusal.OldAuthRevision; }
         _tokens.Add(add, _state.Revision, clock, store);
+        return KvRefusal.None;
+    }
+
+    private KvRefusal SetGrant(KvCommand.KeyspaceGrantSet set, IStoreWriter store)
+    {
+        KeyspaceGrant grant = set.Grant;
+        bool revokes = grant.Right == KeyspaceRight.None;
+        if (!revokes && grant.Problem is not null) { return KvRefusal.InvalidAuthManagement; }
+        if (AuthStore.FindRole(store, set.Role) is null) { return KvRefusal.RoleNotFound; }
+        ImmutableArray<KeyspaceGrant> old = ClusterUsers.GrantsOf(store, set.Role);
+        ImmutableArray<KeyspaceGrant> others =
+            old.RemoveAll(other => other.Keyspace == grant.Keyspace && other.Prefix == grant.Prefix);
+        if (revokes && others.Length == old.Length) { return KvRefusal.PermissionNotGranted; }
+        if (others.Length >= KeyspaceGrant.MaxPerRole) { return KvRefusal.TooManyGrants; }
+        ClusterUsers.WriteGrants(store, set.Role, revokes ? others : others.Add(grant));
+        if (!_state.IsSource) { ClusterUsers.WriteLock(store, isLocked: false, released: 0); }
+        _state = _state with { IsSource = true };
+        Changed(store);
+        return KvRefusal.None;
+    }
+
+    private KvRefusal SetLock(KvCommand.ClusterLock change, IStoreWriter store)
+    {
+        if (change.IsLocked == _state.IsLocked) { return KvRefusal.None; }
+        KvRefusal refusal = change.IsLocked ? Enable(store, keepsVerifiers: true) : KvRefusal.None;
+        if (refusal != KvRefusal.None) { return refusal; }
+        ClusterUsers.WriteLock(store, change.IsLocked, change.Released);
+        _state = _state with { IsSource = true, IsLocked = change.IsLocked };
+        Changed(store);
+        return KvRefusal.None;
+    }
+
+    // The revision stays, because no right changes and signed tokens would expire.
+    private KvRefusal SetVerifier(KvCommand.VerifierSet set, IStoreWriter store)
+    {
+        if (!_state.KeepsVerifiers) { return KvRefusal.InvalidAuthManagement; }
+        if (AuthStore.FindUser(store, set.User) is not { } user) { return KvRefusal.UserNotFound; }
+        if (!user.Password.Span.SequenceEqual(set.Password.Span)) { return KvRefusal.OldAuthRevision; }
+        ClusterUsers.WriteVerifier(store, set.User, set.Machine, set.Verifier.Span);
+        return KvRefusal.None;
+    }
+
+    private KvRefusal Copy(KvCommand.UsersCopy copy, IStoreWriter store)
+    {
+        if (copy.Users.Any(static user => user.Name.Length == 0)) { return KvRefusal.Malformed; }
+        if (copy.Mark.Digest == Mark.Digest) { return KvRefusal.None; }
+        if (copy.Mark.Sequence != Mark.Sequence + 1) { return KvRefusal.OldAuthRevision; }
+        bool hasChanged = ClusterUsers.WriteCopy(store, copy.Mark, copy.Users, _state.Revision + 1);
+        Mark = copy.Mark;
+        KvAuthState state = _state.WithCopy(Mark.IsLocked);
+        if (hasChanged || state != _state) { SetState(state with { Revision = state.Revision + 1 }, store); }
         return KvRefusal.None;
     }
 

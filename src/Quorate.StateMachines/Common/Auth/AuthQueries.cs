@@ -13,6 +13,15 @@ public static class AuthQueries
     /// <summary>A user, or null if there is none of that name.</summary>
     public static KvUser? User(IStoreReader view, string name) => AuthStore.FindUser(view, name);
 
+    /// <summary>The users that a login with this name may mean. The cluster's user comes first.</summary>
+    public static (ClusterUser? OfCluster, KvUser? Own) Candidates(IStoreReader view, string name)
+    {
+        if (!State(view).HasCopy) { return (null, User(view, name)); }
+
+        // A user of the keyspace with a qualified name would pass for a user of the cluster.
+        return (ClusterUsers.Find(view, name), ClusterUser.IsQualified(name) ? null : User(view, name));
+    }
+
     /// <summary>All users, in order of the bytes of their names.</summary>
     public static ImmutableArray<KvUser> Users(IStoreReader view) => AuthStore.ReadUsers(view);
 

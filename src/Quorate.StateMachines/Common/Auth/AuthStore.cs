@@ -14,7 +14,9 @@ internal static class AuthStore
     /// <summary>Bytes of a token's hash.</summary>
     public const int HashBytes = 32;
 
-    private const byte StateKind = 7;
+    /// <summary>Of the state, and of the rows of <see cref="ClusterUsers"/>, whose keys are longer.</summary>
+    public const byte StateKind = 7;
+
     private const byte UserKind = 8;
     private const byte RoleKind = 9;
     /// <summary>Of tokens and their agenda: they end by this shard's clock, and mean nothing elsewhere.</summary>
@@ -37,16 +39,23 @@ internal static class AuthStore
         if (!store.TryGet([StateKind], out ReadOnlySpan<byte> value)) { return new KvAuthState(IsEnabled: false, Revision: 1, TokensSince: 0); }
         var reader = Begin(value);
         var state = new KvAuthState(reader.Bool(), (long)reader.VarUInt(), (long)reader.VarUInt());
+        bool hasClusterRows = reader.Remaining > 0 && reader.Bool();
         End(reader, value);
-        return state;
+        if (!hasClusterRows) { return state; }
+
+        // A restored keyspace may have the flag without the rows.
+        return ClusterUsers.ReadMark(store) is { } mark ? state.WithCopy(mark.IsLocked)
+            : ClusterUsers.ReadLock(store) is { } source ? state with { IsSource = true, IsLocked = source.IsLocked }
+            : state;
     }
 
     public static void WriteState(IStoreWriter store, in KvAuthState state)
     {
         ByteWriter value = NewValue();
-        value.Bool(state.IsEnabled);
+        value.Bool(state.IsEnabled && !state.IsOnlyLocked);
         value.VarUInt((ulong)state.Revision);
         value.VarUInt((ulong)state.TokensSince);
+        if (state.IsSource || state.HasCopy) { value.Bool(true); }
         store.Put([StateKind], value.Written);
     }
 
@@ -185,14 +194,14 @@ internal static class AuthStore
         return key;
     }
 
-    private static ByteWriter NewValue()
+    public static ByteWriter NewValue()
     {
         var value = new ByteWriter(64);
         value.U8(Format);
         return value;
     }
 
-    private static ByteReader Begin(ReadOnlySpan<byte> value)
+    public static ByteReader Begin(ReadOnlySpan<byte> value)
     {
         var reader = new ByteReader(value);
         byte format = reader.U8();

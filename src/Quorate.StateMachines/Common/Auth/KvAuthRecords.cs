@@ -6,7 +6,40 @@ namespace Quorate.StateMachines.Common;
 /// <param name="IsEnabled">If not, anybody may do anything.</param>
 /// <param name="Revision">1 on a new store; one more for each change of users, roles or permissions, and for disabling.</param>
 /// <param name="TokensSince">Tokens made at an earlier revision are not good any more.</param>
-public readonly record struct KvAuthState(bool IsEnabled, long Revision, long TokensSince);
+public readonly record struct KvAuthState(bool IsEnabled, long Revision, long TokensSince)
+{
+    /// <summary>True if the keyspace has applied the cluster's lock. <see cref="IsEnabled"/> is then true.</summary>
+    public bool IsLocked { get; init; }
+
+    /// <summary>True if the lock alone enables authentication, and the keyspace itself has not enabled it.</summary>
+    public bool IsOnlyLocked { get; init; }
+
+    /// <summary>True for the default keyspace once an operator has granted a keyspace or locked the cluster.</summary>
+    public bool IsSource { get; init; }
+
+    /// <summary>True for another keyspace once it has a copy of the cluster's users.</summary>
+    public bool HasCopy { get; init; }
+
+    /// <summary>
+    /// True if the default keyspace stores passwords also in the forms of other kinds, which are easier to guess. It
+    /// does so once it is a source, and while its users are prepared. Enabling authentication alone deletes them.
+    /// </summary>
+    public bool KeepsVerifiers => IsSource || !IsEnabled;
+
+    /// <summary>The state of a keyspace that has a copy with or without the lock.</summary>
+    internal KvAuthState WithCopy(bool isLocked)
+    {
+        bool isEnabledHere = IsEnabled && !IsOnlyLocked;
+        return this with
+        {
+            IsEnabled = isEnabledHere || isLocked,
+            IsLocked = isLocked,
+            IsOnlyLocked = isLocked && !isEnabledHere,
+            IsSource = false,
+            HasCopy = true,
+        };
+    }
+}
 
 /// <summary>A user.</summary>
 /// <param name="Name">Not empty.</param>

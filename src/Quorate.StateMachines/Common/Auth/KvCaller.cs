@@ -30,4 +30,7 @@ public readonly record struct KvCaller(KvCredential Credential, string User, lon
 
     /// <summary>The cluster itself.</summary>
     public static KvCaller Member => new(KvCredential.Member, "", 0);
+
+    /// <summary>True if a certificate gives the name.</summary>
+    public bool IsCertified => Credential == KvCredential.Certificate;
 }

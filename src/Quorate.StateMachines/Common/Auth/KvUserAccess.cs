@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.StateMachines.Common;
 
@@ -26,6 +27,9 @@ public sealed class KvUserAccess
     /// <summary>As <see cref="KvUser.PasswordRevision"/>.</summary>
     public long PasswordRevision { get; }
 
+    /// <summary>The user of the cluster that this stands for; null for a user of the keyspace itself.</summary>
+    public ClusterUser? OfCluster { get; init; }
+
     /// <summary>True if all keys of the range may be read.</summary>
     public bool MayRead(ReadOnlySpan<byte> key, ReadOnlySpan<byte> rangeEnd) => IsRoot || _read.Cover(key, rangeEnd);
 
@@ -36,7 +40,7 @@ public sealed class KvUserAccess
 /// <summary>Remembers what users may do, as long as neither users nor roles change. One thread at a time.</summary>
 public sealed class KvAccessCache
 {
-    private readonly Dictionary<string, KvUserAccess?> _users = new(StringComparer.Ordinal);
+    private readonly Dictionary<(string Name, bool IsCertified), KvUserAccess?> _users = [];
     private long _revision = -1;
 
     // Names that a certificate gives and nobody has added count too: they must not fill the memory.
@@ -46,14 +50,15 @@ public sealed class KvAccessCache
     /// <param name="store">The state.</param>
     /// <param name="revision">Its <see cref="KvAuthState.Revision"/>.</param>
     /// <param name="name">The user.</param>
-    public KvUserAccess? Find(IStoreReader store, long revision, string name)
+    /// <param name="isCertified">True if a certificate gives the name. A user of the cluster then comes first.</param>
+    public KvUserAccess? Find(IStoreReader store, long revision, string name, bool isCertified = false)
     {
         if (_revision != revision || _users.Count >= MostUsers) { _users.Clear(); }
         _revision = revision;
-        if (!_users.TryGetValue(name, out KvUserAccess? access))
+        if (!_users.TryGetValue((name, isCertified), out KvUserAccess? access))
         {
-            access = Read(store, name);
-            _users.Add(name, access);
+            access = Read(store, name, isCertified);
+            _users.Add((name, isCertified), access);
         }
 
         return access;
@@ -62,9 +67,20 @@ public sealed class KvAccessCache
     /// <summary>The store was replaced: nothing known of it holds any more.</summary>
     public void Forget() => _revision = -1;
 
-    private static KvUserAccess? Read(IStoreReader store, string name)
+    private static KvUserAccess? Read(IStoreReader store, string name, bool isCertified)
     {
+        if ((isCertified ? ClusterUsers.Find(store, name) : ClusterUsers.FindQualified(store, name)) is { } copied)
+        {
+            return new(copied.AsUser, [.. copied.Grants.Select(static one => one.Permission)]) { OfCluster = copied };
+        }
+
         if (AuthStore.FindUser(store, name) is not { } user) { return null; }
-        return new KvUserAccess(user, [.. user.Roles.SelectMany(role => AuthStore.FindRole(store, role)?.Permissions ?? [])]);
+        IEnumerable<KeyspaceGrant> grants =
+            AuthStore.ReadState(store).IsSource ? ClusterUsers.GrantsOf(store, user, isLocked: false) : [];
+        return new KvUserAccess(user,
+        [
+            .. user.Roles.SelectMany(role => AuthStore.FindRole(store, role)?.Permissions ?? []),
+            .. grants.Where(static one => one.Covers(KeyspaceRules.DefaultName)).Select(static one => one.Permission),
+        ]);
     }
 }

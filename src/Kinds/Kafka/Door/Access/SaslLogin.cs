@@ -84,9 +84,10 @@ internal sealed class SaslLogin(KafkaSession session, KafkaKeyspace keyspace)
 
     private async ValueTask<byte[]?> CompareAsync(string name, string password)
     {
-        (KvUser? user, _) = await FindAsync(name).ConfigureAwait(false);
-        bool isRight = await keyspace.Passwords.IsRight(user?.Password ?? default, password, cost: 0, session.Gone).ConfigureAwait(false);
-        return isRight && user is not null ? LetIn(user, []) : null;
+        (ClusterUser? copied, KvUser? own, _) = await FindAsync(name).ConfigureAwait(false);
+        KvUser? user =
+            await keyspace.Passwords.Recognize(copied, own, password, cost: 0, session.Gone).ConfigureAwait(false);
+        return user is not null ? LetIn(user, []) : null;
     }
 
     private ValueTask<byte[]?> BeginAsync(ReadOnlySpan<byte> token) => ScramExchange.Begin(token) is { } exchange ? ChallengeAsync(exchange) : new((byte[]?)null);
@@ -94,7 +95,11 @@ internal sealed class SaslLogin(KafkaSession session, KafkaKeyspace keyspace)
     private async ValueTask<byte[]?> ChallengeAsync(ScramExchange exchange)
     {
         ScramMechanism mechanism = Scram.All.First(known => Scram.NameOf(known) == _mechanism);
-        (_user, ReadOnlyMemory<byte> hidden) = await FindAsync(exchange.User).ConfigureAwait(false);
+        (ClusterUser? copied, KvUser? own, ReadOnlyMemory<byte> hidden) =
+            await FindAsync(exchange.User).ConfigureAwait(false);
+
+        // The challenge has the salt of one password, so the cluster's user hides one of the keyspace with its name.
+        _user = copied is { Verifier.IsEmpty: false } ? copied.AsUser with { Password = copied.Verifier } : own;
         ScramSecret? secret = ScramSecret.ReadAll(_user is null ? default : _user.Password.Span).FirstOrDefault(one => one.Mechanism == mechanism);
 
         // Who is not there has a salt too, the same each time and at each node.
@@ -119,11 +124,13 @@ internal sealed class SaslLogin(KafkaSession session, KafkaKeyspace keyspace)
     }
 
     // By a linearizable view: a password that was changed at another node opens nothing here, and a new one is good at once. Also what nobody outside knows: root's password as stored.
-    private async ValueTask<(KvUser? User, ReadOnlyMemory<byte> Hidden)> FindAsync(string name)
+    private async ValueTask<(ClusterUser? Copied, KvUser? Own, ReadOnlyMemory<byte> Hidden)> FindAsync(string name)
     {
         _name = name;
         using IReadView? view = await keyspace.ReadAsync(ReadLevel.Linearizable, session.Gone).ConfigureAwait(false);
         if (view is null) { throw new OperationCanceledException("Nobody can say now whether he is right: clients take a refusal for good, but connect again."); }
-        return (AuthQueries.User(view, name), AuthQueries.User(view, KvUser.Root)?.Password ?? default);
+        (ClusterUser? copied, KvUser? own) = AuthQueries.Candidates(view, name);
+        (ClusterUser? clusterRoot, KvUser? ownRoot) = AuthQueries.Candidates(view, KvUser.Root);
+        return (copied, own, clusterRoot?.Password ?? ownRoot?.Password ?? default);
     }
 }

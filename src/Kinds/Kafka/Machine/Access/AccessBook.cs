@@ -52,6 +52,9 @@ public sealed class AccessBook
     {
         if (UserOf(store, state, caller) is not { } user) { return false; }
         if (user.IsRoot) { return true; }
+
+        // The keyspace's ACLs neither extend nor limit the rights of the cluster's users.
+        if (user.OfCluster is { } copied) { return IsGranted(copied, operation, resource, name); }
         if (_state != state)
         {
             _state = state;
@@ -69,8 +72,28 @@ public sealed class AccessBook
         return isAllowed;
     }
 
-    private KvUserAccess? UserOf(IStoreReader store, in AccessState state, in StreamCaller caller) =>
-        caller.User.Length > 0 && _users.Find(store, state.Users, caller.User) is { } user && (caller.Password == StreamCaller.Certificate || caller.Password == user.PasswordRevision) ? user : null;
+    private KvUserAccess? UserOf(IStoreReader store, in AccessState state, in StreamCaller caller)
+    {
+        bool isCertified = caller.Password == StreamCaller.Certificate;
+        KvUserAccess? user = caller.User.Length > 0 ? _users.Find(store, state.Users, caller.User, isCertified) : null;
+        return isCertified || caller.Password == user?.PasswordRevision ? user : null;
+    }
+
+    // A grant's prefix applies to topics, groups and transactional ids alike. Only administrators change the cluster.
+    private static bool IsGranted(ClusterUser user, AclOperation operation, AclResource resource, string name)
+    {
+        bool describes = operation is AclOperation.Describe or AclOperation.DescribeConfigs;
+        foreach (KeyspaceGrant grant in user.Grants)
+        {
+            bool isAllowed = resource == AclResource.Cluster
+                ? describes && grant.Prefix.Length == 0
+                : name.StartsWith(grant.Prefix, StringComparison.Ordinal)
+                    && (describes || operation == AclOperation.Read || grant.Right == KeyspaceRight.ReadWrite);
+            if (isAllowed) { return true; }
+        }
+
+        return false;
+    }
 
     private bool Judge(KvUserAccess user, in StreamCaller caller, AclOperation operation, AclResource resource, string name)
     {

@@ -48,7 +48,10 @@ internal static class AccessVerbs
             if (read.View is not { } view) { return true; }
             using (view)
             {
-                if (new StructureReader(view, read.Clock, unixTime: 0, seed: 0).FindUser(name) is not null) { continue; }
+                if (new RedisLogin(new StructureReader(view, read.Clock, unixTime: 0, seed: 0), name).Exists)
+                {
+                    continue;
+                }
             }
 
             reply.Error(Encoding.Latin1.GetBytes($"ERR No such user '{name}'"));

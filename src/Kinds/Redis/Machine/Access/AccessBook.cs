@@ -1,5 +1,6 @@
 using System.Text;
 using Quorate.Core;
+using Quorate.StateMachines.Common;
 
 namespace Quorate.Redis.Machine;
 
@@ -11,11 +12,41 @@ internal static class AccessBook
 {
     private const byte Kind = (byte)'a';
 
-    /// <summary>Reads a user; null if there is none of that name.</summary>
+    /// <summary>Reads a user; null if there is none of that name. A qualified name is one of the cluster.</summary>
     public static AccessUser? Find(IStoreReader store, StateHead head, string name)
     {
-        if (store.TryGet(Row(name), out ReadOnlySpan<byte> value)) { return Read(name, value, head, hasAllChannels: false); }
-        return name == AccessUser.Default ? AccessUser.Read(name, default, head.UsersVersion, AccessUser.Open.Rules) : null;
+        if (ClusterUser.IsQualified(name))
+        {
+            return ClusterUsers.FindQualified(store, Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(name))) is { } one
+                ? ClusterRules.UserOf(one, head.UsersVersion)
+                : null;
+        }
+
+        AccessUser? user = store.TryGet(Row(name), out ReadOnlySpan<byte> value)
+            ? Read(name, value, head, hasAllChannels: false)
+            : name == AccessUser.Default ? AccessUser.Read(name, default, head.UsersVersion, AccessUser.Open.Rules)
+            : null;
+
+        // A user without a password would open a locked cluster.
+        if (user is { NeedsNoPassword: true } && AuthQueries.State(store).IsLocked) { user.Apply("resetpass"); }
+        return user;
+    }
+
+    /// <summary>Follows a new copy of the cluster's users.</summary>
+    /// <param name="data">The state.</param>
+    /// <param name="isNewlyLocked">
+    /// True to replace the default user and all users without a password by equal ones. That ends their connections,
+    /// which may have come in without a password.
+    /// </param>
+    public static void FollowCluster(Dataset data, bool isNewlyLocked)
+    {
+        foreach (AccessUser user in isNewlyLocked ? All(data.Store, data.Head) : [])
+        {
+            if (user.Name != AccessUser.Default && !user.NeedsNoPassword) { continue; }
+            Keep(data, AccessUser.Read(user.Name, data.Head.UsersVersion + 1, version: 0, user.Rules));
+        }
+
+        HaveChanged(data);
     }
 
     /// <summary>Reads a user to be changed, or makes a new one.</summary>
@@ -39,16 +70,19 @@ internal static class AccessBook
     public static AccessUser Renew(IStoreReader store, StateHead head, AccessUser? known, string name, ulong made, bool isNew)
     {
         AccessUser? user = known?.Version == head.UsersVersion ? known : Find(store, head, name);
-        return user is null || user.Made != made || (isNew && !user.IsOpen) ? AccessUser.Nobody : user;
+        return user is null || (isNew ? !user.IsOpen : user.Made != made) ? AccessUser.Nobody : user;
     }
 
     /// <summary>All users, in order of name.</summary>
-    public static List<AccessUser> All(Dataset data)
+    public static List<AccessUser> All(IStoreReader store, StateHead head)
     {
         var all = new List<AccessUser>();
-        using (ICursor cursor = data.Store.OpenCursor([0x03, Kind], [0x03, Kind + 1]))
+        using (ICursor cursor = store.OpenCursor([0x03, Kind], [0x03, Kind + 1]))
         {
-            for (bool isValid = cursor.SeekFirst(); isValid; isValid = cursor.Next()) { all.Add(Read(Encoding.Latin1.GetString(cursor.Key[2..]), cursor.Value, data.Head, hasAllChannels: false)); }
+            for (bool isValid = cursor.SeekFirst(); isValid; isValid = cursor.Next())
+            {
+                all.Add(Read(Encoding.Latin1.GetString(cursor.Key[2..]), cursor.Value, head, hasAllChannels: false));
+            }
         }
 
         if (!all.Exists(static user => user.Name == AccessUser.Default)) { all.Add(AccessUser.Open); }

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Security.Cryptography;
 using System.Text;
 using Quorate.Core;
+using Quorate.StateMachines.Common;
 
 namespace Quorate.Redis.Machine;
 
@@ -38,6 +39,9 @@ public sealed class AccessUser
 
     /// <summary>The name; bytes as characters.</summary>
     public string Name { get; }
+
+    /// <summary>The name for people, which differs for a user of the cluster.</summary>
+    public string ShownName => ClusterUser.Shown(Name);
 
     /// <summary>The version of users that made him: one of the same name who was made later is another.</summary>
     public ulong Made { get; }

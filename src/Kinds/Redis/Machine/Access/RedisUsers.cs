@@ -15,6 +15,11 @@ internal sealed class RedisUsers : IProtocolUsers
     public bool IsAdministrator(IReadView view, ReadOnlySpan<byte> name, ReadOnlySpan<byte> password) =>
         Find(view, Encoding.Latin1.GetString(name)) is { HasAllCommandsAndKeys: true } user && user.Takes(password);
 
+    /// <inheritdoc/>
+    public IEnumerable<string> Names(IReadView view) => AccessBook.All(view, StateHead.New(0))
+        .Where(static user => user.IsOn && user.Passwords.Count > 0)
+        .Select(static user => Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(user.Name)));
+
     private static AccessUser? Find(IReadView view, string name) =>
         new StructureReader(view, clock: 0, unixTime: 0, seed: 0).FindUser(name);
 }

@@ -88,7 +88,7 @@ internal static class AccessCommands
 
     private static void List(Call call, Func<AccessUser, string> show)
     {
-        List<AccessUser> users = AccessBook.All(call.Data);
+        List<AccessUser> users = AccessBook.All(call.Data.Store, call.Data.Head);
         call.Reply.Array(users.Count);
         foreach (AccessUser user in users) { Bulk(call, show(user)); }
     }

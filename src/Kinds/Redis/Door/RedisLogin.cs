@@ -1,0 +1,42 @@
+using System.Text;
+using Quorate.FrontDoors.Common;
+using Quorate.Redis.Machine;
+using Quorate.StateMachines.Common;
+
+namespace Quorate.Redis.Door;
+
+/// <summary>The users that a login may mean, as of one state. The cluster's user comes first.</summary>
+internal sealed class RedisLogin
+{
+    private readonly ClusterUser? _copied;
+    private readonly AccessUser? _ofCluster;
+    private readonly AccessUser? _own;
+
+    /// <param name="state">The keyspace's first shard. It is not read after the constructor.</param>
+    /// <param name="name">The name, with a character for each byte; null if the client gave only a password.</param>
+    public RedisLogin(StructureReader state, string? name)
+    {
+        _own = state.FindUser(name ?? AccessUser.Default);
+        if (name is null) { return; }
+        _copied = ClusterUsers.Find(state.Store, Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(name)));
+        if (_copied is null) { return; }
+        _ofCluster = state.FindUser(Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(_copied.QualifiedName)));
+    }
+
+    /// <summary>True if any user has the name.</summary>
+    public bool Exists => _copied is not null || _own is not null;
+
+    /// <summary>True if the keyspace's own user accepts any password.</summary>
+    public bool NeedsNoPassword => _own is { NeedsNoPassword: true };
+
+    /// <summary>Returns the user with this password, or null. A slow hash runs on a thread of its own.</summary>
+    public async ValueTask<AccessUser?> TryAsync(byte[] password, CancellationToken stop)
+    {
+        if (_copied is null) { return _own?.Takes(password) == true ? _own : null; }
+        string text = Encoding.UTF8.GetString(password);
+        if (await Passwords.IsRightFor(_copied, text, stop).ConfigureAwait(false)) { return _ofCluster; }
+        if (_own?.Takes(password) != true) { return null; }
+        if (!_own.NeedsNoPassword) { Passwords.NoteOwnLogin(_copied, text); }
+        return _own;
+    }
+}

@@ -1,0 +1,53 @@
+using System.Collections.Immutable;
+using System.Text;
+using Quorate.StateMachines.Common;
+
+namespace Quorate.Redis.Machine;
+
+/// <summary>Translates the grants of a user of the cluster into ACL rules.</summary>
+/// <remarks>Every replica authorizes writes by these rules, so a change of them needs a feature level.</remarks>
+internal static class ClusterRules
+{
+    private const string NoAdministration = "+@all -@admin";
+
+    private const string NoWrites =
+        "-@write -publish -spublish -script|flush -script|kill -function|kill";
+
+    // These name no key, but they reveal or change the keys, channels or scripts of other users.
+    private const string NoWholeKeyspace =
+        "-flushall -flushdb -swapdb -keys -scan -randomkey -cluster|getkeysinslot -client|tracking -pubsub "
+        + "-script|flush -script|kill -function";
+
+    /// <summary>The Redis user that stands for a user of the cluster. It has no password that Redis checks.</summary>
+    public static AccessUser UserOf(ClusterUser user, ulong version) => AccessUser.Read(
+        Latin1(user.QualifiedName), made: (ulong)user.PasswordRevision, version,
+        user.IsAdministrator ? "on ~* &* +@all" : "on " + RulesOf(user.Grants));
+
+    // One selector must allow all keys of a command, so the one for writes has the readable keys too.
+    private static string RulesOf(ImmutableArray<KeyspaceGrant> grants)
+    {
+        string[] readable = Patterns(grants);
+        string[] writable = Patterns(grants.Where(static grant => grant.Right == KeyspaceRight.ReadWrite));
+        if (writable is ["*"]) { return $"~* &* {NoAdministration}"; }
+        string reads = $"{Each("%R~", readable)} {Each("&", readable)} {NoAdministration} {NoWrites}";
+        if (readable is not ["*"]) { reads += " " + NoWholeKeyspace; }
+        return writable is []
+            ? reads
+            : $"{reads} ({Each("%R~", readable)} {Each("~", writable)} {Each("&", writable)} {NoAdministration} "
+                + $"{NoWholeKeyspace})";
+    }
+
+    private static string[] Patterns(IEnumerable<KeyspaceGrant> grants)
+    {
+        string[] patterns = [.. grants.Select(static grant => Escaped(grant.Prefix) + "*")];
+        return patterns.Contains("*") ? ["*"] : patterns;
+    }
+
+    private static string Escaped(string prefix) =>
+        string.Concat(Latin1(prefix).Select(static c => c is '*' or '?' or '[' or ']' or '\\' ? $"\\{c}" : $"{c}"));
+
+    private static string Each(string rule, string[] patterns) =>
+        string.Join(' ', patterns.Select(pattern => rule + pattern));
+
+    private static string Latin1(string text) => Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(text));
+}

@@ -1,0 +1,92 @@
+using Quorate.Core;
+using Quorate.FrontDoors.Etcd;
+using Quorate.FrontDoors.Host;
+using Quorate.Node;
+using Quorate.Replication;
+using Quorate.StateMachines;
+using Quorate.StateMachines.Common;
+using Quorate.StateMachines.KeyValue;
+
+namespace Quorate.FrontDoors.Admin;
+
+/// <summary>
+/// Reads and replaces a keyspace's copy of the cluster's users, on this member or on one that has a replica. A question
+/// is FE FF FF FF 0F | topic u8 | body.
+/// </summary>
+internal static class AccessQuestions
+{
+    private const byte MarkTopic = 1;
+    private const byte CopyTopic = 2;
+    private const byte LoginsTopic = 3;
+
+    // No question of GroupDump begins so: it would ask for a group whose number is above int.MaxValue.
+    private static ReadOnlySpan<byte> Prefix => [0xFE, 0xFF, 0xFF, 0xFF, 0x0F];
+
+    /// <summary>True if another member's question is one for <see cref="AnswerAsync"/>.</summary>
+    public static bool IsQuestion(ReadOnlySpan<byte> question) => question.StartsWith(Prefix);
+
+    /// <summary>The mark of a replica, which may be stale; null if no replica answers.</summary>
+    public static async ValueTask<AccessMark?> MarkAsync(INodeClient node, ShardId shard, CancellationToken stop)
+    {
+        if (node.AccessOf(shard) is { } own) { return own; }
+        if (await AskAsync(node, shard, [MarkTopic], stop).ConfigureAwait(false) is not { } reply)
+        {
+            return node.AccessOf(shard);
+        }
+
+        var reader = new ByteReader(reply.Span);
+        return AccessMark.Read(ref reader);
+    }
+
+    /// <summary>Proposes a copy. Returns true if the keyspace has it afterwards.</summary>
+    public static async ValueTask<bool> CopyAsync(
+        INodeClient node, ShardId shard, KvCommand.UsersCopy copy, CancellationToken stop)
+    {
+        var plain = new ByteWriter();
+        copy.Encode(plain);
+        var command = new ByteWriter(plain.Length + 16);
+        KvCommand.EncodeFrom(command, KvCaller.Member, plain.Written);
+        ReadOnlyMemory<byte>? reply = node.AccessOf(shard) is null
+            ? await AskAsync(node, shard, [CopyTopic, .. command.Written], stop).ConfigureAwait(false)
+            : ReplyOf(await node.ProposeAsync(shard, command.WrittenMemory, stop).ConfigureAwait(false));
+        return reply is { } bytes && KvReply.TryDecode(bytes, out KvReply? decoded) && decoded is KvReply.AuthDone;
+    }
+
+    /// <summary>Asks another member for what <see cref="KeyspaceLogins"/> has.</summary>
+    public static ValueTask<ReadOnlyMemory<byte>?> LoginsAsync(
+        INodeClient node, ShardId shard, CancellationToken stop) => AskAsync(node, shard, [LoginsTopic], stop);
+
+    /// <summary>Answers another member.</summary>
+    public static async ValueTask<ShardAnswer> AnswerAsync(
+        INodeClient node, Catalog catalog, ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop)
+    {
+        ReadOnlyMemory<byte> body = question[Prefix.Length..];
+        var reply = new ByteWriter();
+        if (body.Span is [CopyTopic, ..])
+        {
+            ProposeResult result = await node.ProposeAsync(shard, body[1..], stop).ConfigureAwait(false);
+            return new(result.Outcome, result.Reply);
+        }
+
+        if (body.Span is [MarkTopic]) { node.AccessOf(shard)?.Write(reply); }
+        else if (body.Span is [LoginsTopic] && node.Keyspaces.Find(shard) is { } keyspace)
+        {
+            (await KeyspaceLogins.ReadHereAsync(node, catalog, keyspace, stop).ConfigureAwait(false))?.Write(reply);
+        }
+
+        return new(reply.Length > 0 ? RequestOutcome.Done : RequestOutcome.NoShard, reply.WrittenMemory);
+    }
+
+    // Every question may be repeated, since a copy takes effect only once.
+    private static async ValueTask<ReadOnlyMemory<byte>?> AskAsync(
+        INodeClient node, ShardId shard, byte[] body, CancellationToken stop)
+    {
+        if (node.ShardCalls is not { } others || node.Level < FeatureLevel.ClusterUsers) { return null; }
+        byte[] question = [.. Prefix, .. body];
+        var request = new ShardRequest(EtcdServer.DoorName, shard, question, ChangesNothing: true);
+        return ReplyOf(await others.AskAsync(request, stop).ConfigureAwait(false));
+    }
+
+    private static ReadOnlyMemory<byte>? ReplyOf(ProposeResult? result) =>
+        result is { Outcome: RequestOutcome.Done } done ? done.Reply : default(ReadOnlyMemory<byte>?);
+}

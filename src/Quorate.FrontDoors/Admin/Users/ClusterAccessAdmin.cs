@@ -1,0 +1,135 @@
+using Quorate.Core;
+using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Etcd;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Node;
+using Quorate.Replication;
+using Quorate.StateMachines.Common;
+using Quorate.StateMachines.KeyValue;
+
+namespace Quorate.FrontDoors.Admin;
+
+/// <summary>Locks the cluster, and manages the rights of its roles in keyspaces (accesspb.Access).</summary>
+/// <param name="served">The keyspace that is called, which must be the default one.</param>
+/// <param name="users">Replicates the changes.</param>
+/// <param name="spreader">Copies them to the keyspaces.</param>
+internal sealed class ClusterAccessAdmin(ServedKeyspace served, UserAdmin users, UserSpreader spreader)
+{
+    private const int MaxListed = 1000;
+
+    private readonly INodeClient _node = served.Node;
+
+    /// <inheritdoc cref="UserSpreader.SpreadAsync"/>
+    public ValueTask<EtcdError?> SpreadAsync(CancellationToken stop, string? only = null) =>
+        spreader.SpreadAsync(stop, only);
+
+    public async ValueTask<EtcdResult> SetLock(LockClusterRequest request, EtcdCall call)
+    {
+        if (await ObjectionAsync(call).ConfigureAwait(false) is { } objection) { return objection; }
+        ReadResult records =
+            await _node.ReadAsync(_node.ClusterShard, ReadLevel.Linearizable, call.Stop).ConfigureAwait(false);
+        if (records.View is null) { return EtcdErrors.Of(records.Outcome); }
+        records.View.Dispose();
+        var change = new KvCommand.ClusterLock(request.Locked, request.Locked ? 0 : _node.Keyspaces.LockId);
+        EtcdResult result = await ChangeAsync(change, call).ConfigureAwait(false);
+        if (result.Response is not AccessResponse response) { return result; }
+        foreach (Keyspace keyspace in _node.Keyspaces.All)
+        {
+            if (response.Keyspaces.Count == MaxListed || call.Stop.IsCancellationRequested) { break; }
+            KeyspaceLogins? logins =
+                await KeyspaceLogins.InspectAsync(_node, served.Kinds, keyspace, call.Stop).ConfigureAwait(false);
+            if (logins is not { OwnUserCount: > 0 }) { continue; }
+            response.Keyspaces.Add(
+                new OwnUsers { Keyspace = keyspace.Name, Count = logins.OwnUserCount, Names = { logins.OwnUsers } });
+        }
+
+        return result;
+    }
+
+    public async ValueTask<EtcdResult> Grant(KeyspaceGrantRequest request, EtcdCall call)
+    {
+        GrantedRight asked = request.Grant ?? new();
+        KeyspaceRight right = Enum.GetValues<KeyspaceRight>().FirstOrDefault(known => NameOf(known) == asked.Right);
+        var grant = new KeyspaceGrant(asked.Keyspace, right, asked.Prefix);
+        if (await ObjectionAsync(call).ConfigureAwait(false) is { } objection) { return objection; }
+        return grant.Problem is { } problem
+            ? EtcdErrors.InvalidGrant(problem)
+            : await ChangeAsync(new KvCommand.KeyspaceGrantSet(request.Role, grant), call).ConfigureAwait(false);
+    }
+
+    public async ValueTask<EtcdResult> Revoke(KeyspaceRevokeRequest request, EtcdCall call)
+    {
+        if (await ObjectionAsync(call).ConfigureAwait(false) is { } objection) { return objection; }
+        var none = new KeyspaceGrant(request.Keyspace, KeyspaceRight.None, request.Prefix);
+        return await ChangeAsync(new KvCommand.KeyspaceGrantSet(request.Role, none), call).ConfigureAwait(false);
+    }
+
+    public async ValueTask<EtcdResult> Grants(KeyspaceGrantsRequest request, EtcdCall call)
+    {
+        if (!served.IsDefault) { return EtcdErrors.ClusterUsersInDefault; }
+        (IReadView? view, EtcdError? error) = await served.Read(
+            ReadLevel.Linearizable, call, allowedOnLearner: false, KvNeeds.Root).ConfigureAwait(false);
+        if (view is null) { return error!; }
+        using (view)
+        {
+            if (AuthQueries.Role(view, request.Role) is null) { return EtcdErrors.RoleNotFound; }
+            var response = new KeyspaceGrantsResponse { Header = served.Header(served.RevisionOf(view)) };
+            response.Grants.AddRange(ClusterUsers.GrantsOf(view, request.Role).Select(static grant =>
+                new GrantedRight { Keyspace = grant.Keyspace, Right = NameOf(grant.Right), Prefix = grant.Prefix }));
+            return EtcdResult.Of(response);
+        }
+    }
+
+    /// <summary>True if the caller of the default keyspace administers another keyspace, by the local state.</summary>
+    public async ValueTask<bool> AdministersAsync(string keyspace, EtcdCall call)
+    {
+        (ReadResult read, _) = await served.Access.Open(ReadLevel.Local, call, KvNeeds.User).ConfigureAwait(false);
+        using IReadView? view = read.View;
+        return view is not null && served.IsDefault
+            && ClusterUsers.Administers(view, served.Access.Gate.Identify(call, view).Caller.User, keyspace);
+    }
+
+    private async ValueTask<EtcdError?> ObjectionAsync(EtcdCall call)
+    {
+        if (!served.IsDefault) { return EtcdErrors.ClusterUsersInDefault; }
+        await ClusterSetUp.WaitForLevelAsync(_node, call.Stop).ConfigureAwait(false);
+        return _node.Level < FeatureLevel.ClusterUsers
+            ? EtcdErrors.NotEverywhere("cluster-wide users", FeatureLevel.ClusterUsers, _node.MemberLevels)
+            : null;
+    }
+
+    private async ValueTask<EtcdResult> ChangeAsync(KvCommand.Auth change, EtcdCall call)
+    {
+        EtcdResult result = await users.Administer(change, call, static header => new AccessResponse { Header = header })
+            .ConfigureAwait(false);
+        if (result.Response is not AccessResponse response) { return result; }
+        ReadResult read = await _node.ReadAsync(served.Shard, ReadLevel.Local, call.Stop).ConfigureAwait(false);
+        using IReadView? view = read.View;
+        if (view is null) { return result; }
+        KvAuthState state = AuthQueries.State(view);
+        response.Enabled = state.IsEnabled;
+        foreach (KvUser user in AuthQueries.Users(view))
+        {
+            if (response.WithoutVerifier.Count == MaxListed) { break; }
+            if (LacksVerifier(view, user, state.IsLocked)) { response.WithoutVerifier.Add(user.Name); }
+        }
+
+        return result;
+    }
+
+    // True if the user has rights in a keyspace whose protocol cannot check all of its logins yet.
+    private bool LacksVerifier(IReadView view, KvUser user, bool isLocked)
+    {
+        DoorKind[] kinds = [.. users.KindsWithoutVerifier(view, user)];
+        return kinds.Length > 0 && ClusterUsers.GrantsOf(view, user, isLocked).Any(grant => _node.Keyspaces.All.Any(
+            keyspace => grant.Covers(keyspace.Name) && kinds.Any(kind => kind.Machine.Id == keyspace.Machine)));
+    }
+
+    private static string NameOf(KeyspaceRight right) => right switch
+    {
+        KeyspaceRight.Read => "read",
+        KeyspaceRight.ReadWrite => "readwrite",
+        KeyspaceRight.Admin => "admin",
+        _ => "",
+    };
+}

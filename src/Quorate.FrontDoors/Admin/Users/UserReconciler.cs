@@ -1,0 +1,54 @@
+using System.Diagnostics;
+using Quorate.Core;
+using Quorate.Node;
+
+namespace Quorate.FrontDoors.Admin;
+
+/// <summary>
+/// Keeps the copies of the cluster's users up to date while this member leads the default keyspace. It completes what a
+/// command could not, and serves the keyspaces that servers create, restore or recover.
+/// </summary>
+/// <param name="node">This member.</param>
+internal sealed class UserReconciler(INodeClient node) : IAsyncDisposable
+{
+    private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(500);
+
+    // Copies are compared without a known reason too, since a recovered keyspace may have lost its last one.
+    private static readonly TimeSpan BetweenComparisons = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MorePerKeyspace = TimeSpan.FromMilliseconds(10);
+
+    private readonly CancellationTokenSource _stop = new();
+    private readonly UserSpreader _spreader = new(node);
+    private Task _running = Task.CompletedTask;
+
+    /// <summary>Starts the background task.</summary>
+    public void Start() => _running = node.Supervisor.RunAsync("cluster-users", RunAsync, _stop.Token);
+
+    /// <inheritdoc/>
+    public async ValueTask DisposeAsync()
+    {
+        if (_stop.IsCancellationRequested) { return; }
+        await _stop.CancelAsync().ConfigureAwait(false);
+        await _running.ConfigureAwait(false);
+        _stop.Dispose();
+    }
+
+    private async Task RunAsync()
+    {
+        CancellationToken stop = _stop.Token;
+        (KeyspaceList? List, long? Revision) done = default;
+        long compared = 0;
+        while (true)
+        {
+            await Task.Delay(Period, stop).ConfigureAwait(false);
+            bool leads = node.StatusOf(ShardId.First)?.LeaderNode == node.Node;
+            if (!leads || !await _spreader.IsInUseAsync(stop).ConfigureAwait(false)) { continue; }
+            KeyspaceList list = node.Keyspaces;
+            long? revision = (await _spreader.StateAsync(stop).ConfigureAwait(false))?.Revision;
+            bool isDue = Stopwatch.GetElapsedTime(compared) > BetweenComparisons + (list.Count * MorePerKeyspace);
+            if (done == (list, revision) && !isDue) { continue; }
+            done = await _spreader.TrySpreadAsync(stop).ConfigureAwait(false) ? (list, revision) : default;
+            compared = Stopwatch.GetTimestamp();
+        }
+    }
+}

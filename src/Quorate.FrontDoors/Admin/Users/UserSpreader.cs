@@ -1,0 +1,186 @@
+using System.Buffers.Binary;
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using System.Diagnostics;
+using System.Security.Cryptography;
+using Quorate.Core;
+using Quorate.FrontDoors.Etcd;
+using Quorate.FrontDoors.Host;
+using Quorate.Node;
+using Quorate.Replication;
+using Quorate.StateMachines.Cluster;
+using Quorate.StateMachines.Common;
+using Quorate.StateMachines.KeyValue;
+
+namespace Quorate.FrontDoors.Admin;
+
+/// <summary>
+/// Copies the cluster's users and its lock from the default keyspace to the others. Any number of members may do so at
+/// once: the state machines refuse a stale copy. ClusterUsers.md explains why. Any thread.
+/// </summary>
+/// <param name="node">A member with a replica of the default keyspace.</param>
+internal sealed class UserSpreader(INodeClient node)
+{
+    private const int MaxParallel = 128;
+
+    // A command must name the late keyspaces before its client's default timeout of 5 s.
+    private static readonly TimeSpan MaxWithoutProgress = TimeSpan.FromSeconds(2.5);
+    private static readonly TimeSpan MaxAttempt = TimeSpan.FromSeconds(1.5);
+    private static readonly TimeSpan FirstAttempt = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>Brings keyspaces up to date. Returns an error that names those without progress, or null.</summary>
+    /// <param name="stop">Gives up.</param>
+    /// <param name="only">The name of one keyspace; null for all of them.</param>
+    public async ValueTask<EtcdError?> SpreadAsync(CancellationToken stop, string? only = null)
+    {
+        if (!await IsInUseAsync(stop).ConfigureAwait(false)) { return null; }
+        long progressed = Stopwatch.GetTimestamp();
+        int fewest = int.MaxValue;
+        for (TimeSpan patience = FirstAttempt; ; patience = patience * 2 < MaxAttempt ? patience * 2 : MaxAttempt)
+        {
+            List<string> late = await PassAsync(only, patience, stop).ConfigureAwait(false);
+            if (late.Count == 0) { return null; }
+            if (late.Count < fewest && fewest != int.MaxValue) { progressed = Stopwatch.GetTimestamp(); }
+            fewest = Math.Min(fewest, late.Count);
+            if (stop.IsCancellationRequested || Stopwatch.GetElapsedTime(progressed) > MaxWithoutProgress)
+            {
+                return EtcdErrors.UsersNotCopied(late);
+            }
+
+            await Task.Delay(ClusterRecords.BetweenAttempts, CancellationToken.None).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Makes one attempt for each keyspace. Returns true if all are up to date.</summary>
+    public async ValueTask<bool> TrySpreadAsync(CancellationToken stop) =>
+        (await PassAsync(only: null, MaxAttempt, stop).ConfigureAwait(false)).Count == 0;
+
+    /// <summary>True once an operator has granted a keyspace or locked the cluster, as far as this member knows.</summary>
+    public async ValueTask<bool> IsInUseAsync(CancellationToken stop) =>
+        node.Keyspaces.LockId != 0 || await StateAsync(stop).ConfigureAwait(false) is { IsSource: true };
+
+    /// <summary>The state of the users in this member's replica of the default keyspace; null without one.</summary>
+    public async ValueTask<KvAuthState?> StateAsync(CancellationToken stop)
+    {
+        using IReadView? view = (await node.ReadAsync(ShardId.First, ReadLevel.Local, stop).ConfigureAwait(false)).View;
+        return view is null ? null : AuthQueries.State(view);
+    }
+
+    // Returns the names of the keyspaces that are not known to be up to date.
+    private async ValueTask<List<string>> PassAsync(string? only, TimeSpan patience, CancellationToken stop)
+    {
+        bool isCurrent = await WithinAsync(MaxAttempt, CatchUpAsync, stop).ConfigureAwait(false);
+        KeyspaceList list = node.Keyspaces;
+        Keyspace[] keyspaces = only is null ? [.. list.All] : list.Find(only) is { } one ? [one] : [];
+        if (node.Level < FeatureLevel.ClusterUsers) { return [.. keyspaces.Select(static each => each.Name)]; }
+
+        // The marks are read before the source, so that a copy is never older than the one that it replaces.
+        var marks = new ConcurrentDictionary<ShardId, AccessMark?>();
+        await ForEachAsync(keyspaces, async keyspace => marks[keyspace.Shard] = await WithinAsync(
+            patience, attempt => AccessQuestions.MarkAsync(node, keyspace.Shard, attempt), stop).ConfigureAwait(false))
+            .ConfigureAwait(false);
+        UserSource? source =
+            await WithinAsync(MaxAttempt, attempt => ReadAsync(keyspaces, attempt), stop).ConfigureAwait(false);
+        if (source is null) { return [KeyspaceRules.DefaultName, .. keyspaces.Select(static each => each.Name)]; }
+        if (list.IsLocked && !source.State.IsLocked && source.Released != list.LockId)
+        {
+            // No operator has unlocked the cluster. The default keyspace was restored or recovered to an older state.
+            if (isCurrent) { await WithinAsync(MaxAttempt, LockDefaultAsync, stop).ConfigureAwait(false); }
+            return [KeyspaceRules.DefaultName];
+        }
+
+        // The cluster's records say "locked" only while the keyspaces do, or those would not be served.
+        bool isLocked = source.State.IsLocked;
+        if (!isLocked && (list.IsLocked || list.LockId == 0))
+        {
+            isCurrent &= await SetLockAsync(list, isLocked: false, stop).ConfigureAwait(false);
+        }
+
+        isLocked |= node.Keyspaces.IsLocked && list.IsLocked;
+        var late = new ConcurrentBag<string>();
+        await ForEachAsync(keyspaces, async keyspace =>
+        {
+            bool isDone = marks[keyspace.Shard] is { } mark
+                && await CopyAsync(keyspace, mark, source, isLocked, stop).ConfigureAwait(false);
+            if (!isDone) { late.Add(keyspace.Name); }
+        }).ConfigureAwait(false);
+        if (source.State.IsLocked && !list.IsLocked && only is null)
+        {
+            // A keyspace that was created meanwhile lacks its copy, and needs another pass.
+            isCurrent &= await SetLockAsync(list, isLocked: true, stop).ConfigureAwait(false)
+                && node.Keyspaces.Next == list.Next;
+        }
+
+        return late.IsEmpty && !isCurrent ? ["any that were just created"] : [.. late.Order(StringComparer.Ordinal)];
+    }
+
+    private async ValueTask<bool> CopyAsync(
+        Keyspace keyspace, AccessMark mark, UserSource source, bool isLocked, CancellationToken stop)
+    {
+        ImmutableArray<ClusterUser> users = source.UsersOf(keyspace.Name, keyspace.Machine);
+
+        // With the revision, a change that is undone still replaces the copy, which overtakes any that is in flight.
+        var content = new ByteWriter();
+        content.VarInt(source.State.Revision);
+        content.Bool(isLocked);
+        ClusterUser.WriteAll(content, users);
+        UInt128 digest = BinaryPrimitives.ReadUInt128LittleEndian(SHA256.HashData(content.Written));
+        if (digest == mark.Digest) { return true; }
+        var copy = new KvCommand.UsersCopy(new(mark.Sequence + 1, digest, isLocked), users);
+        return await WithinAsync(
+            MaxAttempt, attempt => AccessQuestions.CopyAsync(node, keyspace.Shard, copy, attempt), stop)
+            .ConfigureAwait(false);
+    }
+
+    private async ValueTask<bool> CatchUpAsync(CancellationToken stop)
+    {
+        ReadResult read = await node.ReadAsync(node.ClusterShard, ReadLevel.Linearizable, stop).ConfigureAwait(false);
+        read.View?.Dispose();
+        return read.View is not null;
+    }
+
+    private async ValueTask<UserSource?> ReadAsync(Keyspace[] keyspaces, CancellationToken stop)
+    {
+        ReadResult read = await node.ReadAsync(ShardId.First, ReadLevel.Linearizable, stop).ConfigureAwait(false);
+        using IReadView? view = read.View;
+        return view is null ? null : new(view, [.. keyspaces.Select(static each => each.Machine).Distinct()]);
+    }
+
+    private async ValueTask<bool> SetLockAsync(KeyspaceList list, bool isLocked, CancellationToken stop)
+    {
+        // A random id cannot be mistaken for one that the backup of another cluster has released.
+        ulong id = (BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(8)) << 2) | 2;
+        var change = new KvCommand.KeyspacesLock(list.LockId, isLocked ? id | 1 : id);
+        KvReply? reply = await WithinAsync(
+            MaxAttempt, attempt => MemberCommands.ProposeAsync(node, change, attempt), stop).ConfigureAwait(false);
+        return reply is KvReply.AuthDone;
+    }
+
+    private ValueTask<ProposeResult> LockDefaultAsync(CancellationToken stop)
+    {
+        var plain = new ByteWriter();
+        new KvCommand.ClusterLock(IsLocked: true).Encode(plain);
+        var command = new ByteWriter();
+        KvCommand.EncodeFrom(command, KvCaller.Member, plain.Written);
+        return node.ProposeAsync(ShardId.First, command.WrittenMemory, stop);
+    }
+
+    private static Task ForEachAsync(Keyspace[] keyspaces, Func<Keyspace, ValueTask> work) => Parallel.ForEachAsync(
+        keyspaces, new ParallelOptions { MaxDegreeOfParallelism = MaxParallel }, (keyspace, _) => work(keyspace));
+
+    // Returns the default value if the time is up.
+    private static async ValueTask<T?> WithinAsync<T>(
+        TimeSpan limit, Func<CancellationToken, ValueTask<T>> work, CancellationToken stop)
+    {
+        using var attempt = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        attempt.CancelAfter(limit);
+        try
+        {
+            return await work(attempt.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (attempt.IsCancellationRequested)
+        {
+            return default;
+        }
+    }
+}

@@ -1,0 +1,52 @@
+using Quorate.Core;
+using Quorate.StateMachines.Common;
+using Quorate.StateMachines.KeyValue;
+
+namespace Quorate.FrontDoors.Etcd;
+
+/// <summary>
+/// Authorizes the watches of one stream again after a change of users, if the cluster is locked or the caller is one of
+/// the cluster's users. Other watches are authorized only when they are created, as in etcd. One thread at a time.
+/// </summary>
+/// <param name="gate">Knows the users as of the newest view from which events were read.</param>
+/// <param name="open">Opens a view of the local state.</param>
+internal sealed class WatchGuard(AuthGate gate, Func<IReadView?> open)
+{
+    private KvCaller _caller = KvCaller.Nobody;
+    private long? _revision;
+
+    /// <summary>True if <see cref="Check"/> must pass before the next response is sent.</summary>
+    public bool IsDue => _revision is not null && gate.LastState is var state && state.Revision != _revision
+        && (state.IsLocked || ClusterUser.IsQualified(_caller.User) || (state.HasCopy && _caller.IsCertified));
+
+    /// <summary>Notes the caller of a watch that a view has allowed. Its token may expire afterwards.</summary>
+    public void Admit(IReadView view, EtcdCall call)
+    {
+        KvAuthState state = gate.StateOf(view);
+        _revision ??= state.Revision;
+        if (!state.IsEnabled) { return; }
+        _caller = gate.Identify(call, view).Caller;
+
+        // A signed token is valid at one revision only, but the watch lasts as long as the password.
+        if (_caller.Credential == KvCredential.SignedToken)
+        {
+            _caller = _caller with { Credential = KvCredential.Token };
+        }
+    }
+
+    /// <summary>Why the stream must end; null if its caller may still read all ranges.</summary>
+    public EtcdError? Check(IEnumerable<KvNeeds> ranges)
+    {
+        using IReadView? view = open();
+        if (view is null) { return EtcdErrors.KeyspaceNotHere; }
+        KvAuthState state = gate.StateOf(view);
+        foreach (KvNeeds needs in ranges.Prepend(KvNeeds.User))
+        {
+            KvRefusal refusal = gate.Check(view, state, _caller, needs);
+            if (refusal != KvRefusal.None) { return EtcdErrors.Of(refusal); }
+        }
+
+        _revision = state.Revision;
+        return null;
+    }
+}

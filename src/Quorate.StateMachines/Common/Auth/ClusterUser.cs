@@ -1,0 +1,60 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+
+namespace Quorate.StateMachines.Common;
+
+/// <summary>A user of the cluster, as one keyspace knows it.</summary>
+/// <param name="Name">The name with which the user logs in.</param>
+/// <param name="Password">As <see cref="KvUser.Password"/>, in the form of the default keyspace.</param>
+/// <param name="Verifier">The password in the form of the keyspace's kind. Empty if there is no such form yet.</param>
+/// <param name="Grants">The user's rights in this keyspace.</param>
+public sealed record ClusterUser(
+    string Name, ReadOnlyMemory<byte> Password, ReadOnlyMemory<byte> Verifier, ImmutableArray<KeyspaceGrant> Grants)
+{
+    private const char Qualifier = '\0';
+
+    /// <summary>The revision of the keyspace's users at which this password arrived.</summary>
+    public long PasswordRevision { get; init; }
+
+    /// <summary>True if the user may do everything in the keyspace.</summary>
+    public bool IsAdministrator => Grants.Any(static grant => grant.Right == KeyspaceRight.Admin);
+
+    /// <summary>The name in tokens and commands, which tells it from a user of the keyspace with that name.</summary>
+    public string QualifiedName => Qualifier + Name;
+
+    /// <summary>The user in the form of a keyspace's own users.</summary>
+    public KvUser AsUser => new(
+        QualifiedName, Password, HasPassword: true, PasswordRevision, IsAdministrator ? [KvUser.Root] : []);
+
+    /// <summary>True if a name is a <see cref="QualifiedName"/>.</summary>
+    public static bool IsQualified(string name) => name is [Qualifier, ..];
+
+    /// <summary>A user's name for people, whether it is qualified or not.</summary>
+    public static string Shown(string name) => name is [Qualifier, .. var plain] ? plain : name;
+
+    /// <summary>Appends a list of users, without their password revisions.</summary>
+    public static void WriteAll(ByteWriter writer, ImmutableArray<ClusterUser> users)
+    {
+        ArgumentNullException.ThrowIfNull(writer);
+        writer.VarUInt((ulong)users.Length);
+        foreach (ClusterUser user in users) { user.Write(writer); }
+    }
+
+    internal static ImmutableArray<ClusterUser> ReadAll(ref ByteReader reader)
+    {
+        ImmutableArray<ClusterUser>.Builder users = ImmutableArray.CreateBuilder<ClusterUser>();
+        for (int left = reader.Count(reader.Remaining / 4); left > 0; left--) { users.Add(Read(ref reader)); }
+        return users.DrainToImmutable();
+    }
+
+    internal static ClusterUser Read(ref ByteReader reader) =>
+        new(reader.Text(), reader.Bytes().ToArray(), reader.Bytes().ToArray(), KeyspaceGrant.ReadAll(ref reader));
+
+    internal void Write(ByteWriter writer)
+    {
+        writer.Text(Name);
+        writer.Bytes(Password.Span);
+        writer.Bytes(Verifier.Span);
+        KeyspaceGrant.WriteAll(writer, Grants);
+    }
+}
