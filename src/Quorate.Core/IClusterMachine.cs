@@ -21,6 +21,9 @@ public interface IClusterMachine
     /// <returns>Null if the machine changes no members: the command is applied as any other.</returns>
     MemberVerdict? JudgeMembers(ReadOnlySpan<byte> command, ImmutableArray<MemberFact> members, NodeId fresh, IStoreReader store);
 
+    /// <summary>The verdict that removes a member which the operator has given up. No rule can refuse it.</summary>
+    MemberVerdict Expel(NodeId member);
+
     /// <summary>
     /// The keyspaces that the state speaks of: hosts create and delete shards by it. Another object whenever the list has changed, by <see cref="IStateMachine.Open"/> or
     /// <see cref="IStateMachine.Apply"/>.

@@ -190,6 +190,18 @@ public abstract record PlacementChange
     /// <param name="Until">When a maintenance ends, by the clock of the cluster's own group.</param>
     public sealed record Mode(NodeId Node, MemberMode Is, long Until) : PlacementChange;
 
+    /// <summary>
+    /// Recovery makes the map agree with the surviving replicas of a shard, whose log may have become shorter.
+    /// </summary>
+    /// <param name="Shard">The shard.</param>
+    /// <param name="WantedAt">The version that the recovery knew. If that has changed, nothing happens.</param>
+    /// <param name="Replicas">Listed replicas with their new parts. One without an id is a new replica.</param>
+    public sealed record Reinstate(ShardId Shard, LogIndex WantedAt, ImmutableArray<Placement> Replicas)
+        : PlacementChange;
+
+    /// <summary>The map may have lost its newest entries, so it skips the replica ids that they assigned.</summary>
+    public sealed record SkipIds : PlacementChange;
+
     /// <summary>The shard's leader says who belongs to its group. Who was to leave and is no member any more is not listed any longer.</summary>
     /// <param name="Shard">The shard.</param>
     /// <param name="WantedAt">What the leader knew to be wanted; if that has changed, the report says nothing.</param>

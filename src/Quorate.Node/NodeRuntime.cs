@@ -157,6 +157,32 @@ public sealed class NodeRuntime : INodeClient, IReaderThread, IAsyncDisposable
     /// <summary>Completes if a peer ignores this node because it knows the node by another data directory.</summary>
     public Task Disowned => _loop.Disowned;
 
+    /// <summary>Completes if a recovery has given this member up. The process must exit then.</summary>
+    public Task GivenUp => _loop.GivenUp;
+
+    /// <inheritdoc cref="NodeCore.GivenUpMembers"/>
+    public ImmutableSortedSet<NodeId> GivenUpMembers => _core.GivenUpMembers;
+
+    /// <summary>True if this member has given the other one up in a recovery. Any thread.</summary>
+    public bool HasGivenUp(NodeId member) => _core.GivenUpMembers.Contains(member);
+
+    /// <summary>See <see cref="NodeCore.Survey"/>. A connected peer counts as heard, even if it is silent.</summary>
+    /// <exception cref="OperationCanceledException">The node stopped first.</exception>
+    public async Task<RecoverySurvey> SurveyAsync() =>
+        (await CallAsync(static core => core.Survey()).ConfigureAwait(false)).Hearing(ConnectedPeers());
+
+    /// <inheritdoc cref="NodeCore.Recover"/>
+    /// <exception cref="OperationCanceledException">The node stopped first.</exception>
+    public Task<string?> RecoverAsync(RecoveryOrder order) => CallAsync(core => core.Recover(order));
+
+    /// <inheritdoc cref="NodeCore.LearnGivenUp"/>
+    /// <exception cref="OperationCanceledException">The node stopped first.</exception>
+    public Task LearnGivenUpAsync(NodeId by) => CallAsync(core =>
+    {
+        core.LearnGivenUp(by);
+        return true;
+    });
+
     /// <inheritdoc/>
     public ValueTask<ProposeResult> ProposeAsync(
         ShardId shard, ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>

@@ -73,6 +73,12 @@ public enum JointTransition : byte
 
     /// <summary>Always joint consensus; left by proposing <see cref="MembershipChange.Leave"/>.</summary>
     Explicit = 2,
+
+    /// <summary>
+    /// No joint consensus: the steps name all voters, and every other member becomes a learner. Only
+    /// <see cref="RaftCore.Force"/> appends such a change.
+    /// </summary>
+    Forced = 3,
 }
 
 /// <summary>A change of membership to be proposed. Travels as the payload of an <see cref="EntryKind.Membership"/> entry.</summary>

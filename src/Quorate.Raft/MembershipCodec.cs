@@ -39,7 +39,8 @@ public static class MembershipCodec
         byte version = reader.U8();
         byte transition = reader.U8();
         int count = reader.Count(MaxMembers);
-        if (version != Version || transition > (byte)JointTransition.Explicit || count > reader.Remaining / 2) { return false; }
+        if (version != Version || transition > (byte)JointTransition.Forced) { return false; }
+        if (count > reader.Remaining / 2) { return false; }
         ImmutableArray<(MembershipStep, ReplicaId)>.Builder steps = ImmutableArray.CreateBuilder<(MembershipStep, ReplicaId)>(count);
         for (int i = 0; i < count; i++)
         {
@@ -54,6 +55,10 @@ public static class MembershipCodec
         change = new MembershipChange(steps.MoveToImmutable(), (JointTransition)transition, context);
         return true;
     }
+
+    /// <summary>True if the entry is a <see cref="JointTransition.Forced"/> change.</summary>
+    internal static bool IsForced(in LogEntry entry) =>
+        entry.Kind == EntryKind.Membership && entry.Payload.Span is [Version, (byte)JointTransition.Forced, ..];
 
     /// <summary>Writes a membership. It says itself where it ends.</summary>
     /// <param name="membership">At most <see cref="MaxMembers"/> in each list.</param>

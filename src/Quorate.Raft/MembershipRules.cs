@@ -22,6 +22,13 @@ public static class MembershipRules
             return null;
         }
 
+        if (change.Transition == JointTransition.Forced)
+        {
+            var forced = Membership.Of(change.Steps.Select(static step => step.Replica));
+            next = forced with { Learners = [.. current.All.Except(forced.Voters)] };
+            return null;
+        }
+
         if (current.IsJoint) { return "the joint membership must be left first"; }
         if (change.Steps.Any(static step => step.Replica.IsNone)) { return "replica 0 does not exist"; }
 

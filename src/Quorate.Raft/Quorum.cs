@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Quorate.Core;
 
 namespace Quorate.Raft;
@@ -38,6 +39,12 @@ internal static class Quorum
         if (incoming == VoteResult.Lost || outgoing == VoteResult.Lost) { return VoteResult.Lost; }
         return incoming == VoteResult.Won && outgoing == VoteResult.Won ? VoteResult.Won : VoteResult.Pending;
     }
+
+    /// <summary>The outcome of a forced election, in which every replica of the electorate must agree.</summary>
+    public static VoteResult Unanimous(ImmutableArray<ReplicaId> electorate, Func<ReplicaId, bool?> vote) =>
+        electorate.Any(voter => vote(voter) == false) ? VoteResult.Lost
+        : electorate.All(voter => vote(voter) == true) ? VoteResult.Won
+        : VoteResult.Pending;
 
     private static ulong MajorityReached(ReadOnlySpan<ReplicaId> voters, Func<ReplicaId, ulong> reached)
     {

@@ -45,7 +45,7 @@ public sealed partial class RaftCore
     /// </summary>
     private bool MayCampaign =>
         _membership.IsVoter(_id) && _log.Durable >= _log.Compacted.Index && !HasUnappliedMembership &&
-        !IsRecalling && IsAtLeast(_log.Last, _floor);
+        !IsRecalling && IsAtLeast(_log.Last, _floor) && !HoldsForcedAfter(_applied);
 
     /// <summary>While a leader is alive for us, nobody else gets a vote, nor can its term depose the leader (thesis, 4.2.3).</summary>
     private bool IsVoteWithheld => _options.CheckQuorum && !_leader.IsNone && _electionElapsed < _options.ElectionTicks;
@@ -156,7 +156,9 @@ public sealed partial class RaftCore
 
     private void DecideElection()
     {
-        VoteResult result = Quorum.Votes(_membership, _voteOf);
+        VoteResult result = _forced is { } forced
+            ? Quorum.Unanimous(forced.Electorate, _voteOf)
+            : Quorum.Votes(_membership, _voteOf);
         if (result == VoteResult.Lost)
         {
             // Not a new term: in it, the others may still elect somebody.
@@ -177,7 +179,9 @@ public sealed partial class RaftCore
     private void BecomeLeader()
     {
         Invariant.Holds(_role == Role.Candidate, $"a {_role} becomes leader");
+        ForcedChange? forced = _forced;
         Reset(_term);
+        _forced = forced;
         _role = Role.Leader;
         _leader = _id;
         RebuildPeers(active: false);
@@ -188,6 +192,7 @@ public sealed partial class RaftCore
 
         // Raft paper, section 8: an entry of our own term, which commits all before it (5.4.2).
         AppendOwn(EntryKind.Empty, default);
+        if (forced is not null) { AppendMembership(forced.Payload); }
     }
 
     private void TickLeader()
@@ -218,7 +223,7 @@ public sealed partial class RaftCore
     /// <summary>True if a majority was heard since the last time (thesis, 6.2); begins the next period.</summary>
     private bool HearsMajority()
     {
-        bool heard = Quorum.Reached(_membership, id => id == _id || Peer(id) is { IsActive: true } ? 1UL : 0UL) > 0;
+        bool heard = Reached(id => id == _id || Peer(id) is { IsActive: true } ? 1UL : 0UL) > 0;
         foreach (Progress peer in _peers) { peer.IsActive = false; }
         return heard;
     }

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Quorate.Core;
 
 namespace Quorate.Raft;
@@ -6,6 +7,72 @@ namespace Quorate.Raft;
 public sealed partial class RaftCore
 {
     private LogIndex _pendingMembership; // On a leader: no change may be proposed before this is applied.
+    private ForcedChange? _forced; // From Force until its entry is applied or the attempt ends.
+
+    /// <summary>True from <see cref="Force"/> until its change is applied or the attempt has failed.</summary>
+    public bool IsForcing => _forced is not null;
+
+    /// <summary>True if the log holds a forced change that is not known to be committed.</summary>
+    public bool HasUncommittedForce => HoldsForcedAfter(_commit);
+
+    /// <summary>
+    /// Replaces the voters of a group that has lost its quorum for good. This replica campaigns, and commits its whole
+    /// log and the change, with the consent of the whole electorate in place of a quorum. See Membership.md.
+    /// </summary>
+    /// <param name="term">The term of the election, which must be higher than that of any surviving replica.</param>
+    /// <param name="electorate">This replica and every other surviving replica that has a log.</param>
+    /// <param name="voters">The new voters: a part of the electorate.</param>
+    /// <param name="context">See <see cref="MembershipChange.Context"/>.</param>
+    /// <returns>False if the term is over, or the replica cannot campaign yet.</returns>
+    public bool Force(
+        Term term, ImmutableArray<ReplicaId> electorate, ImmutableArray<ReplicaId> voters, ReadOnlyMemory<byte> context)
+    {
+        bool isValid = electorate.Contains(_id) && !voters.IsEmpty && voters.All(electorate.Contains);
+        Invariant.Holds(isValid, $"{_id} forces {voters.Length} voters among {electorate.Length} replicas");
+        if (term <= _term || IsRecalling || _log.Durable < _log.Compacted.Index) { return false; }
+        var change = new MembershipChange(
+            [.. voters.Select(static voter => (MembershipStep.AddVoter, voter))], JointTransition.Forced, context);
+        Reset(term);
+        _role = Role.Candidate;
+        _vote = _id;
+        _forced = new(electorate, MembershipCodec.Encode(change));
+        foreach (ReplicaId to in electorate.Remove(_id))
+        {
+            SendAfterPersist(new RequestVote(HeaderTo(to), _log.Last, IsPreVote: false, IsTransfer: true));
+        }
+
+        return true;
+    }
+
+    /// <summary>The changes in the log that are not applied yet, each with the resulting membership.</summary>
+    public IEnumerable<(LogIndex Index, MembershipChange Change, Membership Result)> UnappliedChanges()
+    {
+        Membership membership = _membership;
+        for (LogIndex index = LogIndex.Max(_applied.Next, _log.FirstIndex); index <= _log.LastIndex; index = index.Next)
+        {
+            LogEntry entry = _log.At(index);
+            if (entry.Kind == EntryKind.Membership &&
+                MembershipCodec.TryDecode(entry.Payload.Span, out MembershipChange? change) &&
+                MembershipRules.Apply(membership, change, out membership) is null)
+            {
+                yield return (index, change, membership);
+            }
+        }
+    }
+
+    private bool HoldsForcedAfter(LogIndex after)
+    {
+        for (LogIndex index = LogIndex.Max(after.Next, _log.FirstIndex); index <= _log.LastIndex; index = index.Next)
+        {
+            if (MembershipCodec.IsForced(_log.At(index))) { return true; }
+        }
+
+        return false;
+    }
+
+    // The greatest value that a quorum has reached; during a forced change, the whole electorate.
+    private ulong Reached(Func<ReplicaId, ulong> reached) =>
+        _forced is { } forced ? forced.Electorate.Min(reached) : Quorum.Reached(_membership, reached);
 
     /// <summary>Proposes a membership change, if this replica leads.</summary>
     /// <param name="change">Its context must never change afterwards.</param>
@@ -16,6 +83,7 @@ public sealed partial class RaftCore
         byte[] payload = MembershipCodec.Encode(change);
         ProposeOutcome refusal = RefusalOf(payload.Length);
         if (refusal != ProposeOutcome.Appended) { return refusal; }
+        if (change.Transition == JointTransition.Forced) { return ProposeOutcome.MembershipRefused; }
         if (!MayChangeMembership || MembershipRules.Apply(_membership, change, out _) is not null)
         {
             return ProposeOutcome.MembershipRefused;
@@ -76,6 +144,7 @@ public sealed partial class RaftCore
         string? problem = MembershipRules.Apply(_membership, change, out Membership next);
         Invariant.Holds(problem is null, $"entry {entry} was proposed, but {problem}");
         _membership = next;
+        if (change.Transition == JointTransition.Forced && entry.Term == _term) { _forced = null; }
         if (_role == Role.Leader) { LeadNewMembership(); }
     }
 
@@ -96,7 +165,7 @@ public sealed partial class RaftCore
 
     private void LeadNewMembership()
     {
-        if (!_membership.IsVoter(_id))
+        if (!_membership.IsVoter(_id) && !IsForcing)
         {
             Probes.LeaderRemoved.Hit();
             BroadcastHeartbeat(); // Our successors need not find out by themselves that this change is committed.
@@ -117,7 +186,7 @@ public sealed partial class RaftCore
     private void RebuildPeers(bool active)
     {
         var peers = new List<Progress>();
-        foreach (ReplicaId id in _membership.All)
+        foreach (ReplicaId id in _membership.All.Union(_forced?.Electorate ?? []))
         {
             Progress peer = Peer(id) ?? NewPeer(id, active);
             peer.Leaving = 0;
@@ -166,4 +235,6 @@ public sealed partial class RaftCore
             AppendMembership(MembershipCodec.Encode(MembershipChange.Leave));
         }
     }
+
+    private sealed record ForcedChange(ImmutableArray<ReplicaId> Electorate, byte[] Payload);
 }

@@ -59,7 +59,7 @@ public sealed partial class RaftCore
     /// <summary>Answers all rounds that a majority has confirmed.</summary>
     private void ConfirmReads()
     {
-        ulong confirmed = Quorum.Reached(_membership, _roundConfirmed);
+        ulong confirmed = Reached(_roundConfirmed);
         while (_reads.TryConfirm(confirmed, out ReadRound round))
         {
             for (int i = 0; i < round.Count; i++) { AnswerRead(_reads.TakeConfirmed(), round.Index); }

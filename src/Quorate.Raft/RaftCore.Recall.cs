@@ -48,6 +48,18 @@ public sealed partial class RaftCore
         return new(HeaderTo(question.From), question.Life, last, _applied, _membership);
     }
 
+    /// <summary>True while it waits for other voters' answers, or for entries that its log lacks.</summary>
+    public bool AwaitsPromises => IsRecalling || !IsAtLeast(_log.Last, _floor);
+
+    /// <summary>
+    /// Stops waiting for answers and entries that only lost replicas could give. The operator has accepted their loss.
+    /// </summary>
+    public void WaivePromises()
+    {
+        if (IsRecalling) { EndRecall(missing: VotersToAsk.Count(id => !_recalled.ContainsKey(id))); }
+        _floor = _promised = LogPosition.Zero;
+    }
+
     private void BeginRecall(ulong life, LogPosition promised)
     {
         _promised = promised;

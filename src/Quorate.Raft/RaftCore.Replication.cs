@@ -36,7 +36,7 @@ public sealed partial class RaftCore
     private ProposeOutcome RefusalOf(int bytes)
     {
         if (_role != Role.Leader) { return ProposeOutcome.NotLeader; }
-        if (!_transferee.IsNone) { return ProposeOutcome.Transferring; }
+        if (!_transferee.IsNone || IsForcing) { return ProposeOutcome.Transferring; }
 
         // With nothing uncommitted, any size goes, else a large entry could never be proposed.
         bool fits = bytes == 0 || _uncommittedBytes == 0 || _uncommittedBytes + bytes <= _options.MaxUncommittedBytes;
@@ -175,7 +175,7 @@ public sealed partial class RaftCore
     /// <summary>Commits what a majority holds, if it is of our term: older entries only with it (5.4.2, figure 8).</summary>
     private void LeaderCommit()
     {
-        var index = new LogIndex(Quorum.Reached(_membership, _indexHeld));
+        var index = new LogIndex(Reached(_indexHeld));
         if (index <= _commit) { return; }
         if (_log.TermAt(index) != _term)
         {

@@ -92,6 +92,9 @@ public sealed partial class RaftCore
     /// <summary>Last index of the log.</summary>
     public LogIndex LastIndex => _log.LastIndex;
 
+    /// <summary>The last entry of the log, with its term.</summary>
+    public LogPosition Last => _log.Last;
+
     /// <summary>
     /// Entries up to here are on this replica's disk; 0 while a received snapshot is not. Committed entries beyond it may be
     /// applied, but the state machine's files must not get ahead of it: after a crash, entries that were about to be replaced
@@ -187,6 +190,10 @@ public sealed partial class RaftCore
         {
             TickLeader();
         }
+        else if (_electionElapsed >= _electionTimeout && IsForcing)
+        {
+            BecomeFollower(_term, ReplicaId.None);
+        }
         else if (_electionElapsed >= _electionTimeout && MayCampaign)
         {
             Campaign();
@@ -281,6 +288,7 @@ public sealed partial class RaftCore
         _electionElapsed = 0;
         _heartbeatElapsed = 0;
         _votes.Clear();
+        _forced = null;
         _peers = [];
         _transferee = ReplicaId.None;
         _pendingMembership = LogIndex.Zero;

@@ -35,6 +35,13 @@ internal sealed class ClusterMove(NodeCore node, ReplicaReconciler keeper)
             }
         }
 
+        // A recovery has kept a replica of the cluster group that never got the records.
+        if (state == ClusterRecordsState.Given && node.Find(ShardId.Cluster) is
+            { ClusterRecords.State: ClusterRecordsState.Awaited, CanChangeMembers: true } recovered)
+        {
+            recovered.AskToMove(first.Adoption);
+        }
+
         if (state != ClusterRecordsState.Frozen) { return; }
         if (node.Map.Keeper == ShardId.Cluster)
         {

@@ -14,6 +14,9 @@ internal static partial class HostCommand
     private const byte DescribeKind = 9;
     private const byte MoveKind = 10;
 
+    // It needs no level of its own: recovery sends it only once every member that remains knows it.
+    private const byte ReinstateKind = 16;
+
     /// <summary>From here on the map says where replicas are. No body.</summary>
     public static readonly ReadOnlyMemory<byte> BeginPlacements = Begin(BeginPlacementsKind).WrittenMemory;
 
@@ -62,6 +65,14 @@ internal static partial class HostCommand
         return command.WrittenMemory;
     }
 
+    /// <summary>Body: shard varuint | what was known to be wanted varuint | replicas, as placements.</summary>
+    public static ReadOnlyMemory<byte> Reinstate(PlacementChange.Reinstate change)
+    {
+        ByteWriter command = Begin(ReinstateKind);
+        RecoveryCodec.Write(command, change);
+        return command.WrittenMemory;
+    }
+
     /// <summary>What the command asks for; null if it is none of these, or cannot be read: a peer may send anything.</summary>
     /// <param name="command">The command.</param>
     /// <param name="cluster">The members of the cluster's own group, as of its entry.</param>
@@ -71,6 +82,7 @@ internal static partial class HostCommand
         if (command is [0, BeginPlacementsKind]) { return new PlacementChange.Cluster(cluster, Begins: true); }
         if (command is [0, DescribeKind or MoveKind, ..] && level >= FeatureLevel.Copies) { return ReadMove(command); }
         if (command is [0, TellSplitKind, ..] && level >= FeatureLevel.Splits) { return ReadTold(command); }
+        if (command is [0, ReinstateKind, ..]) { return ReadReinstate(command); }
         if (command is not [0, PlaceKind or ReportMembersKind, ..]) { return null; }
         var reader = new ByteReader(command[2..]);
         var shard = new ShardId(reader.VarUInt());
@@ -80,6 +92,14 @@ internal static partial class HostCommand
         bool isKnown = change is PlacementChange.Place { Part: <= ReplicaPart.Voter } || (change is PlacementChange.Report report && report.Members.All(static member => member.Part <= ReplicaPart.Voter));
         return reader.AtEnd && isKnown ? change : null;
     }
+
+    private static PlacementChange.Reinstate? ReadReinstate(ReadOnlySpan<byte> command)
+    {
+        var reader = new ByteReader(command[2..]);
+        PlacementChange.Reinstate change = RecoveryCodec.ReadReinstate(ref reader);
+        return reader.AtEnd && change.Replicas.All(static replica => replica.Part <= ReplicaPart.Voter) ? change : null;
+    }
+
     private static PlacementChange? ReadMove(ReadOnlySpan<byte> command)
     {
         var reader = new ByteReader(command[2..]);

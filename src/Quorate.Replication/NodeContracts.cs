@@ -147,6 +147,11 @@ public sealed record NodeConfig
         foreach (Action work in works) { work(); }
     };
 
+    /// <summary>
+    /// Whether this member gives up all others when it starts, and recovers every shard that it holds. Default: false.
+    /// </summary>
+    public bool ForceNewCluster { get; init; }
+
     /// <summary>For simulated runs. Default: null, as in production.</summary>
     public Buggify? Buggify { get; init; }
 
@@ -332,6 +337,9 @@ public sealed record NodeEvent(ShardId Shard, string Name, string Detail)
 {
     /// <summary>The name of the event that a peer knows this node by another data directory, and ignores it.</summary>
     public const string Disowned = "disowned";
+
+    /// <summary>The name of the event that a recovery has given this node up, so that it must stop.</summary>
+    public const string GivenUp = "given-up";
 
     /// <summary>True if an operator should look at once: data differs, or was lost by a disk.</summary>
     public bool IsAlarming { get; init; }

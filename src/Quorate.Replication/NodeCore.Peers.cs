@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.Raft;
 
@@ -35,6 +36,12 @@ public sealed partial class NodeCore
     public bool Receive(NodeId from, ReadOnlyMemory<byte> frame)
     {
         if (frame.Length < PeerFrame.HeaderBytes) { return false; }
+        if (_recovery.Fences(from))
+        {
+            _recovery.Notify(from);
+            return true;
+        }
+
         ulong directory = PeerFrame.DirectoryOf(frame.Span);
         frame = frame[PeerFrame.HeaderBytes..];
         try
@@ -82,7 +89,7 @@ public sealed partial class NodeCore
         // A frame must fit the peer's limit: this much, and the largest item on top of it, is far below that.
         if (frame.Length >= FullFrameBytes)
         {
-            _host.Send(node, frame.WrittenMemory);
+            Send(node, frame);
             frame.Clear(mostKept: 2 * FullFrameBytes);
             frame.U64(_directory);
         }
@@ -182,6 +189,11 @@ public sealed partial class NodeCore
 
                 return true;
 
+            case PeerItem.GivenUp:
+                if (!PeerFrame.TryReadGivenUp(body.Span, out ImmutableArray<NodeId> givenUp)) { return false; }
+                if (givenUp.Contains(Config.Node)) { _recovery.LearnGivenUp(from, givenUp); }
+                return true;
+
             default:
                 return false;
         }
@@ -205,13 +217,27 @@ public sealed partial class NodeCore
         return true;
     }
 
+    /// <summary>Sends the only frame that passes the fence.</summary>
+    internal void SendGivenUp(NodeId to, ImmutableArray<NodeId> members)
+    {
+        var frame = new ByteWriter();
+        frame.U64(_directory);
+        PeerFrame.AddGivenUp(frame, members);
+        _host.Send(to, frame.WrittenMemory);
+    }
+
+    private void Send(NodeId to, ByteWriter frame)
+    {
+        if (!_recovery.Fences(to)) { _host.Send(to, frame.WrittenMemory); }
+    }
+
     private void SendFrames()
     {
         for (int i = 0; i < _frames.Count; i++)
         {
             ByteWriter frame = _frames.GetValueAtIndex(i);
             if (frame.Length == 0 || (Config.Buggify?.Fires("hold-frame") ?? false)) { continue; }
-            _host.Send(_frames.GetKeyAtIndex(i), frame.WrittenMemory);
+            Send(_frames.GetKeyAtIndex(i), frame);
             frame.Clear(mostKept: 2 * FullFrameBytes);
         }
     }

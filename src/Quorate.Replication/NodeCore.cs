@@ -39,6 +39,7 @@ public sealed partial class NodeCore : IDisposable
     private readonly ClusterMove _move;
     private readonly PlacementRunner? _runner;
     private readonly StallWatch _stalls;
+    private readonly MemberRecovery _recovery;
 
     private NodeCore(IFileSystem files, ulong directory, NodeConfig config, INodeHost host, ulong session, Prng random)
     {
@@ -56,6 +57,7 @@ public sealed partial class NodeCore : IDisposable
         _move = new(this, _keeper);
         _runner = config.Placement is { } placement ? new(this, placement) : null;
         _stalls = new(this, _runner);
+        _recovery = new(this);
         Quotas = new(this, _runner);
         WriteMemory = new(config);
     }
@@ -143,6 +145,13 @@ public sealed partial class NodeCore : IDisposable
         IFileSystem files, NodeConfig config, INodeHost host, ulong session, Prng random, out WriteAheadLog log)
     {
         ulong directory = NodeIdentity.CheckOrCreate(files, config.Cluster, config.Node, random.Next());
+        if (GivenUpBy(files) is { } survivor)
+        {
+            throw new WrongDataDirectoryException(
+                $"{survivor} gave this member up when it recovered the cluster; add a new member with an empty data "
+                + "directory in its place");
+        }
+
         ReplicaStore.CheckHasLog(files, WalDirectory);
         files.CreateDirectory(WalDirectory);
         files.CreateDirectory(ReplicaStore.Root);
@@ -177,6 +186,40 @@ public sealed partial class NodeCore : IDisposable
         return NodeIdentity.Read(files) is (var cluster, var node) ? new(cluster, node, ReplicaStore.List(files).Any()) : null;
     }
 
+    /// <summary>The member that reported that this directory's member was given up; null if none did.</summary>
+    /// <exception cref="CorruptFileException">The record does not read back as written.</exception>
+    public static NodeId? GivenUpBy(IFileSystem files)
+    {
+        ArgumentNullException.ThrowIfNull(files);
+        return GivenUpFile.Read(files).By is { Value: > 0 } by ? by : null;
+    }
+
+    /// <summary>Records durably that the member of a data directory that is not open was given up.</summary>
+    /// <exception cref="DiskException">The disk refused.</exception>
+    public static void RecordGivenUp(IFileSystem files, NodeId by)
+    {
+        ArgumentNullException.ThrowIfNull(files);
+        (GivenUpFile.Read(files) with { By = by }).Write(files);
+    }
+
+    /// <summary>The members that this one has given up in a recovery. Any thread.</summary>
+    public ImmutableSortedSet<NodeId> GivenUpMembers => _recovery.GivenUp;
+
+    /// <summary>What a <see cref="RecoveryPlan"/> must know of this member. It needs no quorum.</summary>
+    public RecoverySurvey Survey() =>
+        RecoverySurvey.Of(this, [.. _replicas.Values], [.. _heard.Keys.Where(Hears)]);
+
+    /// <summary>Carries out an order of a <see cref="RecoveryPlan"/>. The next survey shows the outcome.</summary>
+    /// <returns>Null, or the reason why the order is refused.</returns>
+    public string? Recover(RecoveryOrder order)
+    {
+        ArgumentNullException.ThrowIfNull(order);
+        return _recovery.Execute(order);
+    }
+
+    /// <summary>A survivor reports that it has given this member up. The node records that and falls silent.</summary>
+    public void LearnGivenUp(NodeId by) => _recovery.LearnGivenUp(by, []);
+
     /// <summary>A tick has passed.</summary>
     /// <param name="unixMilliseconds">The wall clock; used only to stamp entries, never for safety.</param>
     /// <param name="milliseconds">
@@ -196,6 +239,7 @@ public sealed partial class NodeCore : IDisposable
         Quotas.Tick();
         WriteMemory.Tick();
         _runner?.Tick();
+        _recovery.Tick();
         if (_isStopping && Now % Config.Raft.HeartbeatTicks == 0) { HandAllOver(); } // Who was asked before may have died.
         TickScrub();
         if (Now % Config.Raft.ElectionTicks == 0) { GreetStrangers(); }

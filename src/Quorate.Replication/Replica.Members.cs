@@ -13,6 +13,7 @@ internal sealed partial class Replica
 {
     private readonly SortedDictionary<ReplicaId, long> _heardTick = [];
     private readonly List<HandOverRequest> _handOvers = [];
+    private LogIndex _forcedAt; // The last forced change that it has applied since it was opened.
 
     /// <summary>Hands leadership to another member and answers once it leads, or has not taken over in time.</summary>
     public void HandOver(HandOverRequest request)
@@ -208,6 +209,12 @@ internal sealed partial class Replica
             _applied.EndRecord(_engine, entry.Index, _clock.Applied);
         }
 
+        if (change.Transition == JointTransition.Forced)
+        {
+            _forcedAt = entry.Index;
+            if (KeepsMap) { _cluster!.ChangePlacements(new PlacementChange.SkipIds(), entry.Index, _engine); }
+        }
+
         if (KeepsMap) { _cluster!.ChangePlacements(new PlacementChange.Cluster(Placements, Begins: false), entry.Index, _engine); }
 
         // An entry of the new group's: it carries to every disk that this one is committed. A group of two that became one
@@ -217,7 +224,75 @@ internal sealed partial class Replica
         _engine.Publish(entry.Position);
         MembersChanged();
         _node.Report(Shard, "membership-changed", $"index={entry.Index} voters={string.Join(',', membership.Voters)} others={string.Join(',', membership.All.Except(membership.Voters))}");
-        _isRemoved |= wasMember && !membership.Contains(Id);
+
+        // A forced change may take a replica back whose removal is in the log.
+        _isRemoved |= wasMember && !membership.Contains(Id) &&
+            !_raft.UnappliedChanges().Any(later => later.Result.Contains(Id));
+    }
+
+    /// <summary>What recovery must know of this replica.</summary>
+    public ReplicaSurvey Survey()
+    {
+        var places = new SortedDictionary<ReplicaId, NodeId>(_places);
+        List<Membership> memberships = [_raft.Membership];
+        foreach ((LogIndex index, MembershipChange change, Membership result) in _raft.UnappliedChanges())
+        {
+            HostRecords.ReadPlaces(change.Context, places);
+            if (index <= _raft.Commit) { memberships.Clear(); }
+            memberships.Add(result);
+        }
+
+        IEnumerable<ReplicaId> known = memberships.SelectMany(static membership => membership.All).Distinct();
+        bool isSettling = _raft.UnappliedChanges().Any(static next => next.Change.Transition == JointTransition.Forced)
+            || (_forcedAt > LogIndex.Zero && _forcedAt == Applied);
+        return new(Shard, new(Id, Config.Node), _raft.Term, _raft.Last, _raft.Commit)
+        {
+            Promised = _raft.Promises,
+            Memberships = [.. memberships],
+            Places = [.. known.Select(replica => new ReplicaPlace(replica, places.GetValueOrDefault(replica)))],
+            LastStamp = _clock.LastStamp,
+            Revision = IsBlank || IsTombstoned ? 0 : _machine.Revision,
+            States = Flag(IsTombstoned, ReplicaStates.Removed) | Flag(IsHalted, ReplicaStates.Halted) |
+                Flag(IsBlank, ReplicaStates.Wiped) | Flag(CanChangeMembers, ReplicaStates.Leading) |
+                Flag(_raft.AwaitsPromises, ReplicaStates.AwaitingPromises) |
+                Flag(_raft.IsForcing, ReplicaStates.Forcing) | Flag(isSettling, ReplicaStates.Settling) |
+                Flag(_raft.HasUncommittedForce, ReplicaStates.Interrupted),
+        };
+
+        static ReplicaStates Flag(bool isSet, ReplicaStates state) => isSet ? state : ReplicaStates.None;
+    }
+
+    /// <inheritdoc cref="RaftCore.WaivePromises"/>
+    public void WaivePromises()
+    {
+        MarkDirty();
+        _raft.WaivePromises();
+    }
+
+    /// <summary>See <see cref="RaftCore.Force"/>.</summary>
+    public bool Force(ForcedElection election)
+    {
+        if (IsHalted || IsBlank || !election.Electorate.Contains(new(Id, Config.Node))) { return false; }
+        MarkDirty();
+        var context = new ByteWriter();
+        HostRecords.WritePlaces(context, election.Voters);
+        ImmutableArray<ReplicaId> electorate = [.. election.Electorate.Select(static place => place.Replica)];
+        ImmutableArray<ReplicaId> voters = [.. election.Voters.Select(static place => place.Replica)];
+        if (!_raft.Force(election.Term, electorate, voters, context.Detach())) { return false; }
+        foreach (ReplicaPlace place in election.Electorate) { _places[place.Replica] = place.Node; }
+        MembersChanged();
+        return true;
+    }
+
+    /// <summary>Removes a given-up member from the cluster, if this replica leads and can change the members.</summary>
+    public void Expel(NodeId member)
+    {
+        bool isFree = _raft.CanChangeMembership && !_queue.IsRefusalPending && !IsHalted;
+        if (!isFree || _records.State != ClusterRecordsState.Kept || ReplicaOn(member).IsNone) { return; }
+        MarkDirty();
+
+        // No node has session 0, and a member is removed once.
+        ProposeMembers(_cluster!.Expel(member), new QueuedCommand(0, member.Value, _raft.Commit, default));
     }
 
     public ProposeOutcome ChangeMembership(MembershipChange change, ImmutableArray<ReplicaPlace> places)

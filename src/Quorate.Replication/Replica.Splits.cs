@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.Raft;
 
@@ -41,12 +42,21 @@ internal sealed partial class Replica
             return decided.State == SplitState.Trimmed ? SplitStage.Done : null;
         }
 
-        if (wanted.Stage != SplitStage.Begun || _split?.Child.Value > child.Value) { return null; } // The map is old.
+        // A recovery has kept a log that ends before the split. The map counts on it, so it is made again.
+        bool isLost = wanted.Stage != SplitStage.Begun && CanChangeMembers && !_node.GivenUpMembers.IsEmpty;
+        bool isMapOld = _split?.Child.Value > child.Value;
+        if ((wanted.Stage != SplitStage.Begun && !isLost) || isMapOld) { return null; }
         if (!machine.IsPreparing(slot)) { AskFor(SplitStepKind.Prepare); }
         else if (machine.CanSplit(slot) && CanChangeMembers) { AskFor(SplitStepKind.Split); }
         return null;
 
-        void AskFor(SplitStepKind kind) => AskToMove(HostCommand.Split(new(kind, child, slot, [.. wanted.Voters.Select(static voter => voter.Node)])));
+        void AskFor(SplitStepKind kind)
+        {
+            ImmutableArray<ReplicaPlace> voters = wanted.Stage == SplitStage.Begun || kind == SplitStepKind.Trim
+                ? wanted.Voters
+                : Voters;
+            AskToMove(HostCommand.Split(new(kind, child, slot, [.. voters.Select(static voter => voter.Node)])));
+        }
     }
 
     private void ReadSplit() => _split = ShardSplit.Read(_engine);

@@ -41,6 +41,7 @@ internal sealed class NodeLoop : INodeHost, IPeerReceiver
     private readonly List<(ShardId Shard, ShardStatus? Status)> _news = [];
     private readonly Dictionary<ShardId, int> _pressures = []; // Of shards whose flushes or merges are behind.
     private readonly TaskCompletionSource _disowned = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _givenUp = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile int _mostPressure;
     private bool _statusChanged;
     private bool _statusUrgent;
@@ -62,6 +63,8 @@ internal sealed class NodeLoop : INodeHost, IPeerReceiver
     public PublishListeners Listeners { get; } = new();
 
     public Task Disowned => _disowned.Task;
+
+    public Task GivenUp => _givenUp.Task;
 
     public long Turns => Volatile.Read(ref _turns);
 
@@ -115,6 +118,7 @@ internal sealed class NodeLoop : INodeHost, IPeerReceiver
         _log.Write(
             change.IsAlarming ? LogSeverity.Error : LogSeverity.Info, change.Name, new LogField("shard", (long)change.Shard.Value), new LogField("detail", change.Detail));
         if (change.Name == NodeEvent.Disowned) { _disowned.TrySetResult(); }
+        if (change.Name == NodeEvent.GivenUp) { _givenUp.TrySetResult(); }
     }
 
     void INodeHost.Published(ShardId shard)

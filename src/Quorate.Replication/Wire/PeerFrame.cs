@@ -44,6 +44,9 @@ internal enum PeerItem : byte
     /// plus 1, or by 0 if it has no order.
     /// </summary>
     OrderedForward = 11,
+
+    /// <summary>A recovery has given these members up; body: n varuint, n x node u64. Only they get it.</summary>
+    GivenUp = 12,
 }
 
 /// <summary>What the leader must know about a member that forwards ordered commands.</summary>
@@ -131,6 +134,20 @@ internal static class PeerFrame
     {
         var reader = new ByteReader(body);
         directory = reader.U64();
+        return reader.AtEnd;
+    }
+
+    public static void AddGivenUp(ByteWriter frame, ImmutableArray<NodeId> members)
+    {
+        int start = Begin(frame, PeerItem.GivenUp);
+        RecoveryCodec.Write(frame, members);
+        End(frame, start);
+    }
+
+    public static bool TryReadGivenUp(ReadOnlySpan<byte> body, out ImmutableArray<NodeId> members)
+    {
+        var reader = new ByteReader(body);
+        members = RecoveryCodec.ReadNodes(ref reader);
         return reader.AtEnd;
     }
 

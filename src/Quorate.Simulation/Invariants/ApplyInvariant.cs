@@ -90,6 +90,8 @@ internal sealed class ApplyInvariant(SimCluster cluster)
             ReadOnlySpan<byte> command, ImmutableArray<MemberFact> members, NodeId fresh, IStoreReader store) =>
             machine.JudgeMembers(command, members, fresh, store);
 
+        public MemberVerdict Expel(NodeId member) => ((IClusterMachine)machine).Expel(member);
+
         public KeyspaceList Keyspaces => machine.Keyspaces;
 
         public PlacementTable? Placements => (machine as IClusterMachine)?.Placements;

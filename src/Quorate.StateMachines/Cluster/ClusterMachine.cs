@@ -133,6 +133,9 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
     }
 
     /// <inheritdoc/>
+    public MemberVerdict Expel(NodeId member) => MemberJudge.Expel(member);
+
+    /// <inheritdoc/>
     public bool IsAboutCluster(ReadOnlySpan<byte> command) => ClusterBooks.IsAbout(command);
 
     /// <inheritdoc/>

@@ -41,6 +41,10 @@ public static class MemberJudge
         }
     }
 
+    /// <summary>See <see cref="IClusterMachine.Expel"/>.</summary>
+    public static MemberVerdict Expel(NodeId member) => Judged(
+        new KvCommand.MemberRemove(member.Value, KvRefusal.None), KvRefusal.None, MemberStepKind.Remove, member);
+
     private static MemberVerdict Judged(KvCommand command, KvRefusal refusal, MemberStepKind kind, NodeId node)
     {
         var writer = new ByteWriter();

@@ -23,6 +23,9 @@ internal sealed class PlacementBook
     // Nodes of simulated clusters have small numbers, and not all that have left are on record.
     private const ulong FirstReplica = 1UL << 32;
 
+    // Far more than the entries that a recovery loses can have assigned.
+    private const ulong SkippedIds = 1UL << 24;
+
     private ulong _next = FirstReplica;
     private ImmutableArray<Placement> _cluster = [];
 
@@ -82,8 +85,37 @@ internal sealed class PlacementBook
                 ImmutableArray<Placement> kept = listed.Length < shard.Wanted.Length ? WithCalledBack(listed, report.Members, shard.Copies) : listed;
                 Write(shard with { Wanted = kept, WantedAt = kept == listed ? shard.WantedAt : at, Members = report.Members, MembersAt = report.At }, store);
                 break;
+            case PlacementChange.Reinstate found when Table?.Find(found.Shard) is { } shard:
+                if (found.WantedAt == shard.WantedAt) { Reinstate(shard, found.Replicas, at, store); }
+                break;
+            case PlacementChange.SkipIds when Table is not null:
+                _next += SkippedIds;
+                WriteCluster(store);
+                break;
             default: break;
         }
+    }
+
+    // The new version voids reports that are on their way, and the next report counts however short the log has become.
+    private void Reinstate(ShardPlacements shard, ImmutableArray<Placement> replicas, LogIndex at, IStoreWriter store)
+    {
+        ImmutableArray<Placement> wanted = shard.Wanted;
+        foreach (Placement replica in replicas.Where(replica => Has(replica.Node)))
+        {
+            wanted = replica.Replica.IsNone
+                ? With(wanted, replica.Node, replica.Part, store)
+                : [.. wanted.Select(known => Reinstated(known, replica))];
+        }
+
+        Write(shard with { Wanted = wanted, WantedAt = at, MembersAt = LogIndex.Zero }, store);
+        WriteCluster(store);
+
+        // A node has one replica of a shard at most, so a replica that stays calls off its successor.
+        static Placement Reinstated(Placement known, Placement replica) =>
+            known.Node != replica.Node ? known
+            : known.Replica == replica.Replica ? replica
+            : replica.Part == ReplicaPart.None ? known
+            : known with { Part = ReplicaPart.None };
     }
 
     // Who was to get a copy has gone instead: whoever was to give up its own for that, and still votes, keeps it. No leader takes that vote while the one that has gone is listed and

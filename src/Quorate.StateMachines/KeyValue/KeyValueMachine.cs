@@ -142,6 +142,9 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
     public bool ChangesMembers(ReadOnlySpan<byte> command) => ClusterBooks.ChangesMembers(command);
 
     /// <inheritdoc/>
+    public MemberVerdict Expel(NodeId member) => MemberJudge.Expel(member);
+
+    /// <inheritdoc/>
     public bool IsAboutCluster(ReadOnlySpan<byte> command) => ClusterBooks.IsAbout(command);
 
     /// <inheritdoc/>

@@ -64,7 +64,7 @@ internal static partial class PlantedBugs
     private static ImmutableArray<PlantedBug> InReplication =>
     [
         new("leader-commits-alone", 2, "RaftCore.LeaderCommit",
-            "var index = new LogIndex(Quorum.Reached(_membership, _indexHeld));", "var index = _log.LastIndex;") { Scenario = "isolation" },
+            "new LogIndex(Reached(_indexHeld));", "_log.LastIndex;") { Scenario = "isolation" },
         new("old-term-committed-by-counting", 4, "RaftCore.LeaderCommit",
             "Probes.OldTermCounted.Hit();\nreturn;", "Probes.OldTermCounted.Hit();") { Scenario = "elections" },
         new("heartbeat-names-any-commit-index", 0, "RaftCore.SendHeartbeat", "LogIndex.Min(_commit, peer.Match)", "_commit") { Scenario = "isolation" },

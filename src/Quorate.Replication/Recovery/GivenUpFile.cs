@@ -1,0 +1,59 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using Quorate.Core;
+
+namespace Quorate.Replication;
+
+/// <summary>The file "given-up", which exists only on members that a recovery has touched.</summary>
+/// <param name="Members">The members that this one has given up. Each has a line "member ID".</param>
+/// <param name="By">The member that reported that this one was given up, in a line "by ID"; or none.</param>
+internal sealed record GivenUpFile(ImmutableSortedSet<NodeId> Members, NodeId By)
+{
+    private const string FileName = "given-up";
+    private const string Format = "quorate-given-up 1";
+
+    /// <summary>Reads the file, if there is one.</summary>
+    /// <exception cref="CorruptFileException">It is not as it was written.</exception>
+    public static GivenUpFile Read(IFileSystem files)
+    {
+        var found = new GivenUpFile([], NodeId.None);
+        if (!files.Exists(FileName)) { return found; }
+        string[] lines = CheckedText.Read(files, FileName);
+        if (lines[0] != Format)
+        {
+            throw new WrongDataDirectoryException(
+                $"the file '{FileName}' has format '{lines[0]}'; this build reads '{Format}'");
+        }
+
+        foreach (string line in lines[1..])
+        {
+            found = line.Split(' ') switch
+            {
+                ["member", var id] when TryParse(id, out NodeId node) => new(found.Members.Add(node), found.By),
+                ["by", var id] when TryParse(id, out NodeId node) => found with { By = node },
+                _ => throw new CorruptFileException(FileName, 0, $"'{line}' does not name a member"),
+            };
+        }
+
+        return found;
+    }
+
+    /// <summary>Replaces the file. It is durable when this returns.</summary>
+    /// <exception cref="DiskException">The disk refused.</exception>
+    public void Write(IFileSystem files)
+    {
+        List<string> lines = [Format, .. Members.Select(static member => Line("member", member))];
+        if (By != NodeId.None) { lines.Add(Line("by", By)); }
+        CheckedText.Write(files, FileName, lines);
+    }
+
+    private static string Line(string word, NodeId node) =>
+        string.Create(CultureInfo.InvariantCulture, $"{word} {node.Value:x16}");
+
+    private static bool TryParse(string text, out NodeId node)
+    {
+        bool isHex = ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong id);
+        node = new(id);
+        return isHex;
+    }
+}

@@ -1,0 +1,123 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// One member's part in recovery from quorum loss. It keeps the fence between survivors and given-up members, and
+/// carries out the orders of a <see cref="RecoveryPlan"/>. See Recovery.md.
+/// </summary>
+internal sealed class MemberRecovery(NodeCore node)
+{
+    private static readonly RecoveryRequest Alone = new([]) { GivesUpAllOthers = true };
+
+    private readonly SortedDictionary<NodeId, long> _notifiedTick = [];
+    private GivenUpFile _file = GivenUpFile.Read(node.Files);
+    private bool _isForcingNewCluster = node.Config.ForceNewCluster;
+
+    /// <summary>The members that this one has given up. Any thread.</summary>
+    public ImmutableSortedSet<NodeId> GivenUp => _file.Members;
+
+    private bool IsGivenUp => _file.By != NodeId.None;
+
+    /// <summary>True if no frame may pass between this node and the peer.</summary>
+    public bool Fences(NodeId peer) => _isForcingNewCluster || IsGivenUp || GivenUp.Contains(peer);
+
+    /// <summary>Tells a peer that it was given up, if it was, at most once in a heartbeat interval.</summary>
+    public void Notify(NodeId peer)
+    {
+        bool isRecent = _notifiedTick.TryGetValue(peer, out long tick) &&
+            node.Now - tick < node.Config.Raft.HeartbeatTicks;
+        if (isRecent || !GivenUp.Contains(peer)) { return; }
+        _notifiedTick[peer] = node.Now;
+        node.SendGivenUp(peer, [.. GivenUp]);
+    }
+
+    /// <summary>Records that this member was given up, and ends its part in the cluster.</summary>
+    /// <param name="by">The member that reports it.</param>
+    /// <param name="all">All given-up members. The survivors may not reach the others, so this one tells them.</param>
+    public void LearnGivenUp(NodeId by, ImmutableArray<NodeId> all)
+    {
+        if (Fences(by) || by == NodeId.None) { return; }
+        _file = _file with { By = by };
+        _ = TryWrite(_file); // Without room on the disk, it learns again after its next start.
+        foreach (NodeId other in all.Where(other => other != node.Config.Node && other != by))
+        {
+            node.SendGivenUp(other, all);
+        }
+
+        node.BeginStop();
+        node.ReportAlarming(
+            default, NodeEvent.GivenUp,
+            $"by={by.Value:x} reason=\"the cluster was recovered without this member, which must not serve again\"");
+    }
+
+    /// <summary>See <see cref="NodeCore.Recover"/>.</summary>
+    public string? Execute(RecoveryOrder order)
+    {
+        NodeId self = node.Config.Node;
+        if (order.Member != self) { return $"the order is for {order.Member}, but this is {self}"; }
+        if (node.IsStopping) { return $"{self} is stopping"; }
+        if (order.GiveUp.Contains(self)) { return $"{self} cannot give itself up"; }
+        if (GiveUp(order.GiveUp) is { } refusal) { return refusal; }
+        foreach (ShardId shard in order.Waive) { node.Find(shard)?.WaivePromises(); }
+        foreach (ForcedElection election in order.Elections)
+        {
+            if (node.Find(election.Shard)?.Force(election) != true) { continue; }
+            string voters = string.Join(',', election.Voters.Select(static voter => voter.Replica));
+            node.Report(election.Shard, "shard-forced", $"term={election.Term} voters={voters}");
+        }
+
+        if (node.Find(node.Map.Keeper) is not { } keeper) { return null; }
+        foreach (PlacementChange.Reinstate change in order.Reinstate)
+        {
+            ReadOnlyMemory<byte> command = HostCommand.Reinstate(change);
+            keeper.Propose(new HostRequest(static _ => { }) { Shard = keeper.Shard, Command = command });
+        }
+
+        foreach (NodeId member in order.Expel.Where(GivenUp.Contains)) { keeper.Expel(member); }
+        return null;
+    }
+
+    /// <summary>Takes the next step of <see cref="NodeConfig.ForceNewCluster"/>, once per heartbeat.</summary>
+    public void Tick()
+    {
+        if (!_isForcingNewCluster || node.Now % node.Config.Raft.HeartbeatTicks != 0 || node.IsStopping) { return; }
+        var plan = RecoveryPlan.Make([node.Survey()], Alone);
+        string? refusal = plan.Objection ?? plan.Orders.Select(Execute).FirstOrDefault(static why => why is not null);
+        _isForcingNewCluster = refusal is null && !plan.IsDone;
+        if (refusal is not null) { node.ReportAlarming(default, "new-cluster-refused", $"reason=\"{refusal}\""); }
+        else if (plan.IsDone) { node.Report(default, "new-cluster-forced", $"lost-shards={plan.Shards.Length}"); }
+    }
+
+    private string? GiveUp(ImmutableArray<NodeId> members)
+    {
+        NodeId[] added = [.. members.Except(GivenUp)];
+        if (added.Length == 0) { return null; }
+        GivenUpFile next = _file with { Members = GivenUp.Union(added) };
+        if (TryWrite(next) is { } failure) { return $"{node.Config.Node} cannot write to its disk: {failure}"; }
+        _file = next;
+        string names = string.Join(',', added.Select(static member => $"{member.Value:x}"));
+        node.ReportAlarming(default, "members-given-up", $"members={names}");
+        foreach (NodeId member in added)
+        {
+            node.Disconnected(member);
+            Notify(member);
+        }
+
+        return null;
+    }
+
+    private string? TryWrite(GivenUpFile file)
+    {
+        try
+        {
+            file.Write(node.Files);
+            return null;
+        }
+        catch (DiskException refusal) when (FileJob.IsSurvivable(refusal))
+        {
+            return refusal.Message;
+        }
+    }
+}

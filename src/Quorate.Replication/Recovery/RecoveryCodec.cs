@@ -1,0 +1,198 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.Raft;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// The bytes of surveys and orders: a format byte, and then the fields in the order in which they are written here. A
+/// list is a count and its items. Neither is ever stored.
+/// </summary>
+internal static class RecoveryCodec
+{
+    private const byte Format = 1;
+    private const int MaxItems = 100_000; // A cluster has at most 10,000 shards.
+    private const ulong MaxTerm = 1UL << 61; // Raft's messages carry numbers below 2^62.
+
+    private delegate T Reader<T>(ref ByteReader reader);
+
+    public static byte[] Encode(RecoverySurvey survey)
+    {
+        var writer = new ByteWriter();
+        writer.U8(Format);
+        writer.U64(survey.Member.Value);
+        Write(writer, survey.Hears);
+        Write(writer, survey.GivenUp);
+        writer.VarUInt(survey.Keeper.Value);
+        writer.VarUInt(survey.MapApplied.Value);
+        writer.VarUInt(survey.NextReplica.Value);
+        HostRecords.WritePlaces(writer, survey.Heirs);
+        WriteList(writer, survey.Map, Write);
+        WriteList(writer, survey.Replicas, Write);
+        return writer.ToArray();
+    }
+
+    public static RecoverySurvey? DecodeSurvey(ReadOnlySpan<byte> bytes)
+    {
+        var reader = new ByteReader(bytes);
+        if (reader.U8() != Format) { return null; }
+        var survey = new RecoverySurvey(new NodeId(reader.U64()))
+        {
+            Hears = ReadNodes(ref reader),
+            GivenUp = ReadNodes(ref reader),
+            Keeper = new(reader.VarUInt()),
+            MapApplied = new(reader.VarUInt()),
+            NextReplica = new(reader.VarUInt()),
+            Heirs = ReadPlaces(ref reader),
+            Map = ReadList(ref reader, ReadShard),
+            Replicas = ReadList(ref reader, ReadReplica),
+        };
+        bool isValid = survey.Replicas.All(replica =>
+            replica.Place.Node == survey.Member && replica.Term.Value < MaxTerm && !replica.Memberships.IsEmpty);
+        return reader.AtEnd && isValid ? survey : null;
+    }
+
+    public static byte[] Encode(RecoveryOrder order)
+    {
+        var writer = new ByteWriter();
+        writer.U8(Format);
+        writer.U64(order.Member.Value);
+        Write(writer, order.GiveUp);
+        WriteList(writer, order.Waive, static (to, shard) => to.VarUInt(shard.Value));
+        WriteList(writer, order.Elections, Write);
+        WriteList(writer, order.Reinstate, Write);
+        Write(writer, order.Expel);
+        return writer.ToArray();
+    }
+
+    public static RecoveryOrder? DecodeOrder(ReadOnlySpan<byte> bytes)
+    {
+        var reader = new ByteReader(bytes);
+        if (reader.U8() != Format) { return null; }
+        var order = new RecoveryOrder(new NodeId(reader.U64()))
+        {
+            GiveUp = ReadNodes(ref reader),
+            Waive = ReadList(ref reader, static (ref from) => new ShardId(from.VarUInt())),
+            Elections = ReadList(ref reader, ReadElection),
+            Reinstate = ReadList(ref reader, ReadReinstate),
+            Expel = ReadNodes(ref reader),
+        };
+        return reader.AtEnd && !order.GiveUp.Contains(NodeId.None) && order.Elections.All(IsValid) ? order : null;
+    }
+
+    public static void Write(ByteWriter writer, ImmutableArray<NodeId> nodes) =>
+        WriteList(writer, nodes, static (to, node) => to.U64(node.Value));
+
+    public static ImmutableArray<NodeId> ReadNodes(ref ByteReader reader) =>
+        ReadList(ref reader, static (ref from) => new NodeId(from.U64()));
+
+    public static void Write(ByteWriter writer, PlacementChange.Reinstate change)
+    {
+        writer.VarUInt(change.Shard.Value);
+        writer.VarUInt(change.WantedAt.Value);
+        Placement.WriteAll(writer, change.Replicas);
+    }
+
+    public static PlacementChange.Reinstate ReadReinstate(ref ByteReader reader) =>
+        new(new(reader.VarUInt()), new(reader.VarUInt()), Placement.ReadAll(ref reader));
+
+    private static bool IsValid(ForcedElection election) =>
+        election.Term.Value <= MaxTerm && election.Electorate.Length <= MembershipCodec.MaxMembers &&
+        election.Electorate.All(static place => !place.Replica.IsNone && place.Node != NodeId.None) &&
+        election.Electorate.DistinctBy(static place => place.Replica).Count() == election.Electorate.Length &&
+        !election.Voters.IsEmpty && election.Voters.Intersect(election.Electorate).Count() == election.Voters.Length;
+
+    private static void Write(ByteWriter writer, ForcedElection election)
+    {
+        writer.VarUInt(election.Shard.Value);
+        writer.VarUInt(election.Term.Value);
+        HostRecords.WritePlaces(writer, election.Electorate);
+        HostRecords.WritePlaces(writer, election.Voters);
+    }
+
+    private static ForcedElection ReadElection(ref ByteReader reader) =>
+        new(new(reader.VarUInt()), new(reader.VarUInt()), ReadPlaces(ref reader), ReadPlaces(ref reader));
+
+    private static void Write(ByteWriter writer, MappedShard shard)
+    {
+        writer.VarUInt(shard.Shard.Value);
+        writer.Text(shard.Keyspace);
+        HostRecords.WritePlaces(writer, shard.InitialVoters);
+        writer.VarUInt(shard.Parent.Value);
+        writer.Bool(shard.DependsOnSplit);
+        Placement.WriteAll(writer, shard.Wanted);
+        writer.VarUInt(shard.WantedAt.Value);
+        writer.VarUInt(shard.MembersAt.Value);
+    }
+
+    private static MappedShard ReadShard(ref ByteReader reader) => new(new(reader.VarUInt()), reader.Text())
+    {
+        InitialVoters = ReadPlaces(ref reader),
+        Parent = new(reader.VarUInt()),
+        DependsOnSplit = reader.Bool(),
+        Wanted = Placement.ReadAll(ref reader),
+        WantedAt = new(reader.VarUInt()),
+        MembersAt = new(reader.VarUInt()),
+    };
+
+    private static void Write(ByteWriter writer, ReplicaSurvey replica)
+    {
+        writer.VarUInt(replica.Shard.Value);
+        writer.U64(replica.Id.Value);
+        writer.U64(replica.Place.Node.Value);
+        writer.VarUInt(replica.Term.Value);
+        Write(writer, replica.Last);
+        writer.VarUInt(replica.Commit.Value);
+        Write(writer, replica.Promised);
+        WriteList(writer, replica.Memberships, static (to, membership) => MembershipCodec.Encode(membership, to));
+        HostRecords.WritePlaces(writer, replica.Places);
+        writer.U64(replica.LastStamp.Value);
+        writer.VarInt(replica.Revision);
+        writer.U8((byte)replica.States);
+    }
+
+    private static ReplicaSurvey ReadReplica(ref ByteReader reader) => new(
+        new(reader.VarUInt()), ReadPlace(ref reader), new(reader.VarUInt()), ReadPosition(ref reader),
+        new(reader.VarUInt()))
+    {
+        Promised = ReadPosition(ref reader),
+        Memberships = ReadList(ref reader, ReadMembership),
+        Places = ReadPlaces(ref reader),
+        LastStamp = new(reader.U64()),
+        Revision = reader.VarInt(),
+        States = (ReplicaStates)reader.U8(),
+    };
+
+    private static Membership ReadMembership(ref ByteReader reader)
+    {
+        if (MembershipCodec.TryDecode(ref reader, out Membership? membership)) { return membership; }
+        reader.Raw(reader.Remaining + 1); // Fails the reader.
+        return Membership.Empty;
+    }
+
+    private static void Write(ByteWriter writer, LogPosition position)
+    {
+        writer.VarUInt(position.Index.Value);
+        writer.VarUInt(position.Term.Value);
+    }
+
+    private static LogPosition ReadPosition(ref ByteReader reader) => new(new(reader.VarUInt()), new(reader.VarUInt()));
+
+    private static ReplicaPlace ReadPlace(ref ByteReader reader) => new(new(reader.U64()), new(reader.U64()));
+
+    private static ImmutableArray<ReplicaPlace> ReadPlaces(ref ByteReader reader) => ReadList(ref reader, ReadPlace);
+
+    private static void WriteList<T>(ByteWriter writer, ImmutableArray<T> items, Action<ByteWriter, T> write)
+    {
+        writer.VarUInt((ulong)items.Length);
+        foreach (T item in items) { write(writer, item); }
+    }
+
+    // The list grows with the bytes that are there, whatever the count claims.
+    private static ImmutableArray<T> ReadList<T>(ref ByteReader reader, Reader<T> read)
+    {
+        ImmutableArray<T>.Builder items = ImmutableArray.CreateBuilder<T>();
+        for (int left = reader.Count(MaxItems); left > 0 && !reader.Failed; left--) { items.Add(read(ref reader)); }
+        return items.ToImmutable();
+    }
+}

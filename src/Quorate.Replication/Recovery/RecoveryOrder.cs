@@ -1,0 +1,34 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+
+namespace Quorate.Replication;
+
+/// <summary>What one survivor is to do next. An order may be lost, repeated or late.</summary>
+/// <param name="Member">The survivor.</param>
+public sealed record RecoveryOrder(NodeId Member)
+{
+    /// <summary>The members that it is to record as given up.</summary>
+    internal ImmutableArray<NodeId> GiveUp { get; init; } = [];
+
+    /// <summary>The shards whose replicas are to stop waiting for what only lost replicas knew.</summary>
+    internal ImmutableArray<ShardId> Waive { get; init; } = [];
+
+    /// <summary>The shards of which it has the best replica.</summary>
+    internal ImmutableArray<ForcedElection> Elections { get; init; } = [];
+
+    /// <summary>The changes of the placement map that it is to propose.</summary>
+    internal ImmutableArray<PlacementChange.Reinstate> Reinstate { get; init; } = [];
+
+    /// <summary>The given-up members that it is to remove from the cluster.</summary>
+    internal ImmutableArray<NodeId> Expel { get; init; } = [];
+
+    /// <summary>Reads what <see cref="Encode"/> wrote; null if the bytes are anything else.</summary>
+    public static RecoveryOrder? Decode(ReadOnlySpan<byte> bytes) => RecoveryCodec.DecodeOrder(bytes);
+
+    /// <summary>Its bytes, for the way to the member.</summary>
+    public byte[] Encode() => RecoveryCodec.Encode(this);
+}
+
+/// <summary>The arguments of <see cref="Raft.RaftCore.Force"/>.</summary>
+internal sealed record ForcedElection(
+    ShardId Shard, Term Term, ImmutableArray<ReplicaPlace> Electorate, ImmutableArray<ReplicaPlace> Voters);

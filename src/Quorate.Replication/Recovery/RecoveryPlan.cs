@@ -1,0 +1,105 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+
+namespace Quorate.Replication;
+
+/// <summary>What the operator has confirmed.</summary>
+/// <param name="GivenUp">The members that are lost for good: <see cref="RecoveryPlan.GivenUp"/>.</param>
+public sealed record RecoveryRequest(ImmutableArray<NodeId> GivenUp)
+{
+    /// <summary>Whether a shard without a surviving replica starts empty. Default: false, it stays lost.</summary>
+    public bool StartsEmpty { get; init; }
+
+    /// <summary>See <see cref="NodeConfig.ForceNewCluster"/>.</summary>
+    internal bool GivesUpAllOthers { get; init; }
+}
+
+/// <summary>What recovery does with a shard that has lost its quorum.</summary>
+/// <param name="Shard">The shard.</param>
+/// <param name="Keyspace">The name of its keyspace; empty for the cluster group.</param>
+public sealed record ShardRecovery(ShardId Shard, string Keyspace)
+{
+    /// <summary>The member with the best replica; none if no replica survives.</summary>
+    public NodeId Source { get; init; }
+
+    /// <summary>True if no replica survives. The keyspace can be deleted, or the shard can start empty.</summary>
+    public bool IsLost => Source == NodeId.None;
+
+    /// <summary>The number of its voters.</summary>
+    public int Voters { get; init; }
+
+    /// <summary>The number of those that survive with their data.</summary>
+    public int SurvivingVoters { get; init; }
+
+    /// <summary>The end of the best replica's log, all of which is kept.</summary>
+    public LogIndex LastIndex { get; init; }
+
+    /// <summary>The last entry that the best replica knows to be committed.</summary>
+    public LogIndex Commit { get; init; }
+
+    /// <summary>The timestamp of its newest write; 0 if it has none. Later writes may be lost.</summary>
+    public long LastWriteUnixMilliseconds { get; init; }
+
+    /// <summary>The revision that it has applied; 0 if the keyspace has no revisions.</summary>
+    public long Revision { get; init; }
+
+    /// <summary>True if the lost voters were a quorum, and so may have acknowledged writes by themselves.</summary>
+    public bool MayLoseWrites { get; init; }
+}
+
+/// <summary>
+/// The state of a recovery from quorum loss, and its next steps. It is a pure function of the survivors' surveys, so
+/// the caller surveys, plans and sends the orders until the plan is done. See Recovery.md.
+/// </summary>
+public sealed record RecoveryPlan
+{
+    /// <summary>The members that take part.</summary>
+    public ImmutableArray<NodeId> Survivors { get; init; } = [];
+
+    /// <summary>The members that the recovery gives up for good.</summary>
+    public ImmutableArray<NodeId> GivenUp { get; init; } = [];
+
+    /// <summary>The shards without a quorum. The cluster group comes first.</summary>
+    public ImmutableArray<ShardRecovery> Shards { get; init; } = [];
+
+    /// <summary>The number of the other shards.</summary>
+    public int HealthyShards { get; init; }
+
+    /// <summary>The reason why nothing may be done; null if there is none.</summary>
+    public string? Objection { get; init; }
+
+    /// <summary>The members that would be given up, although they still answer. They cause an objection.</summary>
+    public ImmutableArray<NodeId> StillAnswering { get; init; } = [];
+
+    /// <summary>What the recovery waits for; null if it is done or has not been confirmed.</summary>
+    public string? Waiting { get; init; }
+
+    /// <summary>The next steps, at most one order for each survivor. A plan without a request has none.</summary>
+    public ImmutableArray<RecoveryOrder> Orders { get; init; } = [];
+
+    /// <summary>True if nothing is left to do.</summary>
+    public bool IsDone { get; init; }
+
+    /// <summary>Makes a plan.</summary>
+    /// <param name="surveys">One survey of every member that answers.</param>
+    /// <param name="request">What the operator has confirmed; null for the plan that is shown before that.</param>
+    public static RecoveryPlan Make(IReadOnlyCollection<RecoverySurvey> surveys, RecoveryRequest? request = null)
+    {
+        ArgumentNullException.ThrowIfNull(surveys);
+        RecoverySurvey[] all =
+            [.. surveys.DistinctBy(static survey => survey.Member).OrderBy(static survey => survey.Member)];
+        RecoverySurvey[] survivors =
+            [.. all.Where(survey => !all.Any(other => other.GivenUp.Contains(survey.Member)))];
+        if (all.Length == 0) { return new() { Objection = "no member answers" }; }
+        if (all.Any(one => all.Any(other => one.GivenUp.Contains(other.Member) && other.GivenUp.Contains(one.Member)))
+            || survivors.Length == 0)
+        {
+            return new()
+            {
+                Objection = "these members have given each other up in separate recoveries; stop those of one side",
+            };
+        }
+
+        return new RecoveryPlanner(survivors, request).Plan();
+    }
+}

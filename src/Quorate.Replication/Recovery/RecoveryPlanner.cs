@@ -1,0 +1,266 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+
+namespace Quorate.Replication;
+
+/// <summary>Makes one <see cref="RecoveryPlan"/>. Recovery.md has the steps and their reasons.</summary>
+internal sealed class RecoveryPlanner
+{
+    private readonly RecoverySurvey[] _surveys;
+    private readonly RecoveryRequest? _request;
+    private readonly SortedSet<NodeId> _survivors;
+    private readonly SortedDictionary<ShardId, SurvivingShard> _shards = [];
+    private readonly SurvivingShard _keeper;
+    private readonly SortedSet<NodeId> _members;
+    private readonly List<(NodeId Member, ShardId Shard)> _waivers = [];
+    private readonly List<(NodeId Member, ForcedElection Election)> _elections = [];
+    private readonly List<PlacementChange.Reinstate> _reinstated = [];
+
+    public RecoveryPlanner(RecoverySurvey[] surveys, RecoveryRequest? request)
+    {
+        _surveys = surveys;
+        _request = request;
+        _survivors = [.. surveys.Select(static survey => survey.Member)];
+        RecoverySurvey newest = surveys.MaxBy(static survey => (survey.Keeper == ShardId.Cluster, survey.MapApplied))!;
+        ILookup<ShardId, ReplicaSurvey> replicas =
+            surveys.SelectMany(static survey => survey.Replicas).ToLookup(static replica => replica.Shard);
+        ImmutableArray<ReplicaPlace> heirs = [.. surveys.SelectMany(static survey => survey.Heirs).Distinct()];
+        List<MappedShard> map = [new(ShardId.First, "default"), .. newest.Map];
+        if (!heirs.IsEmpty || newest.Keeper == ShardId.Cluster)
+        {
+            map.Add(new(ShardId.Cluster, "") { InitialVoters = heirs });
+        }
+
+        foreach (MappedShard shard in map)
+        {
+            _shards[shard.Shard] = new(shard, replicas[shard.Shard].Where(replica => !IsDropped(shard, replica)));
+        }
+
+        _keeper = _shards[newest.Keeper == ShardId.Cluster ? ShardId.Cluster : ShardId.First];
+        _members = [.. _keeper.Nodes];
+        foreach (SurvivingShard shard in _shards.Values) { shard.IsBeingCreated = IsBeingCreated(shard); }
+
+        // Its member deletes it as soon as it has read this map.
+        bool IsDropped(MappedShard shard, ReplicaSurvey replica) =>
+            !shard.Wanted.IsEmpty && shard.Wanted.All(wanted => wanted.Replica != replica.Id) &&
+            (replica.Id < newest.NextReplica || replica.Id.Value == replica.Place.Node.Value);
+    }
+
+    private NodeId Leader =>
+        _keeper.Live.Where(static replica => replica.Is(ReplicaStates.Leading)).MaxBy(static replica => replica.Term)
+            ?.Place.Node ?? NodeId.None;
+
+    public RecoveryPlan Plan()
+    {
+        SurvivingShard[] broken =
+        [
+            .. _shards.Values.Where(static shard => !shard.HasQuorum && !shard.IsBeingCreated)
+                .OrderBy(static shard => shard.Shard != ShardId.Cluster),
+        ];
+        SortedSet<NodeId> recorded = [.. _surveys.SelectMany(static survey => survey.GivenUp)];
+        SortedSet<NodeId> givenUp =
+            [.. _members.Concat(broken.SelectMany(static shard => shard.Nodes)).Except(_survivors)];
+        var plan = new RecoveryPlan
+        {
+            Survivors = [.. _survivors],
+            Shards = [.. broken.Select(static shard => shard.Describe())],
+            HealthyShards = _shards.Count - broken.Length,
+        };
+        bool isInterrupted = recorded.Overlaps(givenUp);
+        if (_request is null && broken.Length == 0 && !isInterrupted) { return plan with { IsDone = true }; }
+
+        givenUp.UnionWith(_request?.GivenUp ?? []);
+        IEnumerable<NodeId> answering = _surveys.SelectMany(static survey => survey.Hears).Concat(_survivors);
+        ImmutableArray<NodeId> alive = [.. givenUp.Intersect(answering).Except(recorded)];
+        plan = plan with { GivenUp = [.. givenUp], StillAnswering = alive };
+        if (Objection(plan, broken, recorded) is { } objection) { return plan with { Objection = objection }; }
+        return _request is null ? plan : Next(plan);
+    }
+
+    private static string NameOf(SurvivingShard shard) =>
+        shard.Shard == ShardId.Cluster ? "the cluster's own group" : $"{shard.Shard} of '{shard.Mapped.Keyspace}'";
+
+    private static string NamesOf(IEnumerable<NodeId> members) => string.Join(", ", members);
+
+    // Such a replica begins with the group's first membership. If the group were forced without it, it could form a
+    // quorum of that membership with other late replicas.
+    private bool IsBeingCreated(SurvivingShard shard) => shard.Mapped.InitialVoters.Any(voter =>
+        _survivors.Contains(voter.Node) && _members.Contains(voter.Node) &&
+        shard.All.All(replica => replica.Id != voter.Replica) &&
+        (shard.Mapped.Wanted.IsEmpty || shard.Mapped.Wanted.Any(wanted => wanted.Replica == voter.Replica)) &&
+        (!_shards.TryGetValue(shard.Mapped.Parent, out SurvivingShard? parent) ||
+            (parent.Best is not null && parent.Live.Any(replica => replica.Place.Node == voter.Node))));
+
+    private string? Objection(RecoveryPlan plan, SurvivingShard[] broken, SortedSet<NodeId> recorded)
+    {
+        if (!plan.StillAnswering.IsEmpty)
+        {
+            return $"{NamesOf(plan.StillAnswering)} would be given up, but a surviving member still reaches it; "
+                + "let it take part, or stop it for good";
+        }
+
+        NodeId[] unconfirmed = [.. plan.GivenUp.Intersect(_members).Except(recorded).Except(_request?.GivenUp ?? [])];
+        if (_request is { GivesUpAllOthers: false } && unconfirmed.Length > 0)
+        {
+            return $"{NamesOf(unconfirmed)} does not answer, and the confirmed plan did not give it up; plan again";
+        }
+
+        return broken.Select(ObjectionTo).FirstOrDefault(static objection => objection is not null);
+    }
+
+    private string? ObjectionTo(SurvivingShard shard)
+    {
+        if (shard.Best is { } best)
+        {
+            return best.Is(ReplicaStates.Halted)
+                ? $"the best replica of {NameOf(shard)} is damaged; stop {best.Place.Node}, so that it is given up too"
+                : shard == _keeper && !shard.Staying.Any()
+                ? "the surviving members were being removed from the cluster; restore a backup"
+                : null;
+        }
+
+        if (shard == _keeper || shard.Shard == ShardId.Cluster)
+        {
+            return "no surviving member holds the cluster's records of members and keyspaces; restore a backup";
+        }
+
+        bool canStartEmpty = !shard.Mapped.DependsOnSplit && EmptyHostOf(shard) != NodeId.None;
+        return _request is { StartsEmpty: true } && !canStartEmpty
+            ? $"{NameOf(shard)} cannot start empty, because it was split or no member can host it; delete the keyspace"
+            : null;
+    }
+
+    private RecoveryPlan Next(RecoveryPlan plan)
+    {
+        RecoveryOrder[] fences =
+        [
+            .. _surveys.Where(survey => plan.GivenUp.Except(survey.GivenUp).Any())
+                .Select(survey => new RecoveryOrder(survey.Member) { GiveUp = plan.GivenUp }),
+        ];
+        if (fences.Length > 0)
+        {
+            return plan with { Orders = [.. fences], Waiting = "the survivors record the given-up members" };
+        }
+
+        if ((RecoverRecords() ?? RecoverShards()) is { } waiting)
+        {
+            return plan with { Orders = Orders(), Waiting = waiting };
+        }
+
+        IEnumerable<NodeId> listed = _keeper.Staying.SelectMany(static replica => replica.Places)
+            .Select(static place => place.Node);
+        ImmutableArray<NodeId> expelled = [.. plan.GivenUp.Intersect(listed)];
+        return expelled.IsEmpty
+            ? plan with { IsDone = true }
+            : plan with { Orders = [new(Leader) { Expel = expelled }], Waiting = "the given-up members are removed" };
+    }
+
+    // The other shards are judged by the map, which is final only once its group has applied its whole log.
+    private string? RecoverRecords()
+    {
+        SurvivingShard? cluster = _shards.GetValueOrDefault(ShardId.Cluster);
+        bool isMoving = cluster is not null && (cluster != _keeper || cluster.IsBeingCreated);
+        SurvivingShard[] groups = isMoving ? [_shards[ShardId.First], cluster!] : [_keeper];
+        bool areReady = !isMoving && Leader != NodeId.None;
+        foreach (SurvivingShard group in groups) { areReady &= IsRecovered(group); }
+        return areReady ? null : "the cluster's records of members and keyspaces get a leader";
+    }
+
+    private string? RecoverShards()
+    {
+        int left = 0;
+        foreach (SurvivingShard shard in _shards.Values.Where(shard => shard != _keeper))
+        {
+            bool isDone = shard.Best is null && !shard.IsBeingCreated
+                ? _request is not { StartsEmpty: true } || StartEmpty(shard)
+                : IsMapped(shard) && IsRecovered(shard);
+            if (!isDone) { left++; }
+        }
+
+        return left == 0 ? null : left == 1 ? "1 shard gets a quorum" : $"{left} shards get a quorum";
+    }
+
+    // If not, it orders the next step.
+    private bool IsRecovered(SurvivingShard shard)
+    {
+        if (shard.IsBeingCreated || shard.IsForcing || shard.Best is null) { return false; }
+        if (!shard.HasQuorum) { Force(shard, shard.Electorate, shard.NewVoters); }
+        return shard.HasQuorum;
+    }
+
+    // The first replica of the electorate campaigns.
+    private void Force(
+        SurvivingShard shard, ImmutableArray<ReplicaSurvey> electorate, ImmutableArray<ReplicaPlace> voters)
+    {
+        ReplicaSurvey[] waiting = [.. electorate.Where(static replica => replica.Is(ReplicaStates.AwaitingPromises))];
+        _waivers.AddRange(waiting.Select(static replica => (replica.Place.Node, replica.Shard)));
+        if (waiting.Length > 0) { return; }
+        ImmutableArray<ReplicaPlace> places = [.. electorate.Select(static replica => replica.Place)];
+        _elections.Add((places[0].Node, new(shard.Shard, shard.NextTerm, places, voters)));
+    }
+
+    // The map and the shard may each have lost entries that the other one reflects. True if the map needs no change.
+    private bool IsMapped(SurvivingShard shard)
+    {
+        ImmutableArray<Placement> wanted = shard.Mapped.Wanted;
+        if (wanted.IsEmpty || shard.IsBeingCreated || shard.IsForcing) { return true; }
+        IEnumerable<Placement> changes = RemovedYetWanted(shard);
+        if (!shard.HasQuorum)
+        {
+            changes = changes.Concat(shard.NewVoters
+                .Where(voter => wanted.Contains(new(voter.Replica, voter.Node, ReplicaPart.None)))
+                .Select(static voter => new Placement(voter.Replica, voter.Node, ReplicaPart.Voter)));
+        }
+
+        return IsMapped(shard, changes, isAhead: !shard.HasQuorum && shard.Mapped.MembersAt > shard.Best!.Last.Index);
+    }
+
+    private bool IsMapped(SurvivingShard shard, IEnumerable<Placement> changes, bool isAhead)
+    {
+        ImmutableArray<Placement> replicas = [.. changes.Where(change => _members.Contains(change.Node))];
+        if (replicas.IsEmpty && !isAhead) { return true; }
+        _reinstated.Add(new(shard.Shard, shard.Mapped.WantedAt, replicas));
+        return false;
+    }
+
+    private static IEnumerable<Placement> RemovedYetWanted(SurvivingShard shard) => shard.Mapped.Wanted
+        .Where(wanted => wanted.Part != ReplicaPart.None &&
+            shard.All.Any(replica => replica.Id == wanted.Replica && replica.Is(ReplicaStates.Removed)))
+        .Select(static wanted => wanted with { Part = ReplicaPart.None });
+
+    // A member that has an empty replica, or else one that has none and can get one from the map.
+    private NodeId EmptyHostOf(SurvivingShard shard) =>
+        shard.Live.FirstOrDefault(static replica => !replica.Is(ReplicaStates.Wiped))?.Place.Node ??
+        _survivors.FirstOrDefault(survivor => _members.Contains(survivor) && !shard.Mapped.Wanted.IsEmpty &&
+            shard.All.All(replica => replica.Place.Node != survivor));
+
+    // Always false: once the shard has a log, it is recovered like any other.
+    private bool StartEmpty(SurvivingShard shard)
+    {
+        if (shard.IsForcing) { return false; }
+        NodeId host = EmptyHostOf(shard);
+        ReplicaSurvey? empty = shard.Live.FirstOrDefault(replica => replica.Place.Node == host);
+        bool isWanted = shard.Mapped.Wanted.IsEmpty || shard.Mapped.Wanted.Any(wanted =>
+            wanted.Node == host && wanted.Part != ReplicaPart.None && (empty is null || wanted.Replica == empty.Id));
+        IEnumerable<Placement> changes = RemovedYetWanted(shard);
+        if (!isWanted) { changes = changes.Append(new(empty?.Id ?? ReplicaId.None, host, ReplicaPart.Voter)); }
+        if (IsMapped(shard, changes, isAhead: shard.Mapped.MembersAt > LogIndex.Zero) && empty is not null)
+        {
+            Force(shard, [empty], [empty.Place]);
+        }
+
+        return false;
+    }
+
+    private ImmutableArray<RecoveryOrder> Orders()
+    {
+        NodeId leader = Leader;
+        IEnumerable<RecoveryOrder> orders = _survivors.Select(member => new RecoveryOrder(member)
+        {
+            Waive = [.. _waivers.Where(step => step.Member == member).Select(static step => step.Shard)],
+            Elections = [.. _elections.Where(step => step.Member == member).Select(static step => step.Election)],
+            Reinstate = member == leader ? [.. _reinstated] : [],
+        });
+        return [.. orders.Where(static one => one.Waive.Length + one.Elections.Length + one.Reinstate.Length > 0)];
+    }
+}

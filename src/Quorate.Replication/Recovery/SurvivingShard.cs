@@ -1,0 +1,117 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.Raft;
+
+namespace Quorate.Replication;
+
+/// <summary>What is left of one shard: whether it has a quorum, which replica is best, and who would vote.</summary>
+internal sealed class SurvivingShard
+{
+    private readonly ReplicaSurvey[] _logs; // The best comes first.
+
+    /// <summary>Judges a shard.</summary>
+    /// <param name="mapped">What the newest map says about it.</param>
+    /// <param name="replicas">Its replicas on the survivors, without those that the map has dropped.</param>
+    public SurvivingShard(MappedShard mapped, IEnumerable<ReplicaSurvey> replicas)
+    {
+        Mapped = mapped;
+        All = [.. replicas];
+        Live = [.. All.Where(static replica => !replica.Is(ReplicaStates.Removed))];
+        _logs =
+        [
+            .. Live.Where(static replica => replica.HasLog).OrderByDescending(static replica =>
+                (Rank(replica.Last), !replica.Is(ReplicaStates.Halted), replica.Commit)),
+        ];
+        Best = _logs.FirstOrDefault();
+        HasQuorum = Best is not null && !Best.Is(ReplicaStates.Interrupted) && Best.Memberships.All(CanElect);
+    }
+
+    public MappedShard Mapped { get; }
+
+    public ShardId Shard => Mapped.Shard;
+
+    /// <summary>Its replicas, including removed ones.</summary>
+    public ImmutableArray<ReplicaSurvey> All { get; }
+
+    /// <summary>Its replicas that were not removed.</summary>
+    public ImmutableArray<ReplicaSurvey> Live { get; }
+
+    /// <summary>The replica with the most up-to-date log; null if none has a log.</summary>
+    public ReplicaSurvey? Best { get; }
+
+    /// <summary>True if the survivors are a quorum now, and after every change that the best log holds.</summary>
+    public bool HasQuorum { get; }
+
+    /// <summary>True if an initial voter on a survivor is yet to be created, so that no verdict is possible.</summary>
+    public bool IsBeingCreated { get; set; }
+
+    /// <summary>The nodes of all replicas that belong to the group, now or later in the best log.</summary>
+    public IEnumerable<NodeId> Nodes =>
+        (Best?.Places ?? []).Select(static place => place.Node).Where(static node => node != NodeId.None);
+
+    /// <summary>The surviving replicas that belong to the group at the end of the best log.</summary>
+    public IEnumerable<ReplicaSurvey> Staying =>
+        Live.Where(replica => Best?.Memberships[^1].Contains(replica.Id) == true);
+
+    /// <summary>True while a forced change is under way, or not yet known on the disks of a quorum.</summary>
+    public bool IsForcing => Live.Any(static replica => replica.Is(ReplicaStates.Forcing)) ||
+        (HasQuorum && Staying.Any(static replica => replica.Is(ReplicaStates.Settling)));
+
+    /// <summary>The best replica, and every other one with a log that belongs to the group now or later.</summary>
+    public ImmutableArray<ReplicaSurvey> Electorate =>
+        [.. _logs.Where(replica => replica == Best || Best!.Memberships.Any(known => known.Contains(replica.Id)))];
+
+    /// <summary>The voters after a forced change: the surviving voters, or else the best learner.</summary>
+    public ImmutableArray<ReplicaPlace> NewVoters
+    {
+        get
+        {
+            Membership last = Best!.Memberships[^1];
+            ReplicaSurvey[] voters = [.. _logs.Where(replica => last.IsVoter(replica.Id))];
+            if (voters.Length == 0) { voters = [_logs.FirstOrDefault(replica => last.Contains(replica.Id), Best)]; }
+            return [.. voters.Select(static voter => voter.Place)];
+        }
+    }
+
+    /// <summary>A term that no survivor has entered.</summary>
+    public Term NextTerm => All.Max(static replica => replica.Term).Next;
+
+    public ShardRecovery Describe()
+    {
+        var lost = new ShardRecovery(Shard, Mapped.Keyspace)
+        {
+            Voters = Mapped.Wanted.Count(static wanted => wanted.Part == ReplicaPart.Voter),
+            MayLoseWrites = true,
+        };
+        if (Best is null) { return lost; }
+        Membership now = Best.Memberships[0];
+        return lost with
+        {
+            Source = Best.Place.Node,
+            Voters = now.All.Count(now.IsVoter),
+            SurvivingVoters = _logs.Count(replica => now.IsVoter(replica.Id)),
+            LastIndex = Best.Last.Index,
+            Commit = Best.Commit,
+            LastWriteUnixMilliseconds = Best.LastStamp.UnixMilliseconds,
+            Revision = Best.Revision,
+            MayLoseWrites = Best.Memberships.Any(known => IsQuorum(known, voter => !HoldsItsEntries(voter))),
+        };
+    }
+
+    private static (Term, LogIndex) Rank(LogPosition last) => (last.Term, last.Index);
+
+    private static bool IsQuorum(Membership membership, Func<ReplicaId, bool> counts) =>
+        2 * membership.Voters.Count(counts) > membership.Voters.Length &&
+        (!membership.IsJoint || 2 * membership.Outgoing.Count(counts) > membership.Outgoing.Length);
+
+    private static bool Reaches(ReplicaSurvey log, ReplicaSurvey voter) =>
+        Rank(log.Last).CompareTo(Rank(voter.Promised)) >= 0;
+
+    // A replica that lost its files votes only for a log that has all that it once acknowledged.
+    private bool CanElect(Membership membership) =>
+        _logs.FirstOrDefault(replica => membership.IsVoter(replica.Id)) is { } candidate &&
+        IsQuorum(membership, voter => Live.Any(replica => replica.Id == voter && Reaches(candidate, replica)));
+
+    private bool HoldsItsEntries(ReplicaId voter) =>
+        Live.Any(replica => replica.Id == voter && Reaches(Best!, replica));
+}
