@@ -147,11 +147,6 @@ public sealed record NodeConfig
         foreach (Action work in works) { work(); }
     };
 
-    /// <summary>
-    /// Whether this member gives up all others when it starts, and recovers every shard that it holds. Default: false.
-    /// </summary>
-    public bool ForceNewCluster { get; init; }
-
     /// <summary>For simulated runs. Default: null, as in production.</summary>
     public Buggify? Buggify { get; init; }
 

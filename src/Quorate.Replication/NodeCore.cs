@@ -194,6 +194,14 @@ public sealed partial class NodeCore : IDisposable
         return GivenUpFile.Read(files).By is { Value: > 0 } by ? by : null;
     }
 
+    /// <summary>The <see cref="GivenUpMembers"/> of a data directory that is not open.</summary>
+    /// <exception cref="CorruptFileException">The record does not read back as written.</exception>
+    public static ImmutableSortedSet<NodeId> MembersGivenUp(IFileSystem files)
+    {
+        ArgumentNullException.ThrowIfNull(files);
+        return GivenUpFile.Read(files).Members;
+    }
+
     /// <summary>Records durably that the member of a data directory that is not open was given up.</summary>
     /// <exception cref="DiskException">The disk refused.</exception>
     public static void RecordGivenUp(IFileSystem files, NodeId by)
@@ -239,7 +247,6 @@ public sealed partial class NodeCore : IDisposable
         Quotas.Tick();
         WriteMemory.Tick();
         _runner?.Tick();
-        _recovery.Tick();
         if (_isStopping && Now % Config.Raft.HeartbeatTicks == 0) { HandAllOver(); } // Who was asked before may have died.
         TickScrub();
         if (Now % Config.Raft.ElectionTicks == 0) { GreetStrangers(); }

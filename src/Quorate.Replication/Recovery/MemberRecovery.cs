@@ -9,11 +9,8 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class MemberRecovery(NodeCore node)
 {
-    private static readonly RecoveryRequest Alone = new([]) { GivesUpAllOthers = true };
-
     private readonly SortedDictionary<NodeId, long> _notifiedTick = [];
     private GivenUpFile _file = GivenUpFile.Read(node.Files);
-    private bool _isForcingNewCluster = node.Config.ForceNewCluster;
 
     /// <summary>The members that this one has given up. Any thread.</summary>
     public ImmutableSortedSet<NodeId> GivenUp => _file.Members;
@@ -21,7 +18,7 @@ internal sealed class MemberRecovery(NodeCore node)
     private bool IsGivenUp => _file.By != NodeId.None;
 
     /// <summary>True if no frame may pass between this node and the peer.</summary>
-    public bool Fences(NodeId peer) => _isForcingNewCluster || IsGivenUp || GivenUp.Contains(peer);
+    public bool Fences(NodeId peer) => IsGivenUp || GivenUp.Contains(peer);
 
     /// <summary>Tells a peer that it was given up, if it was, at most once in a heartbeat interval.</summary>
     public void Notify(NodeId peer)
@@ -77,17 +74,6 @@ internal sealed class MemberRecovery(NodeCore node)
 
         foreach (NodeId member in order.Expel.Where(GivenUp.Contains)) { keeper.Expel(member); }
         return null;
-    }
-
-    /// <summary>Takes the next step of <see cref="NodeConfig.ForceNewCluster"/>, once per heartbeat.</summary>
-    public void Tick()
-    {
-        if (!_isForcingNewCluster || node.Now % node.Config.Raft.HeartbeatTicks != 0 || node.IsStopping) { return; }
-        var plan = RecoveryPlan.Make([node.Survey()], Alone);
-        string? refusal = plan.Objection ?? plan.Orders.Select(Execute).FirstOrDefault(static why => why is not null);
-        _isForcingNewCluster = refusal is null && !plan.IsDone;
-        if (refusal is not null) { node.ReportAlarming(default, "new-cluster-refused", $"reason=\"{refusal}\""); }
-        else if (plan.IsDone) { node.Report(default, "new-cluster-forced", $"lost-shards={plan.Shards.Length}"); }
     }
 
     private string? GiveUp(ImmutableArray<NodeId> members)

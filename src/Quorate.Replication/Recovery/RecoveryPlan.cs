@@ -9,9 +9,6 @@ public sealed record RecoveryRequest(ImmutableArray<NodeId> GivenUp)
 {
     /// <summary>Whether a shard without a surviving replica starts empty. Default: false, it stays lost.</summary>
     public bool StartsEmpty { get; init; }
-
-    /// <summary>See <see cref="NodeConfig.ForceNewCluster"/>.</summary>
-    internal bool GivesUpAllOthers { get; init; }
 }
 
 /// <summary>What recovery does with a shard that has lost its quorum.</summary>

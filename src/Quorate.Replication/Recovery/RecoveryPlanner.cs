@@ -100,7 +100,7 @@ internal sealed class RecoveryPlanner
         }
 
         NodeId[] unconfirmed = [.. plan.GivenUp.Intersect(_members).Except(recorded).Except(_request?.GivenUp ?? [])];
-        if (_request is { GivesUpAllOthers: false } && unconfirmed.Length > 0)
+        if (_request is not null && unconfirmed.Length > 0)
         {
             return $"{NamesOf(unconfirmed)} does not answer, and the confirmed plan did not give it up; plan again";
         }
