@@ -10,6 +10,9 @@ namespace Quorate.Node;
 /// <param name="ChangesNothing">It may be asked again, though nobody knows whether it was heard.</param>
 public sealed record ShardRequest(string Door, ShardId Shard, ReadOnlyMemory<byte> Body, bool ChangesNothing)
 {
+    /// <summary>The shard of a question about the member itself. Older releases decline such a question.</summary>
+    public static ShardId NoShard => default;
+
     /// <summary>Takes the reply piece by piece, as it comes. Default: null, the answer has all of it.</summary>
     public Func<ReadOnlyMemory<byte>, ValueTask>? Take { get; init; }
 

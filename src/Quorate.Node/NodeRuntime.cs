@@ -29,7 +29,7 @@ public sealed record NodeSurroundings
 /// A running node: threads, links and files around <see cref="NodeCore"/>. It moves bytes and time; what they mean is
 /// decided in NodeCore. Stop the doors before the node: views must not be read after it.
 /// </summary>
-public sealed class NodeRuntime : INodeClient, IReaderThread, IAsyncDisposable
+public sealed class NodeRuntime : INodeClient, IRecoverableNode, IReaderThread, IAsyncDisposable
 {
     private readonly NodeRuntimeOptions _options;
     private readonly INodeLog _log;

@@ -47,16 +47,20 @@ internal sealed class CallPipeline(
     /// <param name="stop">Gives up.</param>
     /// <param name="most">How long to wait for an endpoint that has yet to say its cluster.</param>
     /// <param name="tokenAge">How old the token may be.</param>
+    /// <param name="needsNoQuorum">The request is one that a member serves without a quorum.</param>
     /// <exception cref="RpcFailure">The request must not be sent there.</exception>
     public async ValueTask<string?> PrepareAsync(
-        int endpoint, CancellationToken stop, TimeSpan? most = null, TimeSpan? tokenAge = null)
+        int endpoint, CancellationToken stop, TimeSpan? most = null, TimeSpan? tokenAge = null,
+        bool needsNoQuorum = false)
     {
         if (guard is not null)
         {
             await guard.AdmitAsync(endpoint, most ?? TimeSpan.MaxValue, stop).ConfigureAwait(false);
         }
 
-        return await tokens.GetAsync(_addresses[endpoint], stop, tokenAge).ConfigureAwait(false);
+        return needsNoQuorum
+            ? await tokens.GetOrPasswordAsync(_addresses[endpoint], stop, tokenAge).ConfigureAwait(false)
+            : await tokens.GetAsync(_addresses[endpoint], stop, tokenAge).ConfigureAwait(false);
     }
 
     /// <exception cref="QuorateException">It failed.</exception>
@@ -109,7 +113,8 @@ internal sealed class CallPipeline(
                 string? token = null;
                 try
                 {
-                    token = await PrepareAsync(judge.Endpoint, stop.Token, most).ConfigureAwait(false);
+                    token = await PrepareAsync(judge.Endpoint, stop.Token, most, needsNoQuorum: rpc.NeedsNoQuorum)
+                        .ConfigureAwait(false);
                     TResponse answer = await AttemptAsync(judge.Endpoint, rpc, request, new(token, most == TimeSpan.MaxValue ? null : most, Read: read), most, most < Left(), stop.Token).ConfigureAwait(false);
                     guard?.Check(judge.Endpoint, answer);
                     judge.Answered();

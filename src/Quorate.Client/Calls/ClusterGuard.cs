@@ -172,7 +172,8 @@ internal sealed class ClusterGuard(ITransport transport, QuorateClientOptions op
             catch (RpcFailure e) when (e.InnerException is null)
             {
                 isThere = true; // With authentication enabled, the status needs a login and this call does not.
-                header = (await transport.CallAsync(address, Rpcs.AuthStatus, new(), default, time.Token)
+                var withoutQuorum = new CallHeaders(Token: null, Read: new("any"));
+                header = (await transport.CallAsync(address, Rpcs.AuthStatus, new(), withoutQuorum, time.Token)
                     .ConfigureAwait(false)).Header;
             }
         }

@@ -54,7 +54,8 @@ internal sealed class RpcStream<TRequest, TResponse> : IAsyncDisposable
         CancellationToken cancellationToken)
     {
         Uri address = _calls.AddressOf(endpoint);
-        _token = await _calls.PrepareAsync(endpoint, cancellationToken, tokenAge: freshToken).ConfigureAwait(false);
+        _token = await _calls.PrepareAsync(
+            endpoint, cancellationToken, tokenAge: freshToken, needsNoQuorum: rpc.NeedsNoQuorum).ConfigureAwait(false);
         return _calls.Transport.Open(address, rpc, default, new(_token, RequireLeader: requireLeader), cancellationToken);
     }
 }

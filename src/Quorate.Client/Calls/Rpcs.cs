@@ -21,6 +21,9 @@ internal sealed class Rpc<TRequest, TResponse>(
 
     public MessageParser<TResponse> Parser { get; } = parser;
 
+    /// <summary>True if a member serves it without a quorum; see <see cref="TokenKeeper"/>.</summary>
+    public bool NeedsNoQuorum { get; init; }
+
     /// <summary>Whether a request may be sent again after any failure that may pass.</summary>
     public bool IsRepeatable(TRequest request) => isRepeatable?.Invoke(request) ?? false;
 }
@@ -56,11 +59,11 @@ internal static class Rpcs
 
     /// <summary>State of the member asked.</summary>
     public static Rpc<StatusRequest, StatusResponse> Status { get; } =
-        new("etcdserverpb.Maintenance", "Status", StatusResponse.Parser, static _ => true);
+        new("etcdserverpb.Maintenance", "Status", StatusResponse.Parser, static _ => true) { NeedsNoQuorum = true };
 
     /// <summary>A member's whole keyspace, or the changes since a revision, in our own format; its SHA-256 last.</summary>
     public static Rpc<SnapshotRequest, SnapshotResponse> Snapshot { get; } =
-        new("etcdserverpb.Maintenance", "Snapshot", SnapshotResponse.Parser, static _ => true);
+        new("etcdserverpb.Maintenance", "Snapshot", SnapshotResponse.Parser, static _ => true) { NeedsNoQuorum = true };
 
     /// <summary>The hash of a member's history of keys up to a revision.</summary>
     public static Rpc<HashKVRequest, HashKVResponse> HashKV { get; } =
@@ -104,7 +107,18 @@ internal static class Rpcs
 
     /// <summary>Which members hold copies of what, and what is done about it.</summary>
     public static Rpc<PlacementStatusRequest, PlacementStatusResponse> PlacementStatus { get; } =
-        new("placementpb.Placements", "Status", PlacementStatusResponse.Parser, static _ => true);
+        new("placementpb.Placements", "Status", PlacementStatusResponse.Parser, static _ => true)
+        {
+            NeedsNoQuorum = true,
+        };
+
+    /// <summary>Plans the recovery from quorum loss.</summary>
+    public static Rpc<RecoveryPlanRequest, RecoveryPlanResponse> RecoveryPlan { get; } =
+        new("recoverypb.Recovery", "Plan", RecoveryPlanResponse.Parser, static _ => true) { NeedsNoQuorum = true };
+
+    /// <summary>Takes the next step of such a plan.</summary>
+    public static Rpc<RecoveryStepRequest, RecoveryStepResponse> RecoveryStep { get; } =
+        new("recoverypb.Recovery", "Step", RecoveryStepResponse.Parser, static _ => true) { NeedsNoQuorum = true };
 
     /// <summary>Says what a member is to do.</summary>
     public static Rpc<MemberModeRequest, MemberModeResponse> MemberMode { get; } =

@@ -1,3 +1,4 @@
+using System.Text;
 using Proto = Quorate.FrontDoors.Etcd.Protos;
 
 namespace Quorate.Client.Calls;
@@ -10,6 +11,8 @@ internal sealed class TokenKeeper(ITransport transport, QuorateClientOptions opt
         options.User is null ? null : new() { Name = options.User, Password = options.Password };
 
     private volatile Token? _current;
+    private volatile string? _password; // In the form of a token, once a login has found no quorum.
+    private volatile bool _isPasswordRejected; // The servers are etcd or an older release.
 
     /// <summary>False: there is no user, and so never a token.</summary>
     public bool HasUser => _who is not null;
@@ -18,8 +21,10 @@ internal sealed class TokenKeeper(ITransport transport, QuorateClientOptions opt
     /// <param name="endpoint">Where to log in, if need be: where the request goes too.</param>
     /// <param name="cancellationToken">Stops it.</param>
     /// <param name="age">How old it may be; default: as the options say.</param>
+    /// <param name="requireLeader">The login fails at once if the server knows no leader.</param>
     /// <exception cref="RpcFailure">It could not be fetched. The request it is for was not sent, unless the password is wrong.</exception>
-    public async ValueTask<string?> GetAsync(Uri endpoint, CancellationToken cancellationToken, TimeSpan? age = null)
+    public async ValueTask<string?> GetAsync(
+        Uri endpoint, CancellationToken cancellationToken, TimeSpan? age = null, bool requireLeader = false)
     {
         if (_who is null) { return null; }
         TimeSpan most = age ?? options.TokenAge;
@@ -29,7 +34,8 @@ internal sealed class TokenKeeper(ITransport transport, QuorateClientOptions opt
         {
             if (Fresh(most) is { } fetched) { return fetched.Text; }
             long asked = options.Time.GetTimestamp();
-            _current = new(await FetchAsync(endpoint, _who, cancellationToken).ConfigureAwait(false), asked);
+            string? text = await FetchAsync(endpoint, _who, requireLeader, cancellationToken).ConfigureAwait(false);
+            _current = new(text, asked);
             return _current.Text;
         }
         finally
@@ -38,10 +44,30 @@ internal sealed class TokenKeeper(ITransport transport, QuorateClientOptions opt
         }
     }
 
+    /// <summary>
+    /// The same for a request that needs no quorum. A login needs one, so if a server answers but cannot log the user
+    /// in, this returns the name and the password in the form that Quorate accepts for such requests.
+    /// </summary>
+    public async ValueTask<string?> GetOrPasswordAsync(Uri endpoint, CancellationToken cancellationToken, TimeSpan? age)
+    {
+        if (_isPasswordRejected) { return await GetAsync(endpoint, cancellationToken, age).ConfigureAwait(false); }
+        try
+        {
+            return _password
+                ?? await GetAsync(endpoint, cancellationToken, age, requireLeader: true).ConfigureAwait(false);
+        }
+        catch (RpcFailure e) when (e.Kind == FailureKind.NotNow || e.InnerException is OperationCanceledException)
+        {
+            return _password =
+                "Basic " + Convert.ToBase64String(Encoding.UTF8.GetBytes($"{options.User}:{options.Password}"));
+        }
+    }
+
     /// <summary>A server did not take this one. If it is still the current one, the next call fetches another.</summary>
     public void Reject(string? text)
     {
         if (_current is { } current && current.Text == text) { _current = null; }
+        if (text is not null && text == _password) { _isPasswordRejected = true; }
     }
 
     public void Dispose() => _gate.Dispose();
@@ -49,14 +75,16 @@ internal sealed class TokenKeeper(ITransport transport, QuorateClientOptions opt
     private Token? Fresh(TimeSpan most) =>
         _current is { } token && options.Time.GetElapsedTime(token.Asked) < most ? token : null;
 
-    private async Task<string?> FetchAsync(Uri endpoint, Proto.AuthenticateRequest who, CancellationToken cancellationToken)
+    private async Task<string?> FetchAsync(
+        Uri endpoint, Proto.AuthenticateRequest who, bool requireLeader, CancellationToken cancellationToken)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         stop.CancelAfter(options.AttemptTimeout);
         try
         {
             Proto.AuthenticateResponse answer = await transport.CallAsync(
-                endpoint, Rpcs.Authenticate, who, new(Token: null, options.AttemptTimeout), stop.Token).ConfigureAwait(false);
+                endpoint, Rpcs.Authenticate, who, new(Token: null, options.AttemptTimeout, requireLeader), stop.Token)
+                .ConfigureAwait(false);
             return answer.Token;
         }
         catch (RpcFailure e) when (e.Message == FailureClassifier.AuthNotEnabled)

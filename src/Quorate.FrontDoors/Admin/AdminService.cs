@@ -20,8 +20,10 @@ internal sealed class AdminService
         Keyspaces = new KeyspaceAdmin(served, records, Placement, spreader);
         Listing = new KeyspaceListing(served, records);
         Shards = new ShardAdmin(served, records);
+        Recovery = new RecoveryAdmin(served);
         Users = new UserAdmin(served, passwords, spreader);
         Logins = new Logins(served, passwords, Users, spreader);
+        LocalLogins = new LocalLogins(served, Logins);
         Access = new ClusterAccessAdmin(served, Users, spreader);
         Backups = new BackupAdmin(served);
     }
@@ -41,6 +43,9 @@ internal sealed class AdminService
     /// <summary>Splits shards.</summary>
     public ShardAdmin Shards { get; }
 
+    /// <summary>Recovers shards that have lost their quorum.</summary>
+    public RecoveryAdmin Recovery { get; }
+
     /// <summary>Manages users and roles.</summary>
     public UserAdmin Users { get; }
 
@@ -49,6 +54,9 @@ internal sealed class AdminService
 
     /// <summary>Logs users in.</summary>
     public Logins Logins { get; }
+
+    /// <summary>Identifies callers without a quorum.</summary>
+    public LocalLogins LocalLogins { get; }
 
     /// <summary>Streams backups.</summary>
     public BackupAdmin Backups { get; }

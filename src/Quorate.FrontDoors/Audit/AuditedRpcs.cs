@@ -33,6 +33,8 @@ internal static class AuditedRpcs
         ["/etcdserverpb.Cluster/MemberRemove"] = "member-remove",
         ["/placementpb.Placements/SetMode"] = "member-mode",
         ["/placementpb.Placements/Move"] = "shard-move",
+        ["/recoverypb.Recovery/Plan"] = "recover-plan",
+        ["/recoverypb.Recovery/Step"] = "recover-step",
         ["/keyspacepb.Keyspaces/Split"] = "shard-split",
         ["/keyspacepb.Keyspaces/Create"] = "keyspace-create",
         ["/keyspacepb.Keyspaces/Update"] = "keyspace-update",
@@ -102,7 +104,7 @@ internal static class AuditedRpcs
         ByteString bytes => System.Text.Encoding.UTF8.GetString(bytes.Span[..Math.Min(bytes.Length, 1024)]),
         bool flag => flag ? "true" : null,
         ulong id when field.Name.EndsWith("id", StringComparison.OrdinalIgnoreCase) || field.Name is "member"
-            or "from" or "to" => id.ToString("x", CultureInfo.InvariantCulture),
+            or "from" or "to" or "survivors" or "given_up" => id.ToString("x", CultureInfo.InvariantCulture),
         _ => Convert.ToString(value, CultureInfo.InvariantCulture),
     };
 }

@@ -29,6 +29,9 @@ internal sealed record EtcdRpc(
 
     /// <summary>Who may send that request, if some may be sent by more than <see cref="Access"/> says.</summary>
     public Func<IMessage, EtcdAccess>? AccessOf { get; init; }
+
+    /// <summary>True if it is served without a quorum, and so accepts a password in place of a token.</summary>
+    public bool NeedsNoQuorum { get; init; }
 }
 
 /// <summary>One RPC with a stream of responses, and perhaps of requests.</summary>
@@ -48,6 +51,9 @@ internal sealed record EtcdStreamRpc(
 {
     /// <summary>True if a learner serves it.</summary>
     public bool AllowedOnLearner { get; init; }
+
+    /// <inheritdoc cref="EtcdRpc.NeedsNoQuorum"/>
+    public bool NeedsNoQuorum { get; init; }
 
     /// <summary>Makes of a response the message that it stands for, if it was encoded beforehand.</summary>
     public Func<IMessage, IMessage> Decoded { get; init; } = static response => response;
@@ -107,11 +113,15 @@ internal static class EtcdRpcs
         Unary("/keyspacepb.Keyspaces/Split", "/v3/keyspace/split", EtcdAccess.Root, ShardSplitRequest.Parser,
             static (s, r, c) => s.Admin.Shards.Split(r, c)),
         Unary("/placementpb.Placements/Status", "/v3/placement/status", EtcdAccess.Root, PlacementStatusRequest.Parser,
-            static (s, r, c) => s.Admin.Placement.Status(r, c)),
+            static (s, r, c) => s.Admin.Placement.Status(r, c)) with { NeedsNoQuorum = true },
         Unary("/placementpb.Placements/SetMode", "/v3/placement/mode", EtcdAccess.Root, MemberModeRequest.Parser,
             static (s, r, c) => s.Admin.Placement.SetMemberMode(r, c)),
         Unary("/placementpb.Placements/Move", "/v3/placement/move", EtcdAccess.Root, ShardMoveRequest.Parser,
             static (s, r, c) => s.Admin.Placement.Move(r, c)),
+        Unary("/recoverypb.Recovery/Plan", "/v3/recovery/plan", EtcdAccess.Root, RecoveryPlanRequest.Parser,
+            static (s, r, c) => s.Admin.Recovery.Plan(r, c)) with { NeedsNoQuorum = true },
+        Unary("/recoverypb.Recovery/Step", "/v3/recovery/step", EtcdAccess.Root, RecoveryStepRequest.Parser,
+            static (s, r, c) => s.Admin.Recovery.Step(r, c)) with { NeedsNoQuorum = true },
         Unary("/keyspacepb.Keyspaces/Delete", "/v3/keyspace/delete", EtcdAccess.Root, KeyspaceDeleteRequest.Parser,
             static (s, r, c) => s.Admin.Keyspaces.Delete(r, c)),
         Unary("/keyspacepb.Keyspaces/List", "/v3/keyspace/list", EtcdAccess.ByRequest, KeyspaceListRequest.Parser,
@@ -129,7 +139,7 @@ internal static class EtcdRpcs
         Unary("/etcdserverpb.Maintenance/MoveLeader", "/v3/maintenance/transfer-leadership", EtcdAccess.Root, MoveLeaderRequest.Parser,
             static (s, r, c) => s.Admin.Members.MoveLeader(r, c)),
         Unary("/etcdserverpb.Maintenance/Status", "/v3/maintenance/status", EtcdAccess.AnyUser, StatusRequest.Parser,
-            static (s, r, c) => s.Status(r, c)),
+            static (s, r, c) => s.Status(r, c)) with { NeedsNoQuorum = true },
         Unary("/etcdserverpb.Maintenance/Alarm", "/v3/maintenance/alarm", EtcdAccess.Root, AlarmRequest.Parser,
             static (s, r, c) => s.Alarm(r, c)) with
         {
@@ -197,7 +207,11 @@ internal static class EtcdRpcs
         Stream("/v3electionpb.Election/Observe", "/v3/election/observe", EtcdAccess.ByRequest, LeaderRequest.Parser,
             static (s, stream, c) => s.Observe(stream, c)),
         Stream(Snapshot, "/v3/maintenance/snapshot", EtcdAccess.Root, SnapshotRequest.Parser,
-            static (s, stream, c) => s.Admin.Backups.Snapshot(stream, c)) with { AllowedOnLearner = true },
+            static (s, stream, c) => s.Admin.Backups.Snapshot(stream, c)) with
+        {
+            AllowedOnLearner = true,
+            NeedsNoQuorum = true,
+        },
         Stream("/etcdserverpb.Watch/Watch", "/v3/watch", EtcdAccess.ByRequest, WatchRequest.Parser, static (s, stream, c) => s.Watch(stream, c)) with
         {
             Decoded = static response => WatchResponse.Parser.ParseFrom(response.ToByteString()),
@@ -236,7 +250,7 @@ internal static class EtcdRpcs
     private static readonly FrozenSet<string> Reads =
     [
         "/etcdserverpb.KV/Range", "/etcdserverpb.Lease/LeaseTimeToLive", "/etcdserverpb.Lease/LeaseLeases", "/v3electionpb.Election/Leader", "/keyspacepb.Keyspaces/List",
-        "/placementpb.Placements/Status",
+        "/placementpb.Placements/Status", "/recoverypb.Recovery/Plan",
         "/etcdserverpb.Cluster/MemberList", "/etcdserverpb.Auth/AuthStatus", "/etcdserverpb.Auth/UserGet", "/etcdserverpb.Auth/UserList", "/etcdserverpb.Auth/RoleGet",
         "/etcdserverpb.Auth/RoleList", "/accesspb.Access/Grants",
     ];

@@ -101,7 +101,8 @@ public sealed class EtcdServer : IShardDoor
     /// <inheritdoc/>
     ValueTask<ShardAnswer> IShardDoor.AnswerAsync(
         ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop) =>
-        AdministratorCheck.IsQuestion(question.Span)
+        shard == ShardRequest.NoShard && RecoveryDriver.Of(_node) is { } recovery ? recovery.AnswerAsync(question)
+        : AdministratorCheck.IsQuestion(question.Span)
             ? _administrators.AnswerAsync(shard, question, stop)
             : AccessQuestions.IsQuestion(question.Span)
             ? AccessQuestions.AnswerAsync(_node, _catalog, shard, question, stop)

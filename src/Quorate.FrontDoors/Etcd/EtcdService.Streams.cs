@@ -34,6 +34,12 @@ internal sealed partial class EtcdService
     {
         if (call.Reads is not null && ObjectionTo(call.Reads) is { } objection) { return objection; }
         if (Served.Refusal(call, rpc.AllowedOnLearner) is { } refusal) { return refusal; }
+        if (rpc.NeedsNoQuorum)
+        {
+            (call, EtcdError? unknown) = await Admin.LocalLogins.IdentifyAsync(call).ConfigureAwait(false);
+            if (unknown is not null) { return unknown; }
+        }
+
         if (await Served.Access.Judge(rpc.Access, call).ConfigureAwait(false) is { } denied) { return denied; }
         using var open = new ServedStream(call);
         lock (_streamsGate)

@@ -71,6 +71,12 @@ internal sealed partial class EtcdService
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<EtcdResult> ServeIfAllowed(EtcdRpc rpc, IMessage request, EtcdCall call)
     {
+        if (rpc.NeedsNoQuorum)
+        {
+            (call, EtcdError? unknown) = await Admin.LocalLogins.IdentifyAsync(call).ConfigureAwait(false);
+            if (unknown is not null) { return unknown; }
+        }
+
         EtcdAccess access = rpc.AccessOf?.Invoke(request) ?? rpc.Access;
         return await Served.Access.Judge(access, call).ConfigureAwait(false) is { } refusal
             ? refusal

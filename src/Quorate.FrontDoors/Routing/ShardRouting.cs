@@ -6,6 +6,7 @@ using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Http2;
 using Quorate.Node;
@@ -62,7 +63,9 @@ internal sealed class ShardRouting(CallRouter router, INodeClient node, DoorHost
         (ShardId shard, int length) = ReadShard(question);
 
         // A replica that waits for the cluster's lock is not shown, but it must receive that lock.
-        bool isHere = node.Shows(shard) || node.AccessOf(shard) is not null;
+        bool isHere = shard == ShardRequest.NoShard
+            ? name == EtcdServer.DoorName
+            : node.Shows(shard) || node.AccessOf(shard) is not null;
         ShardAnswer answer = length == 0 || !isHere
             || host.Doors.FirstOrDefault(door => door.Name == name) is not IShardDoor door
             ? new(RequestOutcome.NoShard, default)

@@ -3,6 +3,7 @@ using System.Text;
 using Quorate.Core;
 using Quorate.Node.Logging;
 using Quorate.Node.Peers;
+using Quorate.Replication;
 using Quorate.Settings;
 
 namespace Quorate.Host;
@@ -38,16 +39,24 @@ internal sealed class DirectoryCheck(
 
     private string DoubtPath => Path.Combine(settings.DataDir, DoubtFile);
 
+    /// <summary>Says that a recovery has given up a member, and what to do.</summary>
+    public static string GivenUp(NodeId member) =>
+        $"member {member.Value:x} was given up in a recovery from quorum loss, and the cluster has continued without "
+        + "it, so this data directory can never be used again. To save its data, run 'quorate backup export'. To add "
+        + "this server to the cluster, start it with an empty data directory and --join";
+
     /// <summary>True if the member of this directory has ever exchanged a message with another member.</summary>
     public static bool HasMetPeers(string dataDirectory) => File.Exists(Path.Combine(dataDirectory, "peers"));
 
     /// <summary>Checks the directory. Blocks for about a second if an address does not answer.</summary>
     /// <exception cref="ClusterStartException">The server must not run as this member.</exception>
-    public void Run(INodeLog log)
+    public void Run(IFileSystem files, INodeLog log)
     {
+        if (NodeCore.GivenUpBy(files) is not null) { throw new ClusterStartException(GivenUp(start.Node)); }
         var told = SelfDescription.ReadTold(settings.DataDir);
         string[] formerUrls = [.. runs.Own.PeerUrls.Union(told?.PeerUrls ?? [])];
         (string Url, RunAnswer Answer)[] answers = AskAll(formerUrls);
+        RefuseIfGivenUp(files, answers.Select(static one => one.Answer));
         bool hasPeers = HasMetPeers(settings.DataDir);
         string? twin =
             answers.Where(one => one.Answer.Node == start.Node).Select(one => Twin(one.Url)).FirstOrDefault();
@@ -96,6 +105,16 @@ internal sealed class DirectoryCheck(
     private static string WithAdvice(string doubt) =>
         $"{doubt}. If this directory is to be the member nevertheless, start it once with "
         + $"--{SettingKeys.ConfirmIdentity.Flag} {CodeOf(doubt)}";
+
+    // If two sides have given up each other, they are two clusters, and neither stops the other.
+    private void RefuseIfGivenUp(IFileSystem files, IEnumerable<RunAnswer> answers)
+    {
+        RunAnswer? survivor = answers.FirstOrDefault(answer =>
+            answer.Standing == MemberStanding.GivenUp && !NodeCore.MembersGivenUp(files).Contains(answer.Node));
+        if (survivor is null) { return; }
+        NodeCore.RecordGivenUp(files, survivor.Node);
+        throw new ClusterStartException(GivenUp(start.Node));
+    }
 
     private void DemandConfirmation(string doubt)
     {

@@ -66,7 +66,10 @@ internal sealed class IdentityWatch(
         }
 
         string keyspace = known.Supersedes(question.Run) ? UnreplicatedKeyspaceOn(question.From) : "";
-        return new RunAnswer(start.Cluster, start.Node, AgeMilliseconds, runs.Own, known, keyspace).Write();
+        return new RunAnswer(start.Cluster, start.Node, AgeMilliseconds, runs.Own, known, keyspace)
+        {
+            Standing = question.Cluster == start.Cluster ? StandingOf(question.From) : MemberStanding.Member,
+        }.Write();
     }
 
     /// <summary>Begins to watch.</summary>
@@ -84,6 +87,29 @@ internal sealed class IdentityWatch(
         await _stop.CancelAsync();
         await _running;
         _stop.Dispose();
+    }
+
+    private MemberStanding StandingOf(NodeId member)
+    {
+        if (_node is not { } node) { return MemberStanding.Member; }
+        if (node.HasGivenUp(member)) { return MemberStanding.GivenUp; }
+        ValueTask<ReadResult> read = node.ReadAsync(node.ClusterShard, ReadLevel.Local); // A local read does not wait.
+        using IReadView? view = read.IsCompletedSuccessfully ? read.Result.View : null;
+        return view is not null && MemberQueries.IsRemoved(view, member)
+            ? MemberStanding.Removed
+            : MemberStanding.Member;
+    }
+
+    // An ordinary removal is in this member's own log too. If its group still has a quorum and does not know of the
+    // removal, the others have recovered without that group.
+    private async ValueTask<bool> IsGivenUpAsync(NodeRuntime node, RunAnswer answer)
+    {
+        if (answer.Standing == MemberStanding.Member || node.HasGivenUp(answer.Node)) { return false; }
+        if (answer.Standing == MemberStanding.GivenUp) { return true; }
+        ShardId shard = node.ClusterShard;
+        if (node.StatusOf(shard) is not { Leader.IsNone: false }) { return false; }
+        using IReadView? view = (await node.ReadAsync(shard, ReadLevel.Linearizable, _stop.Token)).View;
+        return view is not null && !MemberQueries.IsRemoved(view, node.Node) && node.ClusterShard == shard;
     }
 
     private string UnreplicatedKeyspaceOn(NodeId member)
@@ -178,6 +204,12 @@ internal sealed class IdentityWatch(
         {
             if (!isThere || answer is not null) { _upToDate.TryRemove(address.Node, out _); }
             return isThere && peer.ClientUrls.IsEmpty ? await JudgeAbsentFounderAsync(peer, address, answer) : null;
+        }
+
+        if (await IsGivenUpAsync(_node!, answer))
+        {
+            await _node!.LearnGivenUpAsync(answer.Node);
+            return null;
         }
 
         if (answer.Doubt(runs.Own, check.OwnUrls) is { } doubt) { return doubt; }

@@ -34,6 +34,7 @@ internal static class ServerHost
         FeatureLevelPoller levels;
         IdentityWatch identity;
         PeerOptions peer;
+        bool isForced;
         NodeReport? report = null;
         var events = new EventLog(log);
         log = events;
@@ -62,9 +63,10 @@ internal static class ServerHost
             if (NodeCore.OwnerOf(files) is not null)
             {
                 held ??= DataDirectoryLock.Take(files.Root); // The process that uses this very directory is no clone.
-                check.Run(log);
+                check.Run(files, log);
             }
 
+            isForced = ForcedRecovery.IsDue(settings, files, log);
             identity = new IdentityWatch(settings, start, runs, check, peer.Streams, log);
             table = new PeerTable(settings, start.Peers, peer.Streams, log);
             levels = new FeatureLevelPoller(peer.Streams, log);
@@ -112,7 +114,7 @@ internal static class ServerHost
             await using RequestTraces? traces = ServerTraces.Start(settings, node, report, peer.Streams, exporter);
             return await ServeAsync(
                 settings, start, node, kinds, table, levels, identity.Doubt, source, traces, tls,
-                log, surroundings, stop);
+                isForced, log, surroundings, stop);
         }
     }
 
@@ -189,7 +191,7 @@ internal static class ServerHost
     private static async Task<ExitCode> ServeAsync(
         ServerSettings settings, ClusterStart start, NodeRuntime node, DoorKinds kinds, PeerTable table,
         FeatureLevelPoller levels, Task<string> doubt, NodeSource source, RequestTraces? traces, ServerCertificates tls,
-        INodeLog log, ServerSurroundings surroundings, CancellationToken stop)
+        bool isForced, INodeLog log, ServerSurroundings surroundings, CancellationToken stop)
     {
         ServiceManager manager = surroundings.IsGuest ? ServiceManager.None : ServiceManager.OfThisProcess;
         node.IsCatchingUp = true;
@@ -222,15 +224,18 @@ internal static class ServerHost
                 "readiness",
                 () => AnnounceReadyAsync(settings, start, node, levels, log, misplaced, Ready, ready.Token),
                 ready.Token);
+            var recovery = new ForcedRecovery(settings, node, log);
+            Task recovering = node.Supervisor.RunAsync(
+                "force-new-cluster", () => recovery.RunAsync(isForced, ready.Token), ready.Token);
             using var ended = new CancellationTokenSource();
             TimeSpan? patience = surroundings.IsGuest ? null : Watchdog.PatienceOf(Environment.GetEnvironmentVariable("WATCHDOG_USEC"), Environment.GetEnvironmentVariable("WATCHDOG_PID"), Environment.ProcessId);
             _ = node.Supervisor.RunAsync(
                 "systemd-watchdog",
                 () => Watchdog.KeepAsync(manager, patience, () => node.DetailsAsync([], entries: 0), ended.Token),
                 ended.Token);
-            Task first = await Task.WhenAny(node.Fatal, stopping.Task, table.Removed, misplaced.Task, doubt);
+            Task first = await Task.WhenAny(node.Fatal, stopping.Task, table.Removed, misplaced.Task, doubt, node.GivenUp);
             await ready.CancelAsync();
-            await announcing;
+            await Task.WhenAll(announcing, recovering);
             if (first == node.Fatal)
             {
                 // Said already, with its reason. Nothing is acknowledged any more, so nobody is waited for.
@@ -243,6 +248,13 @@ internal static class ServerHost
             }
 
             if (first == table.Removed) { await BidFarewellAsync(node, log, stopping.Task); }
+            bool isGivenUp = node.GivenUp.IsCompleted;
+            if (isGivenUp)
+            {
+                log.Write(
+                    LogSeverity.Error, "identity-in-doubt", new LogField("reason", DirectoryCheck.GivenUp(node.Node)));
+            }
+
             log.Write(LogSeverity.Info, "stopping");
             manager.Stopping();
             await doors.StopAsync();
@@ -251,7 +263,7 @@ internal static class ServerHost
             await node.StopAsync();
             log.Write(LogSeverity.Info, "stopped");
             return node.Fatal.IsCompleted ? (ExitCode)(await node.Fatal).ExitCode
-                : first == misplaced.Task || first == doubt ? ExitCode.Precondition : ExitCode.Ok;
+                : first == misplaced.Task || first == doubt || isGivenUp ? ExitCode.Precondition : ExitCode.Ok;
         }
 
         void Ready()

@@ -73,6 +73,9 @@ internal sealed record ServerSettings
     /// <summary>The code by which the operator overrules one doubt about the data directory; empty: none.</summary>
     public string ConfirmIdentity { get; init; } = "";
 
+    /// <summary>True if the server is to give up the members that do not answer at its start.</summary>
+    public bool ForceNewCluster { get; init; }
+
     /// <summary>Where this member stands.</summary>
     public string Zone { get; init; } = "";
 

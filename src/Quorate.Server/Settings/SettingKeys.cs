@@ -24,6 +24,11 @@ internal static class SettingKeys
         "Start on a data directory that was refused as a possible clone or outdated copy. The refusal prints the "
         + "code.");
 
+    public static readonly SettingKey ForceNewCluster = new(
+        "force-new-cluster", "bool", "false",
+        "Recover from quorum loss at startup, as `quorate recover` does, but without confirmation. The members that do "
+        + "not answer are given up for good. The setting takes effect once, and again only after a start without it.");
+
     public static readonly SettingKey ListenClientUrls = new(
         "listen-client-urls", "addresses", "http://localhost:2379",
         "The addresses that serve the etcd API and the administration commands. Port 0 selects a free port.");
@@ -513,7 +518,7 @@ internal static class SettingKeys
     /// <summary>All settings, in the order of the help and the reference.</summary>
     public static readonly SettingGroup[] Groups =
     [
-        new("Member", Name, DataDir, ConfirmIdentity),
+        new("Member", Name, DataDir, ConfirmIdentity, ForceNewCluster),
         new(
             "Client listeners",
             [

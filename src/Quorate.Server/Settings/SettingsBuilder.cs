@@ -124,6 +124,7 @@ internal sealed class SettingsBuilder
             InitialClusterState = _read.Choice(SettingKeys.InitialClusterState, "new"),
             Join = _addresses.Urls(SettingKeys.Join, AddressForm.Client),
             ConfirmIdentity = _read.Text(SettingKeys.ConfirmIdentity, ""),
+            ForceNewCluster = _read.Switch(SettingKeys.ForceNewCluster, plain.ForceNewCluster),
             Zone = _read.Text(SettingKeys.Zone, ""),
             MemberWeight = _read.Number(SettingKeys.MemberWeight, plain.MemberWeight),
             ReplaceAfter = _read.Duration(SettingKeys.ReplaceAfter, plain.ReplaceAfter),

@@ -22,6 +22,7 @@ using Quorate.Maintenance;
 using Quorate.Members;
 using Quorate.Migrate;
 using Quorate.Placements;
+using Quorate.Recovery;
 using Quorate.Sim;
 using Quorate.StateMachines;
 using StatusCode = Quorate.Client.StatusCode;
@@ -52,6 +53,7 @@ internal static class CommandLine
             ElectCommand.Create(),
             MemberCommand.Create(),
             ClusterCommand.Create(),
+            RecoverCommand.Create(),
             KeyspaceCommand.Create(),
             ShardCommand.Create(),
             StreamCommand.Create(),

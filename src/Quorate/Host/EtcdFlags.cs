@@ -26,6 +26,7 @@ internal static class EtcdFlags
         SettingKeys.InitialClusterToken, SettingKeys.InitialClusterState, SettingKeys.SnapshotCount,
         SettingKeys.HeartbeatInterval, SettingKeys.ElectionTimeout, SettingKeys.WatchProgressInterval, SettingKeys.QuotaBackendBytes,
         SettingKeys.CorruptCheckTime, SettingKeys.CompactHashCheckTime, SettingKeys.ConfirmIdentity,
+        SettingKeys.ForceNewCluster,
         SettingKeys.CertFile, SettingKeys.KeyFile, SettingKeys.TrustedCaFile, SettingKeys.ClientCertAuth,
         SettingKeys.ClientCrlFile, SettingKeys.ClientCertAllowedHostname, SettingKeys.AutoTls,
         SettingKeys.PeerCertFile, SettingKeys.PeerKeyFile, SettingKeys.PeerClientCertFile,
@@ -156,8 +157,6 @@ internal static class EtcdFlags
             ["discovery-srv"] = (false, "list the members in --initial-cluster"),
             ["discovery-endpoints"] = (false, "list the members in --initial-cluster"),
             ["proxy"] = (false, "there is no proxy mode; connect clients to the members"),
-            ["force-new-cluster"] =
-                (true, "the other members may still have a quorum; restore a backup into a new cluster"),
             ["wal-dir"] = (false, "the WAL is always stored in --data-dir"),
             ["enable-log-rotation"] = (true, "use logrotate with copytruncate"),
             ["unsafe-no-fsync"] = (true, "every acknowledged write is flushed to disk"),

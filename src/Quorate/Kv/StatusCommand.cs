@@ -7,6 +7,7 @@ using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Recovery;
 using StatusCode = Quorate.Client.StatusCode;
 
 namespace Quorate.Kv;
@@ -115,6 +116,12 @@ internal static class StatusCommand
             TextWriter output = parsed.InvocationConfiguration.Output;
             if (Common.IsJson(parsed, format)) { output.WriteLine(Json(all).ToJsonString()); }
             else { WriteTable(output, all); }
+            if (await FindLossAsync(all, access, cancellationToken) is { } loss)
+            {
+                parsed.InvocationConfiguration.Error.WriteLine(loss);
+                parsed.InvocationConfiguration.Error.WriteLine(QuorumAdvice.Remedy);
+            }
+
             return (int)CodeOf(all);
         });
         return verb;
@@ -125,6 +132,25 @@ internal static class StatusCommand
         all.All(e => !e.IsReachable) ? ExitCode.CannotConnect
         : all.All(e => e.IsHealthy) ? ExitCode.Ok
         : ExitCode.Unhealthy;
+
+    // A healthy endpoint is asked first: a member that is cut off believes that all the others are lost.
+    private static async Task<string?> FindLossAsync(
+        EndpointStatus[] all, EndpointAccess access, CancellationToken cancellationToken)
+    {
+        EndpointStatus[] answered = [.. all.Where(static e => e.Status is not null).OrderBy(static e => !e.IsHealthy)];
+        if (answered.Length == 0) { return null; }
+        string? loss = null;
+        if (access.Keyspace is null)
+        {
+            using RpcClient client = access.Connect(answered[0].Endpoint);
+            loss = await QuorumAdvice.FindLossAsync(client, cancellationToken);
+        }
+
+        // Only root may ask for the placement, and only in the keyspace default.
+        return loss ?? (answered.All(static e => e.Status!.Leader == 0 || QuorumAdvice.IsNotHeld(e.Health))
+            ? "No endpoint knows a leader of the keyspace, so it has probably lost its quorum."
+            : null);
+    }
 
     private static JsonArray Json(EndpointStatus[] all) => new([.. all.Select(e => new JsonObject
     {

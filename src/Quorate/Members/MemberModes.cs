@@ -5,6 +5,7 @@ using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Host;
 using Quorate.Kv;
+using Quorate.Recovery;
 using Quorate.Settings;
 
 namespace Quorate.Members;
@@ -20,7 +21,8 @@ internal static class MemberModes
         Argument<string> member = Member();
         var force = new Option<bool>("--force")
         {
-            Description = "Drain even if the other members are short of disk space or span too few zones.",
+            Description = "Drain even if the other members are short of disk space or span too few zones, or if a "
+                + "shard of this member has no quorum.",
         };
         var noWait = new Option<bool>("--no-wait")
         {
@@ -42,6 +44,8 @@ internal static class MemberModes
             using RpcClient client = Common.Client(parsed, endpoints);
             TextWriter output = parsed.InvocationConfiguration.Output;
             TimeSpan wait = Common.TimeoutOf(parsed, timeout);
+            await QuorumAdvice.RequireQuorumAsync(
+                client, parsed.GetValue(force) ? null : parsed.GetValue(member), signals.Token);
             FrontDoors.Etcd.Protos.Member found = await SetAsync(client, parsed.GetValue(member)!, "leaving", 0, parsed.GetValue(force), signals.Token);
             output.WriteLine($"member {found.Name} is draining");
             return parsed.GetValue(noWait) ? (int)ExitCode.Ok : (int)await WaitAsync(client, found, wait, output, signals.Token);
@@ -127,11 +131,15 @@ internal static class MemberModes
     {
         long start = Stopwatch.GetTimestamp();
         long told = -1;
+        string? toldLoss = null;
         while (true)
         {
             try
             {
-                if (await CopiesOfAsync(client, member) is { } copies && copies != told)
+                (long? held, string? loss) = await CopiesOfAsync(client, member);
+                if (loss is not null && toldLoss is null) { output.WriteLine($"{loss} {QuorumAdvice.Remedy}"); }
+                toldLoss = loss;
+                if (held is { } copies && copies != told)
                 {
                     output.WriteLine(
                         copies == 0
@@ -156,16 +164,17 @@ internal static class MemberModes
     }
 
     // Each member tells its own map, which may be from before the order. That the member does not leave is believed only of one that has just served a linearizable read; null: of another.
-    private static async Task<long?> CopiesOfAsync(RpcClient client, FrontDoors.Etcd.Protos.Member member)
+    private static async Task<(long? Copies, string? Loss)> CopiesOfAsync(
+        RpcClient client, FrontDoors.Etcd.Protos.Member member)
     {
         var patience = TimeSpan.FromSeconds(10);
         for (MemberListResponse? fresh = null; ; fresh = await client.CallAsync(Rpcs.MemberList, new MemberListRequest { Linearizable = true }, patience, CancellationToken.None))
         {
             PlacementStatusResponse status = await client.CallAsync(Rpcs.PlacementStatus, new PlacementStatusRequest(), patience, CancellationToken.None);
             var now = status.Members.FirstOrDefault(known => known.Id == member.ID);
-            if (now is { Mode: "leaving" }) { return now.Copies; }
+            if (now is { Mode: "leaving" }) { return (now.Copies, QuorumAdvice.Loss(status)); }
             if (fresh is null) { continue; }
-            if (fresh.Header.MemberId != status.Header.MemberId) { return null; }
+            if (fresh.Header.MemberId != status.Header.MemberId) { return (null, null); }
             throw new CliException(
                 ExitCode.Precondition,
                 now is null

@@ -1,8 +1,10 @@
 using System.Diagnostics;
 using Quorate.Cli;
 using Quorate.Client.Calls;
+using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Kv;
+using Quorate.Recovery;
 
 namespace Quorate.Members;
 
@@ -24,6 +26,7 @@ internal sealed class MemberReplacement(RpcClient client, TextWriter output)
     /// <exception cref="CliException">A step was refused, or its outcome is unknown: asking again is safe.</exception>
     public async Task<ulong> StartAsync(string nameOrId, CancellationToken cancellationToken)
     {
+        await QuorumAdvice.RequireQuorumAsync(client, nameOrId, cancellationToken);
         Member old = await MemberCalls.FindAsync(client, nameOrId, Wait, cancellationToken);
         if (old.IsLearner)
         {
@@ -35,7 +38,22 @@ internal sealed class MemberReplacement(RpcClient client, TextWriter output)
             return old.ID;
         }
 
-        await VerbCalls.CallAsync(client, Rpcs.MemberRemove, new MemberRemoveRequest { ID = old.ID }, Wait, isWrite: true, cancellationToken);
+        try
+        {
+            var remove = new MemberRemoveRequest { ID = old.ID };
+            await VerbCalls.CallAsync(client, Rpcs.MemberRemove, remove, Wait, isWrite: true, cancellationToken);
+        }
+        catch (CliException e) when (e.InnerException?.Message == EtcdErrors.Unhealthy.Message)
+        {
+            // The leader sends this error in place of proposing the removal, so the outcome is known.
+            throw new CliException(
+                ExitCode.Precondition,
+                $"{EtcdErrors.Unhealthy.Message}: a shard would have no quorum without member {nameOrId}. Nothing was "
+                + $"changed. If the member still runs, drain it first: quorate member drain {nameOrId}. "
+                + QuorumAdvice.Remedy,
+                e);
+        }
+
         output.WriteLine($"member {Table.Hex(old.ID)} removed");
         try
         {

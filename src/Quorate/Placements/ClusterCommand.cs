@@ -3,6 +3,7 @@ using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Kv;
+using Quorate.Recovery;
 
 namespace Quorate.Placements;
 
@@ -19,7 +20,9 @@ internal static class ClusterCommand
             "Show the members and any shards that are under-replicated or moving. Exit code 10 if a shard is "
             + "under-replicated or has lost quorum.",
             PlacementTables.WriteStatus,
-            static status => status.UnderReplicated + status.WithoutMajority > 0 ? ExitCode.Unhealthy : ExitCode.Ok),
+            static status => status.UnderReplicated + status.WithoutMajority > 0 || QuorumAdvice.IsMetadataLost(status)
+                ? ExitCode.Unhealthy
+                : ExitCode.Ok),
         Show(
             "plan", "Show the next placement steps and their reasons. This changes nothing.", PlacementTables.WritePlan,
             static _ => ExitCode.Ok),
@@ -32,13 +35,25 @@ internal static class ClusterCommand
         verb.SetAction(async (parsed, cancellationToken) =>
         {
             using RpcClient client = Common.Client(parsed, endpoints);
-            PlacementStatusResponse status = await VerbCalls.CallAsync(
-                client, Rpcs.PlacementStatus, new PlacementStatusRequest(), Common.TimeoutOf(parsed, timeout), isWrite: false, cancellationToken);
+            PlacementStatusResponse status =
+                await AskAsync(client, Common.TimeoutOf(parsed, timeout), cancellationToken);
             TextWriter output = parsed.InvocationConfiguration.Output;
             if (Common.IsJson(parsed, format)) { KvOutput.Json(output, status); }
             else { write(output, status); }
             return (int)codeOf(status);
         });
         return verb;
+    }
+
+    private static async Task<PlacementStatusResponse> AskAsync(RpcClient client, TimeSpan wait, CancellationToken stop)
+    {
+        try
+        {
+            return await VerbCalls.CallAsync(client, Rpcs.PlacementStatus, new(), wait, isWrite: false, stop);
+        }
+        catch (CliException e) when (QuorumAdvice.IsNotHeld(e.Message))
+        {
+            throw new CliException(ExitCode.Unhealthy, $"{QuorumAdvice.NoDefault} {QuorumAdvice.Remedy}", e);
+        }
     }
 }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Quorate.Cli;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Recovery;
 
 namespace Quorate.Placements;
 
@@ -34,7 +35,12 @@ internal static class PlacementTables
         output.WriteLine(
             $"{status.Groups} {(status.Groups == 1 ? "shard" : "shards")}: "
             + $"{(news.Length == 0 ? WhatIsNext(status) : string.Join(", ", news))}");
-        if (status.IsOutage)
+        if (QuorumAdvice.Loss(status) is { } loss)
+        {
+            output.WriteLine(loss);
+            output.WriteLine(QuorumAdvice.Remedy);
+        }
+        else if (status.IsOutage)
         {
             output.WriteLine(
                 "too many members are unreachable at once, so their replicas are not rebuilt elsewhere: restart them, "
@@ -75,7 +81,16 @@ internal static class PlacementTables
     public static void WritePlan(TextWriter output, PlacementStatusResponse status)
     {
         if (WriteLacking(output, status)) { return; }
-        if (status.Next.Count == 0)
+        PlannedStep[] next = [.. status.Next.Where(step => CanBeTaken(status, step))];
+        if (QuorumAdvice.Loss(status) is { } loss)
+        {
+            output.WriteLine($"{loss} No replica can move without a quorum.");
+            output.WriteLine(QuorumAdvice.Remedy);
+            if (next.Length == 0) { return; }
+            output.WriteLine();
+        }
+
+        if (next.Length == 0)
         {
             output.WriteLine(
                 status.Moving > 0
@@ -85,7 +100,7 @@ internal static class PlacementTables
                 : status.UnderReplicated > 0 && !status.IsOutage && status.Members.Any(static member => member is { SilenceMilliseconds: > 0, IsLost: false, Copies: > 0, Mode: "full" })
                     ? "nothing yet: replicas of unreachable members are rebuilt after --replace-after, unless their "
                         + "keyspace is on all members; to rebuild them now, run: quorate member drain NAME"
-                : status.UnderReplicated + status.WithoutMajority > 0
+                : status.UnderReplicated > 0
                     ? "nothing can be done now, although replicas are missing: restart the unreachable members or "
                         + "add new ones; for details, run: quorate cluster status"
                 : "nothing to do: all replicas are in place");
@@ -96,13 +111,21 @@ internal static class PlacementTables
             output,
             [
                 ["KEYSPACE", "SHARD", "STEP", "SIZE", "WHY"],
-                .. status.Next.Select(step => (string[])[step.Keyspace, Number((long)step.Shard), StepOf(status, step), step.Reason == "leader" ? "-" : Table.Size(step.Bytes), WhyOf(status, step)]),
+                .. next.Select(step => (string[])
+                [
+                    step.Keyspace, Number((long)step.Shard), StepOf(status, step),
+                    step.Reason == "leader" ? "-" : Table.Size(step.Bytes), WhyOf(status, step),
+                ]),
             ]);
     }
 
     /// <summary>A member's name, or its id if it has none.</summary>
     public static string NameOf(PlacementStatusResponse status, ulong id) =>
         status.Members.FirstOrDefault(member => member.Id == id) is { Name.Length: > 0 } known ? known.Name : Table.Hex(id);
+
+    private static bool CanBeTaken(PlacementStatusResponse status, PlannedStep step) =>
+        !QuorumAdvice.IsMetadataLost(status)
+        && !status.Notable.Any(group => group.Shard == step.Shard && !group.HasMajority);
 
     // The map is there once all members can read it.
     private static bool WriteLacking(TextWriter output, PlacementStatusResponse status)
@@ -143,9 +166,12 @@ internal static class PlacementTables
             "maintenance" => $"maintenance, {Span(member.ModeMilliseconds)} left",
             _ => member.IsLearner ? "learner" : "",
         };
-        string silence = member.SilenceMilliseconds == 0
-            ? ""
-            : $"{(member.IsLost ? "lost, " : "")}unreachable for {Span(member.SilenceMilliseconds)}";
+        string silence = member.SilenceMilliseconds switch
+        {
+            0 => "",
+            1 => "unreachable", // The server knows only that its connection is broken.
+            long time => $"{(member.IsLost ? "lost, " : "")}unreachable for {Span(time)}",
+        };
         return mode.Length + silence.Length == 0 ? "ok" : string.Join("; ", new[] { silence, mode }.Where(static part => part.Length > 0));
     }
 

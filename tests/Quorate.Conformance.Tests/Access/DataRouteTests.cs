@@ -235,7 +235,9 @@ public sealed partial class DataRouteTests(ProtectedServer server) : IClassFixtu
     private static bool HasSecret(string answer) =>
         answer.Contains(Secret, StringComparison.Ordinal) || answer.Contains(Base64(Secret), StringComparison.Ordinal);
 
-    [GeneratedRegex("user name is empty|permission denied|invalid auth token|keyspace: use its|default keyspace")]
+    [GeneratedRegex(
+        "user name is empty|permission denied|invalid auth token|authentication failed|keyspace: use its"
+        + "|default keyspace")]
     private static partial Regex Refusal();
 
     private async Task<(string Who, string? Token)[]> OutsiderTokensAsync(Protection protection) =>

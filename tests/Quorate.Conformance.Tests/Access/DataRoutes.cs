@@ -94,6 +94,8 @@ internal static class DataRoutes
         ["Placements/Status"] = (Need.ClusterRoot, "{}"),
         ["Placements/SetMode"] = (Need.ClusterRoot, "{}"),
         ["Placements/Move"] = (Need.ClusterRoot, "{}"),
+        ["Recovery/Plan"] = (Need.ClusterRoot, "{}"),
+        ["Recovery/Step"] = (Need.ClusterRoot, "{}"),
         ["Health/Check"] = (Need.Nothing, "{}"),
         ["Health/List"] = (Need.Nothing, "{}"),
         ["Health/Watch"] = (Need.Nothing, "{}"),

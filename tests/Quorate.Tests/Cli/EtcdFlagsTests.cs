@@ -92,7 +92,7 @@ public class EtcdFlagsTests
     [InlineData("flag needs an argument: -name", "--name")]
     [InlineData("'foo' is not a valid flag", "foo")]
     [InlineData("--ca-file is not supported: use --trusted-ca-file", "--ca-file", "x")]
-    [InlineData("--force-new-cluster is not supported", "--force-new-cluster")]
+    [InlineData("--unsafe-no-fsync is not supported", "--unsafe-no-fsync")]
     [InlineData("--feature-gates: unrecognized feature gate: Bogus", "--feature-gates", "Bogus=true")]
     [InlineData("--feature-gates: missing bool value for AllAlpha", "--feature-gates", "AllAlpha")]
     [InlineData("'etcd grpc-proxy' is not supported", "grpc-proxy", "start")]

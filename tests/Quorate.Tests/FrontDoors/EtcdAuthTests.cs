@@ -53,6 +53,8 @@ public class EtcdAuthTests
         ["Placements/Status"] = "denied",
         ["Placements/SetMode"] = "denied",
         ["Placements/Move"] = "denied",
+        ["Recovery/Plan"] = "denied",
+        ["Recovery/Step"] = "denied",
         ["Maintenance/Status"] = "user",
         ["Maintenance/Alarm"] = "user",
         ["Maintenance/Defragment"] = "denied",

@@ -41,6 +41,7 @@ internal sealed class BackupAdmin(ServedKeyspace served)
             groups.IsEmpty ? ReadLevel.Local : ReadLevel.Linearizable,
             call, allowedOnLearner: true, KvNeeds.Root).ConfigureAwait(false);
         if (view is null) { return error; }
+        bool mayBeStale = groups.IsEmpty && _node.StatusOf(_shard) is { Leader.IsNone: true };
         using var sha = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         DumpGroup first = groups.IsEmpty ? default : new(0, groups.Length, groups[0].Slots);
         using (view)
@@ -55,8 +56,12 @@ internal sealed class BackupAdmin(ServedKeyspace served)
         }
 
         if (error is not null) { return error; }
-        var last =
-            new SnapshotResponse { Blob = ByteString.CopyFrom(sha.GetHashAndReset()), Version = SnapshotVersion };
+        var last = new SnapshotResponse
+        {
+            Blob = ByteString.CopyFrom(sha.GetHashAndReset()),
+            Version = SnapshotVersion,
+            MayBeStale = mayBeStale,
+        };
         await stream.WriteAsync(last, call.Stop).ConfigureAwait(false);
         return null;
     }

@@ -48,6 +48,7 @@ internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords recor
         if (await _node.PlacementsAsync().ConfigureAwait(false) is not { } report) { return EtcdResult.Of(response); }
         Dictionary<NodeId, string> names =
             NamesIn(await _node.ReadAsync(_node.ClusterShard, ReadLevel.Local, call.Stop).ConfigureAwait(false));
+        report = PlacementAnswer.WithLinks(report, _node.IsConnectedTo);
         PlacementAnswer.Fill(response, report, node => names.GetValueOrDefault(node, ""), NameOf, MostNotable);
         return EtcdResult.Of(response);
     }

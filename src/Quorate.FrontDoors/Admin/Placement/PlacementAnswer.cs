@@ -12,6 +12,28 @@ internal static class PlacementAnswer
     /// <summary>The words for <see cref="PlacementReason"/>.</summary>
     public static string WordOf(PlacementReason reason) => reason == PlacementReason.FullDisk ? "full-disk" : reason.ToString().ToLowerInvariant();
 
+    /// <summary>
+    /// A member that does not lead learns of another's silence only after several seconds. If the broken connections
+    /// already show that a quorum is lost, this returns the report with those members as silent.
+    /// </summary>
+    /// <param name="report">What is known.</param>
+    /// <param name="isConnected">Whether a member is this one or has a connection to it.</param>
+    public static PlacementReport WithLinks(PlacementReport report, Func<NodeId, bool> isConnected)
+    {
+        PlacementReport linked = report with
+        {
+            Nodes =
+            [
+                .. report.Nodes.Select(member =>
+                    member.IsHeard && !isConnected(member.Node) ? member with { Silence = 1 } : member),
+            ],
+        };
+        int heard = linked.Nodes.Count(member => member.IsHeard && linked.Voters.Contains(member.Node));
+        bool isLost = (linked.Voters.Length > 0 && 2 * heard <= linked.Voters.Length)
+            || linked.Groups().Any(static group => !group.HasMajority);
+        return isLost ? linked.Current() : report;
+    }
+
     /// <summary>Fills a response.</summary>
     /// <param name="response">With its header.</param>
     /// <param name="report">What is known.</param>
@@ -28,7 +50,7 @@ internal static class PlacementAnswer
         response.Groups = groups.Length;
         response.UnderReplicated = groups.Count(static group => group.IsShort);
         response.WithoutMajority = groups.Count(static group => !group.HasMajority);
-        response.Moving = groups.Count(static group => group.IsMoving);
+        response.Moving = groups.Count(static group => group.IsMoving && group.HasMajority);
         response.Notable.AddRange(groups.Where(static group => group.IsShort || !group.HasMajority || group.IsMoving)
             .OrderBy(static group => group.HasMajority).ThenByDescending(static group => group.IsShort).ThenBy(static group => group.Shard.Shard)
             .Take(mostNotable).Select(group => About(group, report, keyspaceName)));

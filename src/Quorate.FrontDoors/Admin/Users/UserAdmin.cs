@@ -38,7 +38,7 @@ internal sealed class UserAdmin(ServedKeyspace served, Passwords passwords, User
                 Enabled = state.IsEnabled,
                 AuthRevision = (ulong)state.Revision,
             });
-        });
+        }, call.Reads is { IsTold: true } ? served.LevelOf(call, isSerializable: false) : null);
 
     public async ValueTask<EtcdResult> UserAdd(AuthUserAddRequest request, EtcdCall call)
     {
@@ -207,10 +207,10 @@ internal sealed class UserAdmin(ServedKeyspace served, Passwords passwords, User
         && ClusterUsers.VerifierOf(view, user, kind.Machine.Id).IsEmpty);
 
     private async ValueTask<EtcdResult> Look(
-        EtcdCall call, KvNeeds needs, Func<IReadView, ResponseHeader, EtcdResult> look)
+        EtcdCall call, KvNeeds needs, Func<IReadView, ResponseHeader, EtcdResult> look, ReadLevel? level = null)
     {
-        (IReadView? view, EtcdError? error) =
-            await served.Read(ReadLevel.Linearizable, call, allowedOnLearner: false, needs).ConfigureAwait(false);
+        (IReadView? view, EtcdError? error) = await served.Read(
+            level ?? ReadLevel.Linearizable, call, allowedOnLearner: false, needs).ConfigureAwait(false);
         if (view is null) { return error!; }
         using (view) { return look(view, served.Header(served.RevisionOf(view))); }
     }

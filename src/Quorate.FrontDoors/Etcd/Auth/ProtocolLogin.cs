@@ -20,6 +20,12 @@ internal static class ProtocolLogin
     public static string? NameOf(string? token) =>
         TryRead(token, out ReadOnlySpan<byte> name, out _) ? Encoding.UTF8.GetString(name) : null;
 
+    /// <summary>The name and the password in a token; null if it is not such a token.</summary>
+    public static (string Name, string Password)? Read(string? token) =>
+        TryRead(token, out ReadOnlySpan<byte> name, out ReadOnlySpan<byte> password)
+            ? (Encoding.UTF8.GetString(name), Encoding.UTF8.GetString(password))
+            : null;
+
     /// <summary>True if a token names an administrator, as of a view.</summary>
     public static bool IsAdministrator(IProtocolUsers users, IReadView view, string? token) =>
         TryRead(token, out ReadOnlySpan<byte> name, out ReadOnlySpan<byte> password)

@@ -1,0 +1,78 @@
+using Quorate.Core;
+using Quorate.FrontDoors.Etcd;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Replication;
+
+namespace Quorate.FrontDoors.Admin;
+
+/// <summary>
+/// Serves recoverypb.Recovery. A member without a replica of the default keyspace forwards these calls like any other,
+/// so the member that serves them has the users. That member asks all the others itself.
+/// </summary>
+/// <param name="served">The keyspace that is called.</param>
+internal sealed class RecoveryAdmin(ServedKeyspace served)
+{
+    private static readonly EtcdError NotSupported = new(GrpcStatus.Unimplemented, "this server cannot recover shards");
+
+    private readonly RecoveryDriver? _driver = RecoveryDriver.Of(served.Node);
+
+    public async ValueTask<EtcdResult> Plan(RecoveryPlanRequest request, EtcdCall call)
+    {
+        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
+        if (_driver is null) { return NotSupported; }
+        RecoveryMembers members = await RecoveryMembers.ReadAsync(served.Node, call.Stop).ConfigureAwait(false);
+        RecoveryPlan plan = await _driver.PlanAsync(call.Stop).ConfigureAwait(false);
+        if (plan.Objection is { } objection) { return Refusal(members, objection); }
+        return EtcdResult.Of(new RecoveryPlanResponse
+        {
+            Header = served.ClusterHeader(),
+            Survivors = { plan.Survivors.Select(members.Describe) },
+            GivenUp = { plan.GivenUp.Select(members.Describe) },
+            Shards = { plan.Shards.Select(Describe) },
+            HealthyShards = plan.HealthyShards,
+            IsDone = plan.IsDone,
+            IsBegun = _driver.IsBegun(plan),
+        });
+    }
+
+    public async ValueTask<EtcdResult> Step(RecoveryStepRequest request, EtcdCall call)
+    {
+        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
+        if (_driver is null) { return NotSupported; }
+        RecoveryMembers members = await RecoveryMembers.ReadAsync(served.Node, call.Stop).ConfigureAwait(false);
+        if (!request.Survivors.Contains(served.Node.Node.Value))
+        {
+            return Refusal(members, $"{served.Node.Node} answers, but the plan does not list it as a survivor");
+        }
+
+        var confirmed = new RecoveryRequest([.. request.GivenUp.Select(static id => new NodeId(id))])
+        {
+            StartsEmpty = request.StartEmpty,
+        };
+        RecoveryProgress progress = await _driver.StepAsync(
+            request.Survivors.Select(static id => new NodeId(id)), confirmed, call.Stop).ConfigureAwait(false);
+        if (progress.Objection is { } objection) { return Refusal(members, objection); }
+        return EtcdResult.Of(new RecoveryStepResponse
+        {
+            Header = served.ClusterHeader(),
+            IsDone = progress.Waiting is null,
+            Waiting = members.WithNames(progress.Waiting ?? ""),
+        });
+    }
+
+    private static EtcdError Refusal(RecoveryMembers members, string objection) =>
+        new(GrpcStatus.FailedPrecondition, members.WithNames(objection));
+
+    private static RecoveryShard Describe(ShardRecovery shard) => new()
+    {
+        Keyspace = shard.Keyspace,
+        Shard = shard.Shard.Value,
+        Source = shard.Source.Value,
+        Voters = shard.Voters,
+        SurvivingVoters = shard.SurvivingVoters,
+        LastIndex = shard.LastIndex.Value,
+        LastWriteUnixMilliseconds = shard.LastWriteUnixMilliseconds,
+        Revision = shard.Revision,
+        MayLoseWrites = shard.MayLoseWrites,
+    };
+}

@@ -1,0 +1,129 @@
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json.Nodes;
+using Quorate.Cli;
+using Quorate.FrontDoors.Etcd.Protos;
+
+namespace Quorate.Recovery;
+
+/// <summary>A recovery plan as the operator reads and confirms it.</summary>
+/// <param name="Plan">The server's plan.</param>
+/// <param name="StartsEmpty">Shards without any replica are to start again, empty.</param>
+internal sealed record PrintedPlan(RecoveryPlanResponse Plan, bool StartsEmpty)
+{
+    /// <summary>The shards of which no replica survives.</summary>
+    public RecoveryShard[] Lost { get; } = [.. Plan.Shards.Where(static shard => shard.Source == 0)];
+
+    /// <summary>True if confirming the plan would change something.</summary>
+    public bool HasWork => !Plan.IsDone || Empties;
+
+    /// <summary>True if the plan only finishes what the operator has confirmed before.</summary>
+    public bool IsContinuation => Plan.IsBegun && !Empties;
+
+    /// <summary>A checksum of everything that the plan decides, so that it confirms no other plan.</summary>
+    public string Code
+    {
+        get
+        {
+            IEnumerable<string> decisions =
+            [
+                $"{Plan.Header.ClusterId:x} {Empties}",
+                .. Plan.GivenUp.Select(static member => Table.Hex(member.Id)).Order(StringComparer.Ordinal),
+                .. Plan.Shards.Select(static shard => $"{shard.Shard:x} {shard.Source:x} {shard.LastIndex:x}"),
+            ];
+            return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', decisions))), 0, 4);
+        }
+    }
+
+    private bool Empties => StartsEmpty && Lost.Length > 0;
+
+    /// <summary>The names of members, in order.</summary>
+    public static string Names(IEnumerable<RecoveryMember> members) =>
+        TerminalText.Clean(string.Join(", ", members.Select(static one => one.Name).Order(StringComparer.Ordinal)));
+
+    /// <summary>Writes the plan for people.</summary>
+    public void Write(TextWriter output)
+    {
+        output.WriteLine($"Surviving members: {Names(Plan.Survivors)}");
+        if (Plan.GivenUp.Count > 0)
+        {
+            output.WriteLine($"Members {(Plan.IsBegun ? "already given up" : "to give up")}: {Names(Plan.GivenUp)}");
+        }
+
+        if (Plan.Shards.Count > 0)
+        {
+            output.WriteLine();
+            Table.Write(
+                output,
+                [["KEYSPACE", "SHARD", "REPLICAS LEFT", "RECOVER FROM", "WHAT MAY BE LOST"], .. Plan.Shards.Select(Row)]);
+        }
+
+        output.WriteLine();
+        if (Plan.HealthyShards > 0) { output.WriteLine($"Shards with a quorum keep their data: {Plan.HealthyShards}"); }
+        if (Lost.Length > 0)
+        {
+            output.WriteLine(StartsEmpty
+                ? "Shards without a replica start again empty, also without the users that they held."
+                : "Shards without a replica stay unavailable. Delete their keyspaces and restore them from a backup, "
+                    + "or add --start-empty.");
+        }
+
+        if (Plan.GivenUp.Count > 0 && !Plan.IsBegun)
+        {
+            output.WriteLine("A member that is given up can never rejoin with its data. This cannot be undone.");
+        }
+    }
+
+    /// <summary>The plan for scripts.</summary>
+    /// <param name="state">What became of it: healthy, planned or recovered.</param>
+    public JsonObject ToJson(string state) => new()
+    {
+        ["state"] = state,
+        ["code"] = HasWork ? Code : null,
+        ["clusterId"] = Table.Hex(Plan.Header.ClusterId),
+        ["survivors"] = ToJson(Plan.Survivors),
+        ["givenUp"] = ToJson(Plan.GivenUp),
+        ["startEmpty"] = Empties,
+        ["healthyShards"] = Plan.HealthyShards,
+        ["shards"] = new JsonArray([.. Plan.Shards.Select(shard => new JsonObject
+        {
+            ["keyspace"] = shard.Keyspace.Length > 0 ? shard.Keyspace : null,
+            ["shard"] = shard.Shard,
+            ["replicas"] = shard.Voters,
+            ["survivingReplicas"] = shard.SurvivingVoters,
+            ["source"] = shard.Source != 0 ? NameOf(shard.Source) : null,
+            ["lastIndex"] = shard.LastIndex,
+            ["lastWrite"] = TimeOf(shard),
+            ["revision"] = shard.Revision != 0 ? shard.Revision : null,
+            ["mayLoseWrites"] = shard.MayLoseWrites || shard.Source == 0,
+        })]),
+    };
+
+    private static JsonArray ToJson(IEnumerable<RecoveryMember> members) => new(
+    [
+        .. members.OrderBy(static member => member.Name, StringComparer.Ordinal)
+            .Select(static member => new JsonObject { ["id"] = Table.Hex(member.Id), ["name"] = member.Name }),
+    ]);
+
+    private static string? TimeOf(RecoveryShard shard) => shard.LastWriteUnixMilliseconds == 0
+        ? null
+        : DateTimeOffset.FromUnixTimeMilliseconds(shard.LastWriteUnixMilliseconds)
+            .ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
+
+    private static string LossOf(RecoveryShard shard)
+    {
+        if (shard.Source == 0) { return "all its data"; }
+        if (!shard.MayLoseWrites) { return "nothing"; }
+        string after = TimeOf(shard) ?? $"log index {shard.LastIndex}";
+        return $"writes after {after}{(shard.Revision != 0 ? $" (revision {shard.Revision})" : "")}";
+    }
+
+    private string NameOf(ulong id) => Names(Plan.Survivors.Where(member => member.Id == id));
+
+    private string[] Row(RecoveryShard shard) =>
+    [
+        shard.Keyspace.Length > 0 ? shard.Keyspace : "(metadata)", shard.Keyspace.Length > 0 ? $"{shard.Shard}" : "-",
+        $"{shard.SurvivingVoters} of {shard.Voters}", shard.Source != 0 ? NameOf(shard.Source) : "-", LossOf(shard),
+    ];
+}

@@ -1,0 +1,91 @@
+using Quorate.Cli;
+using Quorate.Client.Calls;
+using Quorate.FrontDoors.Etcd;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.StateMachines.Cluster;
+
+namespace Quorate.Recovery;
+
+/// <summary>What commands tell the operator about a lost quorum.</summary>
+internal static class QuorumAdvice
+{
+    /// <summary>What the operator can do.</summary>
+    public const string Remedy =
+        "Start the unreachable members. If they are lost for good, run 'quorate recover', which first prints a plan.";
+
+    /// <summary>The finding when no member serves the keyspace that administers the cluster.</summary>
+    public const string NoDefault = "No reachable member holds a replica of the keyspace default.";
+
+    private const int MaxNamed = 5;
+
+    private static readonly TimeSpan Wait = TimeSpan.FromSeconds(5);
+
+    /// <summary>True if half or more of the members that vote on the cluster's metadata are unreachable.</summary>
+    public static bool IsMetadataLost(PlacementStatusResponse status) => status.Voters.Count > 0
+        && 2 * status.Members.Count(member => member.SilenceMilliseconds == 0 && status.Voters.Contains(member.Id))
+            <= status.Voters.Count;
+
+    /// <summary>A sentence that names what has no quorum; null if everything has one.</summary>
+    public static string? Loss(PlacementStatusResponse status)
+    {
+        string[] keyspaces = [.. Lost(status).Select(static shard => shard.Keyspace).Distinct()];
+        bool hasMore = keyspaces.Length > MaxNamed || status.WithoutMajority > Lost(status).Count();
+        string names = string.Join(", ", keyspaces.Take(MaxNamed)) + (hasMore ? " and others" : "");
+        string shards = $"{status.WithoutMajority} {(status.WithoutMajority == 1 ? "shard" : "shards")} ({names})";
+        return (IsMetadataLost(status), status.WithoutMajority > 0) switch
+        {
+            (true, true) => $"There is no quorum for the cluster's metadata and for {shards}.",
+            (true, false) => "There is no quorum for the cluster's metadata, so members and keyspaces cannot change.",
+            (false, true) => $"There is no quorum for {shards}.",
+            _ => null,
+        };
+    }
+
+    /// <summary>Asks the cluster what has no quorum; null if everything has one or the cluster does not say.</summary>
+    public static Task<string?> FindLossAsync(RpcClient client, CancellationToken stop) =>
+        FindLossAsync(client, static _ => true, stop);
+
+    /// <summary>Refuses to drain or replace a member if a lost quorum would keep that from ending.</summary>
+    /// <param name="client">The cluster.</param>
+    /// <param name="nameOrId">The member; null if the shards that it holds do not matter.</param>
+    /// <param name="stop">Gives up.</param>
+    /// <exception cref="CliException">The change cannot be made.</exception>
+    public static async Task RequireQuorumAsync(RpcClient client, string? nameOrId, CancellationToken stop)
+    {
+        if (await FindLossAsync(client, IsInTheWay, stop) is { } loss)
+        {
+            throw new CliException(ExitCode.Precondition, $"{loss} Nothing was changed. {Remedy}");
+        }
+
+        bool IsInTheWay(PlacementStatusResponse status)
+        {
+            IEnumerable<ulong> named = status.Members
+                .Where(member => member.Name == nameOrId || Table.Hex(member.Id) == nameOrId)
+                .Select(static member => member.Id);
+            return IsMetadataLost(status) || Lost(status).Any(
+                shard => shard.Keyspace == KeyspaceRules.DefaultName || shard.Members.Intersect(named).Any());
+        }
+    }
+
+    /// <summary>True if a call failed because no member that could be reached holds its keyspace.</summary>
+    public static bool IsNotHeld(string failure) =>
+        failure.Contains(EtcdErrors.KeyspaceNotHere.Message, StringComparison.Ordinal);
+
+    private static IEnumerable<GroupPlacement> Lost(PlacementStatusResponse status) =>
+        status.Notable.Where(static shard => !shard.HasMajority);
+
+    private static async Task<string?> FindLossAsync(
+        RpcClient client, Func<PlacementStatusResponse, bool> matters, CancellationToken stop)
+    {
+        try
+        {
+            PlacementStatusResponse status = await client.CallAsync(Rpcs.PlacementStatus, new(), Wait, stop);
+            return matters(status) ? Loss(status) : null;
+        }
+        catch (RpcFailure e)
+        {
+            // The caller's own request reports any other failure.
+            return IsNotHeld(e.Message) ? NoDefault : null;
+        }
+    }
+}

@@ -1,0 +1,196 @@
+using System.CommandLine;
+using System.Diagnostics;
+using Quorate.Cli;
+using Quorate.Client.Calls;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Kv;
+
+namespace Quorate.Recovery;
+
+/// <summary><c>quorate recover</c>.</summary>
+internal sealed class RecoverCommand
+{
+    private const string RunAgain = "To finish the recovery, run the same command again.";
+
+    private static readonly TimeSpan CallTime = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan BetweenSteps = TimeSpan.FromMilliseconds(200);
+
+    private readonly Option<bool> _dryRun = new("--dry-run")
+    {
+        Description = "Print the plan and its confirmation code, and change nothing.",
+    };
+
+    private readonly Option<string?> _confirm = new("--confirm")
+    {
+        Description = "Carry out the plan without a prompt. The code is printed with the plan, and confirms no other.",
+        HelpName = "code",
+    };
+
+    private readonly Option<bool> _startEmpty = new("--start-empty")
+    {
+        Description = "Let shards of which no replica survives start again without their data.",
+    };
+
+    private readonly EndpointsOption _endpoints = Common.ClusterEndpoints();
+    private readonly Option<double> _timeout = Common.Timeout(600, "until the shards serve again");
+    private readonly Option<string> _format = Common.Format();
+
+    /// <summary>Creates the verb.</summary>
+    public static Command Create()
+    {
+        var command = new RecoverCommand();
+        var verb = new Verb(
+            "recover",
+            "Recover shards that have lost their quorum for good. The command gives up the members that do not answer, "
+            + "and continues each shard from its best surviving replica. It first prints a plan with what may be lost, "
+            + "and acts only when you confirm it. Any surviving member can be the endpoint. If the command is "
+            + "interrupted, run it again. Exit code 3 if it refuses or is not confirmed, 10 if a shard stays "
+            + "unavailable.",
+            "quorate recover", "quorate recover --user root --dry-run", "quorate recover --confirm 5c1e07aa")
+        {
+            command._dryRun, command._confirm, command._startEmpty, command._endpoints, command._timeout,
+            command._format,
+        };
+        verb.SetAction(async (parsed, stop) => (int)await command.RunAsync(parsed, stop));
+        return verb;
+    }
+
+    private static async Task<RecoveryPlanResponse> PlanAsync(RpcClient client, CancellationToken stop)
+    {
+        try
+        {
+            return await VerbCalls.CallAsync(client, Rpcs.RecoveryPlan, new(), CallTime, isWrite: false, stop);
+        }
+        catch (CliException e) when (QuorumAdvice.IsNotHeld(e.Message))
+        {
+            throw new CliException(
+                ExitCode.Precondition,
+                $"{QuorumAdvice.NoDefault} That keyspace has the users, so no member can check who you are. Start a "
+                + "member that holds it. If all of them are lost for good, restart one surviving member with "
+                + "--force-new-cluster. Nothing was changed.",
+                e);
+        }
+        catch (CliException e) when (e.InnerException is RpcFailure { Kind: FailureKind.BadToken })
+        {
+            throw new CliException(e.Code, $"{e.Message}; log in with --user root. Nothing was changed.", e);
+        }
+    }
+
+    private static void RequireConfirmation(PrintedPlan plan, string? code, TextWriter error)
+    {
+        if (code == plan.Code || (code is not null && plan.IsContinuation)) { return; }
+        if (code is not null)
+        {
+            throw new CliException(
+                ExitCode.Precondition,
+                $"The code {TerminalText.Clean(code)} does not confirm this plan. Nothing was changed. Read the plan "
+                + $"again; to carry it out, use --confirm {plan.Code}");
+        }
+
+        if (Console.IsInputRedirected)
+        {
+            throw new CliException(
+                ExitCode.Precondition, $"Nothing was changed. To carry out this plan, add --confirm {plan.Code}");
+        }
+
+        error.Write("Type 'yes' to carry out this plan: ");
+        if (Console.ReadLine()?.Trim() != "yes") { throw new CliException(ExitCode.Precondition, "Nothing was changed."); }
+    }
+
+    private static async Task CarryOutAsync(
+        RpcClient client, PrintedPlan plan, TimeSpan timeout, TextWriter progress, CancellationToken stop)
+    {
+        var request = new RecoveryStepRequest
+        {
+            Survivors = { plan.Plan.Survivors.Select(static member => member.Id) },
+            GivenUp = { plan.Plan.GivenUp.Select(static member => member.Id) },
+            StartEmpty = plan.StartsEmpty,
+        };
+        string told = "";
+        for (long start = Stopwatch.GetTimestamp(); ; await Task.Delay(BetweenSteps, stop))
+        {
+            string waiting;
+            try
+            {
+                RecoveryStepResponse step = await client.CallAsync(Rpcs.RecoveryStep, request, CallTime, stop);
+                if (step.IsDone) { return; }
+                waiting = step.Waiting;
+            }
+            catch (RpcFailure e) when (e.Kind is FailureKind.NotSent or FailureKind.NotNow or FailureKind.Unknown)
+            {
+                waiting = $"an endpoint answers ({e.Message})";
+            }
+            catch (RpcFailure e)
+            {
+                throw new CliException(
+                    ExitCode.Failed, $"The recovery stopped: {e.Message}. Run 'quorate recover' for a new plan.", e);
+            }
+
+            if (waiting != told) { progress.WriteLine($"waiting until {TerminalText.Clean(waiting)}"); }
+            told = waiting;
+            if (Stopwatch.GetElapsedTime(start) > timeout)
+            {
+                throw new CliException(ExitCode.OutcomeUnknown, $"The recovery has not finished in time. {RunAgain}");
+            }
+        }
+    }
+
+    private async Task<ExitCode> RunAsync(ParseResult parsed, CancellationToken stop)
+    {
+        (bool isDryRun, string? code) = (parsed.GetValue(_dryRun), parsed.GetValue(_confirm));
+        if (isDryRun && code is not null)
+        {
+            throw new CliException(ExitCode.Usage, "Give either --dry-run or --confirm. Nothing was changed.");
+        }
+
+        (TextWriter output, TextWriter error) =
+            (parsed.InvocationConfiguration.Output, parsed.InvocationConfiguration.Error);
+        bool isJson = Common.IsJson(parsed, _format);
+        TextWriter text = isJson ? error : output;
+        TimeSpan timeout = Common.TimeoutOf(parsed, _timeout);
+        using RpcClient client = Common.Client(parsed, _endpoints);
+        var plan = new PrintedPlan(await PlanAsync(client, stop), parsed.GetValue(_startEmpty));
+        if (!plan.HasWork && plan.Lost.Length == 0)
+        {
+            output.WriteLine(
+                isJson ? plan.ToJson("healthy").ToJsonString() : "Every shard has a quorum. There is nothing to recover.");
+            return ExitCode.Ok;
+        }
+
+        await RequireSilenceAsync();
+        plan.Write(text);
+        if (isDryRun || !plan.HasWork)
+        {
+            if (plan.HasWork) { text.WriteLine($"To carry out this plan, use --confirm {plan.Code}"); }
+            if (isJson) { output.WriteLine(plan.ToJson("planned").ToJsonString()); }
+            return isDryRun ? ExitCode.Ok : ExitCode.Unhealthy;
+        }
+
+        RequireConfirmation(plan, code, error);
+        if (code is null)
+        {
+            // The operator may have taken minutes to answer.
+            var now = new PrintedPlan(await PlanAsync(client, stop), plan.StartsEmpty);
+            if (now.Code != plan.Code)
+            {
+                throw new CliException(
+                    ExitCode.Precondition, "The plan has changed meanwhile. Nothing was changed. Run the command again.");
+            }
+
+            await RequireSilenceAsync();
+        }
+
+        await CarryOutAsync(client, plan, timeout, error, stop);
+        int unavailable = plan.StartsEmpty ? 0 : plan.Lost.Length;
+        text.WriteLine(unavailable == 0
+            ? "The recovery is complete, and all shards serve again. Add members to restore fault tolerance."
+            : $"The recovery is complete, but shards without a replica stay unavailable: {unavailable}");
+        if (isJson) { output.WriteLine(plan.ToJson("recovered").ToJsonString()); }
+        return unavailable == 0 ? ExitCode.Ok : ExitCode.Unhealthy;
+
+        Task RequireSilenceAsync() => plan.Plan.IsBegun
+            ? Task.CompletedTask
+            : LiveMembers.RequireSilenceAsync(
+                plan.Plan, Common.EndpointUris(parsed, _endpoints), _endpoints.Access(parsed), stop);
+    }
+}
