@@ -27,12 +27,13 @@ internal static class DumpDownload
     /// <param name="name">The file.</param>
     /// <param name="since">0: everything. Else the changes after this revision.</param>
     /// <param name="stop">Gives up; what came is left as the part.</param>
+    /// <param name="onStale">Is called if the server had no quorum, so that the dump may lack recent writes.</param>
     /// <returns>What the dump says of itself.</returns>
     /// <exception cref="RpcFailure">The server refused, or broke off.</exception>
     /// <exception cref="CorruptFileException">What came is not what was sent.</exception>
     /// <exception cref="DiskException">The disk refused.</exception>
     public static async Task<DumpHeader> FetchAsync(
-        RpcClient client, RealFileSystem files, string name, long since, CancellationToken stop)
+        RpcClient client, RealFileSystem files, string name, long since, CancellationToken stop, Action? onStale = null)
     {
         string part = PartOf(name);
         Invariant.Holds(!files.Exists(name), $"{name} exists");
@@ -41,7 +42,7 @@ internal static class DumpDownload
             if (files.Exists(part)) { files.Delete(part); }
             try
             {
-                await ReceiveAsync(client, endpoint, files, part, since, stop);
+                if (await ReceiveAsync(client, endpoint, files, part, since, stop)) { onStale?.Invoke(); }
                 break;
             }
             catch (RpcFailure e) when (endpoint + 1 < client.Endpoints && e.Status == StatusCode.Unavailable)
@@ -53,7 +54,8 @@ internal static class DumpDownload
         return DumpFile.Verify(Path.Combine(files.Root, part)).Header;
     }
 
-    private static async Task ReceiveAsync(
+    // Returns true if the dump may be stale.
+    private static async Task<bool> ReceiveAsync(
         RpcClient client, int endpoint, RealFileSystem files, string part, long since, CancellationToken stop)
     {
         using IFile file = files.Open(part, OpenMode.Create);
@@ -65,13 +67,16 @@ internal static class DumpDownload
         await stream.WriteAsync(new SnapshotRequest { SinceRevision = since });
         await stream.CompleteAsync();
         long bytes = 0;
+        bool mayBeStale = false;
         while (await stream.ReadAsync() is { } response)
         {
             ByteString blob = response.Blob;
             file.Write(bytes, blob.Span);
             bytes += blob.Length;
+            mayBeStale |= response.MayBeStale;
         }
 
         file.Sync();
+        return mayBeStale;
     }
 }

@@ -44,10 +44,13 @@ internal static class SnapshotCommand
             var files = new RealFileSystem(Path.GetDirectoryName(full)!);
             string name = Path.GetFileName(full);
             DumpHeader header =
-                await Calls.RunAsync(() => DumpDownload.FetchAsync(client, files, name, since: 0, stop));
+                await Calls.RunAsync(() => DumpDownload.FetchAsync(client, files, name, since: 0, stop, WarnOfStaleness));
             DumpDownload.Keep(files, name);
             parsed.InvocationConfiguration.Output.WriteLine($"Snapshot of revision {header.Revision} saved at {parsed.GetValue(path)}");
             return (int)ExitCode.Ok;
+
+            void WarnOfStaleness() => parsed.InvocationConfiguration.Error.WriteLine(
+                "warning: the member has no quorum, so the snapshot may lack acknowledged writes");
         });
         return verb;
     }

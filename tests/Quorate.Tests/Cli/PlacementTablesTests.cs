@@ -61,6 +61,27 @@ public sealed class PlacementTablesTests
         Assert.StartsWith(told, text.ToString(), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void A_plan_has_no_steps_for_a_shard_without_a_quorum()
+    {
+        PlacementStatusResponse status = StatusOf(members: 3, voters: 3);
+        status.WithoutMajority = 1;
+        status.Notable.Add(new GroupPlacement { Keyspace = "lone", Shard = 2 });
+        status.Next.Add(new PlannedStep { Keyspace = "lone", Shard = 2, Reason = "leave", From = 1, To = 2 });
+        status.Next.Add(new PlannedStep { Keyspace = "other", Shard = 3, Reason = "leave", From = 1, To = 2 });
+        Assert.Matches(@"^There is no quorum for 1 shard \(lone\).*\n.*quorate recover.*\n\nKEY.*\nother .*\n$", Plan());
+
+        status.Members[0].SilenceMilliseconds = status.Members[1].SilenceMilliseconds = 1;
+        Assert.Matches("^There is no quorum for the cluster's metadata and .*\n.*quorate recover.*\n$", Plan());
+
+        string Plan()
+        {
+            using var text = new StringWriter { NewLine = "\n" };
+            PlacementTables.WritePlan(text, status);
+            return text.ToString();
+        }
+    }
+
     // Goal: beyond seven members a keyspace that is on all of them is warned of; not one whose first group alone is. Method: a letter is the keyspace of a shard; only the last shard may have a number of copies.
     [Theory]
     [InlineData(7, "ab", 0, null)]

@@ -1,0 +1,156 @@
+using System.Text.Json.Nodes;
+using Quorate.Cli;
+using Quorate.Client.Calls;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Recovery;
+using Quorate.Settings;
+using Xunit;
+
+namespace Quorate.Tests.Cli;
+
+/// <summary><c>quorate recover</c> and <c>--force-new-cluster</c> against whole servers.</summary>
+[Trait("Category", "Long")]
+public sealed class RecoverTests : IAsyncDisposable
+{
+    private static readonly string[] Names = ["a", "b", "c"];
+    private static readonly (SettingKey, string) Force = (SettingKeys.ForceNewCluster, "true");
+
+    private readonly HostedServers _servers = new();
+    private readonly Dictionary<string, HostedServer> _running = [];
+
+    public ValueTask DisposeAsync() => _servers.DisposeAsync();
+
+    [Fact]
+    public async Task A_restarted_survivor_recovers_only_the_confirmed_plan_and_old_members_stay_refused()
+    {
+        await StartAsync(Names);
+        await RunAsync("a", "kv put key kept");
+        await RunAsync("a", "user add root:pw");
+        await RunAsync("a", "user grant-role root root");
+        await RunAsync("a", "auth enable");
+        Assert.Contains("nothing to recover", await RunAsync("a", "recover --user root:pw"), StringComparison.Ordinal);
+        await AssertLiveMemberIsNotGivenUpAsync();
+
+        await StopAsync(Names);
+        Start("a");
+        string code = "";
+        await Eventually.HoldsAsync(async () =>
+        {
+            string json = (await RunAsync("a", "recover --dry-run -f json --user root:pw")).Split('\n')[0];
+            JsonNode plan = JsonNode.Parse(json)!;
+            Assert.Equal(["b", "c"], plan["givenUp"]!.AsArray().Select(static member => (string)member!["name"]!));
+            code = (string)plan["code"]!;
+        });
+        await RunAsync("a", $"recover --confirm {code}", ExitCode.Usage);
+        await RunAsync("a", "recover --confirm 00000000 --user root:pw", ExitCode.Precondition);
+        foreach (string change in (string[])["drain", "replace"])
+        {
+            string refusal = await RunAsync("a", $"member {change} b --user root:pw", ExitCode.Precondition);
+            Assert.Contains("quorate recover", refusal, StringComparison.Ordinal);
+        }
+
+        // The timeout interrupts the first run after one step.
+        await RunAsync("a", $"recover --confirm {code} --user root:pw --timeout 0.000001", ExitCode.OutcomeUnknown);
+        await RunAsync("a", $"recover --confirm {code} --user root:pw");
+        Assert.Equal("key\nkept\n", await RunAsync("a", "kv get key --user root:pw"));
+
+        // b hears it at its start. c runs first, and hears it when a is back.
+        await Start("b").RefusedAsync("was given up");
+        await StopAsync("a");
+        await Start("b").RefusedAsync("was given up");
+        HostedServer c = Start("c");
+        await Eventually.TrueAsync(() => c.Node is not null);
+        await StartAsync("a");
+        await c.RefusedAsync("was given up");
+    }
+
+    [Fact]
+    public async Task A_member_without_default_serves_the_command_and_a_shard_without_replicas_can_start_empty()
+    {
+        await StartAsync(Names);
+        await RunAsync("a", "keyspace update default --replicas 1");
+        await RunAsync("a", "keyspace create one --replicas 1");
+        await RunAsync("a", "keyspace create two --replicas 1");
+        string holder = "", lost = "", keyspace = "";
+        await Eventually.HoldsAsync(async () =>
+        {
+            Assert.StartsWith("nothing to do", await RunAsync("a", "cluster plan"), StringComparison.Ordinal);
+            string[][] rows = [.. (await RunAsync("a", "shard list")).Split('\n')[1..^1]
+                .Select(static row => row.Split(' ', StringSplitOptions.RemoveEmptyEntries))];
+            Assert.Equal(Names, rows.Select(static row => row[^1]).Order(StringComparer.Ordinal));
+            (holder, lost, keyspace) = (rows[0][^1], rows[1][^1], rows[1][1]);
+        });
+        string other = Names.Except([holder, lost]).Single();
+        await RunAsync(other, $"kv put key gone --keyspace {keyspace}");
+        await StopAsync(lost);
+        await Eventually.HoldsAsync(async () => Assert.Contains(
+            $"no quorum for 1 shard ({keyspace})", await RunAsync(other, "cluster plan"), StringComparison.Ordinal));
+
+        await RunAsync(other, $"recover --confirm {await CodeAsync(other, "")}", ExitCode.Unhealthy);
+        await RunAsync(other, "recover --start-empty --confirm 00000000", ExitCode.Precondition);
+        await RunAsync(other, $"recover --start-empty --confirm {await CodeAsync(other, " --start-empty")}");
+        await Eventually.HoldsAsync(() => RunAsync(other, $"kv get key --keyspace {keyspace}", ExitCode.Precondition));
+        await RunAsync(other, $"kv put key new --keyspace {keyspace}");
+    }
+
+    [Fact]
+    public async Task Force_new_cluster_takes_effect_once()
+    {
+        await StartAsync(Names);
+        await RunAsync("a", "kv put key kept");
+        await StopAsync(Names);
+        HostedServer a = await Start("a", Force).ReadyAsync();
+        await Eventually.TrueAsync(() => File.Exists(Path.Combine(_servers.DirectoryOf("a"), "forced")));
+        Assert.Contains("new-cluster-forced", a.Log, StringComparison.Ordinal);
+        Assert.Equal("key\nkept\n", await RunAsync("a", "kv get key"));
+
+        // The setting stays while the cluster grows, and a starts before the new member.
+        (SettingKey, string) join = (SettingKeys.Join, _servers.ClientUrl("a"));
+        _running["d"] = await _servers.Start("d", Force, join).ReadyAsync();
+        await StopAsync("d", "a");
+        a = Start("a", Force);
+        await Eventually.TrueAsync(() => a.Log.Contains("no-leader", StringComparison.Ordinal));
+        HostedServer d = await _servers.Start("d", Force).ReadyAsync();
+        Assert.All([a, d], static server => Assert.Contains("already set", server.Log, StringComparison.Ordinal));
+        Assert.Empty(a.Node!.GivenUpMembers.Intersect([d.Node!.Node]));
+    }
+
+    // A partition is simulated by a plan that gives up a member which runs.
+    private async Task AssertLiveMemberIsNotGivenUpAsync()
+    {
+        using RpcClient client = _servers.Client("a");
+        MemberListResponse list = await client.CallAsync(Rpcs.MemberList, new(), Eventually.Deadline);
+        Member b = list.Members.Single(static member => member.Name == "b");
+        var plan = new RecoveryPlanResponse
+        {
+            Header = list.Header,
+            GivenUp = { new RecoveryMember { Id = b.ID, Name = b.Name, ClientUrls = { b.ClientURLs } } },
+        };
+        CliException refusal = await Assert.ThrowsAsync<CliException>(
+            () => LiveMembers.RequireSilenceAsync(plan, [], new(null, null, null), default));
+        Assert.StartsWith("Member b still answers", refusal.Message, StringComparison.Ordinal);
+    }
+
+    private async Task<string> CodeAsync(string place, string options) =>
+        (await RunAsync(place, $"recover --dry-run{options}")).TrimEnd()[^8..];
+
+    private HostedServer Start(string name, params (SettingKey, string)[] more) =>
+        _running[name] = _servers.Start(name, [_servers.Founders(Names), .. more]);
+
+    private Task<HostedServer[]> StartAsync(params string[] names) =>
+        Task.WhenAll(names.Select(name => Start(name).ReadyAsync()));
+
+    private Task StopAsync(params string[] names) => Task.WhenAll(names.Select(name => _running[name].StopAsync()));
+
+    // Returns the standard output, and then the standard error.
+    private async Task<string> RunAsync(string place, string line, ExitCode expected = ExitCode.Ok)
+    {
+        using var output = new StringWriter { NewLine = "\n" };
+        using var error = new StringWriter();
+        string[] timeout = line.Contains("--timeout", StringComparison.Ordinal) ? [] : ["--timeout", "1m"];
+        string[] args = [.. line.Split(' '), "--endpoints", _servers.ClientUrl(place), .. timeout];
+        int code = await CommandLine.RunAsync(args, output, error);
+        Assert.True(code == (int)expected, $"'{line}' returned {code}: {output}{error}\n{_running[place].Log}");
+        return $"{output}{error}";
+    }
+}
