@@ -44,14 +44,15 @@ public sealed partial class DisasterRecoveryTests : IDisposable
         Write("backed-up");
         Follow("Prepare");
 
-        Run("quorate keyspace delete orders").Succeeded();
+        Run("quorate keyspace delete orders --yes --timeout 60").Succeeded();
         Follow("Restore a deleted keyspace");
         AssertData("backed-up");
 
         Write("later");
         AssertData("backed-up", "later"); // These reads also prove that member a has the writes.
         Destroy("b", "c");
-        Eventually.True(() => Run("quorate status --timeout 1").Error.Contains("quorate recover", StringComparison.Ordinal));
+        Eventually.True(
+            () => Run("quorate status --timeout 1").Error.Contains("quorate recover", StringComparison.Ordinal));
         Follow("Find out what is affected");
         Follow("Authentication without a quorum");
         Assert.Contains("user name is empty", Run("QUORATE_USER= quorate recover").Error, StringComparison.Ordinal);

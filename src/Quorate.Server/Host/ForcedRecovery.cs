@@ -100,7 +100,8 @@ internal sealed class ForcedRecovery(ServerSettings settings, NodeRuntime node, 
 
     private void Say(string message)
     {
-        if (message != _said) { log.Write(LogSeverity.Warning, "forcing-new-cluster", new LogField("message", message)); }
+        if (message == _said) { return; }
+        log.Write(LogSeverity.Warning, "forcing-new-cluster", new LogField("message", message));
         _said = message;
     }
 }

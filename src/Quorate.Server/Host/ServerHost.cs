@@ -233,7 +233,8 @@ internal static class ServerHost
                 "systemd-watchdog",
                 () => Watchdog.KeepAsync(manager, patience, () => node.DetailsAsync([], entries: 0), ended.Token),
                 ended.Token);
-            Task first = await Task.WhenAny(node.Fatal, stopping.Task, table.Removed, misplaced.Task, doubt, node.GivenUp);
+            Task first =
+                await Task.WhenAny(node.Fatal, stopping.Task, table.Removed, misplaced.Task, doubt, node.GivenUp);
             await ready.CancelAsync();
             await Task.WhenAll(announcing, recovering);
             if (first == node.Fatal)

@@ -32,7 +32,8 @@ internal sealed record PrintedPlan(RecoveryPlanResponse Plan, bool StartsEmpty)
                 .. Plan.GivenUp.Select(static member => Table.Hex(member.Id)).Order(StringComparer.Ordinal),
                 .. Plan.Shards.Select(static shard => $"{shard.Shard:x} {shard.Source:x} {shard.LastIndex:x}"),
             ];
-            return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', decisions))), 0, 4);
+            byte[] hash = SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', decisions)));
+            return Convert.ToHexStringLower(hash, 0, 4);
         }
     }
 
@@ -54,9 +55,8 @@ internal sealed record PrintedPlan(RecoveryPlanResponse Plan, bool StartsEmpty)
         if (Plan.Shards.Count > 0)
         {
             output.WriteLine();
-            Table.Write(
-                output,
-                [["KEYSPACE", "SHARD", "REPLICAS LEFT", "RECOVER FROM", "WHAT MAY BE LOST"], .. Plan.Shards.Select(Row)]);
+            string[] titles = ["KEYSPACE", "SHARD", "REPLICAS LEFT", "RECOVER FROM", "WHAT MAY BE LOST"];
+            Table.Write(output, [titles, .. Plan.Shards.Select(Row)]);
         }
 
         output.WriteLine();

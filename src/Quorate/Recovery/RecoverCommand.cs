@@ -10,8 +10,6 @@ namespace Quorate.Recovery;
 /// <summary><c>quorate recover</c>.</summary>
 internal sealed class RecoverCommand
 {
-    private const string RunAgain = "To finish the recovery, run the same command again.";
-
     private static readonly TimeSpan CallTime = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan BetweenSteps = TimeSpan.FromMilliseconds(200);
 
@@ -94,7 +92,10 @@ internal sealed class RecoverCommand
         }
 
         error.Write("Type 'yes' to carry out this plan: ");
-        if (Console.ReadLine()?.Trim() != "yes") { throw new CliException(ExitCode.Precondition, "Nothing was changed."); }
+        if (Console.ReadLine()?.Trim() != "yes")
+        {
+            throw new CliException(ExitCode.Precondition, "Nothing was changed.");
+        }
     }
 
     private static async Task CarryOutAsync(
@@ -130,7 +131,9 @@ internal sealed class RecoverCommand
             told = waiting;
             if (Stopwatch.GetElapsedTime(start) > timeout)
             {
-                throw new CliException(ExitCode.OutcomeUnknown, $"The recovery has not finished in time. {RunAgain}");
+                throw new CliException(
+                    ExitCode.OutcomeUnknown,
+                    "The recovery has not finished in time. To finish it, run the same command again.");
             }
         }
     }
@@ -152,8 +155,9 @@ internal sealed class RecoverCommand
         var plan = new PrintedPlan(await PlanAsync(client, stop), parsed.GetValue(_startEmpty));
         if (!plan.HasWork && plan.Lost.Length == 0)
         {
-            output.WriteLine(
-                isJson ? plan.ToJson("healthy").ToJsonString() : "Every shard has a quorum. There is nothing to recover.");
+            output.WriteLine(isJson
+                ? plan.ToJson("healthy").ToJsonString()
+                : "Every shard has a quorum. There is nothing to recover.");
             return ExitCode.Ok;
         }
 
@@ -174,7 +178,8 @@ internal sealed class RecoverCommand
             if (now.Code != plan.Code)
             {
                 throw new CliException(
-                    ExitCode.Precondition, "The plan has changed meanwhile. Nothing was changed. Run the command again.");
+                    ExitCode.Precondition,
+                    "The plan has changed meanwhile. Nothing was changed. Run the command again.");
             }
 
             await RequireSilenceAsync();

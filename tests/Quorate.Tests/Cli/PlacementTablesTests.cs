@@ -69,7 +69,8 @@ public sealed class PlacementTablesTests
         status.Notable.Add(new GroupPlacement { Keyspace = "lone", Shard = 2 });
         status.Next.Add(new PlannedStep { Keyspace = "lone", Shard = 2, Reason = "leave", From = 1, To = 2 });
         status.Next.Add(new PlannedStep { Keyspace = "other", Shard = 3, Reason = "leave", From = 1, To = 2 });
-        Assert.Matches(@"^There is no quorum for 1 shard \(lone\).*\n.*quorate recover.*\n\nKEY.*\nother .*\n$", Plan());
+        Assert.Matches(
+            @"^There is no quorum for 1 shard \(lone\).*\n.*quorate recover.*\n\nKEY.*\nother .*\n$", Plan());
 
         status.Members[0].SilenceMilliseconds = status.Members[1].SilenceMilliseconds = 1;
         Assert.Matches("^There is no quorum for the cluster's metadata and .*\n.*quorate recover.*\n$", Plan());
