@@ -21,8 +21,8 @@ internal static class AuthCommand
             "disable", "Disable authentication. Any client that can reach a port then has full access.",
             "quorate auth disable --user root").With(
             Rpcs.AuthDisable, static _ => new AuthDisableRequest(), static (output, _, _) => output.WriteLine("Authentication Disabled")),
-        LockCommand.Lock(),
-        LockCommand.Unlock(),
+        ClusterLockCommand.Lock(),
+        ClusterLockCommand.Unlock(),
         new Verb(
             "status", "Show whether authentication is enabled. This needs no login.", "quorate auth status",
             "quorate auth status --format json").With(

@@ -5,7 +5,7 @@ using Quorate.FrontDoors.Etcd.Protos;
 namespace Quorate.Auth;
 
 /// <summary><c>quorate auth lock|unlock</c>.</summary>
-internal static class LockCommand
+internal static class ClusterLockCommand
 {
     /// <summary>Creates the command that locks the cluster.</summary>
     public static Verb Lock() => new Verb(
