@@ -90,6 +90,41 @@ tests:
           - exp_labels: {severity: warning, job: quorate, instance: a, door: etcd}
             exp_annotations:
               summary: more than 1% of the etcd requests to a fail
+  # The backups of "good" succeed every hour, those of "never" never do, and "none" has no schedule.
+  - interval: 1m
+    input_series:
+      - {series: 'quorate_backup_interval_seconds{job="good", instance="a"}', values: '3600x180'}
+      - {series: 'quorate_backup_age_seconds{job="good", instance="a"}', values: '0+60x59 0+60x59 0+60x60'}
+      - {series: 'quorate_backup_consecutive_failures{job="good", instance="a"}', values: '0x59 1x5 0x115'}
+      - {series: 'quorate_backup_interval_seconds{job="good", instance="cut-off"}', values: '3600x180'}
+      - {series: 'quorate_backup_age_seconds{job="good", instance="cut-off"}', values: '0+60x180'}
+      - {series: 'quorate_backup_consecutive_failures{job="good", instance="cut-off"}', values: '1x180'}
+      - {series: 'quorate_backup_interval_seconds{job="never", instance="a"}', values: '3600x180'}
+      - {series: 'quorate_backup_age_seconds{job="never", instance="a"}', values: '0+60x180'}
+      - {series: 'quorate_backup_consecutive_failures{job="never", instance="a"}', values: '7x180'}
+      - {series: 'quorate_backup_interval_seconds{job="never", instance="joining"}', values: '0x180'}
+      - {series: 'quorate_backup_age_seconds{job="never", instance="joining"}', values: '0x180'}
+      - {series: 'quorate_backup_consecutive_failures{job="never", instance="joining"}', values: '0x180'}
+      - {series: 'quorate_backup_interval_seconds{job="none", instance="a"}', values: '0x180'}
+      - {series: 'quorate_backup_age_seconds{job="none", instance="a"}', values: '0x180'}
+      - {series: 'quorate_backup_consecutive_failures{job="none", instance="a"}', values: '0x180'}
+    alert_rule_test:
+      - {eval_time: 120m, alertname: QuorateBackupTooOld}
+      - eval_time: 150m
+        alertname: QuorateBackupTooOld
+        exp_alerts:
+          - exp_labels: {severity: critical, job: never}
+            exp_annotations:
+              summary: never has had no good backup for 2h 30m 0s
+              description: quorate backup schedule show prints the last failure.
+      - {eval_time: 29m, alertname: QuorateBackupFails}
+      - eval_time: 64m
+        alertname: QuorateBackupFails
+        exp_alerts:
+          - exp_labels: {severity: warning, job: never}
+            exp_annotations:
+              summary: the last 7 scheduled backups of never have failed
+              description: quorate backup schedule show prints the last failure.
   - interval: 1m
     input_series:
       - {series: 'quorate_shards_without_majority{job="quorate", instance="a"}', values: '0x19 2x10'}

@@ -128,6 +128,21 @@ groups:
         annotations:
           summary: "events are missing from the audit log of {{ $labels.instance }}"
           description: Its destination fails or is too slow, or clients cause thousands of different refusals.
+      # Both rules use the member with the newest state. The age counts from the schedule's start until a backup succeeds.
+      - alert: QuorateBackupTooOld
+        expr: min by (job) (quorate_backup_age_seconds and quorate_backup_interval_seconds > 0) > 2 * max by (job) (quorate_backup_interval_seconds)
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} has had no good backup for {{ $value | humanizeDuration }}"
+          description: quorate backup schedule show prints the last failure.
+      - alert: QuorateBackupFails
+        expr: min by (job) (quorate_backup_consecutive_failures and quorate_backup_interval_seconds > 0) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "the last {{ $value }} scheduled backups of {{ $labels.job }} have failed"
+          description: quorate backup schedule show prints the last failure.
       - alert: QuorateFileDescriptors
         expr: process_open_fds{job=~".*quorate.*"} / process_max_fds{job=~".*quorate.*"} > 0.8
         for: 5m

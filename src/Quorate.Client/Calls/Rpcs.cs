@@ -57,6 +57,22 @@ internal static class Rpcs
     /// <summary>Tells of changes; a stream both ways.</summary>
     public static Rpc<WatchRequest, WatchResponse> Watch { get; } = new("etcdserverpb.Watch", "Watch", WatchResponse.Parser);
 
+    /// <summary>Sets the backup schedule.</summary>
+    public static Rpc<ScheduleSetRequest, ScheduleResponse> ScheduleSet { get; } =
+        new("schedulepb.BackupSchedule", "Set", ScheduleResponse.Parser);
+
+    /// <summary>Reads the backup schedule and its last results.</summary>
+    public static Rpc<ScheduleRequest, ScheduleResponse> ScheduleShow { get; } =
+        new("schedulepb.BackupSchedule", "Show", ScheduleResponse.Parser, static _ => true);
+
+    /// <summary>Ends the backup schedule.</summary>
+    public static Rpc<ScheduleRequest, ScheduleResponse> ScheduleClear { get; } =
+        new("schedulepb.BackupSchedule", "Clear", ScheduleResponse.Parser);
+
+    /// <summary>Asks for a scheduled backup now.</summary>
+    public static Rpc<ScheduleRequest, ScheduleResponse> ScheduleRun { get; } =
+        new("schedulepb.BackupSchedule", "Run", ScheduleResponse.Parser);
+
     /// <summary>State of the member asked.</summary>
     public static Rpc<StatusRequest, StatusResponse> Status { get; } =
         new("etcdserverpb.Maintenance", "Status", StatusResponse.Parser, static _ => true) { NeedsNoQuorum = true };

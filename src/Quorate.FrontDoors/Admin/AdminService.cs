@@ -21,6 +21,7 @@ internal sealed class AdminService
         Listing = new KeyspaceListing(served, records);
         Shards = new ShardAdmin(served, records);
         Recovery = new RecoveryAdmin(served);
+        Schedule = new ScheduleAdmin(served);
         Users = new UserAdmin(served, passwords, spreader);
         Logins = new Logins(served, passwords, Users, spreader);
         LocalLogins = new LocalLogins(served, Logins);
@@ -45,6 +46,9 @@ internal sealed class AdminService
 
     /// <summary>Recovers shards that have lost their quorum.</summary>
     public RecoveryAdmin Recovery { get; }
+
+    /// <summary>Sets and reports the backup schedule.</summary>
+    public ScheduleAdmin Schedule { get; }
 
     /// <summary>Manages users and roles.</summary>
     public UserAdmin Users { get; }

@@ -3,6 +3,7 @@ using System.Collections.Frozen;
 using System.Globalization;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
+using Quorate.FrontDoors.Admin;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node.Logging;
@@ -41,6 +42,9 @@ internal static class AuditedRpcs
         ["/keyspacepb.Keyspaces/Changes"] = "keyspace-changes",
         ["/keyspacepb.Keyspaces/Copies"] = "keyspace-replicas",
         ["/keyspacepb.Keyspaces/Delete"] = "keyspace-delete",
+        ["/schedulepb.BackupSchedule/Set"] = "backup-schedule-set",
+        ["/schedulepb.BackupSchedule/Clear"] = "backup-schedule-clear",
+        ["/schedulepb.BackupSchedule/Run"] = "backup-schedule-run",
         ["/etcdserverpb.Maintenance/MoveLeader"] = "leader-transfer",
         ["/etcdserverpb.Maintenance/Alarm"] = "alarm",
         [EtcdRpcs.Snapshot] = "snapshot",
@@ -48,7 +52,7 @@ internal static class AuditedRpcs
 
     // A text that is not listed may be a secret. The key and its range end are those of a permission.
     private static readonly FrozenSet<string> ShownTexts =
-        ["key", "kind", "max_memory_policy", "mode", "name", "peerURLs", "range_end", "role", "user"];
+        ["key", "kind", "location", "max_memory_policy", "mode", "name", "peerURLs", "range_end", "role", "user"];
 
     /// <summary>Returns the name of the event for a request; null if the request only reads.</summary>
     public static string? EventOf(string path, IMessage? request) =>
@@ -102,6 +106,7 @@ internal static class AuditedRpcs
     private static string? TextOf(FieldDescriptor field, object? value) => value switch
     {
         ByteString bytes => System.Text.Encoding.UTF8.GetString(bytes.Span[..Math.Min(bytes.Length, 1024)]),
+        string text when field.Name == "location" && !S3Folder.TryParse(text, out _) => null, // It may hold a secret.
         bool flag => flag ? "true" : null,
         ulong id when field.Name.EndsWith("id", StringComparison.OrdinalIgnoreCase) || field.Name is "member"
             or "from" or "to" or "survivors" or "given_up" => id.ToString("x", CultureInfo.InvariantCulture),

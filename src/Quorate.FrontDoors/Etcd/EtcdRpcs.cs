@@ -2,6 +2,7 @@ using System.Collections.Frozen;
 using System.Collections.Immutable;
 using Google.Protobuf;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.FrontDoors.Etcd;
 
@@ -122,6 +123,14 @@ internal static class EtcdRpcs
             static (s, r, c) => s.Admin.Recovery.Plan(r, c)) with { NeedsNoQuorum = true },
         Unary("/recoverypb.Recovery/Step", "/v3/recovery/step", EtcdAccess.Root, RecoveryStepRequest.Parser,
             static (s, r, c) => s.Admin.Recovery.Step(r, c)) with { NeedsNoQuorum = true },
+        Unary("/schedulepb.BackupSchedule/Set", "/v3/backup/schedule/set", EtcdAccess.Root,
+            ScheduleSetRequest.Parser, static (s, r, c) => s.Admin.Schedule.Set(r, c)),
+        Unary("/schedulepb.BackupSchedule/Show", "/v3/backup/schedule/show", EtcdAccess.Root,
+            ScheduleRequest.Parser, static (s, _, c) => s.Admin.Schedule.Show(c)),
+        Unary("/schedulepb.BackupSchedule/Clear", "/v3/backup/schedule/clear", EtcdAccess.Root,
+            ScheduleRequest.Parser, static (s, _, c) => s.Admin.Schedule.Change(new ScheduleStep.Clear(), c)),
+        Unary("/schedulepb.BackupSchedule/Run", "/v3/backup/schedule/run", EtcdAccess.Root,
+            ScheduleRequest.Parser, static (s, _, c) => s.Admin.Schedule.Change(new ScheduleStep.Request(), c)),
         Unary("/keyspacepb.Keyspaces/Delete", "/v3/keyspace/delete", EtcdAccess.Root, KeyspaceDeleteRequest.Parser,
             static (s, r, c) => s.Admin.Keyspaces.Delete(r, c)),
         Unary("/keyspacepb.Keyspaces/List", "/v3/keyspace/list", EtcdAccess.ByRequest, KeyspaceListRequest.Parser,
@@ -250,7 +259,7 @@ internal static class EtcdRpcs
     private static readonly FrozenSet<string> Reads =
     [
         "/etcdserverpb.KV/Range", "/etcdserverpb.Lease/LeaseTimeToLive", "/etcdserverpb.Lease/LeaseLeases", "/v3electionpb.Election/Leader", "/keyspacepb.Keyspaces/List",
-        "/placementpb.Placements/Status", "/recoverypb.Recovery/Plan",
+        "/placementpb.Placements/Status", "/recoverypb.Recovery/Plan", "/schedulepb.BackupSchedule/Show",
         "/etcdserverpb.Cluster/MemberList", "/etcdserverpb.Auth/AuthStatus", "/etcdserverpb.Auth/UserGet", "/etcdserverpb.Auth/UserList", "/etcdserverpb.Auth/RoleGet",
         "/etcdserverpb.Auth/RoleList", "/accesspb.Access/Grants",
     ];

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.FrontDoors.Admin;
 using Quorate.FrontDoors.Audit;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Dashboard.Reports;
@@ -28,6 +29,10 @@ public record EtcdServiceOptions
 
     /// <summary>The other kinds of keyspace that the server knows. Default: none.</summary>
     internal DoorKinds Kinds { get; init; } = DoorKinds.None;
+
+    /// <summary>Says why this member cannot take scheduled backups to a location, or returns null if it can.</summary>
+    internal Func<S3Folder, CancellationToken, Task<string?>> CheckBackupLocation { get; init; } =
+        static (_, _) => Task.FromResult<string?>("this server takes no scheduled backups");
 
     /// <summary>The shard that holds the keyspace.</summary>
     public required ShardId Shard { get; init; }

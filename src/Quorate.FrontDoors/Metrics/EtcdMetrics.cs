@@ -37,6 +37,7 @@ internal sealed class EtcdMetrics
         NodeCounters? counters = _options.Counters?.Invoke();
         WriteServer(page);
         if (_options.Keyspace == KeyspaceRules.DefaultName) { WritePlacements(page); }
+        if (_options.Keyspace == KeyspaceRules.DefaultName) { BackupMetrics.Write(page, _options.Node); }
         WriteStore(page, counters);
         if (counters is not null) { WriteNode(page, counters); }
         WriteCalls(page);

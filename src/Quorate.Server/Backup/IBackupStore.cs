@@ -24,4 +24,7 @@ internal interface IBackupStore : IDisposable
 
     /// <summary>Deletes a file, if it exists.</summary>
     Task DeleteAsync(string name, CancellationToken stop);
+
+    /// <summary>Discards the unlisted parts of files that a killed process was writing for a backup.</summary>
+    Task AbortUploadsAsync(string id, CancellationToken stop) => Task.CompletedTask;
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Quorate.Backup;
 using Quorate.FrontDoors.Audit;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Dashboard.Reports;
@@ -24,9 +25,10 @@ namespace Quorate.Doors;
 /// <param name="Memory">What the answers of all doors may take together.</param>
 /// <param name="Host">Will listen for the door.</param>
 /// <param name="Log">For the door's own lines.</param>
+/// <param name="Backups">Where this member may write scheduled backups.</param>
 internal sealed record DoorStart(
     ServerSettings Settings, ClusterStart Cluster, NodeRuntime Node, DoorKinds Kinds, NodeSource Dashboard,
-    RequestMemory Memory, DoorHost Host, INodeLog Log)
+    RequestMemory Memory, DoorHost Host, INodeLog Log, BackupLocations Backups)
 {
     /// <summary>The certificates of both sides, as far as they use TLS.</summary>
     public ImmutableArray<CertificateReloader> Certificates { get; init; } = [];
@@ -49,14 +51,14 @@ internal static class DoorTable
     /// <exception cref="IOException">An address cannot be listened on.</exception>
     public static Task<DoorHost> OpenAsync(
         ServerSettings settings, ClusterStart cluster, NodeRuntime node, DoorKinds kinds, NodeSource dashboard,
-        RequestTraces? traces, ServerCertificates tls, INodeLog log)
+        RequestTraces? traces, ServerCertificates tls, INodeLog log, BackupLocations backups)
     {
         var memory = new RequestMemory(settings.RequestMemoryBytes) { Log = log };
         var audit = new AuditLog(
             AuditDestination.Open(settings.Door.AuditLog), node.Node.Value, log, TimeProvider.System);
         return DoorHost.StartAsync(
             new DoorHostOptions { Tls = tls.Client, Traces = traces, Supervisor = node.Supervisor, Audit = audit },
-            host => Doors(new DoorStart(settings, cluster, node, kinds, dashboard, memory, host, log)
+            host => Doors(new DoorStart(settings, cluster, node, kinds, dashboard, memory, host, log, backups)
             {
                 Certificates = tls.All,
             }),

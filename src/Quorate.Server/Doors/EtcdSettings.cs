@@ -35,6 +35,7 @@ internal static class EtcdSettings
             MaxTxnOps = settings.Door.MaxTxnOps,
             Memory = start.Memory,
             Certificates = start.Certificates,
+            CheckBackupLocation = start.Backups.CheckAsync,
             Auth = new EtcdAuthOptions
             {
                 TokenLife = TimeSpan.FromSeconds(settings.Door.AuthTokenSeconds),

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Quorate.Backup;
 using Quorate.Core;
 using Quorate.Doors;
 using Quorate.FrontDoors.Common;
@@ -197,10 +198,11 @@ internal static class ServerHost
         node.IsCatchingUp = true;
         node.IsJoining = !settings.Join.IsEmpty;
         node.StartObjection = Readiness.CatchingUp;
+        var locations = new BackupLocations(settings, surroundings.OpenBackupStore);
         DoorHost doors;
         try
         {
-            doors = await DoorTable.OpenAsync(settings, start, node, kinds, source, traces, tls, log);
+            doors = await DoorTable.OpenAsync(settings, start, node, kinds, source, traces, tls, log, locations);
             source.Report.Host = doors;
         }
         catch (Exception e) when (CodeOf(e) is not null)
@@ -227,6 +229,9 @@ internal static class ServerHost
             var recovery = new ForcedRecovery(settings, node, log);
             Task recovering = node.Supervisor.RunAsync(
                 "force-new-cluster", () => recovery.RunAsync(isForced, ready.Token), ready.Token);
+            var schedule = new ScheduleRunner(settings, node, kinds.Catalog, locations, log);
+            CancellationToken serving = ready.Token;
+            Task backups = node.Supervisor.RunAsync(ScheduleRunner.TaskName, () => schedule.RunAsync(serving), serving);
             using var ended = new CancellationTokenSource();
             TimeSpan? patience = surroundings.IsGuest ? null : Watchdog.PatienceOf(Environment.GetEnvironmentVariable("WATCHDOG_USEC"), Environment.GetEnvironmentVariable("WATCHDOG_PID"), Environment.ProcessId);
             _ = node.Supervisor.RunAsync(
@@ -258,6 +263,7 @@ internal static class ServerHost
 
             log.Write(LogSeverity.Info, "stopping");
             manager.Stopping();
+            await backups;
             await doors.StopAsync();
             if (traces is not null) { await traces.DisposeAsync(); } // The last ones are still asked about.
             await ended.CancelAsync();

@@ -1,3 +1,5 @@
+using Quorate.Backup;
+using Quorate.FrontDoors.Admin;
 using Quorate.Node;
 using Quorate.Node.Peers;
 
@@ -14,6 +16,9 @@ internal sealed record ServerSurroundings
 
     /// <summary>The process is somebody else's: its threads, its memory and its service manager are left alone.</summary>
     public bool IsGuest { get; init; }
+
+    /// <summary>Opens S3-compatible storage. Null: the program has no client for it.</summary>
+    public Func<S3Folder, IBackupStore>? OpenBackupStore { get; init; }
 
     /// <summary>Is told that clients can connect. There may be no leader yet.</summary>
     public Action<NodeRuntime>? Listening { get; init; }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.FrontDoors.Admin;
 using Quorate.Raft;
 using Quorate.Storage.Engine;
 using Quorate.Storage.Wal;
@@ -87,6 +88,9 @@ internal sealed record ServerSettings
 
     /// <summary>Bytes a second of copies that are sent to where they are to be.</summary>
     public long MoveBytesPerSecond { get; init; } = 32L * 1024 * 1024;
+
+    /// <summary>The S3 locations to which this member may write scheduled backups.</summary>
+    public ImmutableArray<string> BackupLocations { get; init; } = [];
 
     /// <summary>Milliseconds between heartbeats.</summary>
     public int HeartbeatMilliseconds { get; init; } = 100; // etcd's default.
@@ -247,6 +251,11 @@ internal sealed record ServerSettings
         {
             yield return $"{Written(SettingKeys.Zone)} is '{Zone}', which is not a valid zone. Use a path such as "
                 + $"eu-1/rack-2, with at most {MemberTraits.MostZoneBytes} letters, digits, '.', '-', '_' and '/'.";
+        }
+
+        if (!BackupLocations.All(static text => S3Folder.TryParse(text, out _)))
+        {
+            yield return $"Each location in {Written(SettingKeys.BackupLocations)} {S3Folder.Form}.";
         }
 
         if (Wal.SegmentBytes % 4096 is > 0 and var excess)

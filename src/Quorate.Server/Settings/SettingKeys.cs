@@ -169,6 +169,11 @@ internal static class SettingKeys
         Range = ("1MiB", "1TiB"),
     };
 
+    public static readonly SettingKey BackupLocations = new(
+        "backup-locations", "locations", "none",
+        "The S3 locations, separated by commas, to which this member may write scheduled backups, for example "
+        + "`s3://backups/quorate`. A schedule can name one of them or a folder below it.");
+
     public static readonly SettingKey BlockCacheBytes = new(
         "block-cache-bytes", "size", "a quarter of the available memory above 128MiB, between 16MiB and 1GiB",
         "The size of the cache for table blocks.")
@@ -531,6 +536,7 @@ internal static class SettingKeys
             ListenPeerUrls, AdvertisePeerUrls, InitialCluster, InitialClusterToken, InitialClusterState, Join,
             HeartbeatInterval, ElectionTimeout),
         new("Replica placement", Zone, MemberWeight, ReplaceAfter, MoveBytesPerSecond),
+        new("Backups", BackupLocations),
         new("Memory", BlockCacheBytes, KeyCacheBytes, RequestMemoryBytes, MemTableBytes),
         new("Storage", SnapshotCount, WalSegmentBytes, MergeSyncTarget, SlowedWriteBytes),
         new(

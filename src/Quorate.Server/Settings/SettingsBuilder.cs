@@ -129,6 +129,7 @@ internal sealed class SettingsBuilder
             MemberWeight = _read.Number(SettingKeys.MemberWeight, plain.MemberWeight),
             ReplaceAfter = _read.Duration(SettingKeys.ReplaceAfter, plain.ReplaceAfter),
             MoveBytesPerSecond = _read.Number(SettingKeys.MoveBytesPerSecond, plain.MoveBytesPerSecond),
+            BackupLocations = _read.List(SettingKeys.BackupLocations),
             HeartbeatMilliseconds = _read.Units(SettingKeys.HeartbeatInterval, plain.HeartbeatMilliseconds),
             ElectionMilliseconds = _read.Units(SettingKeys.ElectionTimeout, plain.ElectionMilliseconds),
             WatchProgressInterval = _read.Duration(SettingKeys.WatchProgressInterval, plain.WatchProgressInterval),

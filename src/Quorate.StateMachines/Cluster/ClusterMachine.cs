@@ -48,6 +48,7 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
     /// <inheritdoc/>
     public void Apply(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
     {
+        if (ScheduleBook.TryApply(command, store, reply)) { return; }
         KeyspaceList before = Keyspaces;
         if (!KvCommand.TryDecode(KvCommand.Unwrap(command.Payload, out _).ToArray(), out KvCommand? decoded))
         {
@@ -115,6 +116,7 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
         // A full cluster gets room by new members, and by copies that go there.
         KvCommand.Kind.KeyspaceDelete or KvCommand.Kind.KeyspaceCopies => CommandUrgency.FreesSpace,
         KvCommand.Kind.KeyspaceUpdate or KvCommand.Kind.KeyspacesLock => CommandUrgency.FreesSpace,
+        KvCommand.Kind.BackupSchedule => CommandUrgency.FreesSpace, // A full disk must not stop the backups.
         >= KvCommand.Kind.MemberAdd and <= KvCommand.Kind.MemberSetMode => CommandUrgency.FreesSpace,
         _ => CommandUrgency.Ordinary,
     };

@@ -68,6 +68,9 @@ public abstract partial record KvCommand
         MemberPublish = 84,
         MemberSeed = 85,
         MemberSetMode = 86,
+
+        // For the cluster group alone; ScheduleBook reads it.
+        BackupSchedule = 110,
     }
 
     [Flags]

@@ -39,7 +39,7 @@ internal static class BackupCommand
             "quorate backup --all --to ./backups", "quorate backup --to ./backups-default --every 10m",
             "quorate backup list ./backups", "quorate backup verify ./backups")
         {
-            to, all, every, logins, endpoints, List(), Verify(), Export(),
+            to, all, every, logins, endpoints, List(), Verify(), Export(), ScheduleCommand.Create(),
         };
         foreach (Option option in places.Options) { verb.Add(option); }
         verb.SetAction(async (parsed, stop) =>

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Quorate.Cli;
+using Quorate.FrontDoors.Admin;
 
 namespace Quorate.Backup;
 
@@ -14,7 +15,7 @@ internal sealed class PlaceOptions
 
     /// <summary>Opens a place, without reading or creating anything.</summary>
     /// <exception cref="CliException">The place or an option is invalid.</exception>
-    public IBackupStore Open(ParseResult parsed, string place) => IsRemote(place)
-        ? throw new CliException(ExitCode.Usage, "This type of URL is not supported for backups. Give a directory.")
-        : new DirectoryBackupStore(place);
+    public IBackupStore Open(ParseResult parsed, string place) => !IsRemote(place) ? new DirectoryBackupStore(place)
+        : S3Folder.TryParse(place, out S3Folder? folder) ? S3BackupStore.Open(folder)
+        : throw new CliException(ExitCode.Usage, $"A URL for backups {S3Folder.Form}.");
 }

@@ -1,5 +1,6 @@
 using System.Collections;
 using System.CommandLine;
+using Quorate.Backup;
 using Quorate.Cli;
 using Quorate.Lab.Processes;
 using Quorate.Node.Logging;
@@ -107,7 +108,8 @@ internal static class StartCommand
         }
 
         if (lab is not null) { lab.Log = log; }
-        return await ServerHost.RunAsync(settings, log, signals.Token, lab is null ? null : new() { Machine = lab.Node });
+        var surroundings = new ServerSurroundings { Machine = lab?.Node, OpenBackupStore = S3BackupStore.Open };
+        return await ServerHost.RunAsync(settings, log, signals.Token, surroundings);
     }
 
     /// <summary>The process's environment.</summary>

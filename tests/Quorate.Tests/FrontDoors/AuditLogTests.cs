@@ -126,7 +126,7 @@ public sealed class AuditLogTests
         string[] onlyRead =
         [
             "AuthStatus", "Check", "Defragment", "Downgrade", "Hash", "List", "MemberList", "RoleGet", "RoleList",
-            "Status", "UserGet", "UserList", "Watch",
+            "Show", "Status", "UserGet", "UserList", "Watch",
         ];
         string[] paths = [.. Requests().Select(static rpc => rpc.Path)];
         Assert.Empty(AuditedRpcs.Events.Keys.Except(paths));

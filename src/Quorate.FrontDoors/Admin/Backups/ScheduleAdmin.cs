@@ -1,0 +1,107 @@
+using Quorate.Core;
+using Quorate.FrontDoors.Etcd;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Node;
+using Quorate.Replication;
+using Quorate.StateMachines.Cluster;
+using Quorate.StateMachines.Common;
+
+namespace Quorate.FrontDoors.Admin;
+
+/// <summary>Serves schedulepb.BackupSchedule. It only changes the schedule; the members watch it and act.</summary>
+/// <param name="served">The keyspace that is called.</param>
+internal sealed class ScheduleAdmin(ServedKeyspace served)
+{
+    private static readonly EtcdError BadLocation = new(GrpcStatus.InvalidArgument, $"the location {S3Folder.Form}");
+
+    private static readonly EtcdError BadNumbers = new(
+        GrpcStatus.InvalidArgument,
+        $"the interval must be from 1s to 365d, and at most {ScheduleRules.MaxBackups} backups can be retained");
+
+    private static readonly EtcdError NoSchedule = new(
+        GrpcStatus.FailedPrecondition, "the cluster has no backup schedule; set one with quorate backup schedule set");
+
+    private readonly INodeClient _node = served.Node;
+
+    public async ValueTask<EtcdResult> Set(ScheduleSetRequest request, EtcdCall call)
+    {
+        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
+        if (!S3Folder.TryParse(request.Location, out S3Folder? location)) { return BadLocation; }
+        if (!ScheduleRules.IsValid(request.IntervalMs, request.Keep)) { return BadNumbers; }
+        if (await Objection(call).ConfigureAwait(false) is { } error) { return error; }
+        if (await served.Options.CheckBackupLocation(location, call.Stop).ConfigureAwait(false) is { } problem)
+        {
+            return new EtcdError(GrpcStatus.FailedPrecondition, $"the schedule was not changed: {problem}");
+        }
+
+        long now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+        var step = new ScheduleStep.Configure(location.ToString(), request.IntervalMs, request.Keep, now);
+        return await Propose(step, call).ConfigureAwait(false);
+    }
+
+    public async ValueTask<EtcdResult> Show(EtcdCall call)
+    {
+        if (await Objection(call).ConfigureAwait(false) is { } error) { return error; }
+        ReadResult read =
+            await _node.ReadAsync(ShardId.Cluster, ReadLevel.Linearizable, call.Stop).ConfigureAwait(false);
+        using IReadView? view = read.View;
+        return view is null ? EtcdErrors.Of(read.Outcome) : Answer(ScheduleBook.Read(view));
+    }
+
+    public async ValueTask<EtcdResult> Change(ScheduleStep step, EtcdCall call) =>
+        await Objection(call).ConfigureAwait(false) ?? await Propose(step, call).ConfigureAwait(false);
+
+    // The cluster group knows no users, so the caller is judged here, by a fresh view.
+    private async ValueTask<EtcdError?> Objection(EtcdCall call)
+    {
+        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
+        (IReadView? view, EtcdError? denied) = await served.Read(
+            ReadLevel.Linearizable, call, allowedOnLearner: false, KvNeeds.Root).ConfigureAwait(false);
+        if (view is null) { return denied; }
+        view.Dispose();
+        await ClusterSetUp.WaitForLevelAsync(_node, call.Stop).ConfigureAwait(false);
+        return _node.Level < FeatureLevel.BackupSchedule
+            ? EtcdErrors.NotEverywhere("backup schedules", FeatureLevel.BackupSchedule, _node.MemberLevels)
+            : _node.ClusterShard == ShardId.Cluster ? null : EtcdErrors.ClusterRecordsMove;
+    }
+
+    private async ValueTask<EtcdResult> Propose(ScheduleStep step, EtcdCall call)
+    {
+        Term term = served.BeginProposal();
+        ProposeResult proposed =
+            await _node.ProposeAsync(ShardId.Cluster, ScheduleBook.Encode(step), call.Stop).ConfigureAwait(false);
+        if (served.FailureOf(proposed.Outcome, term) is { } error) { return error; }
+        ScheduleState state = ScheduleBook.Decode(proposed.Reply.Span);
+        if (step is ScheduleStep.Configure && !state.IsSet) { return EtcdErrors.ClusterRecordsMove; } // Too early.
+        return step is ScheduleStep.Request && !state.IsSet ? NoSchedule : Answer(state);
+    }
+
+    private EtcdResult Answer(ScheduleState state) => EtcdResult.Of(!state.IsSet
+        ? new ScheduleResponse { Header = served.ClusterHeader() }
+        : new ScheduleResponse
+        {
+            Header = served.ClusterHeader(),
+            Location = state.Location,
+            IntervalMs = state.Interval,
+            Keep = state.Keep,
+            NextUnixMs = state.Running is not null ? 0
+                : state.IsRequested ? DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()
+                : state.Since.Wall + state.Wait,
+            Attempts = state.Attempts,
+            Failures = state.Failures,
+            Running = Describe(state.Running),
+            LastSuccess = Describe(state.LastSuccess),
+            LastFailure = Describe(state.LastFailure),
+            Retained = { state.Retained },
+        });
+
+    private static ScheduledBackup? Describe(BackupAttempt? attempt) => attempt is null ? null : new()
+    {
+        Attempt = attempt.Number,
+        Id = attempt.Id,
+        Member = attempt.Member,
+        UnixMs = attempt.Time,
+        Bytes = attempt.Bytes,
+        Error = attempt.Error,
+    };
+}

@@ -1,0 +1,62 @@
+using System.Collections.Immutable;
+using Quorate.FrontDoors.Admin;
+using Quorate.Settings;
+
+namespace Quorate.Backup;
+
+/// <summary>
+/// The locations to which this member may write scheduled backups. The operator lists them in the member's settings, so
+/// that no client can direct the cluster's data, or the member's credentials, anywhere else.
+/// </summary>
+/// <param name="settings">Without problems.</param>
+/// <param name="open">Opens a location; null if the program has no S3 client.</param>
+internal sealed class BackupLocations(ServerSettings settings, Func<S3Folder, IBackupStore>? open)
+{
+    private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(15);
+
+    private readonly ImmutableArray<S3Folder> _allowed =
+    [
+        .. settings.BackupLocations.Select(static text => S3Folder.TryParse(text, out S3Folder? one) ? one : null)
+            .OfType<S3Folder>(),
+    ];
+
+    /// <summary>True if this member takes no scheduled backups.</summary>
+    public bool IsEmpty => open is null || _allowed.IsEmpty;
+
+    /// <summary>The location of a schedule, or null if this member may not write there.</summary>
+    public S3Folder? Find(string text) =>
+        !IsEmpty && S3Folder.TryParse(text, out S3Folder? location) && _allowed.Any(one => one.Contains(location))
+            ? location
+            : null;
+
+    /// <summary>Opens a location that <see cref="Find"/> has returned.</summary>
+    public IBackupStore Open(S3Folder location) => open!(location);
+
+    /// <summary>Says why this member cannot use a location, or returns null if it can list it.</summary>
+    public async Task<string?> CheckAsync(S3Folder location, CancellationToken stop)
+    {
+        if (open is null) { return $"member {settings.Name} is an embedded server, which has no S3 client"; }
+        if (Find(location.ToString()) is null)
+        {
+            return $"member {settings.Name} may not write to {location}; start each member that should take backups "
+                + $"with --{SettingKeys.BackupLocations.Flag} {location}";
+        }
+
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        limit.CancelAfter(CheckTimeout);
+        try
+        {
+            using IBackupStore store = Open(location);
+            await store.ListAsync(limit.Token);
+            return null;
+        }
+        catch (IOException e)
+        {
+            return $"member {settings.Name} reports: {e.Message}";
+        }
+        catch (OperationCanceledException) when (limit.IsCancellationRequested)
+        {
+            return $"member {settings.Name} could not list {location} in time; check its S3 endpoint";
+        }
+    }
+}

@@ -1,0 +1,197 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.FrontDoors.Admin;
+using Quorate.Node;
+using Quorate.Node.Logging;
+using Quorate.Replication;
+using Quorate.Settings;
+using Quorate.StateMachines;
+using Quorate.StateMachines.Cluster;
+
+namespace Quorate.Backup;
+
+/// <summary>
+/// A member's part in the backup schedule: it claims a backup that is due, takes it and applies the retention.
+/// <see cref="ScheduleRules"/> decides which member gets the claim and what may be deleted.
+/// </summary>
+internal sealed class ScheduleRunner(
+    ServerSettings settings, INodeClient node, Catalog catalog, BackupLocations locations, INodeLog log)
+{
+    /// <summary>The name of the background task.</summary>
+    public const string TaskName = "backup-schedule";
+
+    private const int MaxErrorLength = 500;
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan ReportTimeout = TimeSpan.FromSeconds(5);
+
+    // It outlasts several elections in the cluster group.
+    private readonly TimeSpan _lease = TimeSpan.FromMilliseconds(Math.Max(5000, 10L * settings.ElectionMilliseconds));
+
+    private static long Now => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+
+    /// <summary>Watches the schedule until it is cancelled. Returns at once if the member takes no backups.</summary>
+    public async Task RunAsync(CancellationToken stop)
+    {
+        (EntryTime since, long seenAt) = (default, Environment.TickCount64);
+        bool hasFailed = false;
+        while (!locations.IsEmpty)
+        {
+            await Task.Delay(PollInterval, stop);
+            ScheduleState state = await ReadAsync(stop);
+            if (state.Since != since) { (since, seenAt) = (state.Since, Environment.TickCount64); }
+            var estimate = new EntryTime(Now, since.Shard + Environment.TickCount64 - seenAt);
+            if (!state.IsDue(estimate) || locations.Find(state.Location) is not { } location) { continue; }
+
+            // The cause of a failure may be local, so the other members get the first chance.
+            if (hasFailed) { await Task.Delay(3 * PollInterval, stop); }
+            string id = BackupShelf.NewId();
+            var claim = new ScheduleStep.Claim(state.Location, id, settings.Name, (long)_lease.TotalMilliseconds, Now);
+            ScheduleState? after = await ProposeAsync(claim, stop);
+            if (after?.Running?.Id == id) { hasFailed = !await TakeAsync(location, id, stop); }
+            else if (after is null || after.Since == since) { await Task.Delay(4 * PollInterval, stop); }
+            else if (state.Running is { } lost && after.LastFailure is { } failure && failure.Id == lost.Id)
+            {
+                LogFailure(location, failure.Id, failure.Member, failure.Error);
+            }
+        }
+    }
+
+    private static string Summary(Exception e) =>
+        string.Concat(e.Message.Take(MaxErrorLength).Select(static c => char.IsControl(c) ? ' ' : c));
+
+    private async Task<bool> TakeAsync(S3Folder location, string id, CancellationToken stop)
+    {
+        log.Write(LogSeverity.Info, "backup-started", new("backup", id), new("location", location.ToString()));
+        BackupManifest manifest;
+        try
+        {
+            manifest = await WriteAsync(location, id, stop);
+        }
+        catch (Exception e)
+        {
+            string error = e is not OperationCanceledException ? Summary(e)
+                : stop.IsCancellationRequested ? "the member was stopped"
+                : "the member lost its claim, because the schedule changed or the cluster did not respond";
+            LogFailure(location, id, settings.Name, error);
+            await ReportAsync(new ScheduleStep.Fail(id, error, Now), stop);
+            if (e is IOException or OperationCanceledException) { return false; }
+            throw;
+        }
+
+        ScheduleState state = await ReportAsync(new ScheduleStep.Succeed(id, manifest.Bytes), stop);
+        if (!state.Retained.Contains(id))
+        {
+            // Another member may have deleted some of its files as those of an unfinished backup.
+            LogFailure(location, id, settings.Name, "the member lost its claim before the backup was recorded");
+            await PruneAsync(location, [id], proof: null, stop);
+            return false;
+        }
+
+        log.Write(
+            LogSeverity.Info, "backup-finished", new("backup", id), new("location", location.ToString()),
+            new("keyspaces", manifest.Keyspaces.Length), new("bytes", manifest.Bytes));
+        if (state.Obsolete.IsEmpty) { return true; }
+        (ImmutableArray<string> gone, string problem) = await PruneAsync(location, state.Obsolete, proof: id, stop);
+        await ReportAsync(new ScheduleStep.Pruned(id, gone, problem), stop);
+        return true;
+    }
+
+    private async Task<BackupManifest> WriteAsync(S3Folder location, string id, CancellationToken stop)
+    {
+        using var claim = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        claim.CancelAfter(_lease);
+        Task renewing = node.Supervisor.RunAsync(TaskName, () => RenewAsync(id, claim), claim.Token);
+        try
+        {
+            using IBackupStore store = locations.Open(location);
+            return await ClusterBackup.WriteAsync(
+                new MemberBackupSource(node, catalog), store, id, BackupManifest.Scheduled, null, claim.Token);
+        }
+        finally
+        {
+            await claim.CancelAsync();
+            await renewing;
+        }
+    }
+
+    private async Task RenewAsync(string id, CancellationTokenSource claim)
+    {
+        while (true)
+        {
+            await Task.Delay(_lease / 5, claim.Token);
+            if (await ProposeAsync(new ScheduleStep.Renew(id), claim.Token) is not { } state) { continue; }
+            claim.CancelAfter(state.Running?.Id == id ? _lease : TimeSpan.Zero);
+        }
+    }
+
+    // Deletes backups, but only while the location shows the good backup "proof". A backup counts as gone only when a
+    // listing lacks it, so the next run also deletes what a member without a claim has added meanwhile.
+    private async Task<(ImmutableArray<string> Gone, string Error)> PruneAsync(
+        S3Folder location, ImmutableArray<string> ids, string? proof, CancellationToken stop)
+    {
+        ImmutableArray<string> gone = [];
+        try
+        {
+            using IBackupStore store = locations.Open(location);
+            Dictionary<string, StoredBackup> stored =
+                (await BackupShelf.ListAsync(store, stop)).ToDictionary(static backup => backup.Id);
+            if (proof is not null && stored.GetValueOrDefault(proof) is not { IsComplete: true })
+            {
+                throw new IOException($"{location} does not list the new backup, so no older one was deleted.");
+            }
+
+            foreach (string id in ids)
+            {
+                StoredBackup? backup = stored.GetValueOrDefault(id);
+                if (backup is not null)
+                {
+                    await BackupShelf.DeleteAsync(store, backup, stop);
+                    log.Write(
+                        LogSeverity.Info, "backup-deleted", new("backup", id), new("location", location.ToString()));
+                }
+
+                if (backup is not { IsComplete: true }) { await store.AbortUploadsAsync(id, stop); }
+                if (backup is null) { gone = gone.Add(id); }
+            }
+
+            return (gone, "");
+        }
+        catch (IOException e)
+        {
+            log.Write(
+                LogSeverity.Warning, "backup-retention-failed", new("location", location.ToString()),
+                new("reason", Summary(e)));
+            return (gone, Summary(e));
+        }
+    }
+
+    private void LogFailure(S3Folder location, string id, string member, string reason) => log.Write(
+        LogSeverity.Error, "backup-failed", new("backup", id), new("location", location.ToString()),
+        new("member", member), new("reason", reason));
+
+    private async ValueTask<ScheduleState> ReadAsync(CancellationToken stop)
+    {
+        if (node.StartObjection is not null || node.ClusterShard != ShardId.Cluster) { return ScheduleState.None; }
+        using IReadView? view = (await node.ReadAsync(ShardId.Cluster, ReadLevel.Local, stop)).View;
+        return view is null ? ScheduleState.None : ScheduleBook.Read(view);
+    }
+
+    // Null: the outcome is unknown.
+    private async Task<ScheduleState?> ProposeAsync(ScheduleStep step, CancellationToken stop)
+    {
+        ProposeResult result = await node.ProposeAsync(ShardId.Cluster, ScheduleBook.Encode(step), stop);
+        return result.Outcome == RequestOutcome.Done ? ScheduleBook.Decode(result.Reply.Span) : null;
+    }
+
+    // Repeats a step until it is applied. A member that is stopping still tries once.
+    private async Task<ScheduleState> ReportAsync(ScheduleStep step, CancellationToken stop)
+    {
+        while (true)
+        {
+            using var limit = new CancellationTokenSource(ReportTimeout);
+            if (await ProposeAsync(step, limit.Token) is { } state) { return state; }
+            await Task.Delay(PollInterval, stop);
+        }
+    }
+}

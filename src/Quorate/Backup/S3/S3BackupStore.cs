@@ -1,0 +1,91 @@
+using Amazon.S3.Model;
+using Quorate.FrontDoors.Admin;
+
+namespace Quorate.Backup;
+
+/// <summary>Stores backups in a folder of an S3 bucket.</summary>
+/// <param name="bucket">The bucket, which this object owns.</param>
+/// <param name="location">The folder.</param>
+internal sealed class S3BackupStore(S3Bucket bucket, S3Folder location) : IBackupStore
+{
+    /// <inheritdoc/>
+    public string Place => location.ToString();
+
+    /// <summary>Opens a location with the credentials, region and endpoint of this process's environment.</summary>
+    /// <exception cref="IOException">The AWS settings are invalid.</exception>
+    public static IBackupStore Open(S3Folder location) => new S3BackupStore(S3Bucket.Open(location.Bucket), location);
+
+    /// <inheritdoc/>
+    /// <remarks>The bucket may hold anything else, so objects outside the folders of backups are left out.</remarks>
+    public async Task<IReadOnlyList<string>> ListAsync(CancellationToken stop)
+    {
+        List<string> names = [];
+        var request = new ListObjectsV2Request { BucketName = bucket.Name, Prefix = location.Prefix };
+        do
+        {
+            ListObjectsV2Response page =
+                await bucket.SendAsync($"list {Place}", (s3, token) => s3.ListObjectsV2Async(request, token), stop);
+            names.AddRange((page.S3Objects ?? []).Select(file => file.Key[location.Prefix.Length..])
+                .Where(static name => name.Split('/') is [var id, not ""] && BackupShelf.StartOf(id) is not null));
+            request.ContinuationToken = page.IsTruncated == true ? page.NextContinuationToken : null;
+        }
+        while (request.ContinuationToken is not null);
+        return names;
+    }
+
+    /// <inheritdoc/>
+    public Task<Stream> OpenAsync(string name, CancellationToken stop) =>
+        S3Download.OpenAsync(bucket, location.Prefix + name, stop);
+
+    /// <inheritdoc/>
+    public async Task WriteAsync(string name, Func<Stream, Task> write, CancellationToken stop)
+    {
+        var upload = new S3Upload(bucket, location.Prefix + name);
+        try
+        {
+            await using var content = new CallbackStream((bytes, _) => upload.WriteAsync(bytes, stop));
+            await write(content);
+            await upload.CompleteAsync(stop);
+        }
+        catch
+        {
+            await upload.AbortAsync();
+            throw;
+        }
+    }
+
+    /// <inheritdoc/>
+    public async Task DeleteAsync(string name, CancellationToken stop)
+    {
+        try
+        {
+            await bucket.SendAsync(
+                $"delete {Place}/{name}",
+                (s3, token) => s3.DeleteObjectAsync(bucket.Name, location.Prefix + name, token), stop);
+        }
+        catch (FileNotFoundException)
+        {
+            // Amazon reports success for an absent object, and some other servers do not.
+        }
+    }
+
+    /// <inheritdoc/>
+    /// <remarks>A backup writes one file at a time, so one page lists all its uploads.</remarks>
+    public async Task AbortUploadsAsync(string id, CancellationToken stop)
+    {
+        string action = $"abort the unfinished uploads in {Place}/{id}";
+        string folder = $"{location.Prefix}{id}/";
+        ListMultipartUploadsResponse page = await bucket.SendAsync(
+            action, (s3, token) => s3.ListMultipartUploadsAsync(bucket.Name, folder, token), stop);
+        foreach (MultipartUpload upload in page.MultipartUploads ?? [])
+        {
+            if (!upload.Key.StartsWith(folder, StringComparison.Ordinal)) { continue; }
+            await bucket.SendAsync(
+                action, (s3, token) => s3.AbortMultipartUploadAsync(bucket.Name, upload.Key, upload.UploadId, token),
+                stop);
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => bucket.Dispose();
+}

@@ -1,0 +1,209 @@
+using System.CommandLine;
+using System.Globalization;
+using Quorate.Cli;
+using Quorate.Client.Calls;
+using Quorate.FrontDoors.Admin;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Kv;
+using Quorate.Settings;
+using Quorate.StateMachines.Cluster;
+
+namespace Quorate.Backup;
+
+/// <summary><c>quorate backup schedule set|show|run|clear</c>.</summary>
+internal static class ScheduleCommand
+{
+    private const string SetExample = "quorate backup schedule set --to s3://backups/quorate --every 6h --keep 28";
+    private const string NoMember = "no running member lists the location in --backup-locations";
+
+    // How long a backup may be due before it is clear that no member takes it.
+    private const long OverdueMilliseconds = 60_000;
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
+
+    private delegate Task<ExitCode> Handler(ParseResult parsed, Cluster cluster, CancellationToken stop);
+
+    /// <summary>Creates the command.</summary>
+    public static Command Create() => new Verb(
+        "schedule", "Let the cluster back itself up to S3-compatible storage at an interval.", SetExample,
+        "quorate backup schedule show")
+    {
+        Set(),
+        Subcommand(
+            "show",
+            "Show the schedule, the last good backup and the last failure. Exit code 3 if there is no schedule, and "
+            + "10 if the last attempt failed or a backup is overdue.",
+            ShowAsync),
+        Subcommand("run", "Take a scheduled backup now, and wait for it. Exit code 1 if it fails.", RunAsync),
+        Subcommand("clear", "End the schedule. A running backup is cancelled, and existing backups stay.", ClearAsync),
+    };
+
+    private static Verb Set()
+    {
+        var to = new Option<string>("--to")
+        {
+            Description = "Where the backups go. The members must list it in --backup-locations.",
+            HelpName = "s3://bucket/prefix",
+            Required = true,
+        };
+        var every = new Option<string>("--every")
+        {
+            Description = "The time from the start of one backup to the start of the next, such as 6h.",
+            HelpName = "duration",
+            Required = true,
+        };
+        var keep = new Option<int?>("--keep")
+        {
+            Description = "How many good backups to retain. Older backups of this schedule are deleted. Default: all.",
+            HelpName = "count",
+        };
+        return Subcommand(
+            "set",
+            "Set or change the schedule. The first backup starts at once. The members use the AWS credentials, region "
+            + "and endpoint of their own environment.",
+            async (parsed, cluster, stop) =>
+            {
+                ScheduleSetRequest request =
+                    RequestOf(parsed.GetValue(to)!, parsed.GetValue(every)!, parsed.GetValue(keep));
+                ScheduleResponse schedule = await VerbCalls.CallAsync(
+                    cluster.Client, Rpcs.ScheduleSet, request, cluster.Timeout, isWrite: true, stop);
+                cluster.Print(schedule, Lines(schedule));
+                return ExitCode.Ok;
+            },
+            SetExample, to, every, keep);
+    }
+
+    private static ScheduleSetRequest RequestOf(string to, string every, int? keep)
+    {
+        if (!S3Folder.TryParse(to, out _)) { throw new CliException(ExitCode.Usage, $"--to {S3Folder.Form}."); }
+        if (!DurationText.TryParse(every, out TimeSpan interval)
+            || !ScheduleRules.IsValid((long)interval.TotalMilliseconds, keep: 0))
+        {
+            throw new CliException(
+                ExitCode.Usage, $"--every is '{every}'; it must be a duration from 1s to 365d, such as 6h.");
+        }
+
+        return keep is < 1 or > ScheduleRules.MaxBackups
+            ? throw new CliException(
+                ExitCode.Usage,
+                $"--keep is {keep}; it must be from 1 to {ScheduleRules.MaxBackups}. Omit it to retain all backups.")
+            : new() { Location = to, IntervalMs = (long)interval.TotalMilliseconds, Keep = keep ?? 0 };
+    }
+
+    private static async Task<ExitCode> ShowAsync(ParseResult parsed, Cluster cluster, CancellationToken stop)
+    {
+        ScheduleResponse schedule = await cluster.CallAsync(Rpcs.ScheduleShow, stop);
+        cluster.Print(schedule, Lines(schedule));
+        return schedule.IntervalMs == 0 ? ExitCode.Precondition
+            : schedule.Failures > 0 || IsOverdue(schedule) ? ExitCode.Unhealthy : ExitCode.Ok;
+    }
+
+    private static async Task<ExitCode> ClearAsync(ParseResult parsed, Cluster cluster, CancellationToken stop)
+    {
+        ScheduleResponse schedule = await cluster.CallAsync(Rpcs.ScheduleClear, stop);
+        cluster.Print(schedule, ["The cluster has no backup schedule now. Existing backups stay."]);
+        return ExitCode.Ok;
+    }
+
+    // Waits for an attempt that began after the request, so that it has all earlier writes.
+    private static async Task<ExitCode> RunAsync(ParseResult parsed, Cluster cluster, CancellationToken stop)
+    {
+        ScheduleResponse schedule = await cluster.CallAsync(Rpcs.ScheduleRun, stop);
+        long earlier = schedule.Attempts;
+        long idleSince = Environment.TickCount64;
+        string? announced = null;
+        while (!(schedule.LastSuccess?.Attempt > earlier))
+        {
+            if (schedule.Running is { } running)
+            {
+                idleSince = Environment.TickCount64;
+                if (running.Id != announced) { parsed.InvocationConfiguration.Error.WriteLine(Progress(running)); }
+                announced = running.Id;
+            }
+
+            string? failure = schedule.IntervalMs == 0 ? "The schedule was cleared before the backup was complete."
+                : schedule.LastFailure is { } last && last.Attempt > earlier
+                    ? $"Backup {last.Id} failed on member {last.Member}: {TerminalText.Clean(last.Error)}"
+                : Environment.TickCount64 - idleSince > OverdueMilliseconds ? $"The backup has not begun: {NoMember}."
+                : null;
+            if (failure is not null) { throw new CliException(ExitCode.Failed, failure); }
+            await Task.Delay(PollInterval, stop);
+            schedule = await cluster.CallAsync(Rpcs.ScheduleShow, stop);
+        }
+
+        ScheduledBackup done = schedule.LastSuccess!;
+        cluster.Print(schedule, [$"Backup {done.Id} is complete: {done.Bytes} bytes in {schedule.Location}."]);
+        return ExitCode.Ok;
+
+        static string Progress(ScheduledBackup backup) => $"Member {backup.Member} is taking backup {backup.Id}.";
+    }
+
+    private static IEnumerable<string> Lines(ScheduleResponse schedule)
+    {
+        if (schedule.IntervalMs == 0)
+        {
+            yield return "The cluster has no backup schedule.";
+            yield break;
+        }
+
+        yield return $"Location:      {schedule.Location}";
+        yield return $"Interval:      {DurationText.Format(TimeSpan.FromMilliseconds(schedule.IntervalMs))}";
+        yield return schedule.Keep == 0
+            ? "Retention:     all backups"
+            : $"Retention:     the last {schedule.Keep} good backups ({schedule.Retained.Count} so far)";
+        yield return schedule.LastSuccess is { } good
+            ? $"Last success:  {Describe(good)}, {good.Bytes} bytes"
+            : "Last success:  none";
+        if (schedule.LastSuccess?.Error is { Length: > 0 } problem) { yield return $"Not deleted:   {problem}"; }
+        if (schedule.LastFailure is { } failure)
+        {
+            yield return $"Last failure:  {Describe(failure)}: {failure.Error}";
+            yield return $"Failures:      {schedule.Failures} since the last success";
+        }
+
+        yield return schedule.Running is { } running ? $"Running:       {Describe(running)}"
+            : IsOverdue(schedule) ? $"Next backup:   overdue since {Time(schedule.NextUnixMs)}: {NoMember}"
+            : $"Next backup:   {Time(schedule.NextUnixMs)}";
+    }
+
+    private static bool IsOverdue(ScheduleResponse schedule) => schedule.Running is null
+        && DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - schedule.NextUnixMs > OverdueMilliseconds;
+
+    private static string Describe(ScheduledBackup backup) =>
+        $"{Time(backup.UnixMs)}, backup {backup.Id} on member {backup.Member}";
+
+    private static string Time(long unixMilliseconds) =>
+        DateTimeOffset.FromUnixTimeMilliseconds(unixMilliseconds).ToString("u", CultureInfo.InvariantCulture);
+
+    private static Verb Subcommand(
+        string name, string help, Handler handler, string? example = null, params Option[] options)
+    {
+        // The member lists the location before it accepts a schedule.
+        Option<double> timeout = Common.Timeout(seconds: 30);
+        (EndpointsOption endpoints, Option<string> format) = (Common.ClusterEndpoints(), Common.Format());
+        var verb = new Verb(name, help, example ?? $"quorate backup schedule {name}");
+        foreach (Option option in (Option[])[.. options, timeout, format]) { verb.Add(option); }
+        verb.Add(endpoints);
+        verb.SetAction(async (parsed, stop) =>
+        {
+            using RpcClient client = Common.Client(parsed, endpoints);
+            var cluster = new Cluster(
+                client, Common.TimeoutOf(parsed, timeout), parsed.InvocationConfiguration.Output,
+                Common.IsJson(parsed, format));
+            return (int)await handler(parsed, cluster, stop);
+        });
+        return verb;
+    }
+
+    private sealed record Cluster(RpcClient Client, TimeSpan Timeout, TextWriter Output, bool IsJson)
+    {
+        public Task<ScheduleResponse> CallAsync(Rpc<ScheduleRequest, ScheduleResponse> rpc, CancellationToken stop) =>
+            VerbCalls.CallAsync(Client, rpc, new ScheduleRequest(), Timeout, isWrite: rpc != Rpcs.ScheduleShow, stop);
+
+        public void Print(ScheduleResponse schedule, IEnumerable<string> lines)
+        {
+            if (IsJson) { KvOutput.Json(Output, schedule); }
+            foreach (string line in IsJson ? [] : lines) { Output.WriteLine(TerminalText.Clean(line)); }
+        }
+    }
+}

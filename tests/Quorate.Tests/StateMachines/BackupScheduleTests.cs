@@ -1,0 +1,169 @@
+using Quorate.Backup;
+using Quorate.Core;
+using Quorate.FrontDoors.Admin;
+using Quorate.FrontDoors.Metrics;
+using Quorate.StateMachines.Cluster;
+using Xunit;
+
+namespace Quorate.Tests.StateMachines;
+
+/// <summary>The rules of the backup schedule, as the cluster's machine applies and stores them.</summary>
+public sealed class BackupScheduleTests
+{
+    private const string Place = "s3://bucket/a";
+    private const long Hour = 3_600_000;
+    private const long Lease = 10_000;
+
+    private readonly ClusterMachine _machine = new();
+    private readonly CheckedStore _store;
+    private EntryTime _now = new(1_000_000, 0);
+    private ulong _index;
+
+    public BackupScheduleTests() => _store = new(_machine);
+
+    [Fact]
+    public void One_member_holds_the_claim_until_its_lease_expires()
+    {
+        Assert.Null(Claim("early").Running);
+        Configure(keep: 1);
+        Assert.Equal("a", Claim("a").Running!.Id);
+        Apply(new ScheduleStep.Request());
+        Assert.Equal("a", Claim("b", after: Lease - 1).Running!.Id);
+        Apply(new ScheduleStep.Renew("a"));
+        Assert.Equal("a", Claim("b", after: Lease - 1).Running!.Id);
+
+        ScheduleState expired = Claim("b", after: 1);
+        Assert.Equal((null, "a", 1), (expired.Running, expired.LastFailure!.Id, expired.Failures));
+        Assert.Equal("c", Claim("c").Running!.Id); // The request does not wait for the back-off.
+
+        // The member that lost the claim changes nothing any more.
+        Apply(new ScheduleStep.Renew("a"));
+        Apply(new ScheduleStep.Fail("a", "late", 0));
+        Apply(new ScheduleStep.Pruned("a", ["a"], ""));
+        ScheduleState state = Apply(new ScheduleStep.Succeed("a", 1));
+        Assert.Equal(("c", null, 1), (state.Running!.Id, state.LastSuccess, state.Failures));
+        Assert.Equal(["a"], state.Obsolete);
+    }
+
+    [Fact]
+    public void Only_a_good_backup_expires_older_ones()
+    {
+        Configure(keep: 3);
+        foreach (string id in (string[])["a", "b", "c"]) { Take(id); }
+        Assert.Empty(Configure(keep: 2).Obsolete);
+        Claim("failed", after: Hour);
+        ScheduleState state = Apply(new ScheduleStep.Fail("failed", "no space", 0));
+        Assert.Equal(["a", "b", "c"], state.Retained);
+
+        state = Take("d");
+        Assert.Equal(["c", "d"], state.Retained);
+        Assert.Equal(["failed", "a", "b"], state.Obsolete);
+        state = Apply(new ScheduleStep.Pruned("d", ["failed", "a"], "denied"));
+        Assert.Equal(("b", "denied"), (Assert.Single(state.Obsolete), state.LastSuccess!.Error));
+
+        Assert.False(Apply(new ScheduleStep.Clear()).IsSet);
+        Assert.Null(Claim("e", after: Hour).Running);
+        Assert.Equal(["c", "d"], Configure(keep: 0).Retained);
+        Assert.Equal(["c", "d", "e"], Take("e").Retained);
+
+        // The ids mean nothing in another location, and a member must not write to the former one.
+        state = Apply(new ScheduleStep.Configure("s3://bucket/b", Hour, 1, 0));
+        Assert.Equal((0, 0, null), (state.Retained.Length, state.Obsolete.Length, state.LastSuccess));
+        Assert.Null(Claim("f").Running);
+    }
+
+    [Fact]
+    public void Failures_back_off_and_either_clock_makes_a_backup_due()
+    {
+        Configure(keep: 1);
+        List<long> pauses = [];
+        for (long pause = 0; pauses.Count < 10; pauses.Add(pause / 1000))
+        {
+            Assert.NotNull(Claim("a", after: pause).Running);
+            pause = Apply(new ScheduleStep.Fail("a", "down", 0)).Wait;
+            Assert.Null(Claim("a").Running);
+        }
+
+        Assert.Equal([5, 10, 20, 40, 80, 160, 320, 640, 900, 900], pauses);
+        ScheduleState state = Take("b");
+        Assert.Equal(0, state.Failures);
+        Assert.False(state.IsDue(new(_now.Wall + Hour - 1, _now.Shard + Hour - 1)));
+        Assert.True(state.IsDue(_now with { Wall = _now.Wall + Hour }));
+        Assert.True(state.IsDue(_now with { Shard = _now.Shard + Hour }));
+    }
+
+    [Fact]
+    public void Early_invalid_and_malformed_commands_change_nothing()
+    {
+        ReadOnlyMemory<byte> set = ScheduleBook.Encode(new ScheduleStep.Configure(Place, Hour, 1, 0));
+        Assert.False(Apply(set.Span, FeatureLevel.BackupSchedule - 1).IsSet);
+        Assert.False(Apply(new ScheduleStep.Configure(Place, 999, 1, 0)).IsSet);
+        Assert.False(Apply(new ScheduleStep.Configure(Place, Hour, 1001, 0)).IsSet);
+        for (int length = 2; length < set.Length; length++) { Assert.False(Apply(set.Span[..length]).IsSet); }
+        Assert.True(Apply(set.Span).IsSet);
+    }
+
+    [Fact]
+    public void The_age_counts_from_the_schedule_until_a_backup_is_good()
+    {
+        Assert.Contains("quorate_backup_age_seconds 0\n", Metrics(ScheduleState.None));
+        Configure(keep: 1);
+        Claim("a", after: Hour);
+        Apply(new ScheduleStep.Fail("a", "down", 0));
+        Assert.Contains("quorate_backup_age_seconds 3605\n", Metrics(Configure(keep: 2)));
+        Assert.Contains("quorate_backup_age_seconds 5\n", Metrics(Take("b")));
+
+        string Metrics(ScheduleState state)
+        {
+            var page = new MetricsText();
+            BackupMetrics.Write(page, state, _now.Wall + 5000);
+            return page.ToString();
+        }
+    }
+
+    [Theory]
+    [InlineData("s3://bucket/a", true)]
+    [InlineData("s3://bucket/a/b/", true)]
+    [InlineData("s3://bucket/ab", false)]
+    [InlineData("s3://bucket", false)]
+    [InlineData("s3://bucket2/a", false)]
+    [InlineData("s3://bucket/a/../b", false)]
+    [InlineData("s3://bucket/a/%2e%2e/b", false)]
+    [InlineData("s3://bucket/a//b", false)]
+    [InlineData("s3://bucket/a/b?key=secret", false)]
+    [InlineData("s3://", false)]
+    [InlineData("/var/backups", false)]
+    public void A_location_contains_only_the_folders_below_it(string text, bool isInside)
+    {
+        Assert.True(S3Folder.TryParse(Place, out S3Folder? allowed));
+        Assert.Equal(isInside, S3Folder.TryParse(text, out S3Folder? other) && allowed.Contains(other));
+    }
+
+    [Fact]
+    public void The_parts_of_an_upload_reach_the_documented_size() =>
+        Assert.Equal(968, Enumerable.Range(0, S3Upload.MaxParts).Sum(static i => (long)S3Upload.PartBytes(i)) >> 30);
+
+    private ScheduleState Configure(int keep) => Apply(new ScheduleStep.Configure(Place, Hour, keep, _now.Wall));
+
+    private ScheduleState Claim(string id, long after = 0)
+    {
+        _now = new(_now.Wall + after, _now.Shard + after);
+        return Apply(new ScheduleStep.Claim(Place, id, "n1", Lease, _now.Wall));
+    }
+
+    private ScheduleState Take(string id)
+    {
+        Claim(id, after: Hour);
+        return Apply(new ScheduleStep.Succeed(id, 100));
+    }
+
+    private ScheduleState Apply(ScheduleStep step) => Apply(ScheduleBook.Encode(step).Span);
+
+    private ScheduleState Apply(ReadOnlySpan<byte> payload, int level = FeatureLevel.BackupSchedule)
+    {
+        var reply = new ByteWriter();
+        var stamp = HybridTime.FromUnixMilliseconds(_now.Wall);
+        _machine.Apply(new(new(++_index), stamp, payload, _now.Shard) { Level = level }, _store, reply);
+        return ScheduleBook.Decode(reply.Written);
+    }
+}
