@@ -65,6 +65,7 @@ internal sealed partial class Replica
     // One change at a time, each judged in the state that all before it have made.
     private void ProposeMembers()
     {
+        int postponed = 0;
         while (_queue.PeekMemberCommand() is { } queued)
         {
             if (!_raft.CanChangeMembership || _queue.IsRefusalPending || WaitsForMove || NeedsRemoved) { return; }
@@ -90,7 +91,14 @@ internal sealed partial class Replica
                 return;
             }
 
-            if (verdict.Steps is [{ Kind: MemberStepKind.Remove, Node: var leaving }] && IsHeirDue(leaving)) { return; }
+            if (verdict.Steps is [{ Kind: MemberStepKind.Remove, Node: var leaving }] && IsHeirDue(leaving))
+            {
+                // The wait may be long, so the commands behind it go first.
+                if (++postponed >= _queue.MemberCommandCount) { return; }
+                _queue.PostponeMemberCommand();
+                continue;
+            }
+
             ProposeOutcome outcome = ProposeMembers(verdict, queued);
             if (outcome == ProposeOutcome.TooMuchUncommitted) { return; }
             if (outcome == ProposeOutcome.Appended)

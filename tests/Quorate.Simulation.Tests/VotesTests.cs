@@ -106,6 +106,75 @@ public sealed class VotesTests
         served.Check();
     }
 
+    [Fact]
+    public void A_removal_that_waits_for_a_vote_holds_up_no_other_change()
+    {
+        var options = new SimOptions { Nodes = 5, Spares = 3, Joining = 3, ClusterGroup = true, PlacesCopies = true };
+        using var cluster = SimCluster.Start(7, options);
+        cluster.RunUntil(static c => c.Nodes.Take(5).All(static node => node.Core?.Map.Placements is not null), Within);
+        cluster.Grow(Within);
+        Expect(cluster, Full);
+        foreach (SimNode node in cluster.Nodes)
+        {
+            MemberRecord member = new(node.Id.Value, $"n{node.Id.Value}", [$"http://n{node.Id.Value}:1"], []);
+            Ask(cluster, new KvCommand.MemberSeed([member]), c => RecordsOf(c).Any(one => one.Id == member.Id));
+            Ask(
+                cluster, new KvCommand.MemberPublish(member.Id, member.Name, []),
+                c => RecordsOf(c).Any(one => one.Id == member.Id && one.Name.Length > 0));
+        }
+
+        // No standby can take a vote, and two voters are down.
+        foreach (NodeId standby in StatusOf(cluster)!.Standbys)
+        {
+            Ask(
+                cluster, new KvCommand.MemberSetMode(standby.Value, MemberMode.Maintenance, 3_600_000),
+                c => c.LeaderOf(ShardId.Cluster)?.Core!.Map.Placements!.TraitsOf(standby).Mode != MemberMode.Full);
+        }
+
+        SimNode[] followers = [.. VotersOf(cluster).Where(node => node != cluster.LeaderOf(ShardId.Cluster))];
+        foreach (SimNode node in followers[..2]) { node.Crash(SimCrash.LoseUnsynced); }
+        Pass(cluster, seconds: 5);
+
+        (bool isRemovalOver, bool isOtherOver) = (false, false);
+        cluster.LeaderOf(ShardId.Cluster)!.Do(core =>
+        {
+            SimCluster.Propose(core, new KvCommand.MemberRemove(followers[2].Id.Value), _ => isRemovalOver = true);
+            SimCluster.Propose(core, new KvCommand.MemberPromote(4711), _ => isOtherOver = true);
+        });
+        Pass(cluster, seconds: 1);
+        Assert.Equal((false, true), (isRemovalOver, isOtherOver));
+    }
+
+    [Fact]
+    public void A_new_leader_moves_no_replica_to_a_member_that_is_dead()
+    {
+        using var cluster = SimCluster.Start(8, new SimOptions { Nodes = 5, ClusterGroup = true, PlacesCopies = true });
+        cluster.RunUntil(static c => c.Nodes.All(static node => node.Core?.Map.Placements is not null), Within);
+        Ask(cluster, new KvCommand.KeyspaceCopies(KeyspaceRules.DefaultName, 3), static c => HoldersOf(c).Length == 3);
+        SimNode dead = cluster.Nodes.First(node => !HoldersOf(cluster).Contains(node.Id));
+        dead.Crash(SimCrash.LoseUnsynced);
+        Pass(cluster, seconds: 19);
+        Ask(cluster, new KvCommand.KeyspaceCopies(KeyspaceRules.DefaultName, 5), static c => HoldersOf(c).Length == 4);
+        Pass(cluster, seconds: 5);
+
+        cluster.LeaderOf(ShardId.Cluster)!.Crash(SimCrash.LoseUnsynced);
+        Pass(cluster, seconds: 10);
+        Assert.Equal(4, HoldersOf(cluster).Length);
+        Assert.DoesNotContain(dead.Id, HoldersOf(cluster));
+
+        static NodeId[] HoldersOf(SimCluster cluster) =>
+        [
+            .. cluster.LeaderOf(ShardId.Cluster)?.Core!.Map.Placements!.Find(ShardId.First)!.Wanted
+                .Select(static placement => placement.Node) ?? [],
+        ];
+    }
+
+    private static void Pass(SimCluster cluster, int seconds)
+    {
+        long until = cluster.Now + (seconds * 1_000_000L);
+        cluster.RunUntil(c => c.Now >= until, Within);
+    }
+
     private static void Expect(SimCluster cluster, int full)
     {
         cluster.RunUntil(c => c.ReplicasAgree() && VotersOf(c).Length == Math.Min(full, Votes), Within);

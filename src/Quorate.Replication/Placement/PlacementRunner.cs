@@ -17,6 +17,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     private readonly ReportedWriteRates _toldPaces = new();
     private (PlacementTable Table, ulong State) _quiet = (PlacementTable.Empty, 0); // There was nothing to do.
     private long _toldTick;
+    private long _leadingSince;
     private long _budget; // Bytes of copies that may be sent now.
     private int _underWay;
     private bool _isDescribing;
@@ -42,6 +43,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         {
             _heard.Clear(); // It may have been cut off itself: what it has missed says nothing of the others.
             NoteHeard();
+            _leadingSince = node.Now;
         }
 
         _isLeading = isLeading;
@@ -49,7 +51,9 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         HandOver(table);
         if (!isLeading) { return; }
         ShareVotes(keeper!, table, with: NodeId.None, without: NodeId.None);
-        Plan(table, keeper!);
+
+        // Every member counts as reachable for one election timeout, even one that has long been dead.
+        if (node.Now - _leadingSince > node.Config.Raft.ElectionTicks) { Plan(table, keeper!); }
     }
 
     /// <summary>Sees to it that few members, and the right ones, vote in the cluster's own group: see <see cref="ClusterVotes"/>.</summary>

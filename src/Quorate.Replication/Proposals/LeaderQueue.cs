@@ -99,6 +99,12 @@ internal sealed class LeaderQueue(
     /// <summary>The oldest command about members, or null.</summary>
     public QueuedCommand? PeekMemberCommand() => _members.TryPeek(out Item queued) ? queued.Command : null;
 
+    /// <summary>The number of commands about members that wait.</summary>
+    public int MemberCommandCount => _members.Count;
+
+    /// <summary>Moves the oldest command about members behind the others.</summary>
+    public void PostponeMemberCommand() => _members.Enqueue(_members.Dequeue());
+
     /// <summary>Removes the oldest command about members, which now travels in a membership entry.</summary>
     public void RemoveMemberCommand() => Bytes -= _members.Dequeue().Command.Command.Length;
 
