@@ -9,6 +9,9 @@ public sealed record AccessMark(ulong Sequence, UInt128 Digest, bool IsLocked)
     /// <summary>The mark of a keyspace that has no copy.</summary>
     public static AccessMark None { get; } = new(0, 0, IsLocked: false);
 
+    /// <summary>True if authentication is enabled, by the lock or otherwise. It is neither stored nor sent.</summary>
+    public bool RequiresLogin { get; init; }
+
     /// <summary>Reads what <see cref="Write"/> wrote.</summary>
     public static AccessMark Read(ref ByteReader reader) =>
         new(reader.VarUInt(), new UInt128(reader.U64(), reader.U64()), reader.Bool());

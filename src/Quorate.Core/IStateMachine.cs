@@ -166,8 +166,8 @@ public interface IStateMachine
     /// </summary>
     AccessMark Access => AccessMark.None;
 
-    /// <summary>True for the command that changes <see cref="Access"/>. Reads no state.</summary>
-    bool CopiesUsers(ReadOnlySpan<byte> command) => false;
+    /// <summary>True for a command that brings the cluster's users or its lock. Reads no state.</summary>
+    bool ChangesAccess(ReadOnlySpan<byte> command) => false;
 
     /// <summary>Writes what it kept back while it applied several commands. Called before their effects are published.</summary>
     void Finish(IStoreWriter store);

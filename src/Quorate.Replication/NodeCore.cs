@@ -293,16 +293,20 @@ public sealed partial class NodeCore : IDisposable
     /// <summary>Whether this node has a state of the shard to show: not while its replica waits for its first snapshot, or for one in place of damaged files. Any thread.</summary>
     public bool Shows(ShardId shard) => HasState(shard) && !AwaitsLock(shard);
 
-    /// <summary>The copy of the cluster's users that this node has of a shard; null without a state. Any thread.</summary>
+    /// <summary>The copy of the cluster's users in this node's replica; null without one. Any thread.</summary>
     public AccessMark? AccessOf(ShardId shard) => HasState(shard) ? FindAny(shard)?.Access : null;
 
-    // In a locked cluster, no client reaches a new or restored keyspace before its replica here has applied the lock.
-    private bool AwaitsLock(ShardId shard) =>
-        Keyspaces is { IsLocked: true } list && FindAny(shard) is { Access.IsLocked: false }
-        && list.Find(shard) is { } keyspace && list.Find(keyspace.Name)?.Shard == shard;
+    // In a locked cluster, no client reaches a new, restored or recovered replica before it has applied the lock.
+    private bool AwaitsLock(ShardId shard)
+    {
+        if (Keyspaces is not { IsLocked: true } list || FindAny(shard) is not { } replica) { return false; }
+        return shard == ShardId.First
+            ? !replica.Access.RequiresLogin
+            : !replica.Access.IsLocked && list.Find(shard) is { } keyspace && list.Find(keyspace.Name)?.Shard == shard;
+    }
 
     private bool IsRefusedForLock(ProposeRequest request) =>
-        AwaitsLock(request.Shard) && !FindAny(request.Shard)!.CopiesUsers(request.Command.Span);
+        AwaitsLock(request.Shard) && !FindAny(request.Shard)!.ChangesAccess(request.Command.Span);
 
     private bool HasState(ShardId shard) =>
         _replicas.TryGetValue(shard, out Replica? replica) && replica is { IsBlank: false, IsHalted: false, IsTombstoned: false } && !replica.Membership.Voters.IsEmpty && !IsGoing(replica);

@@ -146,8 +146,8 @@ internal sealed partial class Replica
         private set => Volatile.Write(ref field, value);
     } = AccessMark.None;
 
-    /// <inheritdoc cref="IStateMachine.CopiesUsers"/>
-    public bool CopiesUsers(ReadOnlySpan<byte> command) => _machine.CopiesUsers(command);
+    /// <inheritdoc cref="IStateMachine.ChangesAccess"/>
+    public bool ChangesAccess(ReadOnlySpan<byte> command) => _machine.ChangesAccess(command);
 
     private void PublishMap()
     {

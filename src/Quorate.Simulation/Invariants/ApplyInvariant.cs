@@ -64,6 +64,10 @@ internal sealed class ApplyInvariant(SimCluster cluster)
 
         public CommandUrgency UrgencyOf(ReadOnlySpan<byte> command) => machine.UrgencyOf(command);
 
+        public AccessMark Access => machine.Access;
+
+        public bool ChangesAccess(ReadOnlySpan<byte> command) => machine.ChangesAccess(command);
+
         public bool HasQuotaAlarm => machine.HasQuotaAlarm;
 
         public bool NeedsQuota(ReadOnlySpan<byte> command) => machine.NeedsQuota(command);

@@ -48,15 +48,15 @@ public abstract class KindMachine
         ReplyBytes = 0;
         (AccessMark before, long revision) = (Access, Users.Revision);
         if (!_common.TryApply(command, store, reply)) { ApplyOwn(command, store, reply); }
-        else if (!ReferenceEquals(before, Access) && revision != Users.Revision)
+        else if (before.Sequence != Access.Sequence && revision != Users.Revision)
         {
             ClusterUsersChanged(command, store, isNewlyLocked: Access.IsLocked && !before.IsLocked);
         }
     }
 
-    /// <inheritdoc cref="IStateMachine.CopiesUsers"/>
+    /// <inheritdoc cref="IStateMachine.ChangesAccess"/>
     [SuppressMessage("Performance", "CA1822", Justification = "It implements the interface for derived classes.")]
-    public bool CopiesUsers(ReadOnlySpan<byte> command) => KvCommand.KindOf(command) == KvCommand.Kind.UsersCopy;
+    public bool ChangesAccess(ReadOnlySpan<byte> command) => KvCommand.KindOf(command) == KvCommand.Kind.UsersCopy;
 
     /// <inheritdoc cref="IStateMachine.ApplyTimer(LogIndex, long, IStoreWriter)"/>
     public void ApplyTimer(LogIndex index, long due, IStoreWriter store)

@@ -133,7 +133,8 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
     public AccessMark Access => _auth.Mark;
 
     /// <inheritdoc/>
-    public bool CopiesUsers(ReadOnlySpan<byte> command) => KvCommand.KindOf(command) == KvCommand.Kind.UsersCopy;
+    public bool ChangesAccess(ReadOnlySpan<byte> command) =>
+        KvCommand.KindOf(command) is KvCommand.Kind.UsersCopy or KvCommand.Kind.ClusterLock;
 
     /// <inheritdoc/>
     public KeyspaceList Keyspaces => _cluster.Keyspaces;

@@ -82,7 +82,7 @@ public abstract partial record KvCommand
     /// <param name="Grant">With <see cref="KeyspaceRight.None"/>, the command revokes the grant.</param>
     public sealed record KeyspaceGrantSet(string Role, KeyspaceGrant Grant) : Auth;
 
-    /// <summary>Locks the cluster, which enables authentication, or unlocks it. Only for the default keyspace.</summary>
+    /// <summary>Locks or unlocks the cluster. Locking enables authentication.</summary>
     /// <param name="IsLocked">True to lock it.</param>
     /// <param name="Released">The <see cref="KeyspaceList.LockId"/> that an unlock releases.</param>
     public sealed record ClusterLock(bool IsLocked, ulong Released = 0) : Auth;

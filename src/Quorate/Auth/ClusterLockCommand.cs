@@ -16,15 +16,16 @@ internal static class ClusterLockCommand
         Rpcs.SetLock, static _ => new LockClusterRequest { Locked = true }, static (output, _, response) =>
         {
             output.WriteLine("The cluster is locked. Every keyspace requires a login.");
-            if (response.Keyspaces.Count > 0)
+            if (response.Keyspaces.Count + response.ClusterUsers.Count > 0)
             {
-                output.WriteLine("These users of single keyspaces can log in too. Delete any that you do not know:");
+                output.WriteLine("These users can log in besides root. Delete any that you do not know:");
             }
 
+            if (response.ClusterUsers.Count > 0) { output.WriteLine($"  cluster: {Names(response.ClusterUsers)}"); }
             foreach (OwnUsers own in response.Keyspaces)
             {
                 string more = own.Count > own.Names.Count ? $" and {own.Count - own.Names.Count} more" : "";
-                output.WriteLine($"  {own.Keyspace}: {Names(own.Names)}{more}");
+                output.WriteLine($"  keyspace {own.Keyspace}: {Names(own.Names)}{more}");
             }
 
             WriteAdvice(output, response);
@@ -55,6 +56,5 @@ internal static class ClusterLockCommand
     }
 
     // An intruder may have chosen a name, which must not control the terminal.
-    private static string Names(IEnumerable<string> names) => string.Join(
-        ", ", names.Select(static name => string.Concat(name.Select(static c => char.IsControl(c) ? '?' : c))));
+    private static string Names(IEnumerable<string> names) => TerminalText.Clean(string.Join(", ", names));
 }

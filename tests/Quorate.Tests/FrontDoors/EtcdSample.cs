@@ -105,6 +105,21 @@ internal sealed class EtcdSample : KindSample
         }
     }
 
+    public override async Task<bool> LoginAsync(KindConnection connection, UserLogin user)
+    {
+        connection.User = user;
+        try
+        {
+            var login = new AuthenticateRequest { Name = user.Name, Password = user.Password };
+            await connection.Rpc.CallAsync(Rpcs.Authenticate, login, Eventually.Deadline);
+            return true;
+        }
+        catch (RpcFailure)
+        {
+            return false;
+        }
+    }
+
     private static async Task<Answer> PutAsync(RpcClient client, string value)
     {
         try

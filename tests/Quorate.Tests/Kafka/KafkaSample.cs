@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
+using Quorate.Client.Calls;
 using Quorate.Core;
 using Quorate.Kafka.Door;
 using Quorate.Kafka.Door.Wire;
@@ -139,6 +140,16 @@ internal sealed class KafkaSample : KindSample
             return false;
         },
         ifClosed: true);
+
+    // After the oldest handshake, a token has no header.
+    public override async Task<bool> LoginAsync(KindConnection connection, UserLogin user)
+    {
+        await connection.SendAsync(Request("SaslHandshake", static to => to.String("PLAIN")));
+        Assert.Equal(0, (await AnswerAsync(connection)).Int16());
+        byte[] token = Encoding.UTF8.GetBytes($"\0{user.Name}\0{user.Password}");
+        await connection.SendAsync([0, 0, 0, (byte)token.Length, .. token]);
+        return await connection.TryAsync(static async open => await open.ReadAsync(4) is [0, 0, 0, 0], ifClosed: false);
+    }
 
     // Uses the oldest version that the door serves.
     private static byte[] Request(string name, Action<WireWriter> write)

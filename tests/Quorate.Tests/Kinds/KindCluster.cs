@@ -31,6 +31,8 @@ internal sealed class KindCluster(IReadOnlyList<KindSample> kinds, params string
 
     public NodeRuntime NodeOf(string member) => _running[member].Node!;
 
+    public string PathOf(string file) => _servers.DirectoryOf(file);
+
     public string ClientUrl(string member) => _servers.ClientUrl(member);
 
     /// <summary>Starts the members and creates the keyspaces, each with so many replicas (0: on all members).</summary>
@@ -71,6 +73,27 @@ internal sealed class KindCluster(IReadOnlyList<KindSample> kinds, params string
     /// <summary>A client of a member's client port, for the keyspace of a kind or for the default one.</summary>
     public RpcClient Admin(string member, KindSample? kind = null, UserLogin? user = null) =>
         new([new Uri(_servers.ClientUrl(member))], Time, new RetryRules(), keyspace: kind?.Name, user: user);
+
+    /// <summary>Runs a command against the first member, and returns its exit code and its output.</summary>
+    public async Task<(int Code, string Output)> TryRunAsync(string command)
+    {
+        using var output = new StringWriter();
+        string[] arguments = [.. command.Split(' '), "--endpoints", ClientUrl(members[0]), "--timeout", "120"];
+        return (await CommandLine.RunAsync(arguments, output, output), output.ToString());
+    }
+
+    /// <summary>Runs commands that must succeed, and returns the output of the last one.</summary>
+    public async Task<string> RunAsync(params string[] commands)
+    {
+        string output = "";
+        foreach (string command in commands)
+        {
+            (int code, output) = await TryRunAsync(command);
+            Assert.True(code == 0, $"{command}: {output}");
+        }
+
+        return output;
+    }
 
     public async Task<string> MetricsAsync(string member)
     {
@@ -157,7 +180,7 @@ internal sealed class KindCluster(IReadOnlyList<KindSample> kinds, params string
     }
 
     /// <summary>Makes the data directory of the only member from one dump for each kind.</summary>
-    public async Task RestoreAsync(IEnumerable<string> dumps)
+    public async Task RestoreAsync(IEnumerable<string> dumps, params string[] more)
     {
         string name = members.Single();
         string[] arguments =
@@ -165,6 +188,7 @@ internal sealed class KindCluster(IReadOnlyList<KindSample> kinds, params string
             "restore", "--name", name, "--data-dir", _servers.DirectoryOf(name),
             "--initial-cluster", _servers.Founders(name).Item2, "--initial-advertise-peer-urls", _servers.PeerUrl(name),
             .. kinds.Zip(dumps).SelectMany(static one => new[] { "--keyspace-from", $"{one.First.Name}={one.Second}" }),
+            .. more,
         ];
         using var output = new StringWriter();
         Assert.True(await CommandLine.RunAsync(arguments, output, output) == 0, output.ToString());
@@ -174,7 +198,7 @@ internal sealed class KindCluster(IReadOnlyList<KindSample> kinds, params string
 
     private int PortOf(KindSample kind, string member) => _servers.Port($"{member} {kind.Name}");
 
-    private string UrlOf(KindSample kind, string member) =>
+    public string UrlOf(KindSample kind, string member) =>
         $"{DoorTable.Kinds.All.SingleOrDefault(one => one.Name == kind.Name)?.Schemes[0].Clear ?? "http"}"
         + $"://127.0.0.1:{PortOf(kind, member)}";
 

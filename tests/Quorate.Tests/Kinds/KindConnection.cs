@@ -22,7 +22,11 @@ internal sealed class KindConnection(int port) : IDisposable
     public bool HasInput => _stream!.DataAvailable;
 
     /// <summary>A gRPC client of the same port that sends each request once.</summary>
-    public RpcClient Rpc => _rpc ??= new([new Uri($"http://127.0.0.1:{port}")], Eventually.Deadline, RetryRules.Never);
+    public RpcClient Rpc =>
+        _rpc ??= new([new Uri($"http://127.0.0.1:{port}")], Eventually.Deadline, RetryRules.Never, user: User);
+
+    /// <summary>The user of <see cref="Rpc"/>. It must be set before the first call.</summary>
+    public UserLogin? User { get; set; }
 
     public async Task SendAsync(byte[] bytes)
     {

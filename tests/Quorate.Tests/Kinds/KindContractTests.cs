@@ -321,7 +321,7 @@ public sealed class KindContractTests
         .. Enumerable.Range(0, 32 + random.Below(200)).Select(_ => (byte)random.Below(random.Chance(1, 2) ? 3 : 256)),
     ];
 
-    private static async Task<List<string>> ServedVerbsAsync(KindCluster cluster, KindSample kind)
+    internal static async Task<List<string>> ServedVerbsAsync(KindCluster cluster, KindSample kind)
     {
         var served = new List<string>();
         foreach (Verb verb in kind.Verbs)

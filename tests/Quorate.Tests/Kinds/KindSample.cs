@@ -65,6 +65,9 @@ internal abstract class KindSample
     /// <summary>Sends a well-formed request of a verb. True if the server demands a login.</summary>
     public abstract Task<bool> IsDeniedAsync(KindConnection connection, Verb verb);
 
+    /// <summary>Logs in on a new connection with the protocol's own means. False if the server refuses.</summary>
+    public abstract Task<bool> LoginAsync(KindConnection connection, UserLogin user);
+
     /// <summary>Enables authentication, or disables it again. The default uses the users of every kind.</summary>
     /// <param name="connection">A new connection to the kind's port.</param>
     /// <param name="admin">Makes a client of the client port for the keyspace.</param>

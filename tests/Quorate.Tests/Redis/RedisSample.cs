@@ -72,6 +72,12 @@ internal sealed class RedisSample : KindSample
         return (await connection.ReadLineAsync()).StartsWith("-NOAUTH", StringComparison.Ordinal);
     }
 
+    public override async Task<bool> LoginAsync(KindConnection connection, UserLogin user)
+    {
+        await connection.SendAsync(Command("AUTH", user.Name, user.Password));
+        return await connection.ReadLineAsync() == "+OK";
+    }
+
     // Redis has users of its own.
     public override async Task RequireLoginAsync(
         KindConnection connection, Func<UserLogin?, RpcClient> admin, bool isRequired)
@@ -82,6 +88,6 @@ internal sealed class RedisSample : KindSample
         Assert.Equal("+OK", await connection.ReadLineAsync());
     }
 
-    private static byte[] Command(params string[] words) => Encoding.Latin1.GetBytes(
+    public static byte[] Command(params string[] words) => Encoding.Latin1.GetBytes(
         $"*{words.Length}\r\n{string.Concat(words.Select(static word => $"${word.Length}\r\n{word}\r\n"))}");
 }

@@ -17,7 +17,8 @@ internal sealed class AccessGate(RedisKeyspace keyspace)
     /// <summary>Lets a client in who has said nothing yet, unless he has to show a password first. From then on he is to be among the keyspace's sessions.</summary>
     public void Admit(RedisSession session)
     {
-        lock (_gate) { session.Access.User = _default.IsOpen ? _default : null; }
+        bool isLocked = keyspace.Node.Keyspaces.IsLocked; // The default user may not have been read yet.
+        lock (_gate) { session.Access.User = _default.IsOpen && !isLocked ? _default : null; }
     }
 
     /// <summary>Lets a client in who has shown a password. False: the users have changed meanwhile, so it is to be looked at again.</summary>

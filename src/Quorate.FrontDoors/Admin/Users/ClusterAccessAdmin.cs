@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Etcd;
@@ -100,20 +101,20 @@ internal sealed class ClusterAccessAdmin(ServedKeyspace served, UserAdmin users,
 
     private async ValueTask<EtcdResult> ChangeAsync(KvCommand.Auth change, EtcdCall call)
     {
-        EtcdResult result = await users.Administer(change, call, static header => new AccessResponse { Header = header })
-            .ConfigureAwait(false);
+        EtcdResult result = await users.Administer(
+            change, call, static header => new AccessResponse { Header = header }).ConfigureAwait(false);
         if (result.Response is not AccessResponse response) { return result; }
         ReadResult read = await _node.ReadAsync(served.Shard, ReadLevel.Local, call.Stop).ConfigureAwait(false);
         using IReadView? view = read.View;
         if (view is null) { return result; }
         KvAuthState state = AuthQueries.State(view);
         response.Enabled = state.IsEnabled;
-        foreach (KvUser user in AuthQueries.Users(view))
-        {
-            if (response.WithoutVerifier.Count == MaxListed) { break; }
-            if (LacksVerifier(view, user, state.IsLocked)) { response.WithoutVerifier.Add(user.Name); }
-        }
-
+        ImmutableArray<KvUser> all = AuthQueries.Users(view);
+        response.WithoutVerifier.AddRange(
+            all.Where(user => LacksVerifier(view, user, state.IsLocked)).Select(NameOf).Take(MaxListed));
+        response.ClusterUsers.AddRange(all
+            .Where(user => change is KvCommand.ClusterLock && user.Name != KvUser.Root)
+            .Where(user => !ClusterUsers.GrantsOf(view, user, state.IsLocked).IsEmpty).Select(NameOf).Take(MaxListed));
         return result;
     }
 
@@ -124,6 +125,8 @@ internal sealed class ClusterAccessAdmin(ServedKeyspace served, UserAdmin users,
         return kinds.Length > 0 && ClusterUsers.GrantsOf(view, user, isLocked).Any(grant => _node.Keyspaces.All.Any(
             keyspace => grant.Covers(keyspace.Name) && kinds.Any(kind => kind.Machine.Id == keyspace.Machine)));
     }
+
+    private static string NameOf(KvUser user) => user.Name;
 
     private static string NameOf(KeyspaceRight right) => right switch
     {

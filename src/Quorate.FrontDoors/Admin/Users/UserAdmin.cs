@@ -164,7 +164,7 @@ internal sealed class UserAdmin(ServedKeyspace served, Passwords passwords, User
             : EtcdResult.Of(answer(served.Header(reply.Revision)));
     }
 
-    /// <summary>Stores a password of a user of the cluster in the forms that other kinds need, if it lacks any.</summary>
+    /// <summary>Stores a cluster user's password in the forms that other kinds need, if it lacks any.</summary>
     /// <param name="name">The user.</param>
     /// <param name="hash">The stored hash of the password.</param>
     /// <param name="password">The password.</param>

@@ -41,8 +41,7 @@ internal sealed class UserReconciler(INodeClient node) : IAsyncDisposable
         while (true)
         {
             await Task.Delay(Period, stop).ConfigureAwait(false);
-            bool leads = node.StatusOf(ShardId.First)?.LeaderNode == node.Node;
-            if (!leads || !await _spreader.IsInUseAsync(stop).ConfigureAwait(false)) { continue; }
+            if (!_spreader.LeadsDefault || !await _spreader.IsInUseAsync(stop).ConfigureAwait(false)) { continue; }
             KeyspaceList list = node.Keyspaces;
             long? revision = (await _spreader.StateAsync(stop).ConfigureAwait(false))?.Revision;
             bool isDue = Stopwatch.GetElapsedTime(compared) > BetweenComparisons + (list.Count * MorePerKeyspace);

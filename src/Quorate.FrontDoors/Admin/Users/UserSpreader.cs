@@ -28,6 +28,9 @@ internal sealed class UserSpreader(INodeClient node)
     private static readonly TimeSpan MaxAttempt = TimeSpan.FromSeconds(1.5);
     private static readonly TimeSpan FirstAttempt = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>True if this member leads the default keyspace.</summary>
+    public bool LeadsDefault => node.StatusOf(ShardId.First)?.LeaderNode == node.Node;
+
     /// <summary>Brings keyspaces up to date. Returns an error that names those without progress, or null.</summary>
     /// <param name="stop">Gives up.</param>
     /// <param name="only">The name of one keyspace; null for all of them.</param>
@@ -55,7 +58,7 @@ internal sealed class UserSpreader(INodeClient node)
     public async ValueTask<bool> TrySpreadAsync(CancellationToken stop) =>
         (await PassAsync(only: null, MaxAttempt, stop).ConfigureAwait(false)).Count == 0;
 
-    /// <summary>True once an operator has granted a keyspace or locked the cluster, as far as this member knows.</summary>
+    /// <summary>True once this member knows that an operator has granted a keyspace or locked the cluster.</summary>
     public async ValueTask<bool> IsInUseAsync(CancellationToken stop) =>
         node.Keyspaces.LockId != 0 || await StateAsync(stop).ConfigureAwait(false) is { IsSource: true };
 
@@ -81,13 +84,17 @@ internal sealed class UserSpreader(INodeClient node)
             .ConfigureAwait(false);
         UserSource? source =
             await WithinAsync(MaxAttempt, attempt => ReadAsync(keyspaces, attempt), stop).ConfigureAwait(false);
-        if (source is null) { return [KeyspaceRules.DefaultName, .. keyspaces.Select(static each => each.Name)]; }
-        if (list.IsLocked && !source.State.IsLocked && source.Released != list.LockId)
+        bool lacksLock = source is null
+            ? node.AccessOf(ShardId.First) is { RequiresLogin: false } && LeadsDefault
+            : !source.State.IsLocked && source.Released != list.LockId;
+        if (list.IsLocked && lacksLock)
         {
             // No operator has unlocked the cluster. The default keyspace was restored or recovered to an older state.
             if (isCurrent) { await WithinAsync(MaxAttempt, LockDefaultAsync, stop).ConfigureAwait(false); }
             return [KeyspaceRules.DefaultName];
         }
+
+        if (source is null) { return [KeyspaceRules.DefaultName, .. keyspaces.Select(static each => each.Name)]; }
 
         // The cluster's records say "locked" only while the keyspaces do, or those would not be served.
         bool isLocked = source.State.IsLocked;

@@ -56,6 +56,9 @@ internal sealed class KeyspaceAccess
         (ReadResult read, EtcdError? error) = await Open(ReadLevel.Local, call, needs).ConfigureAwait(false);
         read.View?.Dispose();
 
+        bool isAnonymous = call is { Token: null, CertificateUser: null, IsMember: false };
+        if (isAnonymous && _node.Keyspaces.IsLocked) { return EtcdErrors.Of(KvRefusal.UserNameEmpty); }
+
         // Without the shard nobody knows the users; the little that any user may ask of such a node tells nothing.
         return read.Outcome == RequestOutcome.Done || access != EtcdAccess.AnyUser ? error : null;
     }

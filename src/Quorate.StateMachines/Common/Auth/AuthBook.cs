@@ -31,6 +31,7 @@ internal sealed class AuthBook
     {
         _state = AuthStore.ReadState(store);
         Mark = _state.HasCopy ? ClusterUsers.ReadMark(store)! : AccessMark.None;
+        Mark = Mark with { RequiresLogin = _state.IsEnabled };
         _access.Forget();
         _tokens.Open(store);
     }
@@ -271,7 +272,7 @@ internal sealed class AuthBook
         if (copy.Mark.Digest == Mark.Digest) { return KvRefusal.None; }
         if (copy.Mark.Sequence != Mark.Sequence + 1) { return KvRefusal.OldAuthRevision; }
         bool hasChanged = ClusterUsers.WriteCopy(store, copy.Mark, copy.Users, _state.Revision + 1);
-        Mark = copy.Mark;
+        Mark = copy.Mark with { RequiresLogin = _state.IsEnabled };
         KvAuthState state = _state.WithCopy(Mark.IsLocked);
         if (hasChanged || state != _state) { SetState(state with { Revision = state.Revision + 1 }, store); }
         return KvRefusal.None;
@@ -282,6 +283,7 @@ internal sealed class AuthBook
     private void SetState(KvAuthState state, IStoreWriter store)
     {
         _state = state;
+        Mark = Mark with { RequiresLogin = state.IsEnabled };
         AuthStore.WriteState(store, state);
     }
 

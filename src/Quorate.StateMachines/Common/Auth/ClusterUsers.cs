@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using Quorate.Core;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.StateMachines.Common;
 
@@ -43,13 +44,15 @@ public static class ClusterUsers
             : [.. user.Roles.SelectMany(role => GrantsOf(source, role)).Distinct()];
     }
 
-    /// <summary>True if a user of the default keyspace administers another keyspace.</summary>
+    /// <summary>True if a user of the default keyspace administers a keyspace.</summary>
     public static bool Administers(IStoreReader source, string user, string keyspace) =>
         AuthQueries.State(source) is { IsEnabled: true } state && AuthStore.FindUser(source, user) is { } found
-        && GrantsOf(source, found, state.IsLocked)
-            .Any(grant => grant.Right == KeyspaceRight.Admin && grant.Covers(keyspace));
+        && (keyspace == KeyspaceRules.DefaultName
+            ? found.IsRoot
+            : GrantsOf(source, found, state.IsLocked)
+                .Any(grant => grant.Right == KeyspaceRight.Admin && grant.Covers(keyspace)));
 
-    /// <summary>The password of a user of the default keyspace in the form of a kind; empty if none is stored.</summary>
+    /// <summary>A cluster user's password in the form of a kind; empty if none is stored.</summary>
     public static ReadOnlyMemory<byte> VerifierOf(IStoreReader source, KvUser user, int machine)
     {
         ArgumentNullException.ThrowIfNull(source);
@@ -139,7 +142,8 @@ public static class ClusterUsers
     /// <param name="users">Its users.</param>
     /// <param name="revision">The revision that new passwords get.</param>
     /// <returns>True if a user was added, changed or removed.</returns>
-    internal static bool WriteCopy(IStoreWriter store, AccessMark mark, ImmutableArray<ClusterUser> users, long revision)
+    internal static bool WriteCopy(
+        IStoreWriter store, AccessMark mark, ImmutableArray<ClusterUser> users, long revision)
     {
         var old = new SortedDictionary<string, ClusterUser>(StringComparer.Ordinal);
         using (ICursor cursor = store.OpenCursor([.. MarkRow, 0], [AuthStore.StateKind, Copy + 1]))

@@ -1,5 +1,6 @@
 using System.Text;
 using Quorate.Core;
+using Quorate.Kafka.Machine.Topics;
 using Quorate.StateMachines.Common;
 
 namespace Quorate.Kafka.Machine.Access;
@@ -79,14 +80,19 @@ public sealed class AccessBook
         return isCertified || caller.Password == user?.PasswordRevision ? user : null;
     }
 
-    // A grant's prefix applies to topics, groups and transactional ids alike. Only administrators change the cluster.
+    // A grant's prefix applies to topics, groups and transactional ids alike. The cluster is for administrators.
     private static bool IsGranted(ClusterUser user, AclOperation operation, AclResource resource, string name)
     {
         bool describes = operation is AclOperation.Describe or AclOperation.DescribeConfigs;
+        bool isChanges = resource == AclResource.Topic && name.StartsWith(TopicNames.Changes, StringComparison.Ordinal);
         foreach (KeyspaceGrant grant in user.Grants)
         {
+            // A change topic has the data of another keyspace, so a grant must name it or cover all keyspaces.
+            bool coversChanges = grant.Prefix.StartsWith(TopicNames.Changes, StringComparison.Ordinal)
+                || grant is { Keyspace: KeyspaceGrant.All, Prefix: "" };
+            if (isChanges && !coversChanges) { continue; }
             bool isAllowed = resource == AclResource.Cluster
-                ? describes && grant.Prefix.Length == 0
+                ? operation == AclOperation.DescribeConfigs && grant.Prefix.Length == 0
                 : name.StartsWith(grant.Prefix, StringComparison.Ordinal)
                     && (describes || operation == AclOperation.Read || grant.Right == KeyspaceRight.ReadWrite);
             if (isAllowed) { return true; }

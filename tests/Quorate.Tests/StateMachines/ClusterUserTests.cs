@@ -1,0 +1,74 @@
+using Quorate.Core;
+using Quorate.StateMachines;
+using Quorate.StateMachines.Common;
+using Quorate.StateMachines.KeyValue;
+using Xunit;
+
+namespace Quorate.Tests.StateMachines;
+
+/// <summary>How a keyspace applies copies of the cluster's users.</summary>
+public sealed class ClusterUserTests
+{
+    private static readonly KvCommand Put = new KvCommand.Put("k"u8.ToArray(), "v"u8.ToArray());
+    private static readonly ClusterUser Writer =
+        new("app", "hash"u8.ToArray(), default, [new("*", KeyspaceRight.ReadWrite, "k")]);
+
+    private readonly IStateMachine _machine = Catalog.KeyValue.Create();
+    private readonly CheckedStore _store;
+    private LogIndex _index;
+
+    public ClusterUserTests()
+    {
+        _store = new CheckedStore(_machine);
+        _machine.Open(_store);
+    }
+
+    [Fact]
+    public void A_copy_that_was_overtaken_is_refused()
+    {
+        Assert.Equal(KvRefusal.None, Copy(sequence: 1, digest: 1));
+        Assert.Equal(KvRefusal.OldAuthRevision, Copy(sequence: 1, digest: 2, Writer));
+        Assert.Equal(KvRefusal.None, Copy(sequence: 1, digest: 1));
+        _machine.Open(_store);
+        Assert.Equal(new AccessMark(1, 1, IsLocked: true) { RequiresLogin = true }, _machine.Access);
+        Assert.Null(ClusterUsers.Find(_store, "app"));
+        Assert.Equal(KvRefusal.UserNameEmpty, Apply(KvCaller.Nobody, Put));
+    }
+
+    [Fact]
+    public void A_certificate_names_the_user_of_the_cluster_before_that_of_the_keyspace()
+    {
+        var certified = new KvCaller(KvCredential.Certificate, "app", 0);
+        Apply(KvCaller.Nobody, new KvCommand.UserAdd("app", default, HasPassword: false));
+        Copy(sequence: 1, digest: 1);
+        Assert.Equal(KvRefusal.PermissionDenied, Apply(certified, Put));
+        Copy(sequence: 2, digest: 2, Writer);
+        Assert.Equal(KvRefusal.None, Apply(certified, Put));
+        Assert.Equal(KvRefusal.PermissionDenied, Apply(certified, new KvCommand.RoleAdd("r")));
+    }
+
+    [Fact]
+    public void A_user_of_the_keyspace_cannot_pass_for_one_of_the_cluster()
+    {
+        Apply(KvCaller.Nobody, new KvCommand.UserAdd(Writer.QualifiedName, "mine"u8.ToArray(), HasPassword: true));
+        Copy(sequence: 1, digest: 1);
+        var planted = new KvCaller(KvCredential.Token, Writer.QualifiedName, AuthQueries.State(_store).Revision);
+        Copy(sequence: 2, digest: 2, Writer);
+        Assert.Equal(KvRefusal.InvalidAuthToken, Apply(planted, Put));
+        Assert.Equal((null, null), AuthQueries.Candidates(_store, Writer.QualifiedName));
+    }
+
+    private KvRefusal Copy(ulong sequence, ulong digest, params ClusterUser[] users) =>
+        Apply(KvCaller.Member, new KvCommand.UsersCopy(new(sequence, digest, IsLocked: true), [.. users]));
+
+    private KvRefusal Apply(KvCaller caller, KvCommand command)
+    {
+        (ByteWriter plain, ByteWriter signed, ByteWriter reply) = (new(), new(), new());
+        command.Encode(plain);
+        KvCommand.EncodeFrom(signed, caller, plain.Written);
+        _index = _index.Next;
+        _machine.Apply(new CommittedCommand(_index, HybridTime.FromUnixMilliseconds(1), signed.Written), _store, reply);
+        Assert.True(KvReply.TryDecode(reply.WrittenMemory, out KvReply? decoded));
+        return (decoded as KvReply.Refused)?.Refusal ?? KvRefusal.None;
+    }
+}
