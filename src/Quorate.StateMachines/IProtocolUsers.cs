@@ -11,6 +11,9 @@ public interface IProtocolUsers
     /// <summary>True if the protocol denies anything to a client that has not logged in.</summary>
     bool RequireLogin(IReadView view);
 
+    /// <summary>True if the protocol admits some user, with whatever permissions, without a password.</summary>
+    bool HasUserWithoutPassword(IReadView view);
+
     /// <summary>True if the password is that of a user who may run every command on every key.</summary>
     bool IsAdministrator(IReadView view, ReadOnlySpan<byte> name, ReadOnlySpan<byte> password);
 

@@ -44,6 +44,11 @@ public sealed record MachineKind(int Id, string Name, int Level, Func<ShardId, M
     public bool IsProtected(IReadView view) =>
         AuthQueries.State(view).IsEnabled || ProtocolUsers?.RequireLogin(view) == true;
 
+    /// <summary>True if a client without a password can use any of a keyspace's data.</summary>
+    public bool AdmitsAnonymous(IReadView view) =>
+        AuthQueries.State(view) is { IsLocked: false } state
+        && (ProtocolUsers?.HasUserWithoutPassword(view) ?? !state.IsEnabled);
+
     /// <summary>Makes a machine for one replica.</summary>
     /// <param name="shard">The shard; for what watches the machine, which does not know it itself.</param>
     /// <param name="shared">What it shares with the node's others; null: nothing.</param>

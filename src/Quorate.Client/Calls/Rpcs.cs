@@ -168,6 +168,10 @@ internal static class Rpcs
     public static Rpc<KeyspaceGrantsRequest, KeyspaceGrantsResponse> KeyspaceGrants { get; } =
         new("accesspb.Access", "Grants", KeyspaceGrantsResponse.Parser, static _ => true);
 
+    /// <summary>The ports and keyspaces that anonymous clients can use.</summary>
+    public static Rpc<ExposureListRequest, ExposureListResponse> ExposureList { get; } =
+        new("exposurepb.Exposure", "List", ExposureListResponse.Parser, static _ => true);
+
     /// <summary>Adds a member.</summary>
     public static Rpc<MemberAddRequest, MemberAddResponse> MemberAdd { get; } =
         new("etcdserverpb.Cluster", "MemberAdd", MemberAddResponse.Parser);

@@ -19,6 +19,7 @@ internal sealed class AdminService
         Placement = new PlacementAdmin(served, records);
         Keyspaces = new KeyspaceAdmin(served, records, Placement, spreader);
         Listing = new KeyspaceListing(served, records);
+        Exposure = new ExposureAdmin(served);
         Shards = new ShardAdmin(served, records);
         Recovery = new RecoveryAdmin(served);
         Schedule = new ScheduleAdmin(served);
@@ -40,6 +41,9 @@ internal sealed class AdminService
 
     /// <summary>Lists the keyspaces.</summary>
     public KeyspaceListing Listing { get; }
+
+    /// <summary>Lists what anonymous clients can use.</summary>
+    public ExposureAdmin Exposure { get; }
 
     /// <summary>Splits shards.</summary>
     public ShardAdmin Shards { get; }

@@ -33,6 +33,12 @@ internal abstract class DoorKind
     /// <summary>Makes the door. A server does so even without a port, since other members forward clients.</summary>
     public abstract IFrontDoor Open(DoorContext context);
 
+    /// <summary>The advice for a keyspace whose clients log in as the users that every kind has.</summary>
+    public static string EnableAuthentication(string keyspace) => $"'quorate auth enable --keyspace {keyspace}'";
+
+    /// <summary>What an operator runs so that a keyspace requires a login, without locking the cluster.</summary>
+    public virtual string HowToRequireLogin(string keyspace) => EnableAuthentication(keyspace);
+
     /// <summary>A shell command that writes something through a local port. <c>dev</c> prints it.</summary>
     public abstract string Example(int port);
 

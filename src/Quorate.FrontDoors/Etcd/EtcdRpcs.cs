@@ -1,6 +1,7 @@
 using System.Collections.Frozen;
 using System.Collections.Immutable;
 using Google.Protobuf;
+using Quorate.FrontDoors.Admin;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.StateMachines.Cluster;
 
@@ -135,6 +136,8 @@ internal static class EtcdRpcs
             static (s, r, c) => s.Admin.Keyspaces.Delete(r, c)),
         Unary("/keyspacepb.Keyspaces/List", "/v3/keyspace/list", EtcdAccess.ByRequest, KeyspaceListRequest.Parser,
             static (s, r, c) => s.Admin.Listing.List(r, c)),
+        Unary(ExposureAdmin.Path, "/v3/exposure/list", EtcdAccess.Root, ExposureListRequest.Parser,
+            static (s, _, c) => s.Admin.Exposure.List(c)),
         Unary("/etcdserverpb.Cluster/MemberList", "/v3/cluster/member/list", EtcdAccess.BeforeLogin, MemberListRequest.Parser,
             static (s, r, c) => s.Admin.Members.List(r, c)),
         Unary("/etcdserverpb.Cluster/MemberAdd", "/v3/cluster/member/add", EtcdAccess.Root, MemberAddRequest.Parser,
@@ -261,7 +264,7 @@ internal static class EtcdRpcs
         "/etcdserverpb.KV/Range", "/etcdserverpb.Lease/LeaseTimeToLive", "/etcdserverpb.Lease/LeaseLeases", "/v3electionpb.Election/Leader", "/keyspacepb.Keyspaces/List",
         "/placementpb.Placements/Status", "/recoverypb.Recovery/Plan", "/schedulepb.BackupSchedule/Show",
         "/etcdserverpb.Cluster/MemberList", "/etcdserverpb.Auth/AuthStatus", "/etcdserverpb.Auth/UserGet", "/etcdserverpb.Auth/UserList", "/etcdserverpb.Auth/RoleGet",
-        "/etcdserverpb.Auth/RoleList", "/accesspb.Access/Grants",
+        "/etcdserverpb.Auth/RoleList", "/accesspb.Access/Grants", ExposureAdmin.Path,
     ];
 
     /// <summary>True if whichever member shows the keyspace can serve an RPC for another one.</summary>

@@ -34,6 +34,9 @@ public record EtcdServiceOptions
     internal Func<S3Folder, CancellationToken, Task<string?>> CheckBackupLocation { get; init; } =
         static (_, _) => Task.FromResult<string?>("this server takes no scheduled backups");
 
+    /// <summary>Asks all members for their ports. Default: null, no member is asked.</summary>
+    internal ExposureSurvey? Survey { get; init; }
+
     /// <summary>The shard that holds the keyspace.</summary>
     public required ShardId Shard { get; init; }
 

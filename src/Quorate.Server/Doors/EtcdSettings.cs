@@ -28,6 +28,7 @@ internal static class EtcdSettings
             Kinds = start.Kinds,
             Shard = ShardId.First,
             Members = Member,
+            Survey = start.Dashboard.Survey,
             ElectionTimeout = TimeSpan.FromMilliseconds(settings.ElectionMilliseconds),
             QuotaBytes = Math.Max(0, settings.QuotaBackendBytes),
             WatchProgressInterval = settings.WatchProgressInterval,

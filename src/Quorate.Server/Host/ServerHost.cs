@@ -84,6 +84,7 @@ internal static class ServerHost
                 Kinds = kinds.Catalog,
                 Details = node.DetailsAsync,
                 Moments = node.MomentsAsync,
+                Ports = MemberPorts.Of(settings),
             };
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)

@@ -23,13 +23,8 @@ internal static class AuthCommand
             Rpcs.AuthDisable, static _ => new AuthDisableRequest(), static (output, _, _) => output.WriteLine("Authentication Disabled")),
         ClusterLockCommand.Lock(),
         ClusterLockCommand.Unlock(),
-        new Verb(
-            "status", "Show whether authentication is enabled. This needs no login.", "quorate auth status",
-            "quorate auth status --format json").With(
-            Rpcs.AuthStatus, static _ => new AuthStatusRequest(), static (output, _, status) =>
-            {
-                output.WriteLine($"Authentication Status: {(status.Enabled ? "true" : "false")}");
-                output.WriteLine($"AuthRevision: {status.AuthRevision}");
-            }),
+        LockCommand.Lock(),
+        LockCommand.Unlock(),
+        AuthStatusCommand.Create(),
     };
 }

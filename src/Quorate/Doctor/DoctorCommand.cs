@@ -1,6 +1,8 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using Quorate.Auth;
 using Quorate.Cli;
+using Quorate.Client.Calls;
 using Quorate.Host;
 using Quorate.Node.Files;
 using Quorate.Settings;
@@ -10,27 +12,40 @@ namespace Quorate.Doctor;
 /// <summary><c>quorate doctor</c>: what would keep a server from running well here. Changes nothing.</summary>
 internal static class DoctorCommand
 {
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(7);
+
     /// <summary>Creates the verb.</summary>
     public static Command Create()
     {
         var options = new SettingOptions();
         Option<string> format = Common.Format();
+        EndpointsOption endpoints = Common.ClusterEndpoints();
+        endpoints.Description = "Comma-separated addresses of members to ask for the open ports and keyspaces. "
+            + "Default: the client URL of the settings, if that server is running.";
         var verb = new Verb(
             "doctor",
             "Diagnose this machine and a server's settings. Give the settings as for 'quorate start'. The checks cover "
-            + "file limits, memory, the clock, disk space, fsync latency, the data directory, ports, certificates and "
-            + "the other members. Each finding explains its cause and what to do. The command changes nothing. Exit "
-            + "code 10 if it finds a problem.",
+            + "file limits, memory, the clock, disk space, fsync latency, the data directory, ports, certificates, "
+            + "the other members, and the ports and keyspaces that are open to anonymous clients. Each finding "
+            + "explains its cause and what to do. The command changes nothing. Exit code 10 if it finds a problem.",
             "quorate doctor", "quorate doctor --config /etc/quorate.json", "quorate doctor --data-dir /var/lib/quorate --format json")
         {
             format,
+            endpoints,
         };
         options.AddTo(verb);
-        verb.SetAction(async (parsed, _) =>
+        verb.SetAction(async (parsed, stop) =>
         {
             var problems = new List<string>();
             ServerSettings settings = options.Read(parsed, problems);
             List<Finding> findings = await ExamineAsync(settings, problems);
+            if (problems.Count == 0)
+            {
+                using RpcClient? client = ClientOf(parsed, endpoints, settings, IsRunning(findings));
+                findings.AddRange(AccessChecks.All(
+                    settings, client is null ? null : await ExposureResult.AskAsync(client, CallTimeout, stop)));
+            }
+
             TextWriter output = parsed.InvocationConfiguration.Output;
             if (Common.IsJson(parsed, format)) { output.WriteLine(Json(findings).ToJsonString()); }
             else { Write(output, findings); }
@@ -50,11 +65,24 @@ internal static class DoctorCommand
             .. DiskChecks.All(settings.DataDir), .. SettingChecks.Settings(settings, problems),
         ];
         if (problems.Count > 0) { return findings; }
-        bool isRunning = findings.Exists(f => f.Check == "data-directory" && f.What.Contains("in use by", StringComparison.Ordinal));
-        findings.AddRange(SettingChecks.Machine(settings, isRunning));
+        findings.AddRange(SettingChecks.Machine(settings, IsRunning(findings)));
         findings.AddRange(SettingChecks.Certificates(settings, DateTimeOffset.UtcNow));
         findings.AddRange(await SettingChecks.PeersAsync(settings));
         return findings;
+    }
+
+    private static bool IsRunning(List<Finding> findings) => findings.Exists(
+        static f => f.Check == "data-directory" && f.What.Contains("in use by", StringComparison.Ordinal));
+
+    // Null if there is no server to ask. Without one in the data directory, another program may have the client port.
+    private static RpcClient? ClientOf(
+        ParseResult parsed, EndpointsOption endpoints, ServerSettings settings, bool isRunning)
+    {
+        if (parsed.GetResult(endpoints) is { Implicit: false }) { return Common.Client(parsed, endpoints); }
+        if (!isRunning) { return null; }
+        ServerUrl own = settings.ListenClientUrls[0];
+        var url = new Uri((own.IsWildcard ? own.At(settings.AdvertiseClientUrls[0].Host, own.Port) : own).Text);
+        return endpoints.Access(parsed).Connect(url);
     }
 
     private static void Write(TextWriter output, List<Finding> findings)

@@ -11,7 +11,10 @@ internal static class KvOutput
         new(JsonFormatter.Settings.Default.WithPreserveProtoFieldNames(true));
 
     /// <summary>One line of JSON, in the same form as the JSON gateway's answers.</summary>
-    public static void Json(TextWriter output, IMessage message) => output.WriteLine(Formatter.Format(message));
+    public static void Json(TextWriter output, IMessage message) => output.WriteLine(JsonOf(message));
+
+    /// <summary>The same as a string.</summary>
+    public static string JsonOf(IMessage message) => Formatter.Format(message);
 
     /// <summary>Keys and values, a line each, as etcdctl prints them.</summary>
     public static void Keys(TextWriter output, IEnumerable<KeyValue> kvs, bool keysOnly, bool valuesOnly)

@@ -103,6 +103,7 @@ internal static class DataRoutes
         ["Health/Check"] = (Need.Nothing, "{}"),
         ["Health/List"] = (Need.Nothing, "{}"),
         ["Health/Watch"] = (Need.Nothing, "{}"),
+        ["Exposure/List"] = (Need.ClusterRoot, "{}"),
     };
 
     /// <summary>What each needs beside a session of the dashboard.</summary>

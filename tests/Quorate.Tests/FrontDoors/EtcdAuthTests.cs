@@ -60,6 +60,7 @@ public class EtcdAuthTests
         ["Recovery/Plan"] = "denied",
         ["Recovery/Step"] = "denied",
         ["Maintenance/Status"] = "user",
+        ["Exposure/List"] = "denied",
         ["Maintenance/Alarm"] = "user",
         ["Maintenance/Defragment"] = "denied",
         ["Maintenance/Hash"] = "denied",

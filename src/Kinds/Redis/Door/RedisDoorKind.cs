@@ -40,6 +40,9 @@ internal sealed class RedisDoorKind : DoorKind
         MakeKeyspaces = context.MakeKeyspaces,
     });
 
+    public override string HowToRequireLogin(string keyspace) =>
+        "'CONFIG SET requirepass PASSWORD' at its Redis port, and give every 'nopass' user a password";
+
     public override string Example(int port) => $"redis-cli -p {port} set greeting hello";
 
     public override bool IsAdvertised(

@@ -2,6 +2,8 @@ using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Text.Json.Nodes;
 using Quorate.Core;
+using Quorate.FrontDoors.Admin;
+using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Traces;
 using Quorate.Node;
@@ -44,12 +46,16 @@ public sealed class NodeReport(INodeClient node, Func<NodeCounters> counters, Ev
     /// <summary>Knows when entries of logs passed the stages on this node, for members that trace requests. Default: nobody does.</summary>
     public Func<ImmutableArray<(ShardId Shard, LogIndex Entry)>, Task<ImmutableArray<EntryMoments>>>? Moments { get; init; }
 
+    /// <summary>The ports that the server listens on. Default: none.</summary>
+    internal ImmutableArray<MemberPort> Ports { get; init; } = [];
+
     private IReadOnlyList<IFrontDoor> Doors => Host?.Doors ?? [];
 
     /// <summary>Answers who asks for it over the peer port; null if that was not the question.</summary>
     public byte[]? Answer(ReadOnlySpan<byte> question)
     {
         if (Moments is not null && EntryQuestion.Answer(question, Moments) is { } moments) { return moments; }
+        if (ExposureQuestion.Answer(question, node, Kinds, Ports) is { } exposure) { return exposure; }
         if (ReportQuestion.Read(question) is not { } asked) { return null; }
         lock (_gate) { return ReportSize.Fit(Make(asked), PeerOptions.MostAnswerBytes); }
     }

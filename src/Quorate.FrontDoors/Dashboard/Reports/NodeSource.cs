@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Quorate.FrontDoors.Admin;
 using Quorate.Node.Health;
 using Quorate.Node.Peers;
 
@@ -24,16 +25,16 @@ public sealed class NodeSource : IDashboardSource, IAsyncDisposable
         Report = report;
         _members = members;
         ReportAsk others = ReportCollector.OverPeerPort(Timeout, streams);
-        _collector = new ReportCollector(
-            members, (node, question) => node.IsSelf ? report.Answer(question.Span) : others(node, question),
-            Interval)
-        {
-            Supervisor = supervisor,
-        };
+        ReportAsk ask = (node, question) => node.IsSelf ? report.Answer(question.Span) : others(node, question);
+        _collector = new ReportCollector(members, ask, Interval) { Supervisor = supervisor };
+        Survey = new ExposureSurvey(members, ask);
     }
 
     /// <summary>What this node tells of itself.</summary>
     public NodeReport Report { get; }
+
+    /// <summary>Asks the same members for their ports.</summary>
+    internal ExposureSurvey Survey { get; }
 
     /// <inheritdoc/>
     public JsonObject State() => _collector.Scene(_members().First(static member => member.IsSelf).Name);

@@ -12,6 +12,10 @@ internal sealed class RedisUsers : IProtocolUsers
         Find(view, AccessUser.Default) is not { IsOpen: true, HasAllCommandsAndKeys: true };
 
     /// <inheritdoc/>
+    public bool HasUserWithoutPassword(IReadView view) =>
+        new StructureReader(view, clock: 0, unixTime: 0, seed: 0).AllUsers().Exists(static user => user.IsOpen);
+
+    /// <inheritdoc/>
     public bool IsAdministrator(IReadView view, ReadOnlySpan<byte> name, ReadOnlySpan<byte> password) =>
         Find(view, Encoding.Latin1.GetString(name)) is { HasAllCommandsAndKeys: true } user && user.Takes(password);
 

@@ -1,0 +1,31 @@
+using Quorate.FrontDoors.Etcd;
+using Quorate.FrontDoors.Etcd.Protos;
+
+namespace Quorate.FrontDoors.Admin;
+
+/// <summary>
+/// Lists what anonymous clients can use (exposurepb.Exposure/List). It reads only local state, so it needs no quorum.
+/// </summary>
+/// <param name="served">The keyspace that is called.</param>
+internal sealed class ExposureAdmin(ServedKeyspace served)
+{
+    /// <summary>The RPC's path.</summary>
+    public const string Path = "/exposurepb.Exposure/List";
+
+    public async ValueTask<EtcdResult> List(EtcdCall call)
+    {
+        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
+        SurveyedMember[] members =
+            served.Options.Survey is { } survey ? await survey.RunAsync(call.Stop).ConfigureAwait(false) : [];
+        bool isLocked = served.Node.Keyspaces.IsLocked;
+        return EtcdResult.Of(new ExposureListResponse
+        {
+            Header = served.ClusterHeader(),
+            Locked = isLocked,
+            Entries =
+            {
+                ExposureRules.Judge(isLocked, ExposureRules.KeyspacesOf(served.Node), members, served.Options.Kinds),
+            },
+        });
+    }
+}
