@@ -10,7 +10,7 @@ namespace Quorate.Conformance.Tests;
 /// <summary>What programs and people can rely on, one line for each thing: told by the parser of the command line, the tables of settings and RPCs, and a server that runs.</summary>
 internal static class Surface
 {
-    private static readonly string[] Pages =
+    public static readonly string[] Pages =
     [
         "/version", "/health", "/metrics", "/livez", "/readyz",
         .. EtcdService.LivenessChecks.Select(static check => "/livez/" + check), .. EtcdService.ReadinessChecks.Select(static check => "/readyz/" + check),

@@ -8,6 +8,7 @@ import { Lab } from "./pages/lab.js";
 import { Lessons } from "./pages/lessons.js";
 import { Nodes } from "./pages/nodes.js";
 import { Overview } from "./pages/overview.js";
+import { Security } from "./pages/security.js";
 import { Slow } from "./pages/slow.js";
 import { Traces } from "./pages/traces.js";
 
@@ -21,6 +22,7 @@ export const pages = [
   { path: "slow", title: "Slow requests", key: "f", view: Slow, when: (state) => state.slow },
   { path: "traces", title: "Traces", key: "r", view: Traces, when: (state) => state.traces },
   { path: "events", title: "Events", key: "e", view: Events, when: (state) => state.events },
+  { path: "security", title: "Security", key: "u", view: Security },
   { path: "lab", title: "Lab", key: "l", view: Lab, when: (state) => state.lab },
   { path: "lessons", title: "Lessons", key: "t", view: Lessons, when: (state) => state.lab },
 ];
