@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
+using Quorate.FrontDoors.Admin;
 
 namespace Quorate.FrontDoors.Dashboard;
 
@@ -11,6 +12,15 @@ public sealed record DashboardSession(string User, string From)
 {
     /// <summary>He may do what is allowed here at all, and see what others have asked for. Default: true; where there are users, those with the role root.</summary>
     public bool IsRoot { get; init; } = true;
+
+    /// <summary>The rights of a user of the cluster; null for a session of the admin token.</summary>
+    internal UserRights? Rights { get; init; }
+
+    /// <summary>That user's name and password.</summary>
+    internal DashboardLogin? Login { get; init; }
+
+    /// <summary>True if the user has rights in a keyspace, which then authorizes each of the user's requests.</summary>
+    internal bool HasGrant(string? keyspace) => keyspace is not null && Rights?.HasGrant(keyspace) == true;
 }
 
 /// <summary>A name and a password, for a keyspace with users of its own. Not a record: it must not print itself.</summary>
@@ -32,6 +42,10 @@ public sealed record DashboardRequest(DashboardSession Session, IQueryCollection
 {
     /// <summary>What the page has sent for the keyspace that it asks for; null: nothing.</summary>
     public DashboardLogin? Login { get; init; }
+
+    /// <summary>The request with the session's own login, if it has no other and the user has rights there.</summary>
+    internal DashboardRequest For(string keyspace) =>
+        Login is null && Session.HasGrant(keyspace) ? this with { Login = Session.Login } : this;
 }
 
 /// <summary>What a page is told.</summary>

@@ -26,10 +26,9 @@ public sealed class DashboardServer : IFrontDoor
     private readonly INodeLog _log;
     private readonly LineLimiter _limiter = new(TimeSpan.FromMinutes(1));
     private readonly DashboardSessions _sessions;
-    private readonly RightsSource _all;
-    private readonly RightsSource _some;
-    private readonly LiveStream _live;
-    private readonly LiveStream _liveOfSome;
+    private readonly Audience _root;
+    private readonly Audience _granted;
+    private readonly Audience _others;
     private readonly FrozenDictionary<string, DashboardRoute> _routes;
 
     /// <summary>Creates it.</summary>
@@ -41,13 +40,15 @@ public sealed class DashboardServer : IFrontDoor
         _options = options;
         _host = host;
         _log = log;
-        _sessions =
-            new(options.Token, () => host.Doors.OfType<EtcdServer>().FirstOrDefault()?.ServiceOf(null)?.Admin.Logins);
-        _all = new(options.Source, options.OnlyShows, isRoot: true);
-        _some = new(options.Source, options.OnlyShows, isRoot: false);
-        (_live, _liveOfSome) = (new(_all), new(_some));
+        _sessions = new(options.Token, () => host.Doors.OfType<EtcdServer>().FirstOrDefault()?.Logins);
+        _root = new(new(options.Source, options.OnlyShows, isRoot: true));
+        _granted = new(new(options.Source, options.OnlyShows, isRoot: false) { HasGrants = true });
+        _others = new(new(options.Source, options.OnlyShows, isRoot: false));
         _routes = options.Routes.ToFrozenDictionary(static route => "/api/" + route.Path, StringComparer.Ordinal);
     }
+
+    /// <summary>The routes that it serves itself, beside the login and those of its options.</summary>
+    internal static ImmutableArray<string> StateRoutes { get; } = ["/api/live", "/api/state", "/api/session"];
 
     /// <inheritdoc/>
     public string Name => "admin";
@@ -68,15 +69,16 @@ public sealed class DashboardServer : IFrontDoor
     /// <inheritdoc/>
     public void EndStreams()
     {
-        _live.End();
-        _liveOfSome.End();
+        foreach (Audience audience in (Audience[])[_root, _granted, _others]) { audience.Live.End(); }
     }
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
-        await _live.DisposeAsync().ConfigureAwait(false);
-        await _liveOfSome.DisposeAsync().ConfigureAwait(false);
+        foreach (Audience audience in (Audience[])[_root, _granted, _others])
+        {
+            await audience.Live.DisposeAsync().ConfigureAwait(false);
+        }
     }
 
     private async Task ServeAsync(HttpContext context)
@@ -128,7 +130,7 @@ public sealed class DashboardServer : IFrontDoor
         HttpRequest request = context.Request;
         if (await SessionOfAsync(context) is not { } session) { return await AskForLoginAsync(context); }
         DashboardRoute? route = _routes.GetValueOrDefault(path);
-        if (route is null && path is not ("/api/live" or "/api/state" or "/api/session"))
+        if (route is null && !StateRoutes.Contains(path))
         {
             return DashboardAnswer.Refuse(StatusCodes.Status404NotFound, $"The route {path} does not exist.");
         }
@@ -141,13 +143,14 @@ public sealed class DashboardServer : IFrontDoor
             case "/api/live":
                 await StreamAsync(context, session);
                 return null;
-            case "/api/state": return DashboardAnswer.Json((session.IsRoot ? _all : _some).State());
+            case "/api/state": return DashboardAnswer.Json(AudienceOf(session).Source.State());
             case "/api/session": return DashboardAnswer.Json(new JsonObject { ["user"] = session.User, ["isRoot"] = session.IsRoot });
         }
 
         if (!route!.IsAction) { return await CallAsync(context, route, session); }
         DashboardAnswer answer = _options.OnlyShows is { } reason ? DashboardAnswer.Refuse(StatusCodes.Status403Forbidden, reason)
-            : !session.IsRoot ? DashboardAnswer.Refuse(StatusCodes.Status403Forbidden, RightsSource.OnlyRoot)
+            : AudienceOf(session) == _others
+                ? DashboardAnswer.Refuse(StatusCodes.Status403Forbidden, RightsSource.OnlyRoot)
             : await CallAsync(context, route, session);
         _log.Write(
             answer.Status < 400 ? LogSeverity.Info : LogSeverity.Warning, "admin-action",
@@ -176,6 +179,11 @@ public sealed class DashboardServer : IFrontDoor
     {
         (JsonElement body, string? problem) = route.IsAction || route.OnlyAsks ? await RequestBody.ReadAsync(context.Request) : default;
         if (problem is not null) { return DashboardAnswer.Refuse(StatusCodes.Status400BadRequest, problem); }
+        if (route.IsAction && !session.IsRoot && !session.HasGrant(RequestBody.Text(body, "keyspace")))
+        {
+            return DashboardAnswer.Refuse(StatusCodes.Status403Forbidden, RightsSource.NoGrant);
+        }
+
         DashboardLogin? login = LoginOf(context.Request);
         DashboardAnswer answer = await route.Serve(
             new DashboardRequest(session, context.Request.Query, body, context.RequestAborted) { Login = login });
@@ -195,15 +203,19 @@ public sealed class DashboardServer : IFrontDoor
         context.Response.ContentType = "text/event-stream";
         long last = long.TryParse(context.Request.Headers["Last-Event-ID"], NumberStyles.None, CultureInfo.InvariantCulture, out long id) ? id : -1;
         using var end = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
-        Task streaming = (session.IsRoot ? _live : _liveOfSome).ServeAsync(context.Response.Body, last, end.Token);
+        Task streaming = AudienceOf(session).Live.ServeAsync(context.Response.Body, last, end.Token);
         while (await Task.WhenAny(streaming, Task.Delay(BetweenLooks, end.Token)) != streaming)
         {
-            if (end.IsCancellationRequested || await SessionOfAsync(context) == session) { continue; }
+            if (end.IsCancellationRequested) { continue; }
+            if (await SessionOfAsync(context) is { } now && AudienceOf(now) == AudienceOf(session)) { continue; }
             await end.CancelAsync(); // The page comes again, and is told to log in.
         }
 
         await streaming;
     }
+
+    private Audience AudienceOf(DashboardSession session) =>
+        session.IsRoot ? _root : session.Rights is { Grants.IsEmpty: false } ? _granted : _others;
 
     private ValueTask<DashboardSession?> SessionOfAsync(HttpContext context) => _sessions.FindAsync(
         DashboardAccess.CookieOf(context.Request), TokenHeader.WithoutBearer(context.Request.Headers.Authorization), LoginOf(context.Request),
@@ -296,5 +308,13 @@ public sealed class DashboardServer : IFrontDoor
         if (answer.FileName is { } name) { response.Headers.ContentDisposition = $"attachment; filename=\"{name}\""; }
         if (answer.Body.IsEmpty) { return; } // Kestrel refuses even an empty write after status 304.
         if (context.Request.Method != HttpMethods.Head) { await response.Body.WriteAsync(answer.Body, context.RequestAborted); }
+    }
+
+    // The sessions that see the same state share its stream.
+    private sealed class Audience(RightsSource source)
+    {
+        public RightsSource Source { get; } = source;
+
+        public LiveStream Live { get; } = new(source);
     }
 }

@@ -12,7 +12,7 @@ namespace Quorate.FrontDoors.Dashboard;
 /// </summary>
 /// <param name="token">As of <see cref="DashboardOptions.Token"/>.</param>
 /// <param name="users">Checks the passwords of users; null where there are none.</param>
-internal sealed class DashboardSessions(Func<string?> token, Func<Logins?> users)
+internal sealed class DashboardSessions(Func<string?> token, Func<ClusterLogins?> users)
 {
     /// <summary>What a login form shows in place of etcd's error text.</summary>
     public const string WrongPassword = "The user name or password is wrong.";
@@ -24,19 +24,20 @@ internal sealed class DashboardSessions(Func<string?> token, Func<Logins?> users
 
     /// <summary>True if names and passwords are asked for, as far as this node knows.</summary>
     public async ValueTask<bool> AskForUsersAsync(CancellationToken stop) =>
-        users() is { } logins && await logins.AsksForUsers(stop).ConfigureAwait(false);
+        users() is { } logins && await logins.AreRequiredAsync(stop).ConfigureAwait(false);
 
     /// <summary>Begins a session for a token; null if it is a wrong one.</summary>
-    public string? Begin(string? shown) => IsToken(shown) ? Add(new Entry("", 0, HashOf(shown!))) : null;
+    public string? Begin(string? shown) => IsToken(shown) ? Add("", 0, HashOf(shown!)) : null;
 
     /// <summary>Begins a session for a user.</summary>
     /// <returns>The session, or why there is none.</returns>
     public async ValueTask<(string? Session, string? Problem)> BeginAsync(string name, string password, CancellationToken stop)
     {
         if (users() is not { } logins) { return (null, "Authentication is not enabled."); }
-        (long revision, EtcdError? error) = await logins.Recognize(name, password, stop).ConfigureAwait(false);
-        if (error == EtcdErrors.AuthFailed) { return (null, WrongPassword); }
-        return error is null ? (Add(new Entry(name, revision, [])), null) : (null, error.Message);
+        (UserRights? rights, EtcdError? error) = await logins.LoginAsync(name, password, stop).ConfigureAwait(false);
+        return rights is null
+            ? (null, error == EtcdErrors.AuthFailed ? WrongPassword : error!.Message)
+            : (Add(name, rights.PasswordRevision, Encoding.UTF8.GetBytes(password)), null);
     }
 
     /// <summary>Who sends a request; null if he has to log in.</summary>
@@ -49,14 +50,18 @@ internal sealed class DashboardSessions(Func<string?> token, Func<Logins?> users
     {
         bool hasUsers = await AskForUsersAsync(stop).ConfigureAwait(false);
         if (IsToken(bearer)) { return hasUsers ? await UserOfAsync(login, from, stop).ConfigureAwait(false) : new DashboardSession("", from); }
-        if (session is null || !_entries.TryGetValue(session, out Entry? entry)) { return null; }
+        if (session is null || !_entries.TryGetValue(KeyOf(session), out Entry? entry)) { return null; }
         long now = Environment.TickCount64;
         bool isRested = now - entry.Used > LongestRest.TotalMilliseconds;
         entry.Used = now;
-        if (entry.User.Length == 0 && !hasUsers && IsHashOfToken(entry.Hash)) { return new DashboardSession("", from); }
-        if (entry.User.Length > 0 && hasUsers && !isRested && await users()!.RightsOf(entry.User, entry.Revision, stop).ConfigureAwait(false) is { } isRoot)
+        byte[] secret = Mask(entry.Secret, session);
+        if (entry.User.Length == 0 && !hasUsers && IsHashOfToken(secret)) { return new DashboardSession("", from); }
+        if (entry.User.Length > 0 && hasUsers && !isRested)
         {
-            return new DashboardSession(entry.User, from) { IsRoot = isRoot };
+            (UserRights? rights, EtcdError? error) =
+                await users()!.RenewAsync(entry.User, entry.Revision, stop).ConfigureAwait(false);
+            if (rights is not null) { return Of(new(entry.User, Encoding.UTF8.GetString(secret)), rights, from); }
+            if (error != EtcdErrors.AuthFailed) { return null; } // The session resumes when the users can be read.
         }
 
         End(session);
@@ -66,27 +71,37 @@ internal sealed class DashboardSessions(Func<string?> token, Func<Logins?> users
     /// <summary>Ends a session.</summary>
     public void End(string? session)
     {
-        if (session is not null) { _entries.TryRemove(session, out _); }
+        if (session is not null) { _entries.TryRemove(KeyOf(session), out _); }
     }
+
+    private static DashboardSession Of(DashboardLogin login, UserRights rights, string from) =>
+        new(login.Name, from) { IsRoot = rights.IsRoot, Rights = rights, Login = login };
 
     // Who can read the token can read the node's files. So he sees its state, but is nobody to its users unless he says more.
-    private async ValueTask<DashboardSession> UserOfAsync(DashboardLogin? login, string from, CancellationToken stop)
-    {
-        if (login is not null)
-        {
-            (long revision, EtcdError? error) = await users()!.Recognize(login.Name, login.Password, stop).ConfigureAwait(false);
-            if (error is null) { return new DashboardSession(login.Name, from) { IsRoot = await users()!.RightsOf(login.Name, revision, stop).ConfigureAwait(false) == true }; }
-        }
+    private async ValueTask<DashboardSession> UserOfAsync(DashboardLogin? login, string from, CancellationToken stop) =>
+        login is not null
+        && await users()!.LoginAsync(login.Name, login.Password, stop).ConfigureAwait(false) is ({ } rights, _)
+            ? Of(login, rights, from)
+            : new DashboardSession("", from) { IsRoot = false };
 
-        return new DashboardSession("", from) { IsRoot = false };
+    private string Add(string user, long revision, byte[] secret)
+    {
+        while (_entries.Count >= Most) { _entries.TryRemove(_entries.MinBy(static one => one.Value.Used).Key, out _); }
+        string session = RandomNumberGenerator.GetHexString(32, lowercase: true);
+        _entries[KeyOf(session)] = new Entry(user, revision, Mask(secret, session));
+        return session;
     }
 
-    private string Add(Entry entry)
+    // Only the browser keeps the session's word, so the table alone reveals neither a session nor a password.
+    private static string KeyOf(string session) => Convert.ToHexString(HashOf(session));
+
+    // Encrypts and decrypts. Each word is random and masks one secret.
+    private static byte[] Mask(byte[] secret, string session)
     {
-        while (_entries.Count >= Most) { End(_entries.MinBy(static pair => pair.Value.Used).Key); }
-        string session = RandomNumberGenerator.GetHexString(32, lowercase: true);
-        _entries[session] = entry;
-        return session;
+        if (secret.Length == 0) { return []; }
+        byte[] masked = HKDF.DeriveKey(HashAlgorithmName.SHA256, Encoding.UTF8.GetBytes(session), secret.Length);
+        for (int i = 0; i < masked.Length; i++) { masked[i] ^= secret[i]; }
+        return masked;
     }
 
     private bool IsToken(string? shown) => shown is not null && IsHashOfToken(HashOf(shown));
@@ -95,15 +110,15 @@ internal sealed class DashboardSessions(Func<string?> token, Func<Logins?> users
 
     private static byte[] HashOf(string text) => SHA256.HashData(Encoding.UTF8.GetBytes(text));
 
-    private sealed class Entry(string user, long revision, byte[] hash)
+    private sealed class Entry(string user, long revision, byte[] secret)
     {
         public string User => user;
 
         // Of the user's password.
         public long Revision => revision;
 
-        // Of the token.
-        public byte[] Hash => hash;
+        // Masked: the hash of the token, or the user's password, with which the session logs in to keyspaces.
+        public byte[] Secret => secret;
 
         public long Used { get; set; } = Environment.TickCount64;
     }

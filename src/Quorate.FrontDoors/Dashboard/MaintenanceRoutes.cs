@@ -31,6 +31,7 @@ public static class MaintenanceRoutes
             return DashboardAnswer.Refuse(StatusCodes.Status404NotFound, $"The keyspace '{keyspace}' does not exist.");
         }
 
+        request = request.For(keyspace);
         (EtcdCall call, DashboardAnswer? refusal) = await EtcdCaller.IdentifyAsync(service, keyspace, request).ConfigureAwait(false);
         if (refusal is not null) { return refusal; }
         try

@@ -12,11 +12,18 @@ internal sealed class RightsSource(IDashboardSource source, string? onlyShows, b
     public const string OnlyRoot =
         "Only users with the role root can make changes. To grant it: quorate user grant-role NAME root.";
 
+    /// <summary>The refusal of a change in a keyspace in which the user has no rights.</summary>
+    public const string NoGrant = "You have no rights in this keyspace. To grant them: "
+        + "quorate role grant-keyspace ROLE readwrite KEYSPACE.";
+
+    /// <summary>True for a user who is not root, but may change the keyspaces in which it has rights.</summary>
+    public bool HasGrants { get; init; }
+
     /// <inheritdoc/>
     public JsonObject State()
     {
         JsonObject state = source.State();
-        string? reason = onlyShows ?? (isRoot ? null : OnlyRoot);
+        string? reason = onlyShows ?? (isRoot || HasGrants ? null : OnlyRoot);
         state["can"] = reason is null ? new JsonObject { ["actions"] = true } : new JsonObject { ["actions"] = false, ["why"] = reason };
         if (isRoot) { return state; }
         foreach (string list in (string[])["slow", "traces"])

@@ -17,9 +17,11 @@ internal sealed class StatusPages
     private readonly EtcdService _service;
     private readonly EtcdMetrics _metrics;
     private readonly HealthMeter _meter;
+    private readonly MetricsAccess _access;
 
-    public StatusPages(EtcdService service, EtcdMetrics metrics, HealthMeter meter)
+    public StatusPages(EtcdService service, EtcdMetrics metrics, HealthMeter meter, MetricsAccess access)
     {
+        _access = access;
         _service = service;
         _metrics = metrics;
         _meter = meter;
@@ -58,9 +60,21 @@ internal sealed class StatusPages
         {
             "/version" => Write(context, StatusCodes.Status200OK, "application/json", Version),
             "/health" => Health(context),
-            "/metrics" => Write(context, StatusCodes.Status200OK, MetricsText.ContentType, _metrics.Render()),
+            "/metrics" => Metrics(context),
             _ => Probe(context, Checks(context.Request.Path.Value!)!.Value),
         };
+    }
+
+    private async Task Metrics(HttpContext context)
+    {
+        if (await _access.JudgeAsync(context) is { } mayNameDataOf)
+        {
+            await Write(context, StatusCodes.Status200OK, MetricsText.ContentType, _metrics.Render(mayNameDataOf));
+            return;
+        }
+
+        context.Response.Headers.WWWAuthenticate = "Basic realm=\"quorate\"";
+        await Write(context, StatusCodes.Status401Unauthorized, PlainText, "The user name or password is wrong.\n");
     }
 
     // /livez and /readyz make all their checks, /livez/NAME and /readyz/NAME one. Null: no such page.

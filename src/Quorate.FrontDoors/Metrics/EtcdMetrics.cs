@@ -31,9 +31,10 @@ internal sealed class EtcdMetrics
     }
 
     /// <summary>Makes the page.</summary>
-    public string Render()
+    /// <param name="mayNameDataOf">As <see cref="MetricsText.MayNameDataOf"/>.</param>
+    public string Render(Func<string, bool> mayNameDataOf)
     {
-        var page = new MetricsText();
+        var page = new MetricsText { MayNameDataOf = mayNameDataOf };
         NodeCounters? counters = _options.Counters?.Invoke();
         WriteServer(page);
         if (_options.Keyspace == KeyspaceRules.DefaultName) { WritePlacements(page); }

@@ -12,6 +12,9 @@ public sealed class MetricsText
 
     private readonly StringBuilder _text = new(16 * 1024);
 
+    /// <summary>Whether the reader may see names from a keyspace's data, such as topics. Default: of all.</summary>
+    public Func<string, bool> MayNameDataOf { get; init; } = static _ => true;
+
     /// <summary>Begins a metric; its samples follow.</summary>
     /// <param name="name">With unit, and <c>_total</c> if it only grows.</param>
     /// <param name="type">counter, gauge or histogram.</param>

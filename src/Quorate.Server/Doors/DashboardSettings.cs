@@ -63,6 +63,7 @@ internal static class DashboardSettings
                 OnlyAsks = !route.IsAction,
             }),
         .. MaintenanceRoutes.Of(host),
+        SecurityRoute.Of(host),
     ];
 
     // By which the operator himself calls this machine.

@@ -22,6 +22,7 @@ internal sealed class KeyRelay : IDisposable
         Routes =
         [
             .. KeyRoutes.All(AskAsync),
+            new(SecurityRoute.Path, request => AskAsync(SecurityRoute.Path, request)),
             .. DoorTable.Kinds.All.SelectMany(static kind => kind.Routes).Select(route =>
                 new DashboardRoute(route.Path, request => AskAsync(route.Path, request))
                 {

@@ -123,6 +123,7 @@ internal static class DataRoutes
         ["streams/create-topic"] = Need.Rights,
         ["streams/delete-topic"] = Need.Rights,
         ["streams/reset-offsets"] = Need.Rights,
+        ["security"] = Need.Nothing, // It needs a session of root, and returns no data.
         ["maintenance/move-leader"] = Need.Administrator,
         ["maintenance/compact"] = Need.Administrator,
         ["maintenance/disarm"] = Need.Nothing, // It lists the alarms, and clears each by Maintenance/Alarm.

@@ -12,13 +12,17 @@ internal sealed class ExposureAdmin(ServedKeyspace served)
     /// <summary>The RPC's path.</summary>
     public const string Path = "/exposurepb.Exposure/List";
 
-    public async ValueTask<EtcdResult> List(EtcdCall call)
+    public async ValueTask<EtcdResult> List(EtcdCall call) => served.IsDefault
+        ? EtcdResult.Of(await ListAsync(call.Stop).ConfigureAwait(false))
+        : EtcdErrors.OnlyInDefaultKeyspace;
+
+    /// <summary>Builds the list for a caller that was authorized.</summary>
+    public async Task<ExposureListResponse> ListAsync(CancellationToken stop)
     {
-        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
         SurveyedMember[] members =
-            served.Options.Survey is { } survey ? await survey.RunAsync(call.Stop).ConfigureAwait(false) : [];
+            served.Options.Survey is { } survey ? await survey.RunAsync(stop).ConfigureAwait(false) : [];
         bool isLocked = served.Node.Keyspaces.IsLocked;
-        return EtcdResult.Of(new ExposureListResponse
+        return new ExposureListResponse
         {
             Header = served.ClusterHeader(),
             Locked = isLocked,
@@ -26,6 +30,6 @@ internal sealed class ExposureAdmin(ServedKeyspace served)
             {
                 ExposureRules.Judge(isLocked, ExposureRules.KeyspacesOf(served.Node), members, served.Options.Kinds),
             },
-        });
+        };
     }
 }

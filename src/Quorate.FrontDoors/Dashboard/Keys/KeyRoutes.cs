@@ -81,6 +81,7 @@ public static class KeyRoutes
             return DashboardAnswer.Refuse(StatusCodes.Status400BadRequest, "'key64' must name a key, in base64.");
         }
 
+        request = request.For(question.Keyspace);
         ShardId first = keyspace?.Shard ?? ShardId.First;
         if (!node.Shows(first)) { return NotHere(node, question.Keyspace, first); }
         try

@@ -24,7 +24,8 @@ internal sealed class KeyspaceDoor : IAsyncDisposable
         Gateway = new JsonGateway(Service, options.MaxRequestBytes + OverheadBytes, options.Slow.Traces, router);
         _router = new DoorRouter(
             Gateway,
-            new StatusPages(Service, new EtcdMetrics(Service, options, meters), meters.Health),
+            new StatusPages(
+                Service, new EtcdMetrics(Service, options, meters), meters.Health, new MetricsAccess(options)),
             new HttpAccess(options.HostWhitelist, options.Cors),
             clientPortsAreGrpcOnly: options.Ports.Any(static port => port.Role == PortRole.Http));
         _watches = new WatchDriver(Service, options);

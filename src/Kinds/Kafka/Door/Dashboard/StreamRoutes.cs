@@ -61,11 +61,9 @@ internal static class StreamRoutes
         DoorHost host, INodeClient node, DashboardRequest request, Func<StreamCall, Task<DashboardAnswer>> serve,
         bool isAction)
     {
-        if (!request.Session.IsRoot)
-        {
-            return DashboardAnswer.Refuse(
-                StatusCodes.Status403Forbidden, "Only dashboard users with the role root can use the Streams page.");
-        }
+        DashboardSession session = request.Session;
+        string[] usable = [.. Keyspaces(node).Where(one => session.IsRoot || session.HasGrant(one))];
+        if (!session.IsRoot && usable.Length == 0) { return OnlyRoot(); }
 
         using var time = CancellationTokenSource.CreateLinkedTokenSource(request.Stop);
         time.CancelAfter(Deadline);
@@ -76,12 +74,15 @@ internal static class StreamRoutes
 
             // An action must name its keyspace: the first one in the list can change at any time.
             string? name = isAction ? question.Required("keyspace") : question.Text("keyspace");
-            if (Keyspaces(node).FirstOrDefault(one => name is null || one == name) is not { } keyspace)
+            if (usable.FirstOrDefault(one => name is null || one == name) is not { } keyspace)
             {
+                if (!session.IsRoot) { return OnlyRoot(); }
                 return DashboardAnswer.Refuse(
                     StatusCodes.Status404NotFound,
                     "There is no such Kafka keyspace. 'quorate start --kafka-listen' creates one.");
             }
+
+            request = request.For(keyspace);
 
             // The door would refuse the connection too, but with a warning in the log.
             using (IReadView? view = await ReadLocalAsync(node, keyspace, time.Token).ConfigureAwait(false))
@@ -117,6 +118,10 @@ internal static class StreamRoutes
             return DashboardAnswer.Refuse(StatusCodes.Status503ServiceUnavailable, $"{reason} {advice}");
         }
     }
+
+    private static DashboardAnswer OnlyRoot() => DashboardAnswer.Refuse(
+        StatusCodes.Status403Forbidden,
+        "Only dashboard users with the role root can use the Streams page. Other users need a grant on the keyspace.");
 
     private static Task ConnectAsync(DoorHost host, KafkaServer door, string keyspace, ConnectionContext connection)
     {

@@ -7,6 +7,7 @@ namespace Quorate.Kafka.Door.Figures;
 /// <summary>Topics and groups on <c>/metrics</c>, told by the member that leads the keyspace alone: so sums over all members are right.</summary>
 internal static class StreamMetrics
 {
+    private const string Lag = "quorate_stream_group_lag";
     private const int MostTopics = 1000; // Whoever has more asks a consumer or the dashboard for the others.
 
     /// <summary>Adds them to a page.</summary>
@@ -16,29 +17,42 @@ internal static class StreamMetrics
     {
         (string Name, StreamFigures Figures)[] all = [.. keyspaces.Select(static keyspace => (keyspace.Name, Read(keyspace))).Where(static one => one.Item2 is not null).Select(static one => (one.Name, one.Item2!))];
         if (all.Length == 0) { return; }
-        TopicFigures[] Shown(StreamFigures figures) => [.. figures.Topics.Where(static topic => !topic.IsChanges).Take(MostTopics)];
-        page.Begin("quorate_stream_records_total", "counter", "Records appended to a topic since its creation.");
-        foreach ((string keyspace, StreamFigures figures) in all)
-        {
-            foreach (TopicFigures topic in Shown(figures)) { page.Sample("quorate_stream_records_total", topic.Appended, ("keyspace", keyspace), ("topic", topic.Name)); }
-        }
-
-        page.Begin("quorate_stream_size_bytes", "gauge", "Size of a topic's records in wire format.");
-        foreach ((string keyspace, StreamFigures figures) in all)
-        {
-            foreach (TopicFigures topic in Shown(figures)) { page.Sample("quorate_stream_size_bytes", topic.Bytes, ("keyspace", keyspace), ("topic", topic.Name)); }
-        }
-
+        WriteTopics(
+            "quorate_stream_records_total", "counter", "Records appended to a topic since its creation.",
+            static topic => topic.Appended);
+        WriteTopics(
+            "quorate_stream_size_bytes", "gauge", "Size of a topic's records in wire format.",
+            static topic => topic.Bytes);
         page.Begin(
-            "quorate_stream_group_lag", "gauge",
-            "Consumer group lag on a topic, in records. For a change topic, it counts revisions.");
+            Lag, "gauge", "Consumer group lag on a topic, in records. For a change topic, it counts revisions.");
         foreach ((string keyspace, StreamFigures figures) in all)
         {
-            foreach (GroupFigures group in figures.Groups)
+            (string Group, string Topic, long Lag)[] lags =
+            [
+                .. from consumers in figures.Groups
+                   from topic in consumers.Places.GroupBy(static place => place.Topic)
+                   select (consumers.Name, topic.Key, topic.Sum(static place => place.Lag)),
+            ];
+            if (!page.MayNameDataOf(keyspace) && lags.Length > 0) { lags = [("", "", lags.Max(static l => l.Lag))]; }
+            foreach ((string group, string topic, long lag) in lags)
             {
-                foreach (IGrouping<string, GroupPlace> topic in group.Places.GroupBy(static place => place.Topic))
+                page.Sample(Lag, lag, ("keyspace", keyspace), ("group", group), ("topic", topic));
+            }
+        }
+
+        // A reader that may not see names gets the sum of all topics.
+        void WriteTopics(string name, string type, string help, Func<TopicFigures, long> value)
+        {
+            page.Begin(name, type, help);
+            foreach ((string keyspace, StreamFigures figures) in all)
+            {
+                IEnumerable<TopicFigures> topics = figures.Topics.Where(static topic => !topic.IsChanges);
+                IEnumerable<(string, long)> samples = page.MayNameDataOf(keyspace)
+                    ? topics.Take(MostTopics).Select(topic => (topic.Name, value(topic)))
+                    : [("", topics.Sum(value))];
+                foreach ((string topic, long number) in samples)
                 {
-                    page.Sample("quorate_stream_group_lag", topic.Sum(static place => place.Lag), ("keyspace", keyspace), ("group", group.Name), ("topic", topic.Key));
+                    page.Sample(name, number, ("keyspace", keyspace), ("topic", topic));
                 }
             }
         }

@@ -164,14 +164,15 @@ internal sealed class RedisKeys(INodeClient node, Keyspace keyspace, RedisKeyspa
         using IReadView? users = first.View;
         if (users is null) { return Refuse(first.Outcome); }
         long now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
-        DashboardLogin? login = request.Login;
-        AccessUser? user =
-            new StructureReader(users, first.Clock, now, seed: 0).FindUser(login?.Name ?? AccessUser.Default);
-        if (login is null && user is not { IsOpen: true }) { return KeyRoutes.AskForLogin(keyspace.Name); }
-        if (login is not null && user?.Takes(Encoding.UTF8.GetBytes(login.Password)) != true)
+        var state = new StructureReader(users, first.Clock, now, seed: 0);
+        AccessUser? user = state.FindUser(AccessUser.Default);
+        if (request.Login is { } login)
         {
-            return RedisErrors.WrongPassword(keyspace.Name);
+            user = await new RedisLogin(state, Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(login.Name)))
+                .TryAsync(Encoding.UTF8.GetBytes(login.Password), request.Stop).ConfigureAwait(false);
+            if (user is null) { return RedisErrors.WrongPassword(keyspace.Name); }
         }
+        else if (user is not { IsOpen: true }) { return KeyRoutes.AskForLogin(keyspace.Name); }
 
         ShardId shard = keyspace.ShardOf(slot);
         bool isFirst = shard == keyspace.Shard;

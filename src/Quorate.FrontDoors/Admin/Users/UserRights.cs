@@ -1,0 +1,60 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.StateMachines.Cluster;
+using Quorate.StateMachines.Common;
+
+namespace Quorate.FrontDoors.Admin;
+
+/// <summary>What a user of the cluster may do, as far as the dashboard and the metrics need to know it.</summary>
+/// <param name="PasswordRevision">The revision of the user's password.</param>
+/// <param name="IsRoot">True if the user has the role root.</param>
+/// <param name="Grants">The user's rights in keyspaces.</param>
+internal sealed record UserRights(long PasswordRevision, bool IsRoot, ImmutableArray<KeyspaceGrant> Grants)
+{
+    /// <summary>Reads them from a view of the default keyspace.</summary>
+    public static UserRights Of(IReadView view, KvUser user)
+    {
+        bool isLocked = AuthQueries.State(view).IsLocked;
+        ImmutableArray<KeyspaceGrant> grants = ClusterUsers.GrantsOf(view, user, isLocked);
+
+        // The permissions of the user's roles on the keys of default count like a grant there.
+        bool hasDefault = isLocked && user.Roles.Any(role => AuthQueries.Role(view, role)?.Permissions.Length > 0);
+        return new(
+            user.PasswordRevision, user.IsRoot,
+            hasDefault ? grants.Add(new(KeyspaceRules.DefaultName, KeyspaceRight.None, "")) : grants);
+    }
+
+    /// <summary>Reads what <see cref="Write"/> wrote.</summary>
+    public static UserRights Read(ReadOnlySpan<byte> bytes)
+    {
+        var reader = new ByteReader(bytes);
+        (long revision, bool isRoot) = (reader.VarInt(), reader.Bool());
+        var grants = new List<KeyspaceGrant>();
+        while (reader.Remaining > 0 && !reader.Failed)
+        {
+            grants.Add(new(reader.Text(), (KeyspaceRight)reader.U8(), reader.Text()));
+        }
+
+        return new(revision, isRoot, [.. grants]);
+    }
+
+    /// <summary>True if the user has any right in a keyspace. The keyspace itself authorizes each request.</summary>
+    public bool HasGrant(string keyspace) => Grants.Any(grant => grant.Covers(keyspace));
+
+    /// <summary>True if the user may read all of a keyspace.</summary>
+    public bool ReadsAll(string keyspace) =>
+        Grants.Any(grant => grant is { Right: >= KeyspaceRight.Read, Prefix: "" } && grant.Covers(keyspace));
+
+    /// <summary>Writes: revision varint | root u8 | for each grant keyspace text, right u8, prefix text.</summary>
+    public void Write(ByteWriter writer)
+    {
+        writer.VarInt(PasswordRevision);
+        writer.Bool(IsRoot);
+        foreach (KeyspaceGrant grant in Grants)
+        {
+            writer.Text(grant.Keyspace);
+            writer.U8((byte)grant.Right);
+            writer.Text(grant.Prefix);
+        }
+    }
+}

@@ -1,0 +1,41 @@
+using Microsoft.AspNetCore.Http;
+using Quorate.FrontDoors.Admin;
+using Quorate.FrontDoors.Audit;
+using Quorate.FrontDoors.Dashboard;
+using Quorate.FrontDoors.Etcd;
+using Quorate.StateMachines.Cluster;
+
+namespace Quorate.FrontDoors.Http;
+
+/// <summary>
+/// Decides whose topics and consumer groups a reader of <c>/metrics</c> may see by name. A locked cluster names them
+/// only to a user who may read the whole keyspace, and who logs in by HTTP's Basic scheme, as Prometheus can.
+/// </summary>
+/// <param name="options">The door's options.</param>
+internal sealed class MetricsAccess(EtcdServerOptions options)
+{
+    private const string Scheme = "Basic ";
+
+    /// <summary>Returns a test of a keyspace's name, or null if the request has a wrong password.</summary>
+    public async ValueTask<Func<string, bool>?> JudgeAsync(HttpContext context)
+    {
+        if (!options.Node.Keyspaces.IsLocked) { return static _ => true; }
+        string header = context.Request.Headers.Authorization.ToString();
+        if (!header.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase)
+            || RequestBody.Login(header[Scheme.Length..]) is not { } login)
+        {
+            return static _ => false;
+        }
+
+        (UserRights? rights, EtcdError? error) = await options.Doors.OfType<EtcdServer>().First().Logins
+            .LoginAsync(login.Name, login.Password, context.RequestAborted);
+        bool isWrong = error == EtcdErrors.AuthFailed;
+
+        // Monitoring matters most while the users cannot be read.
+        if (rights is null && !isWrong) { return static _ => false; }
+        options.Audit.Write(new(
+            AuditEvent.Login, "metrics", KeyspaceRules.DefaultName, login.Name,
+            context.Connection.RemoteIpAddress?.ToString() ?? "", isWrong ? AuditOutcome.Denied : AuditOutcome.Ok));
+        return rights is null ? null : rights.ReadsAll;
+    }
+}
