@@ -68,6 +68,7 @@ public sealed class EtcdServer : IShardDoor
         _catalog = options.Kinds.Catalog;
         _administrators = new(options.Node, options.Auth, _catalog);
         _reconciler = new(options.Node);
+        Logins = new(options.Node, _doors.ServiceOf(null)!.Admin.Logins);
         host.Elsewhere = _doors.Connections;
         host.ServeMember = connection => new Http2Connection(connection, _doors, OfMembers(limits)).RunAsync();
     }
@@ -86,6 +87,9 @@ public sealed class EtcdServer : IShardDoor
 
     /// <inheritdoc/>
     public IEnumerable<KeyspaceCalls> Calls => _doors.Calls;
+
+    /// <summary>Checks the users of the cluster for the dashboard and the metrics.</summary>
+    internal ClusterLogins Logins { get; }
 
     /// <summary>Starts a host that has this door alone.</summary>
     /// <param name="options">Where and what.</param>
@@ -106,6 +110,7 @@ public sealed class EtcdServer : IShardDoor
             ? _administrators.AnswerAsync(shard, question, stop)
             : AccessQuestions.IsQuestion(question.Span)
             ? AccessQuestions.AnswerAsync(_node, _catalog, shard, question, stop)
+            : ClusterLogins.IsQuestion(question.Span) ? Logins.AnswerAsync(question, stop)
             : GroupDump.AnswerAsync(_node, _catalog, shard, question, stop);
 
     /// <summary>The API of a keyspace, for what this process serves itself; null: there is none of that name now.</summary>

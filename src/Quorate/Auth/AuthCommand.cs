@@ -23,8 +23,6 @@ internal static class AuthCommand
             Rpcs.AuthDisable, static _ => new AuthDisableRequest(), static (output, _, _) => output.WriteLine("Authentication Disabled")),
         ClusterLockCommand.Lock(),
         ClusterLockCommand.Unlock(),
-        LockCommand.Lock(),
-        LockCommand.Unlock(),
         AuthStatusCommand.Create(),
     };
 }

@@ -88,9 +88,6 @@ public sealed class StructureReader
     /// <summary>A user; null if there is none of that name.</summary>
     public AccessUser? FindUser(string name) => AccessBook.Find(_data.Store, _data.Head, name);
 
-    /// <summary>All users, in order of name.</summary>
-    internal List<AccessUser> AllUsers() => AccessBook.All(_data);
-
     /// <summary>The state, for what is asked of it beside commands.</summary>
     public IStoreReader Store => _data.Store;
 

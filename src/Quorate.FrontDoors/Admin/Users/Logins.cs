@@ -99,7 +99,7 @@ internal sealed class Logins(ServedKeyspace served, Passwords passwords, UserAdm
     }
 
     /// <summary>Looks at a password, which takes as long as any login.</summary>
-    /// <returns>The revision of the password, for <see cref="RightsOf"/>; or why it is not taken.</returns>
+    /// <returns>The revision of the password; or why it is not taken.</returns>
     public async ValueTask<(long Revision, EtcdError? Error)> Recognize(
         string name, string password, CancellationToken stop)
     {
@@ -115,24 +115,6 @@ internal sealed class Logins(ServedKeyspace served, Passwords passwords, UserAdm
         user = await passwords.Recognize(
             copied, copied is null ? user : null, password, _options.Auth.PasswordCost, stop).ConfigureAwait(false);
         return user is not null ? (user.PasswordRevision, null) : (0, EtcdErrors.AuthFailed);
-    }
-
-    /// <summary>Whether a user has the role root; null if he is gone, or has another password by now.</summary>
-    public async ValueTask<bool?> RightsOf(string name, long passwordRevision, CancellationToken stop)
-    {
-        ReadResult read = await _node.ReadAsync(_shard, ReadLevel.Local, stop).ConfigureAwait(false);
-        if (read.View is not { } view) { return null; }
-        using (view)
-        {
-            // A password may be newer than this node's state.
-            (ClusterUser? copied, KvUser? own) = AuthQueries.Candidates(view, name);
-            if ((copied?.AsUser ?? own) is not { } user || user.PasswordRevision > passwordRevision)
-            {
-                return null;
-            }
-
-            return user.IsRoot;
-        }
     }
 
     // Any other client continues without a login, and is refused where that matters.

@@ -13,7 +13,7 @@ internal sealed class RedisUsers : IProtocolUsers
 
     /// <inheritdoc/>
     public bool HasUserWithoutPassword(IReadView view) =>
-        new StructureReader(view, clock: 0, unixTime: 0, seed: 0).AllUsers().Exists(static user => user.IsOpen);
+        AccessBook.All(view, StateHead.New(0)).Exists(static user => user.IsOpen);
 
     /// <inheritdoc/>
     public bool IsAdministrator(IReadView view, ReadOnlySpan<byte> name, ReadOnlySpan<byte> password) =>
