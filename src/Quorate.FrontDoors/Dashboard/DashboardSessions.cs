@@ -77,7 +77,7 @@ internal sealed class DashboardSessions(Func<string?> token, Func<ClusterLogins?
     private static DashboardSession Of(DashboardLogin login, UserRights rights, string from) =>
         new(login.Name, from) { IsRoot = rights.IsRoot, Rights = rights, Login = login };
 
-    // Who can read the token can read the node's files. So he sees its state, but is nobody to its users unless he says more.
+    // The token proves access to the files of the member. Its holder sees the state, and is a user only with a login.
     private async ValueTask<DashboardSession> UserOfAsync(DashboardLogin? login, string from, CancellationToken stop) =>
         login is not null
         && await users()!.LoginAsync(login.Name, login.Password, stop).ConfigureAwait(false) is ({ } rights, _)

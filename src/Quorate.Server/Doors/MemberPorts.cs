@@ -15,16 +15,16 @@ internal static class MemberPorts
     private static MemberPort Describe(ServerSettings settings, SettingKey key, ServerUrl url)
     {
         string keyspace = settings.KeyspaceListens.FirstOrDefault(listen => listen.Url == url)?.Keyspace ?? "";
-        (Role role, string title) = key == SettingKeys.ListenPeerUrls ? (Role.Peer, "peer")
-            : key == SettingKeys.ListenMetricsUrls ? (Role.Metrics, "metrics")
-            : key == SettingKeys.ListenAdminUrls ? (Role.Dashboard, "dashboard")
-            : key == SettingKeys.ListenClientHttpUrls ? (Role.Client, "HTTP")
-            : key == SettingKeys.ReadListen ? (Role.Client, "read")
-            : (Role.Client, DoorTable.Kinds.Find(url.Scheme)?.Title ?? (keyspace.Length > 0 ? "keyspace" : "client"));
-        TlsSettings tls = role == Role.Peer ? settings.PeerTls : settings.ClientTls;
+        (Purpose purpose, string title) = key == SettingKeys.ListenPeerUrls ? (Purpose.Peer, "peer")
+            : key == SettingKeys.ListenMetricsUrls ? (Purpose.Metrics, "metrics")
+            : key == SettingKeys.ListenAdminUrls ? (Purpose.Dashboard, "dashboard")
+            : key == SettingKeys.ListenClientHttpUrls ? (Purpose.Client, "HTTP")
+            : key == SettingKeys.ReadListen ? (Purpose.Client, "read")
+            : (Purpose.Client, DoorTable.Kinds.Find(url.Scheme)?.Title ?? (keyspace.Length > 0 ? "keyspace" : "client"));
+        TlsSettings tls = purpose == Purpose.Peer ? settings.PeerTls : settings.ClientTls;
         return new MemberPort
         {
-            Role = role,
+            Purpose = purpose,
             Title = title,
             Url = url.Text,
             Flag = "--" + key.Flag,

@@ -17,7 +17,7 @@ internal static class AccessChecks
     public static IEnumerable<Finding> All(ServerSettings settings, ExposureResult? exposure)
     {
         IEnumerable<ExposureEntry> entries = exposure?.List?.Entries ?? MemberPorts.Of(settings)
-            .Where(static port => port.Role == MemberPort.Types.Role.Peer)
+            .Where(static port => port.Purpose == MemberPort.Types.Purpose.Peer)
             .Select(port => ExposureRules.OfPeerPort(settings.Name, port));
         Finding[] findings =
         [

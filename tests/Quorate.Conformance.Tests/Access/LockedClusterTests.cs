@@ -44,8 +44,8 @@ public sealed class LockedClusterTests : IDisposable
         using RedisClient subscriber = Subscribe();
         (string Protocol, string[] Markers)[] expected =
         [
-            ("grpc", [Key, Value, User]), ("json", [Key, Value, User]), ("page", [Topic, Group]),
-            ("redis", [Key, Value, Channel, User]), ("kafka", [Value, Topic, Group, User]),
+            ("grpc", [Key, Value, UserName]), ("json", [Key, Value, UserName]), ("page", [Topic, Group]),
+            ("redis", [Key, Value, Channel, UserName]), ("kafka", [Value, Topic, Group, UserName]),
             ("dashboard", [Key, Value, Topic, Group]), ("peer", [Key]),
         ];
         await Eventually.HoldsAsync(async () =>
@@ -217,7 +217,7 @@ public sealed class LockedClusterTests : IDisposable
         await _cluster.CallAsync("default", Rpcs.Range, new RangeRequest { Key = ByteString.CopyFromUtf8(Key) });
         ExposureListResponse list = await _cluster.CallAsync("default", Rpcs.ExposureList, new ExposureListRequest());
         Assert.DoesNotContain(list.Entries, static entry => entry.State == "unknown");
-        string[] keyspaces = [.. isLocked ? Keyspaces.Keys : Early];
+        string[] keyspaces = [.. isLocked ? KindOf.Keys : Early];
         using var http = new HttpProbes(readsOnly: !isLocked);
         List<Probe> probes = [];
         foreach (ExposureEntry port in list.Entries.Where(static entry => entry.Type == "port"))

@@ -22,7 +22,7 @@ internal sealed class MarkedCluster : IDisposable
     public const string Channel = Marker + "chn";
     public const string Topic = Marker + "top";
     public const string Group = Marker + "grp";
-    public const string User = Marker + "usr";
+    public const string UserName = Marker + "usr";
 
     /// <summary>The key that probes name. As a Redis pattern it also matches every other name.</summary>
     public const string KnownKey = "*";
@@ -40,7 +40,7 @@ internal sealed class MarkedCluster : IDisposable
 
     public MarkedCluster()
     {
-        string[] names = ["client", "peer", "read", "http", "metrics", "admin", .. Keyspaces.Keys.Skip(1)];
+        string[] names = ["client", "peer", "read", "http", "metrics", "admin", .. KindOf.Keys.Skip(1)];
         _ports = [.. Enumerable.Range(0, 2).Select(_ => names.Zip(ServerProcess.FreePorts(names.Length))
             .ToDictionary())];
         Servers = [.. Enumerable.Range(0, 2).Select(i =>
@@ -48,7 +48,7 @@ internal sealed class MarkedCluster : IDisposable
     }
 
     /// <summary>Each keyspace with its kind. Those whose names begin with "late" are created after the lock.</summary>
-    public static Dictionary<string, string> Keyspaces { get; } = new()
+    public static Dictionary<string, string> KindOf { get; } = new()
     {
         ["default"] = "etcd",
         ["team"] = "etcd",
@@ -62,10 +62,10 @@ internal sealed class MarkedCluster : IDisposable
 
     public ServerProcess[] Servers { get; }
 
-    public static IEnumerable<string> Early => Keyspaces.Keys.Except(Late);
+    public static IEnumerable<string> Early => KindOf.Keys.Except(Late);
 
     public static IEnumerable<string> Late =>
-        Keyspaces.Keys.Where(static name => name.StartsWith("late", StringComparison.Ordinal));
+        KindOf.Keys.Where(static name => name.StartsWith("late", StringComparison.Ordinal));
 
     /// <summary>True if a text contains a marker, as it is or in base64.</summary>
     public static bool Shows(string text, string marker = Marker) =>
@@ -125,7 +125,7 @@ internal sealed class MarkedCluster : IDisposable
             await CallAsync("default", Rpcs.KeyspaceCreate, new KeyspaceCreateRequest
             {
                 Name = name,
-                Kind = Keyspaces[name],
+                Kind = KindOf[name],
                 Copies = 1,
                 Groups = name == "sharded" ? 2 : 1,
             });
@@ -166,14 +166,14 @@ internal sealed class MarkedCluster : IDisposable
 
     private async Task<string> DataOfAsync(string keyspace)
     {
-        if (Keyspaces[keyspace] == "redis")
+        if (KindOf[keyspace] == "redis")
         {
             using RedisClient redis = RedisOfRoot(0, keyspace);
             string[] reads = ["DBSIZE", $"GET {KnownKey}", $"TTL {KnownKey}", "ACL LIST", "CONFIG GET *"];
             return string.Join(' ', reads.Select(read => redis.Do(read)));
         }
 
-        if (Keyspaces[keyspace] == "kafka") { return Stream(keyspace, Root, null, "list"); }
+        if (KindOf[keyspace] == "kafka") { return Stream(keyspace, Root, null, "list"); }
         var all = new RangeRequest { Key = ByteString.CopyFrom(0), RangeEnd = ByteString.CopyFrom(0) };
         RangeResponse keys = await CallAsync(keyspace, Rpcs.Range, all);
         LeaseLeasesResponse leases = await CallAsync(keyspace, Rpcs.LeaseLeases, new LeaseLeasesRequest());
@@ -182,19 +182,19 @@ internal sealed class MarkedCluster : IDisposable
 
     private async Task PlantAsync(string keyspace)
     {
-        await CallAsync(keyspace, Rpcs.UserAdd, new AuthUserAddRequest { Name = User, Password = "pw" });
-        if (Keyspaces[keyspace] == "kafka")
+        await CallAsync(keyspace, Rpcs.UserAdd, new AuthUserAddRequest { Name = UserName, Password = "pw" });
+        if (KindOf[keyspace] == "kafka")
         {
             Stream(keyspace, null, Value + "\n", "produce", KnownTopic);
             Stream(keyspace, null, Value + "\n", "produce", Topic);
             Stream(keyspace, null, null, "reset-offsets", Group, "--topic", Topic, "--to-earliest", "--execute");
         }
-        else if (Keyspaces[keyspace] == "redis")
+        else if (KindOf[keyspace] == "redis")
         {
             using var redis = new RedisClient(Port(0, keyspace));
             Assert.Equal("OK", redis.Do($"SET {KnownKey} {Value}"));
             Assert.Equal("OK", redis.Do($"SET {Key} {Value}"));
-            Assert.Equal("OK", redis.Do($"ACL SETUSER {User} on >pw"));
+            Assert.Equal("OK", redis.Do($"ACL SETUSER {UserName} on >pw"));
         }
         else
         {
@@ -231,7 +231,7 @@ internal sealed class MarkedCluster : IDisposable
             "--listen-admin-urls", Url(member, "admin"), "--admin-actions", "--enable-distributed-tracing",
             "--distributed-tracing-address", "none", "--distributed-tracing-sampling-rate", "1000000",
             .. member == 1 ? ["--listen-client-http-urls", Url(member, "http")] : (string[])[],
-            .. Keyspaces.Skip(1).SelectMany(one => (string[])
+            .. KindOf.Skip(1).SelectMany(one => (string[])
             [
                 "--keyspace-listen",
                 $"{one.Key}={(one.Value == "etcd" ? "http" : one.Value)}://127.0.0.1:{Port(member, one.Key)}",

@@ -5,7 +5,6 @@ using Quorate.FrontDoors.Admin;
 using Quorate.FrontDoors.Dashboard.Reports;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node.Peers;
-using Quorate.Replication;
 using Quorate.Settings;
 using Quorate.StateMachines;
 using Xunit;

@@ -98,13 +98,13 @@ internal static class ExposureRules
 
     private static ExposureEntry OfPort(string member, MemberPort port, bool isLocked, ExposureEntry[] keyspaces)
     {
-        if (port.Role == Role.Peer) { return OfPeerPort(member, port); }
+        if (port.Purpose == Purpose.Peer) { return OfPeerPort(member, port); }
         if (port.RequiresCertificate) { return Of(member, port, new(Closed, "It requires a client certificate.")); }
-        Verdict verdict = port.Role switch
+        Verdict verdict = port.Purpose switch
         {
-            Role.Dashboard => new(Closed, "It requires a login or the member's admin token."),
-            Role.Metrics when isLocked => new(Closed, "Anonymous clients get only health checks and metrics."),
-            Role.Metrics => new(Open, "Anonymous clients can read metrics, which name topics and consumer groups."),
+            Purpose.Dashboard => new(Closed, "It requires a login or the member's admin token."),
+            Purpose.Metrics when isLocked => new(Closed, "Anonymous clients get only health checks and metrics."),
+            Purpose.Metrics => new(Open, "Anonymous clients can read metrics, which name topics and consumer groups."),
             _ => OfClientPort(port, isLocked, keyspaces),
         };
         string tls = $"{port.TlsScheme}:// in {port.Flag}";
@@ -114,7 +114,7 @@ internal static class ExposureRules
             {
                 Fix = $"{Lock}, or require certificates: {(port.Tls ? "" : $"{tls} and ")}--trusted-ca-file.",
             },
-            { State: Closed } when port is { Tls: false, Loopback: false, Role: not Role.Metrics } => new(
+            { State: Closed } when port is { Tls: false, Loopback: false, Purpose: not Purpose.Metrics } => new(
                 Unencrypted, "It requires a login, but passwords and data cross the network in clear text.",
                 $"Use {tls}, and set --cert-file and --key-file."),
             _ => verdict,

@@ -29,12 +29,13 @@ export function Security() {
 
 function Entries({ title, entries, none }) {
   const [first, more] = useFirst(entries);
+  const state = (entry) => html`<span class="name"><${Level} of=${levelOf(entry)} /> ${titles[entry.state]}</span>`;
   const reach = (entry) => entry.type === "port" && (entry.loopback ? "Loopback only" : "Network");
-  return html`<section class="card security"><h2>${title} <span class="quiet">${count(entries.length)}</span></h2>
+  return html`<section class="card"><h2>${title} <span class="quiet">${count(entries.length)}</span></h2>
     ${entries.length === 0 ? html`<p><${Level} of="good" /> ${none}</p>` : html`
       <${Table} label=${title} rows=${first} keyOf=${(entry) => entry.name} columns=${[
         { title: "Port or keyspace", cell: (entry) => entry.name },
-        { title: "State", cell: (entry) => html`<span><${Level} of=${levelOf(entry)} /> ${titles[entry.state]}</span>` },
+        { title: "State", cell: state },
         { title: "Reach", cell: reach },
         { title: "Reason", cell: (entry) => entry.reason, isWide: true },
         { title: "Fix", cell: (entry) => entry.fix, isWide: true },
