@@ -2,7 +2,6 @@ using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
-using Quorate.Replication;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
 using static Quorate.FrontDoors.Etcd.Protos.MemberPort.Types;
