@@ -13,6 +13,7 @@ declare -A soak=(
   [seven-nodes]='SevenNodesTests'
   [scenarios]='ScenarioCoverageTests'
   [patroni]='PatroniTests'
+  [kubernetes]='Tests.ControlPlane.'
   [redis-programs]='Programs.ProgramTests'
   [samples]='Quorate.Apps.Tests Clients.SampleTests'
   [installs]='InstallTests'

@@ -1,8 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using k8s;
-using k8s.Models;
 using Quorate.Client;
 using Quorate.Conformance.Tests.Faults;
 using Xunit;
@@ -29,42 +27,9 @@ public sealed partial class ContainerTests
         static Dictionary<object, object> Map(object node) => (Dictionary<object, object>)node;
     }
 
-    // Goal: Kubernetes knows every field of the chart's manifests, the members that they describe make a cluster, answer its probes, and serve Redis and Kafka where it says so.
-    [Fact]
-    public async Task The_chart_makes_a_cluster()
-    {
-        string helm = Tool.Find("helm");
-        string chart = PathOf("helm", "quorate");
-        Tool.Run(helm, ["lint", "--strict", chart]).Succeeded();
-        Assert.Contains("replicas", Tool.Run(helm, ["template", "orders", chart, "--set", "replicas=2"]).Error, StringComparison.Ordinal);
-        foreach (string more in (string[])["redisPort=6379,kafkaPort=9092,tlsSecret=certificates,storage.className=fast", "replicas=5,environment.QUORATE_METRICS=extensive"])
-        {
-            Render(more);
-        }
-
-        V1StatefulSet members = Render("replicas=3,redisPort=6379,kafkaPort=9092").OfType<V1StatefulSet>().Single();
-        V1Container container = members.Spec.Template.Spec.Containers.Single();
-        string[] probes = [.. new[] { container.LivenessProbe, container.ReadinessProbe }
-            .Select(probe => $"{container.Ports.Single(port => port.Name == probe.HttpGet.Port.Value).ContainerPort}{probe.HttpGet.Path}")];
-        await RunAsync([.. Enumerable.Range(0, members.Spec.Replicas!.Value).Select(i => $"{members.Metadata.Name}-{i}").Select(pod => new Member(
-            $"{pod}.{members.Spec.ServiceName}.shop.svc", container.Env.ToDictionary(static v => v.Name, v => (v.Value ?? pod).Replace("$(POD_NAME)", pod, StringComparison.Ordinal))))], Look, probes);
-
-        // The keyspaces are made when all members have found each other. Of Kafka a client is told each member's name, and goes there.
-        void Look(NetworkLab network)
-        {
-            Eventually.True(
-                () => Tool.Run(Tool.Find("redis-cli"), ["-h", $"{network.AddressOf(0)}", "set", "greeting", "hello"]).Output == "OK\n");
-            Eventually.True(
-                () => Tool.Run(ServerProcess.Binary, ["stream", "produce", "greetings", "--endpoints", $"{network.AddressOf(1)}:9092"], "hello\n").ExitCode == 0);
-        }
-
-        List<object> Render(string set) =>
-            KubernetesYaml.LoadAllFromString(Tool.Run(helm, ["template", "orders", chart, "--namespace", "shop", "--set", set]).Succeeded(), typeMap: null, strict: true);
-    }
-
     private static string PathOf(params string[] parts) => Path.Combine([Sources.Directory, "deploy", .. parts]);
 
-    private static async Task RunAsync(Member[] members, Action<NetworkLab>? look = null, params string[] probes)
+    private static async Task RunAsync(Member[] members)
     {
         string image = File.ReadAllText(PathOf("docker", "Dockerfile"));
         string[] command = JsonSerializer.Deserialize<string[]>(Command().Match(image).Groups[1].Value)!;
@@ -76,7 +41,6 @@ public sealed partial class ContainerTests
         try
         {
             ServerProcess.StartAll(servers);
-            using var http = new HttpClient();
             for (int i = 0; i < servers.Length; i++)
             {
                 await AskAsync(async () =>
@@ -86,18 +50,8 @@ public sealed partial class ContainerTests
                     await health.WaitForExitAsync(TestContext.Current.CancellationToken);
                     return (health.ExitCode == 0, said);
                 });
-                foreach (string probe in probes)
-                {
-                    await AskAsync(async () =>
-                    {
-                        using HttpResponseMessage answer = await http.GetAsync(new Uri($"http://{network.AddressOf(i)}:{probe}"), TestContext.Current.CancellationToken);
-                        string said = await answer.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
-                        return (answer.IsSuccessStatusCode && said.Contains("ok", StringComparison.Ordinal), said);
-                    });
-                }
             }
 
-            look?.Invoke(network);
             await StopLeaderUnderWritesAsync(servers);
         }
         finally

@@ -1,5 +1,6 @@
 using k8s;
 using k8s.Models;
+using Quorate.Settings;
 using Xunit;
 using YamlDotNet.Core;
 using YamlDotNet.Serialization;
@@ -24,20 +25,65 @@ public sealed class DeployFileTests
                 .Select(static service => (string)Assert.Single((List<object>)service["volumes"])));
     }
 
-    [Fact]
-    public void Pods_of_a_chart_that_grows_join_and_found_nothing()
+    // The part "kubernetes" of .ci/soak runs the chart. These tests only render it.
+    [Theory]
+    [InlineData("replicas=3")]
+    [InlineData("replicas=1,redisPort=0,kafkaPort=19092,dashboardPort=0,storage.className=fast")]
+    [InlineData("replicas=5,rootSecret=root,environmentSecrets={s3},environment.QUORATE_DATA_DIR=/data/other")]
+    public void The_pods_of_the_chart_have_valid_settings(string values)
     {
-        string chart = Path.Combine(Sources.Directory, "deploy", "helm", "quorate");
-        string manifests = Tool.Run(Tool.Find("helm"), ["template", "no", chart, "--set", "join=true"]).Succeeded();
-        V1StatefulSet members = KubernetesYaml.LoadAllFromString(manifests, typeMap: null, strict: true)
-            .OfType<V1StatefulSet>().Single();
-        Assert.Contains("name: \"no\"", manifests, StringComparison.Ordinal); // Unquoted, it would be a Boolean.
-        Dictionary<string, string> variables =
-            members.Spec.Template.Spec.Containers.Single().Env.ToDictionary(static v => v.Name, static v => v.Value);
-        Assert.DoesNotContain("QUORATE_INITIAL_CLUSTER", variables);
-        Assert.StartsWith(
-            "http://no-0.no-members.default.svc:2379,", variables["QUORATE_JOIN"], StringComparison.Ordinal);
+        List<object> objects = Render(values);
+        V1StatefulSet members = objects.OfType<V1StatefulSet>().Single();
+        V1Container container = members.Spec.Template.Spec.Containers.Single();
+        Dictionary<string, string> variables = container.Env.ToDictionary(
+            static variable => variable.Name,
+            variable => variable.ValueFrom?.ConfigMapKeyRef is { } key
+                ? objects.OfType<V1ConfigMap>().Single(map => map.Name() == key.Name).Data[key.Key]
+                : (variable.Value ?? "").Replace("$(POD_NAME)", "no-0", StringComparison.Ordinal));
+        var problems = new List<string>();
+        List<RawSetting> given = SettingsBuilder.FromEnvironment(variables, problems);
+        ServerSettings settings = SettingsBuilder.Build(SettingsDefaults.Start, problems, given);
+        Assert.Empty(problems);
+        Assert.Equal(members.Spec.Replicas, settings.StatefulSetReplicas);
         Assert.Equal(
-            "http://$(POD_NAME).no-members.default.svc:2380", variables["QUORATE_INITIAL_ADVERTISE_PEER_URLS"]);
+            container.Ports.Select(static port => port.ContainerPort).Order(),
+            settings.Listeners.Select(static listener => listener.Url.Port).Order());
+        Assert.Equal(
+            container.Ports.Select(static port => port.ContainerPort).Order(),
+            objects.OfType<V1Service>().SelectMany(static one => one.Spec.Ports).Select(static p => p.Port).Order());
+    }
+
+    // A new number of replicas must restart no pod, and no Service may send clients to the Job.
+    [Fact]
+    public void Only_the_hooks_of_the_chart_know_the_number_of_replicas()
+    {
+        List<object> three = Render("replicas=3,tlsSecret=certificates");
+        V1PodTemplateSpec pod = three.OfType<V1StatefulSet>().Single().Spec.Template;
+        Assert.Equal(
+            KubernetesYaml.Serialize(pod),
+            KubernetesYaml.Serialize(
+                Render("replicas=5,tlsSecret=certificates").OfType<V1StatefulSet>().Single().Spec.Template));
+        Assert.NotEmpty(pod.Metadata.Labels.Except(three.OfType<V1Job>().Single().Spec.Template.Metadata.Labels));
+        Assert.DoesNotContain(Render("replicas=0"), static one => one is V1Job or V1ConfigMap);
+    }
+
+    [Fact]
+    public void The_chart_passes_the_linter_and_refuses_two_replicas()
+    {
+        Tool.Run(Tool.Find("helm"), ["lint", "--strict", Chart]).Succeeded();
+        Assert.Contains("replicas is 2", Template("replicas=2").Error, StringComparison.Ordinal);
+    }
+
+    private static string Chart => Path.Combine(Sources.Directory, "deploy", "helm", "quorate");
+
+    private static Tool.Result Template(string values) =>
+        Tool.Run(Tool.Find("helm"), ["template", "no", Chart, "--set", values]);
+
+    // Strict parsing refuses a field that Kubernetes does not know.
+    private static List<object> Render(string values)
+    {
+        string manifests = Template(values).Succeeded();
+        Assert.DoesNotContain(": no\n", manifests, StringComparison.Ordinal); // Unquoted, the name would be a Boolean.
+        return KubernetesYaml.LoadAllFromString(manifests, typeMap: null, strict: true);
     }
 }

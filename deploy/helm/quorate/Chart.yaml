@@ -1,6 +1,6 @@
 apiVersion: v2
 name: quorate
-description: A Quorate cluster of one, three or five members
+description: A Quorate cluster that serves the etcd, Redis and Kafka protocols
 type: application
-version: 0.1.0
+version: 0.2.0
 appVersion: "0.1.0"

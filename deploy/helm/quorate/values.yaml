@@ -1,32 +1,35 @@
-# 1, 3 or 5. The ids of the members follow from their names: neither the release's name nor its namespace can change later.
+# The number of members: 1, or 3 and more. Change it with "helm upgrade" to grow or shrink the cluster.
+# 0 stops all pods and removes no member.
 replicas: 3
-
-# false: the pods found a new cluster. true: the cluster exists, and a pod with an empty volume joins it.
-# Set this to true when you change replicas, and leave it so.
-join: false
-
-# A Secret with the keys user and password of a user with the role root. Pods need it to join a cluster that has
-# authentication enabled.
-joinSecret: ""
 
 image:
   repository: quorate
   tag: ""              # Default: the chart's appVersion.
   pullPolicy: IfNotPresent
 
+# Kubernetes does not let an upgrade change these two.
 storage:
   size: 10Gi
-  className: ""        # Default: the cluster's.
+  className: ""        # Default: the Kubernetes cluster's.
 
-# Ports for other protocols; 0: none.
-redisPort: 0
-kafkaPort: 0
+# 0 closes a port. Without a value, a new release opens the port shown, and an upgrade keeps the port as it is.
+redisPort:             # 6379
+kafkaPort:             # 9092
+dashboardPort:         # 2378
 
-# A Secret with tls.crt, tls.key and ca.crt, whose names cover *.NAME-members.NAMESPACE.svc. Without it all is sent in the clear, within this network.
+# A Secret with tls.crt, tls.key and ca.crt. The certificate must cover *.NAME-members.NAMESPACE.svc.
+# Without it, no connection is encrypted.
 tlsSecret: ""
 
-# More settings, by their variable: QUORATE_QUOTA_BACKEND_BYTES: "8589934592"
+# A Secret whose key "password" holds the password of the user root. With authentication enabled, the chart needs it
+# to add, replace and remove members. Setting it does not enable authentication.
+rootSecret: ""
+
+# More settings, by their variables, such as QUORATE_QUOTA_BACKEND_BYTES: "8GB".
 environment: {}
+
+# Secrets whose keys all become environment variables, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+environmentSecrets: []
 
 resources:
   requests:

@@ -46,6 +46,10 @@ internal sealed partial class EtcdService
         {
             // Tools take the leader of the cluster for that of the keyspace: so they see that this member is well.
             (response.Leader, response.RaftTerm, response.IsLearner) = (cluster.LeaderNode.Value, cluster.Term.Value, cluster.IsLearner);
+
+            // Kubernetes asks any one member for the size of its store, so this is the size that the holders report.
+            PlacementReport? report = await _node.PlacementsAsync().ConfigureAwait(false);
+            response.DbSize = response.DbSizeInUse = report?.Held().GetValueOrDefault(_shard).Bytes ?? 0;
         }
 
         if (response.Leader == 0) { response.Errors.Add(EtcdErrors.NoLeader.Message); }

@@ -1,4 +1,6 @@
 using System.Net.Sockets;
+using Quorate.Core;
+using Quorate.Node.Logging;
 
 namespace Quorate.Node.Peers;
 
@@ -30,5 +32,31 @@ public static class PeerInquiry
             // The deadline closed the socket, and the blocked call reports that with an arbitrary error.
             throw new IOException($"no answer from {address.HostAndPort} in time", e);
         }
+    }
+
+    /// <summary>Answers questions on the peer port of a server that has no node yet. It refuses all links.</summary>
+    /// <param name="options">Where to listen, and <see cref="PeerOptions.Answer"/>.</param>
+    /// <param name="log">Receives refusals and failures.</param>
+    /// <returns>Disposing it closes the port.</returns>
+    /// <exception cref="IOException">The address cannot be listened on.</exception>
+    public static IDisposable Listen(PeerOptions options, INodeLog log)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        var network = new PeerNetwork(PeerIdentity.New(default, NodeId.None), options, new NoLinks(log), log);
+        network.Start();
+        return network;
+    }
+
+    private sealed class NoLinks(INodeLog log) : IPeerReceiver
+    {
+        public void Received(PeerLink link, PeerConnection connection, ReadOnlyMemory<byte> frame) =>
+            link.Release(frame.Length);
+
+        public void Disconnected(NodeId peer)
+        {
+        }
+
+        public void Failed(Exception bug) =>
+            log.Write(LogSeverity.Error, "peer-accept-failed", new LogField("reason", bug.ToString()));
     }
 }

@@ -85,7 +85,7 @@ internal static class DashboardSettings
     }
 
     // Each time anew: an operator who writes another one has shut out whoever knows the old one.
-    private static string? ReadToken(string file)
+    internal static string? ReadToken(string file)
     {
         try
         {

@@ -132,6 +132,12 @@ internal static class ClusterJoin
         string[] own = [.. settings.AdvertisePeerUrls.Select(static url => url.Text)];
         IEnumerable<Member> members = (await client.CallAsync(Rpcs.MemberList, new MemberListRequest { Linearizable = true }, CallTimeout, stop)).Members;
         Member? self = members.FirstOrDefault(member => member.PeerURLs.Intersect(own).Any());
+        if (self is not null && settings.StatefulSetReplicas > 0)
+        {
+            members = await RemoveFormerAsync(client, self, log, stop);
+            self = null;
+        }
+
         if ((self is { Name.Length: > 0 } ? self : members.FirstOrDefault(member => member.Name == settings.Name)) is { } known)
         {
             throw new ClusterStartException(
@@ -162,6 +168,25 @@ internal static class ClusterJoin
         InitialMember Entry(Member member, string url) => ServerUrl.TryParse(url, out ServerUrl? place) is { } problem
             ? throw new ClusterStartException($"member {member.ID:x} of the cluster {problem}")
             : new InitialMember(member.PeerURLs.Intersect(own).Any() ? settings.Name : $"{member.ID:x}", place!, new NodeId(member.ID));
+    }
+
+    // A pod that has lost its volume. The cluster refuses the removal while a shard still needs the former member.
+    private static async Task<IEnumerable<Member>> RemoveFormerAsync(
+        RpcClient client, Member former, INodeLog log, CancellationToken stop)
+    {
+        try
+        {
+            var request = new MemberRemoveRequest { ID = former.ID };
+            MemberRemoveResponse removed = await client.CallAsync(Rpcs.MemberRemove, request, CallTimeout, stop);
+            log.Write(LogSeverity.Warning, "replaces-member", new LogField("member", former.ID.ToString("x", null)));
+            return removed.Members;
+        }
+        catch (RpcFailure e) when (e.Status == StatusCode.Unavailable)
+        {
+            string reason = $"this pod has lost the data of member {former.ID:x}, and the cluster cannot remove that "
+                + $"member now ({e.Message}); 'quorate cluster status' lists the shards that need it";
+            throw new RpcFailure(e.Status, reason, e.WasSent, e);
+        }
     }
 
     private static bool IsLearner(NodeRuntime node) => node.StatusOf(node.ClusterShard) is { IsLearner: true };

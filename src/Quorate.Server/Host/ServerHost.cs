@@ -51,7 +51,9 @@ internal static class ServerHost
             }
 
             if (ForeignData.Objection(settings.DataDir) is { } foreign) { throw new ClusterStartException(foreign); } // Before anything is made there.
-            settings = await ClusterJoin.EnterAsync(settings, log, stop);
+            settings = settings.StatefulSetReplicas > 0
+                ? await StatefulSetStart.EnterAsync(settings, log, stop)
+                : await ClusterJoin.EnterAsync(settings, log, stop);
             held = ServerTls.MakeAutomatic(settings);
             tls = new(
                 ServerTls.Keep(ServerTls.ForClients(settings), "client", log),
@@ -254,7 +256,15 @@ internal static class ServerHost
                 log.Write(LogSeverity.Error, "identity-in-doubt", new LogField("reason", await doubt));
             }
 
-            if (first == table.Removed) { await BidFarewellAsync(node, log, stopping.Task); }
+            if (first == table.Removed)
+            {
+                await BidFarewellAsync(node, log, stopping.Task);
+                if (settings.StatefulSetReplicas > 0 && !stopping.Task.IsCompleted)
+                {
+                    StatefulSetStart.RecordRemoval(settings, log);
+                }
+            }
+
             bool isGivenUp = node.GivenUp.IsCompleted;
             if (isGivenUp)
             {

@@ -13,6 +13,7 @@ internal static class ClusterRules
                 + "Use the first to join a running cluster, or the second to found one.";
         }
 
+        foreach (string problem in StatefulSetProblems(settings)) { yield return problem; }
         foreach (IGrouping<string, InitialMember> same in settings.InitialCluster.GroupBy(m => m.PeerUrl.Text).Where(g => g.Count() > 1))
         {
             yield return $"{cluster} assigns {same.Key} to {string.Join(" and ", same.Select(m => m.Name))}. "
@@ -42,6 +43,30 @@ internal static class ClusterRules
         if (settings.InitialCluster.Select(m => m.Name).Distinct().Count() is > 9 and var members)
         {
             yield return $"{cluster} has {members} members, but the maximum is 9. Start with 3 or 5 members.";
+        }
+    }
+
+    private static IEnumerable<string> StatefulSetProblems(ServerSettings settings)
+    {
+        if (settings.StatefulSetReplicas == 0) { yield break; }
+        string replicas = settings.Written(SettingKeys.StatefulSetReplicas);
+        foreach (SettingKey key in (SettingKey[])[SettingKeys.InitialCluster, SettingKeys.Join])
+        {
+            if (!settings.WrittenAs.ContainsKey(key.Flag)) { continue; }
+            yield return $"{replicas} and {settings.Written(key)} cannot be combined. "
+                + "The pods of a StatefulSet find each other by their names, so remove the second.";
+        }
+
+        if (settings.AdvertisePeerUrls is [var own, ..] && PodAddresses.Of(own) is null)
+        {
+            yield return $"{replicas} needs the pod's DNS name in {settings.Written(SettingKeys.AdvertisePeerUrls)}, "
+                + $"for example {PodAddresses.Example}.";
+        }
+
+        if (settings.PeerTls is { Auto: true, HasFiles: false })
+        {
+            yield return $"{replicas} and {settings.Written(SettingKeys.PeerAutoTls)} cannot be combined. "
+                + "Give the pods a certificate from one certificate authority.";
         }
     }
 }

@@ -71,6 +71,9 @@ internal sealed record ServerSettings
     /// <summary>Where clients reach the cluster that is to take this member in; empty: none is.</summary>
     public ImmutableArray<ServerUrl> Join { get; init; } = [];
 
+    /// <summary>The number of pods that are to be members, if this server is a pod of a StatefulSet; else 0.</summary>
+    public int StatefulSetReplicas { get; init; }
+
     /// <summary>The code by which the operator overrules one doubt about the data directory; empty: none.</summary>
     public string ConfirmIdentity { get; init; } = "";
 

@@ -121,6 +121,17 @@ internal static class SettingKeys
         "The client addresses of a running cluster that this member joins if its data directory is empty. It joins "
         + "as a learner and becomes a voter when it has caught up.");
 
+    public const int MaxStatefulSetReplicas = 100;
+
+    public static readonly SettingKey StatefulSetReplicas = new(
+        "stateful-set-replicas", "number", "0",
+        "The number of members of a cluster that runs as a Kubernetes StatefulSet. A pod with an empty data directory "
+        + "then joins the cluster or replaces its former member. It founds the cluster only if all pods are empty. "
+        + "0 turns this off.")
+    {
+        Range = ("0", $"{MaxStatefulSetReplicas}"),
+    };
+
     // Below the range a garbage collection looks like a failed leader. Above it a failure goes unnoticed.
     public static readonly SettingKey HeartbeatInterval = new(
         "heartbeat-interval", "duration", "100ms",
@@ -534,7 +545,7 @@ internal static class SettingKeys
         new(
             "Cluster",
             ListenPeerUrls, AdvertisePeerUrls, InitialCluster, InitialClusterToken, InitialClusterState, Join,
-            HeartbeatInterval, ElectionTimeout),
+            StatefulSetReplicas, HeartbeatInterval, ElectionTimeout),
         new("Replica placement", Zone, MemberWeight, ReplaceAfter, MoveBytesPerSecond),
         new("Backups", BackupLocations),
         new("Memory", BlockCacheBytes, KeyCacheBytes, RequestMemoryBytes, MemTableBytes),

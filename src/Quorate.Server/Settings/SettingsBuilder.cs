@@ -123,6 +123,7 @@ internal sealed class SettingsBuilder
             Token = token,
             InitialClusterState = _read.Choice(SettingKeys.InitialClusterState, "new"),
             Join = _addresses.Urls(SettingKeys.Join, AddressForm.Client),
+            StatefulSetReplicas = _read.Number(SettingKeys.StatefulSetReplicas, plain.StatefulSetReplicas),
             ConfirmIdentity = _read.Text(SettingKeys.ConfirmIdentity, ""),
             ForceNewCluster = _read.Switch(SettingKeys.ForceNewCluster, plain.ForceNewCluster),
             Zone = _read.Text(SettingKeys.Zone, ""),

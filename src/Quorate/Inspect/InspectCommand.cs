@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Quorate.Cli;
 using Quorate.Core;
+using Quorate.Doors;
 using Quorate.Node.Files;
 using Quorate.Storage.Engine;
 
@@ -15,7 +16,7 @@ internal static class InspectCommand
         "quorate inspect wal ./default.quorate", "quorate inspect manifest ./default.quorate/shards/1/gen-000001/MANIFEST",
         "quorate inspect sst ./default.quorate/shards/1/gen-000001/0000000000000001.sst --records")
     {
-        Wal(), Table(), Manifest(),
+        Wal(), Table(), Manifest(), Token(),
     };
 
     private static Verb Wal()
@@ -82,6 +83,28 @@ internal static class InspectCommand
             (RealFileSystem files, string name) = ExistingFile(parsed.GetValue(path)!);
             return (int)EngineOutput.Manifest(
                 parsed.InvocationConfiguration.Output, ManifestInspector.Inspect(files, name), Common.IsJson(parsed, format));
+        });
+        return verb;
+    }
+
+    private static Verb Token()
+    {
+        var path = new Argument<string>("path") { Description = "A data directory." };
+        var verb = new Verb(
+            "token",
+            "Print the dashboard's login token, for example in a container without a shell. The server may be running.",
+            "quorate inspect token ./default.quorate")
+        {
+            path,
+        };
+        verb.SetAction(parsed =>
+        {
+            string file = Path.Combine(parsed.GetValue(path)!, DashboardSettings.TokenFile);
+            string token = DashboardSettings.ReadToken(file) ?? throw new CliException(
+                ExitCode.Precondition,
+                $"{file} cannot be read. A server writes this file when it starts with --listen-admin-urls.");
+            parsed.InvocationConfiguration.Output.WriteLine(token);
+            return (int)ExitCode.Ok;
         });
         return verb;
     }

@@ -19,6 +19,7 @@ internal static class MemberCommand
         "quorate member replace b", "quorate member remove 8e9e05c52164694d")
     {
         List(), Add(), Promote(), Update(), Remove(), Replace(), MoveLeader(), MemberModes.Drain(), MemberModes.Undrain(), MemberModes.Maintenance(),
+        ShrinkCommand.Create(),
     };
 
     private static Verb List()

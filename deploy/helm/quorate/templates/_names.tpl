@@ -1,17 +1,44 @@
+{{- /* "helm upgrade --reuse-values" passes the values of an older chart, so any value added since may be absent. */ -}}
+
 {{- define "quorate.labels" -}}
 app.kubernetes.io/name: quorate
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
-{{- define "quorate.scheme" -}}{{ if .Values.tlsSecret }}https{{ else }}http{{ end }}{{- end }}
-{{- define "quorate.cluster" -}}
-{{- $root := . -}}
-{{- range $i := until (int .Values.replicas) -}}
-{{- if $i }},{{ end }}{{ $root.Release.Name }}-{{ $i }}={{ include "quorate.scheme" $root }}://{{ $root.Release.Name }}-{{ $i }}.{{ $root.Release.Name }}-members.{{ $root.Release.Namespace }}.svc:2380
-{{- end -}}
+
+{{- define "quorate.scheme" }}{{ if .Values.tlsSecret }}https{{ else }}http{{ end }}{{ end }}
+
+{{- define "quorate.domain" }}{{ .Release.Name }}-members.{{ .Release.Namespace }}.svc{{ end }}
+
+{{- define "quorate.image" -}}
+image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+imagePullPolicy: {{ .Values.image.pullPolicy }}
 {{- end }}
-{{- define "quorate.clientUrls" -}}
-{{- $domain := printf "%s-members.%s.svc" .Release.Name .Release.Namespace -}}
-{{- range $i := until (int .Values.replicas) -}}
-{{- if $i }},{{ end }}{{ include "quorate.scheme" $ }}://{{ $.Release.Name }}-{{ $i }}.{{ $domain }}:2379
-{{- end -}}
+
+{{- /* The optional ports that are open, as a YAML map. An upgrade opens no port that nobody asked for. */ -}}
+{{- define "quorate.ports" -}}
+{{- $ports := dict "redis" 6379 "kafka" 9092 "dashboard" 2378 }}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
+{{- $ports = dict }}
+{{- range (first .spec.template.spec.containers).ports }}{{ $_ := set $ports .name .containerPort }}{{ end }}
+{{- end }}
+{{- range $name := list "redis" "kafka" "dashboard" }}
+{{- $port := index $.Values (print $name "Port") }}
+{{- if kindIs "invalid" $port }}{{ $port = get $ports $name }}{{ end }}
+{{- if $port }}
+{{ $name }}: {{ int $port }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- /* The variables with which a container logs in as root. */ -}}
+{{- define "quorate.login" -}}
+{{- with .Values.rootSecret }}
+- name: QUORATE_USER
+  value: root
+- name: QUORATE_PASSWORD
+  valueFrom:
+    secretKeyRef:
+      name: {{ . | quote }}
+      key: password
+{{- end }}
 {{- end }}

@@ -1,10 +1,38 @@
-{{- /* New pods that are given a longer list of founders would try to found a second cluster. */ -}}
-{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name -}}
-{{- $before := int (dig "spec" "replicas" 0 $installed) -}}
-{{- if and $before (ne $before (int .Values.replicas)) (not .Values.join) -}}
-{{- $advice := "Before you reduce them, run 'quorate member remove' for each pod that goes." -}}
-{{- fail (printf "This cluster has %d replicas; changing them needs join=true. %s" $before $advice) -}}
-{{- end -}}
+{{- $ports := include "quorate.ports" . | fromYaml }}
+{{- $scheme := include "quorate.scheme" . }}
+{{- $host := print "$(POD_NAME)." (include "quorate.domain" .) }}
+{{- $self := print $scheme "://" $host }}
+{{- $s := ternary "s" "" (eq $scheme "https") }}
+{{- /* With TLS, only the port of probes and metrics needs QUORATE_ALLOW_PLAINTEXT. */}}
+{{- $variables := dict
+  "QUORATE_NAME" "$(POD_NAME)"
+  "QUORATE_DATA_DIR" "/data/member"
+  "QUORATE_LISTEN_CLIENT_URLS" (print $scheme "://0.0.0.0:2379")
+  "QUORATE_ADVERTISE_CLIENT_URLS" (print $self ":2379")
+  "QUORATE_LISTEN_PEER_URLS" (print $scheme "://0.0.0.0:2380")
+  "QUORATE_INITIAL_ADVERTISE_PEER_URLS" (print $self ":2380")
+  "QUORATE_LISTEN_METRICS_URLS" "http://0.0.0.0:2381"
+  "QUORATE_ALLOW_PLAINTEXT" "true"
+  "QUORATE_ENDPOINTS" (print $self ":2379") }}
+{{- with $ports.redis }}{{ $_ := set $variables "QUORATE_REDIS_LISTEN" (print "redis" $s "://0.0.0.0:" .) }}{{ end }}
+{{- with $ports.kafka }}
+{{- $_ := set $variables "QUORATE_KAFKA_LISTEN" (print "kafka" $s "://0.0.0.0:" .) }}
+{{- $_ := set $variables "QUORATE_KAFKA_ENDPOINTS" (print "kafka" $s "://" $host ":" .) }}
+{{- end }}
+{{- with $ports.dashboard }}
+{{- $_ := set $variables "QUORATE_LISTEN_ADMIN_URLS" (print $scheme "://0.0.0.0:" .) }}
+{{- end }}
+{{- if .Values.tlsSecret }}
+{{- /* Members recognize each other by the certificate authority. Clients log in as users. */}}
+{{- $variables = merge $variables (dict
+  "QUORATE_CERT_FILE" "/tls/tls.crt"
+  "QUORATE_KEY_FILE" "/tls/tls.key"
+  "QUORATE_PEER_CERT_FILE" "/tls/tls.crt"
+  "QUORATE_PEER_KEY_FILE" "/tls/tls.key"
+  "QUORATE_PEER_TRUSTED_CA_FILE" "/tls/ca.crt"
+  "QUORATE_CACERT" "/tls/ca.crt") }}
+{{- end }}
+{{- range $name, $value := .Values.environment }}{{ $_ := set $variables $name $value }}{{ end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -13,7 +41,7 @@ metadata:
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ .Release.Name }}-members
-  # All at once: the first is not ready before a majority is there.
+  # The pods start together, because none is ready without a quorum.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {{- include "quorate.labels" . | nindent 6 }}
@@ -35,66 +63,27 @@ spec:
             matchLabels: {{- include "quorate.labels" . | nindent 14 }}
       containers:
         - name: quorate
-          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- include "quorate.image" . | nindent 10 }}
+          {{- with .Values.environmentSecrets }}
+          envFrom:
+            {{- range . }}
+            - secretRef:
+                name: {{ . | quote }}
+            {{- end }}
+          {{- end }}
           env:
             - name: POD_NAME
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
-            - name: QUORATE_NAME
-              value: $(POD_NAME)
-            - name: QUORATE_DATA_DIR
-              value: /data/member
-            {{- if .Values.join }}
-            - name: QUORATE_JOIN
-              value: {{ include "quorate.clientUrls" . }}
-            - name: QUORATE_INITIAL_ADVERTISE_PEER_URLS
-              value: {{ include "quorate.scheme" . }}://$(POD_NAME).{{ .Release.Name }}-members.{{ .Release.Namespace }}.svc:2380
-            {{- if .Values.joinSecret }}
-            {{- range $key := list "user" "password" }}
-            - name: QUORATE_{{ upper $key }}
+            # Each start of the container reads the current number, and a new number restarts no pod.
+            - name: QUORATE_STATEFUL_SET_REPLICAS
               valueFrom:
-                secretKeyRef:
-                  name: {{ $.Values.joinSecret | quote }}
-                  key: {{ $key }}
-            {{- end }}
-            {{- end }}
-            {{- else }}
-            - name: QUORATE_INITIAL_CLUSTER
-              value: {{ include "quorate.cluster" . }}
-            {{- end }}
-            - name: QUORATE_LISTEN_CLIENT_URLS
-              value: {{ include "quorate.scheme" . }}://0.0.0.0:2379
-            - name: QUORATE_ADVERTISE_CLIENT_URLS
-              value: {{ include "quorate.scheme" . }}://$(POD_NAME).{{ .Release.Name }}-members.{{ .Release.Namespace }}.svc:2379
-            - name: QUORATE_LISTEN_PEER_URLS
-              value: {{ include "quorate.scheme" . }}://0.0.0.0:2380
-            - name: QUORATE_LISTEN_METRICS_URLS
-              value: http://0.0.0.0:2381
-            {{- if .Values.redisPort }}
-            - name: QUORATE_REDIS_LISTEN
-              value: redis{{ if .Values.tlsSecret }}s{{ end }}://0.0.0.0:{{ .Values.redisPort }}
-            {{- end }}
-            {{- if .Values.kafkaPort }}
-            - name: QUORATE_KAFKA_LISTEN
-              value: kafka{{ if .Values.tlsSecret }}s{{ end }}://0.0.0.0:{{ .Values.kafkaPort }}
-            {{- end }}
-            {{- if .Values.tlsSecret }}
-            {{- range $side := list "" "PEER_" }}
-            - name: QUORATE_{{ $side }}CERT_FILE
-              value: /tls/tls.crt
-            - name: QUORATE_{{ $side }}KEY_FILE
-              value: /tls/tls.key
-            {{- end }}
-            # Members know each other by the authority; clients log in as users.
-            - name: QUORATE_PEER_TRUSTED_CA_FILE
-              value: /tls/ca.crt
-            {{- end }}
-            # With TLS only the port of probes and metrics needs it, which has no keys.
-            - name: QUORATE_ALLOW_PLAINTEXT
-              value: "true"
-            {{- range $name, $value := .Values.environment }}
+                configMapKeyRef:
+                  name: {{ .Release.Name }}-size
+                  key: replicas
+            {{- with include "quorate.login" . }}{{ . | trim | nindent 12 }}{{ end }}
+            {{- range $name, $value := $variables }}
             - name: {{ $name }}
               value: {{ $value | quote }}
             {{- end }}
@@ -105,20 +94,23 @@ spec:
               containerPort: 2380
             - name: metrics
               containerPort: 2381
-            {{- if .Values.redisPort }}
-            - name: redis
-              containerPort: {{ .Values.redisPort }}
+            {{- range $name, $port := $ports }}
+            - name: {{ $name }}
+              containerPort: {{ $port }}
             {{- end }}
-            {{- if .Values.kafkaPort }}
-            - name: kafka
-              containerPort: {{ .Values.kafkaPort }}
-            {{- end }}
+          # A pod with an empty volume opens this port only when it has joined, which may wait for other pods.
+          startupProbe:
+            httpGet:
+              path: /livez
+              port: metrics
+            periodSeconds: 2
+            failureThreshold: 450
           livenessProbe:
             httpGet:
               path: /livez
               port: metrics
-            initialDelaySeconds: 30
             periodSeconds: 10
+            timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
             httpGet:
@@ -126,10 +118,12 @@ spec:
               path: /readyz?exclude=disk_space&exclude=background_tasks
               port: metrics
             periodSeconds: 5
+            timeoutSeconds: 5
           lifecycle:
+            # The pod leaves the Service first. The hook removes no member, because it also runs for every restart.
             preStop:
               sleep:
-                seconds: 5 # Until nobody is sent here any more; then it hands over what it leads.
+                seconds: 5
           resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
             - name: data

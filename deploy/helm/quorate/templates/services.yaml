@@ -1,4 +1,5 @@
-# Members find each other before they are ready: that takes a majority.
+{{- $ports := include "quorate.ports" . | fromYaml }}
+# Each pod has a DNS name here. Members must find each other before they are ready, because that takes a quorum.
 apiVersion: v1
 kind: Service
 metadata:
@@ -11,6 +12,12 @@ spec:
   ports:
     - name: peers
       port: 2380
+    - name: metrics
+      port: 2381
+    {{- with $ports.dashboard }}
+    - name: dashboard
+      port: {{ . }}
+    {{- end }}
 ---
 apiVersion: v1
 kind: Service
@@ -22,11 +29,7 @@ spec:
   ports:
     - name: clients
       port: 2379
-    {{- if .Values.redisPort }}
-    - name: redis
-      port: {{ .Values.redisPort }}
-    {{- end }}
-    {{- if .Values.kafkaPort }}
-    - name: kafka
-      port: {{ .Values.kafkaPort }}
+    {{- range $name, $port := omit $ports "dashboard" }}
+    - name: {{ $name }}
+      port: {{ $port }}
     {{- end }}

@@ -1,0 +1,86 @@
+{{- /* Two hooks that run before the StatefulSet changes. src/Quorate.Server/Host/StatefulSet.md explains them. */}}
+{{- $replicas := int .Values.replicas }}
+{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
+{{- $pods := int (dig "spec" "replicas" 0 $installed) }}
+{{- $recorded := lookup "v1" "ConfigMap" .Release.Namespace (print .Release.Name "-size") }}
+{{- $size := int (dig "data" "replicas" $pods $recorded) }}
+{{- if eq $replicas 2 }}
+{{- fail "replicas is 2, but two members stop when either one fails. Use 1, or 3 and more." }}
+{{- end }}
+{{- if and $installed $replicas (lt $replicas $size) (lt $pods $size) }}
+{{- $advice := "Members must run to be removed, so start them all before you lower replicas: --set replicas=" }}
+{{- fail (printf "The cluster has %d members, but %d pods. %s%d" $size $pods $advice $size) }}
+{{- end }}
+{{- if $replicas }}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ .Release.Name }}-size
+  labels: {{- include "quorate.labels" . | nindent 4 }}
+  annotations:
+    helm.sh/hook: pre-install,pre-upgrade,pre-rollback
+    helm.sh/hook-weight: "-1"
+data:
+  replicas: {{ $replicas | quote }}
+---
+{{- /* The Job is for an upgrade that shrinks, that follows an unfinished shrink, or that cannot see the cluster. */}}
+{{- $mayShrink := or (not $installed) (lt $replicas $pods) (lt $size $pods) }}
+{{- $first := printf "%s://%s-" (include "quorate.scheme" .) .Release.Name }}
+{{- $domain := include "quorate.domain" . }}
+{{- $endpoints := list }}
+{{- range until $replicas }}{{ $endpoints = append $endpoints (printf "%s%d.%s:2379" $first . $domain) }}{{ end }}
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ .Release.Name }}-shrink
+  labels: {{- include "quorate.labels" . | nindent 4 }}
+  annotations:
+    helm.sh/hook: {{ if $mayShrink }}pre-upgrade,{{ end }}pre-rollback
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+spec:
+  backoffLimit: 0
+  template:
+    metadata:
+      # These labels differ from the members', so that no Service or disruption budget selects this pod.
+      labels:
+        app.kubernetes.io/name: quorate-shrink
+        app.kubernetes.io/instance: {{ .Release.Name | quote }}
+    spec:
+      restartPolicy: Never
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1654
+      containers:
+        - name: shrink
+          {{- include "quorate.image" . | nindent 10 }}
+          args: [member, shrink, {{ $replicas | quote }}, --peer-url, "{{ $first }}0.{{ $domain }}:2380", --timeout, 24h]
+          env:
+            - name: QUORATE_ENDPOINTS
+              value: {{ join "," $endpoints | quote }}
+            {{- with include "quorate.login" . }}{{ . | trim | nindent 12 }}{{ end }}
+            {{- if .Values.tlsSecret }}
+            - name: QUORATE_CACERT
+              value: /tls/ca.crt
+            - name: QUORATE_CERT
+              value: /tls/tls.crt
+            - name: QUORATE_KEY
+              value: /tls/tls.key
+          volumeMounts:
+            - name: tls
+              mountPath: /tls
+              readOnly: true
+            {{- end }}
+          resources:
+            requests:
+              cpu: 50m
+              memory: 64Mi
+            limits:
+              memory: 256Mi
+      {{- if .Values.tlsSecret }}
+      volumes:
+        - name: tls
+          secret:
+            secretName: {{ .Values.tlsSecret | quote }}
+      {{- end }}
+{{- end }}

@@ -1,0 +1,55 @@
+using System.CommandLine;
+using Quorate.Cli;
+using Quorate.Client.Calls;
+using Quorate.Host;
+using Quorate.Settings;
+
+namespace Quorate.Members;
+
+/// <summary><c>quorate member shrink</c>, which the Helm chart runs before it deletes pods.</summary>
+internal static class ShrinkCommand
+{
+    /// <summary>Creates the command.</summary>
+    public static Verb Create()
+    {
+        var replicas = new Argument<int>("replicas") { Description = "The number of pods that remain." };
+        var peerUrl = new Option<string>("--peer-url")
+        {
+            Description = "The peer URL of any pod of the StatefulSet. The URLs of the other pods follow from it.",
+            HelpName = "url",
+            Required = true,
+        };
+        var (endpoints, timeout) = (Common.ClusterEndpoints(), Common.Timeout(3600, "until the members have stopped"));
+        var verb = new Verb(
+            "shrink",
+            "Drain and remove the members that a smaller Kubernetes StatefulSet would lose, and wait until they have "
+            + "stopped. The Helm chart runs this command. It is safe to run again. Exit code 3 if the remaining "
+            + "members cannot take the replicas, 10 if the time runs out.",
+            $"quorate member shrink 3 --peer-url {PodAddresses.Example}")
+        {
+            replicas, peerUrl, endpoints, timeout,
+        };
+        verb.SetAction(async (parsed, _) =>
+        {
+            if (parsed.GetValue(replicas) < 1)
+            {
+                throw new CliException(ExitCode.Usage, "At least one pod must remain. Nothing was changed.");
+            }
+
+            string[] urls = Common.Addresses(peerUrl.Name, parsed.GetValue(peerUrl)!, AddressForm.Peer);
+            if (urls.Length != 1 || ServerUrl.TryParse(urls[0], out ServerUrl? url) is not null
+                || PodAddresses.Of(url!) is not { } pods)
+            {
+                throw new CliException(
+                    ExitCode.Usage, $"{peerUrl.Name} needs the peer URL of one pod, such as {PodAddresses.Example}.");
+            }
+
+            using var signals = new StopSignals();
+            using RpcClient client = Common.Client(parsed, endpoints);
+            await new StatefulSetShrink(client, pods, parsed.GetValue(replicas), parsed.InvocationConfiguration.Output)
+                .RunAsync(Common.TimeoutOf(parsed, timeout), signals.Token);
+            return (int)ExitCode.Ok;
+        });
+        return verb;
+    }
+}

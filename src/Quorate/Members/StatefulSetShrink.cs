@@ -1,0 +1,214 @@
+using System.Diagnostics;
+using System.Net;
+using System.Net.Sockets;
+using Google.Protobuf;
+using Quorate.Cli;
+using Quorate.Client;
+using Quorate.Client.Calls;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Settings;
+
+namespace Quorate.Members;
+
+/// <summary>
+/// Drains and removes the members whose pods have an ordinal of <paramref name="replicas"/> or more. It keeps no
+/// record of its progress: each round reads the cluster's state and takes the next step.
+/// </summary>
+/// <param name="client">The cluster.</param>
+/// <param name="pods">The addresses of the StatefulSet's pods.</param>
+/// <param name="replicas">The number of pods that remain.</param>
+/// <param name="output">Receives the progress.</param>
+internal sealed class StatefulSetShrink(RpcClient client, PodAddresses pods, int replicas, TextWriter output)
+{
+    private const string Leaving = "leaving";
+
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>Returns when the surplus pods can be deleted.</summary>
+    /// <exception cref="CliException">The cluster refused, the time ran out, or the command was stopped.</exception>
+    public async Task RunAsync(TimeSpan timeout, CancellationToken stop)
+    {
+        long start = Stopwatch.GetTimestamp();
+        string? printed = null;
+        while (await TryStepAsync() is { } state)
+        {
+            if (state != printed) { output.WriteLine(printed = state); }
+            await Task.Delay(Pause, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (stop.IsCancellationRequested || Stopwatch.GetElapsedTime(start) > timeout)
+            {
+                throw new CliException(
+                    ExitCode.Unhealthy,
+                    $"The cluster has not finished shrinking ({state}). Keep the pods, and run the command again.");
+            }
+        }
+
+        output.WriteLine($"no member runs in {pods.NameOf(replicas)} or a later pod");
+    }
+
+    // Returns what was done or what the command waits for, or null if it has finished.
+    private async Task<string?> TryStepAsync()
+    {
+        // The pods come first: a pod that is about to join listens until the list of members has it.
+        (bool areGone, List<int> running) = await SurplusPodsAsync();
+        bool hasSurplusMembers = false;
+        try
+        {
+            MemberListResponse list = await CallAsync(Rpcs.MemberList, new MemberListRequest { Linearizable = true });
+            var surplus = list.Members.Where(member => OrdinalOf(member) >= replicas).ToList();
+            hasSurplusMembers = surplus.Count > 0;
+            if (hasSurplusMembers) { return await StepAsync(list, surplus, running); }
+            if (running.Count > 0) { return $"waiting for {pods.NameOf(running[0])} to stop"; }
+            await CancelDrainsAsync(list.Members);
+            return null;
+        }
+        catch (RpcFailure) when (areGone && !hasSurplusMembers)
+        {
+            return null; // No pod will be deleted. A cluster that is down must not block the change that repairs it.
+        }
+        catch (RpcFailure e) when (FailureClassifier.ToException(e, mayHaveHappened: false) is AccessDeniedException)
+        {
+            throw new CliException(
+                ExitCode.Failed,
+                $"{e.Message}. The command needs a user with the role root (Helm chart: rootSecret).", e);
+        }
+        catch (RpcFailure e)
+        {
+            return $"waiting for the cluster: {e.Message}";
+        }
+    }
+
+    private async Task<string> StepAsync(MemberListResponse list, List<Member> surplus, List<int> running)
+    {
+        if (surplus.Find(static member => member.IsLearner) is { } learner) { return await RemoveAsync(learner); }
+        Dictionary<ulong, MemberPlacement> placed = await PlacementsAsync();
+        bool IsUp(Member member) => placed.GetValueOrDefault(member.ID) is { SilenceMilliseconds: 0 };
+
+        // The remaining members must be complete, because they alone will be the quorum.
+        foreach (int ordinal in Enumerable.Range(0, replicas))
+        {
+            if (!list.Members.Any(member => OrdinalOf(member) == ordinal && !member.IsLearner && IsUp(member)))
+            {
+                return $"waiting for {pods.NameOf(ordinal)}, which remains, to run as a voting member";
+            }
+        }
+
+        await CancelDrainsAsync(list.Members.Except(surplus));
+
+        // A member that is down goes first, because the quorum may need all the others until then.
+        Member[] order = [.. surplus.OrderBy(IsUp).ThenByDescending(OrdinalOf)];
+        Member[] undrained = [.. order.Where(member => placed.GetValueOrDefault(member.ID)?.Mode != Leaving)];
+        if (undrained.Length > 0)
+        {
+            await DrainAsync(undrained, surplus, list.Members.Count - surplus.Count);
+            return $"draining {string.Join(", ", undrained.Select(NameOf))}";
+        }
+
+        long left = order.Sum(member => placed[member.ID].Copies);
+        if (left > 0) { return $"{left} {(left == 1 ? "replica" : "replicas")} left to move"; }
+
+        // A removed member stops by itself once no group needs its vote.
+        int[] leaving = [.. running.Where(ordinal => !surplus.Exists(member => OrdinalOf(member) == ordinal))];
+        return leaving.Length > 0 ? $"waiting for {pods.NameOf(leaving[0])} to stop" : await RemoveAsync(order[0]);
+    }
+
+    private async Task DrainAsync(Member[] members, List<Member> surplus, int remaining)
+    {
+        KeyspaceListResponse keyspaces = await CallAsync(Rpcs.KeyspaceList, new KeyspaceListRequest());
+        string? refusal = keyspaces.Keyspaces.FirstOrDefault(keyspace => keyspace.Copies > remaining) is { } large
+            ? $"the keyspace {large.Name} has a replication factor of {large.Copies}; lower it first: "
+                + $"quorate keyspace update {large.Name} --replicas N"
+            : null;
+        try
+        {
+            if (refusal is null)
+            {
+                foreach (Member member in members) { await SetModeAsync(member, Leaving); }
+                return;
+            }
+        }
+        catch (RpcFailure e) when (e.Status == StatusCode.FailedPrecondition)
+        {
+            refusal = e.Message;
+        }
+
+        await CancelDrainsAsync(surplus);
+        throw new CliException(
+            ExitCode.Precondition,
+            $"The cluster cannot shrink to {remaining} {(remaining == 1 ? "member" : "members")}: {refusal}");
+    }
+
+    // An earlier run with fewer replicas may have begun to drain members that now remain.
+    private async Task CancelDrainsAsync(IEnumerable<Member> members)
+    {
+        Dictionary<ulong, MemberPlacement> placed = await PlacementsAsync();
+        foreach (Member member in members.Where(member => OrdinalOf(member) is not null))
+        {
+            if (placed.GetValueOrDefault(member.ID)?.Mode != Leaving) { continue; }
+            await SetModeAsync(member, "full");
+            output.WriteLine($"member {NameOf(member)} is no longer draining");
+        }
+    }
+
+    private async Task<string> RemoveAsync(Member member)
+    {
+        await CallAsync(Rpcs.MemberRemove, new MemberRemoveRequest { ID = member.ID });
+        return $"member {NameOf(member)} removed";
+    }
+
+    // Kubernetes has a DNS record for each pod that has an address, and the ordinals have no gaps for long.
+    private async Task<(bool AreGone, List<int> Running)> SurplusPodsAsync()
+    {
+        var running = new List<int>();
+        for (int ordinal = replicas; ordinal < SettingKeys.MaxStatefulSetReplicas; ordinal++)
+        {
+            ServerUrl url = pods.PeerUrlOf(ordinal);
+            IPAddress[] addresses;
+            try
+            {
+                addresses = await Dns.GetHostAddressesAsync(url.Host);
+            }
+            catch (SocketException e)
+            {
+                bool isUnknown = e.SocketErrorCode is SocketError.HostNotFound or SocketError.NoData;
+                return (isUnknown && ordinal == replicas, running);
+            }
+
+            if (await ListensAsync(addresses, url.Port)) { running.Add(ordinal); }
+        }
+
+        return (false, running);
+    }
+
+    private static async Task<bool> ListensAsync(IPAddress[] addresses, int port)
+    {
+        using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        using var deadline = new CancellationTokenSource(ConnectTimeout);
+        try
+        {
+            await socket.ConnectAsync(addresses, port, deadline.Token);
+            return true;
+        }
+        catch (Exception e) when (e is SocketException or OperationCanceledException)
+        {
+            return false;
+        }
+    }
+
+    private async Task<Dictionary<ulong, MemberPlacement>> PlacementsAsync() =>
+        (await CallAsync(Rpcs.PlacementStatus, new PlacementStatusRequest())).Members
+            .ToDictionary(static member => member.Id);
+
+    private Task<MemberModeResponse> SetModeAsync(Member member, string mode) =>
+        CallAsync(Rpcs.MemberMode, new MemberModeRequest { Id = member.ID, Mode = mode });
+
+    private Task<TResponse> CallAsync<TRequest, TResponse>(Rpc<TRequest, TResponse> rpc, TRequest request)
+        where TRequest : IMessage<TRequest>
+        where TResponse : class, IMessage<TResponse> => client.CallAsync(rpc, request, CallTimeout);
+
+    // A member that has not started has no name yet, so the peer URL identifies the pod.
+    private int? OrdinalOf(Member member) => pods.OrdinalOf(member.PeerURLs);
+
+    private string NameOf(Member member) => pods.NameOf(OrdinalOf(member)!.Value);
+}
