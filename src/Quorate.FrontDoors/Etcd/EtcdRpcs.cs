@@ -51,6 +51,9 @@ internal sealed record EtcdStreamRpc(
     Google.Protobuf.Reflection.MessageDescriptor RequestType,
     Func<EtcdService, IEtcdStream, EtcdCall, ValueTask<EtcdError?>> Handler)
 {
+    /// <summary>True if a call with <c>hasleader</c> may begin during an election.</summary>
+    public bool BeginsInElection { get; init; }
+
     /// <summary>True if a learner serves it.</summary>
     public bool AllowedOnLearner { get; init; }
 
@@ -226,6 +229,7 @@ internal static class EtcdRpcs
         },
         Stream("/etcdserverpb.Watch/Watch", "/v3/watch", EtcdAccess.ByRequest, WatchRequest.Parser, static (s, stream, c) => s.Watch(stream, c)) with
         {
+            BeginsInElection = true,
             Decoded = static response => WatchResponse.Parser.ParseFrom(response.ToByteString()),
         },
         Stream("/grpc.health.v1.Health/Watch", null, EtcdAccess.Everyone, HealthCheckRequest.Parser, static (s, stream, c) => s.HealthWatch(stream, c)) with

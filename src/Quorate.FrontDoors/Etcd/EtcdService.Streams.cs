@@ -33,6 +33,13 @@ internal sealed partial class EtcdService
     private async ValueTask<EtcdError?> Dispatch(EtcdStreamRpc rpc, IEtcdStream stream, EtcdCall call)
     {
         if (call.Reads is not null && ObjectionTo(call.Reads) is { } objection) { return objection; }
+        bool requiresLeader = call.RequireLeader;
+        if (rpc.BeginsInElection && Volatile.Read(ref _checksWithoutLeader) < MostChecksWithoutLeader)
+        {
+            // Members notice a killed leader at once, so the watches that it served resume here during the election.
+            call = call with { RequireLeader = false };
+        }
+
         if (Served.Refusal(call, rpc.AllowedOnLearner) is { } refusal) { return refusal; }
         if (rpc.NeedsNoQuorum)
         {
@@ -41,7 +48,7 @@ internal sealed partial class EtcdService
         }
 
         if (await Served.Access.Judge(rpc.Access, call).ConfigureAwait(false) is { } denied) { return denied; }
-        using var open = new ServedStream(call);
+        using var open = new ServedStream(call with { RequireLeader = requiresLeader });
         lock (_streamsGate)
         {
             if (_streamsEnded) { return EtcdErrors.Stopped; }

@@ -13,7 +13,7 @@ internal static class FounderCheck
     /// <summary>The advice for an operator who has tried to grow a cluster by extending its list of founders.</summary>
     public const string HowToGrow =
         "--initial-cluster only founds a new cluster. To add this server to the existing one, start it with an empty "
-        + "data directory and with --join CLIENT_URL in place of --initial-cluster (Helm chart: join=true)";
+        + "data directory and with --join CLIENT_URL in place of --initial-cluster";
 
     /// <summary>Says that a founder belongs to another cluster.</summary>
     public static string InOtherCluster(string name, string address, ClusterId cluster) =>

@@ -113,6 +113,28 @@ public class EtcdStreamTests
         Assert.NotNull(await other.ReadAsync());
     }
 
+    // Goal: when the leader is killed, the watches that it served resume on the other members without an error.
+    [Theory]
+    [InlineData(3_600_000, true)]
+    [InlineData(50, false)]
+    public async Task A_watch_that_wants_a_leader_begins_during_an_election(int electionMilliseconds, bool lasts)
+    {
+        await using EtcdDoor door = await EtcdDoor.Open(
+            options => options with { ElectionTimeout = TimeSpan.FromMilliseconds(electionMilliseconds) });
+        door.Node.HasLeader = false;
+        await using RpcStream<WatchRequest, WatchResponse> watch = door.OpenStream(Rpcs.Watch, requireLeader: true);
+        if (lasts)
+        {
+            await watch.WriteAsync(new WatchRequest { CreateRequest = new() { Key = EtcdDoor.NewRange("a").Key } });
+            Assert.True((await watch.ReadAsync())!.Created);
+        }
+        else
+        {
+            RpcFailure error = await Assert.ThrowsAsync<RpcFailure>(() => watch.ReadAsync());
+            Assert.Equal("etcdserver: no leader", error.Message);
+        }
+    }
+
     // Goal: a stop does not wait for streams that would never end by themselves.
     [Fact]
     public async Task Stopping_ends_streams()
