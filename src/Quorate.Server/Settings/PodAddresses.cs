@@ -29,7 +29,7 @@ internal sealed record PodAddresses(ServerUrl Url, string Prefix, int Ordinal, s
     /// <summary>The peer URL of a pod.</summary>
     public ServerUrl PeerUrlOf(int ordinal) => Url.At(NameOf(ordinal) + Domain, Url.Port);
 
-    /// <summary>The ordinal of the pod that has one of these peer URLs. Returns null if no pod of the set has.</summary>
+    /// <summary>The ordinal of the pod that has one of these peer URLs. Returns null if there is none.</summary>
     public int? OrdinalOf(IEnumerable<string> peerUrls) => peerUrls
         .Select(static text => ServerUrl.TryParse(text, out ServerUrl? url) is null ? Of(url!) : null)
         .FirstOrDefault(pod => pod is not null && pod.Prefix == Prefix && pod.Domain == Domain)?.Ordinal;
