@@ -7,6 +7,18 @@ namespace Quorate.Core;
 /// <param name="Node">The node that holds it.</param>
 public readonly record struct ReplicaPlace(ReplicaId Replica, NodeId Node);
 
+/// <summary>The restore that fills a keyspace, or has filled it.</summary>
+/// <param name="Id">Chosen by the client for one attempt; never 0.</param>
+/// <param name="Source">The client's name for the backup, by which a repeated restore skips finished keyspaces.</param>
+public sealed record KeyspaceRestore(ulong Id, ulong Source)
+{
+    /// <summary>True if it has taken the place of an unused keyspace, which returns if it is canceled.</summary>
+    public bool HasReplaced { get; init; }
+
+    /// <summary>True once all shards are filled and clients can use the keyspace.</summary>
+    public bool IsDone { get; init; }
+}
+
 /// <summary>A named store of its own: one shard, hence one Raft group with its own log, revisions and leases; or several, among which its keys are spread.</summary>
 /// <param name="Name">Unique among those that are there; may be given again after a deletion.</param>
 /// <param name="Shard">Never given to another keyspace, not even after a deletion. Of several, the first.</param>
@@ -17,6 +29,12 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
 {
     /// <summary>Its groups, in the order of their slots, if it is spread over several. Default: none, one group has all keys.</summary>
     public ImmutableArray<KeyspaceGroup> Groups { get; init; } = [];
+
+    /// <summary>The restore that created it; null if it was created empty.</summary>
+    public KeyspaceRestore? Restore { get; init; }
+
+    /// <summary>True while a restore fills it. It has its shards and holds its name, but no client finds it.</summary>
+    public bool IsRestoring => Restore is { IsDone: false };
 
     /// <summary>True if its keys are spread over several groups.</summary>
     public bool IsSpread => !Groups.IsEmpty;
@@ -126,8 +144,11 @@ public sealed class KeyspaceList
     /// <summary>True if every keyspace is closed to anonymous clients.</summary>
     public bool IsLocked => LockId % 2 == 1;
 
-    /// <summary>Ordered by name.</summary>
-    public IEnumerable<Keyspace> All => _byName.Values;
+    /// <summary>Those that clients can use, ordered by name.</summary>
+    public IEnumerable<Keyspace> All => _byName.Values.Where(static keyspace => !keyspace.IsRestoring);
+
+    /// <summary>Those that a restore is filling, ordered by name.</summary>
+    public IEnumerable<Keyspace> Restoring => _byName.Values.Where(static keyspace => keyspace.IsRestoring);
 
     /// <summary>How many there are.</summary>
     public int Count => _byName.Count;
@@ -138,8 +159,11 @@ public sealed class KeyspaceList
     /// <summary>How many shards they have together.</summary>
     public int ShardCount => _byShard.Count;
 
-    /// <summary>The keyspace of that name, or null.</summary>
-    public Keyspace? Find(string name) => _byName.GetValueOrDefault(name);
+    /// <summary>The keyspace of that name; null if there is none, or if a restore is still filling it.</summary>
+    public Keyspace? Find(string name) => FindAny(name) is { IsRestoring: false } keyspace ? keyspace : null;
+
+    /// <summary>The keyspace that holds a name, even if a restore is still filling it; or null.</summary>
+    public Keyspace? FindAny(string name) => _byName.GetValueOrDefault(name);
 
     /// <summary>The keyspace that has a shard, or null.</summary>
     public Keyspace? Find(ShardId shard) => _byShard.GetValueOrDefault(shard);
@@ -150,7 +174,9 @@ public sealed class KeyspaceList
         ArgumentNullException.ThrowIfNull(keyspace);
         var next = new ShardId(Math.Max(Next.Value, keyspace.AllShards.Max().Value + 1));
         IEnumerable<KeyValuePair<ShardId, Keyspace>> shards = keyspace.AllShards.Select(shard => KeyValuePair.Create(shard, keyspace));
-        ShardId[] gone = [.. Find(keyspace.Name)?.AllShards.Except(keyspace.AllShards) ?? []]; // Of a split that was refused.
+
+        // The shard of a split that was refused.
+        ShardId[] gone = [.. FindAny(keyspace.Name)?.AllShards.Except(keyspace.AllShards) ?? []];
         return new(
             next, _byName.SetItem(keyspace.Name, keyspace), _byShard.RemoveRange(gone).SetItems(shards),
             _changes.With(keyspace.AllShards.Concat(gone)))

@@ -32,6 +32,12 @@ internal static class HostRecords
     /// <summary>Keys behind it, which begin with it, have the rows with which the new group's machine begins beside its slots; up to before this one.</summary>
     public static ReadOnlySpan<byte> SplitUpper => [0, (byte)'H' + 1];
 
+    /// <summary>Key of the shard's <see cref="RestoreState"/>.</summary>
+    public static ReadOnlySpan<byte> RestoreKey => [0, (byte)'R'];
+
+    /// <summary>Upper bound of that key and of the pieces of a large record, which follow it.</summary>
+    public static ReadOnlySpan<byte> RestoreUpper => [0, (byte)'R' + 1];
+
     private const int AppliedKeyBytes = 10;
 
     /// <summary>Lower bound of the records of applied commands.</summary>

@@ -268,7 +268,9 @@ public sealed partial class NodeCore : IDisposable
     /// <summary>Takes a command. Followers forward it; retries after a change of leader take effect at most once.</summary>
     public void Propose(ProposeRequest request)
     {
-        Invariant.Holds(!HostCommand.Is(request.Command.Span), $"a command for {request.Shard} is one of the host's");
+        Invariant.Holds(
+            !HostCommand.Is(request.Command.Span) || RestoreStep.Is(request.Command.Span),
+            $"a command for {request.Shard} is one of the host's");
         if (_isStopping) { request.Complete(RequestOutcome.Stopping, default); }
         else if (IsRefusedForLock(request)) { request.Reject(RequestOutcome.NoShard); }
         else if (FindReplica(request.Shard) is { } replica) { replica.Propose(request); }
@@ -287,8 +289,11 @@ public sealed partial class NodeCore : IDisposable
 
     /// <summary>What this node has applied of a shard, or null if it has no such shard, or its replica has left and waits for the map. Any thread.</summary>
     /// <exception cref="ObjectDisposedException">The state was just replaced by a snapshot: call again.</exception>
-    public IReadView? OpenLocalView(ShardId shard) => !AwaitsLock(shard) &&
-        _replicas.TryGetValue(shard, out Replica? replica) && !replica.IsBlank && !replica.IsHalted && !(replica.IsTombstoned && Map.Places(shard)) ? replica.Engine.OpenReadView() : null;
+    public IReadView? OpenLocalView(ShardId shard) => !AwaitsLock(shard)
+        && _replicas.TryGetValue(shard, out Replica? replica) && !replica.IsBlank && !replica.IsHalted
+        && !replica.IsBehindRestore && !(replica.IsTombstoned && Map.Places(shard))
+            ? replica.Engine.OpenReadView()
+            : null;
 
     /// <summary>Whether this node has a state of the shard to show: not while its replica waits for its first snapshot, or for one in place of damaged files. Any thread.</summary>
     public bool Shows(ShardId shard) => HasState(shard) && !AwaitsLock(shard);
@@ -309,7 +314,9 @@ public sealed partial class NodeCore : IDisposable
         AwaitsLock(request.Shard) && !FindAny(request.Shard)!.ChangesAccess(request.Command.Span);
 
     private bool HasState(ShardId shard) =>
-        _replicas.TryGetValue(shard, out Replica? replica) && replica is { IsBlank: false, IsHalted: false, IsTombstoned: false } && !replica.Membership.Voters.IsEmpty && !IsGoing(replica);
+        _replicas.TryGetValue(shard, out Replica? replica)
+        && replica is { IsBlank: false, IsHalted: false, IsTombstoned: false, IsBehindRestore: false }
+        && !replica.Membership.Voters.IsEmpty && !IsGoing(replica);
 
     // It is placed elsewhere and has no vote any more: doors have others serve who asks now, and what it took before is answered before its group lets it go.
     private bool IsGoing(Replica replica) =>

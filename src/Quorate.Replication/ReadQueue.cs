@@ -196,6 +196,7 @@ internal sealed class ReadQueue(NodeCore node, Replica replica, RaftCore raft, R
     private bool TryWaitForState(ReadRequest request)
     {
         if (request.Level.Kind != ReadKind.Session || replica.IsHalted || replica.IsBlank) { return false; }
+        if (replica.IsBehindRestore) { return false; }
         if (!request.Level.Seen!.Tells(replica.Shard, node.Keyspaces, out _)) { return false; }
         request.PatientTick = node.Now + Math.Max(1, PatienceMilliseconds / node.Config.TickMilliseconds);
         _patientReads.Add(request);

@@ -44,6 +44,12 @@ internal sealed partial class Replica
             return;
         }
 
+        if (_restore.AwaitsFlush)
+        {
+            RequestFlush(); // The end of the flush, or a tick, comes back to it.
+            return;
+        }
+
         LogPosition position = _unpublished;
         _unpublished = default;
         if (Buggify("apply-one-entry")) { budget = 1; }
@@ -84,6 +90,7 @@ internal sealed partial class Replica
             AppliedBytes += entry.Payload.Length;
             if (_engine.IsMemTableFull) { budget = 0; } // A short command may write much, and only a publish gives the memory to a flush.
             if (_engine.IsSpilling || _replies.IsLarge) { budget = 0; }
+            if (_restore.AwaitsFlush) { budget = 0; }
             if (_check.BeginsAt(entry.Index))
             {
                 // A view shows what is published: all replicas must hash the state at this very entry.
@@ -127,6 +134,7 @@ internal sealed partial class Replica
     {
         _machine.Finish(_engine);
         _engine.Publish(position);
+        _restore.Published();
         _raft.Applied(position.Index);
         _node.WriteMemory.Note(this);
         PublishMap();
@@ -190,6 +198,12 @@ internal sealed partial class Replica
             {
                 Probes.Retried.Hit();
                 _proposals.CompleteFromRecord(session, sequence, firstIndex);
+                continue;
+            }
+
+            if (_restore.RefusesCommands && !HostCommand.Is(command))
+            {
+                _proposals.TakeApplied(session, sequence, entry.Index)?.Reject(RequestOutcome.NoShard);
                 continue;
             }
 
@@ -286,6 +300,7 @@ internal sealed partial class Replica
 
     private void ApplyHostCommand(LogIndex index, ReadOnlySpan<byte> command, int level)
     {
+        if (RestoreStep.Is(command)) { _reply.U8((byte)_restore.Apply(command, index, level)); }
         if (level >= FeatureLevel.ClusterGroup) { ApplyMove(command); }
         if (level >= FeatureLevel.Placements && KeepsMap && HostCommand.ReadPlacementChange(command, Placements, level) is { } change) { _cluster!.ChangePlacements(change, index, _engine); }
         if (level >= FeatureLevel.Splits && HostCommand.ReadSplit(command) is { } step) { ApplySplit(step, index, command, level); }
@@ -324,7 +339,7 @@ internal sealed partial class Replica
         MembersChanged();
         _check.EndHash();
         _check.Load();
-        _machine.Open(_engine);
+        _restore.Open();
         ReadClusterRecords();
         ReadSplit();
         _forgottenBefore = _machine.Forgotten;

@@ -38,6 +38,7 @@ internal sealed partial class Replica
     private readonly ReplicaClock _clock;
     private readonly SnapshotTransfers _snapshots;
     private readonly ReplicaCheck _check;
+    private readonly ShardRestore _restore;
     private readonly StoreUpkeep _upkeep;
     private readonly CommandSteps _steps;
     private StorageEngine _engine;
@@ -71,7 +72,9 @@ internal sealed partial class Replica
             throw new WrongDataDirectoryException(
                 $"{Shard} holds a state machine of kind {descriptor.Machine}, which this build does not know; use a newer build");
         if (descriptor.Slots != default) { _machine.Hold(descriptor.Slots); }
-        _keys = new(FilterPrefixLength, _machine.CreateCompactionFilter, _machine.SortsNewestFirst, _machine.SortsNewestFirst ? WrittenAt : null, IsBulk);
+        _keys = new(
+            FilterPrefixLength, CreateFilter, _machine.SortsNewestFirst, _machine.SortsNewestFirst ? WrittenAt : null,
+            IsBulk);
         _cluster = _machine as IClusterMachine;
         _mark = RepairMark.Read(Files, Directory);
         if (_mark is not null) { ReplicaStore.Quarantine(Files, Directory, _mark.Through); }
@@ -82,11 +85,12 @@ internal sealed partial class Replica
         _applied = new(Config.DedupeEntries);
         _clock = new(this, _machine);
         _check = new(node, this, _machine);
+        _restore = new(node, this, _machine, _clock);
         Membership membership;
         try
         {
             membership = ReadMembership(_engine, descriptor);
-            _machine.Open(_engine);
+            _restore.Open();
             ReadClusterRecords();
             ReadSplit();
             _forgottenBefore = _machine.Forgotten;
@@ -150,6 +154,9 @@ internal sealed partial class Replica
     public StorageEngine Engine => _engine;
 
     public IStateMachine Machine => _machine;
+
+    /// <inheritdoc cref="ShardRestore.IsBehind"/>
+    public bool IsBehindRestore => _restore.IsBehind;
 
     /// <summary>The number of the directory that holds the engine's files.</summary>
     public int Generation => _generation;
@@ -525,6 +532,10 @@ internal sealed partial class Replica
     }
 
     private ulong WrittenAt(ReadOnlySpan<byte> key) => key[0] == 0 ? 0 : _machine.WrittenAt(key);
+
+    // In a part of a dump, a filter would take the records whose owners are yet to come for garbage.
+    private ICompactionFilter? CreateFilter(IStoreReader store) =>
+        RestoreState.Read(store) is { IsFilling: true } ? null : _machine.CreateCompactionFilter(store);
 
     private bool IsBulk(ReadOnlySpan<byte> key) => key[0] != 0 && _machine.IsBulk(key);
 

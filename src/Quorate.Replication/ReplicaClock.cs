@@ -47,6 +47,13 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
         _appliedTick = replica.Now;
     }
 
+    /// <summary>Continues from the clock of a restored dump. The machine must not have seen the clock before.</summary>
+    public void Jump(long time)
+    {
+        _ledFrom += time - Applied;
+        Set(time);
+    }
+
     /// <summary>Keeps later stamps above this one.</summary>
     public void NoteStamp(HybridTime stamp)
     {

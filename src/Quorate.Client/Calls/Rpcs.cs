@@ -148,6 +148,26 @@ internal static class Rpcs
     public static Rpc<KeyspaceDeleteRequest, KeyspaceResponse> KeyspaceDelete { get; } =
         new("keyspacepb.Keyspaces", "Delete", KeyspaceResponse.Parser);
 
+    /// <summary>Begins to restore a keyspace into the running cluster.</summary>
+    public static Rpc<RestoreBeginRequest, RestoreResponse> RestoreBegin { get; } =
+        new("restorepb.Restores", "Begin", RestoreResponse.Parser, static _ => true);
+
+    /// <summary>Adds a batch of records to a shard that is being restored.</summary>
+    public static Rpc<RestoreWriteRequest, RestoreResponse> RestoreWrite { get; } =
+        new("restorepb.Restores", "Write", RestoreResponse.Parser, static _ => true);
+
+    /// <summary>Ends the records of such a shard.</summary>
+    public static Rpc<RestoreSealRequest, RestoreResponse> RestoreSeal { get; } =
+        new("restorepb.Restores", "Seal", RestoreResponse.Parser, static _ => true);
+
+    /// <summary>Lets clients use a restored keyspace.</summary>
+    public static Rpc<RestoreFinishRequest, RestoreResponse> RestoreFinish { get; } =
+        new("restorepb.Restores", "Finish", RestoreResponse.Parser, static _ => true);
+
+    /// <summary>Removes what an unfinished restore has written.</summary>
+    public static Rpc<RestoreCancelRequest, RestoreResponse> RestoreCancel { get; } =
+        new("restorepb.Restores", "Cancel", RestoreResponse.Parser, static _ => true);
+
     /// <summary>All keyspaces, and what the member asked sees of them.</summary>
     public static Rpc<KeyspaceListRequest, KeyspaceListResponse> KeyspaceList { get; } =
         new("keyspacepb.Keyspaces", "List", KeyspaceListResponse.Parser, static _ => true);

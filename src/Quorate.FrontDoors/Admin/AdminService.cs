@@ -17,7 +17,8 @@ internal sealed class AdminService
         var spreader = new UserSpreader(served.Node);
         Members = new MemberAdmin(served, records);
         Placement = new PlacementAdmin(served, records);
-        Keyspaces = new KeyspaceAdmin(served, records, Placement, spreader);
+        Restores = new RestoreAdmin(served, records, Placement, spreader);
+        Keyspaces = new KeyspaceAdmin(served, records, Placement, spreader, Restores);
         Listing = new KeyspaceListing(served, records);
         Exposure = new ExposureAdmin(served);
         Shards = new ShardAdmin(served, records);
@@ -38,6 +39,9 @@ internal sealed class AdminService
 
     /// <summary>Creates, changes and deletes keyspaces.</summary>
     public KeyspaceAdmin Keyspaces { get; }
+
+    /// <summary>Restores keyspaces into the running cluster.</summary>
+    public RestoreAdmin Restores { get; }
 
     /// <summary>Lists the keyspaces.</summary>
     public KeyspaceListing Listing { get; }

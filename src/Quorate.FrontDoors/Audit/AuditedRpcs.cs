@@ -48,6 +48,9 @@ internal static class AuditedRpcs
         ["/etcdserverpb.Maintenance/MoveLeader"] = "leader-transfer",
         ["/etcdserverpb.Maintenance/Alarm"] = "alarm",
         [EtcdRpcs.Snapshot] = "snapshot",
+        ["/restorepb.Restores/Begin"] = "restore-begin",
+        ["/restorepb.Restores/Finish"] = "restore-finish",
+        ["/restorepb.Restores/Cancel"] = "restore-cancel",
     }.ToFrozenDictionary();
 
     // A text that is not listed may be a secret. The key and its range end are those of a permission.
@@ -56,7 +59,10 @@ internal static class AuditedRpcs
 
     /// <summary>Returns the name of the event for a request; null if the request only reads.</summary>
     public static string? EventOf(string path, IMessage? request) =>
-        request is AlarmRequest { Action: AlarmRequest.Types.AlarmAction.Get } ? null : Events.GetValueOrDefault(path);
+        request is AlarmRequest { Action: AlarmRequest.Types.AlarmAction.Get }
+            or RestoreBeginRequest { CheckOnly: true }
+            ? null
+            : Events.GetValueOrDefault(path);
 
     /// <summary>Describes a call that has ended.</summary>
     public static AuditEvent Describe(

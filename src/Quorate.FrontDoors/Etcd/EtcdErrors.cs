@@ -390,6 +390,7 @@ internal static class EtcdErrors
 
         KvRefusal.KeyspaceName => KeyspaceName,
         KvRefusal.KeyspaceExists => KeyspaceExists,
+        KvRefusal.Restoring => RestoreErrors.Running,
         KvRefusal.KeyspaceNotFound => KeyspaceNotFound,
         KvRefusal.TooManyKeyspaces => TooManyKeyspaces,
         KvRefusal.KeyspaceIsDefault => KeyspaceIsDefault,

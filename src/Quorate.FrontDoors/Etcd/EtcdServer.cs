@@ -106,6 +106,7 @@ public sealed class EtcdServer : IShardDoor
     ValueTask<ShardAnswer> IShardDoor.AnswerAsync(
         ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop) =>
         shard == ShardRequest.NoShard && RecoveryDriver.Of(_node) is { } recovery ? recovery.AnswerAsync(question)
+        : RestoreSender.IsQuestion(question.Span) ? RestoreSender.AnswerAsync(_node, shard, question, stop)
         : AdministratorCheck.IsQuestion(question.Span)
             ? _administrators.AnswerAsync(shard, question, stop)
             : AccessQuestions.IsQuestion(question.Span)

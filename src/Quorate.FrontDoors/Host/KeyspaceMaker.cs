@@ -20,7 +20,7 @@ internal static class KeyspaceMaker
     {
         foreach (string name in names)
         {
-            while (node.Keyspaces.Find(name) is null)
+            while (node.Keyspaces.FindAny(name) is null)
             {
                 bool? isMissing =
                     node.Level < kind.Level ? null : await IsMissingAsync(node, name, stop).ConfigureAwait(false);
@@ -30,7 +30,7 @@ internal static class KeyspaceMaker
                 await Task.Delay(Pause, time, stop).ConfigureAwait(false);
             }
 
-            if (node.Keyspaces.Find(name) is not null) { continue; }
+            if (node.Keyspaces.FindAny(name) is not null) { continue; }
             string reason = "it was deleted, so its port serves nothing until an operator creates it again: "
                 + $"quorate keyspace create {name} --kind {kind.Name}";
             log.Write(LogSeverity.Warning, "keyspace-deleted", new("keyspace", name), new("reason", reason));
@@ -47,6 +47,6 @@ internal static class KeyspaceMaker
         ShardId keeper = node.ClusterShard;
         using IReadView? view = (await node.ReadAsync(keeper, ReadLevel.Linearizable, stop).ConfigureAwait(false)).View;
         if (view is null || keeper != node.ClusterShard) { return null; }
-        return node.Keyspaces.Find(name) is null && !DeletedKeyspaces.Contains(view, name);
+        return node.Keyspaces.FindAny(name) is null && !DeletedKeyspaces.Contains(view, name);
     }
 }

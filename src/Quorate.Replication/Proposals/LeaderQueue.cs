@@ -228,7 +228,8 @@ internal sealed class LeaderQueue(
         {
             if (isLarge && order.Follows(command, CommandPlace.SmallQueue)) { break; }
             bytes += command.Command.Length + EntryPayload.CommandOverhead;
-            bool isAlone = machine.StandsAlone(command.Command.Span) || HostCommand.IsSplit(command.Command.Span);
+            bool isAlone = machine.StandsAlone(command.Command.Span) || HostCommand.IsSplit(command.Command.Span)
+                || RestoreStep.Is(command.Command.Span);
             if (count > 0 && (bytes > limit || isAlone)) { break; }
             count++;
             if (isAlone) { break; }

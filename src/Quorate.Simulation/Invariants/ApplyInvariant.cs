@@ -146,6 +146,8 @@ internal sealed class ApplyInvariant(SimCluster cluster)
 
         public void MarkDiverged(IStoreWriter store) => machine.MarkDiverged(store);
 
+        public IRestoreRules? Restore => machine.Restore;
+
         public IOldChecks? OldChecks => machine.OldChecks;
 
         private void Add(LogIndex index, ulong hash)

@@ -19,7 +19,8 @@ internal sealed class ClusterBooks(Catalog catalog)
 
     /// <summary>As <see cref="IClusterMachine.IsAboutCluster"/>.</summary>
     public static bool IsAbout(ReadOnlySpan<byte> command) => KvCommand.KindOf(command)
-        is (>= KvCommand.Kind.MemberAdd and < (KvCommand.Kind)100) or KvCommand.Kind.KeyspacesLock;
+        is (>= KvCommand.Kind.MemberAdd and < (KvCommand.Kind)100) or KvCommand.Kind.KeyspacesLock
+        or KvCommand.Kind.KeyspaceRestoreBegin or KvCommand.Kind.KeyspaceRestoreEnd;
 
     /// <summary>As <see cref="IClusterMachine.ChangesMembers"/>.</summary>
     public static bool ChangesMembers(ReadOnlySpan<byte> command) =>
@@ -40,6 +41,9 @@ internal sealed class ClusterBooks(Catalog catalog)
         {
             case KvCommand.KeyspaceCreate create:
                 refusal = _keyspaces.Create(create, command, store, out keyspace);
+                break;
+            case KvCommand.KeyspaceRestoreEnd end:
+                refusal = _keyspaces.EndRestore(end, command, store, out keyspace);
                 break;
             case KvCommand.KeyspaceUpdate update:
                 refusal = _keyspaces.Update(update, store, out keyspace);

@@ -117,6 +117,7 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
         KvCommand.Kind.KeyspaceDelete or KvCommand.Kind.KeyspaceCopies => CommandUrgency.FreesSpace,
         KvCommand.Kind.KeyspaceUpdate or KvCommand.Kind.KeyspacesLock => CommandUrgency.FreesSpace,
         KvCommand.Kind.BackupSchedule => CommandUrgency.FreesSpace, // A full disk must not stop the backups.
+        KvCommand.Kind.KeyspaceRestoreEnd => CommandUrgency.FreesSpace,
         >= KvCommand.Kind.MemberAdd and <= KvCommand.Kind.MemberSetMode => CommandUrgency.FreesSpace,
         _ => CommandUrgency.Ordinary,
     };

@@ -10,6 +10,7 @@ namespace Quorate.StateMachines.Cluster;
 /// u8 (10) | name; format u8 (1) | shard varuint | machine varuint | quota varuint | n varuint, n voters: replica u64, node u64. Of one that is spread over several groups the
 /// format is 2, and behind that: n varuint, n groups: shard varuint, first slot varuint, last slot varuint. Of one whose groups were split the format is 3, and behind that: n varuint,
 /// n splits: parent varuint, child varuint, its first and last slot varuint, stage u8, n varuint, n voters.
+/// Of a restored one the format is 4: as format 3, then id u64 | source u64 | has replaced u8 | done u8.
 /// Told, of a keyspace whose changes are: kind u8 (0F) | name; format u8 (1).
 /// </summary>
 /// <remarks>Only the machine that keeps the cluster's records is ever asked for any of this.</remarks>
@@ -20,6 +21,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
     private const byte Format = 1;
     private const byte SpreadFormat = 2;
     private const byte SplitFormat = 3;
+    private const byte RestoredFormat = 4;
 
     /// <summary>All records about keyspaces lie from here...</summary>
     public static ReadOnlySpan<byte> Lower => [CounterKind];
@@ -90,15 +92,50 @@ internal sealed class KeyspaceBook(Catalog catalog)
     {
         created = null;
         if (Check(create.Name, create.QuotaBytes) is var refusal && refusal != KvRefusal.None) { return refusal; }
-        if (create.Name == KeyspaceRules.DefaultName || List.Find(create.Name) is not null) { return KvRefusal.KeyspaceExists; }
+        if (create.Restore is not null && !MayRestore(create, command.Level)) { return KvRefusal.Malformed; }
+        Keyspace? holder = List.FindAny(create.Name);
+        if (create.Restore is { } again && holder?.Restore?.Id == again.Id)
+        {
+            created = holder;
+            return KvRefusal.None;
+        }
+
+        if (holder is { IsRestoring: true } && create.Restore is null) { return KvRefusal.Restoring; }
+        bool isTaken = holder is { IsRestoring: false } && holder.Shard.Value != create.Replaces;
+        if (create.Name == KeyspaceRules.DefaultName || isTaken) { return KvRefusal.KeyspaceExists; }
         int most = command.Level >= FeatureLevel.ManyKeyspaces ? KeyspaceRules.MaxKeyspaces : KeyspaceRules.MaxKeyspacesBefore;
-        if (List.ShardCount + Math.Max(1L, create.Groups) > most) { return KvRefusal.TooManyKeyspaces; }
+        int others = List.ShardCount - (holder?.AllShards.Count() ?? 0);
+        if (others + Math.Max(1L, create.Groups) > most) { return KvRefusal.TooManyKeyspaces; }
         if (catalog.Find(create.Machine) is not { } kind || command.Level < kind.Level) { return KvRefusal.KeyspaceKind; }
         if (create.Groups > 1 && (kind.Slots is null || command.Level < FeatureLevel.SpreadKeyspaces)) { return KvRefusal.KeyspaceKind; }
-        created = new Keyspace(create.Name, List.Next, kind.Id, command.Voters, create.QuotaBytes) { Groups = GroupsOf(create.Groups) };
+        if (holder is not null) { Remove(holder, store); }
+        bool hasReplaced = holder is { IsRestoring: false } or { Restore.HasReplaced: true };
+        created = new Keyspace(create.Name, List.Next, kind.Id, command.Voters, create.QuotaBytes)
+        {
+            Groups = GroupsOf(create),
+            Restore = create.Restore is { } restore ? restore with { HasReplaced = hasReplaced } : null,
+        };
         List = List.With(created);
         WriteCounter(store, List.Next);
         Write(store, created);
+        return KvRefusal.None;
+    }
+
+    /// <summary>Lets clients find a keyspace that a restore has filled, or deletes an unfinished one.</summary>
+    public KvRefusal EndRestore(
+        KvCommand.KeyspaceRestoreEnd end, in CommittedCommand command, IStoreWriter store, out Keyspace? ended)
+    {
+        ended = List.FindAny(end.Name);
+        if (ended?.Restore is not { } restore || restore.Id != end.Id) { return KvRefusal.KeyspaceNotFound; }
+        if (restore.IsDone) { return end.IsComplete ? KvRefusal.None : KvRefusal.KeyspaceExists; }
+        if (!end.IsComplete)
+        {
+            Remove(ended, store);
+            return KvRefusal.None;
+        }
+
+        Change(ended with { Restore = restore with { IsDone = true } }, store);
+        if (end.IsTold) { _ = Tell(new(end.Name, IsTold: true), command, store, out _); }
         return KvRefusal.None;
     }
 
@@ -131,11 +168,9 @@ internal sealed class KeyspaceBook(Catalog catalog)
     public KvRefusal Delete(KvCommand.KeyspaceDelete delete, int level, IStoreWriter store, out Keyspace? deleted)
     {
         KvRefusal refusal = Find(delete.Name, quotaBytes: 0, out deleted);
-        if (refusal != KvRefusal.None) { return refusal; }
-        store.Delete(KeyOf(delete.Name));
-        if (List.Told.Contains(delete.Name)) { store.Delete(ToldKeyOf(delete.Name)); } // A later one of that name begins closed.
+        if (refusal is not (KvRefusal.None or KvRefusal.Restoring)) { return refusal; }
+        Remove(deleted!, store);
         if (catalog.Find(delete.Name) is not null) { DeletedKeyspaces.Note(store, delete.Name, level); }
-        List = List.Without(deleted!);
         return KvRefusal.None;
     }
 
@@ -149,6 +184,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
         begun = null;
         var parent = new ShardId(split.Shard);
         if (List.Find(parent) is not { IsSpread: true } keyspace) { return KvRefusal.ShardNotFound; }
+        if (keyspace.IsRestoring) { return KvRefusal.Restoring; }
         SlotRange slots = keyspace.SlotsOf(parent);
         int slot = split.Slot > 0 ? split.Slot : (slots.First + slots.Last + 1) / 2;
         if (keyspace.Splitting is not null || voters.IsEmpty) { return KvRefusal.ShardBusy; }
@@ -181,16 +217,32 @@ internal sealed class KeyspaceBook(Catalog catalog)
         Write(store, keyspace);
     }
 
-    private ImmutableArray<KeyspaceGroup> GroupsOf(int count) =>
-        count <= 1 ? [] : [.. Enumerable.Range(0, count).Select(i => new KeyspaceGroup(new(List.Next.Value + (ulong)i), SlotRange.Part(i, count)))];
+    // A later keyspace of that name begins without a change topic.
+    private void Remove(Keyspace keyspace, IStoreWriter store)
+    {
+        store.Delete(KeyOf(keyspace.Name));
+        if (List.Told.Contains(keyspace.Name)) { store.Delete(ToldKeyOf(keyspace.Name)); }
+        List = List.Without(keyspace);
+    }
+
+    private ImmutableArray<KeyspaceGroup> GroupsOf(KvCommand.KeyspaceCreate create) => create.Groups <= 1 ? [] :
+    [
+        .. Enumerable.Range(0, create.Groups).Select(i => new KeyspaceGroup(
+            new(List.Next.Value + (ulong)i),
+            create.Slots.IsEmpty ? SlotRange.Part(i, create.Groups) : create.Slots[i])),
+    ];
+
+    private static bool MayRestore(KvCommand.KeyspaceCreate create, int level) => level >= FeatureLevel.LiveRestore
+        && (create.Slots.IsEmpty
+            || (create.Slots.Length == create.Groups && KeyspaceRules.CoverAllSlots(create.Slots)));
 
     private KvRefusal Find(string name, long quotaBytes, out Keyspace? found)
     {
         found = null;
         if (Check(name, quotaBytes) is var refusal && refusal != KvRefusal.None) { return refusal; }
         if (name == KeyspaceRules.DefaultName) { return KvRefusal.KeyspaceIsDefault; }
-        found = List.Find(name);
-        return found is null ? KvRefusal.KeyspaceNotFound : KvRefusal.None;
+        found = List.FindAny(name);
+        return found is null ? KvRefusal.KeyspaceNotFound : found.IsRestoring ? KvRefusal.Restoring : KvRefusal.None;
     }
 
     private static KvRefusal Check(string name, long quotaBytes) =>
@@ -222,12 +274,15 @@ internal sealed class KeyspaceBook(Catalog catalog)
     private static void Write(IStoreWriter store, Keyspace keyspace)
     {
         var value = new ByteWriter(64);
-        value.U8(!keyspace.Splits.IsEmpty ? SplitFormat : keyspace.IsSpread ? SpreadFormat : Format);
+        byte format = keyspace.Restore is not null ? RestoredFormat
+            : !keyspace.Splits.IsEmpty ? SplitFormat
+            : keyspace.IsSpread ? SpreadFormat : Format;
+        value.U8(format);
         value.VarUInt(keyspace.Shard.Value);
         value.VarUInt((ulong)keyspace.Machine);
         value.VarUInt((ulong)keyspace.QuotaBytes);
         WriteVoters(value, keyspace.Voters);
-        if (keyspace.IsSpread) { value.VarUInt((ulong)keyspace.Groups.Length); }
+        if (format >= SpreadFormat) { value.VarUInt((ulong)keyspace.Groups.Length); }
         foreach ((ShardId shard, SlotRange slots) in keyspace.Groups)
         {
             value.VarUInt(shard.Value);
@@ -235,7 +290,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
             value.VarUInt((ulong)slots.Last);
         }
 
-        if (!keyspace.Splits.IsEmpty) { value.VarUInt((ulong)keyspace.Splits.Length); }
+        if (format >= SplitFormat) { value.VarUInt((ulong)keyspace.Splits.Length); }
         foreach (GroupSplit split in keyspace.Splits)
         {
             value.VarUInt(split.Parent.Value);
@@ -244,6 +299,14 @@ internal sealed class KeyspaceBook(Catalog catalog)
             value.VarUInt((ulong)split.Child.Slots.Last);
             value.U8((byte)split.Stage);
             WriteVoters(value, split.Voters);
+        }
+
+        if (keyspace.Restore is { } restore)
+        {
+            value.U64(restore.Id);
+            value.U64(restore.Source);
+            value.Bool(restore.HasReplaced);
+            value.Bool(restore.IsDone);
         }
 
         store.Put(KeyOf(keyspace.Name), value.Written);
@@ -274,10 +337,10 @@ internal sealed class KeyspaceBook(Catalog catalog)
         int machine = reader.Count(int.MaxValue);
         long quota = (long)reader.VarUInt();
         ImmutableArray<ReplicaPlace> voters = ReadVoters(ref reader);
-        int groupCount = format is SpreadFormat or SplitFormat ? reader.Count(reader.Remaining / 3) : 0;
+        int groupCount = format >= SpreadFormat ? reader.Count(reader.Remaining / 3) : 0;
         ImmutableArray<KeyspaceGroup>.Builder groups = ImmutableArray.CreateBuilder<KeyspaceGroup>(groupCount);
         for (int i = 0; i < groupCount; i++) { groups.Add(new(new(reader.VarUInt()), new(reader.Count(SlotRange.Count), reader.Count(SlotRange.Count)))); }
-        int splitCount = format == SplitFormat ? reader.Count(reader.Remaining / 6) : 0;
+        int splitCount = format >= SplitFormat ? reader.Count(reader.Remaining / 6) : 0;
         ImmutableArray<GroupSplit>.Builder splits = ImmutableArray.CreateBuilder<GroupSplit>(splitCount);
         for (int i = 0; i < splitCount; i++)
         {
@@ -287,7 +350,17 @@ internal sealed class KeyspaceBook(Catalog catalog)
             splits.Add(new(parent, child, ReadVoters(ref reader)) { Stage = stage });
         }
 
-        Invariant.Holds(reader.AtEnd && format is Format or SpreadFormat or SplitFormat, $"a keyspace of {value.Length} bytes, format {format}");
-        return new Keyspace(Encoding.ASCII.GetString(key[1..]), shard, machine, voters, quota) { Groups = groups.MoveToImmutable(), Splits = splits.MoveToImmutable() };
+        KeyspaceRestore? restore = format == RestoredFormat
+            ? new(reader.U64(), reader.U64()) { HasReplaced = reader.Bool(), IsDone = reader.Bool() }
+            : null;
+        Invariant.Holds(
+            reader.AtEnd && format is >= Format and <= RestoredFormat,
+            $"a keyspace of {value.Length} bytes, format {format}");
+        return new Keyspace(Encoding.ASCII.GetString(key[1..]), shard, machine, voters, quota)
+        {
+            Groups = groups.MoveToImmutable(),
+            Splits = splits.MoveToImmutable(),
+            Restore = restore,
+        };
     }
 }

@@ -38,5 +38,20 @@ public static class KeyspaceRules
         return true;
     }
 
+    /// <summary>True if the ranges are at least two, and cover all slots in order.</summary>
+    public static bool CoverAllSlots(IReadOnlyList<SlotRange> ranges)
+    {
+        ArgumentNullException.ThrowIfNull(ranges);
+        int next = 0;
+        foreach (SlotRange slots in ranges)
+        {
+            // Slot 0 alone stands for a keyspace that is not sharded.
+            if (slots.First != next || slots.Last < next || slots.Last is < 1 or >= SlotRange.Count) { return false; }
+            next = slots.Last + 1;
+        }
+
+        return ranges.Count > 1 && next == SlotRange.Count;
+    }
+
     private static bool IsLetterOrDigit(char c) => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c);
 }

@@ -26,6 +26,9 @@ public abstract class KindMachine
     /// <inheritdoc cref="IStateMachine.Access"/>
     public AccessMark Access => Users.Mark;
 
+    /// <inheritdoc cref="IStateMachine.Restore"/>
+    public IRestoreRules Restore => field ??= new RecordRestore(IsHousekeeping);
+
     /// <summary>When the kind has something to do, by the shard's clock; null if it has nothing.</summary>
     protected virtual long? OwnDeadline => null;
 
@@ -81,6 +84,9 @@ public abstract class KindMachine
     protected virtual void ClusterUsersChanged(in CommittedCommand command, IStoreWriter store, bool isNewlyLocked)
     {
     }
+
+    /// <summary>True for a row that servers write by themselves. It does not make a keyspace used.</summary>
+    protected virtual bool IsHousekeeping(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) => false;
 
     /// <summary>Reads what the kind keeps in memory. The shared state is open already.</summary>
     protected virtual void OpenOwn(IStoreReader store)

@@ -20,7 +20,11 @@ public abstract class DumpContent
     /// <summary>Begins to fill a store.</summary>
     /// <param name="store">Empty.</param>
     /// <param name="last">The revision that it will be at; what is later is passed over.</param>
+    /// <remarks>The import reads nothing from the store before <see cref="KeyspaceImport.Finish"/>.</remarks>
     public abstract KeyspaceImport Import(IStoreWriter store, long last);
+
+    /// <summary>True for a record that an import writes, but that a running shard derives by itself.</summary>
+    public virtual bool IsDerived(ReadOnlySpan<byte> key) => false;
 }
 
 /// <summary>Records on their way into a dump. One thread at a time, as long as the view lives.</summary>

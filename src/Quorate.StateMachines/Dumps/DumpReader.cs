@@ -66,6 +66,7 @@ public sealed class DumpReader
         int valueLength = reader.Bytes().Length;
         _value = (_at + reader.Offset - valueLength, valueLength);
         if (reader.Failed || keyLength == 0) { throw Damaged("a malformed record"); }
+        if (Key[0] == 0) { throw Damaged("a record belongs to the server, not to a keyspace"); }
         _at += reader.Offset;
         _records++;
         return true;

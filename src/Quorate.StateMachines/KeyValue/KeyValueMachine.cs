@@ -26,6 +26,7 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
     private readonly ByteWriter _command = new();
     private KvMeta? _meta;
     private bool _isMetaWritten = true;
+    private bool _isRestoring;
 
     private KvMeta Meta
     {
@@ -42,7 +43,8 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
         _meta = KvMeta.Read(store);
         _isMetaWritten = true;
         _writer.Forget();
-        _leases.Open(store);
+        _isRestoring = KvRestore.IsRunning(store);
+        _leases.Open(_isRestoring ? EmptyStore.Instance : store);
         _auth.Open(store);
         _alarms.Open(store);
         _checks.Open(store);
@@ -53,6 +55,12 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
     /// <inheritdoc/>
     public void Apply(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
     {
+        if (_isRestoring && KvRestore.Refuses(KvCommand.KindOf(command.Payload)))
+        {
+            Refuse(reply, KvRefusal.Restoring);
+            return;
+        }
+
         _removal.Begin(command.Index);
         _writer.Start(store, Meta.Current, _removal.Changes);
         ReadOnlySpan<byte> payload = KvCommand.Unwrap(command.Payload, out KvCaller caller);
@@ -230,6 +238,9 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
     /// <inheritdoc/>
     /// <remarks>etcd's way to say that it does not know whom: the alarm of no member.</remarks>
     public void MarkDiverged(IStoreWriter store) => _alarms.Apply(new(Raise: true, Member: 0, KvAlarmType.Corrupt), store);
+
+    /// <inheritdoc/>
+    public IRestoreRules Restore => KvRestore.Rules;
 
     /// <inheritdoc/>
     public IOldChecks OldChecks => _checks;

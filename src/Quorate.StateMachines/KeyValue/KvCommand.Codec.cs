@@ -59,6 +59,8 @@ public abstract partial record KvCommand
         KeyspaceCreatePlaced = 97,
         KeyspaceCopies = 98,
         ShardSplit = 99,
+        KeyspaceRestoreBegin = 105,
+        KeyspaceRestoreEnd = 106,
 
         // 80 to 89: members.
         MemberAdd = 80,
@@ -235,8 +237,15 @@ public abstract partial record KvCommand
                 writer.VarUInt(report.At.Value);
                 report.Report.Write(writer);
                 break;
-            case KeyspaceCreate { Copies: > 0 } placed:
-                writer.U8((byte)Kind.KeyspaceCreatePlaced);
+            case KeyspaceRestoreEnd end:
+                writer.U8((byte)Kind.KeyspaceRestoreEnd);
+                writer.Text(end.Name);
+                writer.U64(end.Id);
+                writer.Bool(end.IsComplete);
+                writer.Bool(end.IsTold);
+                break;
+            case KeyspaceCreate placed when placed.Copies > 0 || placed.Restore is not null:
+                writer.U8((byte)(placed.Restore is null ? Kind.KeyspaceCreatePlaced : Kind.KeyspaceRestoreBegin));
                 writer.VarUInt((ulong)placed.Groups);
                 writer.VarUInt((ulong)placed.Machine);
                 writer.Text(placed.Name);
@@ -244,6 +253,7 @@ public abstract partial record KvCommand
                 writer.VarUInt((ulong)placed.Copies);
                 writer.VarUInt((ulong)placed.Places.Length);
                 foreach (NodeId place in placed.Places) { writer.U64(place.Value); }
+                if (placed.Restore is not null) { RestoreCodec.WriteBegin(writer, placed); }
                 break;
             case KeyspaceCopies copies:
                 writer.U8((byte)Kind.KeyspaceCopies);
@@ -384,6 +394,10 @@ public abstract partial record KvCommand
                 return depth == 1 ? new KeyspaceCreate(reader.Text(), reader.VarInt()) { Machine = machine, Groups = groups } : null;
             case Kind.KeyspaceCreatePlaced:
                 return depth == 1 ? ReadPlacedCreation(ref reader) : null;
+            case Kind.KeyspaceRestoreBegin:
+                return depth == 1 ? RestoreCodec.ReadBegin(ReadPlacedCreation(ref reader), ref reader) : null;
+            case Kind.KeyspaceRestoreEnd:
+                return depth == 1 ? RestoreCodec.ReadEnd(ref reader) : null;
             case Kind.KeyspaceCopies:
                 return depth == 1 ? new KeyspaceCopies(reader.Text(), reader.Count(KeyspaceRules.MostCopies)) : null;
             case Kind.ShardSplit:

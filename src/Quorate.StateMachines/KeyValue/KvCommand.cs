@@ -146,6 +146,25 @@ public abstract partial record KvCommand
 
         /// <summary>If there is such a number, so many members, on which it begins. One with several groups begins on all: each gives up what is more than wanted while it is empty.</summary>
         public ImmutableArray<NodeId> Places { get; init; } = [];
+
+        /// <summary>The restore that is to fill it. It takes the name over from an unfinished one.</summary>
+        public KeyspaceRestore? Restore { get; init; }
+
+        /// <summary>With a restore: the slots of each shard, if there are several. Default: even parts.</summary>
+        public ImmutableArray<SlotRange> Slots { get; init; } = [];
+
+        /// <summary>With a restore: the closed, unused shard of the keyspace that has the name now; or 0.</summary>
+        public ulong Replaces { get; init; }
+    }
+
+    /// <summary>Ends the restore of a keyspace.</summary>
+    /// <param name="Name">The keyspace.</param>
+    /// <param name="Id">The restore.</param>
+    /// <param name="IsComplete">True: clients find the keyspace from now on. False: it is deleted.</param>
+    public sealed record KeyspaceRestoreEnd(string Name, ulong Id, bool IsComplete) : KvCommand
+    {
+        /// <summary>As <see cref="KeyspaceTell.IsTold"/>, for a complete keyspace.</summary>
+        public bool IsTold { get; init; }
     }
 
     /// <summary>Says how many members are to hold a keyspace; the default one too.</summary>

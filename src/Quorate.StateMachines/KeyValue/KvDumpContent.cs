@@ -23,6 +23,7 @@ public sealed class KvDumpContent : DumpContent
     /// <inheritdoc/>
     public override KvRefusal Describe(IReadView view, ref DumpHeader header)
     {
+        if (KvRestore.IsRunning(view)) { return KvRefusal.Restoring; }
         KvMeta meta = KvMeta.Read(view);
         if (header.Since > meta.Current) { return KvRefusal.FutureRevision; }
         if (header.Since > 0 && header.Since + 1 < KvQueries.DroppedBelow(view)) { return KvRefusal.Compacted; }
@@ -35,6 +36,9 @@ public sealed class KvDumpContent : DumpContent
 
     /// <inheritdoc/>
     public override KeyspaceImport Import(IStoreWriter store, long last) => new KvImport(store, last);
+
+    /// <inheritdoc/>
+    public override bool IsDerived(ReadOnlySpan<byte> key) => key[0] is ChangeKeys.Kind or Agenda;
 
     private sealed class Source : IDumpRecords
     {

@@ -87,22 +87,27 @@ public sealed class KvImport : KeyspaceImport
         if (AuthStore.ReadState(_store).IsLocked) { KeyspaceBook.WriteLock(_store, lockId: 1); }
     }
 
+    /// <summary>Writes a version and its record in the index of changes.</summary>
+    internal static void WriteVersion(IStoreWriter store, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    {
+        store.Put(key, value);
+        Span<byte> change = stackalloc byte[ChangeKeys.Length];
+        ChangeKeys.Write(VersionKeys.Revision(key), VersionKeys.Sub(key), change);
+        store.Put(change, VersionKeys.Escaped(VersionKeys.Prefix(key)));
+    }
+
     private void AddVersion(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
-        long revision = VersionKeys.Revision(key);
-        if (revision > _last) { return; }
+        if (VersionKeys.Revision(key) > _last) { return; }
         Versions++;
-        _store.Put(key, value);
-        Span<byte> change = stackalloc byte[ChangeKeys.Length];
-        ChangeKeys.Write(revision, VersionKeys.Sub(key), change);
-        _store.Put(change, VersionKeys.Escaped(VersionKeys.Prefix(key)));
+        WriteVersion(_store, key, value);
     }
 
     private void AddState(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         if (KvDumpContent.IsLeftOut(key)) { return; }
-        _store.Put(key, value);
-        if (LeaseStore.IsRecord(key, out long id) && LeaseStore.TryRead(_store, id, out LeaseRecord lease)) { AddLease(id, lease.Seconds); }
+        if (LeaseStore.IsRecord(key, out long id)) { AddLease(id, LeaseStore.ReadValue(id, value).Seconds); }
+        else { _store.Put(key, value); }
     }
 
     // The newest version of each key says on which lease it hangs. In pieces: the store must not change under a cursor.

@@ -176,6 +176,9 @@ public enum KvRefusal : byte
     /// <summary>The keyspace's own protocol requires a login, and the caller is no administrator there.</summary>
     ProtocolLoginNeeded = 102,
 
+    /// <summary>A restore is filling the keyspace.</summary>
+    Restoring = 115,
+
     /// <summary>Members and keyspaces are kept by the cluster's own group, or on their way there.</summary>
     KeptElsewhere = 97,
 }

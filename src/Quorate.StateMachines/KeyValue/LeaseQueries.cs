@@ -14,7 +14,9 @@ public static class LeaseQueries
 {
     /// <summary>A lease, or null if there is none of that id.</summary>
     public static KvLease? Find(IStoreReader view, long id) =>
-        LeaseStore.TryRead(view, id, out LeaseRecord lease) ? new KvLease(lease.Id, lease.Seconds, lease.Deadline) : null;
+        LeaseStore.TryRead(view, id, out LeaseRecord lease) && !KvRestore.IsRunning(view)
+            ? new KvLease(lease.Id, lease.Seconds, lease.Deadline)
+            : null;
 
     /// <summary>All leases, the one that ends first first.</summary>
     public static ImmutableArray<KvLease> All(IStoreReader view) =>

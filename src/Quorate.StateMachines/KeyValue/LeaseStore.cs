@@ -118,7 +118,7 @@ internal static class LeaseStore
     }
 
     // Format u8 (1) | seconds varuint | deadline varuint | time on the agenda varuint.
-    private static LeaseRecord ReadValue(long id, ReadOnlySpan<byte> value)
+    public static LeaseRecord ReadValue(long id, ReadOnlySpan<byte> value)
     {
         var reader = new ByteReader(value);
         byte format = reader.U8();

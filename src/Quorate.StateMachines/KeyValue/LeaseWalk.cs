@@ -18,6 +18,7 @@ public sealed class LeaseWalk(IReadMemory memory)
     /// <summary>Goes on. Parameters and return value: <see cref="RangeWalk.Step"/>'s.</summary>
     public bool Step(IStoreReader view, long bytes)
     {
+        if (KvRestore.IsRunning(view)) { return true; }
         using ICursor cursor = view.OpenCursor(_from, LeaseStore.Upper);
         for (bool isValid = cursor.SeekFirst(); isValid && LeaseStore.IsRecord(cursor.Key, out long id); isValid = cursor.Next())
         {

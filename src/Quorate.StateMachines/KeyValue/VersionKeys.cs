@@ -27,6 +27,15 @@ internal static class VersionKeys
 
     public static bool IsVersion(ReadOnlySpan<byte> key) => key.Length >= 1 + 2 + SuffixBytes && key[0] == Kind;
 
+    /// <summary>True if a key that <see cref="IsVersion"/> has a user key, proper escapes and a revision.</summary>
+    public static bool IsWellFormed(ReadOnlySpan<byte> key)
+    {
+        ReadOnlySpan<byte> escaped = Escaped(Prefix(key));
+        ReadOnlySpan<byte> zero = [0, EscapedZero];
+        return Prefix(key) is [.., 0, EndOfKey] && !escaped.IsEmpty && escaped.Count((byte)0) == escaped.Count(zero)
+            && Revision(key) >= 2;
+    }
+
     public static ReadOnlySpan<byte> Prefix(ReadOnlySpan<byte> key) => key[..^SuffixBytes];
 
     public static long Revision(ReadOnlySpan<byte> key) =>

@@ -263,8 +263,8 @@ internal static class KeyspaceCommand
         var (endpoints, timeout, format) = (Common.ClusterEndpoints(), Common.Timeout(), Common.Format());
         var verb = new Verb(
             "delete",
-            "Permanently delete a keyspace and all its data. Exit code 3 if it does not exist, 5 if the outcome is "
-            + "unknown.",
+            "Permanently delete a keyspace and all its data, or cancel its unfinished restore. Exit code 3 if it does "
+            + "not exist, 5 if the outcome is unknown.",
             "quorate keyspace delete team-a --yes")
         {
             name, yes, endpoints, timeout, format,

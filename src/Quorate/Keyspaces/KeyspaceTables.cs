@@ -55,6 +55,7 @@ internal static class KeyspaceTables
         ["revision"] = k.Revision,
         ["dbSize"] = k.DbSize,
         ["copies"] = k.Copies,
+        ["restoring"] = k.Restoring,
         ["members"] = new JsonArray([.. k.Members.Select(id => (JsonNode)Table.Hex(id))]),
     };
 
@@ -66,7 +67,8 @@ internal static class KeyspaceTables
             Revision(k), Table.Size(k.DbSize), k.QuotaBytes == 0 ? "-" : Table.Size(k.QuotaBytes), Number((ulong)k.Members.Count), Kind(k),
         ];
 
-    private static string Revision(KeyspaceInfo k) => k.Revision == 0 ? "-" : Number((ulong)k.Revision);
+    private static string Revision(KeyspaceInfo k) =>
+        k.Restoring ? "restoring" : k.Revision == 0 ? "-" : Number((ulong)k.Revision);
 
     // Servers of the first release know one kind, and tell none.
     private static string Kind(KeyspaceInfo k) => k.Kind.Length == 0 ? "etcd" : k.Kind;

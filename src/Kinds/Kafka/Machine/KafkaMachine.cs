@@ -24,6 +24,10 @@ public sealed class KafkaMachine : KindMachine, IStateMachine
     protected override void OpenOwn(IStoreReader store) => _state.Open(store);
 
     /// <inheritdoc/>
+    protected override bool IsHousekeeping(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) =>
+        row.SequenceEqual(StreamRows.Head) || row.StartsWith(StreamRows.Brokers);
+
+    /// <inheritdoc/>
     protected override void ApplyOwn(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
     {
         _state.Begin(store, command.Index, command.Clock, command.StampedAt.UnixMilliseconds);

@@ -62,6 +62,12 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     }
 
     /// <inheritdoc/>
+    /// <remarks>The head, the members' addresses and subscriptions, and the user that a lock writes.</remarks>
+    protected override bool IsHousekeeping(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) =>
+        row.SequenceEqual(StoreRows.Head) || row is [0x03, (byte)'n' or (byte)'p' or (byte)'P', ..]
+        || AccessBook.IsOpenDefault(row, value);
+
+    /// <inheritdoc/>
     protected override void ApplyOwn(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
     {
         ReadOnlyMemory<byte> payload = command.Entry.Span.Overlaps(command.Payload, out int offset)

@@ -19,8 +19,10 @@ namespace Quorate.FrontDoors.Admin;
 /// <param name="records">The cluster's records.</param>
 /// <param name="placement">Chooses the members for a new keyspace.</param>
 /// <param name="spreader">Copies the cluster's users to a new keyspace.</param>
+/// <param name="restores">Cancels the restore of the default keyspace.</param>
 internal sealed class KeyspaceAdmin(
-    ServedKeyspace served, ClusterRecords records, PlacementAdmin placement, UserSpreader spreader)
+    ServedKeyspace served, ClusterRecords records, PlacementAdmin placement, UserSpreader spreader,
+    RestoreAdmin restores)
 {
     private const string UsualPolicy = "allkeys-lru";
 
@@ -82,7 +84,9 @@ internal sealed class KeyspaceAdmin(
         records.ProposeInDefault(new KvCommand.KeyspaceUpdate(request.Name, request.QuotaBytes), call);
 
     public ValueTask<EtcdResult> Delete(KeyspaceDeleteRequest request, EtcdCall call) =>
-        records.ProposeInDefault(new KvCommand.KeyspaceDelete(request.Name), call);
+        request.Name == KeyspaceRules.DefaultName
+            ? restores.DeleteDefault(call)
+            : records.ProposeInDefault(new KvCommand.KeyspaceDelete(request.Name), call);
 
     public async ValueTask<EtcdResult> SetChanges(KeyspaceChangesRequest request, EtcdCall call)
     {

@@ -25,7 +25,16 @@ internal sealed class KeyspaceListing(ServedKeyspace served, ClusterRecords reco
             ReadLevel.Linearizable, call, allowedOnLearner: false, KvNeeds.Root).ConfigureAwait(false);
         if (view is null) { return error!; }
         var response = new KeyspaceListResponse();
-        using (view) { response.Header = served.Header(KvQueries.CurrentRevision(view)); }
+        var own = new Keyspace(KeyspaceRules.DefaultName, _shard, Catalog.KeyValue.Id, [], QuotaBytes: 0);
+        using (view)
+        {
+            response.Header = served.Header(KvQueries.CurrentRevision(view));
+            if (RestoreState.Read(view) is { } state)
+            {
+                own = own with { Restore = new(state.Id, state.Source) { IsDone = !state.IsFilling } };
+            }
+        }
+
         if (records.Shard != _shard)
         {
             ReadResult read =
@@ -38,7 +47,8 @@ internal sealed class KeyspaceListing(ServedKeyspace served, ClusterRecords reco
         // of them is read for this.
         KeyspaceList list = _node.Keyspaces;
         Keyspace[] asked =
-            [.. list.All.Prepend(new(KeyspaceRules.DefaultName, _shard, Catalog.KeyValue.Id, [], QuotaBytes: 0))
+            [.. list.All.Concat(list.Restoring).OrderBy(static keyspace => keyspace.Name, StringComparer.Ordinal)
+                .Prepend(own)
                 .Where(keyspace => request.Name.Length == 0 || request.Name == keyspace.Name)];
         PlacementReport? report = asked.Any(keyspace => keyspace.IsSpread || served.IsWithOthers(keyspace.Shard))
             ? await _node.PlacementsAsync().ConfigureAwait(false)
@@ -64,6 +74,8 @@ internal sealed class KeyspaceListing(ServedKeyspace served, ClusterRecords reco
             Shard = keyspace.Shard.Value,
             QuotaBytes = keyspace.QuotaBytes,
             Kind = served.Kinds.NameOf(keyspace.Machine),
+            Restoring = keyspace.IsRestoring,
+            RestoredFrom = keyspace.Restore?.Source ?? 0,
         };
         if (_node.StatusOf(keyspace.Shard) is { } status)
         {

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Microsoft.AspNetCore.Http;
 using Quorate.Core;
+using Quorate.FrontDoors.Admin;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Http2;
 using Quorate.FrontDoors.Metrics;
@@ -158,7 +159,9 @@ internal sealed class KeyspaceDoors : IHttp2Server, IAsyncDisposable
         if (name is null or KeyspaceRules.DefaultName) { return _default; }
         if (_options.Node.Keyspaces.Find(name) is not { } keyspace)
         {
-            error = _options.Node.Shows(_options.Node.ShardOfUnknown()) ? EtcdErrors.KeyspaceNotFound : EtcdErrors.KeyspaceNotHere;
+            error = !_options.Node.Shows(_options.Node.ShardOfUnknown()) ? EtcdErrors.KeyspaceNotHere
+                : _options.Node.Keyspaces.FindAny(name) is null ? EtcdErrors.KeyspaceNotFound
+                : RestoreErrors.Running;
             return null;
         }
 

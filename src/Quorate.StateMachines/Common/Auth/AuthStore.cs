@@ -37,6 +37,26 @@ internal static class AuthStore
     public static KvAuthState ReadState(IStoreReader store)
     {
         if (!store.TryGet([StateKind], out ReadOnlySpan<byte> value)) { return new KvAuthState(IsEnabled: false, Revision: 1, TokensSince: 0); }
+        return ReadState(store, value);
+    }
+
+    /// <summary>True for a record of users that a dump may have: any but a token.</summary>
+    public static bool IsDumped(ReadOnlySpan<byte> key) => key[0] is >= StateKind and < TokenKind;
+
+    /// <summary>True for a record that is neither a user, nor a role, nor a token.</summary>
+    public static bool IsSetting(ReadOnlySpan<byte> key) => key[0] == StateKind;
+
+    /// <summary>Throws <see cref="InvariantException"/> if a record from a dump is malformed.</summary>
+    public static void Verify(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    {
+        if (key is [StateKind]) { _ = ReadState(EmptyStore.Instance, value); }
+        else if (key[0] == UserKind) { _ = ReadUser("", value); }
+        else if (key[0] == RoleKind) { _ = ReadRole("", value); }
+        else { _ = Begin(value); }
+    }
+
+    public static KvAuthState ReadState(IStoreReader store, ReadOnlySpan<byte> value)
+    {
         var reader = Begin(value);
         var state = new KvAuthState(reader.Bool(), (long)reader.VarUInt(), (long)reader.VarUInt());
         bool hasClusterRows = reader.Remaining > 0 && reader.Bool();

@@ -1,0 +1,294 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.FrontDoors.Etcd;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.FrontDoors.Host;
+using Quorate.Node;
+using Quorate.Replication;
+using Quorate.StateMachines;
+using Quorate.StateMachines.Cluster;
+using Quorate.StateMachines.Common;
+using Quorate.StateMachines.KeyValue;
+
+namespace Quorate.FrontDoors.Admin;
+
+/// <summary>
+/// Restores a keyspace into the running cluster (restorepb.Restores). It keeps no state, so a client may send each call
+/// to any member. The map and the shards decide; see Restores.md in Quorate.Replication.
+/// </summary>
+/// <param name="served">The keyspace that is called.</param>
+/// <param name="records">The cluster's records.</param>
+/// <param name="placement">Chooses the members for a new keyspace.</param>
+/// <param name="spreader">Copies the cluster's users to a restored keyspace.</param>
+internal sealed class RestoreAdmin(
+    ServedKeyspace served, ClusterRecords records, PlacementAdmin placement, UserSpreader spreader)
+{
+    private const int MaxBatchBytes = 256 * 1024; // A few milliseconds of the node's loop.
+    private const int ShardsAtOnce = 16;
+    private const string Default = KeyspaceRules.DefaultName;
+
+    private readonly INodeClient _node = served.Node;
+    private readonly RestoreSender _sender = new(served.Node);
+
+    public async ValueTask<EtcdResult> Begin(RestoreBeginRequest request, EtcdCall call)
+    {
+        await ClusterSetUp.WaitForLevelAsync(_node, call.Stop).ConfigureAwait(false);
+        if (await Admit(call).ConfigureAwait(false) is { } denied) { return denied; }
+        if (served.Kinds.Find(request.Kind) is not { } kind)
+        {
+            return EtcdErrors.UnknownKind(request.Kind, served.Kinds);
+        }
+
+        ImmutableArray<SlotRange> slots = SlotsOf(request);
+        if (Objection(request, kind, slots) is { } objection) { return objection; }
+        EtcdError? error = request.Name == Default
+            ? await BeginDefault(request, call).ConfigureAwait(false)
+            : await BeginNew(request, kind, slots, call).ConfigureAwait(false);
+        if (error is not null) { return error; }
+        IEnumerable<ShardId> placed = request.Copies > 0 && _node.Keyspaces.FindAny(request.Name) is { } keyspace
+            ? keyspace.PlacedShards
+            : [];
+        return Answer(new()
+        {
+            BatchBytes = Math.Min(MaxBatchBytes, served.Options.MaxRequestBytes),
+            SurplusReplicas = placed.Sum(shard => Math.Max(0, _node.HoldersOf(shard).Count - request.Copies)),
+        });
+    }
+
+    public async ValueTask<EtcdResult> Write(RestoreWriteRequest request, EtcdCall call)
+    {
+        if (request.Records.Length > MaxBatchBytes) { return EtcdErrors.RequestTooLarge; }
+        (ShardId shard, EtcdError? error) =
+            await ShardOf(request.Name, request.Id, request.Shard, call).ConfigureAwait(false);
+        if (error is null && request.Number == 0 && request.Name != Default)
+        {
+            var begin = new RestoreStep(RestoreAction.Begin, request.Id);
+            error = await Step(request.Name, shard, begin, call).ConfigureAwait(false);
+        }
+
+        if (error is not null) { return error; }
+        var step = new RestoreStep(RestoreAction.Write, request.Id)
+        {
+            Number = request.Number,
+            IsPartial = request.Partial,
+        };
+        (_, error) = await _sender
+            .StepAsync(request.Name, shard, step.Encode(request.Records.Span), call.Stop).ConfigureAwait(false);
+        return error is null ? Answer(new()) : error;
+    }
+
+    public async ValueTask<EtcdResult> Seal(RestoreSealRequest request, EtcdCall call)
+    {
+        (ShardId shard, EtcdError? error) =
+            await ShardOf(request.Name, request.Id, request.Shard, call).ConfigureAwait(false);
+        if (error is not null) { return error; }
+        var step = new RestoreStep(RestoreAction.Seal, request.Id)
+        {
+            Number = request.Batches,
+            Point = new(request.Revision, request.Compacted, request.Clock),
+        };
+        (RestoreReply reply, error) =
+            await _sender.StepAsync(request.Name, shard, step.Encode(), call.Stop).ConfigureAwait(false);
+        return error is null ? Answer(new() { More = reply == RestoreReply.More }) : error;
+    }
+
+    public async ValueTask<EtcdResult> Finish(RestoreFinishRequest request, EtcdCall call)
+    {
+        if (await Admit(call).ConfigureAwait(false) is { } denied) { return denied; }
+        ReadOnlyMemory<byte> open = new RestoreStep(RestoreAction.Open, request.Id).Encode();
+        (RestoreReply reply, EtcdError? error) = (RestoreReply.Done, null);
+        if (request.Name == Default)
+        {
+            (reply, error) = await _sender.StepAsync(Default, served.Shard, open, call.Stop).ConfigureAwait(false);
+            if (error is null && request.Changes)
+            {
+                error = await ChangeMap(new KvCommand.KeyspaceTell(Default, IsTold: true), call).ConfigureAwait(false);
+            }
+        }
+        else if (Find(request.Name, request.Id) is not { } keyspace) { error = RestoreErrors.NotRunning; }
+        else if (keyspace.IsRestoring) { error = await Publish(keyspace, open, request, call).ConfigureAwait(false); }
+
+        if (error is not null) { return error; }
+
+        // The restore is complete even if this is late: the members copy the users in the background too.
+        _ = await spreader.SpreadAsync(call.Stop, request.Name == Default ? null : request.Name).ConfigureAwait(false);
+        return Answer(new() { KeptUsers = reply == RestoreReply.KeptUsers });
+    }
+
+    public async ValueTask<EtcdResult> Cancel(RestoreCancelRequest request, EtcdCall call)
+    {
+        if (request.Id == 0) { return RestoreErrors.NoId; }
+        if (await Admit(call).ConfigureAwait(false) is { } denied) { return denied; }
+        EtcdError? error = RestoreErrors.NotRunning;
+        if (request.Name == Default)
+        {
+            var step = new RestoreStep(RestoreAction.Cancel, request.Id);
+            error = await Step(Default, served.Shard, step, call).ConfigureAwait(false);
+        }
+        else if (Find(request.Name, request.Id) is { IsRestoring: true } keyspace)
+        {
+            var end = new KvCommand.KeyspaceRestoreEnd(request.Name, request.Id, IsComplete: false);
+            error = await ChangeMap(end, call).ConfigureAwait(false);
+            if (error is null && keyspace.Restore!.HasReplaced && served.Kinds.Find(request.Name) is { } kind)
+            {
+                var create = new KvCommand.KeyspaceCreate(request.Name, QuotaBytes: 0) { Machine = kind.Id };
+                error = await ChangeMap(create, call).ConfigureAwait(false);
+            }
+        }
+
+        return error is null ? Answer(new()) : error;
+    }
+
+    /// <summary>Serves the deletion of the default keyspace, which can only cancel its restore.</summary>
+    public async ValueTask<EtcdResult> DeleteDefault(EtcdCall call)
+    {
+        if (served.IsDefault && _node.Level < FeatureLevel.LiveRestore) { return EtcdErrors.KeyspaceIsDefault; }
+        EtcdError? error = await Admit(call).ConfigureAwait(false)
+            ?? await Step(Default, served.Shard, new(RestoreAction.Cancel, Id: 0), call).ConfigureAwait(false);
+        if (error is not null) { return error == RestoreErrors.NotRunning ? EtcdErrors.KeyspaceIsDefault : error; }
+        return EtcdResult.Of(new KeyspaceResponse { Header = served.Header(revision: 1), Shard = served.Shard.Value });
+    }
+
+    private static ImmutableArray<SlotRange> SlotsOf(RestoreBeginRequest request) =>
+    [
+        .. request.LastSlots.Select((last, i) =>
+            new SlotRange(i == 0 ? 0 : Math.Min(request.LastSlots[i - 1], SlotRange.Count) + 1, last)),
+    ];
+
+    private EtcdError? Objection(RestoreBeginRequest request, MachineKind kind, ImmutableArray<SlotRange> slots) =>
+        request.Id == 0 ? RestoreErrors.NoId
+        : !KeyspaceRules.IsName(request.Name) ? EtcdErrors.Of(KvRefusal.KeyspaceName)
+        : request.QuotaBytes < 0 ? EtcdErrors.KeyspaceQuota
+        : request.Name == Default && kind.Id != Catalog.KeyValue.Id ? RestoreErrors.DefaultIsEtcd(kind.Name)
+        : slots.IsEmpty ? null
+        : kind.Slots is null ? EtcdErrors.OneGroup(kind, served.Kinds)
+        : KeyspaceRules.CoverAllSlots(slots) ? null
+        : RestoreErrors.Slots;
+
+    private async ValueTask<EtcdError?> BeginDefault(RestoreBeginRequest request, EtcdCall call)
+    {
+        (_, EtcdError? error) =
+            await placement.PlacesFor(request.Copies, isNew: false, call.Stop).ConfigureAwait(false);
+        RestoreAction action = request.CheckOnly ? RestoreAction.Check : RestoreAction.Begin;
+        var step = new RestoreStep(action, request.Id) { Source = request.Source };
+        error ??= await Step(Default, served.Shard, step, call).ConfigureAwait(false);
+        return error is not null || request.CheckOnly || request.Copies == 0
+            ? error
+            : await ChangeMap(new KvCommand.KeyspaceCopies(Default, request.Copies), call).ConfigureAwait(false);
+    }
+
+    private async ValueTask<EtcdError?> BeginNew(
+        RestoreBeginRequest request, MachineKind kind, ImmutableArray<SlotRange> slots, EtcdCall call)
+    {
+        if (Find(request.Name, request.Id) is not null) { return null; }
+        Keyspace? present = _node.Keyspaces.Find(request.Name);
+        if (present is not null && (present.IsSpread || served.Kinds.NameOf(present.Machine) != present.Name))
+        {
+            return RestoreErrors.Taken(request.Name);
+        }
+
+        int others = _node.Keyspaces.ShardCount - (_node.Keyspaces.FindAny(request.Name)?.AllShards.Count() ?? 0);
+        if (others + Math.Max(1, slots.Length) > KeyspaceRules.MaxKeyspaces) { return EtcdErrors.TooManyKeyspaces; }
+        (ImmutableArray<NodeId> places, EtcdError? error) = await placement.PlacesFor(
+            request.Copies, isNew: slots.IsEmpty || request.Copies == 0, call.Stop).ConfigureAwait(false);
+
+        // Servers create the keyspaces that are named after kinds. Such a one gives way if it has accepted no write.
+        if (error is null && present is not null)
+        {
+            var step = new RestoreStep(request.CheckOnly ? RestoreAction.Check : RestoreAction.Close, request.Id);
+            error = await Step(request.Name, present.Shard, step, call).ConfigureAwait(false);
+        }
+
+        if (error is not null || request.CheckOnly) { return error; }
+        var create = new KvCommand.KeyspaceCreate(request.Name, request.QuotaBytes)
+        {
+            Machine = kind.Id,
+            Groups = Math.Max(1, slots.Length),
+            Copies = request.Copies,
+            Places = places,
+            Restore = new(request.Id, request.Source),
+            Slots = slots,
+            Replaces = present?.Shard.Value ?? 0,
+        };
+
+        // A keyspace may be closed by now, so this goes on without the client.
+        return await ChangeMap(create, call with { Stop = CancellationToken.None }).ConfigureAwait(false);
+    }
+
+    // All shards open at the end, so that no deadline in an early shard runs while a late one is filled.
+    private async ValueTask<EtcdError?> Publish(
+        Keyspace keyspace, ReadOnlyMemory<byte> open, RestoreFinishRequest request, EtcdCall call)
+    {
+        foreach (ShardId[] shards in keyspace.Shards.Chunk(ShardsAtOnce))
+        {
+            (RestoreReply Reply, EtcdError? Error)[] replies = await Task.WhenAll(
+                shards.Select(shard => _sender.StepAsync(keyspace.Name, shard, open, call.Stop))).ConfigureAwait(false);
+            if (replies.FirstOrDefault(static one => one.Error is not null).Error is { } error) { return error; }
+        }
+
+        // The journal in a dump numbers its changes by the entries of another log, so it starts over.
+        if (!keyspace.IsSpread && served.Kinds.Find(keyspace.Machine)?.Journal is { } journal)
+        {
+            bool[] commands = request.Changes ? [false, true] : [false];
+            foreach (bool isRecording in commands)
+            {
+                ProposeResult result = await _sender
+                    .ProposeAsync(keyspace.Shard, journal.Command(isRecording), call.Stop).ConfigureAwait(false);
+                if (result.Outcome != RequestOutcome.Done) { return EtcdErrors.Of(result.Outcome); }
+            }
+        }
+
+        var end = new KvCommand.KeyspaceRestoreEnd(keyspace.Name, request.Id, IsComplete: true);
+        return await ChangeMap(end with { IsTold = request.Changes }, call).ConfigureAwait(false);
+    }
+
+    // Afterwards this member's map is as new as the call.
+    private async ValueTask<EtcdError?> Admit(EtcdCall call)
+    {
+        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
+        (IReadView? users, EtcdError? denied) = await served.Read(
+            ReadLevel.Linearizable, call, allowedOnLearner: false, KvNeeds.Root).ConfigureAwait(false);
+        if (users is null) { return denied; }
+        users.Dispose();
+        ReadResult map = await _node.ReadAsync(records.Shard, ReadLevel.Linearizable, call.Stop).ConfigureAwait(false);
+        if (map.View is null) { return EtcdErrors.Of(map.Outcome); }
+        map.View.Dispose();
+        return _node.Level >= FeatureLevel.LiveRestore
+            ? null
+            : EtcdErrors.NotEverywhere("restores into a running cluster", FeatureLevel.LiveRestore, _node.MemberLevels);
+    }
+
+    private async ValueTask<(ShardId Shard, EtcdError? Error)> ShardOf(
+        string name, ulong id, int position, EtcdCall call)
+    {
+        if (await Admit(call).ConfigureAwait(false) is { } denied) { return (default, denied); }
+        IEnumerable<ShardId>? shards = name == Default ? [served.Shard]
+            : Find(name, id) is { IsRestoring: true } keyspace ? keyspace.Shards
+            : null;
+        if (shards is null) { return (default, RestoreErrors.NotRunning); }
+        ShardId shard = shards.ElementAtOrDefault(position);
+        return (shard, shard == default ? RestoreErrors.NoSuchShard : null);
+    }
+
+    private Keyspace? Find(string name, ulong id) =>
+        _node.Keyspaces.FindAny(name) is { Restore: { } restore } keyspace && restore.Id == id ? keyspace : null;
+
+    private async ValueTask<EtcdError?> Step(string name, ShardId shard, RestoreStep step, EtcdCall call) =>
+        (await _sender.StepAsync(name, shard, step.Encode(), call.Stop).ConfigureAwait(false)).Error;
+
+    // The caller was admitted before, and a restore of the default keyspace may have replaced its user since.
+    private async ValueTask<EtcdError?> ChangeMap(KvCommand command, EtcdCall call) =>
+        await MemberCommands.ProposeAsync(_node, command, call.Stop).ConfigureAwait(false) switch
+        {
+            null => EtcdErrors.TimedOut,
+            KvReply.Refused { Refusal: KvRefusal.KeyspaceNotFound } => RestoreErrors.NotRunning,
+            KvReply.Refused refused => EtcdErrors.Of(refused.Refusal),
+            _ => null,
+        };
+
+    private EtcdResult Answer(RestoreResponse response)
+    {
+        response.Header = served.ClusterHeader();
+        return EtcdResult.Of(response);
+    }
+}

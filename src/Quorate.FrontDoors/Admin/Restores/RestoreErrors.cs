@@ -1,0 +1,58 @@
+using Quorate.FrontDoors.Etcd;
+using Quorate.Replication;
+using Quorate.StateMachines.Cluster;
+
+namespace Quorate.FrontDoors.Admin;
+
+/// <summary>The errors of restores into a running cluster.</summary>
+internal static class RestoreErrors
+{
+    public static readonly EtcdError Running = Of(
+        GrpcStatus.FailedPrecondition,
+        "the keyspace is being restored; if the restore was interrupted, repeat it, or cancel it with "
+        + "'quorate keyspace delete'");
+
+    public static readonly EtcdError NotRunning = Of(
+        GrpcStatus.FailedPrecondition, "this restore was canceled, or another restore of the keyspace has taken over");
+
+    public static readonly EtcdError InvalidRecords = Of(
+        GrpcStatus.DataLoss, "the backup has records that do not belong in a keyspace of its kind");
+
+    public static readonly EtcdError NoId = Of(GrpcStatus.InvalidArgument, "a restore needs an id other than 0");
+
+    public static readonly EtcdError NoSuchShard =
+        Of(GrpcStatus.InvalidArgument, "the keyspace has no shard at this position");
+
+    public static readonly EtcdError Slots =
+        Of(GrpcStatus.InvalidArgument, "the shards of the backup do not cover all hash slots in order");
+
+    private static readonly EtcdError OutOfOrder =
+        Of(GrpcStatus.FailedPrecondition, "an earlier step of this restore is missing");
+
+    public static EtcdError DefaultIsEtcd(string kind) => Of(
+        GrpcStatus.FailedPrecondition,
+        $"default is an etcd keyspace, but the backup has a {kind} keyspace; restore it under another name");
+
+    public static EtcdError Taken(string name) => Of(
+        GrpcStatus.AlreadyExists,
+        name == KeyspaceRules.DefaultName
+            ? "the default keyspace has been written to, and a restore never overwrites data; restore under another "
+                + "name, or into a new cluster"
+            : $"keyspace {name} exists, and a restore never overwrites data; restore under another name, or delete "
+                + "the keyspace first");
+
+    /// <summary>The error that a shard's reply means; null if it means none.</summary>
+    public static EtcdError? Of(RestoreReply reply, string name) => reply switch
+    {
+        RestoreReply.Done or RestoreReply.More or RestoreReply.KeptUsers => null,
+        RestoreReply.InUse => Taken(name),
+        RestoreReply.NotRunning => NotRunning,
+        RestoreReply.OutOfOrder => OutOfOrder,
+        RestoreReply.Invalid => InvalidRecords,
+
+        // The shard's leader learns of the feature level in a moment, and clients repeat a call after this error.
+        _ => EtcdErrors.TooManyRequests,
+    };
+
+    private static EtcdError Of(GrpcStatus status, string words) => new(status, "etcdserver: " + words);
+}

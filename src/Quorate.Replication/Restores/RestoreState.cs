@@ -1,0 +1,103 @@
+using Quorate.Core;
+
+namespace Quorate.Replication;
+
+/// <summary>How far the restore of a shard has come. The numbers are stored.</summary>
+public enum RestoreStage : byte
+{
+    /// <summary>Records are arriving.</summary>
+    Loading = 1,
+
+    /// <summary>All records have arrived, and the machine derives others from them.</summary>
+    Sealed = 2,
+
+    /// <summary>Only the last step is missing.</summary>
+    Derived = 3,
+
+    /// <summary>The machine has refused records.</summary>
+    Failed = 4,
+
+    /// <summary>The records are the machine's state.</summary>
+    Done = 5,
+
+    /// <summary>The shard is unused, and is about to be deleted in favor of a restored keyspace.</summary>
+    Closed = 6,
+}
+
+/// <summary>
+/// The host's record of a shard's restore. Key: 00 'R'. Value: format u8 (1) | stage u8 | id u64 | source u64 | batches
+/// varuint | partial bytes varuint | sealed at varuint | revision, compacted, clock varint | kept users u8.
+/// </summary>
+/// <param name="Stage">How far it has come.</param>
+/// <param name="Id">As <see cref="KeyspaceRestore.Id"/>.</param>
+/// <param name="Source">As <see cref="KeyspaceRestore.Source"/>.</param>
+public sealed record RestoreState(RestoreStage Stage, ulong Id, ulong Source)
+{
+    private const byte Format = 1;
+
+    /// <summary>True if the store holds a part of a dump.</summary>
+    public bool IsFilling => Stage < RestoreStage.Done;
+
+    /// <summary>The number of batches that were written.</summary>
+    internal ulong Batches { get; init; }
+
+    /// <summary>The size of the stored pieces of a large record.</summary>
+    internal int PartialBytes { get; init; }
+
+    /// <summary>The entry that ended the records.</summary>
+    internal LogIndex SealedAt { get; init; }
+
+    internal RestorePoint Point { get; init; }
+
+    internal bool KeptUsers { get; init; }
+
+    /// <summary>Reads the record of a shard; null if no restore has touched the shard.</summary>
+    public static RestoreState? Read(IStoreReader store)
+    {
+        ArgumentNullException.ThrowIfNull(store);
+        if (!store.TryGet(HostRecords.RestoreKey, out ReadOnlySpan<byte> value)) { return null; }
+        var reader = new ByteReader(value);
+        byte format = reader.U8();
+        var state = new RestoreState((RestoreStage)reader.U8(), reader.U64(), reader.U64())
+        {
+            Batches = reader.VarUInt(),
+            PartialBytes = reader.Count(int.MaxValue),
+            SealedAt = new(reader.VarUInt()),
+            Point = new(reader.VarInt(), reader.VarInt(), reader.VarInt()),
+            KeptUsers = reader.Bool(),
+        };
+        Invariant.Holds(reader.AtEnd && format == Format, $"a restore of {value.Length} bytes, format {format}");
+        return state;
+    }
+
+    /// <summary>True if a replica has not applied the end of the restore that fills its shard.</summary>
+    /// <param name="keyspace">The keyspace, as the map has it.</param>
+    /// <param name="shard">One of its shards.</param>
+    /// <param name="store">The replica's state.</param>
+    public static bool IsIncomplete(Keyspace keyspace, ShardId shard, IStoreReader store)
+    {
+        ArgumentNullException.ThrowIfNull(keyspace);
+        return Read(store) is { } state ? state.IsFilling : Fills(keyspace, shard);
+    }
+
+    /// <summary>True if a shard gets its first state from a restore, and not from a split or as an empty one.</summary>
+    internal static bool Fills(Keyspace keyspace, ShardId shard) =>
+        keyspace.Restore is not null && keyspace.SplitInto(shard) is null;
+
+    internal void Write(IStoreWriter store)
+    {
+        var value = new ByteWriter(96);
+        value.U8(Format);
+        value.U8((byte)Stage);
+        value.U64(Id);
+        value.U64(Source);
+        value.VarUInt(Batches);
+        value.VarUInt((ulong)PartialBytes);
+        value.VarUInt(SealedAt.Value);
+        value.VarInt(Point.Revision);
+        value.VarInt(Point.Compacted);
+        value.VarInt(Point.Clock);
+        value.Bool(KeptUsers);
+        store.Put(HostRecords.RestoreKey, value.Written);
+    }
+}

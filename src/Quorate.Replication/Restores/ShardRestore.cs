@@ -1,0 +1,253 @@
+using System.Buffers.Binary;
+using Quorate.Core;
+using Quorate.Storage.Engine;
+
+namespace Quorate.Replication;
+
+/// <summary>Applies the steps that fill a replica from a dump, and hides it meanwhile. See Restores.md.</summary>
+internal sealed class ShardRestore(NodeCore node, Replica replica, IStateMachine machine, ReplicaClock clock)
+{
+    private RestoreState? _state;
+    private bool _mayLag = true; // False once it is known that the replica waits for no restore.
+
+    /// <summary>True if the machine must get no command.</summary>
+    public bool RefusesCommands { get; private set; }
+
+    /// <summary>
+    /// True while no further entry may be applied. A dump has the newer versions of a key first, but the engine assumes
+    /// that memory holds newer versions than files do. So all records go to files before anything looks one up.
+    /// </summary>
+    public bool AwaitsFlush => _state is { Stage: RestoreStage.Sealed } state && machine.SortsNewestFirst
+        && Store.Flushed.Index < state.SealedAt;
+
+    /// <summary>True if clients can find the keyspace, but this replica lacks a part of its dump. Any thread.</summary>
+    public bool IsBehind => _mayLag && LagsBehindMap();
+
+    private StorageEngine Store => replica.Engine;
+
+    private IRestoreRules Rules => machine.Restore!;
+
+    // The pieces of a large record follow the state's key, each under its batch number u64.
+    private static ReadOnlySpan<byte> FirstPiece => [0, (byte)'R', 0];
+
+    /// <summary>Reads the state from a new store, and opens the machine on what it may see of that store.</summary>
+    public void Open()
+    {
+        Note(RestoreState.Read(Store));
+        OpenMachine();
+        Published();
+    }
+
+    /// <summary>Readers now see all that was applied.</summary>
+    public void Published()
+    {
+        if (_state is { IsFilling: false }) { _mayLag = false; }
+    }
+
+    /// <summary>Applies a command for which <see cref="RestoreStep.Is"/> holds.</summary>
+    public RestoreReply Apply(ReadOnlySpan<byte> command, LogIndex index, int level)
+    {
+        if (level < FeatureLevel.LiveRestore) { return RestoreReply.TooEarly; }
+        if (machine.Restore is null || RestoreStep.Read(command, out ReadOnlySpan<byte> records) is not { } step)
+        {
+            return RestoreReply.Invalid;
+        }
+
+        switch (step.Action)
+        {
+            case RestoreAction.Check: return IsFree() ? RestoreReply.Done : RestoreReply.InUse;
+            case RestoreAction.Begin: return Begin(step);
+            case RestoreAction.Cancel: return Cancel(step.Id);
+            case RestoreAction.Close: return Close(step.Id);
+            default: break;
+        }
+
+        if (_state is not { Stage: not RestoreStage.Closed } state || state.Id != step.Id)
+        {
+            return RestoreReply.NotRunning;
+        }
+
+        if (state.Stage == RestoreStage.Failed) { return RestoreReply.Invalid; }
+        try
+        {
+            return step.Action switch
+            {
+                RestoreAction.Write => Write(state, step, records),
+                RestoreAction.Seal => Seal(state, step, index),
+                RestoreAction.Open => Complete(state),
+                _ => RestoreReply.Invalid,
+            };
+        }
+        catch (Exception defect) when (IsAboutRecords(defect))
+        {
+            Save(state with { Stage = RestoreStage.Failed });
+            OpenMachine();
+            node.Report(replica.Shard, "shard-restore", "state=failed reason=\"the dump has invalid records\"");
+            return RestoreReply.Invalid;
+        }
+    }
+
+    // A machine trusts its own records, so it reports a malformed one as a bug. Every replica meets it at this entry.
+    private static bool IsAboutRecords(Exception defect) => defect is InvalidDataException or InvariantException
+        or ArgumentException or IndexOutOfRangeException or ArithmeticException or NotSupportedException;
+
+    private static byte[] PieceKey(ulong batch)
+    {
+        byte[] key = [.. HostRecords.RestoreKey, .. new byte[8]];
+        BinaryPrimitives.WriteUInt64BigEndian(key.AsSpan(HostRecords.RestoreKey.Length), batch);
+        return key;
+    }
+
+    private bool LagsBehindMap()
+    {
+        ShardId shard = replica.Shard;
+        Keyspace? keyspace = node.Keyspaces.Find(shard);
+        if (keyspace is not null && RestoreState.Fills(keyspace, shard)) { return !keyspace.IsRestoring; }
+        if (keyspace is not null || shard == ShardId.First || shard == ShardId.Cluster) { _mayLag = false; }
+        return false;
+    }
+
+    private bool IsFree()
+    {
+        if (_state is { IsFilling: true }) { return Rules.StaysOpen; }
+        machine.Finish(Store);
+        return Rules.IsUnused(Store);
+    }
+
+    private RestoreReply Begin(in RestoreStep step)
+    {
+        if (_state is { Stage: RestoreStage.Closed }) { return RestoreReply.InUse; }
+        if (_state?.Id == step.Id) { return RestoreReply.Done; }
+        if (!IsFree()) { return RestoreReply.InUse; }
+        if (_state is { IsFilling: true }) { Discard(); }
+        Rules.Begin(Store);
+        Save(new(RestoreStage.Loading, step.Id, step.Source));
+        OpenMachine();
+        node.Report(replica.Shard, "shard-restore", "state=begun");
+        return RestoreReply.Done;
+    }
+
+    // Only the default keyspace needs this. The shards of any other one are deleted.
+    private RestoreReply Cancel(ulong id)
+    {
+        if (_state is not { IsFilling: true } state || (id != 0 && id != state.Id) || !Rules.StaysOpen)
+        {
+            return RestoreReply.NotRunning;
+        }
+
+        Discard();
+        OpenMachine();
+        node.Report(replica.Shard, "shard-restore", "state=canceled");
+        return RestoreReply.Done;
+    }
+
+    private RestoreReply Close(ulong id)
+    {
+        if (_state is { Stage: RestoreStage.Closed }) { return RestoreReply.Done; }
+        if (replica.Shard == ShardId.First || _state is { IsFilling: true } || !IsFree()) { return RestoreReply.InUse; }
+        Save(new(RestoreStage.Closed, id, Source: 0));
+        return RestoreReply.Done;
+    }
+
+    private void Discard()
+    {
+        machine.Finish(Store);
+        Rules.Discard(Store);
+        Store.DeleteRange(HostRecords.RestoreKey, HostRecords.RestoreUpper);
+        Note(null);
+    }
+
+    private RestoreReply Write(RestoreState state, in RestoreStep step, ReadOnlySpan<byte> records)
+    {
+        if (step.Number < state.Batches) { return RestoreReply.Done; }
+        if (step.Number > state.Batches || state.Stage != RestoreStage.Loading) { return RestoreReply.OutOfOrder; }
+        if (records.Length > RestoreStep.MaxRecordBytes - state.PartialBytes)
+        {
+            throw new InvalidDataException("A record is too large.");
+        }
+
+        if (step.IsPartial) { Store.Put(PieceKey(step.Number), records); }
+        else { Add(state.PartialBytes == 0 ? records : Joined(state.PartialBytes, records)); }
+        int partial = step.IsPartial ? state.PartialBytes + records.Length : 0;
+        Save(state with { Batches = state.Batches + 1, PartialBytes = partial });
+        return RestoreReply.Done;
+    }
+
+    private ReadOnlySpan<byte> Joined(int storedBytes, ReadOnlySpan<byte> last)
+    {
+        var whole = new ByteWriter(storedBytes + last.Length);
+        using (ICursor pieces = Store.OpenCursor(FirstPiece, HostRecords.RestoreUpper))
+        {
+            for (bool isValid = pieces.SeekFirst(); isValid; isValid = pieces.Next()) { whole.Raw(pieces.Value); }
+        }
+
+        Store.DeleteRange(FirstPiece, HostRecords.RestoreUpper);
+        whole.Raw(last);
+        return whole.Written;
+    }
+
+    private void Add(ReadOnlySpan<byte> records)
+    {
+        IRestoreRules rules = Rules;
+        var reader = new ByteReader(records);
+        while (!reader.AtEnd)
+        {
+            ReadOnlySpan<byte> key = reader.Bytes();
+            ReadOnlySpan<byte> value = reader.Bytes();
+            if (reader.Failed || key is [] or [0, ..]) { throw new InvalidDataException("A key is the host's."); }
+
+            // Flushes and merges ask the same, and there a failure would stop the node.
+            int prefix = machine.FilterPrefixLength(key);
+            if (prefix < 1 || prefix > key.Length) { throw new InvalidDataException("A key is malformed."); }
+            rules.Add(key, value, Store);
+        }
+    }
+
+    private RestoreReply Seal(RestoreState state, in RestoreStep step, LogIndex index)
+    {
+        if (state.Stage == RestoreStage.Loading)
+        {
+            if (step.Number != state.Batches || state.PartialBytes > 0) { return RestoreReply.OutOfOrder; }
+            if (!step.HasValidPoint) { throw new InvalidDataException("A revision or the clock is out of range."); }
+            Save(state with { Stage = RestoreStage.Sealed, SealedAt = index, Point = step.Point });
+            return RestoreReply.More;
+        }
+
+        if (state.Stage != RestoreStage.Sealed) { return RestoreReply.Done; }
+        if (index == state.SealedAt || !Rules.Derive(state.Point, clock.Applied, Store)) { return RestoreReply.More; }
+        Save(state with { Stage = RestoreStage.Derived });
+        return RestoreReply.Done;
+    }
+
+    private RestoreReply Complete(RestoreState state)
+    {
+        if (state.Stage < RestoreStage.Derived) { return RestoreReply.OutOfOrder; }
+        if (state.Stage == RestoreStage.Derived)
+        {
+            machine.Finish(Store);
+            bool hasDumpedUsers = Rules.Complete(state.Point, replica.Shard, Store);
+            machine.Open(Store);
+            if (!Rules.StaysOpen) { clock.Jump(state.Point.Clock); }
+            state = state with { Stage = RestoreStage.Done, KeptUsers = !hasDumpedUsers };
+            Save(state);
+            node.Report(replica.Shard, "shard-restore", "state=done");
+        }
+
+        return state.KeptUsers ? RestoreReply.KeptUsers : RestoreReply.Done;
+    }
+
+    private void OpenMachine() =>
+        machine.Open(_state is { IsFilling: true } && !Rules.StaysOpen ? EmptyStore.Instance : Store);
+
+    private void Save(RestoreState state)
+    {
+        state.Write(Store);
+        Note(state);
+    }
+
+    private void Note(RestoreState? state)
+    {
+        _state = state;
+        RefusesCommands = state is { Stage: RestoreStage.Closed } || (state is { IsFilling: true } && !Rules.StaysOpen);
+    }
+}

@@ -1,0 +1,35 @@
+using Quorate.Core;
+using Quorate.StateMachines.Common;
+
+namespace Quorate.StateMachines;
+
+/// <summary>Fills a running shard with the unchanged records of a <see cref="RecordDumpContent"/>.</summary>
+/// <param name="isHousekeeping">True for a row that servers write to a keyspace that no client has used.</param>
+internal sealed class RecordRestore(Func<ReadOnlySpan<byte>, ReadOnlySpan<byte>, bool> isHousekeeping) : IRestoreRules
+{
+    /// <inheritdoc/>
+    public bool IsUnused(IStoreReader store)
+    {
+        using ICursor rows = store.OpenCursor([1], default);
+        for (bool isValid = rows.SeekFirst(); isValid; isValid = rows.Next())
+        {
+            // A keyspace that requires a login by itself has a user too.
+            bool isCommon = CommonState.IsOfCluster(rows.Key) || AuthStore.IsSetting(rows.Key);
+            if (!isCommon && !isHousekeeping(rows.Key, rows.Value)) { return false; }
+        }
+
+        return true;
+    }
+
+    /// <inheritdoc/>
+    public void Add(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, IStoreWriter store)
+    {
+        if (CommonState.IsOfCluster(key) || ClusterUsers.IsSourceRow(key))
+        {
+            throw new InvalidDataException("A record belongs to the cluster.");
+        }
+
+        if (AuthStore.IsDumped(key)) { AuthStore.Verify(key, value); }
+        store.Put(key, value);
+    }
+}

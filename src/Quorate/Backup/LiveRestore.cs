@@ -1,0 +1,277 @@
+using System.Diagnostics;
+using System.Security.Cryptography;
+using Google.Protobuf;
+using Quorate.Cli;
+using Quorate.Client.Calls;
+using Quorate.Core;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.StateMachines;
+using StatusCode = Quorate.Client.StatusCode;
+
+namespace Quorate.Backup;
+
+/// <summary>The keyspace that a restore creates.</summary>
+/// <param name="Name">Its name.</param>
+internal sealed record RestoreTarget(string Name)
+{
+    /// <summary>Its replication factor; 0 means all members.</summary>
+    public int Replicas { get; init; }
+
+    /// <summary>Its quota; 0 means none. The default keyspace has none of its own.</summary>
+    public long QuotaBytes { get; init; }
+
+    /// <summary>True if it has a change topic.</summary>
+    public bool Changes { get; init; }
+
+    /// <summary>The number of revisions to skip.</summary>
+    public long BumpRevision { get; init; }
+
+    /// <summary>True if no earlier revision can be read or watched.</summary>
+    public bool MarkCompacted { get; init; }
+
+    /// <summary>Identifies the backup. The list of keyspaces reports it afterwards.</summary>
+    public ulong Source { get; init; }
+}
+
+/// <summary>How far a restore has come.</summary>
+/// <param name="Shard">The shard that is being filled, from 1.</param>
+/// <param name="Shards">The number of shards.</param>
+/// <param name="Records">The records that were read, of all shards.</param>
+/// <param name="Bytes">The bytes that were sent, of all shards.</param>
+/// <param name="IsFinishing">True once the shard has all its records.</param>
+internal readonly record struct RestoreProgress(int Shard, int Shards, long Records, long Bytes, bool IsFinishing);
+
+/// <summary>What a restore has made.</summary>
+/// <param name="Records">As <see cref="KeyspaceImport.Versions"/>, of all shards.</param>
+/// <param name="Revision">The keyspace's revision, if its kind has revisions.</param>
+/// <param name="KeptUsers">True if default has kept its users, since those of the backup require no login.</param>
+internal sealed record RestoreResult(long Records, long Revision, bool KeptUsers);
+
+/// <summary>Fills a keyspace of a running cluster from a backup. It holds two batches in memory.</summary>
+internal sealed class LiveRestore
+{
+    private static readonly TimeSpan AttemptTime = TimeSpan.FromSeconds(15); // A member gives a proposal 7 s.
+    private static readonly TimeSpan CancelTime = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan PlacementTime = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
+
+    private readonly ulong _id = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8)) | 1;
+    private readonly RpcClient _client;
+    private readonly RestorePlan _plan;
+    private readonly RestoreTarget _target;
+    private readonly TimeSpan _timeout;
+    private readonly Action<RestoreProgress>? _report;
+    private readonly CancellationToken _stop;
+    private RestoreProgress _progress;
+    private bool _hasReachedCluster;
+
+    private LiveRestore(
+        RpcClient client, RestorePlan plan, RestoreTarget target, TimeSpan timeout, Action<RestoreProgress>? report,
+        CancellationToken stop)
+    {
+        (_client, _plan, _target, _timeout, _report, _stop) = (client, plan, target, timeout, report, stop);
+        _progress = new(Shard: 0, Math.Max(1, plan.Groups.Length), Records: 0, Bytes: 0, IsFinishing: false);
+    }
+
+    private long Revision => _plan.Revision + Math.Min(_target.BumpRevision, long.MaxValue - _plan.Revision);
+
+    /// <summary>Throws what <see cref="RunAsync"/> would throw at its start, and changes nothing.</summary>
+    public static async Task CheckAsync(
+        RpcClient client, RestorePlan plan, RestoreTarget target, TimeSpan timeout, CancellationToken stop)
+    {
+        var restore = new LiveRestore(client, plan, target, timeout, report: null, stop);
+        try
+        {
+            await restore.BeginAsync(checkOnly: true);
+        }
+        catch (RpcFailure e)
+        {
+            throw restore.Explain(e, "Nothing was changed.");
+        }
+    }
+
+    /// <summary>Restores a keyspace. After a failure it tries to remove what it has written.</summary>
+    /// <param name="client">A client of the default keyspace, with the rights of its root user.</param>
+    /// <param name="plan">The source.</param>
+    /// <param name="target">The keyspace.</param>
+    /// <param name="timeout">How long one step may take, with all its attempts.</param>
+    /// <param name="progress">Called after each step, on any thread.</param>
+    /// <param name="stop">Cancels the restore.</param>
+    /// <exception cref="CliException">The cluster has refused, or cannot be reached.</exception>
+    /// <exception cref="CorruptFileException">The source is damaged.</exception>
+    public static async Task<RestoreResult> RunAsync(
+        RpcClient client, RestorePlan plan, RestoreTarget target, TimeSpan timeout, Action<RestoreProgress>? progress,
+        CancellationToken stop)
+    {
+        await CheckAsync(client, plan, target, timeout, stop);
+        var restore = new LiveRestore(client, plan, target, timeout, progress, stop) { _hasReachedCluster = true };
+        try
+        {
+            return await restore.RestoreAsync();
+        }
+        catch (RpcFailure e)
+        {
+            throw restore.Explain(e, await restore.CancelAsync()
+                ? "The restore was canceled, and nothing of it is left."
+                : "'quorate keyspace list' shows what is left. If the keyspace is marked as restoring, repeat this "
+                    + $"command, or cancel the restore with 'quorate keyspace delete {target.Name} --yes'.");
+        }
+        catch
+        {
+            await restore.CancelAsync();
+            throw;
+        }
+    }
+
+    private async Task<RestoreResult> RestoreAsync()
+    {
+        RestoreResponse begun = await BeginAsync(checkOnly: false);
+
+        // The shards of a sharded keyspace begin on all members. Members that do not keep one should not get its data.
+        for (long since = Stopwatch.GetTimestamp();
+            begun.SurplusReplicas > 0 && Stopwatch.GetElapsedTime(since) < PlacementTime;)
+        {
+            await Task.Delay(Pause, _stop);
+            RestoreResponse again = await BeginAsync(checkOnly: false);
+            if (again.SurplusReplicas < begun.SurplusReplicas) { since = Stopwatch.GetTimestamp(); }
+            begun = again;
+        }
+
+        // Sources are read synchronously, so the reader waits for the cluster on a thread of its own.
+        await Task.Factory.StartNew(
+            () => Fill(begun.BatchBytes), _stop, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        var finish = new RestoreFinishRequest { Name = _target.Name, Id = _id, Changes = _target.Changes };
+        return new(_progress.Records, Revision, (await CallAsync(Rpcs.RestoreFinish, finish)).KeptUsers);
+    }
+
+    private Task<RestoreResponse> BeginAsync(bool checkOnly) => CallAsync(
+        Rpcs.RestoreBegin,
+        new RestoreBeginRequest
+        {
+            Name = _target.Name,
+            Id = _id,
+            Kind = _plan.Kind.Name,
+            QuotaBytes = _target.QuotaBytes,
+            Copies = _target.Replicas,
+            LastSlots = { _plan.Groups.Select(static shard => shard.Group.Slots.Last) },
+            Source = _target.Source,
+            CheckOnly = checkOnly,
+        });
+
+    private void Fill(int batchBytes)
+    {
+        if (_plan.Groups.IsEmpty)
+        {
+            var point = new RestorePoint(Revision, _target.MarkCompacted ? Revision : _plan.Compacted, _plan.Clock);
+            FillShard(batchBytes, point, import => _plan.Fill(import, _stop.ThrowIfCancellationRequested));
+            return;
+        }
+
+        using DumpFile source = _plan.OpenGroups();
+        do
+        {
+            DumpHeader header = source.Dump.Header;
+            FillShard(
+                batchBytes, new(header.Revision, header.Compacted, header.Clock),
+                import => import.AddDump(source.Dump, withState: true, _stop.ThrowIfCancellationRequested));
+        }
+        while (source.Dump.NextGroup());
+    }
+
+    // The next batch is read while the cluster writes the last one, and is sent only once that is acknowledged.
+    private void FillShard(int batchBytes, RestorePoint point, Action<KeyspaceImport> read)
+    {
+        (int shard, long before) = (_progress.Shard, _progress.Records);
+        _progress = _progress with { Shard = shard + 1, IsFinishing = false };
+        Task sending = Task.CompletedTask;
+        KeyspaceImport? import = null;
+        var batches = new RecordBatches(_plan.Kind.Dumps, batchBytes, Send);
+        import = _plan.Kind.Dumps.Import(batches, _plan.Revision);
+        read(import);
+        var seal = new RestoreSealRequest
+        {
+            Name = _target.Name,
+            Id = _id,
+            Shard = shard,
+            Batches = batches.End(),
+            Revision = point.Revision,
+            Compacted = point.Compacted,
+            Clock = point.Clock,
+        };
+        sending.GetAwaiter().GetResult();
+        _progress = _progress with { IsFinishing = true };
+        do
+        {
+            _report?.Invoke(_progress);
+        }
+        while (CallAsync(Rpcs.RestoreSeal, seal).GetAwaiter().GetResult().More);
+
+        void Send(ulong number, ByteString records, bool isPartial)
+        {
+            sending.GetAwaiter().GetResult();
+            _report?.Invoke(_progress);
+            sending = CallAsync(Rpcs.RestoreWrite, new RestoreWriteRequest
+            {
+                Name = _target.Name,
+                Id = _id,
+                Shard = shard,
+                Number = number,
+                Records = records,
+                Partial = isPartial,
+            });
+            long bytes = _progress.Bytes + records.Length;
+            _progress = _progress with { Records = before + import!.Versions, Bytes = bytes };
+        }
+    }
+
+    // The client's own retries end when it reaches no endpoint. A restore that has begun outlasts a restart.
+    private async Task<RestoreResponse> CallAsync<TRequest>(Rpc<TRequest, RestoreResponse> rpc, TRequest request)
+        where TRequest : IMessage<TRequest>
+    {
+        for (long start = Stopwatch.GetTimestamp(); ; await Task.Delay(Pause, _stop))
+        {
+            try
+            {
+                return await _client.CallAsync(rpc, request, _timeout, AttemptTime, _stop);
+            }
+            catch (RpcFailure e) when (_stop.IsCancellationRequested)
+            {
+                throw new OperationCanceledException(e.Message, e, _stop);
+            }
+            catch (RpcFailure e) when (MayPass(e) && Stopwatch.GetElapsedTime(start) < _timeout)
+            {
+                // Try again.
+            }
+        }
+    }
+
+    private bool MayPass(RpcFailure failure) => failure.Kind is FailureKind.NotNow or FailureKind.Unknown
+        || (failure.Kind == FailureKind.NotSent && _hasReachedCluster);
+
+    // Returns true if the cluster has confirmed it.
+    private async Task<bool> CancelAsync()
+    {
+        try
+        {
+            var request = new RestoreCancelRequest { Name = _target.Name, Id = _id };
+            await _client.CallAsync(Rpcs.RestoreCancel, request, CancelTime, CancellationToken.None);
+            return true;
+        }
+        catch (RpcFailure)
+        {
+            return false;
+        }
+    }
+
+    private Exception Explain(RpcFailure failure, string outcome)
+    {
+        if (_stop.IsCancellationRequested) { return new OperationCanceledException(failure.Message, failure, _stop); }
+        string reason = failure.Status == StatusCode.Unimplemented
+            ? "this member cannot restore into a running cluster; upgrade all members first"
+            : failure.Message;
+        return new CliException(
+            CommandLine.CodeOf(failure, isWrite: _hasReachedCluster),
+            $"Keyspace {_target.Name} could not be restored: {reason}. {outcome}",
+            failure);
+    }
+}

@@ -1,0 +1,63 @@
+using Google.Protobuf;
+using Quorate.Core;
+using Quorate.StateMachines;
+
+namespace Quorate.Backup;
+
+/// <summary>
+/// A store that an import can only write to, and that cuts the records into batches of bounded size. A record that is
+/// larger than a batch goes in pieces.
+/// </summary>
+/// <param name="content">Says which records the cluster derives by itself.</param>
+/// <param name="maxBytes">The size of a batch.</param>
+/// <param name="send">Takes the number of a batch, its bytes, and whether the next batch continues its record.</param>
+internal sealed class RecordBatches(DumpContent content, int maxBytes, Action<ulong, ByteString, bool> send)
+    : IStoreWriter
+{
+    private const int LengthBytes = 10; // Of a key and a value together, at most.
+
+    private readonly ByteWriter _batch = new();
+    private ulong _count;
+
+    /// <summary>Sends the last batch, which may be empty, and returns the number of batches.</summary>
+    public ulong End()
+    {
+        Send();
+        return _count;
+    }
+
+    public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    {
+        if (content.IsDerived(key)) { return; }
+        if (_batch.Length > 0 && _batch.Length + LengthBytes + key.Length + value.Length > maxBytes) { Send(); }
+        _batch.Bytes(key);
+        _batch.Bytes(value);
+        if (_batch.Length >= maxBytes) { Send(); }
+    }
+
+    public void Delete(ReadOnlySpan<byte> key) => throw OnlyPuts();
+
+    public void DeleteRange(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) => throw OnlyPuts();
+
+    public bool TryGet(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value) => throw OnlyPuts();
+
+    public bool TryGetFirst(
+        ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from, out ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value) =>
+        throw OnlyPuts();
+
+    public ICursor OpenCursor(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) => throw OnlyPuts();
+
+    private static InvariantException OnlyPuts() => new("an import only puts records before it is finished");
+
+    private void Send()
+    {
+        ReadOnlySpan<byte> rest = _batch.Written;
+        for (; rest.Length > maxBytes; rest = rest[maxBytes..])
+        {
+            send(_count++, ByteString.CopyFrom(rest[..maxBytes]), true);
+        }
+
+        send(_count++, ByteString.CopyFrom(rest), false);
+        _batch.Clear(2 * maxBytes);
+    }
+}
