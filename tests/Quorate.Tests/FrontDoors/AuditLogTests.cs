@@ -128,10 +128,11 @@ public sealed class AuditLogTests
             "AuthStatus", "Check", "Defragment", "Downgrade", "Hash", "List", "MemberList", "RoleGet", "RoleList",
             "Show", "Status", "UserGet", "UserList", "Watch",
         ];
+        string[] partsOfRestore = ["Seal", "Write"]; // Its beginning and its end are audited.
         string[] paths = [.. Requests().Select(static rpc => rpc.Path)];
         Assert.Empty(AuditedRpcs.Events.Keys.Except(paths));
         Assert.Equal(
-            onlyRead,
+            onlyRead.Concat(partsOfRestore).Order(StringComparer.Ordinal),
             paths.Where(static path => !EtcdRpcs.IsAboutKeys(path)).Except(AuditedRpcs.Events.Keys)
                 .Select(static path => path[(path.LastIndexOf('/') + 1)..]).Distinct().Order(StringComparer.Ordinal));
         string page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "operations", "audit.md"));

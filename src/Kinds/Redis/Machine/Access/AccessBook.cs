@@ -52,7 +52,8 @@ internal static class AccessBook
     /// <summary>True for the row of the default user, if it has the rules of a new keyspace.</summary>
     public static bool IsOpenDefault(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) =>
         row.SequenceEqual(Row(AccessUser.Default))
-        && Read(AccessUser.Default, value, StateHead.New(secret: 0)).Rules == AccessUser.Open.Rules;
+        && Read(AccessUser.Default, value, StateHead.New(secret: 0), hasAllChannels: false).Rules
+            == AccessUser.Open.Rules;
 
     /// <summary>Reads a user to be changed, or makes a new one.</summary>
     public static AccessUser FindToChange(Dataset data, string name)
