@@ -35,7 +35,7 @@ internal static class KeyspaceGrantCommand
             (output, parsed, response) =>
             {
                 output.WriteLine($"Role {parsed.GetValue(role)} updated");
-                LockCommand.WriteAdvice(output, response);
+                ClusterLockCommand.WriteAdvice(output, response);
             });
     }
 
