@@ -41,7 +41,12 @@ public partial class EtcdRpcTableTests
     {
         string[] parts = path.Split('/');
         FileDescriptor[] files =
-            [RpcReflection.Descriptor, LockReflection.Descriptor, ElectionReflection.Descriptor, KeyspaceReflection.Descriptor, PlacementReflection.Descriptor, AccessReflection.Descriptor, ScheduleReflection.Descriptor, HealthReflection.Descriptor];
+        [
+            RpcReflection.Descriptor, LockReflection.Descriptor, ElectionReflection.Descriptor,
+            KeyspaceReflection.Descriptor, PlacementReflection.Descriptor, AccessReflection.Descriptor,
+            ScheduleReflection.Descriptor, RecoveryReflection.Descriptor, RestoreReflection.Descriptor,
+            ExposureReflection.Descriptor, HealthReflection.Descriptor,
+        ];
         MethodDescriptor? method = files.SelectMany(static file => file.Services)
             .SingleOrDefault(service => service.FullName == parts[1])?.FindMethodByName(parts[2]);
         Assert.True(method is not null, path);

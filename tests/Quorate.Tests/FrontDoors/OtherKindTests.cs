@@ -26,7 +26,11 @@ public class OtherKindTests
         var service = new EtcdService(new EtcdServiceOptions { Kinds = TestKinds.Doors, Node = new FakeNode(TinyMachine.Kind), Shard = FakeNode.Shard, Members = _ => null }, static (_, _) => { });
         string[] served = [.. EtcdRpcs.All.Select(static rpc => rpc.Path).Concat(EtcdRpcs.Streams.Select(static rpc => rpc.Path)).Where(path => service.ObjectionTo(path) is null)];
         Assert.Equal(
-            ["Access", "Auth", "BackupSchedule", "Cluster", "Exposure", "Health", "Keyspaces", "Maintenance", "Placements"], served.Select(static path => path.Split('/')[1].Split('.')[^1]).Distinct().Order(StringComparer.Ordinal));
+            [
+                "Access", "Auth", "BackupSchedule", "Cluster", "Exposure", "Health", "Keyspaces", "Maintenance",
+                "Placements", "Recovery", "Restores",
+            ],
+            served.Select(static path => path.Split('/')[1].Split('.')[^1]).Distinct().Order(StringComparer.Ordinal));
         Assert.DoesNotContain("/etcdserverpb.Maintenance/HashKV", served);
         Assert.Equal(7, served.Count(static path => path.Contains("Maintenance", StringComparison.Ordinal)));
     }
