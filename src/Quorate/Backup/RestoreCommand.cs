@@ -1,168 +1,231 @@
-using System.Collections.Immutable;
 using System.CommandLine;
 using Quorate.Cli;
-using Quorate.Settings;
+using Quorate.Client.Calls;
+using Quorate.Keyspaces;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Backup;
 
-/// <summary><c>quorate restore</c>: the data directory of one member of a new cluster, from snapshots (etcd's too) and directories of backups.</summary>
-internal static class RestoreCommand
+/// <summary><c>quorate restore</c>, into a running cluster or into the data directory of a new member.</summary>
+internal sealed class RestoreCommand
 {
-    private static readonly SettingKey[] Keys =
-    [
-        SettingKeys.Name, SettingKeys.DataDir, SettingKeys.InitialCluster, SettingKeys.InitialClusterToken, SettingKeys.AdvertisePeerUrls,
-    ];
-
-    /// <summary>Creates the verb.</summary>
-    public static Command Create(Catalog catalog)
+    private readonly Argument<string?> _source = new("source")
     {
-        var source = new Argument<string?>("source")
-        {
-            Description = "The source of the default keyspace: a Quorate or etcd snapshot, or a directory written by "
-                + "'quorate backup'.",
-            Arity = ArgumentArity.ZeroOrOne,
-        };
-        var others = new Option<string[]>("--keyspace-from")
-        {
-            Description = "Restore another keyspace, of any protocol, under this name. Repeat the flag for each "
-                + "keyspace, and give the same ones for every member.",
-            HelpName = "name=source",
-        };
-        var asDefault = new Option<bool>("--as-default")
-        {
-            Description = "Restore into the default keyspace although the source was taken from another keyspace.",
-        };
-        var revision = new Option<long>("--revision")
-        {
-            Description = "Restore the state at this revision. Default: the latest.",
-            HelpName = "revision",
-        };
-        var skipHash = new Option<bool>("--skip-hash-check")
-        {
-            Description = "Accept a snapshot without a valid SHA-256, such as a database file copied from a disk.",
-        };
-        var bump = new Option<long>("--bump-revision")
-        {
-            Description = "Raise the revision by this amount, so that clients never see a revision twice. Requires "
-                + "--mark-compacted.",
-            HelpName = "revisions",
-        };
-        var mark = new Option<bool>("--mark-compacted")
-        {
-            Description = "Mark the history as compacted, so that earlier watches have to start over.",
-        };
+        Description = "A place with cluster backups, a directory with the backups of one keyspace, a Quorate or etcd "
+            + "snapshot, or the data directory of a stopped member.",
+        Arity = ArgumentArity.ZeroOrOne,
+    };
+
+    private readonly Option<string?> _id = ChosenBackup.IdOption("the newest");
+    private readonly Option<long> _revision = new("--revision")
+    {
+        Description = "Restore the state at this revision. Default: the latest.",
+        HelpName = "revision",
+    };
+
+    private readonly Option<bool> _skipHash = new("--skip-hash-check")
+    {
+        Description = "Accept a snapshot without a valid SHA-256, such as a database file copied from a disk.",
+    };
+
+    private readonly Option<long> _bump = new("--bump-revision")
+    {
+        Description = "Raise the revision by this amount, so that clients never see a revision twice. Requires "
+            + "--mark-compacted.",
+        HelpName = "revisions",
+    };
+
+    private readonly Option<bool> _mark = new("--mark-compacted")
+    {
+        Description = "Mark the history as compacted, so that earlier watches have to start over.",
+    };
+
+    private readonly Option<string?> _keyspace = new("--keyspace")
+    {
+        Description = "Restore only this keyspace of the source. Default: all keyspaces.",
+        HelpName = "name",
+    };
+
+    private readonly Option<string?> _as = new("--as")
+    {
+        Description = "Give the restored keyspace this name. Default: the name that it has in the source.",
+        HelpName = "name",
+    };
+
+    private readonly Option<string> _replicas = new("--replicas")
+    {
+        Description = "Replication factor of the restored keyspaces: 1, 3, 5, 7 or all. Default: as in the source.",
+        HelpName = "number",
+    };
+
+    private readonly EndpointsOption _endpoints = Common.ClusterEndpoints();
+    private readonly PlaceOptions _places = new();
+    private readonly OfflineRestore _offline = new();
+    private readonly Catalog _catalog;
+
+    private RestoreCommand(Catalog catalog) => _catalog = catalog;
+
+    private Option[] OnlineOptions => [_keyspace, _as, _replicas];
+
+    /// <summary>Creates the command.</summary>
+    public static Command Create(Catalog catalog) => new RestoreCommand(catalog).Build();
+
+    private static Option? FirstGiven(ParseResult parsed, IEnumerable<Option> options) =>
+        options.FirstOrDefault(option => parsed.GetResult(option) is { Implicit: false });
+
+    private Verb Build()
+    {
         var verb = new Verb(
             "restore",
-            "Restore a snapshot or backup into the data directory of a member of a new cluster. Run it for each member "
-            + "with the same source and the same --initial-cluster, then start the members. Exit code 12 if the source "
-            + "is damaged; nothing is restored in that case.",
+            "Restore a cluster or one keyspace from a backup. With --endpoints or --keyspace, the command restores "
+            + "into a running cluster. It never overwrites data, and you can repeat it after an interruption. "
+            + "Otherwise it creates the data directory of a member of a new cluster: run it for each member with the "
+            + "same source and --initial-cluster. Exit code 3 if the target has data, 12 if the source is damaged; "
+            + "nothing is restored in these cases.",
+            "quorate restore ./backups --endpoints http://127.0.0.1:2379",
+            "quorate restore ./backups --keyspace team-a --as team-a-restored",
             "quorate restore backup.db --data-dir ./restored",
-            "quorate restore ./backups --revision 1000 --name a --initial-cluster a=http://127.0.0.1:2380,b=http://127.0.0.1:22380 "
-            + "--initial-advertise-peer-urls http://127.0.0.1:2380 --data-dir ./a",
+            "quorate restore ./backups --revision 1000 --name a --initial-cluster "
+            + "a=http://127.0.0.1:2380,b=http://127.0.0.1:22380 --initial-advertise-peer-urls http://127.0.0.1:2380 "
+            + "--data-dir ./a",
             "quorate restore ./backups --keyspace-from team-a=./team-a --data-dir ./restored")
         {
-            source, others, asDefault, revision, skipHash, bump, mark,
+            _source, _id, _revision, _skipHash, _bump, _mark,
         };
-        var flags = new List<(SettingKey Key, Option<string?> Option)>();
-        foreach (SettingKey key in Keys)
-        {
-            var option = new Option<string?>("--" + key.Flag) { Description = key.Help, HelpName = key.Value };
-            flags.Add((key, option));
-            verb.Add(option);
-        }
-
-        verb.SetAction(parsed =>
-        {
-            var problems = new List<string>();
-            RawSetting[] given =
-            [
-                .. flags.Where(flag => parsed.GetResult(flag.Option) is { Implicit: false })
-                    .Select(flag => new RawSetting(flag.Key, parsed.GetValue(flag.Option) ?? "", "--" + flag.Key.Flag)),
-            ];
-            ServerSettings settings = SettingsBuilder.Build(SettingsDefaults.Start, problems, given);
-            long skipped = parsed.GetValue(bump);
-            if (skipped < 0) { problems.Add($"--bump-revision is {skipped}; it must be at least 0."); }
-            if (skipped > 0 != parsed.GetValue(mark)) { problems.Add("--mark-compacted required if --bump-revision"); }
-            ImmutableArray<(string Name, string Source)> named = Named(parsed.GetValue(others) ?? [], problems);
-            if (parsed.GetValue(source) is null && named.IsEmpty)
-            {
-                problems.Add("nothing to restore; give a source or --keyspace-from NAME=SOURCE.");
-            }
-
-            if (parsed.GetValue(source) is null && (parsed.GetValue(revision) != 0 || parsed.GetValue(asDefault)))
-            {
-                problems.Add(
-                    "--revision and --as-default apply only to the source of the default keyspace, and none was "
-                    + "given.");
-            }
-
-            if (problems.Count > 0) { throw new CliException(ExitCode.Usage, string.Join(Environment.NewLine, problems)); }
-
-            bool skips = parsed.GetValue(skipHash);
-            RestorePlan main = parsed.GetValue(source) is { } path
-                ? RestorePlan.Of(path, KeyspaceRules.DefaultName, parsed.GetValue(revision), skips, catalog)
-                : new EmptyRestorePlan();
-            if (main.Kind != Catalog.KeyValue)
-            {
-                throw new CliException(
-                    ExitCode.Precondition,
-                    $"{parsed.GetValue(source)} has a {main.Kind.Name} keyspace, but default is an etcd keyspace; give "
-                    + $"--keyspace-from NAME={parsed.GetValue(source)}.");
-            }
-
-            if (main.Newest is { Keyspace: not KeyspaceRules.DefaultName } other && !parsed.GetValue(asDefault))
-            {
-                throw new CliException(
-                    ExitCode.Precondition,
-                    $"{parsed.GetValue(source)} holds {BackupOrigin.Describe(other)}, not default. "
-                    + $"Nothing was restored. Give --keyspace-from {other.Keyspace ?? "NAME"}="
-                    + $"{parsed.GetValue(source)}, or add --as-default.");
-            }
-
-            ImmutableArray<(string Name, RestorePlan Plan)> keyspaces =
-                [.. named.Select(one => (one.Name, RestorePlan.Of(one.Source, one.Name, revision: 0, skips, catalog)))];
-            RestorePlan[] plans = [main, .. keyspaces.Select(static one => one.Plan)];
-            if (settings.WrittenAs.ContainsKey(SettingKeys.InitialClusterToken.Flag)
-                && plans.Any(plan => plan.Continued == settings.Cluster.Value))
-            {
-                throw new CliException(
-                    ExitCode.Usage,
-                    "The new cluster would have the same ID as the one that was backed up "
-                    + $"({settings.Cluster.Value:x16}), so its backups would be mistaken for a continuation of the old "
-                    + "history. Give a different --initial-cluster-token.");
-            }
-
-            new RestoreRun(settings, catalog, skipped, parsed.GetValue(mark)).Make(main, keyspaces, parsed.InvocationConfiguration.Output);
-            foreach ((string name, RestorePlan plan) in keyspaces.Prepend((KeyspaceRules.DefaultName, main)))
-            {
-                if (plan.Newest is not { } from || (from.Keyspace == name && !plan.IsOneOfSeveral)) { continue; }
-                parsed.InvocationConfiguration.Output.WriteLine(
-                    $"Note: keyspace {name} now holds the data of {BackupOrigin.Describe(from)}."
-                    + (plan.IsOneOfSeveral ? " Its directory also has backups of other keyspaces or clusters." : ""));
-            }
-
-            if (main.Advice is { } advice) { parsed.InvocationConfiguration.Error.WriteLine(advice); }
-            return (int)ExitCode.Ok;
-        });
+        foreach (Option option in _places.Options) { verb.Add(option); }
+        verb.AddGroup("Options for a running cluster", OnlineOptions);
+        verb.AddGroup("Options for a data directory", _offline.Options);
+        verb.Add(_endpoints);
+        verb.SetAction((parsed, _) => Interruptible.RunAsync(stop => RunAsync(parsed, stop)));
         return verb;
     }
 
-    // In order of name, so that each has the same shard on all members.
-    private static ImmutableArray<(string Name, string Source)> Named(string[] texts, List<string> problems)
+    private async Task<ExitCode> RunAsync(ParseResult parsed, CancellationToken stop)
     {
-        var named = new SortedDictionary<string, string>(StringComparer.Ordinal);
-        foreach (string text in texts)
+        Option? online = FirstGiven(parsed, [_endpoints, .. OnlineOptions, .. _endpoints.Companions]);
+        List<string> problems = [.. Problems(parsed, online)];
+        var request = new RestoreRequest(
+            parsed.GetValue(_source), parsed.GetValue(_revision), parsed.GetValue(_skipHash), parsed.GetValue(_bump));
+        OfflineRestore.Target? target = online is null ? _offline.Read(parsed, request, problems) : null;
+        if (problems.Count > 0) { throw new CliException(ExitCode.Usage, string.Join(Environment.NewLine, problems)); }
+
+        TextWriter error = parsed.InvocationConfiguration.Error;
+        using var progress = new ProgressLine(error);
+        bool isMember = request.Source is not null && StoppedMemberSource.IsDataDirectory(request.Source);
+        if (isMember) { target?.DemandUsable(); }
+        DirectoryInfo? export = isMember ? Directory.CreateTempSubdirectory("quorate-restore-") : null;
+        try
         {
-            int end = text.IndexOf('=', StringComparison.Ordinal);
-            if (end < 0 || end == text.Length - 1 || !KeyspaceRules.IsName(text.AsSpan(0, end)) || text[..end] == KeyspaceRules.DefaultName)
-            {
-                problems.Add($"--keyspace-from is '{text}'; it must be NAME=SOURCE, with the name of a keyspace other than default.");
-            }
-            else if (!named.TryAdd(text[..end], text[(end + 1)..])) { problems.Add($"--keyspace-from names {text[..end]} twice."); }
+            using ChosenBackup? backup =
+                export is not null ? await ExportAsync(request.Source!, export.FullName, progress, stop)
+                : request.Source is null ? null
+                : await ChosenBackup.OpenAsync(parsed, _places, request.Source, parsed.GetValue(_id), stop);
+            progress.Clear();
+            if (backup is not null) { ClusterBackupListing.PrintNotes(backup.Manifest, error); }
+            if (target is null) { await RestoreOnlineAsync(parsed, request, backup, progress, stop); }
+            else { _offline.Run(parsed, request, target, backup, _catalog, progress, stop); }
+            return ExitCode.Ok;
+        }
+        finally
+        {
+            export?.Delete(recursive: true);
+        }
+    }
+
+    private IEnumerable<string> Problems(ParseResult parsed, Option? online)
+    {
+        long bump = parsed.GetValue(_bump);
+        if (bump < 0) { yield return $"--bump-revision is {bump}; it must be at least 0."; }
+        if (bump > 0 != parsed.GetValue(_mark)) { yield return "--mark-compacted required if --bump-revision"; }
+        if (online is null) { yield break; }
+        if (parsed.GetValue(_source) is null) { yield return "Nothing to restore. Give the backup as an argument."; }
+        if (FirstGiven(parsed, _offline.Options) is { } offline)
+        {
+            yield return $"{Common.TypedName(parsed, online)} restores into a running cluster, and {offline.Name} into "
+                + "a data directory. Give only one of them.";
         }
 
-        return [.. named.Select(static one => (one.Key, one.Value))];
+        foreach (Option<string?> option in new[] { _keyspace, _as })
+        {
+            if (parsed.GetValue(option) is not { } name || KeyspaceRules.IsName(name)) { continue; }
+            yield return $"{option.Name} is '{name}'; a keyspace name has 1 to {KeyspaceRules.MaxNameLength} "
+                + "characters (a-z, 0-9, '.', '-' and '_') and starts with a letter or digit.";
+        }
+    }
+
+    private async Task<ChosenBackup> ExportAsync(
+        string directory, string place, ProgressLine progress, CancellationToken stop)
+    {
+        var store = new DirectoryBackupStore(place);
+        return new(store, await StoppedMemberSource.ExportAsync(directory, store, _catalog, progress, stop));
+    }
+
+    private async Task RestoreOnlineAsync(
+        ParseResult parsed, RestoreRequest request, ChosenBackup? backup, ProgressLine progress, CancellationToken stop)
+    {
+        (string? keyspace, string? name) = (parsed.GetValue(_keyspace), parsed.GetValue(_as));
+        InvocationConfiguration console = parsed.InvocationConfiguration;
+        using RpcClient client = Common.Client(parsed, _endpoints);
+        var restore = new OnlineRestore(client, console.Output, console.Error, progress)
+        {
+            Replicas = parsed.GetValue(_replicas) is null ? null : KeyspaceCommand.CopiesOf(parsed, _replicas),
+            BumpRevision = request.BumpRevision,
+        };
+        RestorePlan plan;
+        if (backup is null) { (plan, keyspace) = PlanOfOne(request, keyspace, name, progress); }
+        else if (keyspace is not null)
+        {
+            console.Output.WriteLine($"Using backup {backup.Manifest.Id}.");
+            plan = backup.Plan(backup.Find(keyspace), request.Revision, _catalog, progress, stop);
+        }
+        else if (name is null && request.Revision == 0)
+        {
+            await restore.ClusterAsync(backup, _catalog, stop);
+            return;
+        }
+        else
+        {
+            throw new CliException(
+                ExitCode.Usage, "--as and --revision apply to one keyspace of a cluster backup. Add --keyspace NAME.");
+        }
+
+        name ??= keyspace;
+        if (plan.Changes && name != keyspace)
+        {
+            // Other users may have the right to read the topic of the new name.
+            progress.Clear();
+            console.Error.WriteLine($"Note: Keyspace {keyspace} had a change topic. Keyspace {name} gets none.");
+            plan = plan with { Changes = false };
+        }
+
+        await restore.KeyspaceAsync(plan, name, showsRecords: backup is null, stop);
+    }
+
+    // Plans the restore of a source that holds one keyspace, and returns that keyspace's name.
+    private (RestorePlan Plan, string Keyspace) PlanOfOne(
+        RestoreRequest request, string? keyspace, string? name, ProgressLine progress)
+    {
+        progress.Show($"Verifying {request.Source}");
+        RestorePlan plan = RestorePlan.Of(
+            request.Source!, keyspace ?? KeyspaceRules.DefaultName, request.Revision, request.SkipHash, _catalog);
+        string? recorded = plan.Newest is { } dump ? dump.Keyspace : keyspace ?? KeyspaceRules.DefaultName;
+        if (keyspace is not null && recorded is not null && recorded != keyspace)
+        {
+            throw new CliException(
+                ExitCode.Precondition,
+                $"{request.Source} holds {BackupOrigin.Describe(plan.Newest!)}, not {keyspace}. Nothing was restored. "
+                + $"To rename it, give --keyspace {recorded} --as {name ?? keyspace}.");
+        }
+
+        return (plan, keyspace ?? recorded ?? name ?? throw new CliException(
+            ExitCode.Usage, $"{request.Source} does not record the name of its keyspace. Give it with --keyspace."));
     }
 }
+
+/// <summary>What both forms of <c>quorate restore</c> take from the command line.</summary>
+/// <param name="Source">The argument; null if none was given.</param>
+/// <param name="Revision">The revision to restore; 0 for the latest.</param>
+/// <param name="SkipHash">True if a snapshot may lack a valid SHA-256.</param>
+/// <param name="BumpRevision">The revisions to skip. If it is above 0, the history is marked as compacted.</param>
+internal sealed record RestoreRequest(string? Source, long Revision, bool SkipHash, long BumpRevision);

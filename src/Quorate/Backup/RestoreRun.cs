@@ -15,23 +15,28 @@ namespace Quorate.Backup;
 /// <summary>Makes the data directory of one member of a new cluster.</summary>
 /// <param name="settings">Who the member is, and where its directory.</param>
 /// <param name="catalog">The kinds of keyspace.</param>
-/// <param name="skipped">Revisions to skip.</param>
-/// <param name="givesUpHistory">Whether nothing of before can be read or watched.</param>
-internal sealed class RestoreRun(ServerSettings settings, Catalog catalog, long skipped, bool givesUpHistory)
+/// <param name="skipped">Revisions to skip. If it is above 0, the history is marked as compacted.</param>
+/// <param name="stop">Cancels the restore, and leaves a directory on which no server starts.</param>
+internal sealed class RestoreRun(ServerSettings settings, Catalog catalog, long skipped, CancellationToken stop)
 {
-    /// <summary>Makes it, and says what is in it.</summary>
+    /// <summary>Refuses a directory that has content.</summary>
+    /// <exception cref="CliException">It is not empty.</exception>
+    public static void DemandEmpty(string path)
+    {
+        if (File.Exists(path) || (Directory.Exists(path) && Directory.EnumerateFileSystemEntries(path).Any()))
+        {
+            throw new CliException(ExitCode.Precondition, $"data-dir \"{path}\" not empty or could not be read");
+        }
+    }
+
+    /// <summary>Creates the directory, and returns a line about each keyspace.</summary>
     /// <param name="main">Fills the keyspace default.</param>
     /// <param name="others">Fill others, in the same order on all members.</param>
-    /// <param name="output">Gets a line for each.</param>
     /// <exception cref="CliException">The directory is not empty.</exception>
-    public void Make(RestorePlan main, ImmutableArray<(string Name, RestorePlan Plan)> others, TextWriter output)
+    public List<string> Make(RestorePlan main, ImmutableArray<(string Name, RestorePlan Plan)> others)
     {
         string directory = Path.GetFullPath(settings.DataDir);
-        if (File.Exists(directory) || (Directory.Exists(directory) && Directory.EnumerateFileSystemEntries(directory).Any()))
-        {
-            throw new CliException(ExitCode.Precondition, $"data-dir \"{settings.DataDir}\" not empty or could not be read");
-        }
-
+        DemandEmpty(settings.DataDir);
         ClusterId cluster = ClusterOf([main, .. others.Select(static one => one.Plan)]);
         ClusterStart start = ClusterStart.Founding(settings) with { Cluster = cluster };
         NodeConfig config = ServerHost.NodeOptions(
@@ -47,9 +52,20 @@ internal sealed class RestoreRun(ServerSettings settings, Catalog catalog, long 
                 + $"member {settings.Self.Id.Value:x16} of cluster {cluster.Value:x16}.");
         });
         IEnumerable<ShardSeed> seeds = keyspaces.Zip(others).SelectMany(pair => pair.First.IsSpread ? SeedGroups(pair.First, pair.Second.Plan, lines) : [Seed(pair.First, pair.Second.Plan, lines)]);
-        DataDirectorySeed.Create(new RealFileSystem(directory), config, seeds.Prepend(initial), new Prng(BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8))));
-        foreach (string line in lines) { output.WriteLine(line); }
+        var random = new Prng(BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8)));
+        seeds = seeds.Prepend(initial).Select(Stoppable);
+        DataDirectorySeed.Create(new RealFileSystem(directory), config, seeds, random);
+        return lines;
     }
+
+    private ShardSeed Stoppable(ShardSeed seed) => seed with
+    {
+        Fill = (store, pause) => seed.Fill(store, () =>
+        {
+            stop.ThrowIfCancellationRequested();
+            pause();
+        }),
+    };
 
     // With the settings of the source's cluster, the new one would have its id, and their members would mix. All
     // members are restored from the same sources as of the same revisions, so they derive the same id.
@@ -72,7 +88,7 @@ internal sealed class RestoreRun(ServerSettings settings, Catalog catalog, long 
         foreach ((string name, RestorePlan plan) in others)
         {
             ImmutableArray<KeyspaceGroup> groups = [.. plan.Groups.Select((group, i) => new KeyspaceGroup(new(all.Next.Value + (ulong)i), group.Group.Slots))];
-            keyspaces.Add(new Keyspace(name, all.Next, plan.Kind.Id, voters, QuotaBytes: 0) { Groups = groups });
+            keyspaces.Add(new Keyspace(name, all.Next, plan.Kind.Id, voters, plan.QuotaBytes) { Groups = groups });
             all = all.With(keyspaces[^1]);
         }
 
@@ -115,7 +131,7 @@ internal sealed class RestoreRun(ServerSettings settings, Catalog catalog, long 
         plan.Fill(import, pause);
         if (keyspaces.Length > 0) { ((KvImport)import).AddKeyspaces(keyspaces); }
         long current = checked(plan.Revision + skipped);
-        import.Finish(current, givesUpHistory ? current : plan.Compacted, pause);
+        import.Finish(current, skipped > 0 ? current : plan.Compacted, pause);
         return import.Versions;
     }
 }

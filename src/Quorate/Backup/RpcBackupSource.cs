@@ -42,10 +42,17 @@ internal sealed class RpcBackupSource(Uri[] endpoints, Func<string, EndpointAcce
         return new(
             list.Header.ClusterId,
             [
-                .. list.Keyspaces.Select(static one => new KeyspaceSettings(
+                .. list.Keyspaces.Where(static one => !one.Restoring).Select(static one => new KeyspaceSettings(
                     one.Name, one.Kind.Length > 0 ? one.Kind : Catalog.KeyValue.Name, one.Shard, one.Copies,
                     one.QuotaBytes, one.Changes)),
-            ]);
+            ])
+        {
+            Notes =
+            [
+                .. list.Keyspaces.Where(static one => one.Restoring).Select(static one =>
+                    $"Keyspace {one.Name} is not included, because it was being restored."),
+            ],
+        };
     }
 
     /// <inheritdoc/>

@@ -1,0 +1,136 @@
+using System.Globalization;
+using Quorate.Cli;
+using Quorate.Client.Calls;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Kv;
+using Quorate.StateMachines;
+using Quorate.StateMachines.Cluster;
+
+namespace Quorate.Backup;
+
+/// <summary>Restores keyspaces into a running cluster, with their settings.</summary>
+/// <param name="client">The cluster, as its root user.</param>
+/// <param name="output">Gets a line for each keyspace.</param>
+/// <param name="error">Gets notes.</param>
+/// <param name="progress">Shows the current step.</param>
+internal sealed class OnlineRestore(RpcClient client, TextWriter output, TextWriter error, ProgressLine progress)
+{
+    // The time that one step may take.
+    private static readonly TimeSpan StepTime = TimeSpan.FromSeconds(60);
+
+    /// <summary>The replication factor for all keyspaces, in place of their own. Default: null.</summary>
+    public int? Replicas { get; init; }
+
+    /// <summary>The revisions that etcd keyspaces skip. Their history is compacted if it is above 0.</summary>
+    public long BumpRevision { get; init; }
+
+    /// <summary>Restores every keyspace of a backup that an earlier run has not restored from it.</summary>
+    public async Task ClusterAsync(ChosenBackup backup, Catalog catalog, CancellationToken stop)
+    {
+        Dictionary<string, KeyspaceInfo> present = await ListAsync(stop);
+
+        // The users of default replace those of the running cluster, after which this command may lack a login.
+        KeyspaceBackup[] keyspaces =
+            [.. backup.Manifest.Keyspaces.OrderBy(static one => one.Settings.Name == KeyspaceRules.DefaultName)];
+        Dictionary<string, (RestorePlan Plan, RestoreTarget Target)> pending = [];
+
+        // A cluster that is in use most likely refuses default, so that keyspace is checked first.
+        foreach (KeyspaceBackup keyspace in Enumerable.Reverse(keyspaces))
+        {
+            (string name, ulong identity) = (keyspace.Settings.Name, backup.IdentityOf(keyspace));
+            if (present.GetValueOrDefault(name) is { Restoring: false } there && there.RestoredFrom == identity)
+            {
+                continue;
+            }
+
+            RestorePlan plan = backup.Plan(keyspace, revision: 0, catalog, progress, stop);
+            pending[name] = (plan, TargetOf(name, plan) with { Source = identity });
+            await LiveRestore.CheckAsync(client, plan, pending[name].Target, StepTime, stop);
+        }
+
+        foreach (string name in keyspaces.Select(static one => one.Settings.Name))
+        {
+            if (pending.TryGetValue(name, out (RestorePlan Plan, RestoreTarget Target) step))
+            {
+                await FillAsync(step.Plan, step.Target, showsRecords: false, stop);
+            }
+            else { Say(output, $"Keyspace {name} was already restored from this backup, and is left as it is."); }
+        }
+
+        Say(output, $"Restored backup {backup.Manifest.Id}: {ClusterBackupListing.Summary(backup.Manifest)}.");
+    }
+
+    /// <summary>Restores one keyspace.</summary>
+    /// <param name="plan">Its source.</param>
+    /// <param name="name">Its name in the running cluster.</param>
+    /// <param name="showsRecords">False if the plan shows its own progress.</param>
+    /// <param name="stop">Cancels the restore.</param>
+    public async Task KeyspaceAsync(RestorePlan plan, string name, bool showsRecords, CancellationToken stop)
+    {
+        await FillAsync(plan, TargetOf(name, plan), showsRecords, stop);
+        if (plan.Advice is { } advice) { Say(error, advice); }
+    }
+
+    private async Task<Dictionary<string, KeyspaceInfo>> ListAsync(CancellationToken stop)
+    {
+        try
+        {
+            KeyspaceListResponse list =
+                await client.CallAsync(Rpcs.KeyspaceList, new KeyspaceListRequest(), StepTime, stop);
+            return list.Keyspaces.DistinctBy(static one => one.Name).ToDictionary(static one => one.Name);
+        }
+        catch (RpcFailure e) when (RpcBackupSource.IsDenied(e))
+        {
+            throw new CliException(
+                ExitCode.Failed,
+                $"The cluster refused the restore: {e.Message}. Pass its root user as --user. Once a restore has "
+                + "finished, that is the root user of the backup.", e);
+        }
+        catch (RpcFailure e)
+        {
+            throw VerbCalls.Explain(e, isWrite: false);
+        }
+    }
+
+    private RestoreTarget TargetOf(string name, RestorePlan plan) => new(name)
+    {
+        Replicas = Replicas ?? plan.Replicas,
+        QuotaBytes = plan.QuotaBytes,
+        Changes = plan.Changes,
+        BumpRevision = plan.Kind == Catalog.KeyValue ? BumpRevision : 0,
+        MarkCompacted = plan.Kind == Catalog.KeyValue && BumpRevision > 0,
+    };
+
+    private async Task FillAsync(RestorePlan plan, RestoreTarget target, bool showsRecords, CancellationToken stop)
+    {
+        progress.Show($"Restoring {target.Name}");
+        RestoreResult result = await LiveRestore.RunAsync(client, plan, target, StepTime, Report, stop);
+        string replicas = target.Replicas == 0 ? "replicas on all members" : Count(target.Replicas, "replica");
+        Say(
+            output,
+            $"Restored the {plan.Kind.Name} keyspace {target.Name}: {Count(result.Records, "record")}, "
+            + $"{Count(Math.Max(1, plan.Groups.Length), "shard")}, {replicas}.");
+        if (result.KeptUsers)
+        {
+            Say(error, "Note: Authentication was off in the backup, so the cluster keeps its current users.");
+        }
+
+        void Report(RestoreProgress step)
+        {
+            if (step.IsFinishing) { progress.Show($"Finishing {target.Name}"); }
+            else if (showsRecords)
+            {
+                progress.Show($"Restoring {target.Name}: {Count(step.Records, "record")}, {Table.Size(step.Bytes)}");
+            }
+        }
+    }
+
+    private static string Count(long number, string noun) =>
+        string.Create(CultureInfo.InvariantCulture, $"{number} {noun}{(number == 1 ? "" : "s")}");
+
+    private void Say(TextWriter to, string line)
+    {
+        progress.Clear();
+        to.WriteLine(line);
+    }
+}

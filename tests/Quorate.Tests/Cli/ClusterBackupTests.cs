@@ -1,0 +1,224 @@
+using System.Security.Cryptography;
+using Quorate.Backup;
+using Quorate.Cli;
+using Quorate.Core;
+using Quorate.Node.Files;
+using Quorate.Redis.Machine;
+using Quorate.Replication;
+using Quorate.StateMachines;
+using Quorate.StateMachines.KeyValue;
+using Quorate.Storage.Wal;
+using Xunit;
+
+namespace Quorate.Tests.Cli;
+
+/// <summary>Cluster backups and exports, without a running server.</summary>
+public sealed class ClusterBackupTests : IDisposable
+{
+    private static readonly KeyspaceSettings Default = new("default", "etcd", 1, 0, 0, Changes: false);
+    private static readonly KeyspaceSettings Team = new("team", "etcd", 2, 3, 1_000_000, Changes: true);
+    private static readonly KeyspaceSettings Cache = new("cache", "redis", 3, 0, 0, Changes: false);
+
+    private readonly string _path = Directory.CreateTempSubdirectory("quorate-cluster-backup-").FullName;
+
+    private string Place => In("place");
+
+    public void Dispose() => Directory.Delete(_path, recursive: true);
+
+    [Fact]
+    public async Task An_interrupted_dump_is_repeated_and_a_failed_backup_leaves_nothing()
+    {
+        var source = new Source();
+        source.AfterFrame = (keyspace, attempt) =>
+        {
+            if (keyspace == Cache) { source.Keyspaces.Remove(Cache); }
+            if (keyspace != Default && attempt == 0) { throw new BackupInterruptedException("the member is gone"); }
+        };
+        BackupManifest backup = await WriteAsync(source);
+        Assert.Equal([Default, Team], backup.Keyspaces.Select(static keyspace => keyspace.Settings));
+        Assert.Equal(["Keyspace cache was deleted during the backup, and is not included."], backup.Notes);
+        Assert.Equal($"{backup.Id} good\n", await ExpectAsync(ExitCode.Ok, "backup", "verify", Place));
+        Assert.Equal("team", DumpFile.Verify(Path.Combine(Place, backup.Id, "keyspace-team.dump")).Header.Keyspace);
+
+        source.AfterFrame = static (keyspace, _) =>
+        {
+            if (keyspace == Team) { throw new IOException("refused"); }
+        };
+        await Assert.ThrowsAsync<IOException>(() => WriteAsync(source));
+        Assert.Equal([Path.Combine(Place, backup.Id)], Directory.GetFileSystemEntries(Place));
+    }
+
+    [Fact]
+    public async Task Any_damage_is_reported_and_nothing_is_restored()
+    {
+        BackupManifest backup = await WriteAsync(new Source());
+        byte[] manifest = File.ReadAllBytes(Path.Combine(Place, backup.Id, "manifest.json"));
+        Assert.Equal(backup.Keyspaces, BackupManifest.Decode(manifest, "m").Keyspaces.ToArray());
+        for (int i = 0; i < manifest.Length; i++)
+        {
+            Assert.Throws<CorruptFileException>(() => BackupManifest.Decode(Flipped(manifest, i), "m"));
+        }
+
+        KeyspaceBackup outside = backup.Keyspaces[0] with { Settings = Default with { Name = "../other" } };
+        foreach (BackupManifest invalid in new[] { backup with { Format = 2 }, backup with { Keyspaces = [outside] } })
+        {
+            Assert.Throws<CorruptFileException>(() => BackupManifest.Decode(invalid.Encode(), "m"));
+        }
+
+        string file = Path.Combine(Place, backup.Id, "keyspace-team.dump");
+        byte[] good = File.ReadAllBytes(file);
+        byte[] other = File.ReadAllBytes(Path.Combine(Place, backup.Id, "keyspace-default.dump"));
+        byte[]?[] damaged = [Flipped(good, 20), Flipped(good, good.Length - 1), good[..^40], [.. good, 0], other, null];
+        foreach (byte[]? content in damaged)
+        {
+            if (content is null) { File.Delete(file); }
+            else { File.WriteAllBytes(file, content); }
+            Assert.Contains("keyspace-team.dump", await ExpectAsync(ExitCode.Integrity, "backup", "verify", Place));
+            await ExpectAsync(ExitCode.Integrity, "restore", Place, "--data-dir", In("data"));
+            Assert.False(Directory.Exists(In("data")));
+        }
+    }
+
+    [Fact]
+    public async Task A_restore_takes_the_newest_complete_backup_and_never_guesses_the_cluster()
+    {
+        await WriteAsync(new Source { Revision = 5 }, "20260101T000000Z-a");
+        await WriteAsync(new Source { Revision = 6 }, "20260102T000000Z-a");
+        await WriteAsync(new Source { Revision = 7 }, "20260103T000000Z-a");
+        File.Delete(Path.Combine(Place, "20260103T000000Z-a", "manifest.json"));
+        Assert.EndsWith("20260103T000000Z-a  incomplete\n", await ExpectAsync(ExitCode.Ok, "backup", "list", Place));
+        string restored = await ExpectAsync(ExitCode.Ok, "restore", Place, "--data-dir", In("a"));
+        Assert.Contains("as of revision 6", restored);
+        Assert.Contains("'quorate keyspace update team --replicas 3'", restored);
+        Assert.Contains("'quorate keyspace update team --changes on'", restored);
+
+        await WriteAsync(new Source { Cluster = 0xC2 }, "20260104T000000Z-a");
+        string[] restore = ["restore", Place, "--data-dir", In("b")];
+        Assert.Contains("several clusters", await ExpectAsync(ExitCode.Precondition, restore));
+        await ExpectAsync(ExitCode.Precondition, [.. restore, "--backup", "20260103T000000Z-a"]);
+        Assert.Contains("revision 5", await ExpectAsync(ExitCode.Ok, [.. restore, "--backup", "20260101T000000Z-a"]));
+        await ExpectAsync(ExitCode.Ok, "restore", Path.Combine(Place, "20260104T000000Z-a"), "--data-dir", In("c"));
+        await ExpectAsync(ExitCode.Usage, "restore", Place, "--data-dir", In("d"), "--keyspace", "team");
+    }
+
+    [Fact]
+    public async Task An_export_applies_the_whole_log_and_changes_nothing()
+    {
+        string data = await CreateMemberAsync();
+        using (var log = WriteAheadLog.Open(new RealFileSystem(data), "wal", new WalOptions(), out WalRecovery _))
+        {
+            var batch = new WalBatch();
+            batch.AddReset(ShardId.First, new(new(1), new(1)));
+            batch.AddEntry(ShardId.First, Put(2));
+            batch.AddEntry(ShardId.First, Put(3));
+            batch.AddHardState(ShardId.First, new(new Term(1), ReplicaId.None, new LogIndex(2)));
+            log.Write(batch);
+            log.Sync();
+        }
+
+        string[] export = ["backup", "export", data, "--to", In("exported")];
+        using (DataDirectoryLock.Take(data))
+        {
+            Assert.Contains("is in use", await ExpectAsync(ExitCode.Precondition, export));
+        }
+
+        string[] before = Fingerprint(data);
+        Assert.Contains("It includes 1 of its log entries", await ExpectAsync(ExitCode.Ok, export));
+        await ExpectAsync(ExitCode.Usage, "backup", "export", data, "--to", Path.Combine(data, "inside"));
+        string restored = await ExpectAsync(ExitCode.Ok, "restore", data, "--data-dir", In("again"));
+        Assert.Contains("Restored 2 versions as of revision 3", restored);
+        Assert.Equal(before, Fingerprint(data));
+    }
+
+    [Fact]
+    public async Task An_export_names_the_shards_that_the_member_lacks()
+    {
+        // The restore numbers shards by name: cache has 2 to 4, and team has 5.
+        string data = await CreateMemberAsync();
+        Directory.Delete(Path.Combine(data, "shards", "3"), recursive: true);
+        Directory.Delete(Path.Combine(data, "shards", "5"), recursive: true);
+        string said = await ExpectAsync(ExitCode.Ok, "backup", "export", data, "--to", In("exported"));
+        SlotRange lost = SlotRange.Part(1, 3);
+        Assert.Contains($"Keyspace cache lacks the keys of slots {lost.First} to {lost.Last}", said);
+        Assert.Contains("Keyspace team is missing", said);
+        string restored = await ExpectAsync(ExitCode.Ok, "restore", In("exported"), "--data-dir", In("again"));
+        Assert.Contains("in 3 shards as the redis keyspace cache", restored);
+        Assert.Contains("Keyspace team is missing", restored);
+    }
+
+    private static LogEntry Put(ulong index)
+    {
+        var command = new ByteWriter();
+        new KvCommand.Put("key"u8.ToArray(), "value"u8.ToArray()).Encode(command);
+        var payload = new ByteWriter();
+        EntryPayload.Begin(payload, default, elapsed: 0, due: 0, FeatureLevel.First, count: 1);
+        EntryPayload.Add(payload, new QueuedCommand(7, index, new(1), command.ToArray()));
+        return new LogEntry(new LogIndex(index), new Term(1), EntryKind.Command, payload.ToArray());
+    }
+
+    private static byte[] Flipped(byte[] bytes, int at) =>
+        [.. bytes[..at], (byte)(bytes[at] ^ 1), .. bytes[(at + 1)..]];
+
+    private static string[] Fingerprint(string directory) =>
+    [
+        .. Directory.GetFiles(directory, "*", SearchOption.AllDirectories).Order(StringComparer.Ordinal).Select(
+            static file => $"{file} {File.GetLastWriteTimeUtc(file).Ticks} "
+                + Convert.ToHexString(SHA256.HashData(File.ReadAllBytes(file)))),
+    ];
+
+    private static async Task<string> ExpectAsync(ExitCode expected, params string[] args)
+    {
+        var output = new StringWriter();
+        var error = new StringWriter();
+        var code = (ExitCode)await CommandLine.RunAsync(args, output, error);
+        Assert.True(code == expected, $"exit code {code}: {output}{error}");
+        return $"{error}{output}";
+    }
+
+    private string In(string name) => Path.Combine(_path, name);
+
+    private async Task<string> CreateMemberAsync()
+    {
+        await WriteAsync(new Source());
+        await ExpectAsync(ExitCode.Ok, "restore", Place, "--data-dir", In("data"));
+        return In("data");
+    }
+
+    private Task<BackupManifest> WriteAsync(Source source, string? id = null) => ClusterBackup.WriteAsync(
+        source, new DirectoryBackupStore(Place), id ?? BackupShelf.NewId(), BackupManifest.Manual, progress: null,
+        TestContext.Current.CancellationToken);
+
+    // A cluster whose keyspaces have no records.
+    private sealed class Source : IBackupSource
+    {
+        public ulong Cluster { get; init; } = 0xC1;
+
+        public long Revision { get; init; } = 1;
+
+        public List<KeyspaceSettings> Keyspaces { get; } = [Default, Team, Cache];
+
+        public Action<KeyspaceSettings, int>? AfterFrame { get; set; }
+
+        public Task<ClusterContents> DescribeAsync(CancellationToken stop) =>
+            Task.FromResult(new ClusterContents(Cluster, [.. Keyspaces]));
+
+        public async Task DumpAsync(KeyspaceSettings keyspace, int attempt, Stream to, CancellationToken stop)
+        {
+            int shards = keyspace == Cache ? 3 : 1;
+            for (int i = 0; i < shards; i++)
+            {
+                using var writer = new DumpWriter(new DumpHeader(Cluster, 0, Revision, -1, "test")
+                {
+                    Machine = keyspace == Cache ? RedisKind.Machine.Id : Catalog.KeyValue.Id,
+                    Shard = new(keyspace.Shard + (ulong)i),
+                    Group = shards == 1 ? default : new(i, shards, SlotRange.Part(i, shards)),
+                }.Named(keyspace.Name));
+                for (var frame = new ByteWriter(); writer.MoveNext(frame); frame.Clear())
+                {
+                    await to.WriteAsync(frame.WrittenMemory, stop);
+                    AfterFrame?.Invoke(keyspace, attempt);
+                }
+            }
+        }
+    }
+}
