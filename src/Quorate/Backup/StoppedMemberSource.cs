@@ -23,8 +23,8 @@ internal sealed class StoppedMemberSource : IBackupSource
         (_node, _owner, _catalog) = (node, owner, catalog);
 
     /// <summary>True if a path is a member's data directory.</summary>
-    public static bool IsDataDirectory(string path) =>
-        File.Exists(Path.Combine(path, "identity")) && Directory.Exists(Path.Combine(path, "shards"));
+    public static bool IsDataDirectory(string path) => path.Length > 0
+        && File.Exists(Path.Combine(path, "identity")) && Directory.Exists(Path.Combine(path, "shards"));
 
     /// <summary>Writes the content of a data directory as a cluster backup.</summary>
     /// <exception cref="CliException">It is no data directory, has no data, or is in use.</exception>
@@ -76,7 +76,8 @@ internal sealed class StoppedMemberSource : IBackupSource
             if (_node.Find(keyspace.Shard) is null)
             {
                 notes.Add(
-                    $"Keyspace {keyspace.Name} is missing: the member has no usable replica of {keyspace.Shard}.");
+                    $"Keyspace {keyspace.Name} is missing: the member has no usable replica of {keyspace.Shard}."
+                    + (keyspace.Shard == ShardId.First ? " The cluster's users and lock are missing with it." : ""));
                 continue;
             }
 
