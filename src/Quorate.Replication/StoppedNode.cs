@@ -84,8 +84,9 @@ public sealed class StoppedNode : IDisposable
         for (_node.CollectNow(replica); replica.HasCommitted; _node.CollectNow(replica))
         {
             applying(replica.Shard);
+            LogIndex before = replica.Applied;
             replica.ApplySlice(_node.Config.SliceBytes);
-            RunJobs(withMerges: replica.IsUnfinished);
+            RunJobs(withMerges: replica.Applied == before);
         }
 
         if (replica.IsBlank || replica.IsHalted || replica.Membership.Voters.IsEmpty) { return; }
@@ -93,7 +94,7 @@ public sealed class StoppedNode : IDisposable
         _replicas[replica.Shard] = new(unconfirmed, replica.IsTombstoned);
     }
 
-    // Flushes bound the memory. Merges could rewrite the whole store, so they run only if a long command may need them.
+    // Flushes bound the memory. Merges could rewrite the whole store, so they run only if an entry may wait for them.
     private void RunJobs(bool withMerges)
     {
         while (_host.Jobs.Find(job => withMerges || !job.IsMerge) is { } job)

@@ -29,7 +29,6 @@ internal static class BackupCommand
             HelpName = "duration",
         };
         var logins = new KeyspaceLoginOption();
-        var places = new PlaceOptions();
         EndpointsOption endpoints = Common.Endpoints();
         var verb = new Verb(
             "backup",
@@ -41,7 +40,6 @@ internal static class BackupCommand
         {
             to, all, every, logins, endpoints, List(), Verify(), Export(), ScheduleCommand.Create(),
         };
-        foreach (Option option in places.Options) { verb.Add(option); }
         verb.SetAction(async (parsed, stop) =>
         {
             string place = PlaceOf(parsed, to);
@@ -57,7 +55,7 @@ internal static class BackupCommand
                 throw new CliException(ExitCode.Usage, "--all backs up every keyspace. Leave out --keyspace or --all.");
             }
 
-            using IBackupStore store = OpenForCluster(parsed, places, place);
+            using IBackupStore store = OpenForCluster(place);
             Func<string, EndpointAccess> access = logins.Access(parsed, endpoints);
             return await Interruptible.RunAsync(signal =>
                 RepeatAsync(parsed, pause, () => ClusterAsync(parsed, endpoints, access, store, signal), signal));
@@ -138,7 +136,7 @@ internal static class BackupCommand
     private static async Task DemandOneKeyspaceAsync(
         ParseResult parsed, string place, Option logins, CancellationToken stop)
     {
-        if (PlaceOptions.IsRemote(place) || parsed.GetResult(logins) is { Implicit: false })
+        if (Places.IsRemote(place) || parsed.GetResult(logins) is { Implicit: false })
         {
             throw new CliException(
                 ExitCode.Usage, $"A URL in --to, and {logins.Name}, need --all. Nothing was backed up.");
@@ -150,17 +148,16 @@ internal static class BackupCommand
             ExitCode.Precondition, $"{place} holds cluster backups. Add --all, or give another directory with --to.");
     }
 
-    private static IBackupStore OpenForCluster(ParseResult parsed, PlaceOptions places, string place) =>
-        !PlaceOptions.IsRemote(place) && BackupDirectory.IsAt(place)
+    private static IBackupStore OpenForCluster(string place) =>
+        !Places.IsRemote(place) && BackupDirectory.IsAt(place)
             ? throw new CliException(
                 ExitCode.Precondition, $"{place} holds the backups of one keyspace. Give another directory with --to.")
-            : places.Open(parsed, place);
+            : Places.Open(place);
 
     private static Verb Export()
     {
         var directory = new Argument<string>("directory") { Description = "The data directory of a stopped member." };
         Option<string?> to = To();
-        var places = new PlaceOptions();
         var verb = new Verb(
             "export",
             "Write the data of a stopped member as a cluster backup. The command applies the member's whole log, names "
@@ -170,17 +167,16 @@ internal static class BackupCommand
         {
             directory, to,
         };
-        foreach (Option option in places.Options) { verb.Add(option); }
         verb.SetAction((parsed, _) => Interruptible.RunAsync(async stop =>
         {
             (string from, string place) = (parsed.GetValue(directory)!, PlaceOf(parsed, to));
-            if (from.Length > 0 && !PlaceOptions.IsRemote(place) && WithSeparator(place).StartsWith(
+            if (from.Length > 0 && !Places.IsRemote(place) && WithSeparator(place).StartsWith(
                 WithSeparator(from), StringComparison.Ordinal))
             {
                 throw new CliException(ExitCode.Usage, "--to is inside the data directory. Give a place outside it.");
             }
 
-            using IBackupStore store = OpenForCluster(parsed, places, place);
+            using IBackupStore store = OpenForCluster(place);
             Catalog catalog = DoorTable.Kinds.Catalog;
             await WriteAsync(parsed, progress => StoppedMemberSource.ExportAsync(from, store, catalog, progress, stop));
             return ExitCode.Ok;
@@ -194,12 +190,10 @@ internal static class BackupCommand
     {
         var path = new Argument<string>("directory") { Description = "The place that holds the backups." };
         Option<string> format = Common.Format();
-        var places = new PlaceOptions();
         var verb = new Verb("list", "List the backups in a place, oldest first.", "quorate backup list ./backups")
         {
             path, format,
         };
-        foreach (Option option in places.Options) { verb.Add(option); }
         verb.SetAction(async (parsed, stop) =>
         {
             (string place, string? id) = ChosenBackup.Locate(parsed.GetValue(path)!, id: null);
@@ -209,7 +203,7 @@ internal static class BackupCommand
                 output.WriteLine(asJson ? Json(entry).ToJsonString() : Text(entry));
             }
 
-            using IBackupStore store = places.Open(parsed, place);
+            using IBackupStore store = Places.Open(place);
             IEnumerable<StoredBackup> backups = await FindAsync(store, id, stop);
             bool isGood = await ClusterBackupListing.ListAsync(store, backups, asJson, output, stop);
             return (int)(isGood ? ExitCode.Ok : ExitCode.Integrity);
@@ -221,7 +215,6 @@ internal static class BackupCommand
     {
         var path = new Argument<string>("directory") { Description = "The place that holds the backups." };
         Option<string?> only = ChosenBackup.IdOption("all backups");
-        var places = new PlaceOptions();
         var verb = new Verb(
             "verify",
             "Read every backup in full and verify its checksums. Exit code 12 if a file is damaged or missing.",
@@ -229,16 +222,15 @@ internal static class BackupCommand
         {
             path, only,
         };
-        foreach (Option option in places.Options) { verb.Add(option); }
         verb.SetAction(async (parsed, stop) =>
         {
             (string place, string? id) = ChosenBackup.Locate(parsed.GetValue(path)!, parsed.GetValue(only));
             InvocationConfiguration console = parsed.InvocationConfiguration;
             bool isGood = Existing(place, id) is not { } directory || Verify(directory, console.Output);
-            using IBackupStore store = places.Open(parsed, place);
+            using IBackupStore store = Places.Open(place);
             IReadOnlyList<StoredBackup> backups = await FindAsync(store, id, stop);
             isGood &= await ClusterBackupListing.VerifyAsync(store, backups, console.Output, console.Error, stop);
-            if ((backups.Count > 0 || PlaceOptions.IsRemote(place)) && !backups.Any(static one => one.IsComplete))
+            if ((backups.Count > 0 || Places.IsRemote(place)) && !backups.Any(static one => one.IsComplete))
             {
                 throw new CliException(ExitCode.Precondition, $"{store.Place} has no complete backup.");
             }
@@ -285,7 +277,7 @@ internal static class BackupCommand
 
     // The backups of one keyspace in a place; null if it is remote, or if a cluster backup was named.
     private static BackupDirectory? Existing(string place, string? id) =>
-        PlaceOptions.IsRemote(place) || id is not null ? null
+        Places.IsRemote(place) || id is not null ? null
         : Directory.Exists(place) ? BackupDirectory.Read(place)
         : throw new CliException(ExitCode.Precondition, $"there is no directory {place}");
 

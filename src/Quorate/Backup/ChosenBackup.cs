@@ -26,7 +26,7 @@ internal sealed class ChosenBackup(IBackupStore store, BackupManifest manifest) 
     public static (string Place, string? Id) Locate(string path, string? id)
     {
         if (id is not null) { return (path, id); }
-        if (PlaceOptions.IsRemote(path))
+        if (Places.IsRemote(path))
         {
             string url = path.TrimEnd('/');
             int slash = url.LastIndexOf('/');
@@ -41,12 +41,11 @@ internal sealed class ChosenBackup(IBackupStore store, BackupManifest manifest) 
     /// <summary>Opens the backup that a command line names.</summary>
     /// <returns>Null if the source is a file, or a directory without cluster backups.</returns>
     /// <exception cref="CliException">There is no such backup, or the operator must choose one.</exception>
-    public static async Task<ChosenBackup?> OpenAsync(
-        ParseResult parsed, PlaceOptions places, string source, string? id, CancellationToken stop)
+    public static async Task<ChosenBackup?> OpenAsync(string source, string? id, CancellationToken stop)
     {
         (string place, id) = Locate(source, id);
-        if (id is null && !PlaceOptions.IsRemote(place) && BackupDirectory.IsAt(place)) { return null; }
-        IBackupStore store = places.Open(parsed, place);
+        if (id is null && !Places.IsRemote(place) && BackupDirectory.IsAt(place)) { return null; }
+        IBackupStore store = Places.Open(place);
         try
         {
             if (await ChooseAsync(store, id, stop) is { } manifest) { return new(store, manifest); }
@@ -104,14 +103,14 @@ internal sealed class ChosenBackup(IBackupStore store, BackupManifest manifest) 
 
     private static async Task<BackupManifest?> ChooseAsync(IBackupStore store, string? id, CancellationToken stop)
     {
-        if (id is not null && !PlaceOptions.IsRemote(store.Place)
+        if (id is not null && !Places.IsRemote(store.Place)
             && File.Exists(Path.Combine(store.Place, BackupShelf.ManifestOf(id))))
         {
             return await BackupShelf.ReadAsync(store, id, stop); // The folder may have a name that is no id.
         }
 
         IReadOnlyList<StoredBackup> all = await BackupShelf.ListAsync(store, stop);
-        if (all.Count == 0 && id is null && !PlaceOptions.IsRemote(store.Place)) { return null; }
+        if (all.Count == 0 && id is null && !Places.IsRemote(store.Place)) { return null; }
         StoredBackup[] fitting = [.. all.Where(backup => backup.IsComplete && backup.Id == (id ?? backup.Id))];
         if (fitting is not [.. var older, var newest])
         {

@@ -60,7 +60,6 @@ internal sealed class RestoreCommand
     };
 
     private readonly EndpointsOption _endpoints = Common.ClusterEndpoints();
-    private readonly PlaceOptions _places = new();
     private readonly OfflineRestore _offline = new();
     private readonly Catalog _catalog;
 
@@ -93,7 +92,6 @@ internal sealed class RestoreCommand
         {
             _source, _id, _revision, _skipHash, _bump, _mark,
         };
-        foreach (Option option in _places.Options) { verb.Add(option); }
         verb.AddGroup("Options for a running cluster", OnlineOptions);
         verb.AddGroup("Options for a data directory", _offline.Options);
         verb.Add(_endpoints);
@@ -120,7 +118,7 @@ internal sealed class RestoreCommand
             using ChosenBackup? backup =
                 export is not null ? await ExportAsync(request.Source!, export.FullName, progress, stop)
                 : request.Source is null ? null
-                : await ChosenBackup.OpenAsync(parsed, _places, request.Source, parsed.GetValue(_id), stop);
+                : await ChosenBackup.OpenAsync(request.Source, parsed.GetValue(_id), stop);
             progress.Clear();
             if (backup is not null) { ClusterBackupListing.PrintNotes(backup.Manifest, error); }
             if (target is null) { await RestoreOnlineAsync(parsed, request, backup, progress, stop); }

@@ -68,12 +68,16 @@ internal sealed class StoppedMemberSource : IBackupSource
     {
         ShardMap map = _node.Map;
         List<KeyspaceSettings> keyspaces = [];
-        List<string> notes = [];
+        List<string> notes =
+        [
+            .. map.Keyspaces.Restoring.Select(
+                static keyspace => $"Keyspace {keyspace.Name} is not included, because it was being restored."),
+        ];
         List<StoppedReplica> replicas = [];
         foreach (Keyspace keyspace in map.Keyspaces.All.Prepend(Find(KeyspaceRules.DefaultName)))
         {
             // The first shard has the keyspace's users. Without them, the other shards would be restored unprotected.
-            if (_node.Find(keyspace.Shard) is null)
+            if (!Holds(keyspace, keyspace.Shard))
             {
                 notes.Add(
                     $"Keyspace {keyspace.Name} is missing: the member has no usable replica of {keyspace.Shard}."
@@ -153,13 +157,20 @@ internal sealed class StoppedMemberSource : IBackupSource
     private Keyspace Find(string name) =>
         _node.Map.Keyspaces.Find(name) ?? new(name, ShardId.First, Catalog.KeyValue.Id, [], QuotaBytes: 0);
 
+    private bool Holds(Keyspace keyspace, ShardId shard)
+    {
+        if (_node.Find(shard) is null) { return false; }
+        using IReadView view = _node.OpenView(shard);
+        return !RestoreState.IsIncomplete(keyspace, shard, view);
+    }
+
     // During a split, the map and the replicas may be at different steps. Each replica's own record of its slots
     // decides, because only that matches its data.
     private ImmutableArray<Part> PartsOf(Keyspace keyspace)
     {
         if (!keyspace.IsSpread) { return [new(keyspace.Shard, default, IsHeld: true)]; }
         List<Part> held = [];
-        foreach (ShardId shard in keyspace.AllShards.Where(shard => _node.Find(shard) is not null))
+        foreach (ShardId shard in keyspace.AllShards.Where(shard => Holds(keyspace, shard)))
         {
             using IReadView view = _node.OpenView(shard);
             SlotRange slots = _catalog.Find(keyspace.Machine)!.Slots!.SlotsOf(view) ?? keyspace.FirstSlotsOf(shard);
