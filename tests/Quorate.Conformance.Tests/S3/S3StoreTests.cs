@@ -43,6 +43,13 @@ public sealed class S3StoreTests
         await store.DeleteAsync($"{Id}/large", Stop);
         Assert.Empty(await minio.KeysAsync());
 
+        // What a killed process leaves is found by the id of its backup.
+        await minio.Client.InitiateMultipartUploadAsync(RealMinio.Bucket, $"a+b/{Id}/killed", Stop);
+        await store.AbortUploadsAsync(Id[..^1], Stop);
+        Assert.Single(await UploadsAsync("killed"));
+        await store.AbortUploadsAsync(Id, Stop);
+        Assert.Empty(await UploadsAsync("killed"));
+
         async Task WriteThroughCutAsync(Stream to)
         {
             await to.WriteAsync(content.AsMemory(0, part + 1), Stop);

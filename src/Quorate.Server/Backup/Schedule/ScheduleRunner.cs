@@ -141,18 +141,17 @@ internal sealed class ScheduleRunner(
                 throw new IOException($"{location} does not list the new backup, so no older one was deleted.");
             }
 
-            foreach (string id in ids)
+            foreach (string id in ids.Where(stored.ContainsKey))
             {
-                StoredBackup? backup = stored.GetValueOrDefault(id);
-                if (backup is not null)
-                {
-                    await BackupShelf.DeleteAsync(store, backup, stop);
-                    log.Write(
-                        LogSeverity.Info, "backup-deleted", new("backup", id), new("location", location.ToString()));
-                }
+                await BackupShelf.DeleteAsync(store, stored[id], stop);
+                log.Write(LogSeverity.Info, "backup-deleted", new("backup", id), new("location", location.ToString()));
+            }
 
-                if (backup is not { IsComplete: true }) { await store.AbortUploadsAsync(id, stop); }
-                if (backup is null) { gone = gone.Add(id); }
+            // This comes last, because it needs a permission that operators easily forget.
+            foreach (string id in ids.Where(id => stored.GetValueOrDefault(id) is not { IsComplete: true }))
+            {
+                await store.AbortUploadsAsync(id, stop);
+                if (!stored.ContainsKey(id)) { gone = gone.Add(id); }
             }
 
             return (gone, "");

@@ -75,15 +75,19 @@ internal sealed class S3BackupStore(S3Bucket bucket, S3Folder location) : IBacku
     {
         string action = $"abort the unfinished uploads in {Place}/{id}";
         string folder = $"{location.Prefix}{id}/";
-        ListMultipartUploadsResponse page = await bucket.SendAsync(
-            action, (s3, token) => s3.ListMultipartUploadsAsync(bucket.Name, folder, token), stop);
-        foreach (MultipartUpload upload in page.MultipartUploads ?? [])
+
+        // MinIO finds nothing by a prefix that is not a whole key, but lists the uploads of the whole bucket.
+        foreach (MultipartUpload upload in await FindAsync(folder) is [_, ..] found ? found : await FindAsync(""))
         {
             if (!upload.Key.StartsWith(folder, StringComparison.Ordinal)) { continue; }
             await bucket.SendAsync(
                 action, (s3, token) => s3.AbortMultipartUploadAsync(bucket.Name, upload.Key, upload.UploadId, token),
                 stop);
         }
+
+        async Task<List<MultipartUpload>> FindAsync(string prefix) => (await bucket.SendAsync(
+            action, (s3, token) => s3.ListMultipartUploadsAsync(bucket.Name, prefix, token), stop)).MultipartUploads
+            ?? [];
     }
 
     /// <inheritdoc/>

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Amazon;
 using Amazon.Runtime;
+using Amazon.RuntimeDependencies;
 using Amazon.S3;
 
 namespace Quorate.Backup;
@@ -115,6 +116,9 @@ internal sealed class S3Bucket(AmazonS3Client client, string name) : IDisposable
             AmazonServiceException { ErrorCode: { Length: > 0 } code } refusal => Refusal(code, refusal),
             OperationCanceledException or TimeoutException => $"{Server} did not respond in time",
             _ when IsTransient(e) => $"the connection to {Server} failed: {e.GetBaseException().Message.TrimEnd('.')}",
+            MissingRuntimeDependencyException =>
+                "credentials from AWS STS or IAM Identity Center are not supported. Use an access key, or the role of "
+                + "the instance or container",
             AmazonClientException =>
                 "no usable AWS credentials were found. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE",
             _ => $"{Server} does not respond like an S3 server. Check AWS_ENDPOINT_URL",
