@@ -141,13 +141,16 @@ internal sealed class KindCluster(IReadOnlyList<KindSample> kinds, params string
     }
 
     /// <summary>Waits until every member has a replica and all have the same state, and returns its hash.</summary>
-    public async Task<uint> EqualHashAsync(KindSample kind)
+    public Task<uint> EqualHashAsync(KindSample kind) => EqualHashAsync(kind.Name);
+
+    /// <summary>The same for any keyspace.</summary>
+    public async Task<uint> EqualHashAsync(string keyspace)
     {
         uint hash = 0;
         await Eventually.HoldsAsync(async () =>
         {
             uint[] hashes = await Task.WhenAll(members.Select(HashAsync));
-            Assert.True(hashes.Distinct().Count() == 1, $"The {kind.Name} replicas differ.");
+            Assert.True(hashes.Distinct().Count() == 1, $"The {keyspace} replicas differ.");
             hash = hashes[0];
         });
         return hash;
@@ -155,7 +158,7 @@ internal sealed class KindCluster(IReadOnlyList<KindSample> kinds, params string
         // A member never forwards this call.
         async Task<uint> HashAsync(string member)
         {
-            using RpcClient client = Admin(member, kind);
+            using var client = new RpcClient([new Uri(ClientUrl(member))], Time, new RetryRules(), keyspace: keyspace);
             var rpc = new Rpc<HashRequest, HashResponse>("etcdserverpb.Maintenance", "Hash", HashResponse.Parser);
             return (await client.CallAsync(rpc, new HashRequest(), Time)).Hash;
         }
