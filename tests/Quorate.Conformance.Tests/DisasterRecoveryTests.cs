@@ -98,12 +98,12 @@ public sealed partial class DisasterRecoveryTests : IDisposable
         foreach (string name in Names) { Start($"quorate start --config {name}.json --initial-cluster {founders}"); }
         ServerProcess.StartAll(_servers.Values);
         _variables["QUORATE_ENDPOINTS"] = $"127.0.0.1:{_ports[0]}";
-        Run($"""
-            quorate keyspace create orders --replicas 3 --timeout 60
-            quorate user add root:{Password} --timeout 60
-            quorate user grant-role root root --timeout 60
-            quorate auth lock --timeout 60
-            """).Succeeded();
+        string[] commands =
+        [
+            "keyspace create orders --replicas 3", $"user add root:{Password}", "user grant-role root root",
+            "auth lock",
+        ];
+        foreach (string command in commands) { Run($"quorate {command} --timeout 60").Succeeded(); }
         _variables["QUORATE_USER"] = "root";
     }
 

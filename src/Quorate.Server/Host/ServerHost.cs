@@ -258,8 +258,9 @@ internal static class ServerHost
 
             if (first == table.Removed)
             {
-                await BidFarewellAsync(node, log, stopping.Task);
-                if (settings.StatefulSetReplicas > 0 && !stopping.Task.IsCompleted)
+                Task cutShort = Task.WhenAny(stopping.Task, node.GivenUp);
+                await BidFarewellAsync(node, log, cutShort);
+                if (settings.StatefulSetReplicas > 0 && !cutShort.IsCompleted)
                 {
                     StatefulSetStart.RecordRemoval(settings, log);
                 }

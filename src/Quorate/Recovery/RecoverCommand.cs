@@ -72,6 +72,10 @@ internal sealed class RecoverCommand
         {
             throw new CliException(e.Code, $"{e.Message}; log in with --user root. Nothing was changed.", e);
         }
+        catch (CliException e) when (e.Code == ExitCode.Precondition)
+        {
+            throw new CliException(e.Code, $"Cannot recover: {TerminalText.Clean(e.Message)}. Nothing was changed.", e);
+        }
     }
 
     private static void RequireConfirmation(PrintedPlan plan, string? code, TextWriter error)
