@@ -84,6 +84,9 @@ public sealed partial class SimCluster : IDisposable
     /// <summary>The invariant checks that kinds add.</summary>
     internal ImmutableArray<IKindInvariant> Invariants { get; }
 
+    /// <summary>Checks recoveries from quorum loss; null in runs that have none.</summary>
+    internal RecoveryInvariant? Recovery { get; set; }
+
     /// <summary>What changes under machines without their doing.</summary>
     internal SilentRecords Changes { get; }
 
@@ -251,7 +254,7 @@ public sealed partial class SimCluster : IDisposable
     }
 
     // Where each replica stands, for whoever must find out why they do not agree.
-    private string Standing()
+    internal string Standing()
     {
         var text = new StringBuilder();
         foreach (ShardId shard in Groups)
@@ -321,7 +324,7 @@ public sealed partial class SimCluster : IDisposable
     {
         foreach (SimNode node in Nodes)
         {
-            if (node.Core is not { } core) { continue; }
+            if (node.Core is not { } core || node.IsGivenUp) { continue; }
             foreach (ShardId shard in core.Shards)
             {
                 if (node.IsChanged(shard)) { continue; } // Until it is found, and filled anew: see ReplicasAgree.
@@ -334,6 +337,16 @@ public sealed partial class SimCluster : IDisposable
 
                 Demand(hash == known.Hash, SimCheck.States, $"{shard}: nodes {known.Node + 1} and {node.Index + 1} differ in state at entry {applied}");
             }
+        }
+    }
+
+    /// <summary>Forgets the entries that a quorum loss may replace, and the states that they made.</summary>
+    internal void ForgetEntries(Func<ShardId, LogIndex, bool> isLost)
+    {
+        _applied.Forget(isLost);
+        foreach ((ShardId, LogIndex) lost in _states.Keys.Where(key => isLost(key.Shard, key.Applied)).ToArray())
+        {
+            _states.Remove(lost);
         }
     }
 
@@ -417,7 +430,8 @@ public sealed partial class SimCluster : IDisposable
         MachineKind? own = SimKinds.All.FirstOrDefault(known => known.Kind.Id == kind)
             ?.OnNode?.Invoke(this, Nodes[(int)node.Value - 1]);
         IStateMachine? machine = own?.Create(shard) ?? Options.Kinds.Create(kind, shard);
-        return machine is null || Options.DisksForget ? machine : _applied.Watched(machine, shard, (int)node.Value - 1);
+        bool isWatched = !Options.DisksForget && !Nodes[(int)node.Value - 1].IsGivenUp;
+        return machine is not null && isWatched ? _applied.Watched(machine, shard, (int)node.Value - 1) : machine;
     }
 
     /// <summary>Something happened: it goes into the hash, and into the trace if there is one.</summary>

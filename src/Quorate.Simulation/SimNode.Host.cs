@@ -130,7 +130,7 @@ public sealed partial class SimNode
     /// <inheritdoc/>
     public void Send(NodeId to, ReadOnlyMemory<byte> frame)
     {
-        if (!_cluster.Options.DisksForget) { _cluster.Wire.Sent(Index, frame); }
+        if (!_cluster.Options.DisksForget && !IsGivenUp) { _cluster.Wire.Sent(Index, frame); }
         _cluster.Network.Send(Index, (int)to.Value - 1, frame.ToArray());
     }
 
@@ -173,6 +173,10 @@ public sealed partial class SimNode
 
     /// <inheritdoc/>
     public void Applied(ShardId shard, LogIndex index) => _cluster.NoteApplied(shard, index);
+
+    /// <inheritdoc/>
+    public void Progressed(ShardId shard, LogIndex last, LogIndex durable, LogIndex commit) =>
+        _cluster.Recovery?.Progressed(Index, shard, durable, commit);
 
     /// <summary>Calls the action whenever a view of a shard of this node may show more, in this life or a later one.</summary>
     internal void OnPublished(Action<ShardId> listener) => _publishListeners.Add(listener);

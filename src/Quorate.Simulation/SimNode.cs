@@ -67,6 +67,9 @@ public sealed partial class SimNode : INodeHost
     /// <summary>True if it has found damage that nothing mends, or was taken out of service for good.</summary>
     public bool IsLost { get; private set; }
 
+    /// <summary>True once it is part of a quorum that was lost for good. Its history no longer counts.</summary>
+    public bool IsGivenUp { get; private set; }
+
     /// <summary>True after <see cref="Stop"/>, until it is down.</summary>
     public bool IsStopping { get; private set; }
 
@@ -114,7 +117,13 @@ public sealed partial class SimNode : INodeHost
     /// <summary>Starts it on what its disk holds.</summary>
     public void Start()
     {
-        if (_core is not null || IsLost) { return; }
+        if (!IsLost) { StartAnyway(); }
+    }
+
+    /// <summary>Starts it even if it was taken out of service.</summary>
+    internal void StartAnyway()
+    {
+        if (_core is not null) { return; }
         _life++;
         _refusals = Disk.Refusals;
         _shared.Clear();
@@ -183,6 +192,13 @@ public sealed partial class SimNode : INodeHost
     {
         IsLost = true;
         Kill();
+    }
+
+    /// <summary>Cuts its power, and takes it out of service as a part of a quorum that is lost for good.</summary>
+    internal void GiveUp(bool isSilent)
+    {
+        (IsLost, IsGivenUp) = (true, true);
+        Crash(SimCrash.Mixed, isSilent);
     }
 
     /// <summary>A client's connection: the action tells it that the node is gone, unless it hangs up before.</summary>

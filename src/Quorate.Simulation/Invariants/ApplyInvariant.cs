@@ -19,6 +19,15 @@ internal sealed class ApplyInvariant(SimCluster cluster)
     /// <summary>A machine that tells of what it is given.</summary>
     public IStateMachine Watched(IStateMachine machine, ShardId shard, int node) => new Machine(this, machine, shard, node);
 
+    /// <summary>Forgets the entries that a quorum loss may replace.</summary>
+    public void Forget(Func<ShardId, LogIndex, bool> isLost)
+    {
+        foreach ((ShardId shard, LogIndex index) in _applied.Keys)
+        {
+            if (isLost(shard, index)) { _applied.Remove((shard, index)); }
+        }
+    }
+
     // An entry whose commands were all done before applies none, so the one before counts too, if it is known.
     private void Applied(ShardId shard, LogIndex index, ulong commands, LogIndex before, int node)
     {

@@ -50,6 +50,7 @@ internal sealed class PlacementInvariant
     public void Heard(int node, NodeEvent change)
     {
         if (node < 0 || _cluster.Options.DisksForget || _cluster.Nodes[node] is { IsDamaged: true } or { IsForgetful: true }) { return; }
+        if (_cluster.Nodes[node].IsGivenUp) { return; }
         switch (change.Name)
         {
             case "replica-created": Created(node, change); break;
@@ -57,6 +58,13 @@ internal sealed class PlacementInvariant
             case "membership-changed" when _cluster.Nodes[node].Core is { } core && core.Keyspaces.Find(change.Shard) is not null: Changed(node, change); break;
             default: break;
         }
+    }
+
+    /// <summary>A quorum is lost for good. Its members may lose their votes, and the map its newest entries.</summary>
+    public void QuorumLost()
+    {
+        _left.UnionWith(_cluster.Nodes.Where(static node => node.IsGivenUp).Select(static node => node.Id));
+        _placedAt = LogIndex.Zero;
     }
 
     private void Created(int node, NodeEvent change)

@@ -44,6 +44,14 @@ internal sealed class WireInvariant(SimCluster cluster)
         }
     }
 
+    /// <summary>A quorum is lost for good. The survivors may use the terms that only its members knew.</summary>
+    public void QuorumLost()
+    {
+        _leaders.Clear();
+        _commits.Clear();
+        _entries.Clear();
+    }
+
     private void Said(RaftMessage message, ulong directory)
     {
         switch (message)

@@ -32,6 +32,9 @@ internal interface IKindInvariant
 
     /// <summary>A node reports a change of its state.</summary>
     void Heard(int node, NodeEvent change);
+
+    /// <summary>A quorum is lost for good, and with it, perhaps, the newest entries of any shard.</summary>
+    void QuorumLost();
 }
 
 /// <summary>All kinds that can be simulated. To add one, add it to <see cref="All"/>.</summary>

@@ -74,7 +74,7 @@ public static class SimRun
             foreach (SimFault fault in plan.Faults) { fault.Finish(cluster); }
         }
 
-        foreach (SimWorkload workload in plan.Workloads)
+        foreach (SimWorkload workload in plan.LosesWrites ? [] : plan.Workloads)
         {
             if (plan.DemandsRecovery) { workload.Finish(cluster); }
             workload.Check();

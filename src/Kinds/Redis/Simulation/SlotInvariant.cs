@@ -25,7 +25,7 @@ internal sealed class SlotInvariant(SimCluster cluster) : IKindInvariant
     /// <summary>A node tells of a change of its state.</summary>
     public void Heard(int node, NodeEvent change)
     {
-        if (node < 0) { return; }
+        if (node < 0 || cluster.Nodes[node].IsGivenUp) { return; }
         if (change.Name == "replica-created" && !_lacking.ContainsKey(change.Shard) && cluster.Nodes[node].Core?.Keyspaces.Find(change.Shard)?.SplitInto(change.Shard) is { } split)
         {
             _lacking[change.Shard] = [.. split.Voters];
@@ -41,6 +41,13 @@ internal sealed class SlotInvariant(SimCluster cluster) : IKindInvariant
             case "shard-split" when Field(change, "state") == "trimmed": Trimmed(change); break;
             default: break;
         }
+    }
+
+    /// <inheritdoc/>
+    public void QuorumLost()
+    {
+        _given.Clear();
+        _lacking.Clear();
     }
 
     private void Gave(NodeEvent change)

@@ -1,0 +1,174 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.Replication;
+using Quorate.Simulation.Disk;
+using Quorate.StateMachines.Cluster;
+
+namespace Quorate.Simulation;
+
+/// <summary>
+/// Half of the members or more die for good, once in a run. An operator recovers the cluster while survivors crash, and
+/// then the lost members start again. <see cref="RecoveryInvariant"/> checks what comes of it.
+/// </summary>
+public sealed record QuorumLoss : SimFault
+{
+    private const long RetryMicros = 30_000;
+
+    private SimNode[] _survivors = [];
+    private SimNode[] _soleVoters = []; // Nodes that may be the only voter of a shard.
+    private RecoveryOperator? _operator;
+    private int _crashes; // Those that are yet to come.
+    private bool _hasReturned;
+
+    /// <summary>The faults that strike until then, so that the loss meets elections, moves and splits.</summary>
+    public ImmutableArray<SimFault> Before { get; init; } = [];
+
+    /// <summary>
+    /// True: the survivors lag, so acknowledged writes are lost. False, the default: the members die at a moment at
+    /// which the survivors hold every committed entry, so the clients' histories must stay legal.
+    /// </summary>
+    public bool LosesWrites { get; init; }
+
+    /// <inheritdoc/>
+    public override ImmutableArray<string> Rows => ["O8"];
+
+    internal override void Start(SimCluster cluster, Prng random, long end)
+    {
+        cluster.Recovery = new(cluster, LosesWrites);
+        cluster.Changed += cluster.Recovery.Heard;
+        cluster.Changed += (node, change) =>
+        {
+            SimNode told = cluster.Nodes[node];
+            if (change.Name == NodeEvent.GivenUp) { told.Later(random.Between(1, 300_000), told.Kill); }
+        };
+        long wait = (end - cluster.Now) * random.Between(1, 40) / 100;
+        foreach (SimFault fault in Before) { fault.Start(cluster, cluster.StreamFor(fault.Name), cluster.Now + wait); }
+        cluster.After(wait, () => Choose(cluster, random, end));
+    }
+
+    internal override void Mend(SimCluster cluster, TimeSpan within)
+    {
+        if (_operator is null) { return; }
+        long until = cluster.Now + (long)within.TotalMicroseconds;
+        cluster.RunUntil(c => _operator.IsDone || c.Now >= until, 2 * within);
+        cluster.Demand(_operator.IsDone, SimCheck.Liveness, $"recovery is stuck: {_operator.State}{cluster.Standing()}");
+        cluster.RunUntil(c => _hasReturned && c.Nodes.All(static node => !node.IsGivenUp || node.Core is null), within);
+    }
+
+    internal override void Finish(SimCluster cluster)
+    {
+        if (_operator is null) { return; }
+        NodeCore leader = cluster.LeaderOf(cluster.Keeper)!.Core!;
+        using IReadView view = leader.OpenLocalView(cluster.Keeper)!;
+        foreach (SimNode node in cluster.Nodes.Where(node => leader.GivenUpMembers.Contains(node.Id)))
+        {
+            bool isListed = leader.Map.Members.Any(member => member.Node == node.Id) ||
+                MemberQueries.All(view).Any(member => member.Id == node.Id.Value);
+            cluster.Demand(!isListed, SimCheck.Protocol, $"node {node.Index + 1} was given up, and is still a member");
+        }
+    }
+
+    private void Choose(SimCluster cluster, Prng random, long end)
+    {
+        if (cluster.Now >= end) { return; }
+        ImmutableArray<Placement> members = cluster.LeaderOf(cluster.Keeper)?.Core?.Map.Members ?? [];
+        List<SimNode> left = [.. members.Select(member => cluster.Nodes[(int)member.Node.Value - 1])];
+        int count = 1 + random.Below(Math.Max(1, left.Count - 2));
+        while (left.Count > count) { left.RemoveAt(random.Below(left.Count)); }
+        SimNode[] survivors = [.. left];
+
+        // Each link is cut at its own time, so the survivors lag differently, and differently in each shard.
+        long lag = LosesWrites ? AnySpan(random, 10_000, TimeSpan.FromSeconds(2)) : 0;
+        foreach (SimNode to in LosesWrites ? survivors : [])
+        {
+            foreach (SimNode from in cluster.Nodes)
+            {
+                cluster.After(random.Between(0, lag), () => cluster.Network.Cut(from.Index, to.Index, isCut: true));
+            }
+        }
+
+        cluster.After(lag + 1, () =>
+        {
+            if (cluster.Now < end && CanRecover(cluster, survivors)) { Strike(cluster, random, survivors); }
+            else { cluster.After(RetryMicros, () => Choose(cluster, random, end)); }
+            if (LosesWrites) { cluster.Network.MendCuts(); }
+        });
+    }
+
+    // Some shard must lose its quorum, and the clients' keyspaces must be there afterwards, if only empty.
+    private bool CanRecover(SimCluster cluster, SimNode[] survivors)
+    {
+        if (survivors.Length == 0 || !survivors.All(static node => node.Core is { IsStopping: false })) { return false; }
+        RecoverySurvey[] surveys = [.. survivors.Select(static node => node.Core!.Survey() with { Hears = [] })];
+        var plan = RecoveryPlan.Make(surveys);
+        return !plan.IsDone && plan.Objection is null &&
+            RecoveryPlan.Make(surveys, new(plan.GivenUp) { StartsEmpty = true }).Objection is null &&
+            surveys.Any(survey => cluster.Shards.All(shard => survey.Map.Any(known => known.Shard == shard))) &&
+            (LosesWrites || cluster.Recovery!.HoldEverything(survivors));
+    }
+
+    private void Strike(SimCluster cluster, Prng random, SimNode[] survivors)
+    {
+        cluster.Strike("O8", "quorum-lost");
+        _survivors = survivors;
+        _soleVoters = [.. cluster.Nodes.Where(static node => node.Core is null || IsSoleVoter(node.Core))];
+        foreach (SimNode node in cluster.Nodes.Except(survivors)) { node.GiveUp(isSilent: random.Chance(1, 2)); }
+        cluster.Recovery!.QuorumLost();
+        cluster.Network.Heal();
+        foreach (SimNode node in cluster.Nodes)
+        {
+            node.MendDisk();
+            node.TurnMicros = 0;
+            node.Resume();
+        }
+
+        // A member that is added after the recovery would be a lost one.
+        _operator = new(cluster, random.Split(1), survivors, () => Before.All(static fault => fault.IsIdle));
+        _crashes = random.Below(4);
+        if (random.Chance(1, 3))
+        {
+            foreach (SimNode node in survivors) { Crash(cluster, random, node); }
+        }
+
+        _operator.Stepped += () =>
+        {
+            if (_crashes == 0 || !(_operator.IsDone || random.Chance(1, 5))) { return; }
+            _crashes--;
+            SimNode any = survivors[random.Below(survivors.Length)];
+            foreach (SimNode node in _operator.IsDone ? survivors : [any]) { Crash(cluster, random, node); }
+        };
+        _operator.Start(AnySpan(random, 10_000, TimeSpan.FromSeconds(2)));
+        Return(cluster, random, waitsForEnd: random.Chance(2, 3));
+    }
+
+    private static bool IsSoleVoter(NodeCore core) => core.Survey().Replicas.Any(static replica =>
+        replica.Memberships.Any(membership => membership.Voters is [var only] && only == replica.Id));
+
+    private void Crash(SimCluster cluster, Prng random, SimNode node) =>
+        cluster.After(_operator!.IsDone ? 0 : AnySpan(random, 100, TimeSpan.FromMilliseconds(50)), () =>
+        {
+            if (_hasReturned) { return; }
+            node.Crash(random.Chance(1, 2) ? SimCrash.LoseUnsynced : SimCrash.Mixed);
+            cluster.After(random.Between(10_000, 500_000), node.Start);
+        });
+
+    // The promise holds for members that can reach a survivor that has given them up.
+    private void Return(SimCluster cluster, Prng random, bool waitsForEnd) => cluster.After(200_000, () =>
+    {
+        bool isDue = (_operator!.IsDone || !waitsForEnd) && _survivors.All(static node =>
+            node is { IsPaused: false, Core: { IsStopping: false, GivenUpMembers.IsEmpty: false } });
+        if (!isDue)
+        {
+            Return(cluster, random, waitsForEnd);
+            return;
+        }
+
+        _hasReturned = true;
+        cluster.Network.Heal();
+        foreach (SimNode node in cluster.Nodes.Where(node => _survivors[0].Core!.GivenUpMembers.Contains(node.Id)))
+        {
+            // A sole voter leads as soon as it is opened. The server's question before its start stops that one.
+            if (!_soleVoters.Contains(node)) { node.StartAnyway(); }
+        }
+    });
+}

@@ -1,0 +1,71 @@
+using Quorate.Core;
+using Quorate.Replication;
+
+namespace Quorate.Simulation;
+
+/// <summary>
+/// Drives a recovery as the command does: it surveys the survivors one by one, plans, and sends the orders. Some orders
+/// are lost or late, and now and then the command is interrupted and run again.
+/// </summary>
+/// <param name="cluster">The cluster.</param>
+/// <param name="random">Its own stream.</param>
+/// <param name="survivors">The members that it asks.</param>
+/// <param name="mayBegin">False while it is to wait.</param>
+internal sealed class RecoveryOperator(SimCluster cluster, Prng random, SimNode[] survivors, Func<bool> mayBegin)
+{
+    private const long RoundMicros = 100_000;
+
+    private RecoveryRequest? _request;
+
+    /// <summary>Raised when it has sent orders, and when it is done.</summary>
+    public event Action? Stepped;
+
+    /// <summary>True once a confirmed plan was done.</summary>
+    public bool IsDone { get; private set; }
+
+    /// <summary>What the last plan objected to or waited for.</summary>
+    public string State { get; private set; } = "";
+
+    /// <summary>Begins after a delay.</summary>
+    public void Start(long micros) => cluster.After(micros, () =>
+    {
+        var surveys = new List<RecoverySurvey>();
+        foreach (SimNode node in mayBegin() ? survivors : [])
+        {
+            Ask(node, RoundMicros / 4, core => surveys.Add(RecoverySurvey.Decode(core.Survey().Encode())!));
+        }
+
+        cluster.After(RoundMicros / 2, () =>
+        {
+            if (surveys.Count == survivors.Length) { Step(surveys); }
+            if (!IsDone) { Start(RoundMicros / 2); }
+        });
+    });
+
+    private void Step(List<RecoverySurvey> surveys)
+    {
+        if (random.Chance(1, 20)) { _request = null; }
+        var plan = RecoveryPlan.Make(surveys, _request);
+        State = plan.Objection ?? plan.Waiting ?? "";
+        cluster.Note(-1, $"recovery: {State}; {string.Join(' ', plan.Shards)}");
+        if (plan.Objection is not null)
+        {
+            _request = null;
+            return;
+        }
+
+        IsDone = plan.IsDone && _request is not null;
+        _request ??= new(plan.GivenUp) { StartsEmpty = true };
+        foreach (RecoveryOrder order in plan.Orders.Where(_ => !random.Chance(1, 10)))
+        {
+            long delay = random.Chance(1, 10) ? 5 * RoundMicros : RoundMicros / 4;
+            SimNode member = survivors.Single(node => node.Id == order.Member);
+            Ask(member, delay, core => core.Recover(RecoveryOrder.Decode(order.Encode())!));
+        }
+
+        if (IsDone || !plan.Orders.IsEmpty) { Stepped?.Invoke(); }
+    }
+
+    private void Ask(SimNode node, long withinMicros, Action<NodeCore> call) =>
+        cluster.After(random.Between(1, withinMicros), () => node.Do(call));
+}

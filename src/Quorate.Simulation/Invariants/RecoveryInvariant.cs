@@ -1,0 +1,88 @@
+using Quorate.Core;
+using Quorate.Replication;
+
+namespace Quorate.Simulation;
+
+/// <summary>
+/// The two promises of a recovery from quorum loss. No given-up member leads again, so no second history arises. And
+/// every later leader has all entries that a surviving replica had on its disk and knew to be committed;
+/// <see cref="ApplyInvariant"/> checks that they are the same entries.
+/// </summary>
+/// <param name="cluster">The cluster.</param>
+/// <param name="losesWrites">False if the survivors hold every committed entry, so that none may be replaced.</param>
+internal sealed class RecoveryInvariant(SimCluster cluster, bool losesWrites)
+{
+    private readonly Dictionary<(int Node, ShardId Shard), (LogIndex Durable, LogIndex Kept)> _replicas = [];
+    private readonly SortedDictionary<ShardId, LogIndex> _committed = [];
+    private bool _isLost;
+
+    /// <summary>A replica's log has advanced.</summary>
+    public void Progressed(int node, ShardId shard, LogIndex durable, LogIndex commit)
+    {
+        LogIndex kept = LogIndex.Max(_replicas.GetValueOrDefault((node, shard)).Kept, LogIndex.Min(durable, commit));
+        _replicas[(node, shard)] = (durable, kept);
+        _committed[shard] = LogIndex.Max(_committed.GetValueOrDefault(shard), commit);
+    }
+
+    /// <summary>True if these nodes hold every committed entry on their disks, in replicas that are to stay.</summary>
+    public bool HoldEverything(SimNode[] survivors)
+    {
+        ILookup<ShardId, ReplicaSurvey> replicas = cluster.Nodes.SelectMany(static node => node.Core?.Survey().Replicas ?? [])
+            .ToLookup(static replica => replica.Shard);
+        return _committed.All(pair => survivors[0].Core!.Keyspaces.IsDeleted(pair.Key) ||
+            replicas[pair.Key].Any(replica => Holds(replica, pair.Value)));
+
+        // A log that ends in the newest term is a prefix of that term's leader's log, which has all committed entries.
+        bool Holds(ReplicaSurvey replica, LogIndex committed) =>
+            survivors.FirstOrDefault(node => node.Id == replica.Place.Node) is { } node &&
+            replicas[replica.Shard].All(other => other.Term <= replica.Last.Term) &&
+            _replicas.GetValueOrDefault((node.Index, replica.Shard)).Durable >= committed &&
+            replica.Memberships[^1].Contains(replica.Id);
+    }
+
+    /// <summary>The nodes that are marked as given up have just died.</summary>
+    public void QuorumLost()
+    {
+        _isLost = true;
+        cluster.Wire.QuorumLost();
+        cluster.Placements.QuorumLost();
+        foreach (IKindInvariant invariant in cluster.Invariants) { invariant.QuorumLost(); }
+        if (losesWrites) { cluster.ForgetEntries((shard, index) => index > KeptOf(shard)); }
+    }
+
+    /// <summary>A node reports a change of its state.</summary>
+    public void Heard(int node, NodeEvent change)
+    {
+        switch (change.Name)
+        {
+            case "replica-removed" or "replica-left" or "keyspace-deleted":
+                _replicas.Remove((node, change.Shard));
+                break;
+            case "shard-forced" when losesWrites:
+                LogIndex kept = KeptOf(change.Shard);
+                cluster.ForgetEntries((shard, index) => shard == change.Shard && index > kept);
+                break;
+            case "became-leader" when _isLost:
+                Leads(cluster.Nodes[node], change.Shard);
+                break;
+            default: break;
+        }
+    }
+
+    private void Leads(SimNode node, ShardId shard)
+    {
+        cluster.Demand(
+            !node.IsGivenUp, SimCheck.Logs, $"{shard}: node {node.Index + 1} was given up, and begins a second history");
+        if (node.Core?.DetailOf(shard, int.MaxValue)?.Tail is not [.., var newest] tail) { return; }
+        LogIndex inherited = tail.First(entry => entry.Term == newest.Term).Index.Previous;
+
+        // A leader of a later term may have overtaken it while its votes were on their way.
+        LogIndex kept = cluster.LeaderOf(shard) == node ? KeptOf(shard) : LogIndex.Zero;
+        cluster.Demand(
+            inherited >= kept, SimCheck.Logs,
+            $"{shard}: node {node.Index + 1} leads with the entries up to {inherited}; a survivor had committed {kept}");
+    }
+
+    private LogIndex KeptOf(ShardId shard) => cluster.Nodes.Where(static node => !node.IsGivenUp)
+        .Select(node => _replicas.GetValueOrDefault((node.Index, shard)).Kept).Max();
+}

@@ -1,0 +1,37 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+
+namespace Quorate.Simulation;
+
+/// <summary>
+/// Takes the cluster, clients and faults of another scenario, and lets a <see cref="QuorumLoss"/> end those faults. So
+/// the loss meets every kind of keyspace, and changes of members, moves and splits that are under way.
+/// </summary>
+internal static class QuorumLossScenario
+{
+    private static readonly ImmutableArray<string> Bases =
+    [
+        "keyspaces", "operators", "placements", "planner", "sleep", "splits",
+        .. SimKinds.All.SelectMany(static kind => kind.Scenarios.Take(1)).Select(static scenario => scenario.Name),
+    ];
+
+    public static SimPlan Plan(ulong seed)
+    {
+        var random = new Prng(seed ^ 0x9105E);
+        string name = Bases[(int)(seed % (ulong)Bases.Length)];
+        SimPlan plan = Scenarios.All.Single(scenario => scenario.Name == name).Plan(random.Next() >> 32);
+        bool losesWrites = random.Chance(1, 2);
+
+        // These changes bypass the records of members, which a recovery relies on.
+        ImmutableArray<SimFault> before = [.. plan.Faults.Where(static fault => fault is not MembershipChanges)];
+        return plan with
+        {
+            Seed = seed,
+            Options = plan.Options with { Nodes = Math.Max(3, plan.Options.Nodes) },
+            Faults = [new QuorumLoss { Before = before, LosesWrites = losesWrites }],
+            Span = TimeSpan.FromSeconds(12),
+            LosesWrites = losesWrites,
+            EndsAsleep = false,
+        };
+    }
+}
