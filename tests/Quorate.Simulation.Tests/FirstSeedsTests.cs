@@ -11,6 +11,7 @@ public sealed class FirstSeedsTests
     [InlineData("keyspaces", 4)]
     [InlineData("placements", 6)]
     [InlineData("planner", 4)]
+    [InlineData("quorum-loss", 8)]
     [InlineData("redis", 4)]
     [InlineData("scale", 2)]
     [InlineData("slots", 4)]

@@ -51,7 +51,8 @@ public sealed record QuorumLoss : SimFault
         if (_operator is null) { return; }
         long until = cluster.Now + (long)within.TotalMicroseconds;
         cluster.RunUntil(c => _operator.IsDone || c.Now >= until, 2 * within);
-        cluster.Demand(_operator.IsDone, SimCheck.Liveness, $"recovery is stuck: {_operator.State}{cluster.Standing()}");
+        cluster.Demand(
+            _operator.IsDone, SimCheck.Liveness, $"the recovery does not end: {_operator.State}{cluster.Standing()}");
         cluster.RunUntil(c => _hasReturned && c.Nodes.All(static node => !node.IsGivenUp || node.Core is null), within);
     }
 
@@ -98,7 +99,7 @@ public sealed record QuorumLoss : SimFault
     // Some shard must lose its quorum, and the clients' keyspaces must be there afterwards, if only empty.
     private bool CanRecover(SimCluster cluster, SimNode[] survivors)
     {
-        if (survivors.Length == 0 || !survivors.All(static node => node.Core is { IsStopping: false })) { return false; }
+        if (survivors.Length == 0 || survivors.Any(static node => node.Core?.IsStopping != false)) { return false; }
         RecoverySurvey[] surveys = [.. survivors.Select(static node => node.Core!.Survey() with { Hears = [] })];
         var plan = RecoveryPlan.Make(surveys);
         return !plan.IsDone && plan.Objection is null &&

@@ -27,8 +27,8 @@ internal sealed class RecoveryInvariant(SimCluster cluster, bool losesWrites)
     /// <summary>True if these nodes hold every committed entry on their disks, in replicas that are to stay.</summary>
     public bool HoldEverything(SimNode[] survivors)
     {
-        ILookup<ShardId, ReplicaSurvey> replicas = cluster.Nodes.SelectMany(static node => node.Core?.Survey().Replicas ?? [])
-            .ToLookup(static replica => replica.Shard);
+        ILookup<ShardId, ReplicaSurvey> replicas = cluster.Nodes
+            .SelectMany(static node => node.Core?.Survey().Replicas ?? []).ToLookup(static replica => replica.Shard);
         return _committed.All(pair => survivors[0].Core!.Keyspaces.IsDeleted(pair.Key) ||
             replicas[pair.Key].Any(replica => Holds(replica, pair.Value)));
 
@@ -71,8 +71,7 @@ internal sealed class RecoveryInvariant(SimCluster cluster, bool losesWrites)
 
     private void Leads(SimNode node, ShardId shard)
     {
-        cluster.Demand(
-            !node.IsGivenUp, SimCheck.Logs, $"{shard}: node {node.Index + 1} was given up, and begins a second history");
+        cluster.Demand(!node.IsGivenUp, SimCheck.Logs, $"{shard}: the given-up {node.Id} begins a second history");
         if (node.Core?.DetailOf(shard, int.MaxValue)?.Tail is not [.., var newest] tail) { return; }
         LogIndex inherited = tail.First(entry => entry.Term == newest.Term).Index.Previous;
 
@@ -80,7 +79,7 @@ internal sealed class RecoveryInvariant(SimCluster cluster, bool losesWrites)
         LogIndex kept = cluster.LeaderOf(shard) == node ? KeptOf(shard) : LogIndex.Zero;
         cluster.Demand(
             inherited >= kept, SimCheck.Logs,
-            $"{shard}: node {node.Index + 1} leads with the entries up to {inherited}; a survivor had committed {kept}");
+            $"{shard}: {node.Id} leads with the entries up to {inherited}; a survivor had committed {kept}");
     }
 
     private LogIndex KeptOf(ShardId shard) => cluster.Nodes.Where(static node => !node.IsGivenUp)

@@ -33,7 +33,7 @@ public sealed record SimPlan
     /// </summary>
     public bool DemandsRecovery { get; init; } = true;
 
-    /// <summary>True if acknowledged writes may be lost, so that no model checks the histories. Default: false.</summary>
+    /// <summary>True if acknowledged writes may be lost: no model checks the histories. Default: false.</summary>
     public bool LosesWrites { get; init; }
 
     /// <summary>In the end, once nobody asks any more, all groups must sleep, and neither hold a file open nor have anything in memory alone. Default: false.</summary>

@@ -4,6 +4,19 @@ namespace Quorate.Simulation.Tests.Planted;
 
 internal static partial class PlantedBugs
 {
+    private static ImmutableArray<PlantedBug> InRecovery =>
+    [
+        new("given-up-members-begin-a-second-history", 0, "MemberRecovery.Notify",
+            "node.SendGivenUp(peer, [.. GivenUp]);", "") { Scenario = "quorum-loss" },
+        new("recovery-drops-the-end-of-the-log", 0, "RaftCore.Force",
+            "Reset(term);", "Truncate(_commit); Reset(term);") { Scenario = "quorum-loss" },
+        new("recovery-keeps-the-worst-replica", 0, "SurvivingShard.SurvivingShard",
+            "Best = _logs.FirstOrDefault();", "_logs = [.. _logs.TakeLast(1)]; Best = _logs.FirstOrDefault();")
+        {
+            Scenario = "quorum-loss",
+        },
+    ];
+
     private static ImmutableArray<PlantedBug> InMembers =>
     [
         new("promotes-who-is-not-in-sync", 0, "Group.AgainstPromoting",

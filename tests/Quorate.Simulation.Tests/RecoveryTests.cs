@@ -1,0 +1,217 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.Raft;
+using Quorate.Replication;
+using Quorate.Simulation.Disk;
+using Quorate.StateMachines.KeyValue;
+using Xunit;
+
+namespace Quorate.Simulation.Tests;
+
+/// <summary>Cases of recovery from quorum loss that the scenario quorum-loss meets rarely, or does not judge.</summary>
+public sealed class RecoveryTests
+{
+    private static readonly TimeSpan Within = TimeSpan.FromSeconds(60);
+
+    [Fact]
+    public void Nothing_is_given_up_while_a_quorum_remains_or_a_member_answers()
+    {
+        using SimCluster cluster = Start(new() { ClusterGroup = true });
+        SimNode leader = cluster.LeaderOf(ShardId.First)!;
+        var minorityLost = RecoveryPlan.Make(Surveys(cluster.Nodes[..2]));
+        Assert.True(minorityLost.IsDone);
+        Assert.Empty(minorityLost.GivenUp);
+
+        ImmutableArray<NodeId> others = [.. cluster.Nodes.Remove(leader).Select(static node => node.Id)];
+        var refused = RecoveryPlan.Make(Surveys([leader]), new(others));
+        Assert.Equal<NodeId>(others, refused.StillAnswering);
+        Assert.NotNull(refused.Objection);
+        Assert.Empty(refused.Orders);
+
+        // The operator has confirmed only one of the two.
+        SimNode[] survivors = Destroy(cluster, [.. cluster.Nodes.Remove(leader)]);
+        Assert.Contains("plan again", RecoveryPlan.Make(Surveys(survivors), new(others[..1])).Objection);
+    }
+
+    [Theory]
+    [InlineData(3, true)]
+    [InlineData(4, false)]
+    public void The_plan_says_whether_writes_may_be_lost(int members, bool mayLoseWrites)
+    {
+        using SimCluster cluster = Start(new() { Nodes = members });
+        var plan = RecoveryPlan.Make(Surveys(Destroy(cluster, cluster.Nodes[0], cluster.Nodes[1])));
+        ShardRecovery shard = Assert.Single(plan.Shards);
+        Assert.Equal(
+            ("default", members, members - 2, mayLoseWrites),
+            (shard.Keyspace, shard.Voters, shard.SurvivingVoters, shard.MayLoseWrites));
+        Assert.Empty(plan.Orders);
+    }
+
+    // Goal: of seven members, three are lost. One keyspace keeps its quorum, one loses it, and one loses all replicas.
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Only_shards_without_a_quorum_are_forced_and_get_their_replicas_back(bool startsEmpty)
+    {
+        using SimCluster cluster = Start(new() { Nodes = 7, ClusterGroup = true, PlacesCopies = true });
+        ShardId healthy = Create(cluster, "healthy", 1, 4, 5);
+        ShardId broken = Create(cluster, "broken", 1, 2, 6);
+        ShardId lost = Create(cluster, "lost", 1, 2, 3);
+        var forced = new SortedSet<ShardId>();
+        cluster.Changed += (_, change) => forced.UnionWith(change.Name == "shard-forced" ? [change.Shard] : []);
+        SimNode[] survivors = Destroy(cluster, [.. cluster.Nodes[..3]]);
+        ImmutableArray<ShardRecovery> shards = RecoveryPlan.Make(Surveys(survivors)).Shards;
+        Assert.True(shards.Single(shard => shard.Shard == lost).IsLost);
+
+        Recover(cluster, survivors, startsEmpty);
+        Assert.Equal(
+            (false, false, true, startsEmpty),
+            (forced.Contains(ShardId.First), forced.Contains(healthy), forced.Contains(broken), forced.Contains(lost)));
+        if (!startsEmpty)
+        {
+            Ask(cluster, new KvCommand.KeyspaceDelete("lost"), core => core.Keyspaces.IsDeleted(lost));
+        }
+
+        cluster.RunUntil(static c => c.ReplicasAgree(), Within);
+        NodeCore leader = cluster.LeaderOf(ShardId.Cluster)!.Core!;
+        Assert.Equal(survivors.Select(static node => node.Id), leader.Map.Members.Select(static member => member.Node));
+        Assert.All(leader.Keyspaces.Shards, shard => Assert.Equal(3, leader.Map.HoldersOf(shard).Length));
+    }
+
+    [Fact]
+    public void A_learner_alone_recovers_the_cluster()
+    {
+        using SimCluster cluster = Start(new() { Spares = 1, ClusterGroup = true });
+        SimNode learner = cluster.Nodes[3];
+        var id = new ReplicaId(learner.Id.Value);
+        var change = new MembershipChange([(MembershipStep.AddLearner, id)], JointTransition.Auto, default);
+        cluster.LeaderOf(ShardId.Cluster)!.Do(
+            core => core.ChangeMembership(ShardId.Cluster, change, [new(id, learner.Id)]));
+        cluster.RunUntil(c => learner.Core!.Shows(ShardId.First) && c.ReplicasAgree(), Within);
+
+        Recover(cluster, Destroy(cluster, [.. cluster.Nodes[..3]]));
+        cluster.RunUntil(static c => c.ReplicasAgree(), Within);
+        Assert.Equal([new(id, learner.Id, ReplicaPart.Voter)], learner.Core!.Map.Members.AsEnumerable());
+    }
+
+    // Method: the survivor stops hearing the leader of one of the two groups, or both, at each step of the move.
+    [Theory]
+    [InlineData("frozen")]
+    [InlineData("kept")]
+    [InlineData("given")]
+    public void A_move_of_the_cluster_records_is_finished(string state)
+    {
+        for (ulong seed = 1; seed <= 6; seed++)
+        {
+            using var cluster = SimCluster.Start(seed, new() { ClusterGroup = true });
+            SimNode survivor = cluster.Nodes[(int)(seed % 3)];
+            bool isReached = false;
+            cluster.Changed += (_, change) =>
+            {
+                if (isReached || change.Detail != $"state={state}") { return; }
+                isReached = true;
+                cluster.After(0, () => cluster.Network.Partition(new HashSet<int> { survivor.Index }));
+            };
+            cluster.RunUntil(_ => isReached, Within);
+            Recover(cluster, Destroy(cluster, [.. cluster.Nodes.Remove(survivor)]));
+            cluster.RunUntil(static c => c.ReplicasAgree(), Within);
+            Assert.Equal(ShardId.Cluster, survivor.Core!.Map.Keeper);
+        }
+    }
+
+    [Fact]
+    public void A_member_that_returns_records_that_it_was_given_up_and_never_opens_again()
+    {
+        using SimCluster cluster = Start(new() { ClusterGroup = true });
+        SimNode[] survivors = Destroy(cluster, cluster.Nodes[0], cluster.Nodes[1]);
+        Recover(cluster, survivors);
+        survivors[0].Crash(SimCrash.LoseUnsynced);
+        survivors[0].Start();
+
+        // The second one hears of it only from the first.
+        cluster.Network.Shape(static (from, to) => from + to == 3);
+        cluster.Nodes[1].StartAnyway();
+        cluster.Nodes[0].StartAnyway();
+        cluster.RunUntil(static c => c.Reported.GetValueOrDefault(NodeEvent.GivenUp) == 2, Within);
+        cluster.Nodes[0].Crash(SimCrash.LoseUnsynced);
+        Assert.Equal(survivors[0].Id, NodeCore.GivenUpBy(cluster.Nodes[0].Disk));
+        SimulationException refusal = Assert.Throws<SimulationException>(cluster.Nodes[0].StartAnyway);
+        Assert.Contains("gave this member up", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Surveys_and_orders_that_are_cut_short_are_rejected()
+    {
+        using SimCluster cluster = Start(new() { ClusterGroup = true });
+        byte[] survey = cluster.Nodes[0].Core!.Survey().Encode();
+        ImmutableArray<ReplicaPlace> places = [new(new(1), new(1))];
+        var order = new RecoveryOrder(new NodeId(1)) { Elections = [new(ShardId.First, new(9), places, places)] };
+        byte[] bytes = order.Encode();
+        Assert.Equal(survey, RecoverySurvey.Decode(survey)!.Encode());
+        Assert.Equal(bytes, RecoveryOrder.Decode(bytes)!.Encode());
+        for (int end = 0; end < survey.Length; end++) { Assert.Null(RecoverySurvey.Decode(survey.AsSpan(0, end))); }
+        for (int end = 0; end < bytes.Length; end++) { Assert.Null(RecoveryOrder.Decode(bytes.AsSpan(0, end))); }
+        RecoveryOrder noVoters = order with { Elections = [order.Elections[0] with { Voters = [] }] };
+        Assert.Null(RecoveryOrder.Decode(noVoters.Encode()));
+    }
+
+    private static SimCluster Start(SimOptions options)
+    {
+        var cluster = SimCluster.Start(1, options);
+        cluster.Recovery = new(cluster, losesWrites: true);
+        cluster.RunUntil(static c => c.ReplicasAgree(), Within);
+        return cluster;
+    }
+
+    private static RecoverySurvey[] Surveys(IEnumerable<SimNode> nodes) =>
+        [.. nodes.Select(static node => node.Core!.Survey())];
+
+    // Returns the survivors, once they no longer hear the others.
+    private static SimNode[] Destroy(SimCluster cluster, params SimNode[] lost)
+    {
+        foreach (SimNode node in lost) { node.GiveUp(isSilent: false); }
+        (cluster.Recovery ??= new(cluster, losesWrites: true)).QuorumLost();
+        cluster.Network.MendCuts();
+        long until = cluster.Now + 2_000_000;
+        cluster.RunUntil(c => c.Now >= until, Within);
+        return [.. cluster.Nodes.Except(lost)];
+    }
+
+    private static void Recover(SimCluster cluster, SimNode[] survivors, bool startsEmpty = false)
+    {
+        var request = new RecoveryRequest(RecoveryPlan.Make(Surveys(survivors)).GivenUp) { StartsEmpty = startsEmpty };
+        cluster.RunUntil(
+            _ =>
+            {
+                var plan = RecoveryPlan.Make(Surveys(survivors), request);
+                Assert.Null(plan.Objection);
+                foreach (RecoveryOrder order in plan.Orders)
+                {
+                    survivors.Single(node => node.Id == order.Member).Do(core => Assert.Null(core.Recover(order)));
+                }
+
+                return plan.IsDone;
+            },
+            Within);
+    }
+
+    private static ShardId Create(SimCluster cluster, string name, params ulong[] members)
+    {
+        var create = new KvCommand.KeyspaceCreate(name, 0)
+        {
+            Copies = members.Length,
+            Places = [.. members.Select(static member => new NodeId(member))],
+        };
+        Ask(cluster, create, core => core.Keyspaces.Find(name) is not null);
+        ShardId shard = cluster.LeaderOf(ShardId.Cluster)!.Core!.Keyspaces.Find(name)!.Shard;
+        cluster.RunUntil(c => c.LeaderOf(shard) is not null, Within);
+        return shard;
+    }
+
+    private static void Ask(SimCluster cluster, KvCommand command, Func<NodeCore, bool> isDone)
+    {
+        SimNode leader = cluster.LeaderOf(ShardId.Cluster)!;
+        leader.Do(core => SimCluster.Propose(core, command, static _ => { }));
+        cluster.RunUntil(_ => isDone(leader.Core!), Within);
+    }
+}
