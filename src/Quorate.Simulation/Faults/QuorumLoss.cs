@@ -38,8 +38,8 @@ public sealed record QuorumLoss : SimFault
         cluster.Changed += cluster.Recovery.Heard;
         cluster.Changed += (node, change) =>
         {
-            SimNode told = cluster.Nodes[node];
-            if (change.Name == NodeEvent.GivenUp) { told.Later(random.Between(1, 300_000), told.Kill); }
+            if (change.Name != NodeEvent.GivenUp) { return; }
+            cluster.Nodes[node].Later(random.Between(1, 300_000), cluster.Nodes[node].Kill);
         };
         long wait = (end - cluster.Now) * random.Between(1, 40) / 100;
         foreach (SimFault fault in Before) { fault.Start(cluster, cluster.StreamFor(fault.Name), cluster.Now + wait); }

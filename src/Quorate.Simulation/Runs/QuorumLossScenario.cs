@@ -24,10 +24,15 @@ internal static class QuorumLossScenario
 
         // These changes bypass the records of members, which a recovery relies on.
         ImmutableArray<SimFault> before = [.. plan.Faults.Where(static fault => fault is not MembershipChanges)];
+
+        // Most clients fail a run at once if a write that they saw is gone. Those of registers leave it to their model.
+        ImmutableArray<SimWorkload> tolerant =
+            [.. plan.Workloads.OfType<RegisterWorkload>().DefaultIfEmpty(new() { Shard = ShardId.First })];
         return plan with
         {
             Seed = seed,
             Options = plan.Options with { Nodes = Math.Max(3, plan.Options.Nodes) },
+            Workloads = losesWrites ? tolerant : plan.Workloads,
             Faults = [new QuorumLoss { Before = before, LosesWrites = losesWrites }],
             Span = TimeSpan.FromSeconds(12),
             LosesWrites = losesWrites,
