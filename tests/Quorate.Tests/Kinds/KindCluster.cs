@@ -78,7 +78,8 @@ internal sealed class KindCluster(IReadOnlyList<KindSample> kinds, params string
     public async Task<(int Code, string Output)> TryRunAsync(string command)
     {
         using var output = new StringWriter();
-        string[] arguments = [.. command.Split(' '), "--endpoints", ClientUrl(members[0]), "--timeout", "120"];
+        string[] timeout = command.StartsWith("snapshot", StringComparison.Ordinal) ? [] : ["--timeout", "120"];
+        string[] arguments = [.. command.Split(' '), "--endpoints", ClientUrl(members[0]), .. timeout];
         return (await CommandLine.RunAsync(arguments, output, output), output.ToString());
     }
 
