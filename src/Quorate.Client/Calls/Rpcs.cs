@@ -190,7 +190,7 @@ internal static class Rpcs
 
     /// <summary>The ports and keyspaces that anonymous clients can use.</summary>
     public static Rpc<ExposureListRequest, ExposureListResponse> ExposureList { get; } =
-        new("exposurepb.Exposure", "List", ExposureListResponse.Parser, static _ => true);
+        new("exposurepb.Exposure", "List", ExposureListResponse.Parser, static _ => true) { NeedsNoQuorum = true };
 
     /// <summary>Adds a member.</summary>
     public static Rpc<MemberAddRequest, MemberAddResponse> MemberAdd { get; } =

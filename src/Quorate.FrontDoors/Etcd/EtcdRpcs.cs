@@ -150,7 +150,7 @@ internal static class EtcdRpcs
         Unary("/keyspacepb.Keyspaces/List", "/v3/keyspace/list", EtcdAccess.ByRequest, KeyspaceListRequest.Parser,
             static (s, r, c) => s.Admin.Listing.List(r, c)),
         Unary(ExposureAdmin.Path, "/v3/exposure/list", EtcdAccess.Root, ExposureListRequest.Parser,
-            static (s, _, c) => s.Admin.Exposure.List(c)),
+            static (s, _, c) => s.Admin.Exposure.List(c)) with { NeedsNoQuorum = true },
         Unary("/etcdserverpb.Cluster/MemberList", "/v3/cluster/member/list", EtcdAccess.BeforeLogin, MemberListRequest.Parser,
             static (s, r, c) => s.Admin.Members.List(r, c)),
         Unary("/etcdserverpb.Cluster/MemberAdd", "/v3/cluster/member/add", EtcdAccess.Root, MemberAddRequest.Parser,

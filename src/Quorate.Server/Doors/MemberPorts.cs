@@ -20,7 +20,8 @@ internal static class MemberPorts
             : key == SettingKeys.ListenAdminUrls ? (Purpose.Dashboard, "dashboard")
             : key == SettingKeys.ListenClientHttpUrls ? (Purpose.Client, "HTTP")
             : key == SettingKeys.ReadListen ? (Purpose.Client, "read")
-            : (Purpose.Client, DoorTable.Kinds.Find(url.Scheme)?.Title ?? (keyspace.Length > 0 ? "keyspace" : "client"));
+            : keyspace.Length == 0 ? (Purpose.Client, "client")
+            : (Purpose.Client, DoorTable.Kinds.Find(url.Scheme)?.Title ?? "keyspace");
         TlsSettings tls = purpose == Purpose.Peer ? settings.PeerTls : settings.ClientTls;
         return new MemberPort
         {

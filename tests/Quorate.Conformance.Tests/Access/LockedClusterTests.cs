@@ -46,7 +46,7 @@ public sealed class LockedClusterTests : IDisposable
         [
             ("grpc", [Key, Value, UserName]), ("json", [Key, Value, UserName]), ("page", [Topic, Group]),
             ("redis", [Key, Value, Channel, UserName]), ("kafka", [Value, Topic, Group, UserName]),
-            ("dashboard", [Key, Value, Topic, Group]), ("peer", [Key]),
+            ("dashboard", [Key, Value, Topic, Group]),
         ];
         await Eventually.HoldsAsync(async () =>
         {
@@ -59,6 +59,15 @@ public sealed class LockedClusterTests : IDisposable
 
             // A malformed request would also end its connection, and would prove nothing after the lock.
             Assert.DoesNotContain(probes, static probe => probe is { Protocol: "kafka", Answer: "" });
+        });
+
+        // A member's report names the keys of recent requests.
+        await Eventually.HoldsAsync(async () =>
+        {
+            await _cluster.CallAsync("default", Rpcs.Range, new RangeRequest { Key = ByteString.CopyFromUtf8(Key) });
+            Assert.Contains(
+                _cluster.Servers.SelectMany(server => PeerProbes(server.PeerPort, isLocked: false)),
+                static probe => Shows(probe.Answer, Key));
         });
 
         string before = await _cluster.StateAsync();
@@ -214,7 +223,6 @@ public sealed class LockedClusterTests : IDisposable
     // token and a member's certificate, since the dashboard and this peer port were never open.
     private async Task<List<Probe>> ProbeAsync(bool isLocked)
     {
-        await _cluster.CallAsync("default", Rpcs.Range, new RangeRequest { Key = ByteString.CopyFromUtf8(Key) });
         ExposureListResponse list = await _cluster.CallAsync("default", Rpcs.ExposureList, new ExposureListRequest());
         Assert.DoesNotContain(list.Entries, static entry => entry.State == "unknown");
         string[] keyspaces = [.. isLocked ? KindOf.Keys : Early];

@@ -88,7 +88,22 @@ internal sealed class MarkedCluster : IDisposable
         where TResponse : class, IMessage<TResponse>
     {
         using var client = new RpcClient([Servers[0].Endpoint], keyspace: keyspace, user: new("root", Password));
-        return await client.CallAsync(method, request, CallTimeout);
+        TResponse? response = null;
+        await Eventually.TrueAsync(async () => (response = await TryAsync()) is not null, $"{method} in {keyspace}");
+        return response!;
+
+        // The client waits only three seconds for a login, and does not try again.
+        async Task<TResponse?> TryAsync()
+        {
+            try
+            {
+                return await client.CallAsync(method, request, CallTimeout);
+            }
+            catch (RpcFailure e) when (!e.WasSent || e.Kind == FailureKind.NotNow)
+            {
+                return null;
+            }
+        }
     }
 
     /// <summary>Connects to a Redis keyspace as root.</summary>
