@@ -148,11 +148,7 @@ internal sealed partial class Replica
     }
 
     /// <summary>The <see cref="IStateMachine.Access"/> of the published state. Any thread.</summary>
-    public AccessMark Access
-    {
-        get => Volatile.Read(ref field);
-        private set => Volatile.Write(ref field, value);
-    } = AccessMark.None;
+    public AccessMark Access { get; private set; } = AccessMark.None;
 
     /// <inheritdoc cref="IStateMachine.ChangesAccess"/>
     public bool ChangesAccess(ReadOnlySpan<byte> command) => _machine.ChangesAccess(command);
