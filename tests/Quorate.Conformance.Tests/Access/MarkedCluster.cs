@@ -8,8 +8,8 @@ using Xunit;
 namespace Quorate.Conformance.Tests.Access;
 
 /// <summary>
-/// Two members with every kind of port, and keyspaces of every kind whose names and values contain markers. Each shard
-/// has one replica, so that one member serves it and the other forwards. The peers require certificates.
+/// Two members with every kind of port, and keyspaces of every kind whose names and values contain markers. The
+/// replication factor is 1, so that one member serves a keyspace and the other forwards. Peers require certificates.
 /// </summary>
 internal sealed class MarkedCluster : IDisposable
 {
@@ -124,9 +124,11 @@ internal sealed class MarkedCluster : IDisposable
         ServerProcess.StartAll(Servers);
         await CallAsync("default", Rpcs.KeyspaceCopies, new KeyspaceCopiesRequest { Name = "default", Copies = 1 });
         await CreateAsync(Early.Skip(1));
+
+        // Every member holds the first shard of a sharded keyspace, which has its users.
         await Eventually.HoldsAsync(async () => Assert.All(
             (await CallAsync("default", Rpcs.KeyspaceList, new KeyspaceListRequest())).Keyspaces,
-            static keyspace => Assert.Single(keyspace.Members)));
+            static keyspace => Assert.True(keyspace.Groups > 1 || keyspace.Members.Count == 1)));
         foreach (string keyspace in Early) { await PlantAsync(keyspace); }
         await CallAsync("default", Rpcs.UserAdd, new AuthUserAddRequest { Name = "root", Password = Password });
         await CallAsync("default", Rpcs.UserGrantRole, new AuthUserGrantRoleRequest { User = "root", Role = "root" });
@@ -142,7 +144,7 @@ internal sealed class MarkedCluster : IDisposable
                 Name = name,
                 Kind = KindOf[name],
                 Copies = 1,
-                Groups = name == "sharded" ? 2 : 1,
+                Groups = name == "sharded" ? 4 : 1,
             });
             foreach (ServerProcess server in Servers)
             {
