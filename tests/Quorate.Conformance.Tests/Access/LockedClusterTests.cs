@@ -32,7 +32,7 @@ public sealed class LockedClusterTests : IDisposable
         await The_probes_find_every_marker_before_the_lock();
         The_open_cluster_lists_its_ports_and_keyspaces();
 
-        _cluster.Run(null, "auth", "lock").Succeeded();
+        _cluster.Lock();
         await _cluster.CreateAsync(Late);
         await The_probes_find_nothing_after_the_lock();
         await One_dashboard_login_has_the_rights_of_each_keyspace();

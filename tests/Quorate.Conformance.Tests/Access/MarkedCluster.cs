@@ -37,6 +37,7 @@ internal sealed class MarkedCluster : IDisposable
 
     private readonly Dictionary<string, int>[] _ports;
     private readonly string _directory = Directory.CreateTempSubdirectory("quorate-locked-").FullName;
+    private string? _kafkaUser; // An open Kafka keyspace refuses the login of a user that it does not know.
 
     public MarkedCluster()
     {
@@ -134,6 +135,13 @@ internal sealed class MarkedCluster : IDisposable
         await CallAsync("default", Rpcs.UserGrantRole, new AuthUserGrantRoleRequest { User = "root", Role = "root" });
     }
 
+    /// <summary>Locks the cluster.</summary>
+    public void Lock()
+    {
+        Run(null, "auth", "lock").Succeeded();
+        _kafkaUser = Root;
+    }
+
     /// <summary>Creates keyspaces, and waits until both members serve them.</summary>
     public async Task CreateAsync(IEnumerable<string> keyspaces)
     {
@@ -190,7 +198,7 @@ internal sealed class MarkedCluster : IDisposable
             return string.Join(' ', reads.Select(read => redis.Do(read)));
         }
 
-        if (KindOf[keyspace] == "kafka") { return Stream(keyspace, Root, null, "list"); }
+        if (KindOf[keyspace] == "kafka") { return Stream(keyspace, _kafkaUser, null, "list"); }
         var all = new RangeRequest { Key = ByteString.CopyFrom(0), RangeEnd = ByteString.CopyFrom(0) };
         RangeResponse keys = await CallAsync(keyspace, Rpcs.Range, all);
         LeaseLeasesResponse leases = await CallAsync(keyspace, Rpcs.LeaseLeases, new LeaseLeasesRequest());

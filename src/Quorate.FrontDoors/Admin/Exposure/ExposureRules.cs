@@ -111,7 +111,7 @@ internal static class ExposureRules
         {
             { State: Open } => verdict with
             {
-                Fix = $"{Lock}, or require certificates: {(port.Tls ? "" : $"{tls} and ")}--trusted-ca-file.",
+                Fix = $"{Lock}, or {(port.Tls ? "" : $"use {tls} and ")}require certificates with --trusted-ca-file.",
             },
             { State: Closed } when port is { Tls: false, Loopback: false, Purpose: not Purpose.Metrics } => new(
                 Unencrypted, "It requires a login, but passwords and data cross the network in clear text.",
