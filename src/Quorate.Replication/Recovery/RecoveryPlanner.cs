@@ -82,11 +82,15 @@ internal sealed class RecoveryPlanner
 
     private static string NamesOf(IEnumerable<NodeId> members) => string.Join(", ", members);
 
+    // A first shard that started empty names heirs again, under its new ids. A member joins that group only once.
+    private static bool IsInClusterGroup(ReplicaSurvey replica, NodeId member) =>
+        replica.Shard == ShardId.Cluster && replica.Place.Node == member;
+
     // Such a replica begins with the group's first membership. If the group were forced without it, it could form a
     // quorum of that membership with other late replicas.
     private bool IsBeingCreated(SurvivingShard shard) => shard.Mapped.InitialVoters.Any(voter =>
         _survivors.Contains(voter.Node) && _members.Contains(voter.Node) &&
-        shard.All.All(replica => replica.Id != voter.Replica) &&
+        !shard.All.Any(replica => replica.Id == voter.Replica || IsInClusterGroup(replica, voter.Node)) &&
         (shard.Mapped.Wanted.IsEmpty || shard.Mapped.Wanted.Any(wanted => wanted.Replica == voter.Replica)) &&
         (!_shards.TryGetValue(shard.Mapped.Parent, out SurvivingShard? parent) ||
             (parent.Best is not null && parent.Live.Any(replica => replica.Place.Node == voter.Node))));
@@ -205,7 +209,11 @@ internal sealed class RecoveryPlanner
         ImmutableArray<Placement> wanted = shard.Mapped.Wanted;
         if (wanted.IsEmpty || shard.IsBeingCreated || shard.IsForcing) { return true; }
         IEnumerable<Placement> changes = RemovedYetWanted(shard);
-        if (!shard.HasQuorum)
+
+        // A successor on the node of a leaving replica cannot be filled until that one has left.
+        bool hasDestination = wanted.Any(one => one.Part == ReplicaPart.Voter && _survivors.Contains(one.Node) &&
+            wanted.Count(other => other.Node == one.Node) == 1);
+        if (!shard.HasQuorum || !hasDestination)
         {
             changes = changes.Concat(shard.NewVoters
                 .Where(voter => wanted.Contains(new(voter.Replica, voter.Node, ReplicaPart.None)))

@@ -15,7 +15,7 @@ public sealed record QuorumLoss : SimFault
     private const long RetryMicros = 30_000;
 
     private SimNode[] _survivors = [];
-    private SimNode[] _soleVoters = []; // Nodes that may be the only voter of a shard.
+    private SimNode[] _unheld = []; // Nodes that may have a shard of which no voter survives.
     private RecoveryOperator? _operator;
     private int _crashes; // Those that are yet to come.
     private bool _hasReturned;
@@ -112,7 +112,7 @@ public sealed record QuorumLoss : SimFault
     {
         cluster.Strike("O8", "quorum-lost");
         _survivors = survivors;
-        _soleVoters = [.. cluster.Nodes.Where(static node => node.Core is null || IsSoleVoter(node.Core))];
+        _unheld = [.. cluster.Nodes.Where(node => node.Core?.Survey().Replicas.All(HasSurvivingVoter) != true)];
         foreach (SimNode node in cluster.Nodes.Except(survivors)) { node.GiveUp(isSilent: random.Chance(1, 2)); }
         cluster.Recovery!.QuorumLost();
         cluster.Network.Heal();
@@ -142,8 +142,8 @@ public sealed record QuorumLoss : SimFault
         Return(cluster, random, waitsForEnd: random.Chance(2, 3));
     }
 
-    private static bool IsSoleVoter(NodeCore core) => core.Survey().Replicas.Any(static replica =>
-        replica.Memberships.Any(membership => membership.Voters is [var only] && only == replica.Id));
+    private bool HasSurvivingVoter(ReplicaSurvey replica) => !replica.HasLog || replica.Memberships.All(membership =>
+        replica.Places.Any(place => membership.IsVoter(place.Replica) && _survivors.Any(one => one.Id == place.Node)));
 
     private void Crash(SimCluster cluster, Prng random, SimNode node) =>
         cluster.After(_operator!.IsDone ? 0 : AnySpan(random, 100, TimeSpan.FromMilliseconds(50)), () =>
@@ -168,8 +168,8 @@ public sealed record QuorumLoss : SimFault
         cluster.Network.Heal();
         foreach (SimNode node in cluster.Nodes.Where(node => _survivors[0].Core!.GivenUpMembers.Contains(node.Id)))
         {
-            // A sole voter leads as soon as it is opened. The server's question before its start stops that one.
-            if (!_soleVoters.Contains(node)) { node.StartAnyway(); }
+            // Its recall waits for no survivor there. Only the server's question before the start stops such a member.
+            if (!_unheld.Contains(node)) { node.StartAnyway(); }
         }
     });
 }

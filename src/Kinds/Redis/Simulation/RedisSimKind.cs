@@ -12,7 +12,10 @@ internal static class RedisSimKind
     {
         Invariant = static cluster => new SlotInvariant(cluster),
         OnNode = static (cluster, node) => RedisKind.WithListeners(shard =>
-            cluster.Invariants.OfType<SlotInvariant>().Single().Beside(shard, node.Shared<ShardListeners>().Of(shard))),
+        {
+            IChangeListener door = node.Shared<ShardListeners>().Of(shard);
+            return node.IsGivenUp ? door : cluster.Invariants.OfType<SlotInvariant>().Single().Beside(shard, door);
+        }),
         Scenarios =
         [
             new(
