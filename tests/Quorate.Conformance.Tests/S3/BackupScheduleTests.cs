@@ -44,7 +44,8 @@ public sealed class BackupScheduleTests
 
         RequireLogin("of-team", ["--keyspace", "team", .. all]);
         RequireLogin("of-cluster", all);
-        string[] root = ["--endpoints", $"{takers[0].Endpoint}", "--user", Root];
+        string[] root = ["--endpoints", string.Join(',', takers.Select(static one => one.Endpoint)), "--user", Root];
+        Eventually.True(() => Tool.Quorate(["backup", "schedule", "show", .. root]).ExitCode == 3, "root's login");
         Assert.Contains("may not write to", Refused([.. set, Allowed + "2", .. root]), StringComparison.Ordinal);
         Tool.Quorate([.. set, Place, .. root]).Succeeded();
         using var client = new RpcClient([holder.Endpoint], user: new("root", "of-cluster"));
