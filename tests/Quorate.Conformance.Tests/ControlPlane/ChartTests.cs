@@ -176,7 +176,7 @@ public sealed class ChartTests : IAsyncLifetime
         {
             Assert.InRange(i, 0, 10);
             await _release.DoAsync($"quorate keyspace create single{i} --replicas 1");
-            string status = await _release.DoAsync($"quorate keyspace status single{i} --format json");
+            string status = await _release.DoAsync($"quorate keyspace status --keyspace single{i} --format json");
             string holder = Regex.Match(status, @"""members"":\s*\[\s*""0*(\w+)""").Groups[1].Value;
             if (members.Contains(holder)) { return $"single{i}"; }
         }
