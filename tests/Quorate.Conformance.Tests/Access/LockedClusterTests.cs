@@ -71,8 +71,8 @@ public sealed class LockedClusterTests : IDisposable
         });
 
         string before = await _cluster.StateAsync();
-        using var redis = new RedisClient(_cluster.Port(1, "sharded"));
-        Assert.Equal("OK", redis.Do("SET anonymous 1"));
+        await Eventually.HoldsAsync(
+            () => Assert.Equal("OK", SocketProbes.AskRedis(_cluster.Port(1, "sharded"), ["SET", "anonymous", "1"])));
         Assert.NotEqual(before, await _cluster.StateAsync());
     }
 

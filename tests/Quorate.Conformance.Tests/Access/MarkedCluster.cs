@@ -216,10 +216,12 @@ internal sealed class MarkedCluster : IDisposable
         }
         else if (KindOf[keyspace] == "redis")
         {
-            using var redis = new RedisClient(Port(0, keyspace));
-            Assert.Equal("OK", redis.Do($"SET {KnownKey} {Value}"));
-            Assert.Equal("OK", redis.Do($"SET {Key} {Value}"));
-            Assert.Equal("OK", redis.Do($"ACL SETUSER {UserName} on >pw"));
+            string[] commands = [$"SET {KnownKey} {Value}", $"SET {Key} {Value}", $"ACL SETUSER {UserName} on >pw"];
+            foreach (string command in commands)
+            {
+                await Eventually.HoldsAsync(
+                    () => Assert.Equal("OK", SocketProbes.AskRedis(Port(0, keyspace), command.Split(' '))));
+            }
         }
         else
         {

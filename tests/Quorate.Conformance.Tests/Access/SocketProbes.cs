@@ -36,12 +36,25 @@ internal static class SocketProbes
             }
 
             string[] name = spec.Name.Split('|');
-            using var redis = new RedisClient(port);
-            string reply =
-                redis.Do([.. name, .. Enumerable.Repeat(MarkedCluster.KnownKey, Math.Abs(spec.Arity) - name.Length)]);
+            string reply = AskRedis(
+                port, [.. name, .. Enumerable.Repeat(MarkedCluster.KnownKey, Math.Abs(spec.Arity) - name.Length)]);
             bool isRefused =
                 spec.Flags.HasFlag(CommandFlags.NoAuth) || reply.StartsWith("-NOAUTH", StringComparison.Ordinal);
             yield return new("redis", $"{port} {spec.Name}", reply, !isRefused);
+        }
+    }
+
+    /// <summary>Sends one command. Returns its reply, or the error if the server ends the connection.</summary>
+    public static string AskRedis(int port, string[] words)
+    {
+        using var redis = new RedisClient(port);
+        try
+        {
+            return redis.Do(words);
+        }
+        catch (IOException e)
+        {
+            return e.Message; // The server does so when the outcome of a command is unknown.
         }
     }
 
