@@ -96,6 +96,7 @@ internal sealed class Containers : IDisposable
         };
         start.Environment.Clear();
         start.Environment["PATH"] = "/app:/usr/sbin:/usr/bin:/sbin:/bin";
+        start.Environment["HOME"] = "/home/app"; // An engine takes it from the image's user.
         start.Environment["DOTNET_ROOT"] = "/dotnet"; // For a build that is not native.
         foreach ((string name, string value) in spec.Environment) { start.Environment[name] = value; }
         return _network.Launch(Enumerable.Range(0, Networks).First(i => _network.AddressOf(i) == spec.Address), start);
