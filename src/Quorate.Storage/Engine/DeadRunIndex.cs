@@ -18,7 +18,9 @@ internal sealed class DeadRunIndex(Func<ulong> ownerSequence)
 
     private readonly object _gate = new(); // Guards the reports.
     private readonly Prng _random = new(1);
+    private readonly Prng _reportRandom = new(2);
     private List<(KeyRange Run, ulong Sequence)>? _reports;
+    private volatile Reported? _reported;
     private long _reportBytes;
     private int _unusedPeriods;
 
@@ -54,9 +56,9 @@ internal sealed class DeadRunIndex(Func<ulong> ownerSequence)
         DeadRuns.Find(Runs, key, out _, out _) is { } found ? found.Run.Upper : key;
 
     /// <summary>Takes a range without a live row as of a sequence number. Any thread, unless it is the owner.</summary>
-    public void Found(KeyRange run, ulong sequence, bool isOwner)
+    public void Found(KeyRange run, ulong sequence, DeadRunHints reader)
     {
-        if (isOwner && sequence == ownerSequence())
+        if (reader.IsOwner && sequence == ownerSequence())
         {
             Add(run);
             return;
@@ -64,24 +66,42 @@ internal sealed class DeadRunIndex(Func<ulong> ownerSequence)
 
         using (Exclusive.Enter(_gate))
         {
-            if (_reportBytes >= MaxBytes) { return; } // The next reader reports it again.
-            _reportBytes += DeadRuns.BytesOf(run);
-            (_reports ??= []).Add((run, sequence));
+            if (!Report(run, sequence) || reader.IsOwner || sequence < _reported?.Sequence) { return; }
+            _reported = new(sequence, DeadRuns.With(RunsFor(reader, sequence), run, _reportRandom.Next()));
         }
     }
+
+    /// <summary>
+    /// Returns the runs that a reader may skip. Views of one publish share their reports at once, because the owner of
+    /// an idle store seldom takes them. Any thread.
+    /// </summary>
+    public DeadRuns? RunsFor(DeadRunHints reader, ulong sequence) =>
+        _reported is { } reported && reported.Sequence == sequence && !reader.IsOwner ? reported.Runs : reader.Runs;
 
     /// <summary>Takes the reports. The owner walks a run again if it has written since the reader saw it.</summary>
     public void TakeReports(ReadState state)
     {
         if (_reports is null) { return; }
         List<(KeyRange Run, ulong Sequence)> reports;
-        using (Exclusive.Enter(_gate)) { (reports, _reports, _reportBytes) = (_reports, null, 0); }
+        using (Exclusive.Enter(_gate)) { (reports, _reports, _reportBytes, _reported) = (_reports, null, 0, null); }
         int steps = MaxCheckSteps;
         foreach ((KeyRange run, ulong sequence) in reports)
         {
             if (sequence == ownerSequence()) { Add(run); }
-            else if ((steps > 0 ? Check(state, run, ref steps) : run) is { } rest) { Found(rest, sequence, false); }
+            else if ((steps > 0 ? Check(state, run, ref steps) : run) is { } rest)
+            {
+                using (Exclusive.Enter(_gate)) { Report(rest, sequence); }
+            }
         }
+    }
+
+    // The caller holds the gate. If the reports are full, the next reader reports the run again.
+    private bool Report(KeyRange run, ulong sequence)
+    {
+        if (_reportBytes >= MaxBytes) { return false; }
+        _reportBytes += DeadRuns.BytesOf(run);
+        (_reports ??= []).Add((run, sequence));
+        return true;
     }
 
     // Adds what is dead of a range now. Returns the part for which the steps did not suffice.
@@ -132,6 +152,8 @@ internal sealed class DeadRunIndex(Func<ulong> ownerSequence)
         Runs = DeadRuns.With(Runs, run, _random.Next());
         if (Runs?.Bytes > MaxBytes) { Runs = null; }
     }
+
+    private sealed record Reported(ulong Sequence, DeadRuns? Runs);
 }
 
 /// <summary>The dead runs as of a reader's sequence number, and where the reader reports others.</summary>

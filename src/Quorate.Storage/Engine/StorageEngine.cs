@@ -142,7 +142,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
         int skips = _active.DeleteRange(++_sequence, from, upper);
         _dead.Skipped(skips);
         if (skips < DeadRunIndex.MinSkips) { return; }
-        _dead.Found(new(lower.ToArray(), upper.ToArray()), _sequence, isOwner: true);
+        _dead.Found(new(lower.ToArray(), upper.ToArray()), _sequence, new(_dead, _dead.Runs, IsOwner: true));
     }
 
     /// <inheritdoc/>

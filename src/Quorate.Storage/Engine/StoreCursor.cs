@@ -19,7 +19,8 @@ internal sealed class StoreCursor : ICursor
         _lower = lower.ToArray();
         _upper = upper.ToArray();
         (_dead, _sequence) = (dead, sequence);
-        DeadRuns? runs = dead.Runs?.Meet(lower, upper) == true ? dead.Runs : null;
+        DeadRuns? known = dead.Index?.RunsFor(dead, sequence);
+        DeadRuns? runs = known?.Meet(lower, upper) == true ? known : null;
         if (runs is not null) { dead.Index?.Used(); }
         _merged = state.OpenCursor(sequence, lower, upper, runs);
         state.Acquire();
@@ -118,7 +119,7 @@ internal sealed class StoreCursor : ICursor
         _dead.Index?.Skipped(skips);
         if (first is null || last is null) { return; }
         KeyRange run = isForward ? new(first, last.ToArray()) : new([.. last.Written, 0], [.. first, 0]);
-        _dead.Index?.Found(run, _sequence, _dead.IsOwner);
+        _dead.Index?.Found(run, _sequence, _dead);
     }
 
     private bool IsWithin(bool isForward) =>

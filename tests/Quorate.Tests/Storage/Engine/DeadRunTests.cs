@@ -33,6 +33,7 @@ public sealed class DeadRunTests : IDisposable
 
         Publish(flush: flushes > 1);
         Assert.Equal((20, 19_980), Scan(isForward));
+        Assert.InRange(Scan(isForward).Skips, 1, 20 * MaxSkips); // The owner has not run yet.
         if (writesMeanwhile)
         {
             _engine.Put(Key(500), [2]);
