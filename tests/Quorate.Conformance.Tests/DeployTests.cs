@@ -15,10 +15,15 @@ public sealed partial class DeployTests
     [Fact]
     public async Task Every_series_asked_for_is_on_the_page_of_a_running_cluster()
     {
-        int[] ports = ServerProcess.FreePorts(4);
+        int[] ports = ServerProcess.FreePorts(5);
+        string[] first =
+        [
+            "--metrics", "extensive", "--redis-listen", $"127.0.0.1:{ports[3]}",
+            "--keyspace-listen", $"default=https://127.0.0.1:{ports[4]}", "--auto-tls",
+        ];
         using var cluster = new ClusterProcesses(
             3, "start", Directory.CreateTempSubdirectory("quorate-deploy-").FullName,
-            i => ["--kafka-listen", $"127.0.0.1:{ports[i]}", .. i == 0 ? (string[])["--metrics", "extensive", "--redis-listen", $"127.0.0.1:{ports[3]}"] : []]);
+            i => ["--kafka-listen", $"127.0.0.1:{ports[i]}", .. i == 0 ? first : []]);
         cluster.StartAll();
         Tool.Quorate("kv", "put", "a", "1", "--endpoints", cluster.Servers[0].Endpoint.ToString()).Succeeded();
         string broker = $"127.0.0.1:{ports[0]}";

@@ -28,6 +28,9 @@ internal static class AuditedRpcs
         ["/etcdserverpb.Auth/RoleDelete"] = "role-delete",
         ["/etcdserverpb.Auth/RoleGrantPermission"] = "role-grant",
         ["/etcdserverpb.Auth/RoleRevokePermission"] = "role-revoke",
+        ["/accesspb.Access/SetLock"] = "auth-lock",
+        ["/accesspb.Access/Grant"] = "role-grant-keyspace",
+        ["/accesspb.Access/Revoke"] = "role-revoke-keyspace",
         ["/etcdserverpb.Cluster/MemberAdd"] = "member-add",
         ["/etcdserverpb.Cluster/MemberPromote"] = "member-promote",
         ["/etcdserverpb.Cluster/MemberUpdate"] = "member-update",
@@ -55,13 +58,17 @@ internal static class AuditedRpcs
 
     // A text that is not listed may be a secret. The key and its range end are those of a permission.
     private static readonly FrozenSet<string> ShownTexts =
-        ["key", "kind", "location", "max_memory_policy", "mode", "name", "peerURLs", "range_end", "role", "user"];
+    [
+        "key", "keyspace", "kind", "location", "max_memory_policy", "mode", "name", "peerURLs", "prefix", "range_end",
+        "right", "role", "user",
+    ];
 
     /// <summary>Returns the name of the event for a request; null if the request only reads.</summary>
     public static string? EventOf(string path, IMessage? request) =>
         request is AlarmRequest { Action: AlarmRequest.Types.AlarmAction.Get }
             or RestoreBeginRequest { CheckOnly: true }
             ? null
+            : request is LockClusterRequest { Locked: false } ? "auth-unlock"
             : Events.GetValueOrDefault(path);
 
     /// <summary>Describes a call that has ended.</summary>

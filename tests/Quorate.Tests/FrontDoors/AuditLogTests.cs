@@ -125,8 +125,8 @@ public sealed class AuditLogTests
     {
         string[] onlyRead =
         [
-            "AuthStatus", "Check", "Defragment", "Downgrade", "Hash", "List", "MemberList", "RoleGet", "RoleList",
-            "Show", "Status", "UserGet", "UserList", "Watch",
+            "AuthStatus", "Check", "Defragment", "Downgrade", "Grants", "Hash", "List", "MemberList", "RoleGet",
+            "RoleList", "Show", "Status", "UserGet", "UserList", "Watch",
         ];
         string[] partsOfRestore = ["Seal", "Write"]; // Its beginning and its end are audited.
         string[] paths = [.. Requests().Select(static rpc => rpc.Path)];
