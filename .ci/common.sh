@@ -14,6 +14,7 @@ declare -A soak=(
   [scenarios]='ScenarioCoverageTests'
   [patroni]='PatroniTests'
   [kubernetes]='Tests.ControlPlane.'
+  [backups]='Tests.S3.'
   [redis-programs]='Programs.ProgramTests'
   [samples]='Quorate.Apps.Tests Clients.SampleTests'
   [installs]='InstallTests'

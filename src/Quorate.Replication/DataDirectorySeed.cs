@@ -52,6 +52,7 @@ public static class DataDirectorySeed
         using (engine)
         {
             PutMembership(engine, shard.Voters);
+            if (shard.Shard != ShardId.First) { new RestoreState(RestoreStage.Done, Id: 0, Source: 0).Write(engine); }
             if (seed.Clock > 0) { engine.Put(HostRecords.AppliedKey(Start.Index, stackalloc byte[16]), AppliedRecord.OfClock(seed.Clock)); }
             seed.Fill(engine, () =>
             {

@@ -31,6 +31,28 @@ public sealed partial class NodeCore
         replica.NoteDamage(damage, canGoOn);
     }
 
+    /// <summary>
+    /// Applies a slice of a replica's entries. The records of a backup may contradict each other, so a failure of a
+    /// restored shard's machine halts that replica and not the node. No node can serve without the default keyspace.
+    /// </summary>
+    internal void ApplySlice(Replica replica)
+    {
+        try
+        {
+            replica.ApplySlice(Config.SliceBytes);
+        }
+        catch (Exception defect)
+            when (replica.IsRestored && replica.Shard != ShardId.First && MalformedRecord.MayCause(defect))
+        {
+            string reason = $"{defect.GetType().Name}: {defect.Message}".Replace('"', '\'').ReplaceLineEndings(" ");
+            ReportAlarming(
+                replica.Shard, "replica-damaged",
+                $"reason=\"a command failed in a restored keyspace, whose backup may have had invalid records "
+                + $"({reason})\" next=\"if the keyspace stays unavailable, delete it and restore another backup\"");
+            replica.NoteDamage(new(replica.Directory, 0, reason), canGoOn: false);
+        }
+    }
+
     private void Replace(Replica replica, CorruptFileException damage)
     {
         Probes.SetAside.Hit();
@@ -69,7 +91,7 @@ public sealed partial class NodeCore
         try
         {
             replica.PrefetchFor();
-            if (replica.HasCommitted) { replica.ApplySlice(Config.SliceBytes); }
+            if (replica.HasCommitted) { ApplySlice(replica); }
             if (replica.JudgeByCheck() is { } difference) { FoundDamage(replica, difference, canGoOn: false); }
         }
         catch (CorruptFileException damage)

@@ -158,6 +158,9 @@ internal sealed partial class Replica
     /// <inheritdoc cref="ShardRestore.IsBehind"/>
     public bool IsBehindRestore => _restore.IsBehind;
 
+    /// <inheritdoc cref="ShardRestore.IsRestored"/>
+    public bool IsRestored => _restore.IsRestored;
+
     /// <summary>The number of the directory that holds the engine's files.</summary>
     public int Generation => _generation;
 

@@ -32,6 +32,7 @@ internal sealed class ShardHalf(ShardSplit split, EngineCheckpoint files, IReadV
         var highest = new ByteWriter(16);
         highest.VarUInt((ulong)level);
         engine.Put(HostRecords.LevelKey, highest.Written);
+        RestoreState.Read(view)?.Write(engine);
         using (ICursor rows = view.OpenCursor(HostRecords.SplitKey, HostRecords.SplitUpper))
         {
             for (bool isValid = rows.SeekFirst(); isValid; isValid = rows.Next())

@@ -85,7 +85,7 @@ public sealed class StoppedNode : IDisposable
         {
             applying(replica.Shard);
             LogIndex before = replica.Applied;
-            replica.ApplySlice(_node.Config.SliceBytes);
+            _node.ApplySlice(replica);
             RunJobs(withMerges: replica.Applied == before);
         }
 

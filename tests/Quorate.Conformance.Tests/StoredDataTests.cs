@@ -114,6 +114,28 @@ public sealed class StoredDataTests
         await DemandWritesAsync(ports);
     }
 
+    // Goal: the same backups, and the increments of every release, are restored into a running cluster.
+    [Theory]
+    [MemberData(nameof(Releases))]
+    public async Task Backups_are_restored_into_a_running_cluster(string release)
+    {
+        using var stored = new StoredData(release);
+        var ports = new KindPorts();
+        ServerProcess server = stored.Members("running", _ => ports.Flags, "m0")[0];
+        ServerProcess.StartAll([server]);
+        string[] cluster = ["--endpoints", server.Endpoint.ToString()];
+        Tool.Quorate(["restore", stored["backup"], .. cluster]).Succeeded();
+        await stored.DemandAnswersAsync(Store, server, without: "/keyspaces/");
+        if (release == Release.First[..7]) { return; } // It had no other kinds.
+        foreach (string name in KindPorts.Keyspaces)
+        {
+            Tool.Quorate(["restore", stored["kinds-backups/" + name], "--keyspace", name, .. cluster]).Succeeded();
+        }
+
+        await stored.DemandClientOutputAsync(ports);
+        await DemandWritesAsync(ports);
+    }
+
     // Goal: who may do what, and their passwords.
     [Theory]
     [MemberData(nameof(Releases))]

@@ -144,6 +144,7 @@ public sealed class RestoreTests
     [InlineData("redis", "0044", "01")] // The applied commands.
     [InlineData("redis", "0B01", "01")] // An alarm.
     [InlineData("redis", "01", "09")] // A head in an unknown format.
+    [InlineData("redis", "0200006B000000000102030405AB", "0F01")] // A key of an unknown type.
     public void Foreign_and_malformed_records_harm_no_replica(string name, string key, string value)
     {
         MachineKind kind = SimKinds.Catalog.Find(name)!;
@@ -174,6 +175,39 @@ public sealed class RestoreTests
         Assert.Equal("v", ValueAt(cluster.LeaderOf(shard)!, kind, shard, "k"));
     }
 
+    // The list's record passes the checks of a restore, but its last element is cut off.
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void A_command_that_fails_on_restored_records_halts_only_their_shard(int nodes)
+    {
+        MachineKind kind = RedisKind.Machine;
+        using SimCluster cluster = Start(1, kind, nodes);
+        Send(cluster, Source, RedisRegisters.Command("RPUSH", "list", "first", "second"));
+        Dump dump = DumpOf(cluster, kind, cutsOff: "second");
+        Begin(cluster, kind, Copy);
+        Load(cluster, Copy, dump);
+        Finish(cluster, Copy, dump);
+        cluster.LeaderOf(Copy)!.Do(static core => core.Propose(new Command(static (_, _) => { })
+        {
+            Shard = Copy,
+            Command = RedisRegisters.Command("LPUSH", "list", new string('v', 20_000)),
+        }));
+        for (int life = 1; life <= 2; life++)
+        {
+            Pass(cluster, seconds: 10);
+            Assert.True(cluster.Reported.GetValueOrDefault("replica-damaged") >= life);
+            Assert.All(cluster.Nodes, static node => Assert.False(node.Core!.Shows(Copy)));
+            Write(cluster, kind, "k", $"{life}");
+            Assert.Equal($"{life}", ValueAt(cluster.LeaderOf(Source)!, kind, Source, "k"));
+            foreach (SimNode node in cluster.Nodes) { node.Crash(SimCrash.Mixed); }
+            Heal(cluster);
+        }
+
+        Send(cluster, ShardId.Cluster, Bytes(new KvCommand.KeyspaceDelete("copy")));
+        cluster.RunUntil(static c => c.Nodes.All(static node => node.Core!.StatusOf(Copy) is null), Time);
+    }
+
     // A write that was acknowledged after the check would be deleted with the shard.
     [Fact]
     public void A_shard_that_gives_way_accepts_no_more_writes()
@@ -190,9 +224,9 @@ public sealed class RestoreTests
         Assert.Equal(RequestOutcome.NoShard, outcome);
     }
 
-    private static SimCluster Start(ulong seed, MachineKind kind)
+    private static SimCluster Start(ulong seed, MachineKind kind, int nodes = 3)
     {
-        var options = new SimOptions { ClusterGroup = true, Keyspaces = 1, KeyspaceKind = kind };
+        var options = new SimOptions { Nodes = nodes, ClusterGroup = true, Keyspaces = 1, KeyspaceKind = kind };
         var cluster = SimCluster.Start(seed, options);
         cluster.RunUntil(static c => c.Nodes.All(static node => node.Core?.Map.Placements is not null), Time);
         cluster.CreateKeyspaces(Time);
@@ -247,7 +281,7 @@ public sealed class RestoreTests
     private static IReadView ViewOf(SimCluster cluster, ShardId shard) =>
         cluster.LeaderOf(shard)!.Core!.OpenLocalView(shard)!;
 
-    private static Dump DumpOf(SimCluster cluster, MachineKind kind)
+    private static Dump DumpOf(SimCluster cluster, MachineKind kind, string? cutsOff = null)
     {
         using IReadView view = ViewOf(cluster, Source);
         var header = new DumpHeader(Cluster: 1, Since: 0, Revision: 0, Compacted: 0, "test");
@@ -258,7 +292,8 @@ public sealed class RestoreTests
         while (records.MoveNext())
         {
             batch.Bytes(records.Key);
-            batch.Bytes(records.Value);
+            bool isCut = cutsOff is not null && records.Value.EndsWith(Encoding.ASCII.GetBytes(cutsOff));
+            batch.Bytes(isCut ? records.Value[..^1] : records.Value);
             if (batch.Length >= BatchBytes / 2) { Cut(); }
         }
 

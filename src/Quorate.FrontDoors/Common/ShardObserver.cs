@@ -50,6 +50,10 @@ internal abstract class ShardObserver(INodeClient node, DoorScheduler scheduler)
         {
             // The next time may go better.
         }
+        catch (Exception defect) when (scheduler.HasThreads && MalformedRecord.MayCause(defect))
+        {
+            node.Supervisor.Report("waiting-clients", defect, shard.ToString()); // It would end the process.
+        }
     }
 
     private void Published()

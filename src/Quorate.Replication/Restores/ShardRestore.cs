@@ -23,6 +23,9 @@ internal sealed class ShardRestore(NodeCore node, Replica replica, IStateMachine
     /// <summary>True if clients can find the keyspace, but this replica lacks a part of its dump. Any thread.</summary>
     public bool IsBehind => _mayLag && LagsBehindMap();
 
+    /// <summary>True if the state began with the records of a backup.</summary>
+    public bool IsRestored => _state is { Stage: RestoreStage.Done };
+
     private StorageEngine Store => replica.Engine;
 
     private IRestoreRules Rules => machine.Restore!;
@@ -78,7 +81,7 @@ internal sealed class ShardRestore(NodeCore node, Replica replica, IStateMachine
                 _ => RestoreReply.Invalid,
             };
         }
-        catch (Exception defect) when (IsAboutRecords(defect))
+        catch (Exception defect) when (MalformedRecord.MayCause(defect)) // Every replica meets it here.
         {
             Save(state with { Stage = RestoreStage.Failed });
             OpenMachine();
@@ -86,10 +89,6 @@ internal sealed class ShardRestore(NodeCore node, Replica replica, IStateMachine
             return RestoreReply.Invalid;
         }
     }
-
-    // A machine trusts its own records, so it reports a malformed one as a bug. Every replica meets it at this entry.
-    private static bool IsAboutRecords(Exception defect) => defect is InvalidDataException or InvariantException
-        or ArgumentException or IndexOutOfRangeException or ArithmeticException or NotSupportedException;
 
     private static byte[] PieceKey(ulong batch)
     {

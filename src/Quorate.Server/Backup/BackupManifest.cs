@@ -47,6 +47,7 @@ internal sealed record BackupManifest(
     public const int CurrentFormat = 1;
 
     private const int HashDigits = 2 * SHA256.HashSizeInBytes;
+    private const long MaxFileBytes = 1L << 45; // The lengths of all files can be added up.
 
     /// <summary>The total length of the backup's files, without the manifest.</summary>
     [JsonIgnore]
@@ -81,7 +82,7 @@ internal sealed record BackupManifest(
                 ? manifest
                 : throw new CorruptFileException(path, 0, "it lists an invalid keyspace");
         }
-        catch (JsonException e)
+        catch (Exception e) when (e is JsonException or InvalidOperationException) // The latter: it is no object.
         {
             throw new CorruptFileException(path, 0, e.Message);
         }
@@ -100,7 +101,8 @@ internal sealed record BackupManifest(
 
     // File names are derived from the names of keyspaces, so those must not lead out of the backup's folder.
     private bool IsValid() =>
-        Keyspaces.All(static keyspace => keyspace is { Shards: > 0, File.Bytes: > SHA256.HashSizeInBytes }
+        Keyspaces.All(static keyspace => keyspace is { Shards: > 0 }
+            && keyspace.File.Bytes is > SHA256.HashSizeInBytes and <= MaxFileBytes
             && keyspace.Settings is { QuotaBytes: >= 0 } settings && KeyspaceRules.IsName(settings.Name)
             && KeyspaceRules.IsNumberOfCopies(settings.Replicas))
         && Keyspaces.DistinctBy(static keyspace => keyspace.Settings.Name).Count() == Keyspaces.Length;

@@ -35,6 +35,10 @@ internal sealed record ClusterContents(ulong Cluster, ImmutableArray<KeyspaceSet
 {
     /// <summary>Sentences that the operator must read before relying on the backup.</summary>
     public ImmutableArray<string> Notes { get; init; } = [];
+
+    /// <summary>The note about a keyspace that a restore has not finished.</summary>
+    public static string RestoringNote(string name) =>
+        $"Keyspace {name} is not included, because it was being restored.";
 }
 
 /// <summary>A source failed in a way that may pass, for example because a member stopped.</summary>

@@ -27,7 +27,10 @@ public abstract class KindMachine
     public AccessMark Access => Users.Mark;
 
     /// <inheritdoc cref="IStateMachine.Restore"/>
-    public IRestoreRules Restore => field ??= new RecordRestore(IsHousekeeping);
+    public IRestoreRules Restore => field ??= new RecordRestore(Dumps, IsHousekeeping);
+
+    /// <summary>The <see cref="MachineKind.Dumps"/> of its kind, which checks the rows of a restore.</summary>
+    protected virtual DumpContent Dumps => new RecordDumpContent(slots: null);
 
     /// <summary>When the kind has something to do, by the shard's clock; null if it has nothing.</summary>
     protected virtual long? OwnDeadline => null;

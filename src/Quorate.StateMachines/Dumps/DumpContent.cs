@@ -23,6 +23,12 @@ public abstract class DumpContent
     /// <remarks>The import reads nothing from the store before <see cref="KeyspaceImport.Finish"/>.</remarks>
     public abstract KeyspaceImport Import(IStoreWriter store, long last);
 
+    /// <summary>
+    /// True if a dump of this kind can have the record. For a malformed one it may also throw an exception that
+    /// <see cref="MalformedRecord"/> recognizes.
+    /// </summary>
+    public abstract bool IsWellFormed(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value);
+
     /// <summary>True for a record that an import writes, but that a running shard derives by itself.</summary>
     public virtual bool IsDerived(ReadOnlySpan<byte> key) => false;
 }

@@ -72,6 +72,24 @@ public sealed class DumpReader
         return true;
     }
 
+    /// <summary>Parses the current record, which may have been damaged before the checksums were computed.</summary>
+    /// <param name="content">Of the dump's kind.</param>
+    /// <exception cref="CorruptFileException">The record is malformed.</exception>
+    public void VerifyRecord(DumpContent content)
+    {
+        ArgumentNullException.ThrowIfNull(content);
+        try
+        {
+            if (content.IsWellFormed(Key, Value)) { return; }
+        }
+        catch (Exception failure) when (MalformedRecord.MayCause(failure))
+        {
+            // It gets the same error.
+        }
+
+        throw Damaged($"record {_records} is malformed, although its checksum matches");
+    }
+
     /// <summary>At the end of a group: goes on with the next one. False if there is none.</summary>
     /// <exception cref="CorruptFileException">What follows is not the next group of this keyspace.</exception>
     public bool NextGroup()

@@ -9,8 +9,19 @@ namespace Quorate.StateMachines;
 /// entry of the log. Deadlines are by the shard's clock, so that is restored too.
 /// </summary>
 /// <param name="slots">The kind's layout, if it has slots.</param>
-internal sealed class RecordDumpContent(ISlotLayout? slots) : DumpContent
+/// <param name="isOwnRow">Checks a row of the kind itself; null accepts all.</param>
+internal sealed class RecordDumpContent(
+    ISlotLayout? slots, Func<ReadOnlySpan<byte>, ReadOnlySpan<byte>, bool>? isOwnRow = null) : DumpContent
 {
+    /// <inheritdoc/>
+    public override bool IsWellFormed(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    {
+        if (CommonState.IsOfCluster(key) || ClusterUsers.IsSourceRow(key)) { return false; }
+        if (!AuthStore.IsDumped(key)) { return isOwnRow?.Invoke(key, value) ?? true; }
+        AuthStore.Verify(key, value);
+        return true;
+    }
+
     /// <inheritdoc/>
     public override KvRefusal Describe(IReadView view, ref DumpHeader header)
     {

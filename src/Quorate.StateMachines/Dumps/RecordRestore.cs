@@ -4,8 +4,10 @@ using Quorate.StateMachines.Common;
 namespace Quorate.StateMachines;
 
 /// <summary>Fills a running shard with the unchanged records of a <see cref="RecordDumpContent"/>.</summary>
+/// <param name="content">Checks the records.</param>
 /// <param name="isHousekeeping">True for a row that servers write to a keyspace that no client has used.</param>
-internal sealed class RecordRestore(Func<ReadOnlySpan<byte>, ReadOnlySpan<byte>, bool> isHousekeeping) : IRestoreRules
+internal sealed class RecordRestore(
+    DumpContent content, Func<ReadOnlySpan<byte>, ReadOnlySpan<byte>, bool> isHousekeeping) : IRestoreRules
 {
     /// <inheritdoc/>
     public bool IsUnused(IStoreReader store)
@@ -24,12 +26,7 @@ internal sealed class RecordRestore(Func<ReadOnlySpan<byte>, ReadOnlySpan<byte>,
     /// <inheritdoc/>
     public void Add(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, IStoreWriter store)
     {
-        if (CommonState.IsOfCluster(key) || ClusterUsers.IsSourceRow(key))
-        {
-            throw new InvalidDataException("A record belongs to the cluster.");
-        }
-
-        if (AuthStore.IsDumped(key)) { AuthStore.Verify(key, value); }
+        if (!content.IsWellFormed(key, value)) { throw new InvalidDataException("A record is malformed."); }
         store.Put(key, value);
     }
 }

@@ -49,28 +49,22 @@ internal sealed class KvRestore : IRestoreRules
     /// <inheritdoc/>
     public void Add(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, IStoreWriter store)
     {
+        if (!KvDumpContent.IsRestorable(key, value)) { throw new InvalidDataException("A record is malformed."); }
         if (VersionKeys.IsVersion(key))
         {
-            if (!VersionKeys.IsWellFormed(key)) { throw new InvalidDataException("A version's key is malformed."); }
-            _ = VersionValue.Read(value);
             KvImport.WriteVersion(store, key, value);
         }
-        else if (LeaseStore.IsRecord(key, out long id) && id != 0)
+        else if (LeaseStore.IsRecord(key, out long id))
         {
             AddLease(store, id, LeaseStore.ReadValue(id, value).Seconds);
         }
-        else if (AuthStore.IsDumped(key) && !ClusterUsers.IsCopiedRow(key))
+        else
         {
-            AuthStore.Verify(key, value);
             Progress progress = Progress.Read(store);
             long bytes = progress.UserBytes + key.Length + value.Length;
             if (bytes > MaxUserBytes) { throw new InvalidDataException("The users are too large."); }
             (progress with { UserBytes = bytes }).Write(store);
             store.Put([Kind, .. key], value);
-        }
-        else
-        {
-            throw new InvalidDataException("A record does not belong in a dump.");
         }
     }
 

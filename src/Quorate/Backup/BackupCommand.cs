@@ -247,7 +247,7 @@ internal static class BackupCommand
         {
             try
             {
-                directory.Verify(entry);
+                directory.Verify(entry, DoorTable.Kinds.Catalog);
                 output.WriteLine($"{entry.Name} good");
             }
             catch (CorruptFileException e)

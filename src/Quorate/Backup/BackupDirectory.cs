@@ -97,7 +97,7 @@ internal sealed class BackupDirectory
 
     /// <summary>Reads a file and compares it with its line in the catalogue.</summary>
     /// <exception cref="CorruptFileException">It is missing, damaged, or another one.</exception>
-    public DumpSummary Verify(BackupEntry entry)
+    public DumpSummary Verify(BackupEntry entry, Catalog? catalog = null)
     {
         string path = PathOf(entry);
         if (!File.Exists(path)) { throw new CorruptFileException(path, 0, "it is missing"); }
@@ -108,7 +108,7 @@ internal sealed class BackupDirectory
             if (sha256 != entry.Sha256) { throw new CorruptFileException(path, 0, $"its sha256 is {sha256}, and was {entry.Sha256}"); }
         }
 
-        DumpSummary found = DumpFile.Verify(path);
+        DumpSummary found = DumpFile.Verify(path, catalog: catalog);
         return found.Header == entry.Header
             ? found
             : throw new CorruptFileException(path, 0, "it does not match its entry in the catalogue");

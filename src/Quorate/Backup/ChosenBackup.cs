@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Quorate.Cli;
 using Quorate.Core;
+using Quorate.Doors;
 using Quorate.StateMachines;
 
 namespace Quorate.Backup;
@@ -73,12 +74,12 @@ internal sealed class ChosenBackup(IBackupStore store, BackupManifest manifest) 
     public ulong IdentityOf(KeyspaceBackup keyspace) =>
         BitConverter.ToUInt64(SHA256.HashData(Encoding.UTF8.GetBytes($"{manifest.Id} {keyspace.File.Sha256}"))) | 1;
 
-    /// <summary>Reads a keyspace's dump in full, and verifies all checksums.</summary>
+    /// <summary>Reads a keyspace's dump in full, and verifies all checksums and records.</summary>
     /// <exception cref="CorruptFileException">The dump is damaged or missing.</exception>
     public DumpSummary Verify(KeyspaceBackup keyspace, ProgressLine progress, CancellationToken stop)
     {
         using DumpFile file = Open(keyspace, "Verifying", progress, stop);
-        return file.ReadToEnd();
+        return file.ReadToEnd(DoorTable.Kinds.Catalog);
     }
 
     /// <summary>Verifies a keyspace's dump, and plans its restore.</summary>

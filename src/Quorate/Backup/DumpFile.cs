@@ -97,20 +97,25 @@ internal sealed class DumpFile : IDisposable
     }
 
     /// <summary>Reads all of a file and checks it.</summary>
-    public static DumpSummary Verify(string path, bool skipHash = false)
+    public static DumpSummary Verify(string path, bool skipHash = false, Catalog? catalog = null)
     {
         using DumpFile file = Open(path, skipHash);
-        return file.ReadToEnd();
+        return file.ReadToEnd(catalog);
     }
 
     /// <summary>Reads and checks all of a dump that was just opened.</summary>
-    public DumpSummary ReadToEnd()
+    /// <param name="catalog">If it has the dump's kind, each record is parsed too.</param>
+    public DumpSummary ReadToEnd(Catalog? catalog)
     {
+        DumpContent? content = catalog?.Find(Dump.Header.Machine)?.Dumps;
         List<DumpHeader> groups = [];
         do
         {
             groups.Add(Dump.Header);
-            while (Dump.MoveNext()) { }
+            while (Dump.MoveNext())
+            {
+                if (content is not null) { Dump.VerifyRecord(content); }
+            }
         }
         while (Dump.NextGroup());
         return new(groups[0], Dump.Records) { Groups = groups.Count > 1 ? [.. groups] : [] };

@@ -103,8 +103,8 @@ internal abstract record RestorePlan(long Revision, long Compacted)
         throw new CliException(ExitCode.Precondition, $"{source} has revisions {first} to {last}, and not {revision}.");
     }
 
-    private static RestorePlan OfFile(string path, long revision, bool skipHash, Catalog catalog) =>
-        OfDump(path, DumpFile.Verify(path, skipHash), revision, () => DumpFile.Open(path, skipHash), catalog);
+    private static RestorePlan OfFile(string path, long revision, bool skipHash, Catalog catalog) => OfDump(
+        path, DumpFile.Verify(path, skipHash, catalog), revision, () => DumpFile.Open(path, skipHash), catalog);
 
     private static (string Directory, int Origin)? OriginIn(string source) =>
         !File.Exists(source) && source.LastIndexOf('@') is > 0 and int at && Directory.Exists(source[..at])
@@ -133,7 +133,7 @@ internal abstract record RestorePlan(long Revision, long Compacted)
             if (!Has(entries[first].Header, entries[last].Header.Revision, revision)) { continue; }
             ImmutableArray<BackupEntry> chain = entries[first..(last + 1)];
             ImmutableArray<DumpHeader> groups = [];
-            foreach (BackupEntry entry in chain) { groups = directory.Verify(entry).Groups; }
+            foreach (BackupEntry entry in chain) { groups = directory.Verify(entry, catalog).Groups; }
             var plan = new DumpRestorePlan(
                 [.. chain.Select(entry => (Func<DumpFile>)(() => DumpFile.Open(directory.PathOf(entry))))], revision,
                 chain.Select(entry => entry.Header.Compacted).Where(compacted => compacted <= revision).Max());

@@ -49,8 +49,8 @@ internal sealed class RpcBackupSource(Uri[] endpoints, Func<string, EndpointAcce
         {
             Notes =
             [
-                .. list.Keyspaces.Where(static one => one.Restoring).Select(static one =>
-                    $"Keyspace {one.Name} is not included, because it was being restored."),
+                .. list.Keyspaces.Where(static one => one.Restoring)
+                    .Select(static one => ClusterContents.RestoringNote(one.Name)),
             ],
         };
     }

@@ -69,10 +69,7 @@ internal sealed class StoppedMemberSource : IBackupSource
         ShardMap map = _node.Map;
         List<KeyspaceSettings> keyspaces = [];
         List<string> notes =
-        [
-            .. map.Keyspaces.Restoring.Select(
-                static keyspace => $"Keyspace {keyspace.Name} is not included, because it was being restored."),
-        ];
+            [.. map.Keyspaces.Restoring.Select(static keyspace => ClusterContents.RestoringNote(keyspace.Name))];
         List<StoppedReplica> replicas = [];
         foreach (Keyspace keyspace in map.Keyspaces.All.Prepend(Find(KeyspaceRules.DefaultName)))
         {

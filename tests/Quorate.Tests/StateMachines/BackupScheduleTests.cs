@@ -3,6 +3,7 @@ using Quorate.Core;
 using Quorate.FrontDoors.Admin;
 using Quorate.FrontDoors.Metrics;
 using Quorate.StateMachines.Cluster;
+using Quorate.Tests.Cli;
 using Xunit;
 
 namespace Quorate.Tests.StateMachines;
@@ -101,6 +102,30 @@ public sealed class BackupScheduleTests
         Assert.False(Apply(new ScheduleStep.Configure(Place, Hour, 1001, 0)).IsSet);
         for (int length = 2; length < set.Length; length++) { Assert.False(Apply(set.Span[..length]).IsSet); }
         Assert.True(Apply(set.Span).IsSet);
+    }
+
+    // Apply decodes each reply, which is also the stored record.
+    [Fact]
+    public void Damaged_commands_leave_a_record_that_can_be_read()
+    {
+        ScheduleStep[] steps =
+        [
+            new ScheduleStep.Configure(Place, Hour, 2, 1), new ScheduleStep.Clear(), new ScheduleStep.Request(),
+            new ScheduleStep.Claim(Place, "a", "n1", Lease, 1), new ScheduleStep.Renew("a"),
+            new ScheduleStep.Succeed("a", 1), new ScheduleStep.Fail("a", "why", 1),
+            new ScheduleStep.Pruned("a", ["a", "b"], ""),
+        ];
+        var random = new Random(1);
+        ScheduleState state = ScheduleState.None;
+        for (int i = 0; i < 10_000; i++)
+        {
+            byte[] command = ScheduleBook.Encode(steps[random.Next(steps.Length)]).ToArray();
+            _now = new(_now.Wall + Lease, _now.Shard + Lease);
+            state = Apply(i % 2 == 0 ? command : [.. command[..2], .. BackupFuzzTests.Mutate(command[2..], random)]);
+            Assert.True(!state.IsSet || ScheduleRules.IsValid(state.Interval, state.Keep));
+        }
+
+        Assert.True(state.Attempts > 100);
     }
 
     [Fact]

@@ -10,6 +10,7 @@ public static class KafkaKind
     public static MachineKind Machine { get; } =
         new(4, "kafka", FeatureLevel.KafkaKeyspaces, static (_, _) => new KafkaMachine())
         {
+            Dumps = new RecordDumpContent(slots: null, DumpedRows.IsWellFormed),
             WhyOneGroup = "transactions and committed offsets cannot span shards yet",
         };
 }

@@ -2,6 +2,7 @@ using Quorate.Core;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Partitions;
 using Quorate.Kafka.Machine.Topics;
+using Quorate.StateMachines;
 using Quorate.StateMachines.Common;
 
 namespace Quorate.Kafka.Machine;
@@ -19,6 +20,9 @@ public sealed class KafkaMachine : KindMachine, IStateMachine
 
     /// <inheritdoc/>
     protected override long? OwnDeadline => _state.Agenda.Next;
+
+    /// <inheritdoc/>
+    protected override DumpContent Dumps => KafkaKind.Machine.Dumps;
 
     /// <inheritdoc/>
     protected override void OpenOwn(IStoreReader store) => _state.Open(store);

@@ -33,6 +33,7 @@ namespace Quorate.Kafka.Machine;
 /// agenda     02 0 0 'e' time u64 kind u8 ...    nothing: looked at when the shard's clock has come to the time
 /// </code>
 /// A batch lies under its last offset, so the first one at or after an offset is the one that holds it.
+/// Restores refuse a row that <see cref="DumpedRows"/> does not know.
 /// </remarks>
 internal static class StreamRows
 {

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using Quorate.Core;
+using Quorate.StateMachines;
 using Quorate.StateMachines.Common;
 
 namespace Quorate.Redis.Machine;
@@ -35,6 +36,9 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
 
     /// <inheritdoc/>
     protected override long? OwnDeadline => Earlier(_due, _subscribersDue);
+
+    /// <inheritdoc/>
+    protected override DumpContent Dumps => RedisKind.Machine.Dumps;
 
     private Pacer Pacer => _pacer ??= new Pacer(Pause);
 

@@ -33,7 +33,10 @@ internal sealed class MemberBackupSource(INodeClient node, Catalog catalog) : IB
         KeyspaceList list = node.Keyspaces;
         return new(node.Cluster.Value, [.. list.All.Prepend(Default).Select(keyspace => new KeyspaceSettings(
             keyspace.Name, catalog.NameOf(keyspace.Machine), keyspace.Shard.Value,
-            node.CopiesOf(keyspace.PlacedShards.First()), keyspace.QuotaBytes, list.Told.Contains(keyspace.Name)))]);
+            node.CopiesOf(keyspace.PlacedShards.First()), keyspace.QuotaBytes, list.Told.Contains(keyspace.Name)))])
+        {
+            Notes = [.. list.Restoring.Select(static keyspace => ClusterContents.RestoringNote(keyspace.Name))],
+        };
     }
 
     /// <inheritdoc/>

@@ -72,9 +72,12 @@ internal sealed class StateHead
     }
 
     /// <summary>Reads it; null if the group has none yet.</summary>
-    public static StateHead? Read(IStoreReader store)
+    public static StateHead? Read(IStoreReader store) =>
+        store.TryGet(StoreRows.Head, out ReadOnlySpan<byte> record) ? Read(record) : null;
+
+    /// <summary>Reads its record.</summary>
+    public static StateHead Read(ReadOnlySpan<byte> record)
     {
-        if (!store.TryGet(StoreRows.Head, out ReadOnlySpan<byte> record)) { return null; }
         var reader = new ByteReader(record);
         byte format = reader.U8();
         Invariant.Holds(format is >= Format and <= CountingFormat && reader.Remaining > 16, $"the state's record has format {format}; this build knows {Format} to {CountingFormat}");

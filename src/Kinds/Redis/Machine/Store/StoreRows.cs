@@ -15,6 +15,7 @@ namespace Quorate.Redis.Machine;
 /// agenda   'e' time u64 | database u32 | hash | key     nothing: looked at when the time has come
 /// </code>
 /// Keys lie in the order of a hash: a cursor of SCAN is a place in it, holds without any session, and no second index is written.
+/// Restores refuse a row that <see cref="DumpedRows"/> does not know.
 /// </remarks>
 internal static class StoreRows
 {

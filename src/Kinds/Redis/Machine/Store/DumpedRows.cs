@@ -1,0 +1,25 @@
+using Quorate.Core;
+
+namespace Quorate.Redis.Machine;
+
+/// <summary>Checks the rows of a backup against the layout of <see cref="StoreRows"/>, one at a time.</summary>
+internal static class DumpedRows
+{
+    private const int MinKeyRowBytes = 13;
+    private const int MinAgendaRowBytes = 21;
+
+    /// <summary>Returns false, or throws as the machine would, if a row is malformed.</summary>
+    public static bool IsWellFormed(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) => row switch
+    {
+        [0x01] => StateHead.Read(value).NextRows > 0,
+        [0x03, _, ..] => true,
+        [0x02, _, _, var kind, ..] when StoreRows.SlotIn(row) < SlotRange.Count => (char)kind switch
+        {
+            'k' => row.Length >= MinKeyRowBytes && KeyHead.Read(value, out _).Count >= 0,
+            'r' => row.Length >= StoreRows.ElementPrefixBytes,
+            'e' => row.Length >= MinAgendaRowBytes,
+            _ => false,
+        },
+        _ => false,
+    };
+}
