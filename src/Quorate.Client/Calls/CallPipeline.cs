@@ -59,7 +59,7 @@ internal sealed class CallPipeline(
         }
 
         return needsNoQuorum
-            ? await tokens.GetOrPasswordAsync(_addresses[endpoint], stop, tokenAge).ConfigureAwait(false)
+            ? await tokens.GetOrPasswordAsync(_addresses[endpoint], tokenAge, stop).ConfigureAwait(false)
             : await tokens.GetAsync(_addresses[endpoint], stop, tokenAge).ConfigureAwait(false);
     }
 

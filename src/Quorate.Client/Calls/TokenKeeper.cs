@@ -48,7 +48,7 @@ internal sealed class TokenKeeper(ITransport transport, QuorateClientOptions opt
     /// The same for a request that needs no quorum. A login needs one, so if a server answers but cannot log the user
     /// in, this returns the name and the password in the form that Quorate accepts for such requests.
     /// </summary>
-    public async ValueTask<string?> GetOrPasswordAsync(Uri endpoint, CancellationToken cancellationToken, TimeSpan? age)
+    public async ValueTask<string?> GetOrPasswordAsync(Uri endpoint, TimeSpan? age, CancellationToken cancellationToken)
     {
         if (_isPasswordRejected) { return await GetAsync(endpoint, cancellationToken, age).ConfigureAwait(false); }
         try
