@@ -25,9 +25,10 @@ public sealed class DeployFileTests
                 .Select(static service => (string)Assert.Single((List<object>)service["volumes"])));
     }
 
-    // The part "kubernetes" of .ci/soak runs the chart. These tests only render it.
+    // ChartPodTests and the part "kubernetes" of .ci/soak run the chart. These tests only render it.
     [Theory]
     [InlineData("replicas=3")]
+    [InlineData("join=true,joinSecret=login")] // Values of chart 0.1.0.
     [InlineData("replicas=1,redisPort=0,kafkaPort=19092,dashboardPort=0,storage.className=fast")]
     [InlineData("replicas=5,rootSecret=root,environmentSecrets={s3},environment.QUORATE_DATA_DIR=/data/other")]
     public void The_pods_of_the_chart_have_valid_settings(string values)
@@ -35,13 +36,8 @@ public sealed class DeployFileTests
         List<object> objects = Render(values);
         V1StatefulSet members = objects.OfType<V1StatefulSet>().Single();
         V1Container container = members.Spec.Template.Spec.Containers.Single();
-        Dictionary<string, string> variables = container.Env.ToDictionary(
-            static variable => variable.Name,
-            variable => variable.ValueFrom?.ConfigMapKeyRef is { } key
-                ? objects.OfType<V1ConfigMap>().Single(map => map.Name() == key.Name).Data[key.Key]
-                : (variable.Value ?? "").Replace("$(POD_NAME)", "no-0", StringComparison.Ordinal));
         var problems = new List<string>();
-        List<RawSetting> given = SettingsBuilder.FromEnvironment(variables, problems);
+        List<RawSetting> given = SettingsBuilder.FromEnvironment(VariablesOf("no-0", objects), problems);
         ServerSettings settings = SettingsBuilder.Build(SettingsDefaults.Start, problems, given);
         Assert.Empty(problems);
         Assert.Equal(members.Spec.Replicas, settings.StatefulSetReplicas);
@@ -74,13 +70,32 @@ public sealed class DeployFileTests
         Assert.Contains("replicas is 2", Template("replicas=2").Error, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void The_login_of_the_former_chart_still_reaches_the_pods()
+    {
+        V1Container container =
+            Render("joinSecret=login").OfType<V1StatefulSet>().Single().Spec.Template.Spec.Containers.Single();
+        Assert.Equal(
+            ["QUORATE_USER login/user", "QUORATE_PASSWORD login/password"],
+            container.Env.Where(static one => one.ValueFrom?.SecretKeyRef is not null).Select(static one =>
+                $"{one.Name} {one.ValueFrom.SecretKeyRef.Name}/{one.ValueFrom.SecretKeyRef.Key}"));
+    }
+
+    /// <summary>The variables of a pod's container, among the objects of the rendered chart.</summary>
+    internal static Dictionary<string, string> VariablesOf(string pod, List<object> objects) =>
+        objects.OfType<V1StatefulSet>().Single().Spec.Template.Spec.Containers.Single().Env.ToDictionary(
+            static variable => variable.Name,
+            variable => variable.ValueFrom?.ConfigMapKeyRef is { } key
+                ? objects.OfType<V1ConfigMap>().Single(map => map.Name() == key.Name).Data[key.Key]
+                : (variable.Value ?? "").Replace("$(POD_NAME)", pod, StringComparison.Ordinal));
+
     private static string Chart => Path.Combine(Sources.Directory, "deploy", "helm", "quorate");
 
     private static Tool.Result Template(string values) =>
         Tool.Run(Tool.Find("helm"), ["template", "no", Chart, "--set", values]);
 
     // Strict parsing refuses a field that Kubernetes does not know.
-    private static List<object> Render(string values)
+    internal static List<object> Render(string values)
     {
         string manifests = Template(values).Succeeded();
         Assert.DoesNotContain(": no\n", manifests, StringComparison.Ordinal); // Unquoted, the name would be a Boolean.

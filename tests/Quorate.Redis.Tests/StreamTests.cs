@@ -94,6 +94,18 @@ public sealed class StreamTests
         Assert.Equal(milliseconds, WaitTime.Of(CommandTable.Find(words[0])!, words));
     }
 
+    // A blocked command that moves to another member keeps only the time that is left.
+    [Theory]
+    [InlineData("BLPOP a b 60", 1500, 1500)]
+    [InlineData("BLMPOP 60 1 a LEFT", -3, 1)]
+    [InlineData("XREADGROUP GROUP block 5000 BLOCK 60000 STREAMS s >", 7, 7)]
+    public void A_command_can_be_given_the_time_that_is_left(string line, long left, long expected)
+    {
+        Arguments words = Words(line);
+        CommandSpec spec = CommandTable.Find(words[0])!;
+        Assert.Equal(expected, WaitTime.Of(spec, WaitTime.With(spec, words, left)));
+    }
+
     // Property: a stream answers as a sorted dictionary does, whatever is added, deleted and trimmed.
     [Theory]
     [InlineData(1)]

@@ -132,9 +132,10 @@ internal static class ClusterJoin
         string[] own = [.. settings.AdvertisePeerUrls.Select(static url => url.Text)];
         IEnumerable<Member> members = (await client.CallAsync(Rpcs.MemberList, new MemberListRequest { Linearizable = true }, CallTimeout, stop)).Members;
         Member? self = members.FirstOrDefault(member => member.PeerURLs.Intersect(own).Any());
-        if (self is not null && settings.StatefulSetReplicas > 0)
+        if (settings.StatefulSetReplicas > 0)
         {
-            members = await RemoveFormerAsync(client, self, log, stop);
+            RefuseOtherStatefulSet(settings, members);
+            if (self is not null) { members = await RemoveFormerAsync(client, self, log, stop); }
             self = null;
         }
 
@@ -168,6 +169,16 @@ internal static class ClusterJoin
         InitialMember Entry(Member member, string url) => ServerUrl.TryParse(url, out ServerUrl? place) is { } problem
             ? throw new ClusterStartException($"member {member.ID:x} of the cluster {problem}")
             : new InitialMember(member.PeerURLs.Intersect(own).Any() ? settings.Name : $"{member.ID:x}", place!, new NodeId(member.ID));
+    }
+
+    // A DNS cache may still hold an address that Kubernetes has since given to a pod of another cluster.
+    private static void RefuseOtherStatefulSet(ServerSettings settings, IEnumerable<Member> members)
+    {
+        PodAddresses pods = PodAddresses.Of(settings.AdvertisePeerUrls[0])!;
+        if (members.Any(member => pods.OrdinalOf(member.PeerURLs) is not null)) { return; }
+        throw new ClusterStartException(
+            "the name of another pod leads to a cluster that has no member in this StatefulSet. A DNS record may be "
+            + "out of date; the next start tries again");
     }
 
     // A pod that has lost its volume. The cluster refuses the removal while a shard still needs the former member.

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net.Sockets;
+using System.Text;
 using Quorate.Core;
 using Quorate.Node.Files;
 using Quorate.Node.Logging;
@@ -18,19 +19,11 @@ internal static class StatefulSetStart
     // A member writes this file when the cluster has removed it and no longer needs its vote.
     private const string RemovedFile = "removed";
 
-    // The question "are you a pod without data?", and also its answer. A running member sends an empty answer.
-    private static readonly byte[] IsEmpty = [0x50, 1];
+    // Asks whether a pod has no data. Such a pod answers with its host name, and a running member with nothing.
+    private static readonly byte[] Question = [0x50, 1];
 
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
-
-    private enum PodState
-    {
-        Empty,
-        Member,
-        Unreachable,
-        Unresolved,
-    }
 
     /// <summary>Waits until this pod is a member, or may found the cluster.</summary>
     /// <returns>The settings to start with.</returns>
@@ -39,11 +32,12 @@ internal static class StatefulSetStart
     {
         PodAddresses pods = PodAddresses.Of(settings.AdvertisePeerUrls[0])!;
         int replicas = settings.StatefulSetReplicas;
+        int count = Math.Max(replicas, settings.StatefulSetFormerReplicas);
         string directory = Path.TrimEndingDirectorySeparator(Path.GetFullPath(settings.DataDir));
         DirectoryOwner? owner = NodeCore.OwnerOf(new RealFileSystem(directory));
         if (owner is { HasData: true } && !File.Exists(Path.Combine(directory, RemovedFile)))
         {
-            return await ClusterJoin.EnterAsync(Joining(settings, pods, replicas), log, stop);
+            return await ClusterJoin.EnterAsync(Joining(settings, pods, count), log, stop);
         }
 
         if (pods.Ordinal >= replicas)
@@ -54,16 +48,17 @@ internal static class StatefulSetStart
                 + "shrinks. To add the pod, raise the value 'replicas' of the Helm release");
         }
 
-        if (owner is not null) { SetAside(directory, log); }
+        if (owner is not null) { SetAside(directory, owner.HasData ? ".removed" : ".unused", log); }
+        byte[] answer = Encoding.UTF8.GetBytes(pods.Url.Host);
         PeerOptions peer =
             ServerHost.PeerOptions(settings, ServerTls.Keep(ServerTls.ForPeers(settings), "peer", log)) with
             {
-                Answer = static question => question.Span.SequenceEqual(IsEmpty) ? IsEmpty : [],
+                Answer = question => question.Span.SequenceEqual(Question) ? answer : [],
             };
         using (PeerInquiry.Listen(peer, log))
         {
-            return await FindMemberAsync(pods, replicas, peer.Streams, log, stop) is { } member
-                ? await ClusterJoin.EnterAsync(Joining(settings, pods, Math.Max(replicas, member + 1)), log, stop)
+            return await FindMemberAsync(pods, count, peer.Streams, log, stop)
+                ? await ClusterJoin.EnterAsync(Joining(settings, pods, count), log, stop)
                 : settings;
         }
     }
@@ -82,52 +77,49 @@ internal static class StatefulSetStart
         }
     }
 
-    // Returns the ordinal of a pod that runs a member, or null if this pod is to found the cluster.
-    private static async Task<int?> FindMemberAsync(
-        PodAddresses pods, int replicas, PeerStreamFactory streams, INodeLog log, CancellationToken stop)
+    // Returns true once another pod runs a member, and false if this pod is to found the cluster.
+    private static async Task<bool> FindMemberAsync(
+        PodAddresses pods, int count, PeerStreamFactory streams, INodeLog log, CancellationToken stop)
     {
         var lines = new LineLimiter(TimeSpan.FromSeconds(10));
         for (; ; await Task.Delay(Pause, stop))
         {
             string? silent = null;
-
-            // The first pod beyond the replicas is asked too, because it is still a member while the cluster shrinks.
-            foreach (int ordinal in Enumerable.Range(0, replicas + 1).Where(other => other != pods.Ordinal))
+            foreach (int ordinal in Enumerable.Range(0, count).Where(other => other != pods.Ordinal))
             {
-                (PodState state, string problem) = await Task.Run(() => Ask(streams, pods.PeerUrlOf(ordinal)), stop);
-                if (state == PodState.Member) { return ordinal; }
-                if (state == PodState.Unreachable || (state == PodState.Unresolved && ordinal < replicas))
+                (bool isMember, string? problem) = await Task.Run(() => Ask(streams, pods.PeerUrlOf(ordinal)), stop);
+                if (isMember) { return true; }
+                if (problem is not null)
                 {
                     silent ??= $"{pods.NameOf(ordinal)} does not answer ({problem}). It may hold the cluster's data, "
                         + "so no new cluster is founded without it";
                 }
             }
 
-            if (silent is null && pods.Ordinal == 0) { return null; }
-            if (lines.MayWrite("waiting-to-join", out _))
+            if (silent is null && pods.Ordinal == 0) { return false; }
+            string reason = silent ?? $"{pods.NameOf(0)} has not founded the cluster yet";
+            if (lines.MayWrite(reason, out _))
             {
-                string reason = silent ?? $"{pods.NameOf(0)} has not founded the cluster yet";
                 log.Write(LogSeverity.Warning, "waiting-to-join", new LogField("reason", reason));
             }
         }
     }
 
-    private static (PodState State, string Problem) Ask(PeerStreamFactory streams, ServerUrl url)
+    // Without a problem, a pod that is no member is empty.
+    private static (bool IsMember, string? Problem) Ask(PeerStreamFactory streams, ServerUrl url)
     {
         try
         {
             var address = new PeerAddress(NodeId.None, url.Host, url.Port, url.IsTls);
-            bool isEmpty = PeerInquiry.Ask(streams, address, IsEmpty, AskTimeout).Span.SequenceEqual(IsEmpty);
-            return (isEmpty ? PodState.Empty : PodState.Member, "");
-        }
-        catch (SocketException e)
-            when (e.SocketErrorCode is SocketError.HostNotFound or SocketError.NoData or SocketError.TryAgain)
-        {
-            return (PodState.Unresolved, e.Message);
+            ReadOnlySpan<byte> answer = PeerInquiry.Ask(streams, address, Question, AskTimeout).Span;
+            if (answer.IsEmpty) { return (true, null); }
+
+            // A DNS cache may still hold an address that Kubernetes has since given to another pod.
+            return (false, Encoding.UTF8.GetString(answer) == url.Host ? null : "another pod has its address");
         }
         catch (Exception e) when (e is IOException or SocketException)
         {
-            return (PodState.Unreachable, e.Message);
+            return (false, e.Message);
         }
     }
 
@@ -148,9 +140,9 @@ internal static class StatefulSetStart
     }
 
     // The directory is kept, because a member that was removed while it was down may hold the last copy of something.
-    private static void SetAside(string directory, INodeLog log)
+    private static void SetAside(string directory, string suffix, INodeLog log)
     {
-        string aside = directory + ".removed";
+        string aside = directory + suffix;
         DataDirectoryLock.Take(directory).Dispose();
         if (Directory.Exists(aside)) { Directory.Delete(aside, recursive: true); }
         Directory.Move(directory, aside);

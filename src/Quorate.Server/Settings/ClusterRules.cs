@@ -48,8 +48,14 @@ internal static class ClusterRules
 
     private static IEnumerable<string> StatefulSetProblems(ServerSettings settings)
     {
-        if (settings.StatefulSetReplicas == 0) { yield break; }
         string replicas = settings.Written(SettingKeys.StatefulSetReplicas);
+        if (settings.StatefulSetReplicas == 0)
+        {
+            if (settings.StatefulSetFormerReplicas == 0) { yield break; }
+            yield return $"{settings.Written(SettingKeys.StatefulSetFormerReplicas)} needs {replicas}.";
+            yield break;
+        }
+
         foreach (SettingKey key in (SettingKey[])[SettingKeys.InitialCluster, SettingKeys.Join])
         {
             if (!settings.WrittenAs.ContainsKey(key.Flag)) { continue; }

@@ -74,6 +74,9 @@ internal sealed record ServerSettings
     /// <summary>The number of pods that are to be members, if this server is a pod of a StatefulSet; else 0.</summary>
     public int StatefulSetReplicas { get; init; }
 
+    /// <summary>The number of pods before a shrink that has not finished.</summary>
+    public int StatefulSetFormerReplicas { get; init; }
+
     /// <summary>The code by which the operator overrules one doubt about the data directory; empty: none.</summary>
     public string ConfirmIdentity { get; init; } = "";
 

@@ -132,6 +132,14 @@ internal static class SettingKeys
         Range = ("0", $"{MaxStatefulSetReplicas}"),
     };
 
+    public static readonly SettingKey StatefulSetFormerReplicas = new(
+        "stateful-set-former-replicas", "number", "0",
+        "The number of pods before a shrink of the StatefulSet that has not finished. These pods may still be members, "
+        + "so an empty pod founds no cluster without them. The Helm chart sets it.")
+    {
+        Range = ("0", $"{MaxStatefulSetReplicas}"),
+    };
+
     // Below the range a garbage collection looks like a failed leader. Above it a failure goes unnoticed.
     public static readonly SettingKey HeartbeatInterval = new(
         "heartbeat-interval", "duration", "100ms",
@@ -545,7 +553,7 @@ internal static class SettingKeys
         new(
             "Cluster",
             ListenPeerUrls, AdvertisePeerUrls, InitialCluster, InitialClusterToken, InitialClusterState, Join,
-            StatefulSetReplicas, HeartbeatInterval, ElectionTimeout),
+            StatefulSetReplicas, StatefulSetFormerReplicas, HeartbeatInterval, ElectionTimeout),
         new("Replica placement", Zone, MemberWeight, ReplaceAfter, MoveBytesPerSecond),
         new("Backups", BackupLocations),
         new("Memory", BlockCacheBytes, KeyCacheBytes, RequestMemoryBytes, MemTableBytes),

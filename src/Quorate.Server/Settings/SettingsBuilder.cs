@@ -124,6 +124,8 @@ internal sealed class SettingsBuilder
             InitialClusterState = _read.Choice(SettingKeys.InitialClusterState, "new"),
             Join = _addresses.Urls(SettingKeys.Join, AddressForm.Client),
             StatefulSetReplicas = _read.Number(SettingKeys.StatefulSetReplicas, plain.StatefulSetReplicas),
+            StatefulSetFormerReplicas =
+                _read.Number(SettingKeys.StatefulSetFormerReplicas, plain.StatefulSetFormerReplicas),
             ConfirmIdentity = _read.Text(SettingKeys.ConfirmIdentity, ""),
             ForceNewCluster = _read.Switch(SettingKeys.ForceNewCluster, plain.ForceNewCluster),
             Zone = _read.Text(SettingKeys.Zone, ""),

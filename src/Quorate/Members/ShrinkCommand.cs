@@ -13,6 +13,13 @@ internal static class ShrinkCommand
     public static Verb Create()
     {
         var replicas = new Argument<int>("replicas") { Description = "The number of pods that remain." };
+        var from = new Option<int>("--from")
+        {
+            Description = "The number of pods before the change. If it is not larger, the command only cancels the "
+                + "drains of an earlier attempt, and succeeds even if the cluster does not answer.",
+            HelpName = "number",
+            Required = true,
+        };
         var peerUrl = new Option<string>("--peer-url")
         {
             Description = "The peer URL of any pod of the StatefulSet. The URLs of the other pods follow from it.",
@@ -25,15 +32,19 @@ internal static class ShrinkCommand
             "Drain and remove the members that a smaller Kubernetes StatefulSet would lose, and wait until they have "
             + "stopped. The Helm chart runs this command. It is safe to run again. Exit code 3 if the remaining "
             + "members cannot take the replicas, 10 if the time runs out.",
-            $"quorate member shrink 3 --peer-url {PodAddresses.Example}")
+            $"quorate member shrink 3 --from 5 --peer-url {PodAddresses.Example}")
         {
-            replicas, peerUrl, endpoints, timeout,
+            replicas, from, peerUrl, endpoints, timeout,
         };
         verb.SetAction(async (parsed, _) =>
         {
-            if (parsed.GetValue(replicas) < 1)
+            (int after, int before) = (parsed.GetValue(replicas), parsed.GetValue(from));
+            if (Math.Min(after, before) < 1 || Math.Max(after, before) > SettingKeys.MaxStatefulSetReplicas)
             {
-                throw new CliException(ExitCode.Usage, "At least one pod must remain. Nothing was changed.");
+                throw new CliException(
+                    ExitCode.Usage,
+                    $"Both numbers of pods must be from 1 to {SettingKeys.MaxStatefulSetReplicas}. Nothing was "
+                    + "changed.");
             }
 
             string[] urls = Common.Addresses(peerUrl.Name, parsed.GetValue(peerUrl)!, AddressForm.Peer);
@@ -46,7 +57,7 @@ internal static class ShrinkCommand
 
             using var signals = new StopSignals();
             using RpcClient client = Common.Client(parsed, endpoints);
-            await new StatefulSetShrink(client, pods, parsed.GetValue(replicas), parsed.InvocationConfiguration.Output)
+            await new StatefulSetShrink(client, pods, after, before, parsed.InvocationConfiguration.Output)
                 .RunAsync(Common.TimeoutOf(parsed, timeout), signals.Token);
             return (int)ExitCode.Ok;
         });

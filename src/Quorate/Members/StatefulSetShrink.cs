@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Net;
 using System.Net.Sockets;
 using Google.Protobuf;
 using Quorate.Cli;
@@ -17,8 +16,10 @@ namespace Quorate.Members;
 /// <param name="client">The cluster.</param>
 /// <param name="pods">The addresses of the StatefulSet's pods.</param>
 /// <param name="replicas">The number of pods that remain.</param>
+/// <param name="former">The number of pods before the change.</param>
 /// <param name="output">Receives the progress.</param>
-internal sealed class StatefulSetShrink(RpcClient client, PodAddresses pods, int replicas, TextWriter output)
+internal sealed class StatefulSetShrink(
+    RpcClient client, PodAddresses pods, int replicas, int former, TextWriter output)
 {
     private const string Leaving = "leaving";
 
@@ -26,48 +27,52 @@ internal sealed class StatefulSetShrink(RpcClient client, PodAddresses pods, int
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
 
+    // If no pod is to be deleted, a cluster that is down must not block the change that repairs it.
+    private static readonly TimeSpan MaxOptionalWait = TimeSpan.FromSeconds(15);
+
+    private readonly long _start = Stopwatch.GetTimestamp();
+    private bool _isOptional = former <= replicas;
+
     /// <summary>Returns when the surplus pods can be deleted.</summary>
     /// <exception cref="CliException">The cluster refused, the time ran out, or the command was stopped.</exception>
     public async Task RunAsync(TimeSpan timeout, CancellationToken stop)
     {
-        long start = Stopwatch.GetTimestamp();
         string? printed = null;
         while (await TryStepAsync() is { } state)
         {
             if (state != printed) { output.WriteLine(printed = state); }
             await Task.Delay(Pause, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (stop.IsCancellationRequested || Stopwatch.GetElapsedTime(start) > timeout)
+            if (stop.IsCancellationRequested || Stopwatch.GetElapsedTime(_start) > timeout)
             {
                 throw new CliException(
                     ExitCode.Unhealthy,
                     $"The cluster has not finished shrinking ({state}). Keep the pods, and run the command again.");
             }
         }
-
-        output.WriteLine($"no member runs in {pods.NameOf(replicas)} or a later pod");
     }
 
     // Returns what was done or what the command waits for, or null if it has finished.
     private async Task<string?> TryStepAsync()
     {
         // The pods come first: a pod that is about to join listens until the list of members has it.
-        (bool areGone, List<int> running) = await SurplusPodsAsync();
-        bool hasSurplusMembers = false;
+        List<int> running = await RunningSurplusPodsAsync();
         try
         {
             MemberListResponse list = await CallAsync(Rpcs.MemberList, new MemberListRequest { Linearizable = true });
             var surplus = list.Members.Where(member => OrdinalOf(member) >= replicas).ToList();
-            hasSurplusMembers = surplus.Count > 0;
-            if (hasSurplusMembers) { return await StepAsync(list, surplus, running); }
+            _isOptional &= surplus.Count == 0;
+            if (surplus.Count > 0) { return await StepAsync(list, surplus, running); }
             if (running.Count > 0) { return $"waiting for {pods.NameOf(running[0])} to stop"; }
             await CancelDrainsAsync(list.Members);
+            output.WriteLine($"no member runs in {pods.NameOf(replicas)} or a later pod");
             return null;
         }
-        catch (RpcFailure) when (areGone && !hasSurplusMembers)
+        catch (RpcFailure e) when (_isOptional && (IsDenied(e) || Stopwatch.GetElapsedTime(_start) > MaxOptionalWait))
         {
-            return null; // No pod will be deleted. A cluster that is down must not block the change that repairs it.
+            output.WriteLine($"no pod is to be deleted, and the cluster was left as it is: {e.Message}");
+            return null;
         }
-        catch (RpcFailure e) when (FailureClassifier.ToException(e, mayHaveHappened: false) is AccessDeniedException)
+        catch (RpcFailure e) when (IsDenied(e))
         {
             throw new CliException(
                 ExitCode.Failed,
@@ -85,19 +90,23 @@ internal sealed class StatefulSetShrink(RpcClient client, PodAddresses pods, int
         Dictionary<ulong, MemberPlacement> placed = await PlacementsAsync();
         bool IsUp(Member member) => placed.GetValueOrDefault(member.ID) is { SilenceMilliseconds: 0 };
 
+        // A member that is down goes first, because the quorum may need all the others until then.
+        Member[] order = [.. surplus.OrderBy(IsUp).ThenByDescending(OrdinalOf)];
+
         // The remaining members must be complete, because they alone will be the quorum.
         foreach (int ordinal in Enumerable.Range(0, replicas))
         {
-            if (!list.Members.Any(member => OrdinalOf(member) == ordinal && !member.IsLearner && IsUp(member)))
+            Member? member = list.Members.FirstOrDefault(one => OrdinalOf(one) == ordinal);
+
+            // No pod can join while a member is down. The cluster refuses this removal if a shard needs the member.
+            if (member is null && !IsUp(order[0])) { return await RemoveAsync(order[0]); }
+            if (member is null || member.IsLearner || !IsUp(member))
             {
                 return $"waiting for {pods.NameOf(ordinal)}, which remains, to run as a voting member";
             }
         }
 
         await CancelDrainsAsync(list.Members.Except(surplus));
-
-        // A member that is down goes first, because the quorum may need all the others until then.
-        Member[] order = [.. surplus.OrderBy(IsUp).ThenByDescending(OrdinalOf)];
         Member[] undrained = [.. order.Where(member => placed.GetValueOrDefault(member.ID)?.Mode != Leaving)];
         if (undrained.Length > 0)
         {
@@ -106,11 +115,17 @@ internal sealed class StatefulSetShrink(RpcClient client, PodAddresses pods, int
         }
 
         long left = order.Sum(member => placed[member.ID].Copies);
-        if (left > 0) { return $"{left} {(left == 1 ? "replica" : "replicas")} left to move"; }
+        if (left > 0)
+        {
+            return $"{left} {(left == 1 ? "replica" : "replicas")} left to move"
+                + (IsUp(order[0]) ? "" : $"; {NameOf(order[0])} is down");
+        }
 
-        // A removed member stops by itself once no group needs its vote.
+        // A removed member stops by itself once no group needs its vote. A member that is down has no vote to wait for.
         int[] leaving = [.. running.Where(ordinal => !surplus.Exists(member => OrdinalOf(member) == ordinal))];
-        return leaving.Length > 0 ? $"waiting for {pods.NameOf(leaving[0])} to stop" : await RemoveAsync(order[0]);
+        return leaving.Length > 0 && IsUp(order[0])
+            ? $"waiting for {pods.NameOf(leaving[0])} to stop"
+            : await RemoveAsync(order[0]);
     }
 
     private async Task DrainAsync(Member[] members, List<Member> surplus, int remaining)
@@ -157,37 +172,24 @@ internal sealed class StatefulSetShrink(RpcClient client, PodAddresses pods, int
         return $"member {NameOf(member)} removed";
     }
 
-    // Kubernetes has a DNS record for each pod that has an address, and the ordinals have no gaps for long.
-    private async Task<(bool AreGone, List<int> Running)> SurplusPodsAsync()
+    private async Task<List<int>> RunningSurplusPodsAsync()
     {
         var running = new List<int>();
-        for (int ordinal = replicas; ordinal < SettingKeys.MaxStatefulSetReplicas; ordinal++)
+        for (int ordinal = replicas; ordinal < former; ordinal++)
         {
-            ServerUrl url = pods.PeerUrlOf(ordinal);
-            IPAddress[] addresses;
-            try
-            {
-                addresses = await Dns.GetHostAddressesAsync(url.Host);
-            }
-            catch (SocketException e)
-            {
-                bool isUnknown = e.SocketErrorCode is SocketError.HostNotFound or SocketError.NoData;
-                return (isUnknown && ordinal == replicas, running);
-            }
-
-            if (await ListensAsync(addresses, url.Port)) { running.Add(ordinal); }
+            if (await ListensAsync(pods.PeerUrlOf(ordinal))) { running.Add(ordinal); }
         }
 
-        return (false, running);
+        return running;
     }
 
-    private static async Task<bool> ListensAsync(IPAddress[] addresses, int port)
+    private static async Task<bool> ListensAsync(ServerUrl url)
     {
         using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         using var deadline = new CancellationTokenSource(ConnectTimeout);
         try
         {
-            await socket.ConnectAsync(addresses, port, deadline.Token);
+            await socket.ConnectAsync(url.Host, url.Port, deadline.Token);
             return true;
         }
         catch (Exception e) when (e is SocketException or OperationCanceledException)
@@ -195,6 +197,9 @@ internal sealed class StatefulSetShrink(RpcClient client, PodAddresses pods, int
             return false;
         }
     }
+
+    private static bool IsDenied(RpcFailure failure) =>
+        FailureClassifier.ToException(failure, mayHaveHappened: false) is AccessDeniedException;
 
     private async Task<Dictionary<ulong, MemberPlacement>> PlacementsAsync() =>
         (await CallAsync(Rpcs.PlacementStatus, new PlacementStatusRequest())).Members

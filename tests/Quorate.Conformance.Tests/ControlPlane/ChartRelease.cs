@@ -64,10 +64,10 @@ internal sealed class ChartRelease : IAsyncDisposable
         string[] chart = command is "install" or "upgrade" ? [Chart] : [];
         string[] all =
         [
-            command, "orders", .. chart, .. arguments, "--namespace", Namespace, "--kubeconfig", _api.ConfigFile,
-            "--timeout=10m",
+            command, "orders", .. chart, "--namespace", Namespace, "--kubeconfig", _api.ConfigFile, "--timeout=4m",
+            .. arguments,
         ];
-        return Task.Run(() => Tool.Run(Tool.Find("helm"), all, seconds: 1260));
+        return Task.Run(() => Tool.Run(Tool.Find("helm"), all, seconds: 600));
     }
 
     /// <summary>Installs the chart, and waits until all pods are ready.</summary>
@@ -81,6 +81,9 @@ internal sealed class ChartRelease : IAsyncDisposable
         (await HelmAsync("upgrade", ["--wait", "--reuse-values", .. Set(values)])).Succeeded();
         await WaitForPodsAsync();
     }
+
+    /// <summary>Returns to a revision. It waits only for the hooks.</summary>
+    public async Task RollBackAsync(int revision) => (await HelmAsync("rollback", $"{revision}")).Succeeded();
 
     /// <summary>Waits until the StatefulSet's pods, and no others, exist and are ready.</summary>
     public Task WaitForPodsAsync() => Eventually.HoldsAsync(async () =>
@@ -106,12 +109,15 @@ internal sealed class ChartRelease : IAsyncDisposable
             },
             Namespace);
 
-    /// <summary>Deletes a pod and its claim, so that the controller creates both again.</summary>
-    public async Task LoseVolumeAsync(string pod)
+    /// <summary>Deletes pods and their claims, so that the controller creates them again.</summary>
+    public async Task LoseVolumesAsync(params string[] pods)
     {
-        Kubelet.Log.Enqueue($"== {pod} loses its volume");
-        await Core.DeleteNamespacedPersistentVolumeClaimAsync($"data-{pod}", Namespace);
-        await Core.DeleteNamespacedPodAsync(pod, Namespace);
+        foreach (string pod in pods)
+        {
+            Kubelet.Log.Enqueue($"== {pod} loses its volume");
+            await Core.DeleteNamespacedPersistentVolumeClaimAsync($"data-{pod}", Namespace);
+            await Core.DeleteNamespacedPodAsync(pod, Namespace);
+        }
     }
 
     /// <summary>Waits until a pod writes a text, from the given line of the log on.</summary>

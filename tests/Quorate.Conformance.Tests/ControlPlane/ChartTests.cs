@@ -47,7 +47,7 @@ public sealed class ChartTests : IAsyncLifetime
         int line = Kubelet.Log.Count;
         Assert.NotEqual(0, (await _release.HelmAsync("upgrade", "--reuse-values", "--set", "replicas=1")).ExitCode);
         await _release.WaitForLogAsync("orders-shrink", "the keyspace triple has a replication factor of 3", line);
-        (await _release.HelmAsync("rollback", "3", "--wait")).Succeeded();
+        await _release.RollBackAsync(3);
         Assert.Equal(first, await PodIdsAsync());
         Assert.Equal(three, await _release.MembersAsync(3));
 
@@ -78,16 +78,22 @@ public sealed class ChartTests : IAsyncLifetime
         await _release.WaitForPodsAsync();
         await _release.UpgradeAsync("replicas=0");
         Tool.Result refused = await _release.HelmAsync("upgrade", "--reuse-values", "--set", "replicas=1");
-        Assert.Contains("The cluster has 3 members, but 0 pods", refused.Error);
+        Assert.Contains("The cluster has 3 members, but no pods", refused.Error);
         await _release.UpgradeAsync("replicas=3");
         Assert.Equal(members, await _release.MembersAsync(3));
         await _release.WriteAndCheckAsync();
 
-        // Pod 0 is empty and alone. Then one more member runs, which is no quorum.
-        int line = Kubelet.Log.Count;
+        // A shrink without a quorum deletes no pod. Pod 0 then loses its volume, and must not found a cluster of one.
         Kubelet.Down["orders-1"] = Kubelet.Down["orders-2"] = true;
-        await _release.LoseVolumeAsync("orders-0");
+        int line = Kubelet.Log.Count;
+        refused = await _release.HelmAsync("upgrade", "--reuse-values", "--set", "replicas=1", "--timeout=30s");
+        Assert.NotEqual(0, refused.ExitCode);
+        await _release.WaitForLogAsync("orders-shrink", "waiting for the cluster", line);
+        await _release.LoseVolumesAsync("orders-0");
         await _release.WaitForLogAsync("orders-0", "no new cluster is founded", line);
+
+        // The way back needs no quorum. The replacement does, and one more member is not enough.
+        await _release.RollBackAsync(4);
         Kubelet.Down.TryRemove("orders-1", out _);
         await _release.WaitForLogAsync("orders-0", "no leader", Kubelet.Log.Count);
         Assert.DoesNotContain(await _release.PodsAsync(), ChartRelease.IsReady);
@@ -103,6 +109,42 @@ public sealed class ChartTests : IAsyncLifetime
         Kubelet.Down.Clear();
         await _release.UpgradeAsync("replicas=3");
         Assert.Empty((await _release.MembersAsync(3)).Intersect(members));
+        await _release.WriteAndCheckAsync();
+    }
+
+    [Fact]
+    public async Task Two_lost_volumes_are_replaced_among_five_and_need_a_recovery_among_three()
+    {
+        await _release.InstallAsync("replicas=5");
+        await _release.WriteAndCheckAsync();
+        Dictionary<string, string> members = await _release.MembersAsync(5);
+        await _release.LoseVolumesAsync("orders-0", "orders-1");
+        await _release.WaitForPodsAsync();
+        Assert.Equal(3, (await _release.MembersAsync(5)).Intersect(members).Count());
+        await _release.WriteAndCheckAsync();
+
+        // Pod 1 cannot join while pod 4 is down, and the shrink needs pod 1.
+        int line = Kubelet.Log.Count;
+        Kubelet.Down["orders-4"] = true;
+        await _release.LoseVolumesAsync("orders-1");
+        await _release.WaitForLogAsync("orders-1", "unhealthy cluster", line);
+        await _release.UpgradeAsync("replicas=3");
+        members = await _release.MembersAsync(3);
+        await _release.WriteAndCheckAsync();
+
+        line = Kubelet.Log.Count;
+        Kubelet.Down["orders-0"] = Kubelet.Down["orders-1"] = true;
+        await _release.LoseVolumesAsync("orders-0", "orders-1");
+        await _release.WaitForLogAsync("orders-0", "exit code", line);
+        await _release.WaitForLogAsync("orders-1", "exit code", line);
+        Kubelet.Down.Clear();
+        await _release.WaitForLogAsync("orders-0", "no leader", line);
+        await _release.WaitForLogAsync("orders-1", "no leader", line);
+        string plan = (await _release.ExecAsync("orders-2", "quorate recover --dry-run")).Succeeded();
+        string code = Regex.Match(plan, @"--confirm (\w+)").Groups[1].Value;
+        (await _release.ExecAsync("orders-2", $"quorate recover --confirm {code}")).Succeeded();
+        await _release.WaitForPodsAsync();
+        Assert.Equal("orders-2", Assert.Single((await _release.MembersAsync(3)).Intersect(members)).Key);
         await _release.WriteAndCheckAsync();
     }
 
@@ -129,12 +171,21 @@ public sealed class ChartTests : IAsyncLifetime
 
         await _release.UpgradeAsync("replicas=3");
         Dictionary<string, string> members = await _release.MembersAsync(3);
-        await _release.LoseVolumeAsync("orders-0");
+        await _release.LoseVolumesAsync("orders-0");
         await _release.WaitForPodsAsync();
         Assert.Equal("orders-0", Assert.Single((await _release.MembersAsync(3)).Except(members)).Key);
         await _release.WriteAndCheckAsync();
         await _release.UpgradeAsync("replicas=1");
         await _release.MembersAsync(1);
+        await _release.WriteAndCheckAsync();
+
+        // The volumes and the recorded size outlive the release.
+        await _release.UpgradeAsync("replicas=3");
+        (await _release.HelmAsync("uninstall", "--wait")).Succeeded();
+        Tool.Result refused = await _release.HelmAsync("install", "--set", "replicas=1");
+        Assert.Contains("The cluster has 3 members, but no pods", refused.Error);
+        await _release.InstallAsync("tlsSecret=orders-tls", "rootSecret=orders-root");
+        await _release.WaitForPodsAsync();
         await _release.WriteAndCheckAsync();
 
         _release.Password = null;
@@ -157,11 +208,13 @@ public sealed class ChartTests : IAsyncLifetime
         Dictionary<string, string> members = await _release.MembersAsync(3);
 
         _release.Chart = ChartRelease.CurrentChart;
+        Tool.Result refused = await _release.HelmAsync("upgrade", "--reuse-values", "--set", "replicas=1");
+        Assert.Contains("Upgrade the chart with --set replicas=3 first", refused.Error);
         await _release.UpgradeAsync("image.tag=current");
         Assert.Equal(members, await _release.MembersAsync(3));
         Assert.DoesNotContain("QUORATE_LISTEN_ADMIN_URLS", Kubelet.ContainerOf("orders-0").Environment);
         await _release.UpgradeAsync("replicas=4");
-        await _release.LoseVolumeAsync("orders-0");
+        await _release.LoseVolumesAsync("orders-0");
         await _release.WaitForPodsAsync();
         Assert.Equal(2, (await _release.MembersAsync(4)).Intersect(members).Count());
         await _release.WriteAndCheckAsync();

@@ -25,29 +25,39 @@ internal static partial class PodEnvironment
 
         foreach (V1EnvFromSource source in container.EnvFrom ?? [])
         {
-            foreach ((string name, byte[] value) in await SecretAsync(source.SecretRef.Name))
-            {
-                variables[name] = Encoding.UTF8.GetString(value);
-            }
+            IDictionary<string, string> data = source.SecretRef is { } secret
+                ? await SecretAsync(secret.Name)
+                : await ConfigMapAsync(source.ConfigMapRef.Name);
+            foreach ((string name, string value) in data) { variables[source.Prefix + name] = value; }
         }
 
+        V1ConfigMapList maps = await core.ListNamespacedConfigMapAsync(pod.Namespace());
         foreach (V1EnvVar variable in container.Env ?? [])
         {
+            if (variable.ValueFrom?.ConfigMapKeyRef is { Optional: true } optional
+                && maps.Items.All(map => map.Name() != optional.Name))
+            {
+                continue;
+            }
+
             variables[variable.Name] = variable.ValueFrom switch
             {
                 null => Expand(variable.Value ?? "", variables),
                 { FieldRef.FieldPath: "metadata.name" } => pod.Name(),
-                { SecretKeyRef: { } key } => Encoding.UTF8.GetString((await SecretAsync(key.Name))[key.Key]),
-                { ConfigMapKeyRef: { } key } =>
-                    (await core.ReadNamespacedConfigMapAsync(key.Name, pod.Namespace())).Data[key.Key],
+                { SecretKeyRef: { } key } => (await SecretAsync(key.Name))[key.Key],
+                { ConfigMapKeyRef: { } key } => (await ConfigMapAsync(key.Name))[key.Key],
                 _ => throw new NotSupportedException($"the source of the variable {variable.Name}"),
             };
         }
 
         return variables;
 
-        async Task<IDictionary<string, byte[]>> SecretAsync(string name) =>
-            (await core.ReadNamespacedSecretAsync(name, pod.Namespace())).Data;
+        async Task<IDictionary<string, string>> SecretAsync(string name) =>
+            (await core.ReadNamespacedSecretAsync(name, pod.Namespace())).Data
+                .ToDictionary(static one => one.Key, static one => Encoding.UTF8.GetString(one.Value));
+
+        async Task<IDictionary<string, string>> ConfigMapAsync(string name) =>
+            (await core.ReadNamespacedConfigMapAsync(name, pod.Namespace())).Data;
     }
 
     /// <summary>Replaces <c>$(NAME)</c>. A reference to a variable that is not defined yet stays as it is.</summary>

@@ -30,11 +30,18 @@ imagePullPolicy: {{ .Values.image.pullPolicy }}
 {{- end }}
 {{- end }}
 
-{{- /* The variables with which a container logs in as root. */ -}}
+{{- /* The variables with which a container logs in as root. Chart 0.1.0 had joinSecret, with a key "user". */ -}}
 {{- define "quorate.login" -}}
-{{- with .Values.rootSecret }}
+{{- with or .Values.rootSecret .Values.joinSecret }}
 - name: QUORATE_USER
+{{- if $.Values.rootSecret }}
   value: root
+{{- else }}
+  valueFrom:
+    secretKeyRef:
+      name: {{ . | quote }}
+      key: user
+{{- end }}
 - name: QUORATE_PASSWORD
   valueFrom:
     secretKeyRef:

@@ -76,11 +76,16 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
-            # Each start of the container reads the current number, and a new number restarts no pod.
+            # Each start of the container reads the current numbers, and a new number restarts no pod.
             - name: QUORATE_STATEFUL_SET_REPLICAS
               valueFrom:
                 configMapKeyRef:
                   name: {{ .Release.Name }}-size
+                  key: replicas
+            - name: QUORATE_STATEFUL_SET_FORMER_REPLICAS
+              valueFrom:
+                configMapKeyRef:
+                  name: {{ .Release.Name }}-settled
                   key: replicas
             {{- with include "quorate.login" . }}{{ . | trim | nindent 12 }}{{ end }}
             {{- range $name, $value := $variables }}

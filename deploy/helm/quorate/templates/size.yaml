@@ -1,15 +1,25 @@
-{{- /* Two hooks that run before the StatefulSet changes. src/Quorate.Server/Host/StatefulSet.md explains them. */}}
+{{- /* Three hooks that run before the StatefulSet changes. src/Quorate.Server/Host/StatefulSet.md explains them. */}}
 {{- $replicas := int .Values.replicas }}
-{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
+{{- $name := .Release.Name }}
+{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- $pods := int (dig "spec" "replicas" 0 $installed) }}
-{{- $recorded := lookup "v1" "ConfigMap" .Release.Namespace (print .Release.Name "-size") }}
-{{- $size := int (dig "data" "replicas" $pods $recorded) }}
+{{- $settled := lookup "v1" "ConfigMap" .Release.Namespace (print $name "-settled") }}
+{{- $members := int (dig "data" "replicas" $pods $settled) }}
+{{- $size := lookup "v1" "ConfigMap" .Release.Namespace (print $name "-size") }}
+{{- $wanted := int (dig "data" "replicas" $members $size) }}
 {{- if eq $replicas 2 }}
 {{- fail "replicas is 2, but two members stop when either one fails. Use 1, or 3 and more." }}
 {{- end }}
-{{- if and $installed $replicas (lt $replicas $size) (lt $pods $size) }}
+{{- if and $replicas (lt $replicas $members) }}
+{{- if not $settled }}
+{{- fail (printf "Upgrade the chart with --set replicas=%d first, and lower replicas in a second upgrade." $pods) }}
+{{- end }}
+{{- if not $pods }}
+{{- if or $installed (lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-%d" $name $replicas)) }}
 {{- $advice := "Members must run to be removed, so start them all before you lower replicas: --set replicas=" }}
-{{- fail (printf "The cluster has %d members, but %d pods. %s%d" $size $pods $advice $size) }}
+{{- fail (printf "The cluster has %d members, but no pods. %s%d" $members $advice $members) }}
+{{- end }}
+{{- end }}
 {{- end }}
 {{- if $replicas }}
 apiVersion: v1
@@ -23,8 +33,19 @@ metadata:
 data:
   replicas: {{ $replicas | quote }}
 ---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ .Release.Name }}-settled
+  labels: {{- include "quorate.labels" . | nindent 4 }}
+  annotations:
+    helm.sh/hook: pre-install,pre-upgrade,pre-rollback
+    helm.sh/hook-weight: "1"
+data:
+  replicas: {{ $replicas | quote }}
+---
 {{- /* The Job is for an upgrade that shrinks, that follows an unfinished shrink, or that cannot see the cluster. */}}
-{{- $mayShrink := or (not $installed) (lt $replicas $pods) (lt $size $pods) }}
+{{- $mayShrink := or (not $installed) (lt $replicas $members) (lt $wanted $members) }}
 {{- $first := printf "%s://%s-" (include "quorate.scheme" .) .Release.Name }}
 {{- $domain := include "quorate.domain" . }}
 {{- $endpoints := list }}
@@ -54,8 +75,25 @@ spec:
       containers:
         - name: shrink
           {{- include "quorate.image" . | nindent 10 }}
-          args: [member, shrink, {{ $replicas | quote }}, --peer-url, "{{ $first }}0.{{ $domain }}:2380", --timeout, 24h]
+          args:
+            - member
+            - shrink
+            - {{ $replicas | quote }}
+            - --from=$(FORMER_replicas)
+            - --peer-url={{ $first }}0.{{ $domain }}:2380
+            - --timeout=24h
+          # Argo CD runs this Job at the installation too. No size has settled then, so the new size takes its place.
+          envFrom:
+            - prefix: FORMER_
+              configMapRef:
+                name: {{ .Release.Name }}-size
           env:
+            - name: FORMER_replicas
+              valueFrom:
+                configMapKeyRef:
+                  name: {{ .Release.Name }}-settled
+                  key: replicas
+                  optional: true
             - name: QUORATE_ENDPOINTS
               value: {{ join "," $endpoints | quote }}
             {{- with include "quorate.login" . }}{{ . | trim | nindent 12 }}{{ end }}
