@@ -177,11 +177,14 @@ public sealed class NodeRuntime : INodeClient, IRecoverableNode, IReaderThread, 
 
     /// <inheritdoc cref="NodeCore.LearnGivenUp"/>
     /// <exception cref="OperationCanceledException">The node stopped first.</exception>
-    public Task LearnGivenUpAsync(NodeId by) => CallAsync(core =>
+    public Task LearnGivenUpAsync(NodeId by, ImmutableArray<NodeId> members) => CallAsync(core =>
     {
-        core.LearnGivenUp(by);
+        core.LearnGivenUp(by, members);
         return true;
     });
+
+    /// <inheritdoc cref="NodeCore.IsHeldBack"/>
+    public bool IsHeldBack => _core.IsHeldBack;
 
     /// <inheritdoc/>
     public ValueTask<ProposeResult> ProposeAsync(

@@ -9,6 +9,9 @@ public sealed partial class RaftCore
     private readonly Func<ReplicaId, bool?> _voteOf;
     private ReplicaId _transferee;
 
+    /// <summary>While true, it starts no election except a forced one. It still votes and follows.</summary>
+    public bool IsHeldBack { get; set; }
+
     /// <summary>Starts a campaign now, as an election timeout would. Does nothing on a replica that may not lead.</summary>
     public void Campaign()
     {
@@ -45,7 +48,7 @@ public sealed partial class RaftCore
     /// </summary>
     private bool MayCampaign =>
         _membership.IsVoter(_id) && _log.Durable >= _log.Compacted.Index && !HasUnappliedMembership &&
-        !IsRecalling && IsAtLeast(_log.Last, _floor) && !HoldsForcedAfter(_applied);
+        !IsRecalling && IsAtLeast(_log.Last, _floor) && !IsHeldBack && !HoldsForcedAfter(_applied);
 
     /// <summary>While a leader is alive for us, nobody else gets a vote, nor can its term depose the leader (thesis, 4.2.3).</summary>
     private bool IsVoteWithheld => _options.CheckQuorum && !_leader.IsNone && _electionElapsed < _options.ElectionTicks;

@@ -73,6 +73,12 @@ public sealed record NodeConfig
     /// <summary>Ticks that an fsync of the log may take before the disk counts as stalled. Default: 500.</summary>
     public int StallTicks { get; init; } = 500;
 
+    /// <summary>
+    /// The maximum ticks for which a restarted member waits to learn whether a recovery has given it up, before it
+    /// campaigns. Default: 0, it does not wait.
+    /// </summary>
+    public long StartWaitTicks { get; init; }
+
     /// <summary>Most bytes of commands in one entry; a single larger command still goes alone. Default: 1 MiB.</summary>
     public int MaxEntryBytes { get; init; } = 1024 * 1024;
 

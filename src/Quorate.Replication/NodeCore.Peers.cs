@@ -58,6 +58,7 @@ public sealed partial class NodeCore
         }
 
         NoteHeard(from);
+        _startWait.Heard(from);
         while (!frame.IsEmpty)
         {
             if (!PeerFrame.TryNext(ref frame, out PeerItem item, out ReadOnlyMemory<byte> body) || !ReceiveItem(from, item, body))
@@ -191,7 +192,7 @@ public sealed partial class NodeCore
 
             case PeerItem.GivenUp:
                 if (!PeerFrame.TryReadGivenUp(body.Span, out ImmutableArray<NodeId> givenUp)) { return false; }
-                if (givenUp.Contains(Config.Node)) { _recovery.LearnGivenUp(from, givenUp); }
+                _recovery.LearnGivenUp(from, givenUp);
                 return true;
 
             default:

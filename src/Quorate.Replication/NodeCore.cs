@@ -40,6 +40,7 @@ public sealed partial class NodeCore : IDisposable
     private readonly PlacementRunner? _runner;
     private readonly StallWatch _stalls;
     private readonly MemberRecovery _recovery;
+    private readonly StartWait _startWait;
 
     private NodeCore(IFileSystem files, ulong directory, NodeConfig config, INodeHost host, ulong session, Prng random)
     {
@@ -58,6 +59,7 @@ public sealed partial class NodeCore : IDisposable
         _runner = config.Placement is { } placement ? new(this, placement) : null;
         _stalls = new(this, _runner);
         _recovery = new(this);
+        _startWait = new(this);
         Quotas = new(this, _runner);
         WriteMemory = new(config);
     }
@@ -163,7 +165,9 @@ public sealed partial class NodeCore : IDisposable
         {
             // The shards that are there first: opening the log begins a segment, and a node that is damaged and started again and
             // again must not fill its disk with them. New shards after it: see CheckHasLog.
+            node._startWait.Begin();
             opened = WriteAheadLog.Open(files, WalDirectory, options, node.OpenReplicas);
+            node._startWait.Opened();
             node.CreateReplicas();
         }
         catch
@@ -225,8 +229,11 @@ public sealed partial class NodeCore : IDisposable
         return _recovery.Execute(order);
     }
 
-    /// <summary>A survivor reports that it has given this member up. The node records that and falls silent.</summary>
-    public void LearnGivenUp(NodeId by) => _recovery.LearnGivenUp(by, []);
+    /// <inheritdoc cref="MemberRecovery.LearnGivenUp"/>
+    public void LearnGivenUp(NodeId by, ImmutableArray<NodeId> members) => _recovery.LearnGivenUp(by, members);
+
+    /// <inheritdoc cref="StartWait.IsWaiting"/>
+    public bool IsHeldBack => _startWait.IsWaiting;
 
     /// <summary>A tick has passed.</summary>
     /// <param name="unixMilliseconds">The wall clock; used only to stamp entries, never for safety.</param>
@@ -238,6 +245,7 @@ public sealed partial class NodeCore : IDisposable
         Now++;
         UnixMilliseconds = unixMilliseconds;
         Milliseconds = milliseconds;
+        _startWait.Tick();
         TickReplicas();
         _keeper.Tick();
         _follower.Tick();

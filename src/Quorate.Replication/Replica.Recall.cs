@@ -5,6 +5,20 @@ internal sealed partial class Replica
 {
     private bool _hasReportedRecall;
 
+    /// <summary>The member's <see cref="StartWait"/> has ended.</summary>
+    public void AllowCampaigns()
+    {
+        _raft.IsHeldBack = false;
+        CampaignIfAlone();
+        MarkDirty();
+    }
+
+    // A sole voter need not wait for an election timeout.
+    private void CampaignIfAlone()
+    {
+        if (!IsTombstoned && _raft.Membership.Voters.Length == 1 && IsVoter) { _raft.Campaign(); }
+    }
+
     private void ReportRecall()
     {
         if (_hasReportedRecall || _raft.Recalled is not { } recalled) { return; }

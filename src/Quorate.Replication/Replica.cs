@@ -121,9 +121,8 @@ internal sealed partial class Replica
         _snapshots = new(node, this, _raft, descriptor.Machine, _keys);
         if (used.Requests is not null) { ContinueAfter(used); }
         IsTombstoned = recovered?.Tombstones.Contains(Id) ?? false;
-
-        // Alone, there is nobody to wait for: a single node serves as soon as it has started.
-        if (!IsTombstoned && membership.Voters.Length == 1 && membership.IsVoter(Id)) { _raft.Campaign(); }
+        _raft.IsHeldBack = node.IsHeldBack;
+        CampaignIfAlone();
     }
 
     public ShardId Shard { get; }

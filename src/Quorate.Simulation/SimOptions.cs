@@ -101,6 +101,9 @@ public sealed record SimOptions
     /// <summary>Whether the cluster places copies by itself, in zones of nodes that are told apart by weight. Default: false.</summary>
     public bool PlacesCopies { get; init; }
 
+    /// <summary>See <see cref="NodeConfig.StartWaitTicks"/>. Default: 0.</summary>
+    public long StartWaitTicks { get; init; }
+
     /// <summary>Zones in which the nodes stand, in turn. Default: 3.</summary>
     public int Zones { get; init; } = 3;
 
@@ -209,6 +212,7 @@ public sealed record SimOptions
             DedupeEntries = DedupeEntries,
             TickMilliseconds = TickMilliseconds,
             RequestTicks = RequestTicks,
+            StartWaitTicks = StartWaitTicks,
             MaxEntryBytes = MaxEntryBytes,
             SliceBytes = SliceBytes,
             SnapshotChunkBytes = SnapshotChunkBytes,

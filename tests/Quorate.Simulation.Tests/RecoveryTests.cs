@@ -12,6 +12,8 @@ namespace Quorate.Simulation.Tests;
 public sealed class RecoveryTests
 {
     private static readonly TimeSpan Within = TimeSpan.FromSeconds(60);
+    private static readonly SimOptions Waiting =
+        new() { ClusterGroup = true, PlacesCopies = true, StartWaitTicks = 500 };
 
     [Fact]
     public void Nothing_is_given_up_while_a_quorum_remains_or_a_member_answers()
@@ -139,6 +141,43 @@ public sealed class RecoveryTests
         Assert.Contains("gave this member up", refusal.Message, StringComparison.Ordinal);
     }
 
+    // Goal: the only voter of a shard needs no other member to lead, so only its wait after the start holds it back.
+    [Theory]
+    [InlineData(4, false)]
+    [InlineData(8, true)]
+    public void A_member_that_returns_leads_only_if_no_survivor_answers_during_its_wait(int silentSeconds, bool leads)
+    {
+        using SimCluster cluster = Start(Waiting);
+        ShardId lone = Create(cluster, "lone", 1);
+        cluster.RunUntil(static c => c.ReplicasAgree(), Within);
+        SimNode[] survivors = Destroy(cluster, cluster.Nodes[0], cluster.Nodes[1]);
+        Recover(cluster, survivors);
+
+        cluster.Network.Partition(new HashSet<int> { survivors[0].Index });
+        foreach (SimNode node in cluster.Nodes[..2]) { node.StartAnyway(); }
+        Pass(cluster, silentSeconds);
+        Assert.Equal(leads, cluster.LeaderOf(lone) is not null);
+
+        cluster.Network.MendCuts();
+        cluster.RunUntil(static c => c.Reported.GetValueOrDefault(NodeEvent.GivenUp) == 2, Within);
+        Pass(cluster, seconds: 10);
+        Assert.Equal(leads, cluster.LeaderOf(lone) is not null);
+        Assert.Equal(survivors[0].Id, Assert.Single(survivors[0].Core!.Map.Members).Node);
+    }
+
+    [Fact]
+    public void A_restart_into_a_running_cluster_waits_for_no_member_that_is_down()
+    {
+        using SimCluster cluster = Start(Waiting with { Nodes = 5 });
+        SimNode[] followers = [.. cluster.Nodes.Remove(cluster.LeaderOf(ShardId.Cluster)!)];
+        ShardId lone = Create(cluster, "lone", followers[0].Id.Value);
+        foreach (SimNode node in followers[..2]) { node.Kill(); }
+        followers[0].Start();
+        Assert.True(followers[0].Core!.IsHeldBack);
+        Pass(cluster, seconds: 2);
+        Assert.Equal(followers[0], cluster.LeaderOf(lone));
+    }
+
     [Fact]
     public void Surveys_and_orders_that_are_cut_short_are_rejected()
     {
@@ -172,9 +211,14 @@ public sealed class RecoveryTests
         foreach (SimNode node in lost) { node.GiveUp(isSilent: false); }
         (cluster.Recovery ??= new(cluster, losesWrites: true)).QuorumLost();
         cluster.Network.MendCuts();
-        long until = cluster.Now + 2_000_000;
-        cluster.RunUntil(c => c.Now >= until, Within);
+        Pass(cluster, seconds: 2);
         return [.. cluster.Nodes.Except(lost)];
+    }
+
+    private static void Pass(SimCluster cluster, int seconds)
+    {
+        long until = cluster.Now + (seconds * 1_000_000L);
+        cluster.RunUntil(c => c.Now >= until, Within);
     }
 
     private static void Recover(SimCluster cluster, SimNode[] survivors, bool startsEmpty = false)

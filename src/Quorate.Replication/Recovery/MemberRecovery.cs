@@ -30,17 +30,28 @@ internal sealed class MemberRecovery(NodeCore node)
         node.SendGivenUp(peer, [.. GivenUp]);
     }
 
-    /// <summary>Records that this member was given up, and ends its part in the cluster.</summary>
-    /// <param name="by">The member that reports it.</param>
-    /// <param name="all">All given-up members. The survivors may not reach the others, so this one tells them.</param>
-    public void LearnGivenUp(NodeId by, ImmutableArray<NodeId> all)
+    /// <summary>
+    /// Takes another member's list of given-up members. If this member is on it, it records that and falls silent.
+    /// Otherwise it gives them up too, so that members that join later keep the fence.
+    /// </summary>
+    /// <param name="by">The member that reports them. It is ignored if this one has given it up.</param>
+    /// <param name="members">The given-up members.</param>
+    public void LearnGivenUp(NodeId by, ImmutableArray<NodeId> members)
     {
         if (Fences(by) || by == NodeId.None) { return; }
-        _file = _file with { By = by };
-        _ = TryWrite(_file); // Without room on the disk, it learns again after its next start.
-        foreach (NodeId other in all.Where(other => other != node.Config.Node && other != by))
+        if (!members.Contains(node.Config.Node))
         {
-            node.SendGivenUp(other, all);
+            _ = GiveUp(members); // Without room on the disk, it learns again after its next start.
+            return;
+        }
+
+        _file = _file with { By = by };
+        _ = TryWrite(_file);
+
+        // The survivors may not reach the other given-up members.
+        foreach (NodeId other in members.Where(other => other != node.Config.Node && other != by))
+        {
+            node.SendGivenUp(other, members);
         }
 
         node.BeginStop();
@@ -84,13 +95,8 @@ internal sealed class MemberRecovery(NodeCore node)
         if (TryWrite(next) is { } failure) { return $"{node.Config.Node} cannot write to its disk: {failure}"; }
         _file = next;
         string names = string.Join(',', added.Select(static member => $"{member.Value:x}"));
-        node.ReportAlarming(default, "members-given-up", $"members={names}");
-        foreach (NodeId member in added)
-        {
-            node.Disconnected(member);
-            Notify(member);
-        }
-
+        node.Report(default, "members-given-up", $"members={names}");
+        foreach (NodeId member in added) { node.Disconnected(member); }
         return null;
     }
 

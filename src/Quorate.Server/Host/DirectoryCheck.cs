@@ -37,6 +37,9 @@ internal sealed class DirectoryCheck(
         ? given
         : [.. settings.AdvertisePeerUrls.Select(static url => url.Text)];
 
+    /// <summary>The members that this one had given up when it started.</summary>
+    public ImmutableSortedSet<NodeId> GivenUpMembers { get; private set; } = [];
+
     private string DoubtPath => Path.Combine(settings.DataDir, DoubtFile);
 
     /// <summary>Says that a recovery has given up a member, and what to do.</summary>
@@ -53,6 +56,7 @@ internal sealed class DirectoryCheck(
     public void Run(IFileSystem files, INodeLog log)
     {
         if (NodeCore.GivenUpBy(files) is not null) { throw new ClusterStartException(GivenUp(start.Node)); }
+        GivenUpMembers = NodeCore.MembersGivenUp(files);
         var told = SelfDescription.ReadTold(settings.DataDir);
         string[] formerUrls = [.. runs.Own.PeerUrls.Union(told?.PeerUrls ?? [])];
         (string Url, RunAnswer Answer)[] answers = AskAll(formerUrls);
@@ -83,6 +87,9 @@ internal sealed class DirectoryCheck(
         }
     }
 
+    /// <summary>Asks all members on record at once. Blocks for about a second if an address does not answer.</summary>
+    public IEnumerable<RunAnswer> AskMembers() => AskAll([]).Select(static one => one.Answer);
+
     /// <summary>Records a doubt that arose while the member ran, so that it does not start again by itself.</summary>
     /// <returns>The message for the operator.</returns>
     public string Record(string doubt)
@@ -110,7 +117,7 @@ internal sealed class DirectoryCheck(
     private void RefuseIfGivenUp(IFileSystem files, IEnumerable<RunAnswer> answers)
     {
         RunAnswer? survivor = answers.FirstOrDefault(answer =>
-            answer.Standing == MemberStanding.GivenUp && !NodeCore.MembersGivenUp(files).Contains(answer.Node));
+            answer.GivenUp.Contains(start.Node) && !GivenUpMembers.Contains(answer.Node));
         if (survivor is null) { return; }
         NodeCore.RecordGivenUp(files, survivor.Node);
         throw new ClusterStartException(GivenUp(start.Node));
@@ -136,7 +143,7 @@ internal sealed class DirectoryCheck(
         + $"another name ({settings.Name}) and other peer URLs ({string.Join(',', OwnUrls)}), as a clone would. To add "
         + "a new member, start it with an empty data directory and --join";
 
-    // This server does not listen yet, so whichever server answers as this member is another process.
+    // Before this server listens, whichever server answers as this member is another process.
     private (string Url, RunAnswer Answer)[] AskAll(IEnumerable<string> formerUrls)
     {
         IEnumerable<string> listed = settings.InitialCluster.Where(member => member.Name != settings.Name)

@@ -68,7 +68,7 @@ internal sealed class IdentityWatch(
         string keyspace = known.Supersedes(question.Run) ? UnreplicatedKeyspaceOn(question.From) : "";
         return new RunAnswer(start.Cluster, start.Node, AgeMilliseconds, runs.Own, known, keyspace)
         {
-            Standing = question.Cluster == start.Cluster ? StandingOf(question.From) : MemberStanding.Member,
+            GivenUp = [.. _node?.GivenUpMembers ?? check.GivenUpMembers],
         }.Write();
     }
 
@@ -78,6 +78,7 @@ internal sealed class IdentityWatch(
         _node = node;
         _running = Task.WhenAll(
             Task.Run(() => node.Supervisor.RunAsync("identity-watch", () => RunAsync(node), _stop.Token)),
+            node.Supervisor.RunAsync("identity-watch", () => AskWhileHeldBackAsync(node), _stop.Token),
             node.Supervisor.RunAsync("identity-watch", () => StopIfDisownedAsync(node), _stop.Token));
     }
 
@@ -89,28 +90,25 @@ internal sealed class IdentityWatch(
         _stop.Dispose();
     }
 
-    private MemberStanding StandingOf(NodeId member)
+    // Survivors refuse the links of members that they have removed, so only these answers reach such a member. A pass
+    // of RunAsync asks one address after the other, and could outlast the wait.
+    private async Task AskWhileHeldBackAsync(NodeRuntime node)
     {
-        if (_node is not { } node) { return MemberStanding.Member; }
-        if (node.HasGivenUp(member)) { return MemberStanding.GivenUp; }
-        ValueTask<ReadResult> read = node.ReadAsync(node.ClusterShard, ReadLevel.Local); // A local read does not wait.
-        using IReadView? view = read.IsCompletedSuccessfully ? read.Result.View : null;
-        return view is not null && MemberQueries.IsRemoved(view, member)
-            ? MemberStanding.Removed
-            : MemberStanding.Member;
+        while (true)
+        {
+            await Task.Delay(Period, _stop.Token);
+            if (!node.IsHeldBack) { return; }
+            foreach (RunAnswer answer in await Task.Run(check.AskMembers).WaitAsync(_stop.Token))
+            {
+                await LearnGivenUpAsync(answer);
+            }
+        }
     }
 
-    // An ordinary removal is in this member's own log too. If its group still has a quorum and does not know of the
-    // removal, the others have recovered without that group.
-    private async ValueTask<bool> IsGivenUpAsync(NodeRuntime node, RunAnswer answer)
-    {
-        if (answer.Standing == MemberStanding.Member || node.HasGivenUp(answer.Node)) { return false; }
-        if (answer.Standing == MemberStanding.GivenUp) { return true; }
-        ShardId shard = node.ClusterShard;
-        if (node.StatusOf(shard) is not { Leader.IsNone: false }) { return false; }
-        using IReadView? view = (await node.ReadAsync(shard, ReadLevel.Linearizable, _stop.Token)).View;
-        return view is not null && !MemberQueries.IsRemoved(view, node.Node) && node.ClusterShard == shard;
-    }
+    private Task LearnGivenUpAsync(RunAnswer? answer) =>
+        answer is { GivenUp.IsEmpty: false } && answer.Cluster == start.Cluster
+            ? _node!.LearnGivenUpAsync(answer.Node, answer.GivenUp)
+            : Task.CompletedTask;
 
     private string UnreplicatedKeyspaceOn(NodeId member)
     {
@@ -200,18 +198,14 @@ internal sealed class IdentityWatch(
         RunAnswer? answer = null;
         _upToDate[address.Node] = true; // Before the question, so that a newer run that comes meanwhile is not missed.
         bool isThere = await Task.Run(() => question.TryAsk(streams, address, out answer)).WaitAsync(_stop.Token);
+        await LearnGivenUpAsync(answer);
         if (answer is null || answer.Cluster != start.Cluster || answer.Node != address.Node)
         {
             if (!isThere || answer is not null) { _upToDate.TryRemove(address.Node, out _); }
             return isThere && peer.ClientUrls.IsEmpty ? await JudgeAbsentFounderAsync(peer, address, answer) : null;
         }
 
-        if (await IsGivenUpAsync(_node!, answer))
-        {
-            await _node!.LearnGivenUpAsync(answer.Node);
-            return null;
-        }
-
+        if (answer.GivenUp.Contains(start.Node)) { return null; }
         if (answer.Doubt(runs.Own, check.OwnUrls) is { } doubt) { return doubt; }
         if (answer.OfAsker.Supersedes(runs.Own)) { Begin(answer.OfAsker.Number); }
         runs.Note(address.Node, answer.Own, peers.Select(static member => new NodeId(member.Id)));

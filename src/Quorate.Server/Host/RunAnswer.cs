@@ -3,23 +3,10 @@ using Quorate.Core;
 
 namespace Quorate.Host;
 
-/// <summary>What a member knows of the membership of another.</summary>
-internal enum MemberStanding : byte
-{
-    /// <summary>Nothing speaks against it.</summary>
-    Member = 0,
-
-    /// <summary>The records say that it was removed, perhaps by a recovery before this member joined.</summary>
-    Removed = 1,
-
-    /// <summary>This member gave it up in a recovery from quorum loss.</summary>
-    GivenUp = 2,
-}
-
 /// <summary>The answer to a <see cref="RunQuestion"/>.</summary>
 /// <remarks>
 /// Format: u8 (1) | cluster u64 | node u64 | age in milliseconds u64 | own run | asker's run | keyspace text |
-/// asker's standing u8. A run: number u64 | token u64 | peer URLs as one text, separated by spaces.
+/// given-up members, each u64, to the end. A run: number u64 | token u64 | peer URLs as one text, separated by spaces.
 /// </remarks>
 /// <param name="Cluster">The cluster of the server that answers.</param>
 /// <param name="Node">Its member id.</param>
@@ -35,8 +22,8 @@ internal sealed record RunAnswer(
 {
     private const byte Format = 1;
 
-    /// <summary>Whether the asker is still a member.</summary>
-    public MemberStanding Standing { get; init; }
+    /// <summary>The members that recoveries from quorum loss have given up.</summary>
+    public ImmutableArray<NodeId> GivenUp { get; init; } = [];
 
     /// <summary>Reads an answer; null if it is empty or malformed.</summary>
     public static RunAnswer? Read(ReadOnlySpan<byte> bytes)
@@ -45,11 +32,11 @@ internal sealed record RunAnswer(
         byte format = reader.U8();
         var answer = new RunAnswer(
             new(reader.U64()), new(reader.U64()), reader.U64(), ReadRun(ref reader), ReadRun(ref reader),
-            reader.Text())
-        {
-            Standing = (MemberStanding)reader.U8(),
-        };
-        return format == Format && reader.AtEnd ? answer : null;
+            reader.Text());
+        List<NodeId> givenUp = [];
+        while (reader.Remaining > 0) { givenUp.Add(new(reader.U64())); }
+        bool isValid = format == Format && reader.AtEnd && !givenUp.Contains(NodeId.None);
+        return isValid ? answer with { GivenUp = [.. givenUp] } : null;
     }
 
     /// <summary>The answer's bytes.</summary>
@@ -68,7 +55,7 @@ internal sealed record RunAnswer(
         }
 
         writer.Text(UnreplicatedKeyspace);
-        writer.U8((byte)Standing);
+        foreach (NodeId member in GivenUp) { writer.U64(member.Value); }
         return writer.ToArray();
     }
 

@@ -148,6 +148,7 @@ internal static class ServerHost
             // etcd's request timeout: 5 s for a slow disk, and two elections.
             RequestTicks = (5000 + 2 * settings.ElectionMilliseconds) / settings.TickMilliseconds,
             StallTicks = 5000 / settings.TickMilliseconds,
+            StartWaitTicks = 5L * settings.Raft.ElectionTicks,
             FlushEntries = settings.SnapshotCount,
             CheckTicks = Ticks(settings, settings.CorruptCheckTime),
             ForgottenCheckTicks = settings.CompactHashCheck ? Ticks(settings, settings.CompactHashCheckTime) : 0,

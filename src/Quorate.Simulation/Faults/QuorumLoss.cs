@@ -15,7 +15,6 @@ public sealed record QuorumLoss : SimFault
     private const long RetryMicros = 30_000;
 
     private SimNode[] _survivors = [];
-    private SimNode[] _unheld = []; // Nodes that may have a shard of which no voter survives.
     private RecoveryOperator? _operator;
     private int _crashes; // Those that are yet to come.
     private bool _hasReturned;
@@ -112,7 +111,6 @@ public sealed record QuorumLoss : SimFault
     {
         cluster.Strike("O8", "quorum-lost");
         _survivors = survivors;
-        _unheld = [.. cluster.Nodes.Where(node => node.Core?.Survey().Replicas.All(HasSurvivingVoter) != true)];
         foreach (SimNode node in cluster.Nodes.Except(survivors)) { node.GiveUp(isSilent: random.Chance(1, 2)); }
         cluster.Recovery!.QuorumLost();
         cluster.Network.Heal();
@@ -142,9 +140,6 @@ public sealed record QuorumLoss : SimFault
         Return(cluster, random, waitsForEnd: random.Chance(2, 3));
     }
 
-    private bool HasSurvivingVoter(ReplicaSurvey replica) => !replica.HasLog || replica.Memberships.All(membership =>
-        replica.Places.Any(place => membership.IsVoter(place.Replica) && _survivors.Any(one => one.Id == place.Node)));
-
     private void Crash(SimCluster cluster, Prng random, SimNode node) =>
         cluster.After(_operator!.IsDone ? 0 : AnySpan(random, 100, TimeSpan.FromMilliseconds(50)), () =>
         {
@@ -166,10 +161,23 @@ public sealed record QuorumLoss : SimFault
 
         _hasReturned = true;
         cluster.Network.Heal();
-        foreach (SimNode node in cluster.Nodes.Where(node => _survivors[0].Core!.GivenUpMembers.Contains(node.Id)))
+        foreach (SimNode node in cluster.Nodes.Where(IsFenced))
         {
-            // Its recall waits for no survivor there. Only the server's question before the start stops such a member.
-            if (!_unheld.Contains(node)) { node.StartAnyway(); }
+            node.StartAnyway();
+            if (node.Core is { } core && !KnowsSurvivor(core)) { node.Kill(); }
         }
+
+        // For a part of their wait, all that the survivors send them is lost.
+        long electionMicros = 1000L * cluster.Options.TickMilliseconds * cluster.Options.Raft.ElectionTicks;
+        cluster.Network.Shape((from, to) => !cluster.Nodes[from].IsGivenUp && cluster.Nodes[to].IsGivenUp);
+        cluster.After(random.Between(1, 5 * electionMicros / 2), cluster.Network.MendCuts);
     });
+
+    private bool IsFenced(SimNode node) => _survivors.All(one => one.Core!.GivenUpMembers.Contains(node.Id));
+
+    // A member cannot ask survivors that joined after the end of its log.
+    private bool KnowsSurvivor(NodeCore core) => core.Survey().Replicas
+        .Where(static replica => replica.Shard == ShardId.First || replica.Shard == ShardId.Cluster)
+        .Where(static replica => !replica.Is(ReplicaStates.Removed))
+        .Any(replica => replica.Places.Any(place => _survivors.Any(one => one.Id == place.Node)));
 }

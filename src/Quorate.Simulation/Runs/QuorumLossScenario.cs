@@ -31,7 +31,11 @@ internal static class QuorumLossScenario
         return plan with
         {
             Seed = seed,
-            Options = plan.Options with { Nodes = Math.Max(3, plan.Options.Nodes) },
+            Options = plan.Options with
+            {
+                Nodes = Math.Max(3, plan.Options.Nodes),
+                StartWaitTicks = 5L * plan.Options.Raft.ElectionTicks,
+            },
             Workloads = losesWrites ? tolerant : plan.Workloads,
             Faults = [new QuorumLoss { Before = before, LosesWrites = losesWrites }],
             Span = TimeSpan.FromSeconds(12),

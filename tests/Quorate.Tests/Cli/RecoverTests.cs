@@ -107,6 +107,7 @@ public sealed class RecoverTests : IAsyncDisposable
         // The setting stays while the cluster grows, and a starts before the new member.
         (SettingKey, string) join = (SettingKeys.Join, _servers.ClientUrl("a"));
         _running["d"] = await _servers.Start("d", Force, join).ReadyAsync();
+        await Eventually.TrueAsync(() => _running["d"].Node!.GivenUpMembers.SetEquals(a.Node!.GivenUpMembers));
         await StopAsync("d", "a");
         a = Start("a", Force);
         await Eventually.TrueAsync(() => a.Log.Contains("no-leader", StringComparison.Ordinal));

@@ -31,7 +31,7 @@ internal sealed class RecoveryAdmin(ServedKeyspace served)
             Shards = { plan.Shards.Select(Describe) },
             HealthyShards = plan.HealthyShards,
             IsDone = plan.IsDone,
-            IsBegun = _driver.IsBegun(plan),
+            IsBegun = !plan.GivenUp.IsEmpty && _driver.IsBegun(plan),
         });
     }
 

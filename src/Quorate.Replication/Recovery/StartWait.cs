@@ -1,0 +1,57 @@
+using Quorate.Core;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// Keeps a restarted member from campaigning while another member may have given it up. A survivor sends such a member
+/// nothing but the notice, so any other frame clears its sender. See Recovery.md.
+/// </summary>
+internal sealed class StartWait(NodeCore node)
+{
+    private readonly SortedSet<NodeId> _unheard = [];
+
+    /// <summary>True while no replica of this member may campaign. Any thread.</summary>
+    public bool IsWaiting { get; private set; }
+
+    /// <summary>Begins to wait, before the replicas open: a sole voter would campaign then.</summary>
+    public void Begin() => IsWaiting = node.Config.StartWaitTicks > 0;
+
+    /// <summary>Takes the members to wait for from the opened replicas of the groups that store them.</summary>
+    public void Opened()
+    {
+        if (!IsWaiting) { return; }
+        foreach (ShardId shard in (ShardId[])[ShardId.First, ShardId.Cluster])
+        {
+            _unheard.UnionWith(node.Find(shard)?.Survey().Places.Select(static place => place.Node) ?? []);
+        }
+
+        _unheard.ExceptWith([NodeId.None, node.Config.Node]);
+        EndIfDue();
+    }
+
+    /// <summary>A member has sent a frame.</summary>
+    public void Heard(NodeId member)
+    {
+        if (IsWaiting) { _unheard.Remove(member); }
+    }
+
+    /// <summary>Ends the wait if that is due, or else asks the silent members again.</summary>
+    public void Tick()
+    {
+        if (!IsWaiting) { return; }
+        EndIfDue();
+        if (!IsWaiting || node.Now % node.Config.Raft.HeartbeatTicks != 0) { return; }
+        foreach (NodeId member in _unheard) { PeerFrame.AddGreeting(node.FrameTo(member), wantsAnswer: true); }
+    }
+
+    private void EndIfDue()
+    {
+        _unheard.ExceptWith(node.GivenUpMembers);
+
+        // A leader has ended its own wait, so a restart into a running cluster takes one round trip.
+        bool hasLeader = node.Find(node.Map.Keeper) is { Leader.IsNone: false };
+        if (node.IsStopping || (_unheard.Count > 0 && !hasLeader && node.Now < node.Config.StartWaitTicks)) { return; }
+        IsWaiting = false;
+        foreach (ShardId shard in node.Shards) { node.FindAny(shard)!.AllowCampaigns(); }
+    }
+}
