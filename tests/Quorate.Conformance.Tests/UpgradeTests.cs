@@ -169,6 +169,14 @@ public sealed class UpgradeTests
             await RestartAsync(a, released);
             await RestartAsync(a, current);
             Assert.All(cluster.Servers, one => Assert.DoesNotContain(newestLevel, one.Log, StringComparison.Ordinal));
+            foreach (string command in (string[])["auth lock", "auth trust --keyspace redis"])
+            {
+                await Eventually.HoldsAsync(() => Assert.Contains(
+                    $"{c.Name} runs an older version",
+                    Tool.Quorate([.. command.Split(' '), "-e", a.Endpoint.ToString()]).Error,
+                    StringComparison.Ordinal));
+            }
+
             await RestartAsync(c, current);
             foreach (ServerProcess server in cluster.Servers) { server.WaitForLog(newestLevel); }
             await DemandProgressAsync();

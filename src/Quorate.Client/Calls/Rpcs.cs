@@ -176,6 +176,10 @@ internal static class Rpcs
     public static Rpc<LockClusterRequest, AccessResponse> SetLock { get; } =
         new("accesspb.Access", "SetLock", AccessResponse.Parser);
 
+    /// <summary>Lets the cluster's users into a keyspace with its own authentication, or shuts them out.</summary>
+    public static Rpc<TrustClusterRequest, TrustClusterResponse> SetTrust { get; } =
+        new("accesspb.Access", "SetTrust", TrustClusterResponse.Parser);
+
     /// <summary>Grants a role a right in a keyspace.</summary>
     public static Rpc<KeyspaceGrantRequest, AccessResponse> KeyspaceGrant { get; } =
         new("accesspb.Access", "Grant", AccessResponse.Parser);

@@ -27,7 +27,7 @@ internal sealed class AdminService
         Users = new UserAdmin(served, passwords, spreader);
         Logins = new Logins(served, passwords, Users, spreader);
         LocalLogins = new LocalLogins(served, Logins);
-        Access = new ClusterAccessAdmin(served, Users, spreader);
+        Access = new ClusterAccessAdmin(served, Users);
         Backups = new BackupAdmin(served);
     }
 

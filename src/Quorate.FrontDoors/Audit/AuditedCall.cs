@@ -25,10 +25,12 @@ internal sealed class AuditedCall
     public void End(IMessage? request, EtcdError? error)
     {
         if (error == EtcdErrors.KeyspaceNotHere) { return; }
-        string user = _user.Length > 0 ? _user : UserName(); // This member may not have known the token before.
+
+        // This member may not have known the token before. A name that an open keyspace has ignored stays out.
+        string user = _user.Length > 0 || ProtocolLogin.NameOf(_call.Token) is not null ? _user : UserName();
         _served.Options.Audit.Write(
             AuditedRpcs.Describe(_event, _served.Options.Keyspace, user, _call, request, error));
     }
 
-    private string UserName() => ProtocolLogin.NameOf(_call.Token) ?? _served.Access.NameOf(_call);
+    private string UserName() => _served.Access.NameOf(_call);
 }

@@ -62,31 +62,44 @@ internal sealed class Passwords
         return IsRemembered(proof) || await Work(() => Compare(hash, password, proof), stop).ConfigureAwait(false);
     }
 
-    /// <summary>Finds the user that a name and a password mean; null if there is none.</summary>
-    /// <param name="copied">The cluster's user with that name, which comes first.</param>
-    /// <param name="own">The keyspace's user with that name.</param>
+    /// <summary>Finds the user that a login means; null if there is none, after the same work for any name.</summary>
+    /// <param name="users">The users with the name.</param>
     /// <param name="password">The password.</param>
     /// <param name="cost">Of hashes that are made now.</param>
     /// <param name="stop">Ends the wait for a processor.</param>
-    public async ValueTask<KvUser?> Recognize(
-        ClusterUser? copied, KvUser? own, string password, int cost, CancellationToken stop)
+    public async ValueTask<KvUser?> Recognize(LoginCandidates users, string password, int cost, CancellationToken stop)
     {
-        if (copied is { Password.IsEmpty: false })
+        (ClusterUser? copied, KvUser? own, ReadOnlyMemory<byte> anyPassword) = users;
+        if (await IsRightFor(copied, password, stop).ConfigureAwait(false)) { return copied!.AsUser; }
+        ReadOnlyMemory<byte> hash = own is { HasPassword: true } ? own.Password : default;
+        if (!await IsRight(hash, password, cost, stop).ConfigureAwait(false) || hash.IsEmpty)
         {
-            if (await IsRightFor(copied, password, stop).ConfigureAwait(false)) { return copied.AsUser; }
-            if (own is null) { return null; }
+            await HideAbsenceAsync(copied, anyPassword, password, stop).ConfigureAwait(false);
+            return null;
         }
 
-        ReadOnlyMemory<byte> hash = own is { HasPassword: true } ? own.Password : default;
-        if (!await IsRight(hash, password, cost, stop).ConfigureAwait(false) || hash.IsEmpty) { return null; }
         NoteOwnLogin(copied, password);
         return own;
     }
 
     /// <summary>True if the password is that of a user of the cluster.</summary>
-    public static async ValueTask<bool> IsRightFor(ClusterUser user, string password, CancellationToken stop) =>
-        !user.Password.IsEmpty && !OfCluster.IsRemembered(~OfCluster.ProofOf(user.Password.Span, password))
+    public static async ValueTask<bool> IsRightFor(ClusterUser? user, string password, CancellationToken stop) =>
+        user is { Password.IsEmpty: false } && !OfCluster.IsRemembered(~OfCluster.ProofOf(user.Password.Span, password))
         && await OfCluster.IsRight(user.Password, password, cost: 0, stop).ConfigureAwait(false);
+
+    /// <summary>
+    /// Does the work that <see cref="IsRightFor"/> has skipped for a missing user, so that the duration of a failed
+    /// login does not reveal which names the cluster has.
+    /// </summary>
+    /// <param name="user">The cluster's user with the name.</param>
+    /// <param name="anyPassword">As <see cref="ClusterUsers.AnyPassword"/>.</param>
+    /// <param name="password">The password.</param>
+    /// <param name="stop">Ends the wait for a processor.</param>
+    public static Task HideAbsenceAsync(
+        ClusterUser? user, ReadOnlyMemory<byte> anyPassword, string password, CancellationToken stop) =>
+        user is { Password.IsEmpty: false } || anyPassword.IsEmpty
+            ? Task.CompletedTask
+            : Work(() => PasswordForm.Hash.IsOf(anyPassword, password), stop);
 
     /// <summary>
     /// Remembers that the right password of a keyspace's user is wrong for the cluster's user with the same name. The

@@ -100,6 +100,14 @@ internal static class EtcdErrors
         GrpcStatus.FailedPrecondition,
         "authentication cannot be disabled while the cluster is locked; run 'quorate auth unlock' first");
 
+    public static readonly EtcdError TrustIsLocked = Of(
+        GrpcStatus.FailedPrecondition,
+        "a keyspace cannot shut out the cluster's users while the cluster is locked; run 'quorate auth unlock' first");
+
+    public static readonly EtcdError TrustInDefault = Of(
+        GrpcStatus.FailedPrecondition,
+        "the users of the default keyspace are the cluster's users; name another keyspace with --keyspace");
+
     public static readonly EtcdError TooManyGrants = Of(
         GrpcStatus.FailedPrecondition,
         $"a role has at most {KeyspaceGrant.MaxPerRole} keyspace grants; use a second role, or * for all keyspaces");

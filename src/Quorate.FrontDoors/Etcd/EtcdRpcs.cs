@@ -214,6 +214,8 @@ internal static class EtcdRpcs
             static (s, r, c) => s.Admin.Users.RoleRevokePermission(r, c)),
         Unary("/accesspb.Access/SetLock", "/v3/access/lock", EtcdAccess.Root, LockClusterRequest.Parser,
             static (s, r, c) => s.Admin.Access.SetLock(r, c)),
+        Unary("/accesspb.Access/SetTrust", "/v3/access/trust", EtcdAccess.Root, TrustClusterRequest.Parser,
+            static (s, r, c) => s.Admin.Access.SetTrust(r, c)),
         Unary("/accesspb.Access/Grant", "/v3/access/grant", EtcdAccess.Root, KeyspaceGrantRequest.Parser,
             static (s, r, c) => s.Admin.Access.Grant(r, c)),
         Unary("/accesspb.Access/Revoke", "/v3/access/revoke", EtcdAccess.Root, KeyspaceRevokeRequest.Parser,

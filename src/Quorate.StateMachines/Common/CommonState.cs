@@ -10,12 +10,13 @@ namespace Quorate.StateMachines.Common;
 /// <remarks>
 /// Its commands are <see cref="KvCommand"/>s, which begin with 01, and its keys begin with 07 to 0B: a machine that holds one begins its own with other bytes.
 /// </remarks>
-internal sealed class CommonState
+/// <param name="protocolRequiresLogin">As <see cref="AuthBook.ProtocolRequiresLogin"/>.</param>
+internal sealed class CommonState(Func<IStoreReader, bool> protocolRequiresLogin)
 {
     private readonly AlarmBook _alarms = new();
 
     /// <summary>Who may do what.</summary>
-    public AuthBook Users { get; } = new();
+    public AuthBook Users { get; } = new() { ProtocolRequiresLogin = protocolRequiresLogin };
 
     /// <summary>Why what takes more space is refused; None if it is not.</summary>
     public KvRefusal RefusalOfWrites => _alarms.RefusalOfPut;

@@ -15,7 +15,10 @@ namespace Quorate.StateMachines.Common;
 /// </remarks>
 public abstract class KindMachine
 {
-    private readonly CommonState _common = new();
+    private readonly CommonState _common;
+
+    /// <summary>Creates the shared state.</summary>
+    protected KindMachine() => _common = new(ProtocolRequiresLogin);
 
     /// <inheritdoc cref="IStateMachine.NextDeadline"/>
     public long? NextDeadline => Earlier(_common.NextDeadline, OwnDeadline);
@@ -54,7 +57,7 @@ public abstract class KindMachine
         ReplyBytes = 0;
         (AccessMark before, long revision) = (Access, Users.Revision);
         if (!_common.TryApply(command, store, reply)) { ApplyOwn(command, store, reply); }
-        else if (before.Sequence != Access.Sequence && revision != Users.Revision)
+        else if (Access.Sequence != 0 && revision != Users.Revision)
         {
             ClusterUsersChanged(command, store, isNewlyLocked: Access.IsLocked && !before.IsLocked);
         }
@@ -80,13 +83,16 @@ public abstract class KindMachine
     /// <summary>True for a command about users, which must work on a full disk.</summary>
     protected static bool IsAboutUsers(ReadOnlySpan<byte> command) => KvCommand.IsAboutUsers(command);
 
-    /// <summary>Lets a kind with users of its own protocol follow a new copy of the cluster's users.</summary>
-    /// <param name="command">The command that brought the copy.</param>
+    /// <summary>Lets a kind with users of its own protocol follow a change of the cluster's users.</summary>
+    /// <param name="command">The command that may have changed the copy, or whether it counts.</param>
     /// <param name="store">The store, which has the copy.</param>
     /// <param name="isNewlyLocked">True if clients that came in without a password must now lose their access.</param>
     protected virtual void ClusterUsersChanged(in CommittedCommand command, IStoreWriter store, bool isNewlyLocked)
     {
     }
+
+    /// <inheritdoc cref="IProtocolUsers.RequireLogin"/>
+    protected virtual bool ProtocolRequiresLogin(IStoreReader store) => false;
 
     /// <summary>True for a row that servers write by themselves. It does not make a keyspace used.</summary>
     protected virtual bool IsHousekeeping(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) => false;

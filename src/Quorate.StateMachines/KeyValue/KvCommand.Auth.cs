@@ -100,6 +100,10 @@ public abstract partial record KvCommand
     /// <param name="Users">The users with rights in the keyspace.</param>
     public sealed record UsersCopy(AccessMark Mark, ImmutableArray<ClusterUser> Users) : Auth;
 
+    /// <summary>Says whether the cluster's users count while the keyspace requires a login by itself.</summary>
+    /// <param name="IsTrusted">True if they do.</param>
+    public sealed record TrustSet(bool IsTrusted) : Auth;
+
     /// <summary>Sets <see cref="KeyspaceList.LockId"/> in the cluster's records.</summary>
     /// <param name="Expected">The command is refused unless this is the present value.</param>
     /// <param name="LockId">The new value.</param>
@@ -234,6 +238,10 @@ public abstract partial record KvCommand
                 copy.Mark.Write(writer);
                 ClusterUser.WriteAll(writer, copy.Users);
                 break;
+            case TrustSet set:
+                writer.U8((byte)Kind.TrustSet);
+                writer.Bool(set.IsTrusted);
+                break;
             default:
                 throw Invariant.Unreachable(command);
         }
@@ -261,6 +269,7 @@ public abstract partial record KvCommand
         Kind.VerifierSet => new VerifierSet(
             reader.Text(), Bytes(ref reader, payload), reader.Count(int.MaxValue), Bytes(ref reader, payload)),
         Kind.UsersCopy => new UsersCopy(AccessMark.Read(ref reader), ClusterUser.ReadAll(ref reader)),
+        Kind.TrustSet => new TrustSet(reader.Bool()),
         _ => null,
     };
 }

@@ -5,7 +5,7 @@ using Quorate.FrontDoors.Etcd.Protos;
 
 namespace Quorate.Auth;
 
-/// <summary><c>quorate auth enable|disable|lock|unlock|status</c>.</summary>
+/// <summary><c>quorate auth enable|disable|lock|unlock|trust|distrust|status</c>.</summary>
 internal static class AuthCommand
 {
     /// <summary>Creates the verb.</summary>
@@ -23,6 +23,8 @@ internal static class AuthCommand
             Rpcs.AuthDisable, static _ => new AuthDisableRequest(), static (output, _, _) => output.WriteLine("Authentication Disabled")),
         ClusterLockCommand.Lock(),
         ClusterLockCommand.Unlock(),
+        ClusterLockCommand.Trust(),
+        ClusterLockCommand.Distrust(),
         AuthStatusCommand.Create(),
     };
 }

@@ -70,9 +70,9 @@ internal sealed class RpcBackupSource(Uri[] endpoints, Func<string, EndpointAcce
         {
             throw Explain(
                 e, $"Keyspace {keyspace.Name} refused the backup",
-                $"Pass its administrator as --keyspace-user {keyspace.Name}=USER:PASSWORD, or give --user the right "
-                + $"with 'quorate role grant-keyspace ROLE admin {keyspace.Name}'. After 'quorate auth lock', the "
-                + "cluster's root user may back up every keyspace.");
+                $"Pass its administrator as --keyspace-user {keyspace.Name}=USER:PASSWORD. To use --user instead, let "
+                + $"that administrator run 'quorate auth trust --keyspace {keyspace.Name}', and then lock the cluster "
+                + $"or run 'quorate role grant-keyspace ROLE admin {keyspace.Name}'.");
         }
     }
 

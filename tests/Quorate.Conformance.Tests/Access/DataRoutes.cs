@@ -76,6 +76,7 @@ internal static class DataRoutes
         ["Auth/AuthStatus"] = (Need.Nothing, "{}"),
         ["Auth/Authenticate"] = (Need.Nothing, User),
         ["Access/SetLock"] = (Need.ClusterRoot, """{"locked":true}"""),
+        ["Access/SetTrust"] = (Need.Administrator, """{"trusted":true}"""),
         ["Access/Grant"] = (Need.ClusterRoot, """{"role":"r","grant":{"keyspace":"*","right":"admin"}}"""),
         ["Access/Revoke"] = (Need.ClusterRoot, """{"role":"r","keyspace":"*"}"""),
         ["Access/Grants"] = (Need.ClusterRoot, """{"role":"r"}"""),

@@ -35,6 +35,23 @@ public sealed class KafkaCertificateTests : IDisposable
         string[] verb = ["stream", "consume", "orders", "--from-beginning", "--until-end", "--endpoints", $"kafkas://{port}", "--cacert", Certificate("ca"), "--cert", Certificate("alice"), "--key", Key("alice")];
         Assert.Equal("first\nsecond\n", Tool.Quorate(verb).Succeeded());
 
+        // Once the keyspace trusts the cluster, the name means the cluster's user.
+        string[] commands =
+        [
+            "user add root:of-cluster", "user grant-role root root", "user add alice:a", "role add app",
+            "user grant-role alice app", "role grant-keyspace app read kafka --prefix secrets", "auth lock",
+        ];
+        foreach (string command in commands) { Run(command); }
+        verb[2] = "secrets";
+        Assert.NotEqual(0, Tool.Quorate(verb).ExitCode);
+        Run("auth trust --keyspace kafka --user root:root");
+        Assert.Equal("first\n", Tool.Quorate(verb).Succeeded());
+        verb[2] = "orders";
+        Assert.NotEqual(0, Tool.Quorate(verb).ExitCode);
+
+        void Run(string command) =>
+            Tool.Quorate([.. command.Split(' '), "--endpoints", kafka.Cluster.Endpoints]).Succeeded();
+
         Tool.Result Kcat(string? input, string user, params string[] arguments) => Tool.Run(
             Tool.Find("kcat"),
             [

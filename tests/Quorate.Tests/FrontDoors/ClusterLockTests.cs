@@ -1,9 +1,14 @@
 using Google.Protobuf;
 using Quorate.Client.Calls;
+using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Redis.Door;
+using Quorate.Replication;
+using Quorate.Settings;
 using Quorate.Tests.Kinds;
 using Quorate.Tests.Redis;
 using Xunit;
+using StructureReader = Quorate.Redis.Machine.StructureReader;
 
 namespace Quorate.Tests.FrontDoors;
 
@@ -15,11 +20,16 @@ public sealed class ClusterLockTests
 
     private static readonly string[] AddRoot = ["user add root:of-cluster", "user grant-role root root"];
 
-    [Fact]
-    public async Task A_watch_ends_with_the_lock_and_with_its_right()
+    [Theory]
+    [InlineData("simple")]
+    [InlineData("jwt,sign-method=HS256,priv-key=KEY")]
+    public async Task A_watch_ends_with_the_lock_and_with_its_right(string tokens)
     {
         KindSample etcd = Sample("etcd");
         await using var cluster = new KindCluster([etcd], "a");
+        await File.WriteAllTextAsync(cluster.PathOf("key"), new string('k', 32));
+        cluster.Settings =
+            [(SettingKeys.AuthToken, tokens.Replace("KEY", cluster.PathOf("key"), StringComparison.Ordinal))];
         await cluster.CreateAsync();
         await cluster.RunAsync([.. AddRoot, "role add app", "user add app:a", "user grant-role app app"]);
         await cluster.RunAsync("role grant-keyspace app read *");
@@ -73,11 +83,8 @@ public sealed class ClusterLockTests
             "auth lock",
         ]);
         Assert.Matches("^(closed|-NOAUTH)", await early.TryAsync(open => DoAsync(open, "GET k"), "closed"));
-        await Assert.ThrowsAnyAsync<IOException>(async () =>
-        {
-            while (true) { await monitor.ReadLineAsync(); }
-        });
-        await cluster.RunAsync("user list --keyspace redis --user default:late");
+        await ClosesAsync(monitor);
+        await cluster.RunAsync("auth trust --keyspace redis --user default:late");
 
         Assert.Equal("+OK", await DoAsync(own, "CONFIG SET requirepass "));
         Assert.Equal("+OK", await DoAsync(own, "ACL SETUSER default on nopass +@all ~*"));
@@ -96,6 +103,64 @@ public sealed class ClusterLockTests
         {
             Assert.Equal((command, reply), (command, (await DoAsync(client, command)).Split(' ')[0]));
         }
+    }
+
+    [Fact]
+    public async Task Redis_clients_lose_access_in_every_shard_and_while_they_wait()
+    {
+        KindSample redis = Sample("redis");
+        await using var cluster = new KindCluster([redis], "a") { Shards = 2 };
+        await cluster.CreateAsync();
+        using KindConnection listener = cluster.Connect(redis, "a"), waiter = cluster.Connect(redis, "a");
+        Assert.Equal("*3", await DoAsync(listener, "SUBSCRIBE news"));
+        Assert.Equal(":0", await DoAsync(waiter, "EXISTS a"));
+        await waiter.SendAsync(RedisSample.Command("BLPOP", "a", "0"));
+        await cluster.RunAsync(
+        [
+            .. AddRoot, "role add app", "user add app:a", "user grant-role app app",
+            "role grant-keyspace app readwrite redis --prefix a", "role grant-keyspace app read redis --prefix n",
+            "auth lock",
+        ]);
+        await ClosesAsync(listener);
+        await ClosesAsync(waiter);
+
+        // The first shard has the users.
+        using RpcClient admin = cluster.Admin("a", user: new("root", "of-cluster"));
+        await Eventually.HoldsAsync(async () =>
+        {
+            KeyspaceListResponse list = await admin.CallAsync(
+                Rpcs.KeyspaceList, new KeyspaceListRequest { Name = redis.Name }, Eventually.Deadline);
+            var split = new ShardSplitRequest { Shard = list.Keyspaces[0].Shard };
+            if (list.Keyspaces[0].Parts.Count == 2)
+            {
+                await admin.CallAsync(Rpcs.ShardSplit, split, Eventually.Deadline);
+            }
+
+            Assert.Equal(3, list.Keyspaces[0].Groups);
+        });
+
+        using KindConnection anonymous = cluster.Connect(redis, "a"), app = cluster.Connect(redis, "a");
+        Assert.Equal("+OK", await DoAsync(app, "AUTH app a"));
+        foreach (string tag in (string[])["{b}", "{c}", "{a}"]) // Slots 3300, 7365 and 15495: one in each shard.
+        {
+            await Eventually.HoldsAsync(async () => Assert.Equal("+OK", await DoAsync(app, $"SET a{tag} v")));
+            Assert.StartsWith("-NOPERM", await DoAsync(app, $"SET n{tag} v"), StringComparison.Ordinal);
+            Assert.StartsWith("-NOAUTH", await DoAsync(anonymous, $"GET a{tag}"), StringComparison.Ordinal);
+        }
+
+        using KindConnection subscriber = cluster.Connect(redis, "a");
+        Assert.Equal("+OK", await DoAsync(subscriber, "AUTH app a"));
+        Assert.Equal("*3", await DoAsync(subscriber, "SUBSCRIBE news"));
+        await cluster.RunAsync("role revoke-keyspace app redis --prefix n" + AsRoot);
+        await ClosesAsync(subscriber);
+        Assert.StartsWith("-NOPERM", await DoAsync(app, "GET n{a}"), StringComparison.Ordinal);
+        Assert.Equal(":1", await DoAsync(app, "EXISTS a{a}"));
+
+        // A login that is canceled throws only if it compares a slow hash, which it must for an unknown name too.
+        ShardId first = cluster.NodeOf("a").Keyspaces.Find(redis.Name)!.Shard;
+        using IReadView? view = (await cluster.NodeOf("a").ReadAsync(first, ReadLevel.Local)).View;
+        var login = new RedisLogin(new StructureReader(view!, clock: 0, unixTime: 0, seed: 0), "unknown");
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(async () => await login.TryAsync([1], new(true)));
     }
 
     // The stream commands log in with SCRAM.
@@ -145,6 +210,12 @@ public sealed class ClusterLockTests
         Assert.Equal("", (await watch.ReadAsync())!.CancelReason);
         return watch;
     }
+
+    private static Task<IOException> ClosesAsync(KindConnection connection) =>
+        Assert.ThrowsAnyAsync<IOException>(async () =>
+        {
+            while (true) { await connection.ReadLineAsync(); }
+        });
 
     private static async Task<string> DoAsync(KindConnection connection, string command)
     {

@@ -91,6 +91,7 @@ public class EtcdAuthTests
         ["Auth/RoleGrantPermission"] = "denied",
         ["Auth/RoleRevokePermission"] = "denied",
         ["Access/SetLock"] = "denied",
+        ["Access/SetTrust"] = "denied",
         ["Access/Grant"] = "denied",
         ["Access/Revoke"] = "denied",
         ["Access/Grants"] = "denied",

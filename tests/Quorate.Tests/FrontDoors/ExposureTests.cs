@@ -55,6 +55,19 @@ public sealed class ExposureTests
             DoorTable.Kinds).Single(static entry => entry.Type == "keyspace").State;
     }
 
+    [Theory]
+    [InlineData(true, true, "open")]
+    [InlineData(true, false, "closed")]
+    [InlineData(false, true, "closed")]
+    public void A_keyspace_that_trusts_the_cluster_is_as_open_as_default(bool trusts, bool isDefaultOpen, string state)
+    {
+        var team = new ReplicaAccess { Shard = 7, TrustsCluster = trusts };
+        IEnumerable<ExposureEntry> entries = ExposureRules.Judge(
+            isLocked: false, [.. Default, new("team", new(team.Shard), Catalog.KeyValue.Id, [], 0)],
+            [new("n0", new() { Replicas = { Of(1, isDefaultOpen), team } })], DoorTable.Kinds);
+        Assert.Equal(state, entries.Single(static entry => entry.Keyspace == "team").State);
+    }
+
     [Fact]
     public async Task Members_that_cannot_report_are_named()
     {

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using Quorate.FrontDoors.Common;
+using Quorate.StateMachines.Common;
 using Xunit;
 
 namespace Quorate.Tests.FrontDoors;
@@ -69,6 +70,27 @@ public class PasswordsTests
             bool isRight = await passwords.IsRight(stored, password, 4, TestContext.Current.CancellationToken);
             return (isRight, compared);
         }
+    }
+
+    // The keyspace's comparison cancels the login, so a further comparison throws.
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_failed_login_compares_one_hash_of_each_form_whether_or_not_the_user_exists(bool exists)
+    {
+        byte[] hash = PasswordHash.Make("right", cost: 4);
+        using var stop = new CancellationTokenSource();
+        var passwords = new Passwords(
+            (_, _) =>
+            {
+                stop.Cancel();
+                return false;
+            },
+            static () => 0);
+        var users = new LoginCandidates(exists ? new("app", hash, default, []) : null, Own: null, hash);
+        Exception? further =
+            await Record.ExceptionAsync(async () => await passwords.Recognize(users, "wrong", cost: 4, stop.Token));
+        Assert.Equal((true, !exists), (stop.IsCancellationRequested, further is OperationCanceledException));
     }
 
     // Goal: many clients that start together do not wait for one another's comparisons.

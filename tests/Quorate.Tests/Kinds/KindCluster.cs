@@ -18,7 +18,7 @@ internal sealed class KindCluster(IReadOnlyList<KindSample> kinds, params string
     private readonly Dictionary<string, HostedServer> _running = [];
 
     /// <summary>Further settings of every member.</summary>
-    public (SettingKey, string)[] Settings { get; init; } = [];
+    public (SettingKey, string)[] Settings { get; set; } = [];
 
     /// <summary>Replaces the disk of every member.</summary>
     public NodeSurroundings? Machine { init => _servers.Machine = value; }
@@ -78,7 +78,7 @@ internal sealed class KindCluster(IReadOnlyList<KindSample> kinds, params string
     public async Task<(int Code, string Output)> TryRunAsync(string command)
     {
         using var output = new StringWriter();
-        string[] timeout = command.StartsWith("snapshot", StringComparison.Ordinal) ? [] : ["--timeout", "120"];
+        string[] timeout = command.Split(' ')[0] is "snapshot" or "backup" or "restore" ? [] : ["--timeout", "120"];
         string[] arguments = [.. command.Split(' '), "--endpoints", ClientUrl(members[0]), .. timeout];
         return (await CommandLine.RunAsync(arguments, output, output), output.ToString());
     }

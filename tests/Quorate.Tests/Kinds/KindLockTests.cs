@@ -1,6 +1,9 @@
+using System.Text.Json.Nodes;
 using Quorate.Client.Calls;
 using Quorate.Doors;
 using Quorate.FrontDoors.Host;
+using Quorate.Settings;
+using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
 
@@ -52,8 +55,15 @@ public sealed class KindLockTests
         // The list is a key or a topic whose name begins with "list".
         await ChangeAsync(cluster, "role grant-keyspace app readwrite * --prefix other");
         foreach (KindSample kind in Kinds) { await EventuallyAsync((true, false), cluster, kind, "b", app); }
+        using var revoked = new Connections(cluster, "b");
+        foreach (KindSample kind in Kinds) { Assert.True(await kind.LoginAsync(revoked[kind], app)); }
         await ChangeAsync(cluster, "role revoke-keyspace app *");
-        foreach (KindSample kind in Kinds) { Assert.Equal((false, false), await TryAsync(cluster, kind, "b", app)); }
+        foreach (KindSample kind in Kinds)
+        {
+            Assert.Null(await revoked[kind].TryAsync(kind.ReadAsync, null));
+            Assert.Equal((false, false), await TryAsync(cluster, kind, "b", app));
+        }
+
         await ChangeAsync(cluster, "role grant-keyspace app readwrite * --prefix list");
         foreach (KindSample kind in Kinds)
         {
@@ -75,34 +85,121 @@ public sealed class KindLockTests
     }
 
     [Fact]
-    public async Task The_operator_gets_into_a_keyspace_that_someone_else_has_closed()
+    public async Task No_user_of_a_keyspace_that_was_open_can_shut_the_operator_out()
     {
         await using var cluster = new KindCluster(Kinds, "a");
         await cluster.CreateAsync();
         foreach (KindSample kind in Kinds)
         {
-            using KindConnection client = cluster.Connect(kind, "a");
-            await new Ledger(kind).BeginAsync(client);
             string there = $" --keyspace {kind.Name}";
-            await cluster.RunAsync(
-                "user add root:mine" + there, "user grant-role root root" + there, "auth enable" + there);
+            await cluster.RunAsync("user add root:mine" + there, "user grant-role root root" + there);
         }
 
-        // Without the lock, the cluster's root has no rights in other keyspaces.
-        await cluster.RunAsync([.. AddRoot, "auth enable"]);
-        Assert.NotEqual(0, (await cluster.TryRunAsync($"user list --keyspace etcd{AsRoot}")).Code);
-
-        string output = await cluster.RunAsync("auth lock" + AsRoot);
+        string output = await cluster.RunAsync([.. AddRoot, "auth lock"]);
+        Assert.DoesNotContain("auth trust", output, StringComparison.Ordinal);
         foreach (KindSample kind in Kinds)
         {
             string there = $" --keyspace {kind.Name}";
             Assert.Contains($"keyspace {kind.Name}: root", output, StringComparison.Ordinal);
             using RpcClient intruder = cluster.Admin("a", kind, new UserLogin("root", "mine"));
             await SetPasswordAsync(intruder, "root", "other");
+            await cluster.RunAsync($"auth enable{there} --user root:other");
+            await RefusedAsync(cluster, $"auth distrust{there} --user root:other", "the cluster is locked");
             await EventuallyAsync((true, true), cluster, kind, "a", Root);
-            await cluster.RunAsync($"user list{there} --user root:other", $"user delete root{there}{AsRoot}");
-            Assert.NotEqual(0, (await cluster.TryRunAsync($"user list{there} --user root:other")).Code);
+        }
+
+        // A backup keeps the trust, although the restored keyspace has authentication of its own.
+        await cluster.RunAsync($"backup --all --to {cluster.PathOf("all")}{AsRoot}");
+        foreach (KindSample kind in Kinds)
+        {
+            string there = $" --keyspace {kind.Name}";
+            await cluster.RunAsync($"restore {cluster.PathOf("all")}{there} --as {kind.Name}-copy{AsRoot}");
+            await Eventually.HoldsAsync(() => cluster.RunAsync($"user list{there}-copy{AsRoot}"));
+            await cluster.RunAsync($"auth trust{there}{AsRoot}", $"user delete root{there}{AsRoot}");
+            await RefusedAsync(cluster, $"user list{there} --user root:other", "authentication failed");
             Assert.Equal("", await cluster.RunAsync($"user list{there}{AsRoot}"));
+        }
+    }
+
+    // The default keyspace is open, so the cluster's root may be anyone.
+    [Fact]
+    public async Task A_protected_keyspace_admits_the_clusters_users_only_while_it_trusts_them()
+    {
+        await using var cluster = new KindCluster(Kinds, "a");
+        string audit = cluster.PathOf("audit.jsonl");
+        cluster.Settings = [(SettingKeys.AuditLog, audit)];
+        await cluster.CreateAsync();
+        Dictionary<KindSample, string> owners = [];
+        foreach (KindSample kind in Kinds)
+        {
+            using KindConnection client = cluster.Connect(kind, "a");
+            await new Ledger(kind).BeginAsync(client);
+            bool hasProtocolUsers = DoorTable.Kinds.Catalog.Find(kind.Name)!.ProtocolUsers is not null;
+            owners[kind] = $" --keyspace {kind.Name} --user {(hasProtocolUsers ? "default" : "root")}:secret";
+            if (hasProtocolUsers)
+            {
+                // This user has no rights, because the keyspace never enables this sort of authentication.
+                await cluster.RunAsync([.. AddRoot.Select(command => $"{command} --keyspace {kind.Name}")]);
+            }
+
+            await kind.RequireLoginAsync(client, user => cluster.Admin("a", kind, user), isRequired: true);
+        }
+
+        await cluster.RunAsync([.. AddRoot, "role add all", "user grant-role root all", "auth enable"]);
+        await StaysOutAsync(await cluster.RunAsync("role grant-keyspace all admin *" + AsRoot));
+        await StaysOutAsync(await cluster.RunAsync("auth lock" + AsRoot));
+
+        await cluster.RunAsync([.. owners.Values.Select(static owner => "auth trust" + owner)]);
+        foreach (string command in (string[])["auth lock", "auth unlock"])
+        {
+            Assert.DoesNotContain("auth trust", await cluster.RunAsync(command + AsRoot), StringComparison.Ordinal);
+            foreach (KindSample kind in Kinds) { await EventuallyAsync((true, true), cluster, kind, "a", Root); }
+            await cluster.RunAsync($"backup --all --to {cluster.PathOf("all")}{AsRoot}");
+        }
+
+        using var open = new Connections(cluster, "a");
+        foreach (KindSample kind in Kinds)
+        {
+            Assert.True(await kind.LoginAsync(open[kind], Root));
+            await cluster.RunAsync("auth distrust" + owners[kind]);
+            Assert.Null(await open[kind].TryAsync(kind.ReadAsync, null));
+        }
+
+        await StaysOutAsync(await cluster.RunAsync("auth lock" + AsRoot));
+
+        // Both sorts of administrators have their names in the audit log.
+        foreach (KindSample kind in Kinds)
+        {
+            await cluster.RunAsync($"snapshot save {cluster.PathOf(kind.Name)}.db{owners[kind]}");
+        }
+
+        await Eventually.HoldsAsync(() =>
+        {
+            JsonNode[] lines =
+                [.. File.ReadAllText(audit).Split('\n')[..^1].Select(static one => JsonNode.Parse(one)!)];
+            Assert.DoesNotContain(lines, static line => ClusterUser.IsQualified($"{line["user"]}"));
+            Assert.All(Kinds, kind => Assert.Equal(
+                ["root", "root", owners[kind].Split(' ', ':')[^2]],
+                from line in lines
+                where $"{line["event"]} {line["keyspace"]} {line["outcome"]}" == $"snapshot {kind.Name} ok"
+                select $"{line["user"]}"));
+        });
+
+        async Task StaysOutAsync(string output)
+        {
+            await RefusedAsync(cluster, $"backup --all --to {cluster.PathOf("all")}{AsRoot}", "quorate auth trust");
+            foreach (KindSample kind in Kinds)
+            {
+                string there = $" --keyspace {kind.Name}";
+                Assert.Contains($"quorate auth trust{there} ", output, StringComparison.Ordinal);
+                Assert.Equal((false, false), await TryAsync(cluster, kind, "a", Root));
+                string[] commands =
+                [
+                    "auth trust" + there, "user add mine:m" + there, $"snapshot save {cluster.PathOf("x.db")}{there}",
+                    $"keyspace update {kind.Name} --changes on",
+                ];
+                foreach (string command in commands) { await RefusedAsync(cluster, command + AsRoot, ""); }
+            }
         }
     }
 
@@ -153,6 +250,14 @@ public sealed class KindLockTests
         (int code, string output) = await cluster.TryRunAsync(command + AsRoot);
         Assert.True(code == 0 || output.Contains("is not granted", StringComparison.Ordinal), $"{command}: {output}");
     });
+
+    private static async Task RefusedAsync(KindCluster cluster, string command, string reason)
+    {
+        (int code, string output) = await cluster.TryRunAsync(command);
+        Assert.True(
+            code is not ((int)ExitCode.Ok or (int)ExitCode.Usage) && output.Contains(reason, StringComparison.Ordinal),
+            $"{command}: exit code {code}: {output}");
+    }
 
     private static async Task SetPasswordAsync(RpcClient client, string name, string password) =>
         await client.CallAsync(

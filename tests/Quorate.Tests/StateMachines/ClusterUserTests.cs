@@ -55,8 +55,61 @@ public sealed class ClusterUserTests
         var planted = new KvCaller(KvCredential.Token, Writer.QualifiedName, AuthQueries.State(_store).Revision);
         Copy(sequence: 2, digest: 2, Writer);
         Assert.Equal(KvRefusal.InvalidAuthToken, Apply(planted, Put));
-        Assert.Equal((null, null), AuthQueries.Candidates(_store, Writer.QualifiedName));
+        Assert.True(AuthQueries.Candidates(_store, Writer.QualifiedName) is (null, null, _));
     }
+
+    [Theory]
+    [InlineData("enable lock", false)]
+    [InlineData("grant enable", false)]
+    [InlineData("grant enable lock", false)]
+    [InlineData("lock enable lock", true)]
+    [InlineData("lock enable grant", false)]
+    [InlineData("lock grant enable lock", false)]
+    [InlineData("enable trust grant", true)]
+    [InlineData("enable lock trust grant lock", true)]
+    [InlineData("enable trust grant distrust", false)]
+    public void The_clusters_users_count_where_the_lock_came_first_or_the_keyspace_has_agreed(string steps, bool counts)
+    {
+        var app = new KvCaller(KvCredential.Certificate, "app", 0);
+        AddRoot();
+        foreach (string step in steps.Split(' '))
+        {
+            Assert.Equal(KvRefusal.None, Take(step));
+            Apply(app, Put); // The machine caches what it has found.
+        }
+
+        KvRefusal expected = counts ? KvRefusal.None : KvRefusal.PermissionDenied;
+        Assert.Equal(expected, Apply(app, Put));
+        _machine.Open(_store);
+        Assert.Equal(expected, Apply(app, Put));
+    }
+
+    [Fact]
+    public void A_keyspace_with_authentication_always_keeps_an_administrator()
+    {
+        AddRoot();
+        Assert.Equal(
+            [
+                KvRefusal.None, KvRefusal.None, KvRefusal.InvalidAuthManagement, KvRefusal.None, KvRefusal.None,
+                KvRefusal.ClusterLocked, KvRefusal.None, KvRefusal.RootUserMissing,
+            ],
+            "lock enable delete trust delete distrust grant distrust".Split(' ').Select(Take));
+    }
+
+    private void AddRoot()
+    {
+        Apply(KvCaller.Nobody, new KvCommand.UserAdd(KvUser.Root, default, HasPassword: false));
+        Apply(KvCaller.Nobody, new KvCommand.UserGrantRole(KvUser.Root, KvUser.Root));
+    }
+
+    // "grant" is a copy without the lock, so it also stands for an unlock.
+    private KvRefusal Take(string step) => Apply(KvCaller.Member, step switch
+    {
+        "enable" => new KvCommand.AuthEnable(),
+        "delete" => new KvCommand.UserDelete(KvUser.Root),
+        "trust" or "distrust" => new KvCommand.TrustSet(step == "trust"),
+        _ => new KvCommand.UsersCopy(new(_machine.Access.Sequence + 1, _index.Value, step == "lock"), [Writer]),
+    });
 
     private KvRefusal Copy(ulong sequence, ulong digest, params ClusterUser[] users) =>
         Apply(KvCaller.Member, new KvCommand.UsersCopy(new(sequence, digest, IsLocked: true), [.. users]));

@@ -10,6 +10,7 @@ using Quorate.Kafka.Machine.Access;
 using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.Replication;
+using Quorate.StateMachines.Common;
 
 namespace Quorate.Kafka.Door;
 
@@ -63,7 +64,8 @@ internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndP
             StreamError.RequestTimedOut => AuditOutcome.Unknown,
             _ => AuditOutcome.Failed,
         };
-        keyspace.Audit.Write(new(name, KafkaKind.Machine.Name, keyspace.Name, user ?? Caller.User, Host, outcome)
+        user ??= ClusterUser.Shown(Caller.User);
+        keyspace.Audit.Write(new(name, KafkaKind.Machine.Name, keyspace.Name, user, Host, outcome)
         {
             Reason = error == StreamError.None ? null : error.ToString(),
             Details = details,

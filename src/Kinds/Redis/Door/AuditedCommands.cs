@@ -30,8 +30,8 @@ internal static class AuditedCommands
             _ => (null, []),
         };
         return name is null ? null : new(
-            name, RedisServer.DoorName, session.Keyspace.Name, Readable(session.User?.Name ?? ""), session.Address,
-            AuditOutcome.Unknown)
+            name, RedisServer.DoorName, session.Keyspace.Name, Readable(session.User?.ShownName ?? ""),
+            session.Address, AuditOutcome.Unknown)
         {
             Details = [.. details.Take(AuditLine.MaxDetails + 1)],
         };

@@ -11,6 +11,7 @@ internal sealed class RedisLogin
     private readonly ClusterUser? _copied;
     private readonly AccessUser? _ofCluster;
     private readonly AccessUser? _own;
+    private readonly ReadOnlyMemory<byte> _anyPassword;
 
     /// <param name="state">The keyspace's first shard. It is not read after the constructor.</param>
     /// <param name="name">The name, with a character for each byte; null if the client gave only a password.</param>
@@ -18,9 +19,11 @@ internal sealed class RedisLogin
     {
         _own = state.FindUser(name ?? AccessUser.Default);
         if (name is null) { return; }
-        _copied = ClusterUsers.Find(state.Store, Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(name)));
-        if (_copied is null) { return; }
-        _ofCluster = state.FindUser(Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(_copied.QualifiedName)));
+        _anyPassword = ClusterUsers.AnyPassword(state.Store);
+        ClusterUser? copied = ClusterUsers.Find(state.Store, Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(name)));
+        if (copied is null) { return; }
+        _ofCluster = state.FindUser(Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(copied.QualifiedName)));
+        _copied = _ofCluster is null ? null : copied;
     }
 
     /// <summary>True if any user has the name.</summary>
@@ -32,10 +35,14 @@ internal sealed class RedisLogin
     /// <summary>Returns the user with this password, or null. A slow hash runs on a thread of its own.</summary>
     public async ValueTask<AccessUser?> TryAsync(byte[] password, CancellationToken stop)
     {
-        if (_copied is null) { return _own?.Takes(password) == true ? _own : null; }
         string text = Encoding.UTF8.GetString(password);
         if (await Passwords.IsRightFor(_copied, text, stop).ConfigureAwait(false)) { return _ofCluster; }
-        if (_own?.Takes(password) != true) { return null; }
+        if (_own?.Takes(password) != true)
+        {
+            await Passwords.HideAbsenceAsync(_copied, _anyPassword, text, stop).ConfigureAwait(false);
+            return null;
+        }
+
         if (!_own.NeedsNoPassword) { Passwords.NoteOwnLogin(_copied, text); }
         return _own;
     }

@@ -140,6 +140,9 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     }
 
     /// <inheritdoc/>
+    protected override bool ProtocolRequiresLogin(IStoreReader store) => AccessBook.RequiresLogin(store);
+
+    /// <inheritdoc/>
     protected override void ClusterUsersChanged(in CommittedCommand command, IStoreWriter store, bool isNewlyLocked)
     {
         Pacer.Begin(steps: null);

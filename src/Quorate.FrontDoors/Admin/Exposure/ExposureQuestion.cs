@@ -4,6 +4,7 @@ using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines;
+using Quorate.StateMachines.Common;
 
 namespace Quorate.FrontDoors.Admin;
 
@@ -50,9 +51,13 @@ internal static class ExposureQuestion
         {
             ValueTask<ReadResult> read = node.ReadAsync(shard, ReadLevel.Local); // A local read does not wait.
             using IReadView? view = read.IsCompletedSuccessfully ? read.Result.View : null;
-            return view is null
-                ? null
-                : new() { Shard = shard.Value, Applied = view.AppliedIndex.Value, Open = kind.AdmitsAnonymous(view) };
+            return view is null ? null : new()
+            {
+                Shard = shard.Value,
+                Applied = view.AppliedIndex.Value,
+                Open = kind.AdmitsAnonymous(view),
+                TrustsCluster = AuthQueries.State(view).TrustsCluster,
+            };
         }
         catch (IOException)
         {

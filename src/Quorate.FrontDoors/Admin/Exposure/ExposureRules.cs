@@ -40,13 +40,14 @@ internal static class ExposureRules
         bool isLocked, IEnumerable<Keyspace> keyspaces, IReadOnlyList<SurveyedMember> members, DoorKinds kinds)
     {
         // A follower may not have applied the last change of users yet.
-        Dictionary<ulong, bool> isOpen = members.SelectMany(static member => member.Report?.Replicas ?? [])
+        Dictionary<ulong, ReplicaAccess> newest = members.SelectMany(static member => member.Report?.Replicas ?? [])
             .GroupBy(static replica => replica.Shard)
-            .ToDictionary(static all => all.Key, static all => all.MaxBy(static replica => replica.Applied)!.Open);
+            .ToDictionary(static all => all.Key, static all => all.MaxBy(static replica => replica.Applied)!);
+        bool isDefaultOpen = newest.GetValueOrDefault(ShardId.First.Value) is { Open: true };
         ExposureEntry[] judged =
         [
             .. keyspaces.Select(keyspace => OfKeyspace(
-                keyspace.Name, isOpen.TryGetValue(keyspace.Shard.Value, out bool open) ? open : null, isLocked,
+                keyspace.Name, newest.GetValueOrDefault(keyspace.Shard.Value), isLocked, isDefaultOpen,
                 kinds.Find(keyspace.Machine))),
         ];
         IEnumerable<ExposureEntry> ports = members.SelectMany(member => member.Report is { } report
@@ -68,19 +69,23 @@ internal static class ExposureRules
         ? new(Closed, "It is locked, so new keyspaces require a login too.")
         : new(Open, "It is not locked, so new keyspaces need no login.", $"{Lock}."));
 
-    private static ExposureEntry OfKeyspace(string name, bool? isOpen, bool isLocked, DoorKind? kind)
+    private static ExposureEntry OfKeyspace(
+        string name, ReplicaAccess? replica, bool isLocked, bool isDefaultOpen, DoorKind? kind)
     {
         string own = kind?.HowToRequireLogin(name) ?? DoorKind.EnableAuthentication(name);
         string reason = name == KeyspaceRules.DefaultName
             ? "Clients need no login to use it, to add members or to delete keyspaces."
             : "Clients need no login to use it.";
-        ExposureEntry entry = Of("keyspace", $"keyspace {name}", isOpen switch
+        ExposureEntry entry = Of("keyspace", $"keyspace {name}", replica switch
         {
             null => new(Unknown, "No member that holds it answered.", "Start or upgrade the members that hold it."),
-            false => new(Closed, "It requires a login."),
-            true when isLocked =>
+            { Open: false, TrustsCluster: true } when isDefaultOpen => new(
+                Open, "It trusts the cluster's users, and anyone can become one while default is open.",
+                $"{Lock}, or 'quorate auth distrust --keyspace {name}'."),
+            { Open: false } => new(Closed, "It requires a login."),
+            _ when isLocked =>
                 new(Open, "It has not applied the cluster's lock yet.", $"{Lock} again while it has a quorum."),
-            true => new(Open, reason, $"{Lock}, or {own}."),
+            _ => new(Open, reason, $"{Lock}, or {own}."),
         });
         entry.Keyspace = name;
         return entry;

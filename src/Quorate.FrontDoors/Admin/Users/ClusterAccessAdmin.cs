@@ -11,18 +11,13 @@ using Quorate.StateMachines.KeyValue;
 namespace Quorate.FrontDoors.Admin;
 
 /// <summary>Locks the cluster, and manages the rights of its roles in keyspaces (accesspb.Access).</summary>
-/// <param name="served">The keyspace that is called, which must be the default one.</param>
+/// <param name="served">The keyspace that is called. It must be the default one, except to set its trust.</param>
 /// <param name="users">Replicates the changes.</param>
-/// <param name="spreader">Copies them to the keyspaces.</param>
-internal sealed class ClusterAccessAdmin(ServedKeyspace served, UserAdmin users, UserSpreader spreader)
+internal sealed class ClusterAccessAdmin(ServedKeyspace served, UserAdmin users)
 {
     private const int MaxListed = 1000;
 
     private readonly INodeClient _node = served.Node;
-
-    /// <inheritdoc cref="UserSpreader.SpreadAsync"/>
-    public ValueTask<EtcdError?> SpreadAsync(CancellationToken stop, string? only = null) =>
-        spreader.SpreadAsync(stop, only);
 
     public async ValueTask<EtcdResult> SetLock(LockClusterRequest request, EtcdCall call)
     {
@@ -32,19 +27,17 @@ internal sealed class ClusterAccessAdmin(ServedKeyspace served, UserAdmin users,
         if (records.View is null) { return EtcdErrors.Of(records.Outcome); }
         records.View.Dispose();
         var change = new KvCommand.ClusterLock(request.Locked, request.Locked ? 0 : _node.Keyspaces.LockId);
-        EtcdResult result = await ChangeAsync(change, call).ConfigureAwait(false);
-        if (result.Response is not AccessResponse response) { return result; }
-        foreach (Keyspace keyspace in _node.Keyspaces.All)
-        {
-            if (response.Keyspaces.Count == MaxListed || call.Stop.IsCancellationRequested) { break; }
-            KeyspaceLogins? logins =
-                await KeyspaceLogins.InspectAsync(_node, served.Kinds, keyspace, call.Stop).ConfigureAwait(false);
-            if (logins is not { OwnUserCount: > 0 }) { continue; }
-            response.Keyspaces.Add(
-                new OwnUsers { Keyspace = keyspace.Name, Count = logins.OwnUserCount, Names = { logins.OwnUsers } });
-        }
+        return await ChangeAsync(change, call).ConfigureAwait(false);
+    }
 
-        return result;
+    public async ValueTask<EtcdResult> SetTrust(TrustClusterRequest request, EtcdCall call)
+    {
+        if (served.IsDefault) { return EtcdErrors.TrustInDefault; }
+        if (await LevelObjectionAsync(call).ConfigureAwait(false) is { } objection) { return objection; }
+        EtcdResult result = await users.Administer(
+            new KvCommand.TrustSet(request.Trusted), call,
+            static header => new TrustClusterResponse { Header = header }).ConfigureAwait(false);
+        return result.Error == EtcdErrors.ClusterLocked ? EtcdErrors.TrustIsLocked : result;
     }
 
     public async ValueTask<EtcdResult> Grant(KeyspaceGrantRequest request, EtcdCall call)
@@ -81,18 +74,11 @@ internal sealed class ClusterAccessAdmin(ServedKeyspace served, UserAdmin users,
         }
     }
 
-    /// <summary>True if the caller of the default keyspace administers another keyspace, by the local state.</summary>
-    public async ValueTask<bool> AdministersAsync(string keyspace, EtcdCall call)
-    {
-        (ReadResult read, _) = await served.Access.Open(ReadLevel.Local, call, KvNeeds.User).ConfigureAwait(false);
-        using IReadView? view = read.View;
-        return view is not null && served.IsDefault
-            && ClusterUsers.Administers(view, served.Access.Gate.Identify(call, view).Caller.User, keyspace);
-    }
+    private async ValueTask<EtcdError?> ObjectionAsync(EtcdCall call) =>
+        served.IsDefault ? await LevelObjectionAsync(call).ConfigureAwait(false) : EtcdErrors.ClusterUsersInDefault;
 
-    private async ValueTask<EtcdError?> ObjectionAsync(EtcdCall call)
+    private async ValueTask<EtcdError?> LevelObjectionAsync(EtcdCall call)
     {
-        if (!served.IsDefault) { return EtcdErrors.ClusterUsersInDefault; }
         await ClusterSetUp.WaitForLevelAsync(_node, call.Stop).ConfigureAwait(false);
         return _node.Level < FeatureLevel.ClusterUsers
             ? EtcdErrors.NotEverywhere("cluster-wide users", FeatureLevel.ClusterUsers, _node.MemberLevels)
@@ -104,6 +90,7 @@ internal sealed class ClusterAccessAdmin(ServedKeyspace served, UserAdmin users,
         EtcdResult result = await users.Administer(
             change, call, static header => new AccessResponse { Header = header }).ConfigureAwait(false);
         if (result.Response is not AccessResponse response) { return result; }
+        await AddKeyspacesAsync(response, change, call.Stop).ConfigureAwait(false);
         ReadResult read = await _node.ReadAsync(served.Shard, ReadLevel.Local, call.Stop).ConfigureAwait(false);
         using IReadView? view = read.View;
         if (view is null) { return result; }
@@ -116,6 +103,27 @@ internal sealed class ClusterAccessAdmin(ServedKeyspace served, UserAdmin users,
             .Where(user => change is KvCommand.ClusterLock && user.Name != KvUser.Root)
             .Where(user => !ClusterUsers.GrantsOf(view, user, state.IsLocked).IsEmpty).Select(NameOf).Take(MaxListed));
         return result;
+    }
+
+    // Names the keyspaces that the change does not reach, and for the lock the users that all keyspaces have.
+    private async ValueTask AddKeyspacesAsync(AccessResponse response, KvCommand.Auth change, CancellationToken stop)
+    {
+        KeyspaceGrant? grant = (change as KvCommand.KeyspaceGrantSet)?.Grant;
+        if (grant is { Right: KeyspaceRight.None }) { return; }
+        foreach (Keyspace keyspace in _node.Keyspaces.All.Where(keyspace => grant?.Covers(keyspace.Name) != false))
+        {
+            if (response.Keyspaces.Count + response.Untrusting.Count >= MaxListed || stop.IsCancellationRequested)
+            {
+                return;
+            }
+
+            KeyspaceLogins? logins =
+                await KeyspaceLogins.InspectAsync(_node, served.Kinds, keyspace, stop).ConfigureAwait(false);
+            if (logins is { IsUntrusting: true }) { response.Untrusting.Add(keyspace.Name); }
+            if (grant is not null || logins is not { OwnUserCount: > 0 }) { continue; }
+            response.Keyspaces.Add(
+                new OwnUsers { Keyspace = keyspace.Name, Count = logins.OwnUserCount, Names = { logins.OwnUsers } });
+        }
     }
 
     // True if the user has rights in a keyspace whose protocol cannot check all of its logins yet.

@@ -8,12 +8,10 @@ using Quorate.StateMachines.Common;
 namespace Quorate.FrontDoors.Admin;
 
 /// <summary>How a keyspace is protected, according to one of its replicas.</summary>
-/// <param name="IsProtected">True if it requires a login.</param>
-/// <param name="IsLocked">True if it has applied the cluster's lock.</param>
+/// <param name="IsUntrusting">True if it requires a login, and only its own users count.</param>
 /// <param name="OwnUserCount">The number of its own users, of either sort.</param>
 /// <param name="OwnUsers">The first of their names.</param>
-internal sealed record KeyspaceLogins(
-    bool IsProtected, bool IsLocked, int OwnUserCount, ImmutableArray<string> OwnUsers)
+internal sealed record KeyspaceLogins(bool IsUntrusting, int OwnUserCount, ImmutableArray<string> OwnUsers)
 {
     private const int MaxNames = 20;
     private const int MaxNameLength = 100;
@@ -43,15 +41,14 @@ internal sealed record KeyspaceLogins(
             .. AuthQueries.Users(view).Select(static user => user.Name).Concat(kind.ProtocolUsers?.Names(view) ?? []),
         ];
         return new(
-            kind.IsProtected(view), AuthQueries.State(view).IsLocked, names.Length,
+            kind.IsProtected(view) && !AuthQueries.State(view).TrustsCluster, names.Length,
             [.. names.Take(MaxNames).Select(static name => name[..Math.Min(name.Length, MaxNameLength)])]);
     }
 
     /// <summary>Writes it for another member.</summary>
     public void Write(ByteWriter writer)
     {
-        writer.Bool(IsProtected);
-        writer.Bool(IsLocked);
+        writer.Bool(IsUntrusting);
         writer.VarUInt((ulong)OwnUserCount);
         foreach (string name in OwnUsers) { writer.Text(name); }
     }
@@ -59,9 +56,9 @@ internal sealed record KeyspaceLogins(
     private static KeyspaceLogins Read(ReadOnlySpan<byte> bytes)
     {
         var reader = new ByteReader(bytes);
-        var logins = new KeyspaceLogins(reader.Bool(), reader.Bool(), reader.Count(int.MaxValue), []);
+        var logins = new KeyspaceLogins(reader.Bool(), reader.Count(int.MaxValue), []);
         var names = new List<string>();
-        while (reader.Remaining > 0) { names.Add(reader.Text()); }
+        while (reader.Remaining > 0 && !reader.Failed) { names.Add(reader.Text()); }
         return logins with { OwnUsers = [.. names] };
     }
 }

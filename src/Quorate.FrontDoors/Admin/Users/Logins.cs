@@ -36,25 +36,24 @@ internal sealed class Logins(ServedKeyspace served, Passwords passwords, UserAdm
                 await served.Read(
                     ReadLevel.Linearizable, call, allowedOnLearner: false, KvNeeds.Nothing).ConfigureAwait(false);
             if (view is null) { return error!; }
-            ClusterUser? copied;
-            KvUser? own;
+            LoginCandidates found;
             ResponseHeader header;
             KvAuthState state;
             EtcdResult otherwise;
             using (view)
             {
                 (state, header) = (_auth.StateOf(view), served.Header(served.RevisionOf(view)));
-                (copied, own) = AuthQueries.Candidates(view, request.Name);
+                found = AuthQueries.Candidates(view, request.Name);
                 otherwise = AuthenticateProtocolUser(view, state, request);
-                bool mayBeOfCluster = copied is not null && _auth.ProtocolUsers?.RequireLogin(view) == true;
+                bool mayBeOfCluster = state.TrustsCluster && _auth.ProtocolUsers?.RequireLogin(view) == true;
                 if (!state.IsEnabled && !mayBeOfCluster) { return otherwise; }
-                if (!state.IsEnabled) { own = null; }
+                if (!state.IsEnabled) { found = found with { Own = null }; }
             }
 
-            if (copied is null && otherwise.Error is null) { return otherwise; }
-            if (copied is null && own is { HasPassword: false }) { return EtcdErrors.NoPasswordUser; }
+            if (found.OfCluster is null && otherwise.Error is null) { return otherwise; }
+            if (found is { OfCluster: null, Own.HasPassword: false }) { return EtcdErrors.NoPasswordUser; }
             KvUser? user = await passwords.Recognize(
-                copied, own, request.Password, _options.Auth.PasswordCost, call.Stop).ConfigureAwait(false);
+                found, request.Password, _options.Auth.PasswordCost, call.Stop).ConfigureAwait(false);
             if (user is null) { return otherwise; }
             if (state.IsSource && await users.AddVerifiers(user.Name, user.Password, request.Password, call.Stop)
                 .ConfigureAwait(false))
@@ -107,13 +106,13 @@ internal sealed class Logins(ServedKeyspace served, Passwords passwords, UserAdm
         ReadResult read = await _node.ReadAsync(
             _shard, hasLeader ? ReadLevel.Linearizable : ReadLevel.Local, stop).ConfigureAwait(false);
         if (read.View is not { } view) { return (0, EtcdErrors.Of(read.Outcome)); }
-        KvUser? user;
-        ClusterUser? copied;
-        using (view) { (copied, user) = AuthQueries.Candidates(view, name); }
+        LoginCandidates found;
+        using (view) { found = AuthQueries.Candidates(view, name); }
 
         // Callers go on with the name alone, which means the cluster's user if there is one.
-        user = await passwords.Recognize(
-            copied, copied is null ? user : null, password, _options.Auth.PasswordCost, stop).ConfigureAwait(false);
+        if (found.OfCluster is not null) { found = found with { Own = null }; }
+        KvUser? user =
+            await passwords.Recognize(found, password, _options.Auth.PasswordCost, stop).ConfigureAwait(false);
         return user is not null ? (user.PasswordRevision, null) : (0, EtcdErrors.AuthFailed);
     }
 

@@ -112,7 +112,7 @@ internal sealed class AuthGate
             : KvRefusal.ProtocolLoginNeeded;
 
     private bool IsClusterAdministrator(IReadView view, in KvAuthState state, EtcdCall call) =>
-        state.HasCopy && Identify(call, view) is (var caller, KvRefusal.None)
+        state.TrustsCluster && Identify(call, view) is (var caller, KvRefusal.None)
         && AccessOf(view, state, caller) is { OfCluster: not null }
         && Check(view, state with { IsEnabled = true }, caller, KvNeeds.Root) == KvRefusal.None;
 

@@ -134,8 +134,11 @@ internal sealed class KeyspaceAccess
         try
         {
             ValueTask<ReadResult> read = _node.ReadAsync(_shard, ReadLevel.Local); // It is there at once.
-            return read.IsCompletedSuccessfully && read.Result.View is { } view
-                ? ClusterUser.Shown(SenderOf(view, call).Caller?.User ?? "")
+            using IReadView? view = read.IsCompletedSuccessfully ? read.Result.View : null;
+
+            // An open keyspace checks no name, so a caller could claim any.
+            return view is not null && (Gate.StateOf(view).IsEnabled || Gate.ProtocolUsers?.RequireLogin(view) == true)
+                ? ProtocolLogin.NameOf(call.Token) ?? ClusterUser.Shown(Gate.Identify(call, view).Caller.User)
                 : "";
         }
         catch (IOException)

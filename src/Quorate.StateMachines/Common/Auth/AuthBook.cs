@@ -18,8 +18,12 @@ internal sealed class AuthBook
     /// <summary>As <see cref="IStateMachine.NextDeadline"/>, of tokens.</summary>
     public long? NextDeadline => _tokens.NextDeadline;
 
-    // While the cluster is locked, its root administers the keyspace, and may remove the keyspace's own.
-    private bool NeedsRoot => _state.IsEnabled && !Mark.IsLocked;
+    // The keyspace can do without a root of its own if the cluster's root still gets in after an unlock.
+    private bool NeedsRoot => _state is { IsEnabled: true, IsOnlyLocked: false }
+        && !(Mark.IsLocked && _state.Trust == ClusterTrust.Agreed);
+
+    /// <summary>Returns true if the keyspace's own protocol requires a login. Default: it has no users.</summary>
+    public Func<IStoreReader, bool> ProtocolRequiresLogin { get; init; } = static _ => false;
 
     /// <summary>As <see cref="KvAuthState.Revision"/>.</summary>
     public long Revision => _state.Revision;
@@ -88,6 +92,8 @@ internal sealed class AuthBook
                 return SetVerifier(set, store);
             case KvCommand.UsersCopy copy:
                 return Copy(copy, store);
+            case KvCommand.TrustSet set:
+                return SetTrust(set.IsTrusted, store);
             default:
                 throw Invariant.Unreachable(command);
         }
@@ -99,12 +105,19 @@ internal sealed class AuthBook
     private KvRefusal Enable(IStoreWriter store, bool keepsVerifiers)
     {
         if (_state.IsEnabled && !_state.IsOnlyLocked) { return KvRefusal.None; }
-        if (AuthStore.FindUser(store, KvUser.Root) is not { } root) { return KvRefusal.RootUserMissing; }
-        if (!root.IsRoot) { return KvRefusal.RootRoleMissing; }
+        if (CheckRoot(store) is not KvRefusal.None and var refusal) { return refusal; }
         if (!keepsVerifiers) { ClusterUsers.DeleteVerifiers(store, user: null); }
-        SetState(_state with { IsEnabled = true, IsOnlyLocked = false }, store);
+
+        // The users in a copy may stop counting, and caches notice only a new revision.
+        long revision = _state.Revision + (_state.HasCopy ? 1 : 0);
+        SetState(_state with { IsEnabled = true, IsOnlyLocked = false, Revision = revision }, store);
         return KvRefusal.None;
     }
+
+    private static KvRefusal CheckRoot(IStoreReader store) =>
+        AuthStore.FindUser(store, KvUser.Root) is not { } root ? KvRefusal.RootUserMissing
+        : root.IsRoot ? KvRefusal.None
+        : KvRefusal.RootRoleMissing;
 
     private KvRefusal Disable(IStoreWriter store)
     {
@@ -271,10 +284,31 @@ internal sealed class AuthBook
         if (copy.Users.Any(static user => user.Name.Length == 0)) { return KvRefusal.Malformed; }
         if (copy.Mark.Digest == Mark.Digest) { return KvRefusal.None; }
         if (copy.Mark.Sequence != Mark.Sequence + 1) { return KvRefusal.OldAuthRevision; }
+
+        // Anyone can lock a cluster whose default keyspace is open, so the lock gives no access that was closed before.
+        ClusterTrust trust = _state.Trust == ClusterTrust.Agreed ? ClusterTrust.Agreed
+            : copy.Mark.IsLocked && (_state.TrustsCluster || !(_state.IsEnabled || ProtocolRequiresLogin(store)))
+                ? ClusterTrust.UntilUnlock
+            : ClusterTrust.None;
         bool hasChanged = ClusterUsers.WriteCopy(store, copy.Mark, copy.Users, _state.Revision + 1);
         Mark = copy.Mark with { RequiresLogin = _state.IsEnabled };
-        KvAuthState state = _state.WithCopy(Mark.IsLocked);
+        KvAuthState state = _state.WithCopy(Mark.IsLocked) with { Trust = trust };
         if (hasChanged || state != _state) { SetState(state with { Revision = state.Revision + 1 }, store); }
+        return KvRefusal.None;
+    }
+
+    private KvRefusal SetTrust(bool isTrusted, IStoreWriter store)
+    {
+        ClusterTrust trust = isTrusted ? ClusterTrust.Agreed : ClusterTrust.None;
+        if (trust == _state.Trust) { return KvRefusal.None; }
+        if (!isTrusted && _state.IsLocked) { return KvRefusal.ClusterLocked; }
+        if (!isTrusted && _state.IsEnabled && CheckRoot(store) is not KvRefusal.None and var refusal)
+        {
+            return refusal;
+        }
+
+        _state = _state with { Trust = trust };
+        Changed(store);
         return KvRefusal.None;
     }
 

@@ -13,13 +13,14 @@ public static class AuthQueries
     /// <summary>A user, or null if there is none of that name.</summary>
     public static KvUser? User(IStoreReader view, string name) => AuthStore.FindUser(view, name);
 
-    /// <summary>The users that a login with this name may mean. The cluster's user comes first.</summary>
-    public static (ClusterUser? OfCluster, KvUser? Own) Candidates(IStoreReader view, string name)
+    /// <summary>The users that a login with this name may mean.</summary>
+    public static LoginCandidates Candidates(IStoreReader view, string name)
     {
-        if (!State(view).HasCopy) { return (null, User(view, name)); }
+        if (!State(view).HasCopy) { return new(null, User(view, name), default); }
 
         // A user of the keyspace with a qualified name would pass for a user of the cluster.
-        return (ClusterUsers.Find(view, name), ClusterUser.IsQualified(name) ? null : User(view, name));
+        KvUser? own = ClusterUser.IsQualified(name) ? null : User(view, name);
+        return new(ClusterUsers.Find(view, name), own, ClusterUsers.AnyPassword(view));
     }
 
     /// <summary>All users, in order of the bytes of their names.</summary>

@@ -60,6 +60,7 @@ internal static class AuthStore
         var reader = Begin(value);
         var state = new KvAuthState(reader.Bool(), (long)reader.VarUInt(), (long)reader.VarUInt());
         bool hasClusterRows = reader.Remaining > 0 && reader.Bool();
+        if (reader.Remaining > 0) { state = state with { Trust = (ClusterTrust)reader.U8() }; }
         End(reader, value);
         if (!hasClusterRows) { return state; }
 
@@ -75,7 +76,8 @@ internal static class AuthStore
         value.Bool(state.IsEnabled && !state.IsOnlyLocked);
         value.VarUInt((ulong)state.Revision);
         value.VarUInt((ulong)state.TokensSince);
-        if (state.IsSource || state.HasCopy) { value.Bool(true); }
+        if (state.IsSource || state.HasCopy || state.TrustsCluster) { value.Bool(state.IsSource || state.HasCopy); }
+        if (state.TrustsCluster) { value.U8((byte)state.Trust); }
         store.Put([StateKind], value.Written);
     }
 

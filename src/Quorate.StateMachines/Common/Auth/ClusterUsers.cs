@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
 using Quorate.Core;
-using Quorate.StateMachines.Cluster;
 
 namespace Quorate.StateMachines.Common;
 
@@ -44,14 +43,6 @@ public static class ClusterUsers
             : [.. user.Roles.SelectMany(role => GrantsOf(source, role)).Distinct()];
     }
 
-    /// <summary>True if a user of the default keyspace administers a keyspace.</summary>
-    public static bool Administers(IStoreReader source, string user, string keyspace) =>
-        AuthQueries.State(source) is { IsEnabled: true } state && AuthStore.FindUser(source, user) is { } found
-        && (keyspace == KeyspaceRules.DefaultName
-            ? found.IsRoot
-            : GrantsOf(source, found, state.IsLocked)
-                .Any(grant => grant.Right == KeyspaceRight.Admin && grant.Covers(keyspace)));
-
     /// <summary>A cluster user's password in the form of a kind; empty if none is stored.</summary>
     public static ReadOnlyMemory<byte> VerifierOf(IStoreReader source, KvUser user, int machine)
     {
@@ -73,13 +64,27 @@ public static class ClusterUsers
         return ReadLock(source)?.Released ?? 0;
     }
 
-    /// <summary>The user of a keyspace's copy who logs in with this name; null if there is none.</summary>
+    /// <summary>The user of a keyspace's copy who logs in with this name; null if none counts.</summary>
     public static ClusterUser? Find(IStoreReader store, string name)
     {
         ArgumentNullException.ThrowIfNull(store);
-        return !string.IsNullOrEmpty(name) && store.TryGet(UserRow(name), out ReadOnlySpan<byte> value)
+        return !string.IsNullOrEmpty(name) && Count(store) && store.TryGet(UserRow(name), out ReadOnlySpan<byte> value)
             ? ReadUser(value)
             : null;
+    }
+
+    /// <summary>The hash of some password in a keyspace's copy; empty if no user that counts has one.</summary>
+    public static ReadOnlyMemory<byte> AnyPassword(IStoreReader store)
+    {
+        ArgumentNullException.ThrowIfNull(store);
+        if (!Count(store)) { return default; }
+        using ICursor cursor = OpenUsers(store);
+        for (bool isValid = cursor.SeekFirst(); isValid; isValid = cursor.Next())
+        {
+            if (ReadUser(cursor.Value).Password is { IsEmpty: false } password) { return password; }
+        }
+
+        return default;
     }
 
     /// <summary>The user of a keyspace's copy with this <see cref="ClusterUser.QualifiedName"/>, or null.</summary>
@@ -146,7 +151,7 @@ public static class ClusterUsers
         IStoreWriter store, AccessMark mark, ImmutableArray<ClusterUser> users, long revision)
     {
         var old = new SortedDictionary<string, ClusterUser>(StringComparer.Ordinal);
-        using (ICursor cursor = store.OpenCursor([.. MarkRow, 0], [AuthStore.StateKind, Copy + 1]))
+        using (ICursor cursor = OpenUsers(store))
         {
             for (bool isValid = cursor.SeekFirst(); isValid; isValid = cursor.Next())
             {
@@ -176,6 +181,13 @@ public static class ClusterUsers
         store.Put(MarkRow, value.Written);
         return hasChanged || old.Count > 0;
     }
+
+    // A kind whose protocol has users of its own must also ask whether those require a login.
+    private static bool Count(IStoreReader store) =>
+        AuthStore.ReadState(store) is { HasCopy: true } and ({ TrustsCluster: true } or { IsEnabled: false });
+
+    private static ICursor OpenUsers(IStoreReader store) =>
+        store.OpenCursor([.. MarkRow, 0], [AuthStore.StateKind, Copy + 1]);
 
     private static ByteWriter Encode(ClusterUser user, long passwordRevision)
     {

@@ -2,6 +2,19 @@ using System.Collections.Immutable;
 
 namespace Quorate.StateMachines.Common;
 
+/// <summary>Why the cluster's users count in a keyspace that requires a login. The numbers are stored.</summary>
+public enum ClusterTrust
+{
+    /// <summary>They do not count.</summary>
+    None = 0,
+
+    /// <summary>The keyspace was open when the lock arrived.</summary>
+    UntilUnlock = 1,
+
+    /// <summary>An administrator of the keyspace has agreed.</summary>
+    Agreed = 2,
+}
+
 /// <summary>Whether requests are judged by who sent them, and how often users and roles were changed.</summary>
 /// <param name="IsEnabled">If not, anybody may do anything.</param>
 /// <param name="Revision">1 on a new store; one more for each change of users, roles or permissions, and for disabling.</param>
@@ -19,6 +32,12 @@ public readonly record struct KvAuthState(bool IsEnabled, long Revision, long To
 
     /// <summary>True for another keyspace once it has a copy of the cluster's users.</summary>
     public bool HasCopy { get; init; }
+
+    /// <summary>Why the users in that copy count while the keyspace requires a login.</summary>
+    public ClusterTrust Trust { get; init; }
+
+    /// <summary>True if they do.</summary>
+    public bool TrustsCluster => Trust != ClusterTrust.None;
 
     /// <summary>
     /// True if the default keyspace stores passwords also in the forms of other kinds, which are easier to guess. It
@@ -68,3 +87,9 @@ public sealed record KvRole(string Name, ImmutableArray<KvPermission> Permission
 /// <param name="Deadline">When it ends, in milliseconds of the shard's clock.</param>
 /// <param name="LookAt">Its time on the agenda; at most the deadline, which only moves on.</param>
 public sealed record KvToken(string User, long Revision, long Deadline, long LookAt);
+
+/// <summary>The users that a login with some name may mean.</summary>
+/// <param name="OfCluster">The cluster's user, which comes first.</param>
+/// <param name="Own">The keyspace's user.</param>
+/// <param name="AnyPassword">As <see cref="ClusterUsers.AnyPassword"/>. It shows how slow such hashes are.</param>
+public sealed record LoginCandidates(ClusterUser? OfCluster, KvUser? Own, ReadOnlyMemory<byte> AnyPassword);

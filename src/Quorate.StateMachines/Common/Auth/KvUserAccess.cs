@@ -74,9 +74,11 @@ public sealed class KvAccessCache
             return new(copied.AsUser, [.. copied.Grants.Select(static one => one.Permission)]) { OfCluster = copied };
         }
 
+        // Where only the users of a protocol counted before the lock, the lock must not give these any rights.
+        KvAuthState state = AuthStore.ReadState(store);
+        if (state is { IsOnlyLocked: true, TrustsCluster: false }) { return null; }
         if (AuthStore.FindUser(store, name) is not { } user) { return null; }
-        IEnumerable<KeyspaceGrant> grants =
-            AuthStore.ReadState(store).IsSource ? ClusterUsers.GrantsOf(store, user, isLocked: false) : [];
+        IEnumerable<KeyspaceGrant> grants = state.IsSource ? ClusterUsers.GrantsOf(store, user, isLocked: false) : [];
         return new KvUserAccess(user,
         [
             .. user.Roles.SelectMany(role => AuthStore.FindRole(store, role)?.Permissions ?? []),

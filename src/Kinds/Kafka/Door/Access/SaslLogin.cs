@@ -84,9 +84,8 @@ internal sealed class SaslLogin(KafkaSession session, KafkaKeyspace keyspace)
 
     private async ValueTask<byte[]?> CompareAsync(string name, string password)
     {
-        (ClusterUser? copied, KvUser? own, _) = await FindAsync(name).ConfigureAwait(false);
-        KvUser? user =
-            await keyspace.Passwords.Recognize(copied, own, password, cost: 0, session.Gone).ConfigureAwait(false);
+        (LoginCandidates users, _) = await FindAsync(name).ConfigureAwait(false);
+        KvUser? user = await keyspace.Passwords.Recognize(users, password, cost: 0, session.Gone).ConfigureAwait(false);
         return user is not null ? LetIn(user, []) : null;
     }
 
@@ -95,7 +94,7 @@ internal sealed class SaslLogin(KafkaSession session, KafkaKeyspace keyspace)
     private async ValueTask<byte[]?> ChallengeAsync(ScramExchange exchange)
     {
         ScramMechanism mechanism = Scram.All.First(known => Scram.NameOf(known) == _mechanism);
-        (ClusterUser? copied, KvUser? own, ReadOnlyMemory<byte> hidden) =
+        ((ClusterUser? copied, KvUser? own, _), ReadOnlyMemory<byte> hidden) =
             await FindAsync(exchange.User).ConfigureAwait(false);
 
         // The challenge has the salt of one password, so the cluster's user hides one of the keyspace with its name.
@@ -124,13 +123,13 @@ internal sealed class SaslLogin(KafkaSession session, KafkaKeyspace keyspace)
     }
 
     // By a linearizable view: a password that was changed at another node opens nothing here, and a new one is good at once. Also what nobody outside knows: root's password as stored.
-    private async ValueTask<(ClusterUser? Copied, KvUser? Own, ReadOnlyMemory<byte> Hidden)> FindAsync(string name)
+    private async ValueTask<(LoginCandidates Users, ReadOnlyMemory<byte> Hidden)> FindAsync(string name)
     {
         _name = name;
         using IReadView? view = await keyspace.ReadAsync(ReadLevel.Linearizable, session.Gone).ConfigureAwait(false);
         if (view is null) { throw new OperationCanceledException("Nobody can say now whether he is right: clients take a refusal for good, but connect again."); }
-        (ClusterUser? copied, KvUser? own) = AuthQueries.Candidates(view, name);
-        (ClusterUser? clusterRoot, KvUser? ownRoot) = AuthQueries.Candidates(view, KvUser.Root);
-        return (copied, own, clusterRoot?.Password ?? ownRoot?.Password ?? default);
+        LoginCandidates users = AuthQueries.Candidates(view, name);
+        ReadOnlyMemory<byte> ofRoot = AuthQueries.User(view, KvUser.Root)?.Password ?? default;
+        return (users, users.AnyPassword.IsEmpty ? ofRoot : users.AnyPassword);
     }
 }

@@ -17,6 +17,7 @@ internal static class AccessBook
     {
         if (ClusterUser.IsQualified(name))
         {
+            if (!AuthQueries.State(store).TrustsCluster && RequiresLogin(store)) { return null; }
             return ClusterUsers.FindQualified(store, Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(name))) is { } one
                 ? ClusterRules.UserOf(one, head.UsersVersion)
                 : null;
@@ -32,7 +33,11 @@ internal static class AccessBook
         return user;
     }
 
-    /// <summary>Follows a new copy of the cluster's users.</summary>
+    /// <summary>True if a client that has not logged in is denied any command or key.</summary>
+    public static bool RequiresLogin(IStoreReader store) =>
+        Find(store, StateHead.New(secret: 0), AccessUser.Default) is not { IsOpen: true, HasAllCommandsAndKeys: true };
+
+    /// <summary>Follows a change of the cluster's users.</summary>
     /// <param name="data">The state.</param>
     /// <param name="isNewlyLocked">
     /// True to replace the default user and all users without a password by equal ones. That ends their connections,

@@ -8,8 +8,7 @@ namespace Quorate.Redis.Machine;
 internal sealed class RedisUsers : IProtocolUsers
 {
     /// <inheritdoc/>
-    public bool RequireLogin(IReadView view) =>
-        Find(view, AccessUser.Default) is not { IsOpen: true, HasAllCommandsAndKeys: true };
+    public bool RequireLogin(IReadView view) => AccessBook.RequiresLogin(view);
 
     /// <inheritdoc/>
     public bool HasUserWithoutPassword(IReadView view) =>
