@@ -156,6 +156,11 @@ public sealed class ClusterLockTests
         Assert.StartsWith("-NOPERM", await DoAsync(app, "GET n{a}"), StringComparison.Ordinal);
         Assert.Equal(":1", await DoAsync(app, "EXISTS a{a}"));
 
+        await cluster.RunAsync("role grant-keyspace app admin redis" + AsRoot);
+        await Eventually.HoldsAsync(async () => Assert.Equal("+OK", await DoAsync(app, "MONITOR")));
+        await cluster.RunAsync("role revoke-keyspace app redis" + AsRoot);
+        await ClosesAsync(app);
+
         // A login that is canceled throws only if it compares a slow hash, which it must for an unknown name too.
         ShardId first = cluster.NodeOf("a").Keyspaces.Find(redis.Name)!.Shard;
         using IReadView? view = (await cluster.NodeOf("a").ReadAsync(first, ReadLevel.Local)).View;

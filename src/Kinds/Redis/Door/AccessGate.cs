@@ -1,4 +1,5 @@
 using Quorate.Redis.Machine;
+using Quorate.StateMachines.Common;
 
 namespace Quorate.Redis.Door;
 
@@ -45,7 +46,7 @@ internal sealed class AccessGate(RedisKeyspace keyspace)
             {
                 if (session.User is not { } old || old.Version >= state.UsersVersion) { continue; }
                 if (!users.TryGetValue(old.Name, out AccessUser? user)) { users[old.Name] = user = state.FindUser(old.Name); }
-                if (user?.Made != old.Made) { ended.Add(session); }
+                if (user?.Made != old.Made || LosesFeed(session, old, user)) { ended.Add(session); }
                 else { session.Access.User = session.Access.IsNew && !user.IsOpen ? null : user; }
             }
         }
@@ -60,4 +61,9 @@ internal sealed class AccessGate(RedisKeyspace keyspace)
         lock (_gate) { _default = AccessUser.Open; }
         foreach (RedisSession session in keyspace.Sessions.Values) { session.Cut(); }
     }
+
+    // MONITOR and client tracking are authorized only when they begin. As in Redis, they outlast a change of an ACL.
+    private bool LosesFeed(RedisSession session, AccessUser old, AccessUser now) =>
+        ClusterUser.IsQualified(now.Name) && !now.HasRightsOf(old)
+        && (keyspace.Monitors.Has(session) || session.Tracking.Mode is not null);
 }

@@ -80,6 +80,9 @@ public sealed class AccessUser
     /// <summary>The same without passwords, as of when this is asked for first.</summary>
     internal string Rights => _rights ??= string.Join(' ', ["on", .. _selectors.Select(static (selector, i) => i == 0 ? selector.ToString() : $"({selector})")]);
 
+    /// <summary>True if another user has the same permissions.</summary>
+    public bool HasRightsOf(AccessUser other) => Rights == other?.Rights;
+
     /// <summary>What ACL shows of a password, and what is kept of it.</summary>
     public static string HashOf(ReadOnlySpan<byte> password) => Convert.ToHexStringLower(SHA256.HashData(password));
 
