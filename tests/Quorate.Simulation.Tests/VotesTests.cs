@@ -110,7 +110,7 @@ public sealed class VotesTests
     public void A_removal_that_waits_for_a_vote_holds_up_no_other_change()
     {
         var options = new SimOptions { Nodes = 5, Spares = 3, Joining = 3, ClusterGroup = true, PlacesCopies = true };
-        using var cluster = SimCluster.Start(7, options);
+        using var cluster = SimCluster.Start(7, options with { Zones = 1 }); // No vote moves for the sake of zones.
         cluster.RunUntil(static c => c.Nodes.Take(5).All(static node => node.Core?.Map.Placements is not null), Within);
         cluster.Grow(Within);
         Expect(cluster, Full);
@@ -131,18 +131,28 @@ public sealed class VotesTests
                 c => c.LeaderOf(ShardId.Cluster)?.Core!.Map.Placements!.TraitsOf(standby).Mode != MemberMode.Full);
         }
 
-        SimNode[] followers = [.. VotersOf(cluster).Where(node => node != cluster.LeaderOf(ShardId.Cluster))];
+        // The leader of the first shard judges changes of members, so the first such command makes it lead both groups.
+        Pass(cluster, seconds: 5);
+        Ask(cluster, new KvCommand.MemberPromote(4711), static c => c.LeaderOf(ShardId.Cluster) is { } leader
+            && leader == c.LeaderOf(ShardId.First));
+        Pass(cluster, seconds: 5);
+        SimNode judge = cluster.LeaderOf(ShardId.Cluster)!;
+        SimNode[] voters = VotersOf(cluster);
+        SimNode[] followers = [.. voters.Where(node => node != judge)];
         foreach (SimNode node in followers[..2]) { node.Crash(SimCrash.LoseUnsynced); }
         Pass(cluster, seconds: 5);
 
-        (bool isRemovalOver, bool isOtherOver) = (false, false);
-        cluster.LeaderOf(ShardId.Cluster)!.Do(core =>
+        Assert.Equal((judge, judge), (cluster.LeaderOf(ShardId.Cluster), cluster.LeaderOf(ShardId.First)));
+        Assert.Equal(voters, VotersOf(cluster));
+        (RequestOutcome? removal, RequestOutcome? other) = (null, null);
+        judge.Do(core =>
         {
-            SimCluster.Propose(core, new KvCommand.MemberRemove(followers[2].Id.Value), _ => isRemovalOver = true);
-            SimCluster.Propose(core, new KvCommand.MemberPromote(4711), _ => isOtherOver = true);
+            SimCluster.Propose(core, new KvCommand.MemberRemove(followers[2].Id.Value), outcome => removal = outcome);
+            SimCluster.Propose(core, new KvCommand.MemberPromote(4711), outcome => other = outcome);
         });
-        Pass(cluster, seconds: 1);
-        Assert.Equal((false, true), (isRemovalOver, isOtherOver));
+        cluster.RunUntil(_ => other is not null, Within);
+        Assert.Equal(RequestOutcome.Done, other);
+        Assert.Null(removal);
     }
 
     [Fact]
