@@ -188,6 +188,7 @@ public sealed class RestoreTests
         Begin(cluster, kind, Copy);
         Load(cluster, Copy, dump);
         Finish(cluster, Copy, dump);
+        foreach (SimNode node in cluster.Nodes) { node.MarkDamaged(isInLog: false); } // One may discard its log.
         cluster.LeaderOf(Copy)!.Do(static core => core.Propose(new Command(static (_, _) => { })
         {
             Shard = Copy,

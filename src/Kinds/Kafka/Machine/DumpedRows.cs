@@ -1,5 +1,10 @@
+using Quorate.Core;
+using Quorate.Kafka.Machine.Brokers;
+using Quorate.Kafka.Machine.Groups;
 using Quorate.Kafka.Machine.Partitions;
+using Quorate.Kafka.Machine.Retention;
 using Quorate.Kafka.Machine.Topics;
+using Quorate.Kafka.Machine.Transactions;
 
 namespace Quorate.Kafka.Machine;
 
@@ -9,19 +14,25 @@ internal static class DumpedRows
     /// <summary>Returns false, or throws as the machine would, if a row is malformed.</summary>
     public static bool IsWellFormed(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) => row switch
     {
-        [0x03, (byte)'n', .. var node] => node.Length == 8,
+        [0x01] => StreamHead.Read(value).Partitions >= 0,
+        [0x03, (byte)'n', .. var node] => node.Length == 8 && Broker.Read(NodeId.None, value).Number >= 0,
         [0x03, (byte)'t', ..] => !Topic.Read(StreamRows.TopicIn(row), value).Partitions.IsEmpty,
-        [0x01] or [0x03, _, ..] => true,
+        [0x03, _, ..] => true,
         [0x02, 0, 0, var kind, .. var rest] => (char)kind switch
         {
             'b' => rest.Length == 12 && BatchHeader.TryRead(value, out BatchHeader batch)
                 && batch.Length == value.Length,
-            'p' or 'k' => rest.Length == 4,
-            'i' or 't' or 'w' or 'x' => rest.Length == 12,
+            'e' => rest.Length >= 9,
+            'g' => GroupState.Read(value).Generation >= 0,
+            'i' => rest.Length == 12 && ProducerState.Read(value) is not null,
+            'k' => rest.Length == 4,
             'm' => rest.Length == 9,
-            'o' or 'e' => rest.Length >= 9,
+            'o' => rest.Length >= 9 && GroupOffset.Read(value).ToldAt >= 0,
+            'p' => rest.Length == 4 && PartitionExtent.Read(value).Next >= 0,
+            't' => rest.Length == 12 && Segment.Read(value).Bytes >= 0,
+            'w' or 'x' => rest.Length == 12,
+            'y' => Enum.IsDefined(Transaction.Read(value).State),
             'z' => rest.Length >= 10,
-            'g' or 'y' => true,
             _ => false,
         },
         _ => false,

@@ -27,9 +27,12 @@ internal sealed class StreamHead
     public int Partitions { get; set; }
 
     /// <summary>Reads it; that of an empty store if there is none.</summary>
-    public static StreamHead Read(IStoreReader store)
+    public static StreamHead Read(IStoreReader store) =>
+        store.TryGet(StreamRows.Head, out ReadOnlySpan<byte> value) ? Read(value) : new();
+
+    /// <summary>Reads its row.</summary>
+    public static StreamHead Read(ReadOnlySpan<byte> value)
     {
-        if (!store.TryGet(StreamRows.Head, out ReadOnlySpan<byte> value)) { return new(); }
         var reader = new ByteReader(value);
         return new()
         {
