@@ -53,11 +53,13 @@ stage() {
 # Compilers fill large heaps, so they are faster if they collect garbage seldom.
 compiling() { DOTNET_gcConcurrent=0 DOTNET_GCgen0size=0x10000000 "$@"; }
 
-# Installs what the tests need beside the build, which needs none of it.
+# install_and_compile [COMMAND] installs what the tests need beside the build, which needs none of it. The command runs
+# in the background beside the native compiler, which leaves a core idle at times.
 install_and_compile() {
   step .ci/install &
   local install=$! status=0
   step compiling dotnet build -warnaserror -v quiet || status=1
+  if [ $status -eq 0 ] && [ $# -gt 0 ]; then step compiling "$@" & fi
   [ $status -ne 0 ] || step compiling eng/package.sh --only native --work artifacts/ci/work artifacts/ci || status=1
   wait $install
   return $status
