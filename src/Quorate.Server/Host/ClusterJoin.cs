@@ -130,7 +130,7 @@ internal static class ClusterJoin
     private static async Task<ImmutableArray<InitialMember>> EnterAsync(RpcClient client, ServerSettings settings, INodeLog log, CancellationToken stop)
     {
         string[] own = [.. settings.AdvertisePeerUrls.Select(static url => url.Text)];
-        IEnumerable<Member> members = (await client.CallAsync(Rpcs.MemberList, new MemberListRequest { Linearizable = true }, CallTimeout, stop)).Members;
+        IEnumerable<Member> members = await ListAsync(client, stop);
         Member? self = members.FirstOrDefault(member => member.PeerURLs.Intersect(own).Any());
         if (settings.StatefulSetReplicas > 0)
         {
@@ -169,6 +169,19 @@ internal static class ClusterJoin
         InitialMember Entry(Member member, string url) => ServerUrl.TryParse(url, out ServerUrl? place) is { } problem
             ? throw new ClusterStartException($"member {member.ID:x} of the cluster {problem}")
             : new InitialMember(member.PeerURLs.Intersect(own).Any() ? settings.Name : $"{member.ID:x}", place!, new NodeId(member.ID));
+    }
+
+    private static async Task<IEnumerable<Member>> ListAsync(RpcClient client, CancellationToken stop)
+    {
+        try
+        {
+            var request = new MemberListRequest { Linearizable = true };
+            return (await client.CallAsync(Rpcs.MemberList, request, CallTimeout, stop)).Members;
+        }
+        catch (RpcFailure e) when (e.Status is StatusCode.Unavailable or StatusCode.DeadlineExceeded)
+        {
+            throw new RpcFailure(e.Status, $"the cluster is unreachable or has no quorum ({e.Message})", e.WasSent, e);
+        }
     }
 
     // A DNS cache may still hold an address that Kubernetes has since given to a pod of another cluster.

@@ -71,8 +71,8 @@ internal sealed class ChartRelease : IAsyncDisposable
     }
 
     /// <summary>Installs the chart, and waits until all pods are ready.</summary>
-    public async Task InstallAsync(params string[] values) =>
-        (await HelmAsync("install", ["--wait", .. Set(["environment.QUORATE_ELECTION_TIMEOUT=3s", .. values])]))
+    public async Task InstallAsync(params string[] values) => (await HelmAsync(
+        "install", ["--wait", "--set-string", "environment.QUORATE_ELECTION_TIMEOUT=3000", .. Set(values)]))
         .Succeeded();
 
     /// <summary>Changes values, and waits until all pods are ready and the surplus ones are gone.</summary>

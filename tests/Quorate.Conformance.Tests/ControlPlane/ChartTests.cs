@@ -95,7 +95,7 @@ public sealed class ChartTests : IAsyncLifetime
         // The way back needs no quorum. The replacement does, and one more member is not enough.
         await _release.RollBackAsync(4);
         Kubelet.Down.TryRemove("orders-1", out _);
-        await _release.WaitForLogAsync("orders-0", "no leader", Kubelet.Log.Count);
+        await _release.WaitForLogAsync("orders-0", "has no quorum", Kubelet.Log.Count);
         Assert.DoesNotContain(await _release.PodsAsync(), ChartRelease.IsReady);
         Kubelet.Down.Clear();
         await _release.WaitForPodsAsync();
@@ -138,8 +138,8 @@ public sealed class ChartTests : IAsyncLifetime
         await _release.WaitForLogAsync("orders-0", "exit code", line);
         await _release.WaitForLogAsync("orders-1", "exit code", line);
         Kubelet.Down.Clear();
-        await _release.WaitForLogAsync("orders-0", "no leader", line);
-        await _release.WaitForLogAsync("orders-1", "no leader", line);
+        await _release.WaitForLogAsync("orders-0", "has no quorum", line);
+        await _release.WaitForLogAsync("orders-1", "has no quorum", line);
         string plan = (await _release.ExecAsync("orders-2", "quorate recover --dry-run")).Succeeded();
         string code = Regex.Match(plan, @"--confirm (\w+)").Groups[1].Value;
         (await _release.ExecAsync("orders-2", $"quorate recover --confirm {code}")).Succeeded();

@@ -53,7 +53,7 @@ internal sealed class PodWorker(Kubelet kubelet, V1Pod pod)
     {
         bool isScheduled = false;
         bool hasEnded = false;
-        for (; !IsDeleted && !stop.IsCancellationRequested; await RealTime.PassAsync(PauseMilliseconds))
+        for (; !IsDeleted && !stop.IsCancellationRequested; await PauseAsync(PauseMilliseconds))
         {
             if (hasEnded || !await TryAsync(async () => Spec = await ResolveAsync()) || Spec is null) { continue; }
             if (!isScheduled)
@@ -69,7 +69,7 @@ internal sealed class PodWorker(Kubelet kubelet, V1Pod pod)
             Note($"kubelet: exit code {exitCode}");
             hasEnded = pod.Spec.RestartPolicy == "Never";
             await ReportAsync(!hasEnded ? "Running" : exitCode == 0 ? "Succeeded" : "Failed", isReady: false);
-            if (!IsDeleted && !hasEnded) { await RealTime.PassAsync(RestartMilliseconds); }
+            if (!IsDeleted && !hasEnded) { await PauseAsync(RestartMilliseconds); }
         }
     }
 
@@ -90,7 +90,7 @@ internal sealed class PodWorker(Kubelet kubelet, V1Pod pod)
             if (IsDeleted)
             {
                 await ReportAsync("Running", isReady: false);
-                await RealTime.PassAsync(1000 * (int)(_container.Lifecycle?.PreStop.Sleep.Seconds ?? 0));
+                await PauseAsync(1000 * (int)(_container.Lifecycle?.PreStop.Sleep.Seconds ?? 0));
                 _ = Native.Kill(process.Id, Native.SignalTerminate);
                 var grace = TimeSpan.FromSeconds(pod.Spec.TerminationGracePeriodSeconds!.Value);
                 await process.WaitForExitAsync(CancellationToken.None).WaitAsync(grace, CancellationToken.None);
@@ -104,7 +104,7 @@ internal sealed class PodWorker(Kubelet kubelet, V1Pod pod)
                 $"a kubelet would kill {Name}, because its probe fails");
             bool isReady = hasStarted && await PassesAsync(_container.ReadinessProbe);
             if (isReady != wasReady) { await ReportAsync("Running", wasReady = isReady); }
-            await RealTime.PassAsync(2 * PauseMilliseconds);
+            await PauseAsync(2 * PauseMilliseconds);
         }
 
         process.Kill();
@@ -180,6 +180,9 @@ internal sealed class PodWorker(Kubelet kubelet, V1Pod pod)
         await TryAsync(() => _core.PatchNamespacedPodStatusAsync(
             new V1Patch(status, V1Patch.PatchType.MergePatch), Name, pod.Namespace()));
     }
+
+    // The loops end by themselves when the test stops, so that each kills its container.
+    private static Task PauseAsync(int milliseconds) => RealTime.PassAsync(milliseconds, CancellationToken.None);
 
     // An object may be absent for a moment, and the pod may be gone or have a successor.
     private static async Task<bool> TryAsync(Func<Task> call)
