@@ -60,8 +60,9 @@ public sealed class JsonRequestsTests
     [Fact]
     public void Every_field_of_every_message_can_be_read_and_written()
     {
-        MessageDescriptor[] some = [RangeRequest.Descriptor, KeyspaceInfo.Descriptor, MemberPlacement.Descriptor, CampaignRequest.Descriptor, LockRequest.Descriptor];
-        foreach (FieldDescriptor field in some.SelectMany(static message => message.File.MessageTypes).SelectMany(static type => type.Fields.InDeclarationOrder()))
+        IEnumerable<MessageDescriptor> types = EtcdRpcs.All.Select(static rpc => rpc.RequestType.File).Distinct()
+            .Where(static file => file.Package != "grpc.health.v1").SelectMany(static file => file.MessageTypes);
+        foreach (FieldDescriptor field in types.SelectMany(static type => type.Fields.InDeclarationOrder()))
         {
             IMessage message = field.ContainingType.Parser.ParseFrom(Array.Empty<byte>());
             Exception? failure = Record.Exception(() => message = Read($"{{\"{field.Name}\":{(field.IsRepeated ? "[1]" : "1")}}}", field.ContainingType));
