@@ -29,6 +29,7 @@ internal static class AuditedRpcs
         ["/etcdserverpb.Auth/RoleGrantPermission"] = "role-grant",
         ["/etcdserverpb.Auth/RoleRevokePermission"] = "role-revoke",
         ["/accesspb.Access/SetLock"] = "auth-lock",
+        ["/accesspb.Access/SetTrust"] = "auth-trust",
         ["/accesspb.Access/Grant"] = "role-grant-keyspace",
         ["/accesspb.Access/Revoke"] = "role-revoke-keyspace",
         ["/etcdserverpb.Cluster/MemberAdd"] = "member-add",
@@ -69,6 +70,7 @@ internal static class AuditedRpcs
             or RestoreBeginRequest { CheckOnly: true }
             ? null
             : request is LockClusterRequest { Locked: false } ? "auth-unlock"
+            : request is TrustClusterRequest { Trusted: false } ? "auth-distrust"
             : Events.GetValueOrDefault(path);
 
     /// <summary>Describes a call that has ended.</summary>
