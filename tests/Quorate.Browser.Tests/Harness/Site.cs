@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using System.Net.Http.Json;
 using System.Text;
@@ -76,6 +77,8 @@ public sealed partial class Site : IAsyncDisposable
         page.PageError += (_, error) => complaints.Add(error);
         page.Console += (_, message) => { if (message.Type is "error" or "warning" && !IsExpected($"{message.Text} {message.Location}")) { complaints.Add($"{message.Text} {message.Location}"); } };
         page.Request += (_, request) => { if (!request.Url.StartsWith(origin, StringComparison.Ordinal) && !request.Url.StartsWith("data:", StringComparison.Ordinal)) { complaints.Add("asked " + request.Url); } };
+        var failed = new ConcurrentQueue<string>(); // Many tests cause some, so they only help to explain a failure.
+        page.RequestFailed += (_, request) => failed.Enqueue($"{request.Failure} {request.Url}");
         try
         {
             await page.GotoAsync(link);
@@ -87,7 +90,8 @@ public sealed partial class Site : IAsyncDisposable
         {
             string picture = Path.Combine(Path.GetTempPath(), $"quorate-{TestContext.Current.TestMethod?.MethodName}.png");
             await page.ScreenshotAsync(new() { Path = picture });
-            throw new InvalidOperationException($"{e.Message}\nHow it looked: {picture}\n{string.Join('\n', complaints)}", e);
+            string errors = string.Join('\n', complaints.Concat(failed.TakeLast(20)));
+            throw new InvalidOperationException($"{e.Message}\nHow it looked: {picture}\n{errors}", e);
         }
 
         Assert.True(complaints.Count == 0, string.Join('\n', complaints));
