@@ -138,7 +138,8 @@ public sealed class VotesTests
         Pass(cluster, seconds: 5);
         SimNode judge = cluster.LeaderOf(ShardId.Cluster)!;
         SimNode[] voters = VotersOf(cluster);
-        SimNode[] followers = [.. voters.Where(node => node != judge)];
+        SimNode[] followers = // The first two hold no replica of the first shard, which must keep its quorum.
+            [.. voters.Where(node => node != judge).OrderBy(node => node.Core!.StatusOf(ShardId.First) is not null)];
         foreach (SimNode node in followers[..2]) { node.Crash(SimCrash.LoseUnsynced); }
         Pass(cluster, seconds: 5);
 
