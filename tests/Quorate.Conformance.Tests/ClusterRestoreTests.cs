@@ -107,6 +107,34 @@ public sealed class ClusterRestoreTests
         Assert.Equal(5, site.Keyspaces().Count(static one => $"{one["copies"]} {one["quota_bytes"]}" == "1 67108864"));
     }
 
+    [Fact]
+    public void The_change_topic_of_a_Redis_keyspace_continues_after_each_restore()
+    {
+        using var site = new Site(1);
+        string place = Path.Combine(site.Cluster.DataDirectory, "backups");
+        site.Run("keyspace", "create", "cache", "--kind", "redis").Succeeded();
+        site.Run("keyspace", "update", "cache", "--changes", "on").Succeeded();
+        var values = new List<string>();
+        foreach (int writes in (int[])[50, 1, 1]) // The first log is longer than that of a restored keyspace.
+        {
+            if (values.Count > 0)
+            {
+                site.Run("backup", "--all", "--to", $"{place}{values.Count}").Succeeded();
+                site.Run("keyspace", "delete", "cache", "--yes").Succeeded();
+                site.Run("restore", $"{place}{values.Count}", "--keyspace", "cache").Succeeded();
+            }
+
+            for (int i = 0; i < writes; i++)
+            {
+                values.Add($"value{values.Count}");
+                site.ExpectRedis(values[^1], $"SET {values[^1]} {values[^1]} NX", $"GET {values[^1]}");
+            }
+        }
+
+        string[] consume = ["stream", "consume", "changes.cache", "--from-beginning", "--until-end", "-e", site.Broker];
+        Assert.Equal(values, Tool.Quorate(consume).Succeeded().Split('\n', StringSplitOptions.RemoveEmptyEntries));
+    }
+
     private static string Settings(JsonNode keyspace) => string.Join(
         ' ', ((string[])["name", "kind", "groups", "copies", "quota_bytes", "changes"]).Select(key => keyspace[key]));
 

@@ -30,7 +30,7 @@ public abstract class KindMachine
     public AccessMark Access => Users.Mark;
 
     /// <inheritdoc cref="IStateMachine.Restore"/>
-    public IRestoreRules Restore => field ??= new RecordRestore(Dumps, IsHousekeeping);
+    public IRestoreRules Restore => field ??= new RecordRestore(Dumps, IsHousekeeping, CompleteRestore);
 
     /// <summary>The <see cref="MachineKind.Dumps"/> of its kind, which checks the rows of a restore.</summary>
     protected virtual DumpContent Dumps => new RecordDumpContent(slots: null);
@@ -96,6 +96,11 @@ public abstract class KindMachine
 
     /// <summary>True for a row that servers write by themselves. It does not make a keyspace used.</summary>
     protected virtual bool IsHousekeeping(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) => false;
+
+    /// <summary>Adapts the rows that a restore has written to their new shard, before the machine opens them.</summary>
+    protected virtual void CompleteRestore(IStoreWriter store)
+    {
+    }
 
     /// <summary>Reads what the kind keeps in memory. The shared state is open already.</summary>
     protected virtual void OpenOwn(IStoreReader store)

@@ -6,8 +6,10 @@ namespace Quorate.StateMachines;
 /// <summary>Fills a running shard with the unchanged records of a <see cref="RecordDumpContent"/>.</summary>
 /// <param name="content">Checks the records.</param>
 /// <param name="isHousekeeping">True for a row that servers write to a keyspace that no client has used.</param>
+/// <param name="complete">Adapts the records to the new shard.</param>
 internal sealed class RecordRestore(
-    DumpContent content, Func<ReadOnlySpan<byte>, ReadOnlySpan<byte>, bool> isHousekeeping) : IRestoreRules
+    DumpContent content, Func<ReadOnlySpan<byte>, ReadOnlySpan<byte>, bool> isHousekeeping,
+    Action<IStoreWriter> complete) : IRestoreRules
 {
     /// <inheritdoc/>
     public bool IsUnused(IStoreReader store)
@@ -28,5 +30,12 @@ internal sealed class RecordRestore(
     {
         if (!content.IsWellFormed(key, value)) { throw new InvalidDataException("A record is malformed."); }
         store.Put(key, value);
+    }
+
+    /// <inheritdoc/>
+    public bool Complete(in RestorePoint point, ShardId shard, IStoreWriter store)
+    {
+        complete(store);
+        return true;
     }
 }

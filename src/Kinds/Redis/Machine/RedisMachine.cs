@@ -150,6 +150,9 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     }
 
     /// <inheritdoc/>
+    protected override void CompleteRestore(IStoreWriter store) => ChangeJournal.ContinueInNewLog(store);
+
+    /// <inheritdoc/>
     protected override void ApplyOwnTimer(LogIndex index, long due, IStoreWriter store)
     {
         if (_subscribersDue <= due)

@@ -226,16 +226,12 @@ internal sealed class RestoreAdmin(
             if (replies.FirstOrDefault(static one => one.Error is not null).Error is { } error) { return error; }
         }
 
-        // The journal in a dump numbers its changes by the entries of another log, so it starts over.
+        // A keyspace that gets no change topic drops the journal of its dump.
         if (!keyspace.IsSpread && served.Kinds.Find(keyspace.Machine)?.Journal is { } journal)
         {
-            bool[] commands = request.Changes ? [false, true] : [false];
-            foreach (bool isRecording in commands)
-            {
-                ProposeResult result = await _sender
-                    .ProposeAsync(keyspace.Shard, journal.Command(isRecording), call.Stop).ConfigureAwait(false);
-                if (result.Outcome != RequestOutcome.Done) { return EtcdErrors.Of(result.Outcome); }
-            }
+            ProposeResult result = await _sender
+                .ProposeAsync(keyspace.Shard, journal.Command(request.Changes), call.Stop).ConfigureAwait(false);
+            if (result.Outcome != RequestOutcome.Done) { return EtcdErrors.Of(result.Outcome); }
         }
 
         var end = new KvCommand.KeyspaceRestoreEnd(keyspace.Name, request.Id, IsComplete: true);

@@ -11,8 +11,10 @@ namespace Quorate.Redis.Machine;
 /// <code>
 /// command      23 | told u8
 /// head         03 'j'                        from varuint | last entry varuint | changes of it varuint | time varuint | n varuint, n marks: clock varuint, entry varuint
+///                                            | shift varuint, only after a restore (FeatureLevel.LiveRestore)
 /// change       03 'h' entry u64 number u32   time varuint | database u8 | event bytes | flags u8 (1 has a key, 2 has a value) | key bytes | value to the end
 /// </code>
+/// An entry is stored as its index in the log plus the shift.
 /// Changes are written when the command is done that made them: a script may be undone, and somebody may still look at what it reads.
 /// </remarks>
 public sealed class ChangeJournal
@@ -33,6 +35,7 @@ public sealed class ChangeJournal
     private ulong _last;
     private uint _count; // Of the last entry.
     private long _time;
+    private ulong _shift;
 
     /// <summary>True if its head has to be written.</summary>
     internal bool IsChanged { get; private set; }
@@ -54,8 +57,17 @@ public sealed class ChangeJournal
         var reader = new ByteReader(value);
         var journal = new ChangeJournal { _from = reader.VarUInt(), _last = reader.VarUInt(), _count = (uint)reader.VarUInt(), _time = (long)reader.VarUInt() };
         for (int left = reader.Count(reader.Remaining); left > 0; left--) { journal._marks.Add(((long)reader.VarUInt(), reader.VarUInt())); }
+        if (reader.Remaining > 0) { journal._shift = reader.VarUInt(); }
         Invariant.Holds(reader.AtEnd, $"the journal's head has {value.Length} bytes");
         return journal;
+    }
+
+    /// <summary>Numbers the changes of a restored keyspace, whose log is new, after those of its backup.</summary>
+    internal static void ContinueInNewLog(IStoreWriter store)
+    {
+        if (Read(store) is not { } journal) { return; }
+        journal._shift = journal._last;
+        journal.WriteHead(store);
     }
 
     /// <summary>Does the command.</summary>
@@ -99,16 +111,17 @@ public sealed class ChangeJournal
     internal void Write(IStoreWriter store, LogIndex entry, long clock, long time)
     {
         if (_made.Count == 0) { return; }
-        if (entry.Value < _last)
+        ulong shifted = entry.Value + _shift;
+        if (shifted < _last)
         {
-            // The keyspace was restored, and its log has begun anew: who was further sees that he has to do so too.
+            // The keyspace was restored into a data directory. Consumers find their offsets out of range.
             store.DeleteRange(Row(0, 0), Row(ulong.MaxValue, uint.MaxValue));
             _marks.Clear();
-            (_from, _count) = (entry.Value, 0);
+            (_from, _count) = (shifted, 0);
         }
 
-        if (_marks.Count == 0 || clock - _marks[^1].Clock >= MarkMilliseconds) { _marks.Add((clock, entry.Value)); }
-        if (entry.Value != _last) { (_last, _count) = (entry.Value, 0); }
+        if (_marks.Count == 0 || clock - _marks[^1].Clock >= MarkMilliseconds) { _marks.Add((clock, shifted)); }
+        if (shifted != _last) { (_last, _count) = (shifted, 0); }
         _time = Math.Max(_time, time);
         IsChanged = true;
         var value = new ByteWriter();
@@ -144,6 +157,7 @@ public sealed class ChangeJournal
             head.VarUInt(entry);
         }
 
+        if (_shift > 0) { head.VarUInt(_shift); }
         store.Put(HeadRow, head.Written);
         IsChanged = false;
     }
