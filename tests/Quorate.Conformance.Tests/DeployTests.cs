@@ -73,7 +73,7 @@ public sealed partial class DeployTests
         string[] used = [.. Directory.EnumerateFiles(Path.Combine(Sources.Directory, "deploy"), "*", SearchOption.AllDirectories)
             .SelectMany(static path => Variables().Matches(File.ReadAllText(path)).Select(static match => match.Value)).Distinct()];
         Assert.Contains("QUORATE_DATA_DIR", used);
-        Assert.Empty(used.Except(known));
+        Assert.Empty(used.Except(known).Except(Settings.SettingsBuilder.OtherVariables));
     }
 
     // Goal: systemd understands every line of the unit, whose program is replaced by one that is there.

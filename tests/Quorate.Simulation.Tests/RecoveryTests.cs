@@ -96,6 +96,24 @@ public sealed class RecoveryTests
         Assert.Equal([new(id, learner.Id, ReplicaPart.Voter)], learner.Core!.Map.Members.AsEnumerable());
     }
 
+    [Fact]
+    public void A_member_that_is_added_after_the_last_step_is_not_given_up()
+    {
+        using SimCluster cluster = Start(new() { Spares = 1, ClusterGroup = true });
+        (SimNode survivor, SimNode added) = (cluster.Nodes[0], cluster.Nodes[3]);
+        added.Crash(SimCrash.LoseUnsynced);
+        Destroy(cluster, cluster.Nodes[1], cluster.Nodes[2]);
+        var request = new RecoveryRequest(RecoveryPlan.Make(Surveys([survivor])).GivenUp);
+        Recover(cluster, [survivor]);
+
+        var id = new ReplicaId(added.Id.Value);
+        var change = new MembershipChange([(MembershipStep.AddLearner, id)], JointTransition.Auto, default);
+        survivor.Do(core => core.ChangeMembership(ShardId.Cluster, change, [new(id, added.Id)]));
+        cluster.RunUntil(_ => survivor.Core!.StatusOf(ShardId.Cluster)!.Learners.Contains(added.Id), Within);
+        var plan = RecoveryPlan.Make(Surveys([survivor]), request);
+        Assert.Equal((null, true), (plan.Objection, plan.IsDone));
+    }
+
     // Method: the survivor stops hearing the leader of one of the two groups, or both, at each step of the move.
     [Theory]
     [InlineData("frozen")]

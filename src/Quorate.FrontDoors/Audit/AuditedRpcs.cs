@@ -79,7 +79,7 @@ internal static class AuditedRpcs
     {
         List<LogField> details = [];
         if (request is AuthenticateRequest login) { user = login.Name; }
-        else if (request is not null) { AddFields(details, request); }
+        else if (request is not null) { AddFields(details, name, request); }
         return new(name, EtcdServer.DoorName, keyspace, user, call.From ?? "", OutcomeOf(error))
         {
             Reason = error?.Message,
@@ -103,7 +103,7 @@ internal static class AuditedRpcs
     public static bool IsShown(FieldDescriptor field) =>
         field.FieldType is FieldType.Bytes or FieldType.String ? ShownTexts.Contains(field.Name) : !field.IsMap;
 
-    private static void AddFields(List<LogField> details, IMessage message)
+    private static void AddFields(List<LogField> details, string name, IMessage message)
     {
         foreach (FieldDescriptor field in message.Descriptor.Fields.InFieldNumberOrder().Where(IsShown))
         {
@@ -111,16 +111,30 @@ internal static class AuditedRpcs
             foreach (object? one in value as IList ?? new[] { value })
             {
                 if (details.Count > AuditLine.MaxDetails) { return; }
-                if (one is IMessage inner) { AddFields(details, inner); }
-                else if (TextOf(field, one) is { Length: > 0 } text) { details.Add(new(field.Name, text)); }
+                if (one is IMessage inner) { AddFields(details, name, inner); }
+                else if (TextOf(field, one) is { Length: > 0 } text) { details.Add(new(KeyOf(name, field), text)); }
             }
         }
     }
 
+    // Requests have different names for the same thing.
+    private static string KeyOf(string name, FieldDescriptor field) => field.Name switch
+    {
+        "name" when name.StartsWith("user-", StringComparison.Ordinal) => "user",
+        "name" when name.StartsWith("role-", StringComparison.Ordinal) => "role",
+        "name" => "keyspace",
+        "ID" => "id",
+        "copies" => "replicas",
+        "groups" => "shards",
+        _ => field.Name,
+    };
+
     // Member ids are hexadecimal everywhere else.
     private static string? TextOf(FieldDescriptor field, object? value) => value switch
     {
-        ByteString bytes => System.Text.Encoding.UTF8.GetString(bytes.Span[..Math.Min(bytes.Length, 1024)]),
+        ByteString bytes when System.Text.Unicode.Utf8.IsValid(bytes.Span) =>
+            System.Text.Encoding.UTF8.GetString(bytes.Span[..Math.Min(bytes.Length, 1024)]),
+        ByteString bytes => "0x" + Convert.ToHexStringLower(bytes.Span[..Math.Min(bytes.Length, 1024)]),
         string text when field.Name == "location" && !S3Folder.TryParse(text, out _) => null, // It may hold a secret.
         bool flag => flag ? "true" : null,
         ulong id when field.Name.EndsWith("id", StringComparison.OrdinalIgnoreCase) || field.Name is "member"

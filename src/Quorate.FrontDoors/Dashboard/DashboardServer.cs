@@ -21,6 +21,9 @@ public sealed class DashboardServer : IFrontDoor
 {
     private static readonly TimeSpan BetweenLooks = TimeSpan.FromSeconds(2); // At whether who has a stream may still have it.
 
+    // Other fields of an action, and the text of its refusal, may hold a key or a value.
+    private static readonly string[] AuditedFields = ["topic", "group", "to"];
+
     private readonly DashboardOptions _options;
     private readonly DoorHost _host;
     private readonly INodeLog _log;
@@ -147,15 +150,25 @@ public sealed class DashboardServer : IFrontDoor
             case "/api/session": return DashboardAnswer.Json(new JsonObject { ["user"] = session.User, ["isRoot"] = session.IsRoot });
         }
 
-        if (!route!.IsAction) { return await CallAsync(context, route, session); }
+        (JsonElement body, string? problem) = isPost ? await RequestBody.ReadAsync(request) : default;
+        if (!route!.IsAction) { return await CallAsync(context, route, session, body, problem); }
+
+        // Invalid text throws, so it is read before the action runs.
+        string keyspace = RequestBody.Text(body, "keyspace") ?? "";
+        ImmutableArray<LogField> details =
+        [
+            new("action", route.Path),
+            .. AuditedFields.Select(key => new LogField(key, RequestBody.Text(body, key) ?? ""))
+                .Where(static field => field.Value.Length > 0),
+        ];
         DashboardAnswer answer = _options.OnlyShows is { } reason ? DashboardAnswer.Refuse(StatusCodes.Status403Forbidden, reason)
             : AudienceOf(session) == _others
                 ? DashboardAnswer.Refuse(StatusCodes.Status403Forbidden, RightsSource.OnlyRoot)
-            : await CallAsync(context, route, session);
+            : await CallAsync(context, route, session, body, problem);
         _log.Write(
             answer.Status < 400 ? LogSeverity.Info : LogSeverity.Warning, "admin-action",
             new("action", route.Path), new("user", session.User), new("from", session.From), new("outcome", answer.Outcome ?? (answer.Status < 400 ? "done" : "refused")));
-        Audit(context, "dashboard-action", session.User, answer.Status, "", new LogField("action", route.Path));
+        Audit(context, "dashboard-action", session.User, answer.Status, keyspace, details);
         return answer;
     }
 
@@ -175,9 +188,8 @@ public sealed class DashboardServer : IFrontDoor
     }
 
     private async ValueTask<DashboardAnswer> CallAsync(
-        HttpContext context, DashboardRoute route, DashboardSession session)
+        HttpContext context, DashboardRoute route, DashboardSession session, JsonElement body, string? problem)
     {
-        (JsonElement body, string? problem) = route.IsAction || route.OnlyAsks ? await RequestBody.ReadAsync(context.Request) : default;
         if (problem is not null) { return DashboardAnswer.Refuse(StatusCodes.Status400BadRequest, problem); }
         if (route.IsAction && !session.IsRoot && !session.HasGrant(RequestBody.Text(body, "keyspace")))
         {

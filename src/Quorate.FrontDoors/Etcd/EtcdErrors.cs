@@ -66,6 +66,8 @@ internal static class EtcdErrors
     public static readonly EtcdError NotEnoughStarted =
         Of(GrpcStatus.Unknown, "re-configuration failed due to not enough started members");
     public static readonly EtcdError Unhealthy = Of(GrpcStatus.Unavailable, "unhealthy cluster");
+    public static readonly EtcdError RecoveryUnfinished = new(
+        GrpcStatus.FailedPrecondition, "a recovery has not finished; if it was interrupted, run 'quorate recover'");
     public static readonly EtcdError NotLeader = Of(GrpcStatus.FailedPrecondition, "not leader");
     public static readonly EtcdError BadLeaderTransferee = Of(GrpcStatus.FailedPrecondition, "bad leader transferee");
     public static readonly EtcdError LeaderTransferTimedOut =

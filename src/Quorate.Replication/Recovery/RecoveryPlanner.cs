@@ -58,8 +58,9 @@ internal sealed class RecoveryPlanner
                 .OrderBy(static shard => shard.Shard != ShardId.Cluster),
         ];
         SortedSet<NodeId> recorded = [.. _surveys.SelectMany(static survey => survey.GivenUp)];
-        SortedSet<NodeId> givenUp =
-            [.. _members.Concat(broken.SelectMany(static shard => shard.Nodes)).Except(_survivors)];
+        SortedSet<NodeId> givenUp = [.. broken.SelectMany(static shard => shard.Nodes)];
+        if (!AreConfirmedRemoved()) { givenUp.UnionWith(_members); }
+        givenUp.ExceptWith(_survivors);
         var plan = new RecoveryPlan
         {
             Survivors = [.. _survivors],
@@ -81,6 +82,10 @@ internal sealed class RecoveryPlanner
         shard.Shard == ShardId.Cluster ? "the cluster's own group" : $"{shard.Shard} of '{shard.Mapped.Keyspace}'";
 
     private static string NamesOf(IEnumerable<NodeId> members) => string.Join(", ", members);
+
+    // That is the last step. New members may join from then on, and need not answer yet.
+    private bool AreConfirmedRemoved() => _request is { GivenUp.IsEmpty: false } && _keeper.Live.Any(replica =>
+        replica.Place.Node == Leader && !replica.Places.Any(place => _request.GivenUp.Contains(place.Node)));
 
     // A first shard that started empty names heirs again, under its new ids. A member joins that group only once.
     private static bool IsInClusterGroup(ReplicaSurvey replica, NodeId member) =>

@@ -27,8 +27,8 @@ internal sealed record SettingsDefaults(string DataDirSuffix, string Token, bool
 /// <summary>Turns texts into <see cref="ServerSettings"/>. Collects what cannot be read instead of stopping at the first.</summary>
 internal sealed class SettingsBuilder
 {
-    // Other commands read or set these. They are not settings of a server.
-    private static readonly ImmutableHashSet<string> OtherVariables =
+    /// <summary>Other commands read or set these. They are not settings of a server.</summary>
+    public static readonly ImmutableHashSet<string> OtherVariables =
     [
         "QUORATE_ENDPOINTS", "QUORATE_CONFIG", "QUORATE_CACERT", "QUORATE_CERT", "QUORATE_KEY",
         "QUORATE_INSECURE_SKIP_TLS_VERIFY", "QUORATE_LOCK_KEY", "QUORATE_LOCK_REV", "QUORATE_KEYSPACE", "QUORATE_USER",

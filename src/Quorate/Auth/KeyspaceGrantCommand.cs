@@ -45,8 +45,8 @@ internal static class KeyspaceGrantCommand
         (Argument<string> role, Argument<string> keyspace, Option<string> prefix) = (Role(), Keyspace(), Prefix());
         return new Verb(
             "revoke-keyspace",
-            "Revoke a role's right in a keyspace. Give the same keyspace and prefix as when it was granted. Exit code "
-            + "3 if the role has no such right.",
+            "Revoke all of a role's grants on a keyspace, or with --prefix only the grant with that prefix. A grant on "
+            + "'*' is revoked as '*'. Exit code 3 if the role has no such grant.",
             "quorate role revoke-keyspace shop redis --prefix cart: --user root")
         {
             role, keyspace, prefix,

@@ -100,7 +100,8 @@ internal abstract record RestorePlan(long Revision, long Compacted)
     protected static void Demand(string source, long first, long last, long revision)
     {
         if (revision >= first && revision <= last) { return; }
-        throw new CliException(ExitCode.Precondition, $"{source} has revisions {first} to {last}, and not {revision}.");
+        string has = first == last ? $"only revision {last}" : $"revisions {first} to {last}";
+        throw new CliException(ExitCode.Precondition, $"{source} has {has}, and not {revision}.");
     }
 
     private static RestorePlan OfFile(string path, long revision, bool skipHash, Catalog catalog) => OfDump(

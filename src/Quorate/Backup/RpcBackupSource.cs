@@ -5,6 +5,7 @@ using Quorate.Client;
 using Quorate.Client.Calls;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Recovery;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
 
@@ -36,6 +37,12 @@ internal sealed class RpcBackupSource(Uri[] endpoints, Func<string, EndpointAcce
         }
         catch (RpcFailure e)
         {
+            if (e.Kind != FailureKind.Final && await QuorumAdvice.FindLossAsync(client, stop) is { } loss)
+            {
+                throw new BackupInterruptedException(
+                    $"{loss} Stop a member and use 'quorate backup export', or run 'quorate recover' first", e);
+            }
+
             throw Explain(e, "The cluster refused to list its keyspaces", "Pass the cluster's root user as --user.");
         }
 

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Diagnostics;
 using Quorate.Cli;
+using Quorate.Client;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Kv;
@@ -68,7 +69,8 @@ internal sealed class RecoverCommand
                 + "--force-new-cluster. Nothing was changed.",
                 e);
         }
-        catch (CliException e) when (e.InnerException is RpcFailure { Kind: FailureKind.BadToken })
+        catch (CliException e) when (e.InnerException
+            is RpcFailure { Kind: FailureKind.BadToken } or RpcFailure { Status: StatusCode.PermissionDenied })
         {
             throw new CliException(e.Code, $"{e.Message}; log in with --user root. Nothing was changed.", e);
         }

@@ -21,10 +21,10 @@ public sealed class AuditTests(ProtectedServer server) : IClassFixture<Protected
         Assert.Null(await server.TokenAsync("team", $"mallory:{Wrong}"));
         await server.GrpcAsync("default", "/etcdserverpb.Auth/AuthDisable", [], token: null);
         await ExpectAsync(
-            "login etcd default root ok", "user-add etcd default root ok name=carol", "snapshot etcd default root ok",
-            "user-delete etcd default app denied name=carol", "user-delete etcd default root failed name=nobody",
+            "login etcd default root ok", "user-add etcd default root ok user=carol", "snapshot etcd default root ok",
+            "user-delete etcd default app denied user=carol", "user-delete etcd default root failed user=nobody",
             "login etcd team mallory denied", "auth-disable etcd default  denied", "auth-enable etcd events  ok",
-            "keyspace-create etcd default  ok name=cache");
+            "keyspace-create etcd default  ok keyspace=cache");
     }
 
     [Fact]
@@ -42,10 +42,10 @@ public sealed class AuditTests(ProtectedServer server) : IClassFixture<Protected
         }
 
         await ExpectAsync(
-            "user-delete redis cache  denied name=app", "login redis cache ops denied", "login redis cache ops ok",
-            "user-set redis cache ops ok name=erin rules=on >(password) ~erin:*",
-            "user-set redis cache ops failed name=frank", "user-delete redis cache ops ok name=erin",
-            "user-delete redis cache ops failed name=default", "user-password redis cache default ok name=default");
+            "user-delete redis cache  denied user=app", "login redis cache ops denied", "login redis cache ops ok",
+            "user-set redis cache ops ok user=erin rules=on >(password) ~erin:*",
+            "user-set redis cache ops failed user=frank", "user-delete redis cache ops ok user=erin",
+            "user-delete redis cache ops failed user=default", "user-password redis cache default ok user=default");
     }
 
     [Fact]
@@ -56,9 +56,11 @@ public sealed class AuditTests(ProtectedServer server) : IClassFixture<Protected
         Tool.Quorate([.. list, $"app:{Wrong}"]);
         await server.DashboardAsync(null, "login", $$"""{"name":"app","password":"{{Wrong}}"}""");
         await server.DashboardAsync(ClusterRoot, "session", body: null);
+        await server.DashboardAsync(ClusterRoot, "maintenance/move-leader", """{"keyspace":"default","to":"nobody"}""");
         await ExpectAsync(
             "login kafka events root ok", "login kafka events app denied", "login dashboard default app denied",
-            "login dashboard default root ok");
+            "login dashboard default root ok",
+            "dashboard-action dashboard default root failed action=maintenance/move-leader to=nobody");
     }
 
     // Each text is the beginning of a line's summary. No line has a secret, or an address that a client made up.

@@ -160,6 +160,8 @@ public sealed class ClusterLockTests
         await Eventually.HoldsAsync(async () => Assert.Equal("+OK", await DoAsync(app, "MONITOR")));
         await cluster.RunAsync("role revoke-keyspace app redis" + AsRoot);
         await ClosesAsync(app);
+        using KindConnection revoked = cluster.Connect(redis, "a"); // Its grant on the prefix a is gone too.
+        Assert.StartsWith("-WRONGPASS", await DoAsync(revoked, "AUTH app a"), StringComparison.Ordinal);
 
         // A login that is canceled throws only if it compares a slow hash, which it must for an unknown name too.
         ShardId first = cluster.NodeOf("a").Keyspaces.Find(redis.Name)!.Shard;

@@ -14,7 +14,10 @@ internal static class AuditedCommands
     public static void RecordLogin(RedisSession session, string user, bool isRight) =>
         session.Keyspace.Audit.Write(new(
             AuditEvent.Login, RedisServer.DoorName, session.Keyspace.Name, Readable(user), session.Address,
-            isRight ? AuditOutcome.Ok : AuditOutcome.Denied));
+            isRight ? AuditOutcome.Ok : AuditOutcome.Denied)
+        {
+            Reason = isRight ? null : "WRONGPASS",
+        });
 
     /// <summary>Describes a command before it runs. Returns null if it is not audited.</summary>
     public static AuditEvent? Describe(RedisSession session, CommandSpec spec, Arguments words)
@@ -23,10 +26,10 @@ internal static class AuditedCommands
         IEnumerable<int> rest = Enumerable.Range(0, words.Count).Skip(2);
         (string? name, IEnumerable<LogField> details) = spec.Name switch
         {
-            "acl|deluser" => ("user-delete", rest.Select(i => Field("name", words[i]))),
-            "acl|setuser" => ("user-set", rest.Select(i => i == 2 ? Field("name", words[i]) : Rule(words[i]))),
+            "acl|deluser" => ("user-delete", rest.Select(i => Field("user", words[i]))),
+            "acl|setuser" => ("user-set", rest.Select(i => i == 2 ? Field("user", words[i]) : Rule(words[i]))),
             "config|set" when rest.Any(i => i % 2 == 0 && Ascii.EqualsIgnoreCase(words[i], Settings.Password)) =>
-                ("user-password", [new("name", AccessUser.Default)]),
+                ("user-password", [new("user", AccessUser.Default)]),
             _ => (null, []),
         };
         return name is null ? null : new(
@@ -58,7 +61,7 @@ internal static class AuditedCommands
         {
             Outcome = outcome,
             Reason = error,
-            Details = [.. command.Details.Where(field => outcome == AuditOutcome.Ok || field.Key == "name")],
+            Details = [.. command.Details.Where(field => outcome == AuditOutcome.Ok || field.Key == "user")],
         });
     }
 

@@ -158,6 +158,9 @@ internal sealed class RedisSession
     /// <summary>The user's name.</summary>
     public string UserName => (Access.User ?? AccessUser.Open).ShownName;
 
+    // Clients split the list at spaces and line breaks, which the name of a cluster user may contain.
+    private string ListedUser => string.Concat(UserName.Select(static one => one <= ' ' ? '_' : one));
+
     /// <summary>True if the client has asked which member has which slots. It is then redirected to leaders.</summary>
     public bool FollowsMap { get; set; }
 
@@ -305,7 +308,7 @@ internal sealed class RedisSession
             $"sub={Subscriptions.CountOf(ChannelKind.Exact)} psub={Subscriptions.CountOf(ChannelKind.Pattern)} " +
             $"ssub={Subscriptions.CountOf(ChannelKind.Sharded)} multi={Transaction.Queued} qbuf={RequestBytes} " +
             $"qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem={Output.Waiting} tot-mem=0 events=r " +
-            $"cmd={LastCommand} user={UserName} redir={Tracking.Mode?.RedirectTo ?? -1} resp={Protocol} " +
+            $"cmd={LastCommand} user={ListedUser} redir={Tracking.Mode?.RedirectTo ?? -1} resp={Protocol} " +
             $"lib-name={LibraryName} lib-ver={LibraryVersion}");
     }
 

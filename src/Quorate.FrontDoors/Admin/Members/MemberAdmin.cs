@@ -38,6 +38,11 @@ internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records)
     public async ValueTask<EtcdResult> Add(MemberAddRequest request, EtcdCall call)
     {
         if (!AreUrls(request.PeerURLs)) { return EtcdErrors.MemberBadUrls; }
+        if (_node.StatusOf(records.Shard)?.Members.Any(member => IsGivenUp(member.Node)) == true)
+        {
+            return EtcdErrors.RecoveryUnfinished;
+        }
+
         (ulong id, EtcdError? error) = await ProposeMember(
             new KvCommand.MemberAdd(request.IsLearner, [.. request.PeerURLs]), call).ConfigureAwait(false);
         if (error is not null) { return error; }
@@ -147,7 +152,7 @@ internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records)
                 status.Members.Select(member => new ShardMember(member.Node, status.Learners.Contains(member.Node)));
         }
 
-        foreach (ShardMember place in places)
+        foreach (ShardMember place in places.Where(place => !IsGivenUp(place.Node)))
         {
             MemberRecord? record = MemberQueries.Find(view, place.Node);
             EtcdMember known = record is not null
@@ -159,6 +164,8 @@ internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records)
             members.Add(member);
         }
     }
+
+    private bool IsGivenUp(NodeId member) => _node is IRecoverableNode own && own.HasGivenUp(member);
 
     // The records of members are the cluster's, whichever keyspace is asked.
     private async ValueTask<(IReadView? View, EtcdError? Error)> ReadMembers(ReadLevel level, EtcdCall call)

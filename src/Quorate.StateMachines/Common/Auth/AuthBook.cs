@@ -247,8 +247,8 @@ internal sealed class AuthBook
         if (!revokes && grant.Problem is not null) { return KvRefusal.InvalidAuthManagement; }
         if (AuthStore.FindRole(store, set.Role) is null) { return KvRefusal.RoleNotFound; }
         ImmutableArray<KeyspaceGrant> old = ClusterUsers.GrantsOf(store, set.Role);
-        ImmutableArray<KeyspaceGrant> others =
-            old.RemoveAll(other => other.Keyspace == grant.Keyspace && other.Prefix == grant.Prefix);
+        ImmutableArray<KeyspaceGrant> others = old.RemoveAll(other => other.Keyspace == grant.Keyspace
+            && (other.Prefix == grant.Prefix || (revokes && grant.Prefix.Length == 0)));
         if (revokes && others.Length == old.Length) { return KvRefusal.PermissionNotGranted; }
         if (others.Length >= KeyspaceGrant.MaxPerRole) { return KvRefusal.TooManyGrants; }
         ClusterUsers.WriteGrants(store, set.Role, revokes ? others : others.Add(grant));

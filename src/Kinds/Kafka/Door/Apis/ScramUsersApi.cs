@@ -77,7 +77,7 @@ internal static class ScramUsersApi
                 if (error == StreamError.None) { error = (StreamError)new ByteReader(reply.Span).U16(); }
             }
 
-            call.Session.Audit("user-password", error, user: null, new LogField("name", user.Key));
+            call.Session.Audit("user-password", error, user: null, new LogField("user", user.Key));
             answers.Add((user.Key, error));
         }
 
