@@ -95,10 +95,38 @@ public abstract partial record KvCommand
     public sealed record VerifierSet(
         string User, ReadOnlyMemory<byte> Password, int Machine, ReadOnlyMemory<byte> Verifier) : Auth;
 
-    /// <summary>Replaces a keyspace's copy of the cluster's users and of the lock.</summary>
+    /// <summary>Replaces parts of a keyspace's copy of the cluster's users, and its copy of the lock.</summary>
     /// <param name="Mark">The new mark. The command is refused unless its sequence number is the next one.</param>
-    /// <param name="Users">The users with rights in the keyspace.</param>
-    public sealed record UsersCopy(AccessMark Mark, ImmutableArray<ClusterUser> Users) : Auth;
+    /// <param name="Previous">The digest that the keyspace must have.</param>
+    /// <param name="Parts">A bit for each part that is replaced.</param>
+    /// <param name="Users">All users of those parts.</param>
+    /// <param name="Roles">All roles of those parts.</param>
+    public sealed record UsersCopy(
+        AccessMark Mark, UInt128 Previous, ulong Parts, ImmutableArray<CopiedUser> Users,
+        ImmutableArray<CopiedRole> Roles) : Auth
+    {
+        internal static UsersCopy Read(ref ByteReader reader)
+        {
+            (AccessMark mark, UInt128 previous) = (AccessMark.Read(ref reader), new(reader.U64(), reader.U64()));
+            ulong parts = reader.U64();
+            (List<CopiedUser> users, List<CopiedRole> roles) = ([], []);
+            for (int n = reader.Count(reader.Remaining / 4); n > 0; n--) { users.Add(CopiedUser.Read(ref reader)); }
+            for (int n = reader.Count(reader.Remaining / 2); n > 0; n--) { roles.Add(CopiedRole.Read(ref reader)); }
+            return new(mark, previous, parts, [.. users], [.. roles]);
+        }
+
+        internal void Write(ByteWriter writer)
+        {
+            Mark.Write(writer);
+            writer.U64((ulong)(Previous >> 64));
+            writer.U64((ulong)(Previous & ulong.MaxValue));
+            writer.U64(Parts);
+            writer.VarUInt((ulong)Users.Length);
+            foreach (CopiedUser user in Users) { user.Write(writer); }
+            writer.VarUInt((ulong)Roles.Length);
+            foreach (CopiedRole role in Roles) { role.Write(writer); }
+        }
+    }
 
     /// <summary>Says whether the cluster's users count while the keyspace requires a login by itself.</summary>
     /// <param name="IsTrusted">True if they do.</param>
@@ -235,8 +263,7 @@ public abstract partial record KvCommand
                 break;
             case UsersCopy copy:
                 writer.U8((byte)Kind.UsersCopy);
-                copy.Mark.Write(writer);
-                ClusterUser.WriteAll(writer, copy.Users);
+                copy.Write(writer);
                 break;
             case TrustSet set:
                 writer.U8((byte)Kind.TrustSet);
@@ -268,7 +295,7 @@ public abstract partial record KvCommand
         Kind.ClusterLock => new ClusterLock(reader.Bool(), reader.U64()),
         Kind.VerifierSet => new VerifierSet(
             reader.Text(), Bytes(ref reader, payload), reader.Count(int.MaxValue), Bytes(ref reader, payload)),
-        Kind.UsersCopy => new UsersCopy(AccessMark.Read(ref reader), ClusterUser.ReadAll(ref reader)),
+        Kind.UsersCopy => UsersCopy.Read(ref reader),
         Kind.TrustSet => new TrustSet(reader.Bool()),
         _ => null,
     };

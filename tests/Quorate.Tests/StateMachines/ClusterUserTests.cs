@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.FrontDoors.Admin;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
@@ -9,9 +10,11 @@ namespace Quorate.Tests.StateMachines;
 /// <summary>How a keyspace applies copies of the cluster's users.</summary>
 public sealed class ClusterUserTests
 {
+    private const string Qualified = "\0app";
+
     private static readonly KvCommand Put = new KvCommand.Put("k"u8.ToArray(), "v"u8.ToArray());
-    private static readonly ClusterUser Writer =
-        new("app", "hash"u8.ToArray(), default, [new("*", KeyspaceRight.ReadWrite, "k")]);
+    private static readonly CopiedUser Writer = new("app", "hash"u8.ToArray(), default, ["writers"]);
+    private static readonly CopiedRole Writers = new("writers", [new("*", KeyspaceRight.ReadWrite, "k")]);
 
     private readonly IStateMachine _machine = Catalog.KeyValue.Create();
     private readonly CheckedStore _store;
@@ -50,12 +53,12 @@ public sealed class ClusterUserTests
     [Fact]
     public void A_user_of_the_keyspace_cannot_pass_for_one_of_the_cluster()
     {
-        Apply(KvCaller.Nobody, new KvCommand.UserAdd(Writer.QualifiedName, "mine"u8.ToArray(), HasPassword: true));
+        Apply(KvCaller.Nobody, new KvCommand.UserAdd(Qualified, "mine"u8.ToArray(), HasPassword: true));
         Copy(sequence: 1, digest: 1);
-        var planted = new KvCaller(KvCredential.Token, Writer.QualifiedName, AuthQueries.State(_store).Revision);
+        var planted = new KvCaller(KvCredential.Token, Qualified, AuthQueries.State(_store).Revision);
         Copy(sequence: 2, digest: 2, Writer);
         Assert.Equal(KvRefusal.InvalidAuthToken, Apply(planted, Put));
-        Assert.True(AuthQueries.Candidates(_store, Writer.QualifiedName) is (null, null, _));
+        Assert.True(AuthQueries.Candidates(_store, Qualified) is (null, null, _));
     }
 
     [Theory]
@@ -96,6 +99,48 @@ public sealed class ClusterUserTests
             "lock enable delete trust delete distrust grant distrust".Split(' ').Select(Take));
     }
 
+    // Method: random changes of a source. The keyspace sometimes misses several of them.
+    [Fact]
+    public void Copies_of_the_changed_parts_give_every_user_the_rights_of_the_source()
+    {
+        var source = new ClusterUserTests();
+        source.AddRoot();
+        source.Apply(KvCaller.Member, new KvCommand.ClusterLock(IsLocked: true));
+        var random = new Random(1);
+        (long largest, long whole) = (0, 0);
+        for (int step = 0; step < 3000; step++)
+        {
+            (string user, string role) = ($"u{random.Next(300)}", $"r{random.Next(5)}");
+            var grant = new KeyspaceGrant(
+                random.GetItems(["*", "here", "other"], 1)[0], (KeyspaceRight)random.Next(3), $"p{random.Next(4)}");
+            source.Apply(KvCaller.Member, random.Next(40) switch
+            {
+                0 => new KvCommand.UserDelete(user),
+                1 => new KvCommand.UserRevokeRole(user, role),
+                < 4 => new KvCommand.RoleAdd(role),
+                < 8 => new KvCommand.KeyspaceGrantSet(role, grant),
+                < 20 => new KvCommand.UserAdd(user, new byte[60], HasPassword: true),
+                _ => new KvCommand.UserGrantRole(user, role),
+            });
+            if (step % 20 > 1) { continue; }
+            var wanted = new WantedCopy(new(source._store, [0]), "here", machine: 0, isLocked: true);
+            if (step % 20 == 1) { largest = Math.Max(largest, wanted.BytesAfter(_machine.Access)); }
+            whole = wanted.BytesAfter(AccessMark.None);
+            if (wanted.After(_machine.Access) is not { } copy) { continue; }
+            Assert.Equal(KvRefusal.None, Apply(KvCaller.Member, copy));
+            Assert.Equal(Rights(name => ClusterUsers.Find(_store, name)?.Grants ?? []), Rights(GrantsInSource));
+        }
+
+        Assert.InRange(largest, 1, whole / 10);
+
+        IEnumerable<KeyspaceGrant> GrantsInSource(string name) => AuthQueries.User(source._store, name) is { } user
+            ? ClusterUsers.GrantsOf(source._store, user, isLocked: true).Where(static grant => grant.Covers("here"))
+            : [];
+
+        static string[] Rights(Func<string, IEnumerable<KeyspaceGrant>> of) =>
+            [.. Enumerable.Range(0, 300).Select(static i => $"u{i}").Select(name => string.Join(' ', of(name)))];
+    }
+
     private void AddRoot()
     {
         Apply(KvCaller.Nobody, new KvCommand.UserAdd(KvUser.Root, default, HasPassword: false));
@@ -108,11 +153,14 @@ public sealed class ClusterUserTests
         "enable" => new KvCommand.AuthEnable(),
         "delete" => new KvCommand.UserDelete(KvUser.Root),
         "trust" or "distrust" => new KvCommand.TrustSet(step == "trust"),
-        _ => new KvCommand.UsersCopy(new(_machine.Access.Sequence + 1, _index.Value, step == "lock"), [Writer]),
+        _ => Whole(new(_machine.Access.Sequence + 1, _index.Value, step == "lock"), Writer),
     });
 
-    private KvRefusal Copy(ulong sequence, ulong digest, params ClusterUser[] users) =>
-        Apply(KvCaller.Member, new KvCommand.UsersCopy(new(sequence, digest, IsLocked: true), [.. users]));
+    private KvRefusal Copy(ulong sequence, ulong digest, params CopiedUser[] users) =>
+        Apply(KvCaller.Member, Whole(new(sequence, digest, IsLocked: true), users));
+
+    private KvCommand.UsersCopy Whole(AccessMark mark, params CopiedUser[] users) =>
+        new(mark, _machine.Access.Digest, Parts: ulong.MaxValue, [.. users], [Writers]);
 
     private KvRefusal Apply(KvCaller caller, KvCommand command)
     {

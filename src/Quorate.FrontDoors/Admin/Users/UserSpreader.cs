@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Collections.Concurrent;
-using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Security.Cryptography;
 using Quorate.Core;
@@ -22,6 +21,7 @@ namespace Quorate.FrontDoors.Admin;
 internal sealed class UserSpreader(INodeClient node)
 {
     private const int MaxParallel = 128;
+    private const int MaxBytesInFlight = 4 * 1024 * 1024;
 
     // A command must name the late keyspaces before its client's default timeout of 5 s.
     private static readonly TimeSpan MaxWithoutProgress = TimeSpan.FromSeconds(2.5);
@@ -79,7 +79,7 @@ internal sealed class UserSpreader(INodeClient node)
 
         // The marks are read before the source, so that a copy is never older than the one that it replaces.
         var marks = new ConcurrentDictionary<ShardId, AccessMark?>();
-        await ForEachAsync(keyspaces, async keyspace => marks[keyspace.Shard] = await WithinAsync(
+        await ForEachAsync(keyspaces, MaxParallel, async keyspace => marks[keyspace.Shard] = await WithinAsync(
             patience, attempt => AccessQuestions.MarkAsync(node, keyspace.Shard, attempt), stop).ConfigureAwait(false))
             .ConfigureAwait(false);
         UserSource? source =
@@ -104,13 +104,7 @@ internal sealed class UserSpreader(INodeClient node)
         }
 
         isLocked |= node.Keyspaces.IsLocked && list.IsLocked;
-        var late = new ConcurrentBag<string>();
-        await ForEachAsync(keyspaces, async keyspace =>
-        {
-            bool isDone = marks[keyspace.Shard] is { } mark
-                && await CopyAsync(keyspace, mark, source, isLocked, stop).ConfigureAwait(false);
-            if (!isDone) { late.Add(keyspace.Name); }
-        }).ConfigureAwait(false);
+        List<string> late = await CopyAsync(keyspaces, marks, source, isLocked, stop).ConfigureAwait(false);
         if (source.State.IsLocked && !list.IsLocked && only is null)
         {
             // A keyspace that was created meanwhile lacks its copy, and needs another pass.
@@ -118,25 +112,37 @@ internal sealed class UserSpreader(INodeClient node)
                 && node.Keyspaces.Next == list.Next;
         }
 
-        return late.IsEmpty && !isCurrent ? ["any that were just created"] : [.. late.Order(StringComparer.Ordinal)];
+        return late.Count == 0 && !isCurrent ? ["any that were just created"] : late;
     }
 
-    private async ValueTask<bool> CopyAsync(
-        Keyspace keyspace, AccessMark mark, UserSource source, bool isLocked, CancellationToken stop)
+    // Returns the names of the keyspaces that did not confirm their copy.
+    private async ValueTask<List<string>> CopyAsync(
+        Keyspace[] keyspaces, ConcurrentDictionary<ShardId, AccessMark?> marks, UserSource source, bool isLocked,
+        CancellationToken stop)
     {
-        ImmutableArray<ClusterUser> users = source.UsersOf(keyspace.Name, keyspace.Machine);
+        Dictionary<ShardId, WantedCopy> wanted = [];
+        long largest = 1;
+        foreach (IGrouping<(string Name, int Machine), Keyspace> alike in
+            keyspaces.GroupBy(keyspace => (source.GrantedName(keyspace.Name), keyspace.Machine)))
+        {
+            var copy = new WantedCopy(source, alike.Key.Name, alike.Key.Machine, isLocked);
+            foreach (ShardId shard in alike.Select(static keyspace => keyspace.Shard))
+            {
+                wanted[shard] = copy;
+                if (marks[shard] is { } mark) { largest = Math.Max(largest, copy.BytesAfter(mark)); }
+            }
+        }
 
-        // With the revision, a change that is undone still replaces the copy, which overtakes any that is in flight.
-        var content = new ByteWriter();
-        content.VarInt(source.State.Revision);
-        content.Bool(isLocked);
-        ClusterUser.WriteAll(content, users);
-        UInt128 digest = BinaryPrimitives.ReadUInt128LittleEndian(SHA256.HashData(content.Written));
-        if (digest == mark.Digest) { return true; }
-        var copy = new KvCommand.UsersCopy(new(mark.Sequence + 1, digest, isLocked), users);
-        return await WithinAsync(
-            MaxAttempt, attempt => AccessQuestions.CopyAsync(node, keyspace.Shard, copy, attempt), stop)
-            .ConfigureAwait(false);
+        var late = new ConcurrentBag<string>();
+        await ForEachAsync(keyspaces, (int)Math.Clamp(MaxBytesInFlight / largest, 1, MaxParallel), async keyspace =>
+        {
+            ShardId shard = keyspace.Shard;
+            bool isDone = marks[shard] is { } mark && (wanted[shard].After(mark) is not { } copy || await WithinAsync(
+                MaxAttempt, attempt => AccessQuestions.CopyAsync(node, shard, copy, attempt), stop)
+                .ConfigureAwait(false));
+            if (!isDone) { late.Add(keyspace.Name); }
+        }).ConfigureAwait(false);
+        return [.. late.Order(StringComparer.Ordinal)];
     }
 
     private async ValueTask<bool> CatchUpAsync(CancellationToken stop)
@@ -172,8 +178,9 @@ internal sealed class UserSpreader(INodeClient node)
         return node.ProposeAsync(ShardId.First, command.WrittenMemory, stop);
     }
 
-    private static Task ForEachAsync(Keyspace[] keyspaces, Func<Keyspace, ValueTask> work) => Parallel.ForEachAsync(
-        keyspaces, new ParallelOptions { MaxDegreeOfParallelism = MaxParallel }, (keyspace, _) => work(keyspace));
+    private static Task ForEachAsync(Keyspace[] keyspaces, int atOnce, Func<Keyspace, ValueTask> work) =>
+        Parallel.ForEachAsync(
+            keyspaces, new ParallelOptions { MaxDegreeOfParallelism = atOnce }, (keyspace, _) => work(keyspace));
 
     // Returns the default value if the time is up.
     private static async ValueTask<T?> WithinAsync<T>(

@@ -283,14 +283,17 @@ internal sealed class AuthBook
     {
         if (copy.Users.Any(static user => user.Name.Length == 0)) { return KvRefusal.Malformed; }
         if (copy.Mark.Digest == Mark.Digest) { return KvRefusal.None; }
-        if (copy.Mark.Sequence != Mark.Sequence + 1) { return KvRefusal.OldAuthRevision; }
+        if ((copy.Mark.Sequence, copy.Previous) != (Mark.Sequence + 1, Mark.Digest))
+        {
+            return KvRefusal.OldAuthRevision;
+        }
 
         // Anyone can lock a cluster whose default keyspace is open, so the lock gives no access that was closed before.
         ClusterTrust trust = _state.Trust == ClusterTrust.Agreed ? ClusterTrust.Agreed
             : copy.Mark.IsLocked && (_state.TrustsCluster || !(_state.IsEnabled || ProtocolRequiresLogin(store)))
                 ? ClusterTrust.UntilUnlock
             : ClusterTrust.None;
-        bool hasChanged = ClusterUsers.WriteCopy(store, copy.Mark, copy.Users, _state.Revision + 1);
+        bool hasChanged = ClusterUsers.WriteCopy(store, copy, _state.Revision + 1);
         Mark = copy.Mark with { RequiresLogin = _state.IsEnabled };
         KvAuthState state = _state.WithCopy(Mark.IsLocked) with { Trust = trust };
         if (hasChanged || state != _state) { SetState(state with { Revision = state.Revision + 1 }, store); }

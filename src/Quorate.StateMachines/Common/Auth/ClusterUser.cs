@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Quorate.Core;
 
 namespace Quorate.StateMachines.Common;
 
@@ -31,30 +30,4 @@ public sealed record ClusterUser(
 
     /// <summary>A user's name for people, whether it is qualified or not.</summary>
     public static string Shown(string name) => name is [Qualifier, .. var plain] ? plain : name;
-
-    /// <summary>Appends a list of users, without their password revisions.</summary>
-    public static void WriteAll(ByteWriter writer, ImmutableArray<ClusterUser> users)
-    {
-        ArgumentNullException.ThrowIfNull(writer);
-        writer.VarUInt((ulong)users.Length);
-        foreach (ClusterUser user in users) { user.Write(writer); }
-    }
-
-    internal static ImmutableArray<ClusterUser> ReadAll(ref ByteReader reader)
-    {
-        ImmutableArray<ClusterUser>.Builder users = ImmutableArray.CreateBuilder<ClusterUser>();
-        for (int left = reader.Count(reader.Remaining / 4); left > 0; left--) { users.Add(Read(ref reader)); }
-        return users.DrainToImmutable();
-    }
-
-    internal static ClusterUser Read(ref ByteReader reader) =>
-        new(reader.Text(), reader.Bytes().ToArray(), reader.Bytes().ToArray(), KeyspaceGrant.ReadAll(ref reader));
-
-    internal void Write(ByteWriter writer)
-    {
-        writer.Text(Name);
-        writer.Bytes(Password.Span);
-        writer.Bytes(Verifier.Span);
-        KeyspaceGrant.WriteAll(writer, Grants);
-    }
 }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using Quorate.Core;
+using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.StateMachines.Common;
 
@@ -10,10 +11,15 @@ namespace Quorate.StateMachines.Common;
 /// </summary>
 public static class ClusterUsers
 {
+    /// <summary>The number of parts of a copy. A change of a user or a role replaces only its part.</summary>
+    public const int Parts = 64;
+
     private const byte Source = 1;
     private const byte Copy = 2;
     private const byte GrantsKind = (byte)'g';
     private const byte VerifierKind = (byte)'v';
+    private const byte RoleKind = (byte)'r';
+    private const byte UserKind = (byte)'u';
 
     private static ReadOnlySpan<byte> LockRow => [AuthStore.StateKind, Source];
 
@@ -29,19 +35,24 @@ public static class ClusterUsers
     public static ImmutableArray<KeyspaceGrant> GrantsOf(IStoreReader source, string role)
     {
         ArgumentNullException.ThrowIfNull(source);
-        if (!source.TryGet(GrantsRow(role), out ReadOnlySpan<byte> value)) { return []; }
-        ByteReader reader = AuthStore.Begin(value);
-        return KeyspaceGrant.ReadAll(ref reader);
+        return ReadGrants(source, GrantsRow(role));
     }
+
+    /// <summary>The grants that a role gives. Under the lock, the role root administers every keyspace.</summary>
+    public static ImmutableArray<KeyspaceGrant> GrantsOf(IStoreReader source, string role, bool isLocked) =>
+        isLocked && role == KvUser.Root
+            ? [new(KeyspaceGrant.All, KeyspaceRight.Admin, Prefix: "")]
+            : GrantsOf(source, role);
 
     /// <summary>The grants of all roles of a user of the default keyspace, with those of root under the lock.</summary>
     public static ImmutableArray<KeyspaceGrant> GrantsOf(IStoreReader source, KvUser user, bool isLocked)
     {
         ArgumentNullException.ThrowIfNull(user);
-        return isLocked && user.IsRoot
-            ? [new(KeyspaceGrant.All, KeyspaceRight.Admin, Prefix: "")]
-            : [.. user.Roles.SelectMany(role => GrantsOf(source, role)).Distinct()];
+        return [.. user.Roles.SelectMany(role => GrantsOf(source, role, isLocked)).Distinct()];
     }
+
+    /// <summary>The part of a copy that holds the user or role with this name.</summary>
+    public static int PartOf(string name) => (int)(Crc32C.Compute(Encoding.UTF8.GetBytes(name)) % Parts);
 
     /// <summary>A cluster user's password in the form of a kind; empty if none is stored.</summary>
     public static ReadOnlyMemory<byte> VerifierOf(IStoreReader source, KvUser user, int machine)
@@ -68,9 +79,15 @@ public static class ClusterUsers
     public static ClusterUser? Find(IStoreReader store, string name)
     {
         ArgumentNullException.ThrowIfNull(store);
-        return !string.IsNullOrEmpty(name) && Count(store) && store.TryGet(UserRow(name), out ReadOnlySpan<byte> value)
-            ? ReadUser(value)
-            : null;
+        if (string.IsNullOrEmpty(name) || !Count(store)
+            || !store.TryGet(CopiedRow(UserKind, name), out ReadOnlySpan<byte> value))
+        {
+            return null;
+        }
+
+        (CopiedUser user, long revision) = ReadUser(value);
+        IEnumerable<KeyspaceGrant> grants = user.Roles.SelectMany(role => CopiedGrantsOf(store, role)).Distinct();
+        return new(user.Name, user.Password, user.Verifier, [.. grants]) { PasswordRevision = revision };
     }
 
     /// <summary>The hash of some password in a keyspace's copy; empty if no user that counts has one.</summary>
@@ -78,10 +95,10 @@ public static class ClusterUsers
     {
         ArgumentNullException.ThrowIfNull(store);
         if (!Count(store)) { return default; }
-        using ICursor cursor = OpenUsers(store);
+        using ICursor cursor = store.OpenCursor([.. MarkRow, UserKind], [.. MarkRow, UserKind + 1]);
         for (bool isValid = cursor.SeekFirst(); isValid; isValid = cursor.Next())
         {
-            if (ReadUser(cursor.Value).Password is { IsEmpty: false } password) { return password; }
+            if (ReadUser(cursor.Value).User.Password is { IsEmpty: false } password) { return password; }
         }
 
         return default;
@@ -141,70 +158,83 @@ public static class ClusterUsers
         return AccessMark.Read(ref reader);
     }
 
-    /// <summary>Replaces a keyspace's copy.</summary>
+    /// <summary>Replaces parts of a keyspace's copy.</summary>
     /// <param name="store">The keyspace's store.</param>
-    /// <param name="mark">The mark of the new copy.</param>
-    /// <param name="users">Its users.</param>
+    /// <param name="copy">The new mark and parts.</param>
     /// <param name="revision">The revision that new passwords get.</param>
-    /// <returns>True if a user was added, changed or removed.</returns>
-    internal static bool WriteCopy(
-        IStoreWriter store, AccessMark mark, ImmutableArray<ClusterUser> users, long revision)
+    /// <returns>True if a user or role was added, changed or removed.</returns>
+    internal static bool WriteCopy(IStoreWriter store, KvCommand.UsersCopy copy, long revision)
     {
-        var old = new SortedDictionary<string, ClusterUser>(StringComparer.Ordinal);
-        using (ICursor cursor = OpenUsers(store))
+        var old = new SortedDictionary<byte[], byte[]>(
+            Comparer<byte[]>.Create(static (left, right) => left.AsSpan().SequenceCompareTo(right)));
+        for (byte part = 0; part < Parts; part++)
         {
-            for (bool isValid = cursor.SeekFirst(); isValid; isValid = cursor.Next())
+            if ((copy.Parts & (1UL << part)) == 0) { continue; }
+            foreach (byte kind in (byte[])[RoleKind, UserKind])
             {
-                ClusterUser user = ReadUser(cursor.Value);
-                old[user.Name] = user;
+                using ICursor rows = store.OpenCursor([.. MarkRow, kind, part], [.. MarkRow, kind, (byte)(part + 1)]);
+                for (bool isValid = rows.SeekFirst(); isValid; isValid = rows.Next())
+                {
+                    old[[.. rows.Key]] = [.. rows.Value];
+                }
             }
         }
 
         bool hasChanged = false;
-        foreach (ClusterUser user in users)
+        foreach (CopiedUser user in copy.Users)
         {
-            bool keepsPassword = old.Remove(user.Name, out ClusterUser? known)
-                && known.Password.Span.SequenceEqual(user.Password.Span);
-            ByteWriter row = Encode(user, keepsPassword ? known!.PasswordRevision : revision);
-            if (keepsPassword && row.Written.SequenceEqual(Encode(known!, known!.PasswordRevision).Written))
-            {
-                continue;
-            }
-
-            store.Put(UserRow(user.Name), row.Written);
-            hasChanged = true;
+            byte[] row = CopiedRow(UserKind, user.Name);
+            (CopiedUser? known, long since) = old.TryGetValue(row, out byte[]? stored) ? ReadUser(stored) : default;
+            ByteWriter value = AuthStore.NewValue();
+            value.VarUInt((ulong)(known?.Password.Span.SequenceEqual(user.Password.Span) == true ? since : revision));
+            user.Write(value);
+            Replace(row, value);
         }
 
-        foreach (string name in old.Keys) { store.Delete(UserRow(name)); }
-        ByteWriter value = AuthStore.NewValue();
-        mark.Write(value);
-        store.Put(MarkRow, value.Written);
+        foreach (CopiedRole role in copy.Roles)
+        {
+            ByteWriter value = AuthStore.NewValue();
+            KeyspaceGrant.WriteAll(value, role.Grants);
+            Replace(CopiedRow(RoleKind, role.Name), value);
+        }
+
+        foreach (byte[] row in old.Keys) { store.Delete(row); }
+        ByteWriter mark = AuthStore.NewValue();
+        copy.Mark.Write(mark);
+        store.Put(MarkRow, mark.Written);
         return hasChanged || old.Count > 0;
+
+        void Replace(byte[] row, ByteWriter value)
+        {
+            if (old.Remove(row, out byte[]? stored) && value.Written.SequenceEqual(stored)) { return; }
+            store.Put(row, value.Written);
+            hasChanged = true;
+        }
     }
 
     // A kind whose protocol has users of its own must also ask whether those require a login.
     private static bool Count(IStoreReader store) =>
         AuthStore.ReadState(store) is { HasCopy: true } and ({ TrustsCluster: true } or { IsEnabled: false });
 
-    private static ICursor OpenUsers(IStoreReader store) =>
-        store.OpenCursor([.. MarkRow, 0], [AuthStore.StateKind, Copy + 1]);
-
-    private static ByteWriter Encode(ClusterUser user, long passwordRevision)
-    {
-        ByteWriter value = AuthStore.NewValue();
-        value.VarUInt((ulong)passwordRevision);
-        user.Write(value);
-        return value;
-    }
-
-    private static ClusterUser ReadUser(ReadOnlySpan<byte> value)
+    private static (CopiedUser User, long PasswordRevision) ReadUser(ReadOnlySpan<byte> value)
     {
         ByteReader reader = AuthStore.Begin(value);
         long passwordRevision = (long)reader.VarUInt();
-        return ClusterUser.Read(ref reader) with { PasswordRevision = passwordRevision };
+        return (CopiedUser.Read(ref reader), passwordRevision);
     }
 
-    private static byte[] UserRow(string name) => [.. MarkRow, .. Encoding.UTF8.GetBytes(name)];
+    private static ImmutableArray<KeyspaceGrant> CopiedGrantsOf(IStoreReader store, string role) =>
+        ReadGrants(store, CopiedRow(RoleKind, role));
+
+    private static ImmutableArray<KeyspaceGrant> ReadGrants(IStoreReader store, byte[] row)
+    {
+        if (!store.TryGet(row, out ReadOnlySpan<byte> value)) { return []; }
+        ByteReader reader = AuthStore.Begin(value);
+        return KeyspaceGrant.ReadAll(ref reader);
+    }
+
+    private static byte[] CopiedRow(byte kind, string name) =>
+        [.. MarkRow, kind, (byte)PartOf(name), .. Encoding.UTF8.GetBytes(name)];
 
     private static byte[] GrantsRow(string role) => [.. LockRow, GrantsKind, .. Encoding.UTF8.GetBytes(role)];
 

@@ -6,7 +6,9 @@ namespace Quorate.StateMachines.Common;
 /// <summary>What the default keyspace says about the other keyspaces, as of one view. Immutable.</summary>
 public sealed class UserSource
 {
-    private readonly ImmutableArray<(ClusterUser User, Dictionary<int, ReadOnlyMemory<byte>> Verifiers)> _users;
+    private readonly ImmutableArray<(KvUser User, Dictionary<int, ReadOnlyMemory<byte>> Verifiers)> _users;
+    private readonly ImmutableArray<CopiedRole> _roles;
+    private readonly HashSet<string> _named;
 
     /// <param name="view">The default keyspace. It is not read after the constructor.</param>
     /// <param name="machines">The ids of the kinds for which copies will be made.</param>
@@ -19,10 +21,15 @@ public sealed class UserSource
         ImmutableArray<KvUser> users = state is { IsEnabled: true, IsSource: true } ? AuthQueries.Users(view) : [];
         _users =
         [
-            .. users.Select(user => (
-                new ClusterUser(user.Name, user.Password, default, ClusterUsers.GrantsOf(view, user, state.IsLocked)),
-                machines.ToDictionary(static id => id, id => ClusterUsers.VerifierOf(view, user, id)))),
+            .. users.Select(user =>
+                (user, machines.ToDictionary(static id => id, id => ClusterUsers.VerifierOf(view, user, id)))),
         ];
+        _roles =
+        [
+            .. users.SelectMany(static user => user.Roles).Distinct().Order(StringComparer.Ordinal)
+                .Select(role => new CopiedRole(role, ClusterUsers.GrantsOf(view, role, state.IsLocked))),
+        ];
+        _named = [.. _roles.SelectMany(static role => role.Grants).Select(static grant => grant.Keyspace)];
     }
 
     /// <summary>The state of the default keyspace's users.</summary>
@@ -31,15 +38,21 @@ public sealed class UserSource
     /// <inheritdoc cref="ClusterUsers.ReleasedLock"/>
     public ulong Released { get; }
 
-    /// <summary>The users with rights in a keyspace, each with only those rights.</summary>
-    public ImmutableArray<ClusterUser> UsersOf(string keyspace, int machine) =>
-    [
-        .. _users
-            .Select(one => one.User with
-            {
-                Verifier = one.Verifiers[machine],
-                Grants = one.User.Grants.RemoveAll(grant => !grant.Covers(keyspace)),
-            })
-            .Where(static user => !user.Grants.IsEmpty),
-    ];
+    /// <summary>The name by which a keyspace has its rights. Those that no grant names all have the same.</summary>
+    public string GrantedName(string keyspace) => _named.Contains(keyspace) ? keyspace : KeyspaceGrant.All;
+
+    /// <summary>The users and roles with rights in a keyspace, each with only those rights.</summary>
+    public (ImmutableArray<CopiedUser> Users, ImmutableArray<CopiedRole> Roles) CopyFor(string keyspace, int machine)
+    {
+        ImmutableArray<CopiedRole> roles =
+        [
+            .. _roles.Select(role => role with { Grants = role.Grants.RemoveAll(grant => !grant.Covers(keyspace)) })
+                .Where(static role => !role.Grants.IsEmpty),
+        ];
+        HashSet<string> names = [.. roles.Select(static role => role.Name)];
+        IEnumerable<CopiedUser> users = _users.Where(one => one.User.Roles.Any(names.Contains)).Select(one =>
+            new CopiedUser(
+                one.User.Name, one.User.Password, one.Verifiers[machine], [.. one.User.Roles.Where(names.Contains)]));
+        return ([.. users], roles);
+    }
 }
