@@ -86,6 +86,9 @@ public sealed class ClusterRestoreTests
         Assert.Equal(1, refused.ExitCode);
         Assert.Contains("--keyspace-user team=USER:PASSWORD", refused.Error);
         Assert.Empty(Directory.GetFileSystemEntries(In("all")));
+        Tool.Result partial = site.Run("backup", "--all", "--to", In("partial"), "--exclude", "team");
+        Assert.Contains("is complete: 2 keyspaces", partial.Succeeded());
+        Assert.Contains("Keyspace team is not included", partial.Output + partial.Error);
         site.Run("backup", "--all", "--to", In("all"), "--keyspace-user", "team=root:own").Succeeded();
 
         string member = site.Cluster.DataDirectoryOf(0);

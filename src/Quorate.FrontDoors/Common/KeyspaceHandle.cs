@@ -81,6 +81,9 @@ internal abstract class KeyspaceHandle(INodeClient node, string name, int kind, 
         foreach (ShardId each in shards) { node.Damaged(each, damage); }
     }
 
+    /// <summary>True while a restore fills the keyspace, which clients cannot find meanwhile.</summary>
+    protected bool IsRestoring => node.Keyspaces.FindAny(Name) is { IsRestoring: true };
+
     /// <summary>Returns the keyspace, or null if it does not exist or is of another kind.</summary>
     /// <param name="exists">True if a keyspace has this name, so that the door can explain a null.</param>
     protected Keyspace? Lookup(out bool exists)

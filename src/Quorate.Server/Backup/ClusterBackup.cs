@@ -97,7 +97,8 @@ internal sealed class ClusterBackup
                 if (attempt + 1 == MaxAttempts)
                 {
                     throw new BackupInterruptedException(
-                        $"Keyspace {keyspace.Name} could not be read in {MaxAttempts} attempts: {e.Message}", e);
+                        $"Keyspace {keyspace.Name} could not be read in {MaxAttempts} attempts, and may have no "
+                        + $"quorum: {e.Message}", e);
                 }
             }
 

@@ -8,6 +8,7 @@ using Quorate.Core;
 using Quorate.Doors;
 using Quorate.Settings;
 using Quorate.StateMachines;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Backup;
 
@@ -28,6 +29,12 @@ internal static class BackupCommand
                 + "backup.",
             HelpName = "duration",
         };
+        var exclude = new Option<string[]>("--exclude")
+        {
+            Description = "With --all, leave out this keyspace, for example because it has no quorum. Repeat the flag "
+                + "for each one.",
+            HelpName = "keyspace",
+        };
         var logins = new KeyspaceLoginOption();
         EndpointsOption endpoints = Common.Endpoints();
         var verb = new Verb(
@@ -38,12 +45,19 @@ internal static class BackupCommand
             "quorate backup --all --to ./backups", "quorate backup --to ./backups-default --every 10m",
             "quorate backup list ./backups", "quorate backup verify ./backups")
         {
-            to, all, every, logins, endpoints, List(), Verify(), Export(), ScheduleCommand.Create(),
+            to, all, every, exclude, logins, endpoints, List(), Verify(), Export(), ScheduleCommand.Create(),
         };
         verb.SetAction(async (parsed, stop) =>
         {
             string place = PlaceOf(parsed, to);
             TimeSpan? pause = parsed.GetValue(every) is { } text ? Pause(text) : null;
+            string[] excluded = parsed.GetValue(exclude) ?? [];
+            if (excluded.Contains(KeyspaceRules.DefaultName) || (excluded.Length > 0 && !parsed.GetValue(all)))
+            {
+                throw new CliException(
+                    ExitCode.Usage, "--exclude needs --all, and cannot name default, which has the cluster's users.");
+            }
+
             if (!parsed.GetValue(all))
             {
                 await DemandOneKeyspaceAsync(parsed, place, logins, stop);
@@ -57,8 +71,8 @@ internal static class BackupCommand
 
             using IBackupStore store = OpenForCluster(place);
             Func<string, EndpointAccess> access = logins.Access(parsed, endpoints);
-            return await Interruptible.RunAsync(signal =>
-                RepeatAsync(parsed, pause, () => ClusterAsync(parsed, endpoints, access, store, signal), signal));
+            return await Interruptible.RunAsync(signal => RepeatAsync(
+                parsed, pause, () => ClusterAsync(parsed, endpoints, access, excluded, store, signal), signal));
         });
         return verb;
     }
@@ -104,12 +118,12 @@ internal static class BackupCommand
     }
 
     private static async Task ClusterAsync(
-        ParseResult parsed, EndpointsOption endpoints, Func<string, EndpointAccess> access, IBackupStore store,
-        CancellationToken stop)
+        ParseResult parsed, EndpointsOption endpoints, Func<string, EndpointAccess> access, string[] excluded,
+        IBackupStore store, CancellationToken stop)
     {
         SslClientAuthenticationOptions? renewed = endpoints.Tls(parsed);
         var source = new RpcBackupSource(
-            Common.EndpointUris(parsed, endpoints), keyspace => access(keyspace) with { Tls = renewed });
+            Common.EndpointUris(parsed, endpoints), keyspace => access(keyspace) with { Tls = renewed }, excluded);
         try
         {
             await WriteAsync(
@@ -119,8 +133,8 @@ internal static class BackupCommand
         {
             throw new CliException(
                 ExitCode.CannotConnect,
-                $"{e.Message}. No backup was written. Check the cluster with 'quorate status', and give several "
-                + "members as --endpoints.", e);
+                $"{e.Message}. No backup was written. Give several members as --endpoints. If 'quorate cluster "
+                + "status' shows a keyspace without a quorum, --exclude leaves it out.", e);
         }
     }
 

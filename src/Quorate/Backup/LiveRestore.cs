@@ -268,6 +268,7 @@ internal sealed class LiveRestore
         if (_stop.IsCancellationRequested) { return new OperationCanceledException(failure.Message, failure, _stop); }
         string reason = failure.Status == StatusCode.Unimplemented
             ? "this member cannot restore into a running cluster; upgrade all members first"
+            : failure.Message == FailureClassifier.NoSpace ? "a member's disk is full, or a quota is exceeded"
             : failure.Message;
         return new CliException(
             CommandLine.CodeOf(failure, isWrite: _hasReachedCluster),

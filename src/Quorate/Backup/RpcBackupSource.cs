@@ -14,7 +14,9 @@ namespace Quorate.Backup;
 /// <summary>Supplies a cluster backup from a running cluster. After a failure it moves to the next endpoint.</summary>
 /// <param name="endpoints">The members to ask. A member forwards the calls for keyspaces that it does not hold.</param>
 /// <param name="access">Gives the login and certificates for a keyspace.</param>
-internal sealed class RpcBackupSource(Uri[] endpoints, Func<string, EndpointAccess> access) : IBackupSource
+/// <param name="excluded">The names of the keyspaces to leave out.</param>
+internal sealed class RpcBackupSource(Uri[] endpoints, Func<string, EndpointAccess> access, string[] excluded)
+    : IBackupSource
 {
     private static readonly TimeSpan CallTime = TimeSpan.FromSeconds(10);
 
@@ -49,15 +51,18 @@ internal sealed class RpcBackupSource(Uri[] endpoints, Func<string, EndpointAcce
         return new(
             list.Header.ClusterId,
             [
-                .. list.Keyspaces.Where(static one => !one.Restoring).Select(static one => new KeyspaceSettings(
-                    one.Name, one.Kind.Length > 0 ? one.Kind : Catalog.KeyValue.Name, one.Shard, one.Copies,
-                    one.QuotaBytes, one.Changes)),
+                .. list.Keyspaces.Where(one => !one.Restoring && !excluded.Contains(one.Name))
+                    .Select(static one => new KeyspaceSettings(
+                        one.Name, one.Kind.Length > 0 ? one.Kind : Catalog.KeyValue.Name, one.Shard, one.Copies,
+                        one.QuotaBytes, one.Changes)),
             ])
         {
             Notes =
             [
                 .. list.Keyspaces.Where(static one => one.Restoring)
                     .Select(static one => ClusterContents.RestoringNote(one.Name)),
+                .. list.Keyspaces.Where(one => excluded.Contains(one.Name))
+                    .Select(static one => $"Keyspace {one.Name} is not included, because --exclude named it."),
             ],
         };
     }

@@ -18,7 +18,8 @@ internal sealed record EtcdRestorePlan(string Path, bool SkipHash, bool HadAuth,
     public override string? Advice => Users == 0 ? null
         : $"{Users} users and their roles were restored without passwords; "
             + (HadAuth ? "AUTH WAS ON IN ETCD AND IS OFF HERE: before clients reach the members, " : "")
-            + "set them with 'quorate user passwd', then 'quorate auth enable'.";
+            + "set them with 'quorate user passwd', then 'quorate auth enable'. Add --keyspace to both unless the "
+            + "keyspace is default.";
 
     /// <summary>Reads all of a snapshot, so that nothing is made of a damaged one.</summary>
     /// <exception cref="Cli.CliException">It does not have that revision.</exception>

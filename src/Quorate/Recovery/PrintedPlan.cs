@@ -116,7 +116,8 @@ internal sealed record PrintedPlan(RecoveryPlanResponse Plan, bool StartsEmpty)
         if (shard.Source == 0) { return "all its data"; }
         if (!shard.MayLoseWrites) { return "nothing"; }
         string after = TimeOf(shard) ?? $"log index {shard.LastIndex}";
-        return $"writes after {after}{(shard.Revision != 0 ? $" (revision {shard.Revision})" : "")}";
+        // The replica's log may hold revisions that it has not applied yet.
+        return $"writes after {after}{(shard.Revision != 0 ? $" (revision {shard.Revision} or later)" : "")}";
     }
 
     private string NameOf(ulong id) => Names(Plan.Survivors.Where(member => member.Id == id));

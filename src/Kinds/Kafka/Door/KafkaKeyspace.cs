@@ -67,7 +67,7 @@ internal sealed class KafkaKeyspace(
     public override ShardId? Find()
     {
         if (Lookup(out bool exists) is { } keyspace) { return keyspace.Shard; }
-        if (_limiter.MayWrite("keyspace", out _))
+        if (!IsRestoring && _limiter.MayWrite("keyspace", out _))
         {
             log.Write(LogSeverity.Warning, "kafka-no-keyspace", new("keyspace", Name), new("reason", !exists
                 ? $"the keyspace does not exist yet; create it with: quorate keyspace create {Name} --kind kafka"

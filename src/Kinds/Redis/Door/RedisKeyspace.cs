@@ -175,7 +175,8 @@ internal sealed class RedisKeyspace : KeyspaceHandle, IChangeListener
     {
         Keyspace? keyspace = Lookup(out bool exists);
         shard = keyspace?.Shard ?? default;
-        objection = !exists
+        objection = !exists && IsRestoring ? $"LOADING the keyspace '{Name}' is being restored"
+            : !exists
             ? $"ERR the keyspace '{Name}' does not exist yet; create it with: quorate keyspace create {Name} --kind "
                 + "redis"
             : keyspace is null
