@@ -181,8 +181,15 @@ public sealed class ClusterRestoreTests
 
         public void ExpectRedis(string reply, params string[] commands) => Eventually.True(() =>
         {
-            using var client = new RedisClient(_ports[0]);
-            return commands.Select(command => client.Do(command)).ToArray()[^1] == reply;
+            try
+            {
+                using var client = new RedisClient(_ports[0]);
+                return commands.Select(command => client.Do(command)).ToArray()[^1] == reply;
+            }
+            catch (IOException)
+            {
+                return false; // The door closes its connections when it notices that the keyspace was replaced.
+            }
         });
 
         public void Dispose() => Cluster.Dispose();

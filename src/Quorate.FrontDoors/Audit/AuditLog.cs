@@ -25,6 +25,7 @@ internal sealed class AuditLog : IAsyncDisposable
 
     private readonly Lock _gate = new();
     private readonly Dictionary<string, long> _logins = [];
+    private readonly Dictionary<string, long> _failedLogins = [];
     private readonly Dictionary<string, long> _refusals = [];
     private readonly Channel<(string Text, long Count)> _lines = Channel.CreateBounded<(string, long)>(MaxWaiting);
     private readonly LineLimiter _limiter = new(Window);
@@ -61,8 +62,9 @@ internal sealed class AuditLog : IAsyncDisposable
     {
         if (!IsOn) { return; }
         string body = AuditLine.Body(audited);
-        Dictionary<string, long>? repeats = audited.Outcome is AuditOutcome.Denied or AuditOutcome.Failed ? _refusals
-            : audited.Name == AuditEvent.Login ? (audited.Outcome == AuditOutcome.Ok ? _logins : _refusals)
+        Dictionary<string, long>? repeats =
+            audited.Name == AuditEvent.Login ? (audited.Outcome == AuditOutcome.Ok ? _logins : _failedLogins)
+            : audited.Outcome is AuditOutcome.Denied or AuditOutcome.Failed ? _refusals
             : null;
         lock (_gate)
         {
@@ -91,12 +93,13 @@ internal sealed class AuditLog : IAsyncDisposable
     {
         lock (_gate)
         {
-            foreach ((string body, long count) in _logins.Concat(_refusals))
+            foreach ((string body, long count) in _logins.Concat(_failedLogins).Concat(_refusals))
             {
                 if (count > 0) { Enqueue(body, count); }
             }
 
             _logins.Clear();
+            _failedLogins.Clear();
             _refusals.Clear();
             long dropped = Dropped;
             if (dropped > _reportedDropped) { Enqueue("""{"event":"events-dropped"}""", dropped - _reportedDropped); }

@@ -26,6 +26,7 @@ internal static class ClusterJoin
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan SayEvery = TimeSpan.FromSeconds(10);
 
     /// <summary>Makes sure that the cluster has this member, if its directory has no data and it is to join one. Waits as long as the cluster cannot take it.</summary>
@@ -71,7 +72,11 @@ internal static class ClusterJoin
     /// <summary>Sees to it that this member gets its vote, if it has joined in this way.</summary>
     public static async Task PromoteAsync(ServerSettings settings, NodeRuntime node, INodeLog log, CancellationToken stop)
     {
-        if (settings.Join.IsEmpty || !IsLearner(node)) { return; }
+        if (settings.Join.IsEmpty) { return; }
+
+        // A new replica of the cluster's records first replays memberships from before this member joined.
+        while (OwnStatus(node) is null) { await Task.Delay(Poll, stop); }
+        if (!IsLearner(node)) { return; }
         using RpcClient client = Connect(settings);
         long said = Stopwatch.GetTimestamp(); // Mostly it is in sync in a moment.
         while (IsLearner(node))
@@ -89,7 +94,7 @@ internal static class ClusterJoin
             await Task.Delay(Pause, stop);
         }
 
-        if (node.StatusOf(node.ClusterShard) is not { } cluster || cluster.Members.All(member => member.Node != node.Node)) { return; } // It was removed instead.
+        if (OwnStatus(node) is not { } cluster) { return; } // It was removed instead.
         log.Write(LogSeverity.Info, "promoted", new LogField("member", node.Node.Value.ToString("x", null)));
         if (cluster.Members.Length == 2)
         {
@@ -213,7 +218,13 @@ internal static class ClusterJoin
         }
     }
 
-    private static bool IsLearner(NodeRuntime node) => node.StatusOf(node.ClusterShard) is { IsLearner: true };
+    private static bool IsLearner(NodeRuntime node) => OwnStatus(node) is not { IsLearner: false };
+
+    // Null while the replica does not list this member.
+    private static ShardStatus? OwnStatus(NodeRuntime node) =>
+        node.StatusOf(node.ClusterShard) is { } status && status.Members.Any(member => member.Node == node.Node)
+            ? status
+            : null;
 
     private static RpcClient Connect(ServerSettings settings) => new(settings.Join.Select(static url => new Uri(url.Text)), tls: TlsOf(settings), user: User());
 

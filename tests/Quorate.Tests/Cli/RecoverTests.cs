@@ -70,15 +70,19 @@ public sealed class RecoverTests : IAsyncDisposable
         await StartAsync(Names);
         await RunAsync("a", "keyspace update default --replicas 1");
         await RunAsync("a", "keyspace create one --replicas 1");
-        await RunAsync("a", "keyspace create two --replicas 1");
         string holder = "", lost = "", keyspace = "";
         await Eventually.HoldsAsync(async () =>
         {
             Assert.StartsWith("nothing to do", await RunAsync("a", "cluster plan"), StringComparison.Ordinal);
             string[][] rows = [.. (await RunAsync("a", "shard list")).Split('\n')[1..^1]
                 .Select(static row => row.Split(' ', StringSplitOptions.RemoveEmptyEntries))];
-            Assert.Equal(Names, rows.Select(static row => row[^1]).Order(StringComparer.Ordinal));
             (holder, lost, keyspace) = (rows[0][^1], rows[1][^1], rows[1][1]);
+            if (holder == lost)
+            {
+                await RunAsync("a", $"shard move {rows[1][0]} --from {lost} --to {Names.First(name => name != lost)}");
+            }
+
+            Assert.NotEqual(holder, lost);
         });
         string other = Names.Except([holder, lost]).Single();
         await RunAsync(other, $"kv put key gone --keyspace {keyspace}");

@@ -32,7 +32,7 @@ public sealed class ClusterLockTests
             [(SettingKeys.AuthToken, tokens.Replace("KEY", cluster.PathOf("key"), StringComparison.Ordinal))];
         await cluster.CreateAsync();
         await cluster.RunAsync([.. AddRoot, "role add app", "user add app:a", "user grant-role app app"]);
-        await cluster.RunAsync("role grant-keyspace app read *");
+        await cluster.RunAsync("role grant-keyspace app read *", "role add other", "user grant-role app other");
         foreach (KindSample? kind in (KindSample?[])[etcd, null])
         {
             string put = $"kv put k v --keyspace {kind?.Name ?? "default"}{AsRoot}";
@@ -44,7 +44,7 @@ public sealed class ClusterLockTests
             using RpcClient app = cluster.Admin("a", kind, new UserLogin("app", "a"));
             await app.CallAsync(Rpcs.Range, new RangeRequest { Key = Key }, Eventually.Deadline);
             await using RpcStream<WatchRequest, WatchResponse> watch = await WatchAsync(app);
-            await cluster.RunAsync("role grant-keyspace app read * --prefix x" + AsRoot, put);
+            await cluster.RunAsync("role grant-keyspace other read * --prefix x" + AsRoot, put);
             Assert.Single((await watch.ReadAsync())!.Events);
             await cluster.RunAsync("role revoke-keyspace app *" + AsRoot, put);
             await EndsAsync(watch, "permission denied");
@@ -160,6 +160,9 @@ public sealed class ClusterLockTests
         await Eventually.HoldsAsync(async () => Assert.Equal("+OK", await DoAsync(app, "MONITOR")));
         await cluster.RunAsync("role revoke-keyspace app redis" + AsRoot);
         await ClosesAsync(app);
+        await cluster.RunAsync("user add default:d" + AsRoot, "user grant-role default root" + AsRoot);
+        using KindConnection nameless = cluster.Connect(redis, "a");
+        Assert.Equal("+OK", await DoAsync(nameless, "AUTH d"));
         using KindConnection revoked = cluster.Connect(redis, "a"); // Its grant on the prefix a is gone too.
         Assert.StartsWith("-WRONGPASS", await DoAsync(revoked, "AUTH app a"), StringComparison.Ordinal);
 

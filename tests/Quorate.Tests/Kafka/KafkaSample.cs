@@ -28,6 +28,8 @@ internal sealed class KafkaSample : KindSample
 
     public override IEnumerable<byte> CommandsWithoutFields => [NewProducer.Number];
 
+    public override ReadOnlySpan<byte> AddressRows => StreamRows.Brokers;
+
     public override async Task<bool> PrepareAsync(KindConnection connection)
     {
         await connection.SendAsync(Request("CreateTopics", static to =>

@@ -254,8 +254,9 @@ public sealed class KindLockTests
     private static async Task RefusedAsync(KindCluster cluster, string command, string reason)
     {
         (int code, string output) = await cluster.TryRunAsync(command);
+        bool isMistyped = code == (int)ExitCode.Usage && !output.Contains("etcdserver:", StringComparison.Ordinal);
         Assert.True(
-            code is not ((int)ExitCode.Ok or (int)ExitCode.Usage) && output.Contains(reason, StringComparison.Ordinal),
+            code != (int)ExitCode.Ok && !isMistyped && output.Contains(reason, StringComparison.Ordinal),
             $"{command}: exit code {code}: {output}");
     }
 

@@ -45,7 +45,19 @@ public sealed class KindRestoreTests
             // No door writes to the copy, because it has no port.
             string copy = $"{kind.Name}-copy";
             await RestoreAsync(cluster, "b", plan, new(copy) { QuotaBytes = 1 << 30, Source = 5 });
-            Assert.Equal(hash, await cluster.EqualHashAsync(copy));
+            uint copied = await cluster.EqualHashAsync(copy);
+            if (kind.AddressRows.IsEmpty) { Assert.Equal(hash, copied); }
+            else
+            {
+                // The source's addresses would lead the clients of the copy to the source.
+                await cluster.RunAsync($"snapshot save {cluster.PathOf(copy)}.db --keyspace {copy}");
+                string address = Convert.ToHexString(kind.AddressRows);
+                ILookup<bool, string> source =
+                    RowsOf(file).ToLookup(row => row.StartsWith(address, StringComparison.Ordinal));
+                Assert.NotEmpty(source[true]);
+                Assert.Equal(source[false], RowsOf($"{cluster.PathOf(copy)}.db"));
+            }
+
             KeyspaceInfo listed = (await ListAsync(cluster, copy))!;
             Assert.Equal((1 << 30, 5UL, false), (listed.QuotaBytes, listed.RestoredFrom, listed.Restoring));
             Assert.Equal(
@@ -161,6 +173,15 @@ public sealed class KindRestoreTests
                 Assert.True(await kind.LoginAsync(client, restored));
                 await ledgers[kind].CheckAsync(client);
             });
+        }
+    }
+
+    private static IEnumerable<string> RowsOf(string path)
+    {
+        using var file = DumpFile.Open(path);
+        while (file.Dump.MoveNext())
+        {
+            yield return $"{Convert.ToHexString(file.Dump.Key)} {Crc32C.Compute(file.Dump.Value)}";
         }
     }
 

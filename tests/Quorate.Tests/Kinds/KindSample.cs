@@ -44,6 +44,9 @@ internal abstract class KindSample
     /// <summary>The first bytes of commands that have no fields: a machine may apply them whatever follows.</summary>
     public virtual IEnumerable<byte> CommandsWithoutFields => [];
 
+    /// <summary>How the rows begin in which members advertise their addresses; empty if there are none.</summary>
+    public virtual ReadOnlySpan<byte> AddressRows => [];
+
     /// <summary>Creates the list if it must exist before the first write. False: the caller tries again.</summary>
     public virtual Task<bool> PrepareAsync(KindConnection connection) => Task.FromResult(true);
 

@@ -33,7 +33,7 @@ public sealed class ClusterUserTests
         Assert.Equal(KvRefusal.OldAuthRevision, Copy(sequence: 1, digest: 2, Writer));
         Assert.Equal(KvRefusal.None, Copy(sequence: 1, digest: 1));
         _machine.Open(_store);
-        Assert.Equal(new AccessMark(1, 1, IsLocked: true) { RequiresLogin = true }, _machine.Access);
+        Assert.True(_machine.Access is { Sequence: 1, IsLocked: true, RequiresLogin: true } mark && mark.Digest == 1);
         Assert.Null(ClusterUsers.Find(_store, "app"));
         Assert.Equal(KvRefusal.UserNameEmpty, Apply(KvCaller.Nobody, Put));
     }

@@ -25,6 +25,11 @@ public sealed class KafkaMachine : KindMachine, IStateMachine
     protected override DumpContent Dumps => KafkaKind.Machine.Dumps;
 
     /// <inheritdoc/>
+    /// <remarks>The brokers' addresses lead to the source of the backup, which may be a keyspace in use.</remarks>
+    protected override void CompleteRestore(IStoreWriter store) =>
+        store.DeleteRange(StreamRows.Brokers, StreamRows.BrokersEnd);
+
+    /// <inheritdoc/>
     protected override void OpenOwn(IStoreReader store) => _state.Open(store);
 
     /// <inheritdoc/>

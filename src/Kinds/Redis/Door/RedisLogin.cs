@@ -17,9 +17,9 @@ internal sealed class RedisLogin
     /// <param name="name">The name, with a character for each byte; null if the client gave only a password.</param>
     public RedisLogin(StructureReader state, string? name)
     {
-        _own = state.FindUser(name ?? AccessUser.Default);
-        if (name is null) { return; }
-        _anyPassword = ClusterUsers.AnyPassword(state.Store);
+        if (name is not null) { _anyPassword = ClusterUsers.AnyPassword(state.Store); }
+        name ??= AccessUser.Default;
+        _own = state.FindUser(name);
         ClusterUser? copied = ClusterUsers.Find(state.Store, Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(name)));
         if (copied is null) { return; }
         _ofCluster = state.FindUser(Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(copied.QualifiedName)));
@@ -29,8 +29,8 @@ internal sealed class RedisLogin
     /// <summary>True if any user has the name.</summary>
     public bool Exists => _copied is not null || _own is not null;
 
-    /// <summary>True if the keyspace's own user accepts any password.</summary>
-    public bool NeedsNoPassword => _own is { NeedsNoPassword: true };
+    /// <summary>True if only the keyspace has such a user, and that one accepts any password.</summary>
+    public bool NeedsNoPassword => _copied is null && _own is { NeedsNoPassword: true };
 
     /// <summary>Returns the user with this password, or null. A slow hash runs on a thread of its own.</summary>
     public async ValueTask<AccessUser?> TryAsync(byte[] password, CancellationToken stop)
