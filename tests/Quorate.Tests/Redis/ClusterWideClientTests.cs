@@ -196,5 +196,23 @@ public sealed class ClusterWideClientTests
         Assert.Equal([1], other.Sessions.Keys);
     }
 
+    [Fact]
+    public async Task A_connection_whose_user_is_gone_is_not_taken_over()
+    {
+        var all = new SpreadNode(2);
+        var other = new RedisKeyspace(all, new(), "cache", Kind);
+        var node = new PartNode(all, other) { SendsClientsOn = true };
+        var before = new DoorClient(new(node, new(), "cache", Kind));
+        await before.Do("ACL SETUSER app on >secret +@all");
+        Assert.Equal("OK", (await before.Do("AUTH app secret")).TrimStart('+'));
+        node.Away.Add(all.Keyspaces.Find("cache")!.Shard);
+        Assert.True(before.Session.TryLeave());
+        ReadOnlyMemory<byte> known = before.Session.TellNext([])!.WrittenMemory;
+        Assert.NotNull(await new DoorClient(other).Session.GoOnAsync(known));
+
+        await new DoorClient(other).Do("ACL DELUSER app");
+        Assert.Null(await new DoorClient(other).Session.GoOnAsync(known));
+    }
+
     private static int Kind => RedisKind.Machine.Id;
 }

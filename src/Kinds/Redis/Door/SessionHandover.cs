@@ -83,8 +83,12 @@ internal sealed class SessionHandover(RedisSession session)
     public async ValueTask<ReadOnlyMemory<byte>?> TakeOverAsync(ReadOnlyMemory<byte> known)
     {
         (string user, ulong made, int length) = Read(known.Span);
-        return length > 0 && (user.Length == 0 || await session.Access.TryReturnAsync(user, made).ConfigureAwait(false))
-            ? known[length..] : null;
+        if (length == 0 || (user.Length > 0 && !await session.Access.TryReturnAsync(user, made).ConfigureAwait(false)))
+        {
+            return null; // In a conditional expression, null would become empty memory.
+        }
+
+        return known[length..];
     }
 
     private (string User, ulong Made, int Length) Read(ReadOnlySpan<byte> known)
