@@ -9,6 +9,9 @@ namespace Quorate.Simulation;
 /// </summary>
 internal static class QuorumLossScenario
 {
+    // A simulated connection may take this long to return after a cut, however short the election timeout is.
+    private const int ReconnectMilliseconds = 3000;
+
     private static readonly ImmutableArray<string> Bases =
     [
         "keyspaces", "operators", "placements", "planner", "sleep", "splits",
@@ -34,7 +37,8 @@ internal static class QuorumLossScenario
             Options = plan.Options with
             {
                 Nodes = Math.Max(3, plan.Options.Nodes),
-                StartWaitTicks = 5L * plan.Options.Raft.ElectionTicks,
+                StartWaitTicks = (5L * plan.Options.Raft.ElectionTicks)
+                    + (ReconnectMilliseconds / plan.Options.TickMilliseconds),
             },
             Workloads = losesWrites ? tolerant : plan.Workloads,
             Faults = [new QuorumLoss { Before = before, LosesWrites = losesWrites }],

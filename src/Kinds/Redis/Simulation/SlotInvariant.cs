@@ -47,7 +47,9 @@ internal sealed class SlotInvariant(SimCluster cluster) : IKindInvariant
     public void QuorumLost()
     {
         _given.Clear();
-        _lacking.Clear();
+
+        // The entries stay, or the next replica of a new shard would list its voters as lacking again.
+        foreach (List<ReplicaPlace> voters in _lacking.Values) { voters.Clear(); }
     }
 
     private void Gave(NodeEvent change)
