@@ -150,7 +150,11 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     }
 
     /// <inheritdoc/>
-    protected override void CompleteRestore(IStoreWriter store) => ChangeJournal.ContinueInNewLog(store);
+    protected override void CompleteRestore(IStoreWriter store)
+    {
+        ChangeJournal.ContinueInNewLog(store);
+        ServingNodes.DeleteAll(store); // They lead to the source of the backup, which may be a keyspace in use.
+    }
 
     /// <inheritdoc/>
     protected override void ApplyOwnTimer(LogIndex index, long due, IStoreWriter store)

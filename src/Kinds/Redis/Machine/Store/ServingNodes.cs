@@ -43,6 +43,9 @@ public static class ServingNodes
         return true;
     }
 
+    /// <summary>Deletes the addresses of all members.</summary>
+    internal static void DeleteAll(IStoreWriter store) => store.DeleteRange([0x03, Kind], [0x03, Kind + 1]);
+
     private static byte[] Row(ulong node)
     {
         byte[] row = new byte[10];
