@@ -60,13 +60,15 @@ static int take(volatile int64_t *stock) {
     return 0;
 }
 
-static int is_data(int fd) {
+/* 0: outside the data directory. 1: one of the small files at its top. 2: a file of the log or of a shard. */
+static int depth_of(int fd) {
     char link[64], path[4096];
     snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
     ssize_t length = readlink(link, path, sizeof path - 1);
     if (length < 0) return 0;
     path[length] = 0;
-    return strncmp(path, data, strlen(data)) == 0;
+    if (strncmp(path, data, strlen(data)) != 0) return 0;
+    return strchr(path + strlen(data), '/') ? 2 : 1;
 }
 
 static void count(volatile int64_t *answer) { __atomic_add_fetch(answer, 1, __ATOMIC_RELAXED); }
@@ -93,18 +95,20 @@ static void wait_micros(int64_t delay) {
 }
 
 static int before_sync(int fd) {
-    if (!is_data(fd)) return 0;
+    int depth = depth_of(fd);
+    if (depth == 0) return 0;
     maybe_crash();
     wait_micros(orders->sync_delay_micros + orders->write_delay_micros);
-    return fails(&orders->syncs_to_fail, &orders->failed_syncs);
+    return depth == 2 && fails(&orders->syncs_to_fail, &orders->failed_syncs);
 }
 
 static int before_write(int fd) {
     if (orders->calls_to_crash == 0 && orders->writes_to_fail == 0 && orders->write_delay_micros == 0) return 0;
-    if (!is_data(fd)) return 0;
+    int depth = depth_of(fd);
+    if (depth == 0) return 0;
     maybe_crash();
     wait_micros(orders->write_delay_micros);
-    return fails(&orders->writes_to_fail, &orders->failed_writes);
+    return depth == 2 && fails(&orders->writes_to_fail, &orders->failed_writes);
 }
 
 int fsync(int fd) { return before_sync(fd) ? -1 : (int)syscall(SYS_fsync, fd); }
