@@ -36,7 +36,13 @@ public sealed class KindRestoreTests
             }
 
             if (shards > 0) { await SplitAsync(cluster, kind.Name, shards); }
-            (string file, uint hash) = await cluster.DumpAsync(kind);
+            (string file, uint hash, string address) = ("", 0, Convert.ToHexString(kind.AddressRows));
+            bool IsAddress(string row) => row.StartsWith(address, StringComparison.Ordinal);
+            await Eventually.HoldsAsync(async () =>
+            {
+                (file, hash) = await cluster.DumpAsync(kind);
+                if (address.Length > 0) { Assert.Contains(RowsOf(file), IsAddress); } // Doors advertise on a timer.
+            });
             RestorePlan plan = PlanOf(file);
             CliException taken = await Assert.ThrowsAsync<CliException>(
                 () => RestoreAsync(cluster, "a", plan, new(kind.Name)));
@@ -46,16 +52,12 @@ public sealed class KindRestoreTests
             string copy = $"{kind.Name}-copy";
             await RestoreAsync(cluster, "b", plan, new(copy) { QuotaBytes = 1 << 30, Source = 5 });
             uint copied = await cluster.EqualHashAsync(copy);
-            if (kind.AddressRows.IsEmpty) { Assert.Equal(hash, copied); }
+            if (address.Length == 0) { Assert.Equal(hash, copied); }
             else
             {
                 // The source's addresses would lead the clients of the copy to the source.
                 await cluster.RunAsync($"snapshot save {cluster.PathOf(copy)}.db --keyspace {copy}");
-                string address = Convert.ToHexString(kind.AddressRows);
-                ILookup<bool, string> source =
-                    RowsOf(file).ToLookup(row => row.StartsWith(address, StringComparison.Ordinal));
-                Assert.NotEmpty(source[true]);
-                Assert.Equal(source[false], RowsOf($"{cluster.PathOf(copy)}.db"));
+                Assert.Equal(RowsOf(file).Where(row => !IsAddress(row)), RowsOf($"{cluster.PathOf(copy)}.db"));
             }
 
             KeyspaceInfo listed = (await ListAsync(cluster, copy))!;
