@@ -11,6 +11,7 @@ internal sealed class StoreCursor : ICursor
     private readonly DeadRunHints _dead;
     private readonly ulong _sequence;
     private ReadState? _state;
+    private ByteWriter? _runStart;
     private bool _isValid;
 
     public StoreCursor(
@@ -95,31 +96,37 @@ internal sealed class StoreCursor : ICursor
     private bool Settle(bool isForward)
     {
         _isValid = IsWithin(isForward);
-        if (_isValid && _merged.TrySkipDeleted()) { SkipRun(isForward); }
+        if (!_isValid) { return false; }
+        if (_merged.IsTombstone) { SkipRun(isForward, skips: 0); }
+        else if (_merged.TrySkipDeleted()) { SkipRun(isForward, skips: 1); }
         return _isValid;
     }
 
-    // Goes on to the next live row, and reports a long way. No row lives between two keys on which it has stood.
-    private void SkipRun(bool isForward)
+    // Goes on to the next live row, and reports a long way. No row lives between two keys on which it has stood. The
+    // run begins at its first tombstone, so that a later cursor passes it in one step.
+    private void SkipRun(bool isForward, int skips)
     {
-        (byte[]? first, ByteWriter? last) = (null, null);
-        int skips = 1;
-        for (; _isValid = IsWithin(isForward); skips++)
+        _isValid = IsWithin(isForward);
+        if (_isValid) { CopyKey(ref _runStart); }
+        ByteWriter? last = null;
+        for (; _isValid; skips++, _isValid = IsWithin(isForward))
         {
-            if (skips == DeadRunIndex.MinSkips / 2) { first = _merged.Key.ToArray(); }
-            if (skips >= DeadRunIndex.MinSkips)
-            {
-                (last ??= new()).Clear();
-                last.Raw(_merged.Key);
-            }
-
+            if (skips >= DeadRunIndex.MinSkips) { CopyKey(ref last); }
             if (!_merged.TrySkipDeleted()) { break; }
         }
 
         _dead.Index?.Skipped(skips);
-        if (first is null || last is null) { return; }
-        KeyRange run = isForward ? new(first, last.ToArray()) : new([.. last.Written, 0], [.. first, 0]);
+        if (_runStart is not { } first || last is null) { return; }
+        KeyRange run = isForward
+            ? new(first.ToArray(), last.ToArray())
+            : new([.. last.Written, 0], [.. first.Written, 0]);
         _dead.Index?.Found(run, _sequence, _dead);
+    }
+
+    private void CopyKey(ref ByteWriter? copy)
+    {
+        (copy ??= new()).Clear();
+        copy.Raw(_merged.Key);
     }
 
     private bool IsWithin(bool isForward) =>

@@ -10,6 +10,7 @@ namespace Quorate.Tests.Storage.Engine;
 public sealed class DeadRunTests : IDisposable
 {
     private const int MaxSkips = 2 * DeadRunIndex.MinSkips; // For each run.
+    private const int Sources = 2; // A known run costs one step in each memtable or file that has rows in it.
 
     private readonly StorageEngine _engine =
         StorageEngine.Open(new SimDisk(), "shard", new(), new(static _ => 1, static _ => null));
@@ -33,7 +34,7 @@ public sealed class DeadRunTests : IDisposable
 
         Publish(flush: flushes > 1);
         Assert.Equal((20, 19_980), Scan(isForward));
-        Assert.InRange(Scan(isForward).Skips, 1, 20 * MaxSkips); // The owner has not run yet.
+        Assert.InRange(Scan(isForward).Skips, 1, 20 * Sources); // The owner has not run yet.
         if (writesMeanwhile)
         {
             _engine.Put(Key(500), [2]);
@@ -44,7 +45,7 @@ public sealed class DeadRunTests : IDisposable
         _engine.LearnDeadRuns();
         (int rows, long skips) = Scan(isForward);
         Assert.Equal(writesMeanwhile ? 21 : 20, rows);
-        Assert.InRange(skips, 1, rows * MaxSkips);
+        Assert.InRange(skips, 1, rows * Sources);
     }
 
     [Theory]
