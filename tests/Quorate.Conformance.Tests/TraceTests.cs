@@ -7,11 +7,13 @@ namespace Quorate.Conformance.Tests;
 [Trait("Category", "Long")]
 public sealed class TraceTests
 {
-    private const string Trace = "4bf92f3577b34da6a3ce929d0e0e473"; // Without its last digit.
+    private const string Trace = "4bf92f3577b34da6a3ce929d0e0e47"; // Without its last two digits.
     private const string Caller = "00f067aa0ba902b7";
+    private static readonly string[] Stages = ["log", "replicate"];
 
     // Goal: with etcd's flags, the put of a client that traces is one trace, from its call through the server's door, queue, log, disk and state, on the leader and on its followers.
-    // Method: members are asked for their parts a moment after the answer, and a follower whose disk is later than that is left out: puts follow until none was.
+    // Method: a trace leaves out a stage that took no time, such as "replicate" when the leader's own sync completes
+    // the quorum, and the sync of a follower that ends long after the reply. So puts follow until a trace is complete.
     [Fact]
     public async Task A_put_is_one_trace_on_all_nodes()
     {
@@ -23,10 +25,13 @@ public sealed class TraceTests
         using var http = new HttpClient();
         await http.PostAsJsonAsync(new Uri(asked.Endpoint, "/v3/kv/put"), new { key = "YQ==", value = "YQ==" }); // Nobody traces it.
         OtlpSpan[] spans = [];
-        for (int attempt = 0; attempt < 10 && !(cluster.Servers.All(server => spans.Any(span => span.Node == server.Name && span.Name == "sync")) && spans.Any(IsApplied)); attempt++)
+        bool IsComplete() =>
+            cluster.Servers.All(server => spans.Any(span => span.Node == server.Name && span.Name == "sync"))
+            && Stages.All(name => spans.Any(span => span.Name == name)) && spans.Any(IsApplied);
+        for (int attempt = 0; attempt < 50 && !IsComplete(); attempt++)
         {
             leader = await cluster.FindLeaderAsync(); // It may have changed.
-            string trace = $"{Trace}{attempt}";
+            string trace = $"{Trace}{attempt:D2}";
             using var put = new HttpRequestMessage(HttpMethod.Post, new Uri(asked.Endpoint, "/v3/kv/put")) { Content = JsonContent.Create(new { key = "Yg==", value = "Yg==" }) };
             put.Headers.Add("traceparent", $"00-{trace}-{Caller}-01");
             using HttpResponseMessage answer = await http.SendAsync(put);
@@ -36,12 +41,12 @@ public sealed class TraceTests
             Assert.True(spans.Length > 0, $"no trace came\n{asked.Log}");
         }
 
-        Assert.All(sink.Spans, static span => Assert.Equal((Trace, "etcd"), (span.Trace[..^1], (string)span.Resource["service.name"])));
+        Assert.All(sink.Spans, static span => Assert.Equal((Trace, "etcd"), (span.Trace[..^2], (string)span.Resource["service.name"])));
         OtlpSpan request = Assert.Single(spans, static span => span.Kind == 2);
         Assert.Equal(("POST /v3/kv/put", Caller, asked.Name), (request.Name, request.Parent, request.Node));
         Assert.All(spans.Except([request]), span => Assert.Equal(request.Id, span.Parent));
         Assert.All(cluster.Servers, server => Assert.Contains(spans, span => span.Node == server.Name && span.Name == "sync"));
-        Assert.All(["log", "replicate"], name => Assert.Contains(spans, span => span.Name == name));
+        Assert.All(Stages, name => Assert.Contains(spans, span => span.Name == name));
         Assert.Contains(spans, IsApplied);
     }
 }
