@@ -10,7 +10,6 @@ namespace Quorate.Tests.Storage.Engine;
 public sealed class DeadRunTests : IDisposable
 {
     private const int MaxSkips = 2 * DeadRunIndex.MinSkips; // For each run.
-    private const int Sources = 2; // A known run costs one step in each memtable or file that has rows in it.
 
     private readonly StorageEngine _engine =
         StorageEngine.Open(new SimDisk(), "shard", new(), new(static _ => 1, static _ => null));
@@ -34,7 +33,7 @@ public sealed class DeadRunTests : IDisposable
 
         Publish(flush: flushes > 1);
         Assert.Equal((20, 19_980), Scan(isForward));
-        Assert.InRange(Scan(isForward).Skips, 1, 20 * Sources); // The owner has not run yet.
+        Assert.InRange(Scan(isForward).Skips, 1, StepsOver(20)); // The owner has not run yet.
         if (writesMeanwhile)
         {
             _engine.Put(Key(500), [2]);
@@ -45,7 +44,7 @@ public sealed class DeadRunTests : IDisposable
         _engine.LearnDeadRuns();
         (int rows, long skips) = Scan(isForward);
         Assert.Equal(writesMeanwhile ? 21 : 20, rows);
-        Assert.InRange(skips, 1, rows * Sources);
+        Assert.InRange(skips, 1, StepsOver(rows));
     }
 
     [Theory]
@@ -111,6 +110,9 @@ public sealed class DeadRunTests : IDisposable
             }
         }
     }
+
+    // A known run costs a step in each of the two sources. A run at the end of the data excludes its last tombstone.
+    private static int StepsOver(int runs) => (2 * runs) + 1;
 
     private static byte[] Key(int number) => Bytes($"q{number:D6}");
 
