@@ -92,6 +92,9 @@ public static class FeatureLevel
     /// <summary>Users can have rights in every keyspace, and the cluster can be locked.</summary>
     public const int ClusterUsers = 13;
 
+    /// <summary>Keyspaces may be of the kind s3, and may have volumes.</summary>
+    public const int ObjectKeyspaces = 14;
+
     /// <summary>This build's.</summary>
-    public const int Newest = ClusterUsers;
+    public const int Newest = ObjectKeyspaces;
 }

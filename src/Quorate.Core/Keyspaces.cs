@@ -30,6 +30,12 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
     /// <summary>Its groups, in the order of their slots, if it is spread over several. Default: none, one group has all keys.</summary>
     public ImmutableArray<KeyspaceGroup> Groups { get; init; } = [];
 
+    /// <summary>The shards that store its large values as files, oldest first. Default: none.</summary>
+    public ImmutableArray<KeyspaceVolume> Volumes { get; init; } = [];
+
+    /// <summary>The code of the volumes for its large values. Default: all volumes are replicated.</summary>
+    public ErasureScheme Erasure { get; init; }
+
     /// <summary>The restore that created it; null if it was created empty.</summary>
     public KeyspaceRestore? Restore { get; init; }
 

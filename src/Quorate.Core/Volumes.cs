@@ -1,0 +1,42 @@
+using System.Collections.Immutable;
+
+namespace Quorate.Core;
+
+/// <summary>A Reed-Solomon code. The default value means replication.</summary>
+/// <param name="Data">The number of fragments that restore a chunk.</param>
+/// <param name="Parity">The number of further fragments, and so of members that may be lost.</param>
+public readonly record struct ErasureScheme(int Data, int Parity)
+{
+    /// <summary>True if chunks are replicated whole.</summary>
+    public bool IsNone => Data == 0;
+
+    /// <summary>The number of all fragments. Each is stored on another member.</summary>
+    public int Fragments => Data + Parity;
+
+    /// <inheritdoc/>
+    public override string ToString() => $"{Data}+{Parity}";
+}
+
+/// <summary>A shard without slots, whose replicas keep files beside the log. Its state lists those files.</summary>
+/// <param name="Shard">The shard.</param>
+/// <param name="Machine">The id of its state machine.</param>
+/// <param name="Voters">Its initial voters.</param>
+/// <param name="Erasure">How its chunks are coded. This never changes.</param>
+public sealed record KeyspaceVolume(
+    ShardId Shard, int Machine, ImmutableArray<ReplicaPlace> Voters, ErasureScheme Erasure);
+
+/// <summary>The state machine of a <see cref="KeyspaceVolume"/>. The host calls it on the node's loop.</summary>
+public interface IVolumeMachine : IStateMachine
+{
+    /// <summary>The size of the volume's content without redundancy, which counts toward the quota.</summary>
+    long ContentBytes { get; }
+
+    /// <summary>The size of the files that one complete replica keeps beside the log.</summary>
+    long ReplicaBytes { get; }
+
+    /// <summary>True if the voters have taken over all files of a replica that has lost its vote.</summary>
+    /// <param name="leaving">The replica. The applied state includes its demotion.</param>
+    /// <param name="voters">The voters.</param>
+    /// <param name="isHeard">True for a replica that the leader hears from.</param>
+    bool CanSpare(ReplicaId leaving, ImmutableArray<ReplicaId> voters, Func<ReplicaId, bool> isHeard);
+}
