@@ -4,7 +4,7 @@ using Amazon.S3;
 using Quorate.Backup;
 using Xunit;
 
-namespace Quorate.Conformance.Tests.S3;
+namespace Quorate.Conformance.Tests.Backups;
 
 /// <summary>A real MinIO on loopback with one empty bucket. The test is skipped if MinIO is not installed.</summary>
 internal sealed class RealMinio : IDisposable

@@ -2,7 +2,7 @@ using Amazon.S3.Model;
 using Quorate.Backup;
 using Xunit;
 
-namespace Quorate.Conformance.Tests.S3;
+namespace Quorate.Conformance.Tests.Backups;
 
 /// <summary>The S3 store against a real MinIO.</summary>
 [Trait("Category", "Long")]

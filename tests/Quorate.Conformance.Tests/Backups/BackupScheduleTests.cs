@@ -4,7 +4,7 @@ using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
 using Xunit;
 
-namespace Quorate.Conformance.Tests.S3;
+namespace Quorate.Conformance.Tests.Backups;
 
 /// <summary>The backup schedule with real members and a real MinIO.</summary>
 [Trait("Category", "Long")]
