@@ -18,6 +18,10 @@ internal interface IBodyStore
     ValueTask<StoredBody> WriteAsync(
         BodyId id, long length, BodySource source, MemoryClient memory, CancellationToken stop);
 
+    /// <summary>Does the same for a body of unknown length, whose source returns 0 at the end.</summary>
+    /// <exception cref="BodyStoreException">No volume took a chunk.</exception>
+    ValueTask<StoredBody> WriteToEndAsync(BodyId id, BodySource source, MemoryClient memory, CancellationToken stop);
+
     /// <summary>Reads a range of a body.</summary>
     /// <exception cref="BodyStoreException">No replica could supply a part of the range.</exception>
     ValueTask ReadAsync(
