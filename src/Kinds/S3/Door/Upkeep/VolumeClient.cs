@@ -1,0 +1,98 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.Node;
+using Quorate.Replication;
+using Quorate.S3.Machine.Bodies;
+using Quorate.S3.Machine.Volumes;
+
+namespace Quorate.S3.Door.Upkeep;
+
+/// <summary>What became of a ledger command.</summary>
+/// <param name="Outcome">Whether it was applied.</param>
+/// <param name="Status">The ledger's reply, if it was applied.</param>
+internal readonly record struct LedgerResult(RequestOutcome Outcome, LedgerStatus Status)
+{
+    public bool IsDone => Outcome == RequestOutcome.Done && Status == LedgerStatus.Done;
+}
+
+/// <summary>The members that hold a chunk. A chunk that the ledger lacks is lost and has no holders.</summary>
+internal sealed record ChunkLocation(
+    ChunkId Id, ChunkHealth Health, ImmutableArray<(VolumeReplica Replica, int Fragment)> Holders);
+
+/// <summary>Reaches the ledger of a volume from any member. Thread-safe.</summary>
+/// <remarks>
+/// A query returns null if no replica answered. Unless it is fresh, it needs no quorum and lets the volume sleep.
+/// </remarks>
+internal sealed class VolumeClient(INodeClient node)
+{
+    private readonly ShardCaller _caller = new(node);
+
+    /// <inheritdoc cref="LedgerCommands.Add"/>
+    public ValueTask<LedgerResult> AddAsync(
+        ShardId volume, ChunkId id, ChunkShape shape, IReadOnlyCollection<Receipt> receipts, CancellationToken stop) =>
+        ProposeAsync(volume, LedgerCommands.Add(id, shape, receipts), stop);
+
+    /// <summary>Drops any number of chunks, and stops at the first command that fails.</summary>
+    public async ValueTask<LedgerResult> DropAsync(ShardId volume, IEnumerable<ChunkId> ids, CancellationToken stop)
+    {
+        foreach (ChunkId[] batch in ids.Chunk(LedgerCommands.MaxBatch))
+        {
+            LedgerResult result = await ProposeAsync(volume, LedgerCommands.Drop(batch), stop).ConfigureAwait(false);
+            if (!result.IsDone) { return result; }
+        }
+
+        return new(RequestOutcome.Done, LedgerStatus.Done);
+    }
+
+    /// <summary>Proposes one of the <see cref="LedgerCommands"/>.</summary>
+    public async ValueTask<LedgerResult> ProposeAsync(
+        ShardId volume, ReadOnlyMemory<byte> command, CancellationToken stop)
+    {
+        ProposeResult result = await _caller.ProposeAsync(volume, command, stop).ConfigureAwait(false);
+        return new(result.Outcome, result.Reply.Span is [var status] ? (LedgerStatus)status : LedgerStatus.Malformed);
+    }
+
+    /// <summary>The totals and the replicas of a volume.</summary>
+    public ValueTask<VolumeStatus?> StatusAsync(ShardId volume, CancellationToken stop = default) => _caller.AskAsync(
+        volume, ShardAnswers.Begin(ShardQuestion.VolumeStatus, isFresh: false), VolumeStatus.Read, stop);
+
+    /// <summary>The next page of a ledger's rows. It is empty at the end.</summary>
+    public ValueTask<LedgerRow[]?> ListAsync(ShardId volume, ChunkId? after, bool isFresh, CancellationToken stop)
+    {
+        ByteWriter question = ShardAnswers.Begin(ShardQuestion.ListRows, isFresh);
+        question.Bool(after is not null);
+        after?.Write(question);
+        return _caller.AskAsync(volume, question, ReadRows, stop);
+    }
+
+    /// <summary>The holders of any number of chunks of one volume, in the order of the ids.</summary>
+    public async ValueTask<List<ChunkLocation>?> LocateAsync(
+        ShardId volume, IEnumerable<ChunkId> ids, bool isFresh, CancellationToken stop)
+    {
+        List<(ChunkId Id, LedgerRow? Row)> found = [];
+        foreach (ChunkId[] batch in ids.Chunk(LedgerCommands.MaxBatch))
+        {
+            ByteWriter question = ShardAnswers.Begin(ShardQuestion.FindRows, isFresh);
+            ListCodec.WriteIds(question, batch);
+            LedgerRow[]? rows = await _caller.AskAsync(volume, question, ReadRows, stop).ConfigureAwait(false);
+            if (rows is null) { return null; }
+            ILookup<ChunkId, LedgerRow> byId = rows.ToLookup(static row => row.Id);
+            found.AddRange(batch.Select(id => (id, byId[id].FirstOrDefault())));
+        }
+
+        if (await StatusAsync(volume, stop).ConfigureAwait(false) is not { } status) { return null; }
+        return found.ConvertAll(one => Locate(one.Id, one.Row?.Set ?? new(default, []), status));
+    }
+
+    private static ChunkLocation Locate(ChunkId id, HolderSet set, VolumeStatus status)
+    {
+        IEnumerable<(VolumeReplica, int)> holders =
+            from holder in set.Holders
+            join replica in status.Replicas on holder.Replica equals replica.Replica
+            select (replica, holder.Fragment);
+        return new(id, status.HealthOf(set), [.. holders]);
+    }
+
+    private static LedgerRow[] ReadRows(ref ByteReader reader) =>
+        [.. ListCodec.Read(ref reader, LedgerCommands.MaxBatch, LedgerRow.Read)];
+}
