@@ -21,6 +21,9 @@ public sealed class VolumeMachine : KindMachine, IVolumeMachine
     /// <inheritdoc/>
     public long ReplicaBytes => _book.Head.ReplicaBytes;
 
+    /// <summary>The number of chunks.</summary>
+    public long ChunkCount => _book.Head.Chunks;
+
     /// <inheritdoc/>
     public bool CanSpare(ReplicaId leaving, ImmutableArray<ReplicaId> voters, Func<ReplicaId, bool> isHeard) =>
         _book.Sets.All(set => set.CanSpare(leaving, voters, isHeard));
