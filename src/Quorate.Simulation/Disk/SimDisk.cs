@@ -26,6 +26,12 @@ public sealed partial class SimDisk : IFileSystem
 
     private SimDisk(SimDirectoryNode root) => _root = root;
 
+    /// <summary>Raised with the path of a file that has just been deleted.</summary>
+    internal event Action<string>? Unlinked;
+
+    /// <summary>Raised with the new path of a file or directory that has just been renamed.</summary>
+    internal event Action<string>? Renamed;
+
     /// <summary>Paths of the files that are open, as they were opened.</summary>
     public IReadOnlyList<string> OpenFiles
     {
@@ -124,6 +130,7 @@ public sealed partial class SimDisk : IFileSystem
             if (!directory.Now.TryGetValue(name, out SimNode? node)) { throw Refused(DiskFault.NotFound, "delete", path); }
             if (node is not SimFileNode) { throw Refused(DiskFault.Failed, "delete", path, "it is a directory"); }
             Change(new NameChange(directory, name, null, "", node));
+            Unlinked?.Invoke(path);
             CrashIf(crash);
         }
     }
@@ -145,6 +152,7 @@ public sealed partial class SimDisk : IFileSystem
             }
 
             Change(new NameChange(fromDirectory, fromName, toDirectory, toName, node));
+            Renamed?.Invoke(to);
             CrashIf(crash);
         }
     }
@@ -173,6 +181,17 @@ public sealed partial class SimDisk : IFileSystem
             SimDirectoryNode synced = Directory("sync", directory);
             CrashIf(crash);
             if (!OnlySaysThatItSyncs) { NameChange.Commit(_pendingNames, change => change.From == synced || change.To == synced); }
+        }
+    }
+
+    /// <summary>Returns what is synced of a file, or null if a power cut may remove its name. No I/O event.</summary>
+    internal byte[]? ReadSynced(string path)
+    {
+        lock (_lock)
+        {
+            SimNode? node = _root;
+            foreach (string name in Parts(path)) { node = (node as SimDirectoryNode)?.Durable.GetValueOrDefault(name); }
+            return Find(path) is null ? null : (node as SimFileNode)?.ReadSynced();
         }
     }
 

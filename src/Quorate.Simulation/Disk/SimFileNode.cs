@@ -43,6 +43,19 @@ internal sealed class SimFileNode : SimNode
         return count;
     }
 
+    /// <summary>The bytes that any power cut leaves.</summary>
+    public byte[] ReadSynced()
+    {
+        byte[] bytes = new byte[_durableLength];
+        for (int at = 0; at < bytes.Length; at += PageBytes)
+        {
+            int count = Math.Min(PageBytes, bytes.Length - at);
+            PageOf(_durable, at / PageBytes)?.AsSpan(0, count).CopyTo(bytes.AsSpan(at));
+        }
+
+        return bytes;
+    }
+
     public void TurnInCache(long bit) => _turnedInCache.Add(bit);
 
     public void ForgetCached(long offset, long length)

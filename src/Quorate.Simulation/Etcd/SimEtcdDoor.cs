@@ -47,4 +47,7 @@ internal sealed class SimClientLinks
 
     /// <summary>For how long at the most.</summary>
     public long LongestHeldMicros { get; set; } = 8_000_000;
+
+    /// <summary>The time at which all that clients have sent through a <see cref="SimClientLink"/> is there.</summary>
+    public long LastArrival { get; set; }
 }

@@ -16,6 +16,9 @@ internal sealed class RecoveryInvariant(SimCluster cluster, bool losesWrites)
     private readonly SortedDictionary<ShardId, LogIndex> _committed = [];
     private bool _isLost;
 
+    /// <summary>True once acknowledged writes may have been lost.</summary>
+    public bool HasLostWrites => _isLost && losesWrites;
+
     /// <summary>A replica's log has advanced.</summary>
     public void Progressed(int node, ShardId shard, LogIndex durable, LogIndex commit)
     {
@@ -27,6 +30,7 @@ internal sealed class RecoveryInvariant(SimCluster cluster, bool losesWrites)
     /// <summary>True if these nodes hold every committed entry on their disks, in replicas that are to stay.</summary>
     public bool HoldEverything(SimNode[] survivors)
     {
+        if (!cluster.Invariants.All(invariant => invariant.IsHeldBy(survivors))) { return false; }
         ILookup<ShardId, ReplicaSurvey> replicas = cluster.Nodes
             .SelectMany(static node => node.Core?.Survey().Replicas ?? []).ToLookup(static replica => replica.Shard);
         return _committed.All(pair => survivors[0].Core!.Keyspaces.IsDeleted(pair.Key) ||

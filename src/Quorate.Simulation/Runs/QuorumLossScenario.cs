@@ -30,7 +30,10 @@ internal static class QuorumLossScenario
 
         // Most clients fail a run at once if a write that they saw is gone. Those of registers leave it to their model.
         ImmutableArray<SimWorkload> tolerant =
-            [.. plan.Workloads.OfType<RegisterWorkload>().DefaultIfEmpty(new() { Shard = ShardId.First })];
+        [
+            .. plan.Workloads.Where(static workload => workload.ToleratesLostWrites)
+                .DefaultIfEmpty(new RegisterWorkload { Shard = ShardId.First }),
+        ];
         return plan with
         {
             Seed = seed,

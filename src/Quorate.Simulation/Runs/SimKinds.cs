@@ -35,6 +35,9 @@ internal interface IKindInvariant
 
     /// <summary>A quorum is lost for good, and with it, perhaps, the newest entries of any shard.</summary>
     void QuorumLost();
+
+    /// <summary>True if these nodes have all data that the kind stores outside its logs.</summary>
+    bool IsHeldBy(SimNode[] survivors) => true;
 }
 
 /// <summary>All kinds that can be simulated. To add one, add it to <see cref="All"/>.</summary>

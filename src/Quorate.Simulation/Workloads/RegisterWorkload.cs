@@ -47,6 +47,8 @@ public sealed record RegisterWorkload : SimWorkload
     /// <inheritdoc/>
     public override bool IsIdle => _busy == 0;
 
+    internal override bool ToleratesLostWrites => true;
+
     /// <inheritdoc/>
     public override void Start(SimCluster cluster, long end)
     {

@@ -26,6 +26,9 @@ public abstract record SimWorkload
     /// <summary>True if no operation waits for its answer.</summary>
     public abstract bool IsIdle { get; }
 
+    /// <summary>True if its clients can continue after acknowledged writes were lost. Default: false.</summary>
+    internal virtual bool ToleratesLostWrites => false;
+
     /// <summary>Starts the clients; they ask nothing after the end (simulated microseconds). May be called again after that.</summary>
     public abstract void Start(SimCluster cluster, long end);
 

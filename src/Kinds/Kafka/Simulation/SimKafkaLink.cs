@@ -7,40 +7,13 @@ using Quorate.Simulation.Etcd;
 
 namespace Quorate.Kafka.Simulation;
 
-/// <summary>
-/// A client's connection to the Kafka door of one node. Requests arrive in order, and may be many before the first answer. It ends with the node, by the fault that breaks
-/// connections, or when the client has waited too long for an answer; what it had sent before may arrive all the same, much later.
-/// </summary>
-internal sealed class SimKafkaLink
+/// <summary>A client's connection to the Kafka door of one node, with many requests in flight.</summary>
+internal sealed class SimKafkaLink(SimKafkaDoor door, int client, SimKafkaServer server, Prng random)
+    : SimClientLink(door.Cluster, client, server, random)
 {
-    private readonly SimCluster _cluster;
-    private readonly SimKafkaServer _server;
-    private readonly Prng _random;
-    private readonly int _client;
-    private readonly int _life;
-    private readonly long _connection;
     private readonly Queue<(int Correlation, bool IsFlexible, Action<WireReader?> Done)> _awaited = [];
     private readonly List<byte> _came = [];
-    private SimSocket? _socket;
     private int _requests;
-    private long _lastThere;
-    private long _lastHere;
-    private bool _isCut;
-
-    private SimKafkaLink(SimKafkaDoor door, int client, SimKafkaServer server, Prng random)
-    {
-        (_cluster, _client, _server, _random) = (door.Cluster, client, server, random);
-        _life = server.Node.Lives;
-        _connection = server.Node.Connect(() => Here(End));
-        There(() =>
-        {
-            _socket = server.Accept(Answer, () => Here(End));
-            if (_socket is null) { Here(End); }
-        });
-    }
-
-    /// <summary>True once it is of no more use.</summary>
-    public bool IsOver { get; private set; }
 
     /// <summary>Connects to a node; null if that cannot be reached.</summary>
     /// <param name="door">The keyspace's ports.</param>
@@ -48,7 +21,7 @@ internal sealed class SimKafkaLink
     /// <param name="place">The node's position.</param>
     /// <param name="random">Choices and delays.</param>
     public static SimKafkaLink? TryOpen(SimKafkaDoor door, int client, int place, Prng random) =>
-        door.Servers[place].Node.Core is not null && door.Cluster.ClientLinks.Reaches?.Invoke(client, place) != false ? new(door, client, door.Servers[place], random) : null;
+        CanOpen(door.Cluster, client, door.Servers[place].Node) ? new(door, client, door.Servers[place], random) : null;
 
     /// <summary>Sends a request.</summary>
     /// <param name="key">Its kind.</param>
@@ -74,16 +47,7 @@ internal sealed class SimKafkaLink
         byte[] bytes = request.Bytes.ToArray();
 
         if (done is not null) { Await(correlation, request.IsFlexible, patienceMicros, done); }
-        if (!IsReached) { return; }
-        if (_random.Below(100) < _cluster.ClientLinks.LoseRequestPercent)
-        {
-            _cluster.Strike("K1", "request-lost", _server.Node.Index);
-            Here(End);
-            return;
-        }
-
-        if (_random.Chance(_cluster.ClientLinks.HoldPerMille, 1000)) { Hold(patienceMicros); }
-        There(() => _socket?.Receive(bytes));
+        Transmit(bytes, patienceMicros);
     }
 
     private void Await(int correlation, bool isFlexible, long patienceMicros, Action<WireReader?> done)
@@ -95,59 +59,13 @@ internal sealed class SimKafkaLink
             done(answer);
         }
         ));
-        _cluster.After(patienceMicros, () =>
+        Cluster.After(patienceMicros, () =>
         {
             if (!isAnswered) { End(); }
         });
     }
 
-    // And all behind it.
-    private void Hold(long patienceMicros)
-    {
-        long micros = _random.Between(0, _cluster.ClientLinks.LongestHeldMicros);
-        _lastThere = Math.Max(_lastThere, _cluster.Now + micros);
-        if (micros > patienceMicros) { _cluster.Strike("K1", "request-late", _server.Node.Index); }
-    }
-
-    private bool IsReached => _cluster.ClientLinks.Reaches?.Invoke(_client, _server.Node.Index) != false;
-
-    private long Delay() => _random.Between(_cluster.Options.MinDelayMicros, _cluster.Options.MaxDelayMicros);
-
-    // At the node, after what was sent before.
-    private void There(Action action)
-    {
-        _lastThere = Math.Max(_lastThere, _cluster.Now + Delay());
-        _cluster.After(_lastThere - _cluster.Now, () =>
-        {
-            if (_server.Node.Lives == _life) { _server.Node.Do(_ => action()); }
-        });
-    }
-
-    // At the client, after what was sent before: the node's death does not take it back.
-    private void Here(Action action)
-    {
-        _lastHere = Math.Max(_lastHere, _cluster.Now + Delay());
-        _cluster.After(_lastHere - _cluster.Now, () =>
-        {
-            if (!IsOver) { action(); }
-        });
-    }
-
-    private void Answer(byte[] bytes)
-    {
-        if (_isCut) { return; }
-        _isCut = !IsReached;
-        if (!_isCut && _random.Below(100) < _cluster.ClientLinks.LoseAnswerPercent)
-        {
-            _cluster.Strike("K1", "answer-lost", _server.Node.Index);
-            _isCut = true;
-            Here(End);
-        }
-
-        if (!_isCut) { Here(() => Take(bytes)); }
-    }
-
-    private void Take(byte[] bytes)
+    protected override void Take(byte[] bytes)
     {
         _came.AddRange(bytes);
         while (!IsOver && _came.Count >= 4)
@@ -156,27 +74,19 @@ internal sealed class SimKafkaLink
             int length = BinaryPrimitives.ReadInt32BigEndian(all);
             if (all.Length < 4 + length) { return; }
             _came.RemoveRange(0, 4 + length);
-            _cluster.Demand(_awaited.Count > 0, SimCheck.Answers, "an answer came to no request");
+            Cluster.Demand(_awaited.Count > 0, SimCheck.Answers, "an answer came to no request");
             (int correlation, bool isFlexible, Action<WireReader?> done) = _awaited.Dequeue();
             var answer = new WireReader(all.AsMemory(4, length)) { IsFlexible = isFlexible };
             int answered = answer.Int32();
-            _cluster.Demand(answered == correlation, SimCheck.Answers, $"answer {answered} came to request {correlation}");
+            Cluster.Demand(answered == correlation, SimCheck.Answers, $"answer {answered} came to request {correlation}");
             answer.Tags();
-            _cluster.Trace(_server.Node.Index, "kafka-answer", (ulong)length);
+            Cluster.Trace(Node.Index, "kafka-answer", (ulong)length);
             done(answer);
         }
     }
 
-    private void End()
+    protected override void Ended()
     {
-        if (IsOver) { return; }
-        IsOver = true;
-        _server.Node.HangUp(_connection);
-        There(() =>
-        {
-            _socket?.Close();
-            _socket?.Dispose();
-        });
         while (_awaited.TryDequeue(out (int, bool, Action<WireReader?> Done) awaited)) { awaited.Done(null); }
     }
 }

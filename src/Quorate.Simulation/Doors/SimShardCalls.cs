@@ -3,17 +3,20 @@ using Quorate.FrontDoors.Http2;
 using Quorate.FrontDoors.Routing;
 using Quorate.Node;
 using Quorate.Replication;
-using Quorate.Simulation;
 
-namespace Quorate.Redis.Simulation;
+namespace Quorate.Simulation;
 
-/// <summary>What a node's Redis door asks those of others about groups that it does not hold: what ShardRouting is over real connections. Those between nodes are cut as their links are.</summary>
+/// <summary>
+/// Carries a door's requests for shards that its node does not hold, as ShardRouting does over real connections. A
+/// partition cuts these calls too.
+/// </summary>
 /// <param name="cluster">The cluster.</param>
 /// <param name="asked">The node.</param>
 /// <param name="door">Its door.</param>
 /// <param name="doors">Those of all nodes.</param>
 /// <param name="random">Delays.</param>
-internal sealed class SimShardCalls(SimCluster cluster, SimNode asked, SimDoorNode door, SimRedisDoor doors, Prng random) : IShardCalls
+internal sealed class SimShardCalls(
+    SimCluster cluster, SimNode asked, SimDoorNode door, IReadOnlyList<SimDoorServer> doors, Prng random) : IShardCalls
 {
     private const long ConnectMicros = 2_000_000; // As MemberCallers' and Http2Caller's.
     private const long SilenceMicros = 5_000_000;
@@ -48,7 +51,7 @@ internal sealed class SimShardCalls(SimCluster cluster, SimNode asked, SimDoorNo
 
         public ValueTask<SentCallEnd> TryAsync(NodeId member)
         {
-            SimRedisServer server = calls.Doors.Servers.Single(one => one.Node.Id == member);
+            SimDoorServer server = calls.Doors.Single(one => one.Node.Id == member);
             SimNode there = server.Node;
             var end = new TaskCompletionSource<SentCallEnd>();
             var stop = new CancellationTokenSource();
@@ -117,7 +120,7 @@ internal sealed class SimShardCalls(SimCluster cluster, SimNode asked, SimDoorNo
 
     private SimDoorNode Door => door;
 
-    private SimRedisDoor Doors => doors;
+    private IReadOnlyList<SimDoorServer> Doors => doors;
 
     private Prng Random => random;
 }
