@@ -54,20 +54,41 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
     /// <summary>All of its shards that have slots, in their order.</summary>
     public IEnumerable<ShardId> Shards => IsSpread ? Groups.Select(static group => group.Shard) : [Shard];
 
-    /// <summary>The same, and the one that a split is about to make.</summary>
-    public IEnumerable<ShardId> AllShards => Splits is [.., { Stage: SplitStage.Begun } begun] ? Shards.Append(begun.Child.Shard) : Shards;
+    /// <summary>The same, the one that a split is about to make, and its volumes.</summary>
+    public IEnumerable<ShardId> AllShards =>
+        Volumes.IsEmpty ? KeyShards : KeyShards.Concat(Volumes.Select(static volume => volume.Shard));
 
     /// <summary>
     /// Those of which a few members may have copies, if an operator wants that. Of several groups the first is not among them: it has what is not about single keys, such as users, and
     /// whoever serves the keyspace needs it.
     /// </summary>
-    public IEnumerable<ShardId> PlacedShards => IsSpread ? AllShards.Where(shard => shard != Shard) : [Shard];
+    public IEnumerable<ShardId> PlacedShards => IsSpread ? KeyShards.Where(shard => shard != Shard) : [Shard];
+
+    private IEnumerable<ShardId> KeyShards =>
+        Splits is [.., { Stage: SplitStage.Begun } begun] ? Shards.Append(begun.Child.Shard) : Shards;
+
+    /// <summary>The volume that a shard is; null if it is none of this keyspace's volumes.</summary>
+    public KeyspaceVolume? VolumeOf(ShardId shard)
+    {
+        for ((int low, int high) = (0, Volumes.Length); low < high;)
+        {
+            int middle = (low + high) / 2;
+            if (Volumes[middle].Shard == shard) { return Volumes[middle]; }
+            (low, high) = Volumes[middle].Shard.Value < shard.Value ? (middle + 1, high) : (low, middle);
+        }
+
+        return null;
+    }
+
+    /// <summary>The id of the state machine of one of its shards.</summary>
+    public int MachineOf(ShardId shard) => VolumeOf(shard)?.Machine ?? Machine;
 
     /// <summary>The split that makes, or has made, a shard; null of those that the keyspace began with.</summary>
     public GroupSplit? SplitInto(ShardId shard) => Splits.FirstOrDefault(split => split.Child.Shard == shard);
 
     /// <summary>A shard's first voters, the same for everybody who creates it.</summary>
-    public ImmutableArray<ReplicaPlace> VotersOf(ShardId shard) => SplitInto(shard)?.Voters ?? Voters;
+    public ImmutableArray<ReplicaPlace> VotersOf(ShardId shard) =>
+        VolumeOf(shard)?.Voters ?? SplitInto(shard)?.Voters ?? Voters;
 
     /// <summary>The slots that a shard had when it was made: its log begins with those.</summary>
     public SlotRange FirstSlotsOf(ShardId shard)
@@ -173,6 +194,9 @@ public sealed class KeyspaceList
 
     /// <summary>The keyspace that has a shard, or null.</summary>
     public Keyspace? Find(ShardId shard) => _byShard.GetValueOrDefault(shard);
+
+    /// <summary>The volume that a shard is, or null.</summary>
+    public KeyspaceVolume? VolumeOf(ShardId shard) => Find(shard)?.VolumeOf(shard);
 
     /// <summary>The list with a new keyspace, or with other options of one that it has.</summary>
     public KeyspaceList With(Keyspace keyspace)

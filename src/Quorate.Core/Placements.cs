@@ -141,6 +141,15 @@ public sealed class PlacementTable
     /// <summary>What is known of a member; what it would be if nobody had told anything.</summary>
     public MemberTraits TraitsOf(NodeId node) => Traits.GetValueOrDefault(node) ?? new(node, "", Weight: 1);
 
+    /// <summary>The replication factor of a keyspace's replicated volumes.</summary>
+    /// <param name="keyspace">The keyspace. If it has no factor, they have 3 replicas, or one on each member.</param>
+    /// <param name="members">The number of full members that are not being drained.</param>
+    public int VolumeReplicas(Keyspace keyspace, int members)
+    {
+        ArgumentNullException.ThrowIfNull(keyspace);
+        return Find(keyspace.PlacedShards.First()) is { Copies: > 0 and var own } ? own : Math.Clamp(members, 1, 3);
+    }
+
     /// <summary>As <see cref="KeyspaceList.ChangedSince"/>.</summary>
     public IReadOnlyCollection<ShardId>? ChangedSince(PlacementTable earlier)
     {
@@ -197,6 +206,14 @@ public abstract record PlacementChange
     /// <param name="WantedAt">The version that the recovery knew. If that has changed, nothing happens.</param>
     /// <param name="Replicas">Listed replicas with their new parts. One without an id is a new replica.</param>
     public sealed record Reinstate(ShardId Shard, LogIndex WantedAt, ImmutableArray<Placement> Replicas)
+        : PlacementChange;
+
+    /// <summary>Adds a volume to a keyspace, unless another one was added first or a member cannot hold it.</summary>
+    /// <param name="Keyspace">The keyspace's first shard.</param>
+    /// <param name="Expected">The number of volumes that the keyspace must have before.</param>
+    /// <param name="IsCoded">True if the volume is to use the keyspace's erasure code.</param>
+    /// <param name="Places">The members of its initial voters.</param>
+    public sealed record AddVolume(ShardId Keyspace, int Expected, bool IsCoded, ImmutableArray<NodeId> Places)
         : PlacementChange;
 
     /// <summary>The map may have lost its newest entries, so it skips the replica ids that they assigned.</summary>

@@ -7,6 +7,12 @@ namespace Quorate.Core;
 /// <param name="Parity">The number of further fragments, and so of members that may be lost.</param>
 public readonly record struct ErasureScheme(int Data, int Parity)
 {
+    /// <summary>The maximum of <see cref="Fragments"/>.</summary>
+    public const int MaxFragments = 16;
+
+    /// <summary>True if volumes can use the code. The members that may be lost must be a minority of them.</summary>
+    public bool IsValid => Parity >= 1 && Parity < Data && Data <= MaxFragments - Parity;
+
     /// <summary>True if chunks are replicated whole.</summary>
     public bool IsNone => Data == 0;
 
@@ -30,6 +36,9 @@ public interface IVolumeMachine : IStateMachine
 {
     /// <summary>The size of the volume's content without redundancy, which counts toward the quota.</summary>
     long ContentBytes { get; }
+
+    /// <summary>The number of its chunks.</summary>
+    long ChunkCount { get; }
 
     /// <summary>The size of the files that one complete replica keeps beside the log.</summary>
     long ReplicaBytes { get; }

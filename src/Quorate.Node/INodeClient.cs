@@ -148,6 +148,12 @@ public interface INodeClient
     /// <summary>Asks that a copy moves. If that is done, <see cref="PlacementsAsync"/> shows whether it has begun.</summary>
     ValueTask<RequestOutcome> MoveAsync(PlacementChange.Move move) => new(RequestOutcome.NoShard);
 
+    /// <summary>What this node knows about volumes.</summary>
+    INodeVolumes Volumes => throw new NotSupportedException("This node cannot hold volumes.");
+
+    /// <summary>Adds a volume to a keyspace; see <see cref="NodeCore.AddVolume"/>.</summary>
+    ValueTask<RequestOutcome> AddVolumeAsync(Keyspace seen, bool isCoded) => new(RequestOutcome.NoShard);
+
     /// <summary>How other members are asked for what this one does not show. Null: they cannot be.</summary>
     ICallConnections? Calls => null;
 

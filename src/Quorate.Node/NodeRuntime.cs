@@ -276,14 +276,24 @@ public sealed class NodeRuntime : INodeClient, IRecoverableNode, IReaderThread, 
     }
 
     /// <inheritdoc/>
-    public async ValueTask<RequestOutcome> MoveAsync(PlacementChange.Move move)
+    public INodeVolumes Volumes => _core.Volumes;
+
+    /// <inheritdoc/>
+    public ValueTask<RequestOutcome> AddVolumeAsync(Keyspace seen, bool isCoded) =>
+        ChangeMapAsync((core, completed) => core.AddVolume(seen, isCoded, IsConnectedTo, completed));
+
+    /// <inheritdoc/>
+    public ValueTask<RequestOutcome> MoveAsync(PlacementChange.Move move) =>
+        ChangeMapAsync((core, completed) => core.Move(move, completed));
+
+    private async ValueTask<RequestOutcome> ChangeMapAsync(Action<NodeCore, Action<RequestOutcome>> change)
     {
         var done = new TaskCompletionSource<RequestOutcome>(TaskCreationOptions.RunContinuationsAsynchronously);
         try
         {
             await CallAsync(core =>
             {
-                core.Move(move, outcome => done.TrySetResult(outcome));
+                change(core, outcome => done.TrySetResult(outcome));
                 return true;
             }).ConfigureAwait(false);
         }

@@ -18,8 +18,11 @@ internal sealed record GroupChange(ImmutableArray<(MembershipStep Step, ReplicaI
     /// <param name="isInSync">True of a replica that holds enough of the log to vote.</param>
     /// <param name="isLost">True of a replica that nobody may wait for: its node has left the cluster, or must give it up before it can have its successor.</param>
     /// <param name="isSettled">True if the last change is known on the disks of the group that it has made.</param>
+    /// <param name="canSpare">False for a learner whose files the group still needs. Default: it needs none.</param>
     /// <returns>Null if there is nothing to change, or not now.</returns>
-    public static GroupChange? Next(Membership now, ImmutableArray<Placement> wanted, Func<ReplicaId, bool> isInSync, Func<ReplicaId, bool> isLost, bool isSettled)
+    public static GroupChange? Next(
+        Membership now, ImmutableArray<Placement> wanted, Func<ReplicaId, bool> isInSync, Func<ReplicaId, bool> isLost,
+        bool isSettled, Func<ReplicaId, bool>? canSpare = null)
     {
         ImmutableArray<ReplicaId> voters = IdsOf(wanted, static part => part == ReplicaPart.Voter);
         if (now.IsJoint || voters.IsEmpty) { return null; }
@@ -47,7 +50,7 @@ internal sealed record GroupChange(ImmutableArray<(MembershipStep Step, ReplicaI
         }
 
         ImmutableArray<ReplicaId> members = IdsOf(wanted, static part => part != ReplicaPart.None);
-        ReplicaId[] gone = [.. now.Learners.Where(id => !members.Contains(id))];
+        ReplicaId[] gone = [.. now.Learners.Where(id => !members.Contains(id) && canSpare?.Invoke(id) != false)];
         return gone.Length == 0 || !isSettled ? null : new([.. gone.Select(static id => (MembershipStep.Remove, id))], []);
     }
 

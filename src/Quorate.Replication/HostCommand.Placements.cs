@@ -17,6 +17,9 @@ internal static partial class HostCommand
     // It needs no level of its own: recovery sends it only once every member that remains knows it.
     private const byte ReinstateKind = 16;
 
+    // From FeatureLevel.ObjectKeyspaces on.
+    private const byte AddVolumeKind = 17;
+
     /// <summary>From here on the map says where replicas are. No body.</summary>
     public static readonly ReadOnlyMemory<byte> BeginPlacements = Begin(BeginPlacementsKind).WrittenMemory;
 
@@ -31,7 +34,8 @@ internal static partial class HostCommand
     }
 
     /// <summary>True if nothing may change the members of the cluster between this command and its entry: they are judged by where replicas are to be.</summary>
-    public static bool IsPlacement(ReadOnlySpan<byte> command) => command is [0, PlaceKind or MoveKind, ..];
+    public static bool IsPlacement(ReadOnlySpan<byte> command) =>
+        command is [0, PlaceKind or MoveKind or AddVolumeKind, ..];
 
     /// <summary>Body: shard varuint | what was known to be wanted varuint | entry varuint | members, as placements.</summary>
     public static ReadOnlyMemory<byte> ReportMembers(PlacementChange.Report report)
@@ -73,6 +77,18 @@ internal static partial class HostCommand
         return command.WrittenMemory;
     }
 
+    /// <summary>Body: first shard varuint | expected volumes varuint | coded u8 | n varuint, n x node u64.</summary>
+    public static ReadOnlyMemory<byte> AddVolume(PlacementChange.AddVolume change)
+    {
+        ByteWriter command = Begin(AddVolumeKind);
+        command.VarUInt(change.Keyspace.Value);
+        command.VarUInt((ulong)change.Expected);
+        command.Bool(change.IsCoded);
+        command.VarUInt((ulong)change.Places.Length);
+        foreach (NodeId place in change.Places) { command.U64(place.Value); }
+        return command.WrittenMemory;
+    }
+
     /// <summary>What the command asks for; null if it is none of these, or cannot be read: a peer may send anything.</summary>
     /// <param name="command">The command.</param>
     /// <param name="cluster">The members of the cluster's own group, as of its entry.</param>
@@ -82,6 +98,7 @@ internal static partial class HostCommand
         if (command is [0, BeginPlacementsKind]) { return new PlacementChange.Cluster(cluster, Begins: true); }
         if (command is [0, DescribeKind or MoveKind, ..] && level >= FeatureLevel.Copies) { return ReadMove(command); }
         if (command is [0, TellSplitKind, ..] && level >= FeatureLevel.Splits) { return ReadTold(command); }
+        if (command is [0, AddVolumeKind, ..] && level >= FeatureLevel.ObjectKeyspaces) { return ReadVolume(command); }
         if (command is [0, ReinstateKind, ..]) { return ReadReinstate(command); }
         if (command is not [0, PlaceKind or ReportMembersKind, ..]) { return null; }
         var reader = new ByteReader(command[2..]);
@@ -91,6 +108,16 @@ internal static partial class HostCommand
             : new PlacementChange.Report(shard, WantedAt: new(reader.VarUInt()), At: new(reader.VarUInt()), Members: Placement.ReadAll(ref reader));
         bool isKnown = change is PlacementChange.Place { Part: <= ReplicaPart.Voter } || (change is PlacementChange.Report report && report.Members.All(static member => member.Part <= ReplicaPart.Voter));
         return reader.AtEnd && isKnown ? change : null;
+    }
+
+    private static PlacementChange.AddVolume? ReadVolume(ReadOnlySpan<byte> command)
+    {
+        var reader = new ByteReader(command[2..]);
+        var keyspace = new ShardId(reader.VarUInt());
+        (int expected, bool isCoded) = (reader.Count(int.MaxValue), reader.Bool());
+        var places = new NodeId[reader.Count(ErasureScheme.MaxFragments)];
+        for (int i = 0; i < places.Length; i++) { places[i] = new(reader.U64()); }
+        return reader.AtEnd ? new(keyspace, expected, isCoded, [.. places]) : null;
     }
 
     private static PlacementChange.Reinstate? ReadReinstate(ReadOnlySpan<byte> command)

@@ -400,7 +400,10 @@ public interface INodeHost
 public readonly record struct CheckCounts(long Rounds, long Mismatches, long Undecided, long Repairs);
 
 /// <summary>A shard as this node sees it.</summary>
-/// <remarks>DiskBytes is what its data takes: its tables, and what only the node's log holds until the next flush.</remarks>
+/// <remarks>
+/// DiskBytes is what its data takes: its tables, what only the node's log holds until the next flush, and the files of
+/// a volume.
+/// </remarks>
 public sealed record ShardStatus(
     ShardId Shard, ReplicaId Replica, Role Role, Term Term, ReplicaId Leader, NodeId LeaderNode, LogIndex Commit,
     LogIndex Applied, LogIndex LastIndex, bool IsLearner, long DiskBytes, ImmutableArray<ReplicaPlace> Members)

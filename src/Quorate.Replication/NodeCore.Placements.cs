@@ -7,6 +7,11 @@ public sealed partial class NodeCore
 {
     private long _movedBytes;
 
+    /// <summary>What this node knows about volumes. Any thread.</summary>
+    public INodeVolumes Volumes => VolumeHost;
+
+    internal NodeVolumes VolumeHost { get; }
+
     /// <summary>True while files of replicas that have left this node are yet to be deleted. Any thread.</summary>
     public bool GivesBack => _keeper.IsBusy;
 
@@ -35,6 +40,18 @@ public sealed partial class NodeCore
         else if (FindReplica(Map.Keeper) is { } keeper) { keeper.Propose(new HostRequest(completed) { Shard = keeper.Shard, Command = HostCommand.Move(move) }); }
         else { completed(RequestOutcome.NoShard); }
     }
+
+    /// <summary>Adds a volume to a keyspace, unless one was added since the caller looked.</summary>
+    /// <param name="seen">The keyspace as the caller knows it. A restore may still be filling it.</param>
+    /// <param name="isCoded">True if the volume is to use the keyspace's erasure code.</param>
+    /// <param name="isConnected">False for a member to which the host has no connection.</param>
+    /// <param name="completed">
+    /// Gets Done once <see cref="Keyspaces"/> lists a further volume, NoSpace if too few members have room, and
+    /// NoLeader if too few are reachable. The call can be repeated after any outcome.
+    /// </param>
+    public void AddVolume(
+        Keyspace seen, bool isCoded, Func<NodeId, bool> isConnected, Action<RequestOutcome> completed) =>
+        VolumeHost.Add(seen, isCoded, isConnected, completed);
 
     /// <summary>Where copies are, and what is done about it; null before the cluster's map has begun, and if this node takes no part in it.</summary>
     public PlacementReport? Placements()

@@ -61,6 +61,7 @@ public sealed partial class NodeCore : IDisposable
         _recovery = new(this);
         _startWait = new(this);
         Quotas = new(this, _runner);
+        VolumeHost = new(this, _runner);
         WriteMemory = new(config);
     }
 

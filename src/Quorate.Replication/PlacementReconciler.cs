@@ -112,7 +112,9 @@ internal sealed class PlacementReconciler(NodeCore node)
     // Who was there when the plan was made may have died since.
     private GroupChange? NextOf(Replica replica) =>
         node.Map.WantedOf(replica.Shard) is { IsDefault: false } wanted && !replica.IsGivingAway
-        && GroupChange.Next(replica.Membership, wanted, replica.IsCaughtUp, id => IsLost(id, replica.PlaceOf(id), wanted), replica.IsMembershipSettled) is { } change
+        && GroupChange.Next(
+            replica.Membership, wanted, replica.IsCaughtUp, id => IsLost(id, replica.PlaceOf(id), wanted),
+            replica.IsMembershipSettled, replica.Volume is { } volume ? volume.CanSpare : null) is { } change
         && replica.HearsMajorityAfter(change.Steps) ? change : null;
 
     private bool IsLost(ReplicaId replica, NodeId place, ImmutableArray<Placement> wanted) =>
@@ -124,7 +126,8 @@ internal sealed class PlacementReconciler(NodeCore node)
     // Who has left is told at once: its node may wait for that to make room for another one. All else once the group is as wanted, or has come a part of the way.
     private bool MayTell(Replica replica) =>
         !_reporting.Contains(replica.Shard) && replica.CanChangeMembers && !IsTold(replica) && node.Map.Placements?.Find(replica.Shard) is { } known
-        && (ListsGone(known, replica) || GroupChange.IsDone(replica.Placements, known.Wanted) || HasNewVotersAndWaits(known, replica));
+        && (ListsGone(known, replica) || GroupChange.IsDone(replica.Placements, known.Wanted)
+            || HasNewVotersAndWaits(known, replica) || replica.Volume?.NeedsPlanner(known) == true);
 
     // It may wait for ever, for a newcomer that is lost: that one is replaced only if the map knows that the others have arrived.
     private static bool HasNewVotersAndWaits(ShardPlacements known, Replica replica) =>

@@ -5,7 +5,8 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// Enforces the quotas of keyspaces for every kind that has no alarm of its own. The member that admits a command
-/// compares the quota with the size of one replica of each shard: its own, or else the leader's. See Keyspaces.md.
+/// compares the quota with the size of one replica of each shard: its own, or else the leader's. A volume
+/// counts with its content. See Keyspaces.md.
 /// </summary>
 /// <param name="node">The node.</param>
 /// <param name="placement">Knows the sizes that other members report; null if the node takes no part in that.</param>
@@ -29,8 +30,9 @@ internal sealed class QuotaWatch(NodeCore node, PlacementRunner? placement)
     /// <param name="request">The command. One that another member has admitted is never refused.</param>
     /// <param name="waiting">The size of the commands that the replica has admitted and not applied yet.</param>
     public bool Refuses(Replica replica, ProposeRequest request, long waiting) =>
-        node.Keyspaces.Find(replica.Shard) is { QuotaBytes: > 0 } keyspace && IsEnforced(replica)
-        && (keyspace.IsSpread ? TotalOf(keyspace) : SizeOf(replica)) + waiting >= keyspace.QuotaBytes
+        node.Keyspaces.Find(replica.Shard) is { QuotaBytes: > 0, IsRestoring: false } keyspace && IsEnforced(replica)
+        && (keyspace.IsSpread || !keyspace.Volumes.IsEmpty ? TotalOf(keyspace) : SizeOf(replica)) + waiting
+            >= keyspace.QuotaBytes
         && request.Identity is null && !HostCommand.Is(request.Command.Span)
         && replica.Machine.NeedsQuota(request.Command.Span);
 
@@ -72,7 +74,7 @@ internal sealed class QuotaWatch(NodeCore node, PlacementRunner? placement)
     // Returns true if the keyspace has reached its quota.
     private bool Measure(Keyspace keyspace)
     {
-        if (node.Find(keyspace.Shard) is not { } first || !IsEnforced(first)) { return false; }
+        if (node.Find(keyspace.Shard) is { } first ? !IsEnforced(first) : keyspace.Volumes.IsEmpty) { return false; }
         bool isReached = TotalOf(keyspace) >= keyspace.QuotaBytes;
         long share = keyspace.QuotaBytes / Math.Max(1, keyspace.Groups.Length);
         foreach (ShardId shard in keyspace.Shards)
@@ -106,6 +108,7 @@ internal sealed class QuotaWatch(NodeCore node, PlacementRunner? placement)
 
         long total = keyspace.IsSpread ? 0 : SizeOf(keyspace.Shard);
         foreach (KeyspaceGroup group in keyspace.Groups) { total += SizeOf(group.Shard); }
+        foreach (KeyspaceVolume volume in keyspace.Volumes) { total += node.Volumes.SizeOf(volume.Shard).ContentBytes; }
         _totals[keyspace.Shard] = (node.Now, total);
         return total;
     }

@@ -156,6 +156,7 @@ internal sealed partial class Replica
     private void PublishMap()
     {
         Access = _machine.Access;
+        Volume?.Published();
         bool isKeeper = Shard == _node.Map.Keeper ? _records.State is ClusterRecordsState.Kept or ClusterRecordsState.Frozen
             : Shard == ShardId.Cluster && _records.State == ClusterRecordsState.Kept;
         if (isKeeper) { _node.MapPublished(Shard, _cluster?.Keyspaces ?? KeyspaceList.Empty, KeepsMap ? _cluster?.Placements : null, Placements, _engine.Applied.Index); }

@@ -76,6 +76,8 @@ internal sealed partial class Replica
             FilterPrefixLength, CreateFilter, _machine.SortsNewestFirst, _machine.SortsNewestFirst ? WrittenAt : null,
             IsBulk);
         _cluster = _machine as IClusterMachine;
+        Volume = _machine is IVolumeMachine volume ? new(node, this, volume) : null;
+        Volume?.CreateDirectory();
         _mark = RepairMark.Read(Files, Directory);
         if (_mark is not null) { ReplicaStore.Quarantine(Files, Directory, _mark.Through); }
         LogIndex released = _mark is null && recovered is not null ? recovered.Released.Index : LogIndex.Zero;
@@ -153,6 +155,9 @@ internal sealed partial class Replica
     public StorageEngine Engine => _engine;
 
     public IStateMachine Machine => _machine;
+
+    /// <summary>Null unless the shard is a volume.</summary>
+    public ReplicaVolume? Volume { get; }
 
     /// <inheritdoc cref="ShardRestore.IsBehind"/>
     public bool IsBehindRestore => _restore.IsBehind;

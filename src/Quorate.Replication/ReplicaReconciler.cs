@@ -143,9 +143,13 @@ internal sealed class ReplicaReconciler(NodeCore node)
     private void Create(ShardId shard, Keyspace keyspace, ReplicaId self)
     {
         GroupSplit? split = SplitFor(shard, self);
-        ImmutableArray<ReplicaPlace> voters = split?.Voters ?? (keyspace.SplitInto(shard) is null ? keyspace.Voters : []);
+        ImmutableArray<ReplicaPlace> voters =
+            split?.Voters ?? (keyspace.SplitInto(shard) is null ? keyspace.VotersOf(shard) : []);
         bool isFirst = voters.Contains(new(self, node.Config.Node));
-        var descriptor = new ShardDescriptor(shard, keyspace.Machine, isFirst ? voters : []) { Slots = keyspace.FirstSlotsOf(shard) };
+        var descriptor = new ShardDescriptor(shard, keyspace.MachineOf(shard), isFirst ? voters : [])
+        {
+            Slots = keyspace.FirstSlotsOf(shard),
+        };
         if (node.Config.Machines(descriptor.Shard, descriptor.Machine) is null)
         {
             node.Report(

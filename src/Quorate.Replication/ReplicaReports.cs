@@ -73,7 +73,7 @@ internal sealed class ReplicaReports(
         return new(
             replica.Shard, replica.Id, now.Role, now.Term, now.Leader, replica.PlaceOf(now.Leader), now.Commit,
             engine.Applied.Index, now.LastIndex, now.Membership.IsLearner(replica.Id) && !replica.IsFull(replica.Id),
-            engine.DiskBytes + engine.UnflushedBytes,
+            engine.DiskBytes + engine.UnflushedBytes + (replica.Volume?.FileBytes ?? 0),
             [.. now.Membership.All.Select(member => new ReplicaPlace(member, replica.PlaceOf(member)))])
         {
             Vote = now.Vote,

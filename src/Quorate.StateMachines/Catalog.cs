@@ -36,10 +36,14 @@ public sealed class Catalog(params IEnumerable<MachineKind> others)
     /// <summary>The kind with a name; null if this version does not know it.</summary>
     public MachineKind? Find(string name) => All.FirstOrDefault(kind => kind.Name == name);
 
+    /// <summary>The kind of any shard, also of a volume or the cluster's own; null if it is unknown.</summary>
+    public MachineKind? FindAny(int id) =>
+        id == Cluster.Id ? Cluster : Find(id) ?? All.FirstOrDefault(kind => kind.Volumes?.Id == id)?.Volumes;
+
     /// <summary>The name of a kind, also of one that this version does not know.</summary>
     public string NameOf(int id) => Find(id)?.Name ?? $"unknown-{id}";
 
     /// <summary>Makes the machine of a replica; null if this version does not know its kind.</summary>
     public IStateMachine? Create(int id, ShardId shard = default, MachineResources? shared = null) =>
-        (id == Cluster.Id ? Cluster : Find(id))?.Create(shard, (shared ?? new()) with { Catalog = this });
+        FindAny(id)?.Create(shard, (shared ?? new()) with { Catalog = this });
 }

@@ -37,6 +37,9 @@ public sealed record MachineKind(int Id, string Name, int Level, Func<ShardId, M
     /// <summary>Why a keyspace has only one shard, if the kind has no <see cref="Slots"/>.</summary>
     public string WhyOneGroup { get; init; } = "their keys have no hash slots";
 
+    /// <summary>The kind of its volumes, an <see cref="IVolumeMachine"/>. Default: null, it has no volumes.</summary>
+    public MachineKind? Volumes { get; init; }
+
     /// <summary>The users that its own protocol manages. Default: null, it has only those of every kind.</summary>
     public IProtocolUsers? ProtocolUsers { get; init; }
 

@@ -43,6 +43,18 @@ internal class RoutedNodeClient(INodeClient node, string door) : INodeClient
     /// <inheritdoc/>
     public ICallConnections? Calls => node.Calls;
 
+    /// <inheritdoc/>
+    public ShardId ClusterShard => node.ClusterShard;
+
+    /// <inheritdoc/>
+    public INodeVolumes Volumes => node.Volumes;
+
+    /// <inheritdoc/>
+    public ValueTask<RequestOutcome> AddVolumeAsync(Keyspace seen, bool isCoded) => node.AddVolumeAsync(seen, isCoded);
+
+    /// <inheritdoc/>
+    public bool IsConnectedTo(NodeId member) => node.IsConnectedTo(member);
+
     /// <summary>True of a group that others hold, and this node does not, or not yet.</summary>
     public bool IsAway(ShardId group) => !node.Shows(group) && node.ShardCalls is not null && node.Keyspaces.Find(group) is { } keyspace && keyspace.Shard != group;
 

@@ -217,6 +217,16 @@ internal static class EtcdErrors
             GrpcStatus.FailedPrecondition,
             "a shard of this keyspace is being split, or its replicas are changing; nothing was changed, try again "
             + "later");
+    public static readonly EtcdError HoldsVolumes =
+        Of(
+            GrpcStatus.FailedPrecondition,
+            "the member is running and holds volumes, so it may have the only copy of some data; nothing was changed. "
+            + "Drain it first: quorate member drain NAME. To replace it without a spare member, stop it first");
+    public static readonly EtcdError HoldsLastFragments =
+        Of(
+            GrpcStatus.FailedPrecondition,
+            "without this member, an erasure-coded volume would have too few fragments to be read; nothing was "
+            + "changed. Start the member and add others first. If its data is lost, delete the keyspace");
     public static readonly EtcdError ShardOfCache =
         Of(
             GrpcStatus.FailedPrecondition,
@@ -283,6 +293,12 @@ internal static class EtcdErrors
             ? $"{kind.Name} keyspaces have no memory limit; use --quota-bytes to limit their size"
             : "a cache needs a memory limit (--maxmemory) and one of these eviction policies: "
                 + $"{string.Join(", ", kind.EvictionPolicies)}; not \"{policy}\"");
+
+    /// <summary>An erasure code that a keyspace cannot have.</summary>
+    public static EtcdError InvalidErasure(string reason) => Invalid(reason);
+
+    /// <summary>An erasure code for which the cluster has too few members or zones.</summary>
+    public static EtcdError NoPlacesForErasure(string reason) => Of(GrpcStatus.FailedPrecondition, reason);
 
     /// <summary>A keyspace that cannot be spread over several groups.</summary>
     public static EtcdError OneGroup(MachineKind kind, Catalog catalog) => Invalid(
@@ -410,6 +426,8 @@ internal static class EtcdErrors
         KvRefusal.ShardNotFound => ShardNotFound,
         KvRefusal.ShardSlot => ShardSlot,
         KvRefusal.ShardBusy => ShardBusy,
+        KvRefusal.HoldsVolumes => HoldsVolumes,
+        KvRefusal.HoldsLastFragments => HoldsLastFragments,
         KvRefusal.KeptElsewhere => ClusterRecordsMove,
         KvRefusal.UserNameEmpty => UserNameEmpty,
         KvRefusal.InvalidAuthToken => InvalidAuthToken,

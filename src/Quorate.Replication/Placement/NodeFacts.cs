@@ -11,6 +11,9 @@ public readonly record struct HeldShard(ShardId Shard, long Bytes, bool IsLeader
 {
     /// <summary>Bytes a second that are written to it, as told by <see cref="WritePaces"/>.</summary>
     public long WritePace { get; init; }
+
+    /// <summary>The content of a volume; null for any other shard, and for a replica without a state.</summary>
+    public VolumeSize? Volume { get; init; }
 }
 
 /// <summary>A copy that a node is sending to a member that has none.</summary>
@@ -25,6 +28,7 @@ public readonly record struct SentCopy(ShardId Shard, NodeId To, long Bytes, lon
 /// What a node tells all others of itself every few seconds, for whoever plans. No state: who starts anew hears it again. Layout: total varuint | free varuint | pressure varuint |
 /// n varuint, n x (shard varuint | bytes varuint | leader u8). Unless all of that is nothing, there follow: n x write pace varuint | m varuint, m x (shard varuint | to u64 |
 /// bytes varuint | total varuint | milliseconds varuint). Members know that from <see cref="FeatureLevel.ManyKeyspaces"/> on.
+/// If the node has volumes, there follow n x (volume u8, and if it is 1: content bytes varuint | chunks varuint).
 /// </summary>
 /// <param name="TotalBytes">Of its disk; 0: not known.</param>
 /// <param name="FreeBytes">Of its disk.</param>
@@ -34,6 +38,7 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
 {
     private const int LeastBytes = 3; // Of one shard.
     private const int LeastCopyBytes = 12;
+    private const ulong MaxVolumeSize = 1UL << 48; // The sum of all volumes cannot overflow.
 
     /// <summary>Copies that it is sending.</summary>
     public ImmutableArray<SentCopy> Sent { get; init; } = [];
@@ -51,7 +56,8 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
             writer.Bool(held.IsLeader);
         }
 
-        if (Sent.IsEmpty && Shards.All(static held => held.WritePace == 0)) { return; }
+        bool hasVolumes = Shards.Any(static held => held.Volume is not null);
+        if (!hasVolumes && Sent.IsEmpty && Shards.All(static held => held.WritePace == 0)) { return; }
         foreach (HeldShard held in Shards) { writer.VarUInt((ulong)held.WritePace); }
         writer.VarUInt((ulong)Sent.Length);
         foreach ((ShardId shard, NodeId to, long bytes, long total, long milliseconds) in Sent)
@@ -61,6 +67,15 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
             writer.VarUInt((ulong)bytes);
             writer.VarUInt((ulong)total);
             writer.VarUInt((ulong)milliseconds);
+        }
+
+        if (!hasVolumes) { return; }
+        foreach (HeldShard held in Shards)
+        {
+            writer.Bool(held.Volume is not null);
+            if (held.Volume is null) { continue; }
+            writer.VarUInt((ulong)held.Volume.ContentBytes);
+            writer.VarUInt((ulong)held.Volume.Chunks);
         }
     }
 
@@ -79,9 +94,23 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
             for (int i = 0; i < sent.Length; i++) { sent[i] = new(new(reader.VarUInt()), new(reader.U64()), (long)reader.VarUInt(), (long)reader.VarUInt(), (long)reader.VarUInt()); }
         }
 
+        if (reader.Remaining > 0 && !TryReadVolumes(ref reader, shards)) { return null; }
         bool isSound = reader.AtEnd && total <= long.MaxValue && free <= total && shards.All(static shard => shard.Bytes >= 0 && shard.WritePace is >= 0 and <= WritePaces.Most) &&
             sent.All(static copy => copy.Bytes >= 0 && copy.Total >= copy.Bytes && copy.Milliseconds >= 0);
         return isSound ? new((long)total, (long)free, pressure, [.. shards]) { Sent = [.. sent] } : null;
+    }
+
+    private static bool TryReadVolumes(ref ByteReader reader, HeldShard[] shards)
+    {
+        for (int i = 0; i < shards.Length; i++)
+        {
+            if (!reader.Bool()) { continue; }
+            (ulong bytes, ulong chunks) = (reader.VarUInt(), reader.VarUInt());
+            if (Math.Max(bytes, chunks) > MaxVolumeSize) { return false; }
+            shards[i] = shards[i] with { Volume = new((long)bytes, (long)chunks) };
+        }
+
+        return shards.Any(static held => held.Volume is not null);
     }
 }
 

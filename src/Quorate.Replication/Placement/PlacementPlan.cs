@@ -100,7 +100,10 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
         {
             if (draft.IsFull) { return; }
             NodeId[] holders = PlanDraft.HoldersOf(shard);
-            if (holders.Length <= shard.Copies) { continue; }
+
+            // A drain can lower a volume's replication factor. The drained replica is then the one to go.
+            int drained = draft.IsVolume(shard) ? holders.Count(one => draft.Find(one)?.Mode == MemberMode.Leaving) : 0;
+            if (holders.Length - drained <= shard.Copies) { continue; }
             NodeId dropped = holders.OrderBy(holder => shard.On(holder)!.Value.Part == ReplicaPart.Voter)
                 .ThenBy(holder => draft.Find(holder) is { IsHeard: true })
                 .ThenBy(holder => draft.Zones.Excess([.. holders.Where(other => other != holder)], shard.Copies))

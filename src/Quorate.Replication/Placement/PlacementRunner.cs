@@ -97,7 +97,12 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     {
         _loads[from] = _toldPaces.Kept(load, node.Milliseconds);
         _heard[from] = node.Now;
+        node.VolumeHost.Heard(from, load);
     }
+
+    /// <summary>True if a member was heard within the time of three reports.</summary>
+    public bool HasHeardLately(NodeId member) =>
+        node.Now - _heard.GetValueOrDefault(member, node.Now) <= 3L * config.LoadTicks;
 
     /// <summary>Reports this member's load in the next tick, because it has changed abruptly.</summary>
     public void ReportLoadSoon() => _toldTick = 0;
@@ -179,7 +184,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         var load = new NodeLoad(
             Math.Max(0, total), Math.Clamp(free, 0, Math.Max(0, total)),
             refuses ? PlacementPlan.Refuses : statuses.Select(static status => status.WritePressure).DefaultIfEmpty().Max(),
-            [.. held.Zip(statuses, (replica, status) => new HeldShard(status.Shard, status.DiskBytes, status.Role == Role.Leader) { WritePace = tellsAll ? _paces.Of(replica.Shard, replica.AppliedBytes, node.Milliseconds) : 0 })])
+            [.. held.Zip(statuses, Held)])
         {
             Sent = tellsAll ? [.. held.SelectMany(static replica => replica.Sent)] : [],
         };
@@ -188,6 +193,12 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         {
             if (member.Node != node.Config.Node && member.Node != NodeId.None) { PeerFrame.AddLoad(node.FrameTo(member.Node), load); }
         }
+
+        HeldShard Held(Replica replica, ShardStatus now) => new(now.Shard, now.DiskBytes, now.Role == Role.Leader)
+        {
+            WritePace = tellsAll ? _paces.Of(replica.Shard, replica.AppliedBytes, node.Milliseconds) : 0,
+            Volume = replica.Volume?.Size,
+        };
     }
 
     private void Describe(PlacementTable table)

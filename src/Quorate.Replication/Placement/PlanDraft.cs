@@ -11,6 +11,7 @@ internal sealed class PlanDraft
     private readonly Dictionary<ShardId, long> _sizes = [];
     private readonly Dictionary<ShardId, long> _paces = [];
     private readonly HashSet<ShardId> _touched = [];
+    private readonly HashSet<ShardId> _volumes = [];
     private readonly ImmutableArray<PlacementStep>.Builder _steps = ImmutableArray.CreateBuilder<PlacementStep>();
 
     public PlanDraft(PlacementTable table, ImmutableArray<NodeFacts> nodes, PlacementLimits limits)
@@ -21,6 +22,7 @@ internal sealed class PlanDraft
         {
             _sizes[held.Shard] = Math.Max(held.Bytes, _sizes.GetValueOrDefault(held.Shard));
             _paces[held.Shard] = Math.Max(held.WritePace, _paces.GetValueOrDefault(held.Shard));
+            if (held.Volume is not null) { _volumes.Add(held.Shard); }
         }
 
         Shards = [.. table.All];
@@ -62,6 +64,9 @@ internal sealed class PlanDraft
     /// <summary>Bytes of one copy.</summary>
     public long SizeOf(ShardPlacements shard) => _sizes.GetValueOrDefault(shard.Shard);
 
+    /// <summary>True if a member has reported the shard as a volume.</summary>
+    public bool IsVolume(ShardPlacements shard) => _volumes.Contains(shard.Shard);
+
     /// <summary>Who is to hold the shard.</summary>
     public static NodeId[] HoldersOf(ShardPlacements shard) => [.. shard.Wanted.Where(static placement => placement.Part != ReplicaPart.None).Select(static placement => placement.Node)];
 
@@ -74,7 +79,9 @@ internal sealed class PlanDraft
         if (_touched.Contains(shard.Shard) || shard.Members.IsEmpty) { return false; }
         if (shard.Wanted.All(static placement => placement.Part == ReplicaPart.None)) { return true; } // Who was to get the only copy has left the cluster.
         Placement[] coming = [.. shard.Wanted.Where(placement => placement.Part != ReplicaPart.None && !shard.Members.Contains(placement))];
-        return coming.Length > 0 ? coming.All(placement => !IsThere(placement.Node)) : shard.Wanted.All(static placement => placement.Part != ReplicaPart.None);
+        return coming.Length > 0
+            ? coming.All(placement => !IsThere(placement.Node))
+            : shard.Wanted.All(placement => placement.Part != ReplicaPart.None || HandsOverFiles(shard, placement));
     }
 
     /// <summary>Adds a step, unless the node that gives something up is to be spared.</summary>
@@ -109,10 +116,14 @@ internal sealed class PlanDraft
         long units = UnitsOf(shard);
         return _nodes.Values.Where(node => MayGet(node, shard))
             .OrderBy(node => Zones.Excess([.. holders, node.Facts.Node], shard.Copies))
-            .ThenBy(node => (Int128)(node.Units + units) * 1000 / node.Facts.Traits.Weight)
+            .ThenBy(node => LoadWith(node.Facts.Node, units))
             .ThenByDescending(node => Chance(shard.Shard, node.Facts.Node))
             .Select(static node => node.Facts.Node).FirstOrDefault(NodeId.None);
     }
+
+    /// <summary>What a member would hold with further units, in proportion to its weight.</summary>
+    public Int128 LoadWith(NodeId node, long units) =>
+        (Int128)(_nodes[node].Units + units) * 1000 / _nodes[node].Facts.Traits.Weight;
 
     /// <summary>True if the node may get a copy of the shard now.</summary>
     public bool MayGet(NodeId node, ShardPlacements shard) => _nodes.TryGetValue(node, out NodeDraft? draft) && MayGet(draft, shard);
@@ -155,10 +166,19 @@ internal sealed class PlanDraft
         node.Facts is { IsVoter: true, IsHeard: true, IsLost: false, Mode: MemberMode.Full, Load: { } load } && load.Pressure <= _limits.MostPressure &&
         shard.Wanted.All(placement => placement.Node != node.Facts.Node) && IsFree(node.In, node.BytesIn, SizeOf(shard)) && node.PercentWith(SizeOf(shard)) <= _limits.ReceivePercent;
 
+    // That may take long, and must not hold up the repair of another replica.
+    private bool HandsOverFiles(ShardPlacements shard, Placement leaving) =>
+        IsVolume(shard) && shard.Members.Contains(leaving with { Part = ReplicaPart.Learner });
+
     private bool IsFree(int copies, long bytes, long more) => copies == 0 || (copies < _limits.CopiesAtOnce && bytes + more <= _limits.BytesAtOnce);
 
     private sealed class NodeDraft(NodeFacts facts)
     {
+        // A new replica of a volume reports its full size while it still fetches its files.
+        private readonly Int128 _used = facts.Load is not { } told ? 0 : Int128.Max(
+            told.TotalBytes - told.FreeBytes,
+            told.Shards.Aggregate(Int128.Zero, static (sum, held) => held.Volume is null ? sum : sum + held.Bytes));
+
         public NodeFacts Facts => facts;
 
         public long Units { get; set; }
@@ -175,6 +195,7 @@ internal sealed class PlanDraft
 
         public void Gives(long bytes) => (Out, BytesOut) = (Out + 1, BytesOut + bytes);
 
-        public int PercentWith(long bytes) => facts.Load is { TotalBytes: > 0 } load ? (int)((Int128)(load.TotalBytes - load.FreeBytes + BytesIn + bytes) * 100 / load.TotalBytes) : 0;
+        public int PercentWith(long bytes) =>
+            facts.Load is { TotalBytes: > 0 } load ? (int)((_used + BytesIn + bytes) * 100 / load.TotalBytes) : 0;
     }
 }

@@ -115,7 +115,7 @@ internal sealed class IdentityWatch(
         if (_node is not { } node) { return ""; }
         return IsOnlyThere(ShardId.First)
             ? KeyspaceRules.DefaultName
-            : node.Keyspaces.All.FirstOrDefault(keyspace => keyspace.Shards.Any(IsOnlyThere))?.Name ?? "";
+            : node.Keyspaces.All.FirstOrDefault(keyspace => keyspace.AllShards.Any(IsOnlyThere))?.Name ?? "";
 
         bool IsOnlyThere(ShardId shard) => node.HoldersOf(shard) is [var only] && only == member;
     }

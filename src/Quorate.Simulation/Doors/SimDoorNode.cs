@@ -58,6 +58,18 @@ internal sealed class SimDoorNode(SimCluster cluster, SimNode node, Prng random)
     public IReadOnlyList<NodeId> HoldersOf(ShardId shard) => node.Core?.Map.HoldersOf(shard) ?? [];
 
     /// <inheritdoc/>
+    public INodeVolumes Volumes => node.Core!.Volumes;
+
+    /// <inheritdoc/>
+    public ValueTask<RequestOutcome> AddVolumeAsync(Keyspace seen, bool isCoded)
+    {
+        var answer = new TaskCompletionSource<RequestOutcome>();
+        Func<NodeId, bool> isConnected = ((INodeClient)this).IsConnectedTo;
+        Ask(core => core.AddVolume(seen, isCoded, isConnected, outcome => Soon(() => answer.SetResult(outcome))));
+        return new(answer.Task);
+    }
+
+    /// <inheritdoc/>
     public override bool HasThreads => false;
 
     /// <inheritdoc/>

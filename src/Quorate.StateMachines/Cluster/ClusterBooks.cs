@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.StateMachines.KeyValue;
 
@@ -20,14 +21,22 @@ internal sealed class ClusterBooks(Catalog catalog)
     /// <summary>As <see cref="IClusterMachine.IsAboutCluster"/>.</summary>
     public static bool IsAbout(ReadOnlySpan<byte> command) => KvCommand.KindOf(command)
         is (>= KvCommand.Kind.MemberAdd and < (KvCommand.Kind)100) or KvCommand.Kind.KeyspacesLock
-        or KvCommand.Kind.KeyspaceRestoreBegin or KvCommand.Kind.KeyspaceRestoreEnd;
+        or KvCommand.Kind.KeyspaceRestoreBegin or KvCommand.Kind.KeyspaceRestoreEnd
+        or KvCommand.Kind.KeyspaceCreateCoded;
 
     /// <summary>As <see cref="IClusterMachine.ChangesMembers"/>.</summary>
     public static bool ChangesMembers(ReadOnlySpan<byte> command) =>
         KvCommand.KindOf(command) is KvCommand.Kind.MemberAdd or KvCommand.Kind.MemberPromote or KvCommand.Kind.MemberRemove;
 
     /// <summary>Begins a split; see <see cref="KeyspaceBook.Split"/>.</summary>
-    public KvRefusal Split(KvCommand.ShardSplit split, System.Collections.Immutable.ImmutableArray<ReplicaPlace> voters, IStoreWriter store, out GroupSplit? begun) => _keyspaces.Split(split, voters, store, out begun);
+    public KvRefusal Split(
+        KvCommand.ShardSplit split, ImmutableArray<ReplicaPlace> voters, IStoreWriter store, out GroupSplit? begun) =>
+        _keyspaces.Split(split, voters, store, out begun);
+
+    /// <inheritdoc cref="KeyspaceBook.AddVolume"/>
+    public void AddVolume(
+        Keyspace keyspace, ErasureScheme code, ImmutableArray<ReplicaPlace> voters, IStoreWriter store) =>
+        _keyspaces.AddVolume(keyspace, code, voters, store);
 
     /// <summary>A group tells how far its split has come.</summary>
     public void HeardOfSplit(PlacementChange.Split told, IStoreWriter store) => _keyspaces.HeardOfSplit(told, store);

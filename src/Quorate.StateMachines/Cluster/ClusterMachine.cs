@@ -24,6 +24,12 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
     /// <inheritdoc/>
     public void ChangePlacements(PlacementChange change, LogIndex at, IStoreWriter store)
     {
+        if (change is PlacementChange.AddVolume volume)
+        {
+            AddVolume(volume, at, store);
+            return;
+        }
+
         if (change is not PlacementChange.Split told)
         {
             _placements.Change(change, Keyspaces, at, store);
@@ -69,6 +75,20 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
         }
 
         if (!ReferenceEquals(before, Keyspaces)) { _placements.Follow(before, Keyspaces, CopiesOf(decoded), command.Index, store); }
+    }
+
+    private void AddVolume(PlacementChange.AddVolume add, LogIndex at, IStoreWriter store)
+    {
+        KeyspaceList before = Keyspaces;
+        if (Placements is null || before.Find(add.Keyspace) is not { } keyspace) { return; }
+        if (keyspace.Volumes.Length != add.Expected || add.Places.IsEmpty) { return; }
+        int members = _placements.StayingMembers;
+        int copies = add.IsCoded ? keyspace.Erasure.Fragments : Placements.VolumeReplicas(keyspace, members);
+        int voters = add.IsCoded ? copies : Math.Min(copies, members);
+        if (_placements.Against(add.Places, voters) != KvRefusal.None) { return; }
+        ErasureScheme code = add.IsCoded ? keyspace.Erasure : default;
+        _books.AddVolume(keyspace, code, _placements.VotersOn(add.Places, store), store);
+        _placements.Follow(before, Keyspaces, copies, at, store);
     }
 
     // Of the groups that a command makes. What a group gives away has as many as the others; the first is on all members.
@@ -130,9 +150,13 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
     {
         if (!KvCommand.TryDecode(KvCommand.Unwrap(command, out _).ToArray(), out KvCommand? decoded)) { return null; }
         MemberVerdict? verdict = MemberJudge.Judge(decoded, KvRefusal.None, members, fresh, store);
-        bool isNeeded = verdict is { Steps.IsEmpty: false } && decoded is KvCommand.MemberRemove removal
-            && (RemovalRules.IsNeeded(new(removal.Id), Placements, members) || RemovalRules.IsNeededToSplit(new(removal.Id), Keyspaces, members));
-        return isNeeded ? MemberJudge.Judge(decoded, KvRefusal.Unhealthy, members, fresh, store) : verdict;
+        if (verdict is not { Steps.IsEmpty: false } || decoded is not KvCommand.MemberRemove remove) { return verdict; }
+        var node = new NodeId(remove.Id);
+        KvRefusal refusal =
+            RemovalRules.IsNeeded(node, Placements, members) || RemovalRules.IsNeededToSplit(node, Keyspaces, members)
+                ? KvRefusal.Unhealthy
+                : RemovalRules.ForVolumes(node, Keyspaces, Placements, members);
+        return refusal == KvRefusal.None ? verdict : MemberJudge.Judge(decoded, refusal, members, fresh, store);
     }
 
     /// <inheritdoc/>

@@ -11,6 +11,7 @@ namespace Quorate.StateMachines.Cluster;
 /// format is 2, and behind that: n varuint, n groups: shard varuint, first slot varuint, last slot varuint. Of one whose groups were split the format is 3, and behind that: n varuint,
 /// n splits: parent varuint, child varuint, its first and last slot varuint, stage u8, n varuint, n voters.
 /// Of a restored one the format is 4: as format 3, then id u64 | source u64 | has replaced u8 | done u8.
+/// With volumes or an erasure code the format is 5; Formats.md has it.
 /// Told, of a keyspace whose changes are: kind u8 (0F) | name; format u8 (1).
 /// </summary>
 /// <remarks>Only the machine that keeps the cluster's records is ever asked for any of this.</remarks>
@@ -22,6 +23,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
     private const byte SpreadFormat = 2;
     private const byte SplitFormat = 3;
     private const byte RestoredFormat = 4;
+    private const byte VolumesFormat = 5;
 
     /// <summary>All records about keyspaces lie from here...</summary>
     public static ReadOnlySpan<byte> Lower => [CounterKind];
@@ -79,7 +81,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
     public static void WriteAll(IStoreWriter store, IReadOnlyCollection<Keyspace> keyspaces)
     {
         if (keyspaces.Count == 0) { return; }
-        WriteCounter(store, new(keyspaces.SelectMany(static keyspace => keyspace.Shards).Max().Value + 1));
+        WriteCounter(store, new(keyspaces.SelectMany(static keyspace => keyspace.AllShards).Max().Value + 1));
         foreach (Keyspace keyspace in keyspaces) { Write(store, keyspace); }
     }
 
@@ -91,6 +93,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
     public KvRefusal Create(KvCommand.KeyspaceCreate create, in CommittedCommand command, IStoreWriter store, out Keyspace? created)
     {
         created = null;
+        if (!create.Erasure.IsNone && command.Level < FeatureLevel.ObjectKeyspaces) { return KvRefusal.Malformed; }
         if (Check(create.Name, create.QuotaBytes) is var refusal && refusal != KvRefusal.None) { return refusal; }
         if (create.Restore is not null && !MayRestore(create, command.Level)) { return KvRefusal.Malformed; }
         Keyspace? holder = List.FindAny(create.Name);
@@ -108,11 +111,13 @@ internal sealed class KeyspaceBook(Catalog catalog)
         if (others + Math.Max(1L, create.Groups) > most) { return KvRefusal.TooManyKeyspaces; }
         if (catalog.Find(create.Machine) is not { } kind || command.Level < kind.Level) { return KvRefusal.KeyspaceKind; }
         if (create.Groups > 1 && (kind.Slots is null || command.Level < FeatureLevel.SpreadKeyspaces)) { return KvRefusal.KeyspaceKind; }
+        if (!create.Erasure.IsNone && kind.Volumes is null) { return KvRefusal.KeyspaceKind; }
         if (holder is not null) { Remove(holder, store); }
         bool hasReplaced = holder is { IsRestoring: false } or { Restore.HasReplaced: true };
         created = new Keyspace(create.Name, List.Next, kind.Id, command.Voters, create.QuotaBytes)
         {
             Groups = GroupsOf(create),
+            Erasure = create.Erasure,
             Restore = create.Restore is { } restore ? restore with { HasReplaced = hasReplaced } : null,
         };
         List = List.With(created);
@@ -211,6 +216,16 @@ internal sealed class KeyspaceBook(Catalog catalog)
         if (changed is not null) { Change(changed, store); }
     }
 
+    /// <summary>Adds a volume, if the keyspace's kind has volumes and the cluster may have another shard.</summary>
+    public void AddVolume(
+        Keyspace keyspace, ErasureScheme code, ImmutableArray<ReplicaPlace> voters, IStoreWriter store)
+    {
+        if (List.ShardCount >= KeyspaceRules.MaxKeyspaces) { return; }
+        if (catalog.Find(keyspace.Machine)?.Volumes is not { } kind) { return; }
+        Change(keyspace with { Volumes = keyspace.Volumes.Add(new(List.Next, kind.Id, voters, code)) }, store);
+        WriteCounter(store, List.Next);
+    }
+
     private void Change(Keyspace keyspace, IStoreWriter store)
     {
         List = List.With(keyspace);
@@ -274,7 +289,8 @@ internal sealed class KeyspaceBook(Catalog catalog)
     private static void Write(IStoreWriter store, Keyspace keyspace)
     {
         var value = new ByteWriter(64);
-        byte format = keyspace.Restore is not null ? RestoredFormat
+        byte format = !keyspace.Volumes.IsEmpty || !keyspace.Erasure.IsNone ? VolumesFormat
+            : keyspace.Restore is not null ? RestoredFormat
             : !keyspace.Splits.IsEmpty ? SplitFormat
             : keyspace.IsSpread ? SpreadFormat : Format;
         value.U8(format);
@@ -301,6 +317,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
             WriteVoters(value, split.Voters);
         }
 
+        if (format == VolumesFormat) { value.Bool(keyspace.Restore is not null); }
         if (keyspace.Restore is { } restore)
         {
             value.U64(restore.Id);
@@ -309,10 +326,11 @@ internal sealed class KeyspaceBook(Catalog catalog)
             value.Bool(restore.IsDone);
         }
 
+        if (format == VolumesFormat) { VolumeCodec.Write(value, keyspace); }
         store.Put(KeyOf(keyspace.Name), value.Written);
     }
 
-    private static void WriteVoters(ByteWriter value, ImmutableArray<ReplicaPlace> voters)
+    public static void WriteVoters(ByteWriter value, ImmutableArray<ReplicaPlace> voters)
     {
         value.VarUInt((ulong)voters.Length);
         foreach ((ReplicaId replica, NodeId node) in voters)
@@ -322,7 +340,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
         }
     }
 
-    private static ImmutableArray<ReplicaPlace> ReadVoters(ref ByteReader reader)
+    public static ImmutableArray<ReplicaPlace> ReadVoters(ref ByteReader reader)
     {
         ImmutableArray<ReplicaPlace>.Builder voters = ImmutableArray.CreateBuilder<ReplicaPlace>(reader.Count(reader.Remaining / 16));
         while (voters.Count < voters.Capacity) { voters.Add(new(new(reader.U64()), new(reader.U64()))); }
@@ -350,17 +368,19 @@ internal sealed class KeyspaceBook(Catalog catalog)
             splits.Add(new(parent, child, ReadVoters(ref reader)) { Stage = stage });
         }
 
-        KeyspaceRestore? restore = format == RestoredFormat
+        KeyspaceRestore? restore = format == RestoredFormat || (format == VolumesFormat && reader.Bool())
             ? new(reader.U64(), reader.U64()) { HasReplaced = reader.Bool(), IsDone = reader.Bool() }
             : null;
-        Invariant.Holds(
-            reader.AtEnd && format is >= Format and <= RestoredFormat,
-            $"a keyspace of {value.Length} bytes, format {format}");
-        return new Keyspace(Encoding.ASCII.GetString(key[1..]), shard, machine, voters, quota)
+        var keyspace = new Keyspace(Encoding.ASCII.GetString(key[1..]), shard, machine, voters, quota)
         {
             Groups = groups.MoveToImmutable(),
             Splits = splits.MoveToImmutable(),
             Restore = restore,
         };
+        if (format == VolumesFormat) { keyspace = VolumeCodec.Read(ref reader, keyspace); }
+        Invariant.Holds(
+            reader.AtEnd && format is >= Format and <= VolumesFormat,
+            $"a keyspace of {value.Length} bytes, format {format}");
+        return keyspace;
     }
 }

@@ -32,6 +32,9 @@ internal sealed class PlacementBook
     /// <summary>As <see cref="IClusterMachine.Placements"/>.</summary>
     public PlacementTable? Table { get; private set; }
 
+    /// <summary>The number of full members that are not being drained.</summary>
+    public int StayingMembers => _cluster.Count(member => MayGet(member.Node));
+
     /// <summary>Reads what it keeps in memory.</summary>
     public void Open(IStoreReader store)
     {
@@ -58,6 +61,7 @@ internal sealed class PlacementBook
                 break;
             case PlacementChange.Cluster cluster:
                 Follow(cluster.All, at, store);
+                ResizeVolumes(keyspaces.All.Concat(keyspaces.Restoring), store);
                 break;
             case PlacementChange.Place place when Table?.Find(place.Shard) is { } shard && MayChange(shard, place):
                 ImmutableArray<Placement> wanted = With(shard.Wanted, place.Node, place.Part, store);
@@ -72,9 +76,11 @@ internal sealed class PlacementBook
                 break;
             case PlacementChange.Copies copies when Table?.Find(copies.Shard) is { } shard:
                 Write(shard with { Copies = copies.Count }, store);
+                if (keyspaces.Find(copies.Shard) is { } keyspace) { ResizeVolumes([keyspace], store); }
                 break;
             case PlacementChange.Mode mode when Table is not null && _cluster.Any(member => member.Node == mode.Node):
                 Know(Table.TraitsOf(mode.Node) with { Mode = mode.Is, Until = mode.Until }, store);
+                ResizeVolumes(keyspaces.All.Concat(keyspaces.Restoring), store);
                 break;
             case PlacementChange.Describe told when Table is not null && _cluster.Any(member => member.Node == told.Node):
                 Know(Table.TraitsOf(told.Node) with { Zone = told.Zone, Weight = told.Weight }, store);
@@ -93,6 +99,20 @@ internal sealed class PlacementBook
                 WriteCluster(store);
                 break;
             default: break;
+        }
+    }
+
+    // Replicated volumes follow their keyspace and the size of the cluster. The planner then adds or drops replicas.
+    private void ResizeVolumes(IEnumerable<Keyspace> keyspaces, IStoreWriter store)
+    {
+        foreach (Keyspace keyspace in keyspaces.Where(static keyspace => !keyspace.Volumes.IsEmpty))
+        {
+            int copies = Table!.VolumeReplicas(keyspace, StayingMembers);
+            foreach (KeyspaceVolume volume in keyspace.Volumes.Where(static volume => volume.Erasure.IsNone))
+            {
+                ShardPlacements shard = Table.Find(volume.Shard)!;
+                if (shard.Copies != copies) { Write(shard with { Copies = copies }, store); }
+            }
         }
     }
 
@@ -195,7 +215,7 @@ internal sealed class PlacementBook
             }
             else if (!isPlaced)
             {
-                int own = keyspace.PlacedShards.Contains(shard) ? copies : 0;
+                int own = keyspace.VolumeOf(shard) is not null || keyspace.PlacedShards.Contains(shard) ? copies : 0;
                 ImmutableArray<ReplicaPlace> voters = keyspace.VotersOf(shard);
                 ImmutableArray<Placement> wanted = [.. voters.Select(static voter => new Placement(voter.Replica, voter.Node, ReplicaPart.Voter))];
                 foreach (ReplicaPlace voter in voters) { _next = Math.Max(_next, voter.Replica.Value + 1); }
@@ -216,6 +236,7 @@ internal sealed class PlacementBook
         (Table, _cluster) = (PlacementTable.Empty, cluster);
         WriteCluster(store);
         foreach (ShardId shard in keyspaces.Shards.Prepend(ShardId.First)) { Write(new(shard, cluster, at, [], LogIndex.Zero), store); }
+        ResizeVolumes(keyspaces.All, store);
     }
 
     private void Follow(ImmutableArray<Placement> cluster, LogIndex at, IStoreWriter store)

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.StateMachines.Cluster;
 
@@ -12,6 +13,28 @@ internal static class RemovalRules
         SortedSet<NodeId> others = [.. members.Where(member => member.IsHeard && member.Node != node).Select(static member => member.Node)];
         return keyspaces.All.Any(keyspace => keyspace.Splitting is { Stage: SplitStage.Begun } begun
             && begun.Voters.Any(voter => voter.Node == node) && 2 * begun.Voters.Count(voter => others.Contains(voter.Node)) <= begun.Voters.Length);
+    }
+
+    /// <summary>
+    /// Why volumes need the member; None if they do not. Only a volume's own state shows where its files are, so a
+    /// member that runs must be drained. One that is down may go, because no member can be added before.
+    /// </summary>
+    public static KvRefusal ForVolumes(
+        NodeId node, KeyspaceList keyspaces, PlacementTable? table, ImmutableArray<MemberFact> members)
+    {
+        SortedSet<NodeId> others = [.. members.Select(static member => member.Node).Where(other => other != node)];
+        foreach (ShardPlacements shard in table?.All ?? [])
+        {
+            if (keyspaces.VolumeOf(shard.Shard) is not { } volume) { continue; }
+            if (shard.Wanted.All(replica => replica.Node != node)) { continue; }
+            if (members.Any(member => member.Node == node && member.IsHeard)) { return KvRefusal.HoldsVolumes; }
+
+            // A volume that a recovery has left with too few replicas has nothing more to lose.
+            int left = shard.Wanted.Count(replica => others.Contains(replica.Node));
+            if (left == volume.Erasure.Data - 1) { return KvRefusal.HoldsLastFragments; }
+        }
+
+        return KvRefusal.None;
     }
 
     /// <summary>True if a shard would lose its majority, or its last copy, with the member.</summary>

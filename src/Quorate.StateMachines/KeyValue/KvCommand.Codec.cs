@@ -62,6 +62,7 @@ public abstract partial record KvCommand
         ShardSplit = 99,
         KeyspaceRestoreBegin = 105,
         KeyspaceRestoreEnd = 106,
+        KeyspaceCreateCoded = 107,
 
         // 80 to 89: members.
         MemberAdd = 80,
@@ -245,7 +246,13 @@ public abstract partial record KvCommand
                 writer.Bool(end.IsComplete);
                 writer.Bool(end.IsTold);
                 break;
-            case KeyspaceCreate placed when placed.Copies > 0 || placed.Restore is not null:
+            case KeyspaceCreate placed when placed.Copies > 0 || placed.Restore is not null || !placed.Erasure.IsNone:
+                if (!placed.Erasure.IsNone)
+                {
+                    writer.U8((byte)Kind.KeyspaceCreateCoded);
+                    VolumeCodec.WriteErasure(writer, placed.Erasure);
+                }
+
                 writer.U8((byte)(placed.Restore is null ? Kind.KeyspaceCreatePlaced : Kind.KeyspaceRestoreBegin));
                 writer.VarUInt((ulong)placed.Groups);
                 writer.VarUInt((ulong)placed.Machine);
@@ -397,6 +404,8 @@ public abstract partial record KvCommand
                 return depth == 1 ? ReadPlacedCreation(ref reader) : null;
             case Kind.KeyspaceRestoreBegin:
                 return depth == 1 ? RestoreCodec.ReadBegin(ReadPlacedCreation(ref reader), ref reader) : null;
+            case Kind.KeyspaceCreateCoded:
+                return depth == 1 ? ReadCodedCreation(ref reader) : null;
             case Kind.KeyspaceRestoreEnd:
                 return depth == 1 ? RestoreCodec.ReadEnd(ref reader) : null;
             case Kind.KeyspaceCopies:
@@ -416,6 +425,15 @@ public abstract partial record KvCommand
             default:
                 return depth == 1 ? ReadAuth(kind, ref reader, payload) : null;
         }
+    }
+
+    private static KeyspaceCreate? ReadCodedCreation(ref ByteReader reader)
+    {
+        ErasureScheme erasure = VolumeCodec.ReadErasure(ref reader);
+        var kind = (Kind)reader.U8();
+        if (!erasure.IsValid || kind is not (Kind.KeyspaceCreatePlaced or Kind.KeyspaceRestoreBegin)) { return null; }
+        KeyspaceCreate create = ReadPlacedCreation(ref reader) with { Erasure = erasure };
+        return kind == Kind.KeyspaceRestoreBegin ? RestoreCodec.ReadBegin(create, ref reader) : create;
     }
 
     private static KeyspaceCreate ReadPlacedCreation(ref ByteReader reader)

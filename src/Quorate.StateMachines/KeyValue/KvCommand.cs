@@ -147,6 +147,9 @@ public abstract partial record KvCommand
         /// <summary>If there is such a number, so many members, on which it begins. One with several groups begins on all: each gives up what is more than wanted while it is empty.</summary>
         public ImmutableArray<NodeId> Places { get; init; } = [];
 
+        /// <summary>See <see cref="Keyspace.Erasure"/>.</summary>
+        public ErasureScheme Erasure { get; init; }
+
         /// <summary>The restore that is to fill it. It takes the name over from an unfinished one.</summary>
         public KeyspaceRestore? Restore { get; init; }
 

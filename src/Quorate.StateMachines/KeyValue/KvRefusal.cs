@@ -176,6 +176,12 @@ public enum KvRefusal : byte
     /// <summary>The keyspace's own protocol requires a login, and the caller is no administrator there.</summary>
     ProtocolLoginNeeded = 102,
 
+    /// <summary>The member runs and has replicas of volumes, so it must be drained before its removal.</summary>
+    HoldsVolumes = 103,
+
+    /// <summary>Without the member, an erasure-coded volume would have too few fragments to be read.</summary>
+    HoldsLastFragments = 104,
+
     /// <summary>A restore is filling the keyspace.</summary>
     Restoring = 115,
 

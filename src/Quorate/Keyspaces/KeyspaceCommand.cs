@@ -57,6 +57,7 @@ internal static class KeyspaceCommand
             HelpName = "number",
             DefaultValueFactory = static _ => "1",
         };
+        Option<string> erasure = ErasureOption.Create();
         Option<string> copies = Copies();
         var (endpoints, timeout, format) = (Common.ClusterEndpoints(), Common.Timeout(), Common.Format());
         var verb = new Verb(
@@ -67,11 +68,12 @@ internal static class KeyspaceCommand
             "quorate keyspace create cache --kind redis --maxmemory 1gb",
             "quorate keyspace create big --kind redis --shards 16", "quorate keyspace create large --replicas 3")
         {
-            name, quota, kind, limit, policy, groups, copies, endpoints, timeout, format,
+            name, quota, kind, limit, policy, groups, copies, erasure, endpoints, timeout, format,
         };
         verb.SetAction(async (parsed, cancellationToken) =>
         {
             string created = parsed.GetValue(name)!;
+            (int data, int parity) = ErasureOption.Parse(parsed.GetValue(erasure), parsed.GetValue(kind)!);
             TimeSpan wait = Common.TimeoutOf(parsed, timeout);
             using RpcClient client = Common.Client(parsed, endpoints);
             int? given = GroupCount.Parse(Common.TypedName(parsed, groups), parsed.GetValue(groups)!);
@@ -89,6 +91,8 @@ internal static class KeyspaceCommand
                     MaxMemoryPolicy = parsed.GetValue(policy) ?? "",
                     Groups = count,
                     Copies = wanted,
+                    ErasureData = data,
+                    ErasureParity = parity,
                 },
                 wait, isWrite: true, cancellationToken);
 

@@ -9,17 +9,24 @@ namespace Quorate.Keyspaces;
 internal static class KeyspaceTables
 {
     /// <summary>A line for each keyspace.</summary>
-    public static void WriteList(TextWriter output, KeyspaceListResponse response) => Table.Write(
-        output,
+    public static void WriteList(TextWriter output, KeyspaceListResponse response)
+    {
+        string[][] rows =
         [
-            ["NAME", "SHARD", "QUOTA", "SIZE", "REVISION", "KIND", "CHANGES", "SHARDS", "REPLICAS"],
+            [
+                "NAME", "SHARD", "QUOTA", "SIZE", "REVISION", "KIND", "CHANGES", "SHARDS", "REPLICAS",
+                "VOLUMES", "ERASURE",
+            ],
             .. response.Keyspaces.Select(k => (string[])
             [
                 k.Name, Number(k.Shard), k.QuotaBytes == 0 ? "-" : Table.Size(k.QuotaBytes), Table.Size(k.DbSize),
                 Revision(k), Kind(k), k.Changes ? "on" : "-", Number(Groups(k)),
-                k.Copies == 0 ? "all" : Number((ulong)k.Copies),
+                k.Copies == 0 ? "all" : Number((ulong)k.Copies), Number((ulong)k.Volumes.Count), Erasure(k) ?? "-",
             ]),
-        ]);
+        ];
+        bool hasVolumes = response.Keyspaces.Any(static k => k.Volumes.Count > 0 || k.ErasureData > 0);
+        Table.Write(output, [.. rows.Select(row => hasVolumes ? row : row[..^2])]);
+    }
 
     /// <summary>A line for each keyspace and endpoint.</summary>
     public static void WriteStatus(TextWriter output, IEnumerable<(Uri Endpoint, KeyspaceListResponse Answer)> answers) => Table.Write(
@@ -56,6 +63,8 @@ internal static class KeyspaceTables
         ["dbSize"] = k.DbSize,
         ["copies"] = k.Copies,
         ["restoring"] = k.Restoring,
+        ["volumes"] = k.Volumes.Count,
+        ["erasure"] = Erasure(k),
         ["members"] = new JsonArray([.. k.Members.Select(id => (JsonNode)Table.Hex(id))]),
     };
 
@@ -66,6 +75,8 @@ internal static class KeyspaceTables
             k.Name, endpoint.OriginalString, k.Leader == 0 ? "none" : k.Leader == self ? "yes" : "no", Number(k.RaftTerm), Number(k.RaftAppliedIndex),
             Revision(k), Table.Size(k.DbSize), k.QuotaBytes == 0 ? "-" : Table.Size(k.QuotaBytes), Number((ulong)k.Members.Count), Kind(k),
         ];
+
+    private static string? Erasure(KeyspaceInfo k) => k.ErasureData == 0 ? null : $"{k.ErasureData}+{k.ErasureParity}";
 
     private static string Revision(KeyspaceInfo k) =>
         k.Restoring ? "restoring" : k.Revision == 0 ? "-" : Number((ulong)k.Revision);

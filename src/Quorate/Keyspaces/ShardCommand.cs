@@ -182,9 +182,20 @@ internal static class ShardCommand
         VerbCalls.CallAsync(client, Rpcs.KeyspaceList, new KeyspaceListRequest(), wait, isWrite: false, cancellationToken);
 
     // A keyspace with one group tells of it in its own line.
-    private static IEnumerable<(string Keyspace, GroupInfo Shard)> ShardsOf(KeyspaceListResponse seen) => seen.Keyspaces.SelectMany(static keyspace => keyspace.Parts.Count > 0
-        ? keyspace.Parts.Select(part => (keyspace.Name, part))
-        : [(keyspace.Name, new GroupInfo { Shard = keyspace.Shard, Leader = keyspace.Leader, Members = { keyspace.Members }, DbSize = keyspace.DbSize, RaftTerm = keyspace.RaftTerm, RaftAppliedIndex = keyspace.RaftAppliedIndex })]);
+    private static IEnumerable<(string Keyspace, GroupInfo Shard)> ShardsOf(KeyspaceListResponse seen) =>
+        seen.Keyspaces.SelectMany(
+            static keyspace => keyspace.Parts.DefaultIfEmpty(OnlyShardOf(keyspace)).Concat(keyspace.Volumes),
+            static (keyspace, shard) => (keyspace.Name, shard));
+
+    private static GroupInfo OnlyShardOf(KeyspaceInfo keyspace) => new()
+    {
+        Shard = keyspace.Shard,
+        Leader = keyspace.Leader,
+        Members = { keyspace.Members },
+        DbSize = keyspace.DbSize - keyspace.Volumes.Sum(static volume => volume.ContentBytes),
+        RaftTerm = keyspace.RaftTerm,
+        RaftAppliedIndex = keyspace.RaftAppliedIndex,
+    };
 
     // The names are a convenience: without them, the table shows IDs.
     private static async Task<Dictionary<ulong, string>> NamesAsync(
@@ -215,8 +226,8 @@ internal static class ShardCommand
             .. shards.Select(one => (string[])
             [
                 Text(one.Shard.Shard), one.Keyspace,
-                one.Shard.LastSlot == 0
-                    ? "all"
+                one.Shard.IsVolume ? $"volume {one.Shard.Erasure}".TrimEnd()
+                    : one.Shard.LastSlot == 0 ? "all"
                     : $"{one.Shard.FirstSlot}-{one.Shard.LastSlot}{(one.Shard.IsBegun ? " (pending)" : "")}",
                 one.Shard.Leader == 0 ? "none" : Table.Hex(one.Shard.Leader), Known(one.Shard.RaftTerm), Known(one.Shard.RaftAppliedIndex), Table.Size(one.Shard.DbSize),
                 Text((ulong)one.Shard.Members.Count), Known(one.Shard.SplitFrom), Holders(one.Shard, names),

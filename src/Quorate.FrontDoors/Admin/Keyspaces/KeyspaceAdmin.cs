@@ -59,6 +59,9 @@ internal sealed class KeyspaceAdmin(
             }
         }
 
+        var erasure = new ErasureScheme(request.ErasureData, request.ErasureParity);
+        EtcdError? unfit = await ErasureRules.ObjectionAsync(_node, kind, erasure, call.Stop).ConfigureAwait(false);
+        if (unfit is not null) { return unfit; }
         (ImmutableArray<NodeId> places, EtcdError? error) = await placement.PlacesFor(
             request.Copies, isNew: request.Groups <= 1 || request.Copies == 0, call.Stop).ConfigureAwait(false);
         if (error is not null) { return error; }
@@ -68,6 +71,7 @@ internal sealed class KeyspaceAdmin(
             Groups = Math.Max(1, request.Groups),
             Copies = request.Copies,
             Places = places,
+            Erasure = erasure,
         };
         EtcdResult result = await records.ProposeInDefault(create, call).ConfigureAwait(false);
         if (result.Error is not null) { return result; }

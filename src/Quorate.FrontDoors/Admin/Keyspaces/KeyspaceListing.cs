@@ -50,9 +50,8 @@ internal sealed class KeyspaceListing(ServedKeyspace served, ClusterRecords reco
             [.. list.All.Concat(list.Restoring).OrderBy(static keyspace => keyspace.Name, StringComparer.Ordinal)
                 .Prepend(own)
                 .Where(keyspace => request.Name.Length == 0 || request.Name == keyspace.Name)];
-        PlacementReport? report = asked.Any(keyspace => keyspace.IsSpread || served.IsWithOthers(keyspace.Shard))
-            ? await _node.PlacementsAsync().ConfigureAwait(false)
-            : null;
+        bool needsReport = asked.Any(one => one.IsSpread || !one.Volumes.IsEmpty || served.IsWithOthers(one.Shard));
+        PlacementReport? report = needsReport ? await _node.PlacementsAsync().ConfigureAwait(false) : null;
         Dictionary<ShardId, (NodeId Leader, long Bytes)> held = report?.Held() ?? [];
         foreach (Keyspace keyspace in asked)
         {
@@ -60,6 +59,8 @@ internal sealed class KeyspaceListing(ServedKeyspace served, ClusterRecords reco
             info.Changes = list.Told.Contains(keyspace.Name);
             info.Copies = _node.CopiesOf(keyspace.PlacedShards.First());
             info.Parts.AddRange(PartsOf(keyspace, held));
+            info.Volumes.AddRange(keyspace.Volumes.Select(volume => WithState(Describe(volume), held)));
+            info.DbSize += info.Volumes.Sum(static volume => volume.ContentBytes);
             response.Keyspaces.Add(info);
         }
 
@@ -76,6 +77,8 @@ internal sealed class KeyspaceListing(ServedKeyspace served, ClusterRecords reco
             Kind = served.Kinds.NameOf(keyspace.Machine),
             Restoring = keyspace.IsRestoring,
             RestoredFrom = keyspace.Restore?.Source ?? 0,
+            ErasureData = keyspace.Erasure.Data,
+            ErasureParity = keyspace.Erasure.Parity,
         };
         if (_node.StatusOf(keyspace.Shard) is { } status)
         {
@@ -114,7 +117,14 @@ internal sealed class KeyspaceListing(ServedKeyspace served, ClusterRecords reco
         return info;
     }
 
-    // What is not here is known from what members tell each other.
+    private GroupInfo Describe(KeyspaceVolume volume) => new()
+    {
+        Shard = volume.Shard.Value,
+        IsVolume = true,
+        Erasure = volume.Erasure.IsNone ? "" : volume.Erasure.ToString(),
+        ContentBytes = _node.Volumes.SizeOf(volume.Shard).ContentBytes,
+    };
+
     private IEnumerable<GroupInfo> PartsOf(Keyspace keyspace, Dictionary<ShardId, (NodeId Leader, long Bytes)> held)
     {
         foreach (ShardId shard in keyspace.IsSpread ? keyspace.AllShards : [])
@@ -130,20 +140,27 @@ internal sealed class KeyspaceListing(ServedKeyspace served, ClusterRecords reco
                 SplitFrom = split?.Parent.Value ?? 0,
                 IsBegun = isBegun,
             };
-            if (_node.StatusOf(shard) is { } status)
-            {
-                (info.Leader, info.RaftTerm, info.RaftAppliedIndex, info.DbSize) =
-                    (status.LeaderNode.Value, status.Term.Value, status.Applied.Value, status.DiskBytes);
-                info.Members.AddRange(status.Members.Select(static member => member.Node.Value));
-            }
-            else
-            {
-                (NodeId leader, info.DbSize) = held.GetValueOrDefault(shard);
-                info.Leader = leader.Value;
-                info.Members.AddRange(_node.HoldersOf(shard).Select(static member => member.Value));
-            }
-
-            yield return info;
+            yield return WithState(info, held);
         }
+    }
+
+    // What is not here is known from what members tell each other.
+    private GroupInfo WithState(GroupInfo info, Dictionary<ShardId, (NodeId Leader, long Bytes)> held)
+    {
+        var shard = new ShardId(info.Shard);
+        if (_node.StatusOf(shard) is { } status)
+        {
+            (info.Leader, info.RaftTerm, info.RaftAppliedIndex, info.DbSize) =
+                (status.LeaderNode.Value, status.Term.Value, status.Applied.Value, status.DiskBytes);
+            info.Members.AddRange(status.Members.Select(static member => member.Node.Value));
+        }
+        else
+        {
+            (NodeId leader, info.DbSize) = held.GetValueOrDefault(shard);
+            info.Leader = leader.Value;
+            info.Members.AddRange(_node.HoldersOf(shard).Select(static member => member.Value));
+        }
+
+        return info;
     }
 }

@@ -13,13 +13,25 @@ internal static class LeaveRules
     /// <param name="node">The member.</param>
     /// <param name="nameOf">The keyspace of a shard.</param>
     /// <param name="isForced">The operator knows that disks or zones will be too few.</param>
-    public static string? Objection(PlacementReport report, NodeId node, Func<ShardId, string> nameOf, bool isForced)
+    /// <param name="keyspaces">Shows which shards are volumes. Default: none is.</param>
+    public static string? Objection(
+        PlacementReport report, NodeId node, Func<ShardId, string> nameOf, bool isForced,
+        KeyspaceList? keyspaces = null)
     {
         if (report.Nodes.FirstOrDefault(member => member.Node == node) is not { } leaving) { return null; } // The machine says that there is none.
         NodeFacts[] others = [.. report.Nodes.Where(member => member.Node != node && member is { IsVoter: true, IsLost: false, Mode: not MemberMode.Leaving })];
         if (others.Length == 0) { return "no other member can take over this member's replicas; add a member first"; }
-        foreach (ShardPlacements shard in report.Table.All.Where(shard => shard.On(node) is not null))
+        int staying = report.Nodes.Count(
+            member => member.Node != node && member is { IsVoter: true, Mode: not MemberMode.Leaving });
+        ShardPlacements[] shards = [.. report.Table.All.Where(shard => shard.On(node) is not null).Select(AfterDrain)];
+        foreach (ShardPlacements shard in shards)
         {
+            if (shard.Copies > others.Length && keyspaces?.VolumeOf(shard.Shard)?.Erasure is { IsNone: false } code)
+            {
+                return $"{nameOf(shard.Shard)} needs {shard.Copies} members for its erasure code {code}, but only "
+                    + $"{others.Length} would remain; add a member first";
+            }
+
             if (shard.Copies > others.Length)
             {
                 return $"{nameOf(shard.Shard)} needs {shard.Copies} replicas, but only {others.Length} members would "
@@ -36,7 +48,7 @@ internal static class LeaveRules
 
         if (isForced) { return null; }
         Dictionary<ShardId, (NodeId Leader, long Bytes)> told = report.Held();
-        long held = report.Table.All.Where(shard => shard.Copies > 0 && shard.On(node) is not null).Sum(shard => told.GetValueOrDefault(shard.Shard).Bytes);
+        long held = shards.Where(static one => one.Copies > 0).Sum(one => told.GetValueOrDefault(one.Shard).Bytes);
         long room = others.Sum(static member => member.Load is { TotalBytes: > 0 } load ? Math.Max(0, load.FreeBytes - (load.TotalBytes / 4)) : long.MaxValue / 1024);
         if (held > room)
         {
@@ -49,6 +61,13 @@ internal static class LeaveRules
             ? $"only {ZonesOf(others)} zones would remain, so the loss of one zone could make keyspaces unavailable; "
                 + $"add a member in zone {leaving.Traits.Zone} first, or use --force"
             : null;
+
+        // A volume that shrinks with the cluster needs no new place, like a shard that is on all members.
+        ShardPlacements AfterDrain(ShardPlacements shard) =>
+            keyspaces?.Find(shard.Shard) is { } keyspace && keyspace.VolumeOf(shard.Shard) is { Erasure.IsNone: true }
+            && report.Table.VolumeReplicas(keyspace, staying) < report.Table.VolumeReplicas(keyspace, staying + 1)
+                ? shard with { Copies = 0 }
+                : shard;
     }
 
     private static int ZonesOf(NodeFacts[] members) => members.Select(static member => member.Traits.Zone.Split('/')[0]).Distinct(StringComparer.Ordinal).Count();

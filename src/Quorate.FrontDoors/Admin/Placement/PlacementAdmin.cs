@@ -73,7 +73,7 @@ internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords recor
                 return EtcdErrors.ClusterRecordsMove;
             }
 
-            if (LeaveRules.Objection(report, new(request.Id), NameOf, request.Force) is { } objection)
+            if (LeaveRules.Objection(report, new(request.Id), NameOf, request.Force, _node.Keyspaces) is { } objection)
             {
                 return EtcdErrors.CannotLeave(objection);
             }

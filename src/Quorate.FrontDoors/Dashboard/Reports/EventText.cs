@@ -20,6 +20,7 @@ internal static class EventText
         string subject = shard == ShardId.Cluster ? "cluster metadata"
             : shard == ShardId.First ? $"keyspace {KeyspaceRules.DefaultName}"
             : keyspace is null ? shard.ToString()
+            : keyspace.VolumeOf(shard) is not null ? $"keyspace {keyspace.Name} (volume {shard.Value})"
             : keyspace.IsSpread ? $"keyspace {keyspace.Name} ({shard})"
             : $"keyspace {keyspace.Name}";
         var members = new Dictionary<string, string>(StringComparer.Ordinal);

@@ -155,6 +155,7 @@ public sealed class NodeReport(INodeClient node, Func<NodeCounters> counters, Ev
             ["bytes"] = Brief.Rough(group.DiskBytes),
         };
         if (group.LeaderNode != NodeId.None) { about["leader"] = names[group.LeaderNode]; }
+        if (keyspace?.VolumeOf(group.Shard) is not null) { about["volume"] = true; }
         if (keyspace is { IsSpread: true } && keyspace.Shards.Contains(group.Shard))
         {
             SlotRange slots = keyspace.SlotsOf(group.Shard);

@@ -1,0 +1,63 @@
+using Quorate.Core;
+
+namespace Quorate.Replication;
+
+/// <summary>This node's replica of a volume.</summary>
+/// <param name="Id">Its id. A volume that leaves the node and returns has a new id and an empty directory.</param>
+/// <param name="Directory">The directory of its files. The node creates and deletes it with the replica.</param>
+public sealed record VolumeReplica(ReplicaId Id, string Directory);
+
+/// <summary>How full a volume is.</summary>
+/// <param name="ContentBytes">See <see cref="IVolumeMachine.ContentBytes"/>.</param>
+/// <param name="Chunks">See <see cref="IVolumeMachine.ChunkCount"/>.</param>
+public sealed record VolumeSize(long ContentBytes, long Chunks)
+{
+    /// <summary>The size of a new volume.</summary>
+    public static VolumeSize Empty { get; } = new(0, 0);
+}
+
+/// <summary>A member's disk, as the member has last reported it.</summary>
+/// <param name="TotalBytes">Its size; 0 if that is unknown.</param>
+/// <param name="FreeBytes">Its free space, if its size is known.</param>
+/// <param name="RefusesWrites">True if it is nearly full, stalled or overloaded.</param>
+public readonly record struct MemberDisk(long TotalBytes, long FreeBytes, bool RefusesWrites);
+
+/// <summary>What a node knows about volumes. Every member is quick and thread-safe. See Volumes.md.</summary>
+public interface INodeVolumes
+{
+    /// <summary>The data directory.</summary>
+    IFileSystem Files { get; }
+
+    /// <summary>The rate at which this node may copy files for moves and repairs.</summary>
+    long MoveBytesPerSecond { get; }
+
+    /// <summary>The rate at which this node verifies files in the background; 0 if it does not.</summary>
+    long ScrubBytesPerSecond { get; }
+
+    /// <summary>The pause between two passes of that verification.</summary>
+    TimeSpan ScrubPause { get; }
+
+    /// <summary>True while this node's disk is nearly full.</summary>
+    bool IsDiskFull { get; }
+
+    /// <summary>True if the keyspace that has the shard had reached its quota within the last second.</summary>
+    bool IsOverQuota(ShardId shard);
+
+    /// <summary>This node's replica, also while it is a learner or has no state; null if there is none.</summary>
+    VolumeReplica? ReplicaOf(ShardId volume);
+
+    /// <summary>
+    /// The volume's entry in the placement map; null if there is no such volume. Any replica in
+    /// <see cref="ShardPlacements.Wanted"/> may have files, also one that is leaving.
+    /// </summary>
+    ShardPlacements? PlacementsOf(ShardId volume);
+
+    /// <summary>The size by this node's replica, or else by a report that is some seconds old.</summary>
+    VolumeSize SizeOf(ShardId volume);
+
+    /// <summary>A member's disk; the default value until the member has reported it.</summary>
+    MemberDisk DiskOf(NodeId member);
+
+    /// <summary>A member's zone; empty if it has none.</summary>
+    string ZoneOf(NodeId member);
+}
