@@ -157,6 +157,9 @@ public interface INodeClient
     /// <summary>How other members are asked for what this one does not show. Null: they cannot be.</summary>
     ICallConnections? Calls => null;
 
+    /// <summary>The connections that carry the files of volumes between members. Null if there are none.</summary>
+    ICallConnections? BulkCalls => null;
+
     /// <summary>Whether a member is this node, or has a connection to it that has not gone silent.</summary>
     bool IsConnectedTo(NodeId member) => true;
 

@@ -309,6 +309,9 @@ public sealed class NodeRuntime : INodeClient, IRecoverableNode, IReaderThread, 
     public ICallConnections? Calls => _network;
 
     /// <inheritdoc/>
+    public ICallConnections? BulkCalls => _network.Bulk;
+
+    /// <inheritdoc/>
     public IDisposable Subscribe(ShardId shard, Action published) => _loop.Listeners.Add(shard, published);
 
     /// <inheritdoc/>

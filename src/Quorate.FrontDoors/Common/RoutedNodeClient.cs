@@ -44,6 +44,9 @@ internal class RoutedNodeClient(INodeClient node, string door) : INodeClient
     public ICallConnections? Calls => node.Calls;
 
     /// <inheritdoc/>
+    public ICallConnections? BulkCalls => node.BulkCalls;
+
+    /// <inheritdoc/>
     public ShardId ClusterShard => node.ClusterShard;
 
     /// <inheritdoc/>

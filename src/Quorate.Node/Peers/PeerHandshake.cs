@@ -28,8 +28,16 @@ internal sealed class PeerRefusedException(PeerRefusal reason, string detail) : 
     public PeerRefusal Reason { get; } = reason;
 }
 
-// Who has called, and for what: a link, or clients' calls.
-internal readonly record struct PeerCaller(PeerIdentity Identity, bool IsForCalls);
+// What a connection carries. The numbers are sent; they never change.
+internal enum PeerPurpose : byte
+{
+    Link = 0,
+    Calls = 1,
+    Bulk = 2,
+}
+
+// Who has called, and for what.
+internal readonly record struct PeerCaller(PeerIdentity Identity, PeerPurpose Purpose);
 
 // Who is at each end of a connection. An incarnation is one run of a process: it tells a restart, or a second process that
 // was given the same id, from a second connection of the same process.
@@ -51,8 +59,9 @@ internal static class PeerHandshake
 {
     public const int MaxPayload = 512;
     private const ushort Version = 1;
+    private const byte ForCalls = 0x43; // The kind of the question. The purpose follows it.
+    private const int PurposeBytes = 2;
     private static readonly byte[] Magic = "QRPL"u8.ToArray();
-    private static readonly byte[] ForCalls = [0x43, 1]; // Kind, as of all questions, and format.
 
     // Whether what a connection starts with is this protocol, unencrypted.
     public static bool IsPlain(ReadOnlySpan<byte> start) => start.SequenceEqual(Magic);
@@ -65,15 +74,17 @@ internal static class PeerHandshake
     }
 
     // Dialer's side. Returns the incarnation of the node that answered; 0 if it serves no calls.
-    public static ulong Dial(Stream stream, LinkFrameReader reader, PeerIdentity self, NodeId peer, bool isForCalls = false)
+    public static ulong Dial(
+        Stream stream, LinkFrameReader reader, PeerIdentity self, NodeId peer, PeerPurpose purpose = PeerPurpose.Link)
     {
+        bool isForCalls = purpose != PeerPurpose.Link;
         ulong nonce = NewNonce();
-        Send(stream, withMagic: true, isForCalls ? LinkFrameKind.Question : LinkFrameKind.Hello, WriteHello(self, peer, nonce, isForCalls));
+        Send(stream, withMagic: true, isForCalls ? LinkFrameKind.Question : LinkFrameKind.Hello, WriteHello(self, peer, nonce, purpose));
 
         ExpectMagic(reader);
         ReadOnlyMemory<byte> answer = Expect(reader, isForCalls ? LinkFrameKind.Answer : LinkFrameKind.Welcome);
-        if (isForCalls && !IsForCalls(ref answer)) { return 0; }
-        var bytes = new ByteReader(answer.Span);
+        if (isForCalls && PurposeOf(answer.Span) != purpose) { return 0; }
+        var bytes = new ByteReader(answer.Span[(isForCalls ? PurposeBytes : 0)..]);
         Hello welcome = ReadHello(ref bytes);
         ulong echo = bytes.U64();
         if (!bytes.AtEnd || echo != nonce) { throw new PeerProtocolException("the welcome does not answer our hello"); }
@@ -101,11 +112,13 @@ internal static class PeerHandshake
 
     // Acceptor's side. Refusals are sent and thrown. Returns who called; null: it was a question, and is answered.
     public static PeerCaller? Accept(
-        Stream stream, LinkFrameReader reader, PeerIdentity self, Func<NodeId, bool> isPeer, Func<ReadOnlyMemory<byte>, byte[]>? answer, bool takesCalls)
+        Stream stream, LinkFrameReader reader, PeerIdentity self, Func<NodeId, bool> isPeer,
+        Func<ReadOnlyMemory<byte>, byte[]>? answer, Func<PeerPurpose, bool> takes)
     {
         ExpectMagic(reader);
         (LinkFrameKind kind, ReadOnlyMemory<byte> frame) = Read(reader, MaxPayload);
-        bool isForCalls = takesCalls && kind == LinkFrameKind.Question && IsForCalls(ref frame);
+        PeerPurpose purpose = kind == LinkFrameKind.Question ? PurposeOf(frame.Span) : PeerPurpose.Link;
+        bool isForCalls = purpose != PeerPurpose.Link && takes(purpose);
         if (kind == LinkFrameKind.Question && !isForCalls && answer is not null)
         {
             var answered = new ByteWriter();
@@ -119,7 +132,7 @@ internal static class PeerHandshake
             throw new PeerProtocolException($"expected a {LinkFrameKind.Hello} frame, but received {kind}");
         }
 
-        var bytes = new ByteReader(frame.Span);
+        var bytes = new ByteReader(frame.Span[(isForCalls ? PurposeBytes : 0)..]);
         Hello hello = ReadHello(ref bytes);
         if (!bytes.AtEnd) { throw new PeerProtocolException("the hello has a wrong length"); }
 
@@ -130,7 +143,7 @@ internal static class PeerHandshake
         }
 
         ulong nonce = NewNonce();
-        ByteWriter welcome = WriteHello(self, hello.From, nonce, isForCalls);
+        ByteWriter welcome = WriteHello(self, hello.From, nonce, purpose);
         welcome.U64(hello.Nonce);
         Send(stream, withMagic: true, isForCalls ? LinkFrameKind.Answer : LinkFrameKind.Welcome, welcome);
 
@@ -141,7 +154,7 @@ internal static class PeerHandshake
             throw new PeerProtocolException("the confirmation does not answer our welcome: a replayed session?");
         }
 
-        return new PeerCaller(new PeerIdentity(hello.Cluster, hello.From, hello.Incarnation), isForCalls);
+        return new PeerCaller(new PeerIdentity(hello.Cluster, hello.From, hello.Incarnation), purpose);
     }
 
     public static void Refuse(Stream stream, bool withMagic, PeerRefusal reason, string text)
@@ -171,8 +184,8 @@ internal static class PeerHandshake
         if (!isForCalls && !LinkFrame.IsOf(start[Magic.Length..], LinkFrameKind.Hello)) { return (NodeId.None, false); }
         if (isForCalls)
         {
-            if (!IsStartOf(start[frame..], ForCalls)) { return (NodeId.None, false); }
-            frame += ForCalls.Length;
+            if (!IsStartOf(start[frame..], [ForCalls])) { return (NodeId.None, false); }
+            frame += PurposeBytes;
         }
 
         if (start.Length < frame + HelloBytes) { return null; }
@@ -182,12 +195,8 @@ internal static class PeerHandshake
 
     private static bool IsStartOf(ReadOnlySpan<byte> start, ReadOnlySpan<byte> whole) => start.CommonPrefixLength(whole) == Math.Min(start.Length, whole.Length);
 
-    private static bool IsForCalls(ref ReadOnlyMemory<byte> frame)
-    {
-        if (!frame.Span.StartsWith(ForCalls)) { return false; }
-        frame = frame[ForCalls.Length..];
-        return true;
-    }
+    private static PeerPurpose PurposeOf(ReadOnlySpan<byte> frame) =>
+        frame is [ForCalls, byte purpose, ..] ? (PeerPurpose)purpose : PeerPurpose.Link;
 
     private static (PeerRefusal Reason, string Text)? Objection(Hello hello, PeerIdentity self, Func<NodeId, bool> isPeer, bool isForCalls)
     {
@@ -249,10 +258,10 @@ internal static class PeerHandshake
         return kind == LinkFrameKind.Refusal ? throw ReadRefusal(payload.Span) : (kind, payload);
     }
 
-    private static ByteWriter WriteHello(PeerIdentity self, NodeId to, ulong nonce, bool isForCalls)
+    private static ByteWriter WriteHello(PeerIdentity self, NodeId to, ulong nonce, PeerPurpose purpose)
     {
         var hello = new ByteWriter(64);
-        if (isForCalls) { hello.Raw(ForCalls); }
+        if (purpose != PeerPurpose.Link) { hello.Raw([ForCalls, (byte)purpose]); }
         hello.U16(Version);
         hello.U64(self.Cluster.Value);
         hello.U64(self.Node.Value);

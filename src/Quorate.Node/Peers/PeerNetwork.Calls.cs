@@ -9,6 +9,9 @@ internal sealed partial class PeerNetwork : ICallConnections
 {
     private readonly List<CallConnection> _taken = []; // Under the gate: on which others ask.
     private volatile Action<CallConnection>? _taker;
+    private volatile Action<CallConnection>? _bulkTaker;
+
+    public ICallConnections Bulk => new BulkConnections(this);
 
     public ImmutableArray<NodeId> Peers => [.. _links.Values.OrderBy(static link => !link.Counts.IsConnected).Select(static link => link.Peer)];
 
@@ -17,13 +20,22 @@ internal sealed partial class PeerNetwork : ICallConnections
         set => _taker = value;
     }
 
-    public CallConnection? Connect(NodeId peer)
+    public CallConnection? Connect(NodeId peer) => Connect(peer, PeerPurpose.Calls);
+
+    private Action<CallConnection>? TakerOf(PeerPurpose purpose) => purpose switch
+    {
+        PeerPurpose.Calls => _taker,
+        PeerPurpose.Bulk => _bulkTaker,
+        _ => null,
+    };
+
+    private CallConnection? Connect(NodeId peer, PeerPurpose purpose)
     {
         if (!_links.TryGetValue(peer, out PeerLink? link)) { return null; }
         foreach (PeerAddress address in link.Address.All)
         {
             if (_isClosing) { return null; }
-            if (Connect(address) is { } connection) { return connection; }
+            if (Connect(address, purpose) is { } connection) { return connection; }
         }
 
         return null;
@@ -54,7 +66,7 @@ internal sealed partial class PeerNetwork : ICallConnections
         }
     }
 
-    private CallConnection? Connect(PeerAddress address)
+    private CallConnection? Connect(PeerAddress address, PeerPurpose purpose)
     {
         using var connection = new PeerConnection(new Socket(SocketType.Stream, ProtocolType.Tcp), _options.HandshakeTimeout);
         _dialing[connection] = 0;
@@ -63,7 +75,7 @@ internal sealed partial class PeerNetwork : ICallConnections
             Prepare(connection.Socket);
             connection.Socket.Connect(address.Host, address.Port);
             connection.Open(_options.Streams(connection.Socket, address));
-            bool isServed = PeerHandshake.Dial(connection.Stream, connection.Reader, _self, address.Node, isForCalls: true) != 0;
+            bool isServed = PeerHandshake.Dial(connection.Stream, connection.Reader, _self, address.Node, purpose) != 0;
             return isServed && connection.TryGiveAway() ? new(address.Node, connection.Socket, connection.Stream) : null;
         }
         catch (Exception e) when (PeerErrors.IsConnectionError(e))
@@ -74,5 +86,17 @@ internal sealed partial class PeerNetwork : ICallConnections
         {
             _dialing.TryRemove(connection, out _);
         }
+    }
+
+    private sealed class BulkConnections(PeerNetwork network) : ICallConnections
+    {
+        public ImmutableArray<NodeId> Peers => network.Peers;
+
+        public Action<CallConnection>? Taker
+        {
+            set => network._bulkTaker = value;
+        }
+
+        public CallConnection? Connect(NodeId peer) => network.Connect(peer, PeerPurpose.Bulk);
     }
 }

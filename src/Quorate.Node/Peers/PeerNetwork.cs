@@ -219,8 +219,11 @@ internal sealed partial class PeerNetwork : IDisposable
             Prepare(socket);
             connection.LearnRemote();
             connection.Open(_options.Streams(socket, dialed: null));
-            Action<CallConnection>? taker = _taker;
-            if (PeerHandshake.Accept(connection.Stream, connection.Reader, _self, _links.ContainsKey, AnswersFor(connection.Stream), taker is not null) is not var (peer, isForCalls))
+            Action<CallConnection>? taker = null;
+            PeerCaller? caller = PeerHandshake.Accept(
+                connection.Stream, connection.Reader, _self, _links.ContainsKey, AnswersFor(connection.Stream),
+                wanted => (taker = TakerOf(wanted)) is not null);
+            if (caller is not var (peer, purpose))
             {
                 connection.EndSending();
                 connection.Close();
@@ -228,7 +231,7 @@ internal sealed partial class PeerNetwork : IDisposable
             }
 
             connection.Incarnation = peer.Incarnation;
-            if (!isForCalls) { connection.Establish(_options.IdleTimeout); }
+            if (purpose == PeerPurpose.Link) { connection.Establish(_options.IdleTimeout); }
             if (!_links.TryGetValue(peer.Node, out link)) { throw new PeerRefusedException(PeerRefusal.UnknownNode, "removed"); }
             if (PeerTls.Objection(connection.Stream, link.Address) is { } objection)
             {
@@ -236,7 +239,7 @@ internal sealed partial class PeerNetwork : IDisposable
                 throw new PeerRefusedException(PeerRefusal.Certificate, objection);
             }
 
-            if (isForCalls)
+            if (purpose != PeerPurpose.Link)
             {
                 link = null;
                 if (connection.TryGiveAway()) { GiveAway(new(peer.Node, socket, connection.Stream), taker!); }

@@ -1,0 +1,61 @@
+using System.Buffers;
+using Quorate.FrontDoors.Common;
+using Quorate.S3.Machine.Chunks;
+
+namespace Quorate.S3.Door.Chunks;
+
+/// <summary>
+/// Lends buffers for bytes that pass through. It never waits: when its part of the budget is used up, a caller gets
+/// one block, which is outside the budget like every small buffer. Thread-safe.
+/// </summary>
+internal sealed class WindowPool(RequestMemory memory, long limit)
+{
+    /// <summary>The largest window. It still fits the processor's cache between the read and the send.</summary>
+    public const int MaxBytes = 8 * ChunkHeader.BlockBytes;
+
+    private long _taken;
+
+    /// <summary>Returns a window of whole blocks, for as many of the wanted bytes as possible.</summary>
+    public Window Rent(int wanted)
+    {
+        int bytes = ChunkHeader.BlocksOf(Math.Min(wanted, MaxBytes)) * ChunkHeader.BlockBytes;
+        if (Volatile.Read(ref _taken) + bytes > limit) { bytes = ChunkHeader.BlockBytes; }
+        byte[] array = ArrayPool<byte>.Shared.Rent(bytes);
+        Count(array, 1);
+        return new(this, new(array, 0, bytes));
+    }
+
+    /// <summary>Takes the array of a window back.</summary>
+    public void Return(byte[] array)
+    {
+        Count(array, -1);
+        ArrayPool<byte>.Shared.Return(array);
+    }
+
+    private void Count(byte[] array, int sign)
+    {
+        if (array.Length <= ChunkHeader.BlockBytes) { return; }
+        Interlocked.Add(ref _taken, sign * array.Length);
+        memory.Add(sign * array.Length);
+    }
+}
+
+/// <summary>A buffer of a <see cref="WindowPool"/>.</summary>
+internal sealed class Window(WindowPool pool, ArraySegment<byte> bytes) : IDisposable
+{
+    /// <summary>The buffer; after a read, its verified bytes.</summary>
+    public ArraySegment<byte> Bytes { get; set; } = bytes;
+
+    /// <summary>The header of the file that the bytes were read from.</summary>
+    public ChunkHeader? Header { get; set; }
+
+    /// <summary>Disposes of the result of a read that is no longer needed, once it ends.</summary>
+    public static async Task DiscardAsync(Task<Window?> read) => (await read.ConfigureAwait(false))?.Dispose();
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        if (Bytes.Array is { } array) { pool.Return(array); }
+        Bytes = default;
+    }
+}
