@@ -1,0 +1,110 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+
+namespace Quorate.S3.Machine.Index;
+
+/// <summary>A key or a version to delete.</summary>
+/// <param name="Key">The key.</param>
+/// <param name="Version">The version to remove for good, or null to delete the key.</param>
+/// <param name="Conditions">The conditions on that version, or on the latest, if it exists.</param>
+/// <param name="BypassesGovernance">True if the caller asks to bypass governance retention, and may do so.</param>
+public readonly record struct DeleteTarget(
+    string Key, VersionId? Version = null, Conditions Conditions = default, bool BypassesGovernance = false);
+
+/// <summary>Deletes keys or versions, in order. The reply has <see cref="IndexReply.Deleted"/>.</summary>
+/// <param name="Bucket">The bucket.</param>
+/// <param name="Targets">At most <see cref="IndexLimits.Batch"/> targets.</param>
+public sealed record DeleteObjects(BucketRef Bucket, ImmutableArray<DeleteTarget> Targets) : BucketCommand(Bucket)
+{
+    internal override CommandCode Code => CommandCode.DeleteObjects;
+
+    internal static DeleteObjects Read(ref ByteReader from) =>
+        new(BucketRef.Read(ref from), from.List(IndexLimits.Batch, static (ref ByteReader one) =>
+            new DeleteTarget(one.Key(), one.Version(), Conditions.Read(ref one), one.Bool())));
+
+    internal override void WriteRest(ByteWriter to) => to.List(Targets, static (target, writer) =>
+    {
+        writer.Text(target.Key);
+        writer.Version(target.Version);
+        target.Conditions.Write(writer);
+        writer.Bool(target.BypassesGovernance);
+    });
+
+    internal override IndexReply Apply(IndexState state, Bucket bucket) =>
+        new(IndexStatus.Ok) { Deleted = [.. Targets.Select(target => Delete(state, bucket, target))] };
+
+    private static DeleteResult Delete(IndexState state, Bucket bucket, DeleteTarget target)
+    {
+        ObjectVersion? found = ObjectQueries.Find(state.Store, bucket, target.Key, target.Version);
+        VersionId? marker = found is { IsMarker: true } ? found.Version : null;
+        if (target.Version is null && marker is not null && state.Caller.Wrote(found!))
+        {
+            return new(IndexStatus.Ok, marker);
+        }
+
+        if (found is not null && !target.Conditions.AreMetBy(found)) { return new(IndexStatus.PreconditionFailed); }
+        if (target.Version is null)
+        {
+            return new(IndexStatus.Ok, state.Versions.DeleteKey(bucket, target.Key, marker is null ? found : null));
+        }
+
+        if (found is null) { return new(IndexStatus.Ok); }
+        if (found.Lock.Protects(state.Now, target.BypassesGovernance)) { return new(IndexStatus.Locked); }
+        state.Versions.Remove(bucket, found);
+        return new(IndexStatus.Ok, marker);
+    }
+}
+
+/// <summary>A version that a lifecycle rule has expired.</summary>
+/// <param name="Key">The key.</param>
+/// <param name="Sequence">The version's <see cref="ObjectVersion.Sequence"/>.</param>
+/// <param name="TagRevision">The revision of the tags that the rule saw.</param>
+/// <param name="Latest">The sequence number of the key's latest version at that time.</param>
+public readonly record struct ExpiredVersion(string Key, ulong Sequence, long TagRevision, ulong Latest);
+
+/// <summary>
+/// Applies lifecycle rules to the versions that have not changed since a scan. <see cref="IndexReply.Number"/> counts
+/// them.
+/// </summary>
+/// <param name="Bucket">The bucket, with the revision of the rules.</param>
+/// <param name="Versions">At most <see cref="IndexLimits.Batch"/> versions.</param>
+public sealed record ExpireVersions(BucketRef Bucket, ImmutableArray<ExpiredVersion> Versions) : BucketCommand(Bucket)
+{
+    internal override CommandCode Code => CommandCode.ExpireVersions;
+
+    internal static ExpireVersions Read(ref ByteReader from) =>
+        new(BucketRef.Read(ref from), from.List(IndexLimits.Batch, static (ref ByteReader one) =>
+            new ExpiredVersion(one.Key(), one.VarUInt(), one.Number(), one.VarUInt())));
+
+    internal override void WriteRest(ByteWriter to) => to.List(Versions, static (version, writer) =>
+    {
+        writer.Text(version.Key);
+        writer.VarUInt(version.Sequence);
+        writer.Number(version.TagRevision);
+        writer.VarUInt(version.Latest);
+    });
+
+    internal override IndexReply Apply(IndexState state, Bucket bucket) =>
+        new(IndexStatus.Ok) { Number = Versions.Count(version => Expire(state, bucket, version)) };
+
+    private static bool Expire(IndexState state, Bucket bucket, ExpiredVersion target)
+    {
+        (IStoreReader store, string key) = (state.Store, target.Key);
+        ObjectVersion? version = ObjectQueries.BySequence(store, bucket, key, target.Sequence);
+        if (version is null || version.TagRevision != target.TagRevision) { return false; }
+        if (target.Latest != target.Sequence)
+        {
+            // While that later version exists, this one has been noncurrent without a break.
+            if (ObjectQueries.BySequence(store, bucket, key, target.Latest) is null) { return false; }
+            if (version.Lock.Protects(state.Now, bypassesGovernance: false)) { return false; }
+            state.Versions.Remove(bucket, version);
+            return true;
+        }
+
+        if (ObjectQueries.Find(store, bucket, key)?.Sequence != version.Sequence) { return false; }
+        if (!version.IsMarker) { state.Versions.DeleteKey(bucket, key, version); }
+        else if (ObjectQueries.IsOldest(store, bucket, version)) { state.Versions.Remove(bucket, version); }
+        else { return false; }
+        return true;
+    }
+}

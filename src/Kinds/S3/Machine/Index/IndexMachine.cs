@@ -1,0 +1,96 @@
+using Quorate.Core;
+using Quorate.StateMachines;
+using Quorate.StateMachines.Common;
+
+namespace Quorate.S3.Machine.Index;
+
+/// <summary>The index of an S3 keyspace: buckets, objects, uploads, and the bodies that they refer to.</summary>
+public sealed class IndexMachine : KindMachine, IStateMachine
+{
+    private readonly IndexState _state = new();
+    private ByteWriter? _inlineBytes;
+
+    /// <inheritdoc/>
+    protected override long? OwnDeadline => _state.Reaper.Next;
+
+    /// <inheritdoc/>
+    protected override DumpContent Dumps => S3Kind.Machine.Dumps;
+
+    /// <inheritdoc/>
+    public CommandUrgency UrgencyOf(ReadOnlySpan<byte> command) =>
+        IsAboutUsers(command) ? CommandUrgency.FreesSpace : CommandTable.UrgencyOf(CodeOf(command));
+
+    /// <inheritdoc/>
+    public bool NeedsQuota(ReadOnlySpan<byte> command) => CommandTable.NeedsQuota(CodeOf(command));
+
+    /// <inheritdoc/>
+    public void Finish(IStoreWriter store) => _state.Finish(store);
+
+    /// <inheritdoc/>
+    public void Rest() => _inlineBytes = null;
+
+    /// <inheritdoc/>
+    public int FilterPrefixLength(ReadOnlySpan<byte> key) => IndexRows.FilterPrefixLength(key);
+
+    /// <inheritdoc/>
+    public bool IsBulk(ReadOnlySpan<byte> key) => IndexRows.KindOf(key) == RowKind.Inline;
+
+    /// <inheritdoc/>
+    public ICompactionFilter? CreateCompactionFilter(IStoreReader store) => null;
+
+    /// <inheritdoc/>
+    protected override void OpenOwn(IStoreReader store) => _state.Open(store);
+
+    /// <inheritdoc/>
+    /// <remarks>A keyspace that ever had a bucket counts as used, because its volumes may have chunks.</remarks>
+    protected override bool IsHousekeeping(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) =>
+        IndexRows.KindOf(row) switch
+        {
+            RowKind.Head => Fields.Whole(value, IndexHead.ReadFields).Sequence == 0,
+            var kind => kind == RowKind.BackupHolds,
+        };
+
+    /// <inheritdoc/>
+    /// <remarks>The trash and the holds of backups belong to the volumes of the source.</remarks>
+    protected override void CompleteRestore(IStoreWriter store)
+    {
+        store.Delete(IndexRows.BackupHolds);
+        store.DeleteRange(IndexRows.AllTrash, IndexRows.End(IndexRows.AllTrash));
+    }
+
+    /// <inheritdoc/>
+    protected override void ApplyOwn(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
+    {
+        var from = new ByteReader(command.Payload);
+        var code = (CommandCode)from.U8();
+        var now = new Moment(Math.Min(command.StampedAt.UnixMilliseconds, IndexLimits.Milliseconds), command.Clock);
+        _state.Begin(store, now, IndexCaller.Read(ref from), grace: from.Time());
+        IndexCommand? decoded = CommandTable.Read(code, ref from, _inlineBytes ??= new());
+        (decoded is not null && from.AtEnd ? Run(decoded) : new(IndexStatus.Malformed)).Write(reply);
+    }
+
+    /// <inheritdoc/>
+    protected override void ApplyOwnTimer(LogIndex index, long due, IStoreWriter store)
+    {
+        _state.Begin(store, new(0, due), caller: default, grace: 0);
+        _state.Reaper.Run(skipsGrace: false);
+    }
+
+    private static CommandCode CodeOf(ReadOnlySpan<byte> command) => (CommandCode)new ByteReader(command).U8();
+
+    private IndexReply Run(IndexCommand command)
+    {
+        var access = new AccessStamp(Users.IsEnabled, Users.Revision, _state.Head.KeyRevision);
+        if (_state.Caller.Access is { } seen && seen != access) { return new(IndexStatus.AccessChanged); }
+        if (command.Offered is not { } body) { return RunUnlessFull(command); }
+
+        // A second offer must not turn a body that is in use into trash.
+        if (_state.Bodies.Knows(body.Id)) { return new(IndexStatus.Malformed); }
+        IndexReply reply = _state.Head.IsTooOld(body.Id) ? new(IndexStatus.BodyTooOld) : RunUnlessFull(command);
+        if (reply.Status != IndexStatus.AccessChanged && !_state.Bodies.Knows(body.Id)) { _state.Bodies.Trash(body); }
+        return reply;
+    }
+
+    private IndexReply RunUnlessFull(IndexCommand command) =>
+        RefusesWrites && CommandTable.NeedsQuota(command.Code) ? new(IndexStatus.NoSpace) : command.Apply(_state);
+}

@@ -1,0 +1,107 @@
+using Quorate.Core;
+
+namespace Quorate.S3.Machine.Index;
+
+/// <summary>What a command works on. Counters are written once for all commands that are published together.</summary>
+internal sealed class IndexState
+{
+    private const int MaxKeptBytes = 16 * 1024;
+
+    private readonly ByteWriter _value = new();
+    private readonly SortedList<ulong, (Bucket Bucket, BucketUsage Usage)> _usage = [];
+    private IndexHead _storedHead;
+    private Bucket? _lastBucket;
+
+    public IndexState()
+    {
+        Bodies = new(this);
+        Versions = new(this);
+        Reaper = new(this);
+    }
+
+    public BodyBook Bodies { get; }
+
+    public VersionBook Versions { get; }
+
+    public Reaper Reaper { get; }
+
+    public IStoreWriter Store { get; private set; } = null!;
+
+    public IndexHead Head { get; set; }
+
+    public Moment Now { get; private set; }
+
+    public IndexCaller Caller { get; private set; }
+
+    /// <summary>When the content that this command frees may become trash, by the shard's clock.</summary>
+    public long GraceEnd { get; private set; }
+
+    /// <summary>
+    /// The moment from which the wait for a client's date is measured. Stamps stay ahead after a leader's wall clock
+    /// has jumped, and would make such a wait too short.
+    /// </summary>
+    public Moment EarliestNow => Caller.Time > 0 && Caller.Time < Now.Wall ? Now with { Wall = Caller.Time } : Now;
+
+    public void Open(IStoreReader store)
+    {
+        Head = _storedHead = IndexHead.Read(store);
+        _usage.Clear();
+        _lastBucket = null;
+        Reaper.Open(store);
+    }
+
+    public void Begin(IStoreWriter store, Moment now, IndexCaller caller, long grace) =>
+        (Store, Now, Caller, GraceEnd) = (store, now, caller, now.Clock + grace);
+
+    public void Finish(IStoreWriter store)
+    {
+        Store = store;
+        if (Head != _storedHead) { Put(IndexRows.Head, Head, static (head, to) => head.Write(to)); }
+        _storedHead = Head;
+        for (int i = 0; i < _usage.Count; i++)
+        {
+            (Bucket bucket, BucketUsage usage) = _usage.GetValueAtIndex(i);
+            Put(IndexRows.Usage(bucket), usage, static (value, to) => value.Write(to));
+        }
+
+        _usage.Clear();
+    }
+
+    public ulong NextSequence()
+    {
+        Head = Head with { Sequence = Head.Sequence + 1 };
+        return (ulong)Head.Sequence;
+    }
+
+    public void Put<T>(ReadOnlySpan<byte> row, T value, Action<T, ByteWriter> write)
+    {
+        _value.Clear(MaxKeptBytes);
+        write(value, _value);
+        Store.Put(row, _value.Written);
+    }
+
+    public Bucket? FindBucket(string name) =>
+        _lastBucket?.Name == name ? _lastBucket : _lastBucket = BucketQueries.Find(Store, name);
+
+    /// <summary>Stores a bucket with its next revision.</summary>
+    public IndexReply Save(Bucket bucket)
+    {
+        _lastBucket = bucket with { Revision = bucket.Revision + 1 };
+        Put(IndexRows.Bucket(bucket.Name), _lastBucket, static (value, to) => value.Write(to));
+        return IndexReply.Ok;
+    }
+
+    public void Remove(Bucket bucket)
+    {
+        _lastBucket = null;
+        _usage.Remove(bucket.Id);
+        Store.Delete(IndexRows.Bucket(bucket.Name));
+        Store.Delete(IndexRows.Usage(bucket));
+    }
+
+    public BucketUsage UsageOf(Bucket bucket) =>
+        _usage.TryGetValue(bucket.Id, out var pending) ? pending.Usage : BucketQueries.Usage(Store, bucket);
+
+    public void Count(Bucket bucket, long objects = 0, long versions = 0, long bytes = 0, long uploads = 0) =>
+        _usage[bucket.Id] = (bucket, UsageOf(bucket).Plus(new(objects, versions, bytes, uploads)));
+}
