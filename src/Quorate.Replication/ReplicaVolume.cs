@@ -6,7 +6,7 @@ namespace Quorate.Replication;
 internal sealed class ReplicaVolume(NodeCore node, Replica replica, IVolumeMachine machine)
 {
     /// <summary>Its id and the directory of its files.</summary>
-    public VolumeReplica Identity { get; } = new(replica.Id, $"{replica.Directory}/chunks");
+    public VolumeReplica Identity { get; } = new(replica.Id, ChunkDirectory.Of(replica.Shard));
 
     /// <summary>The size by the published state; null while the replica has no state. Any thread.</summary>
     public VolumeSize? Size { get; private set; }

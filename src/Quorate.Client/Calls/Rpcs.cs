@@ -156,6 +156,14 @@ internal static class Rpcs
     public static Rpc<RestoreWriteRequest, RestoreResponse> RestoreWrite { get; } =
         new("restorepb.Restores", "Write", RestoreResponse.Parser, static _ => true);
 
+    /// <summary>Stores a chunk that one of those records refers to.</summary>
+    public static Rpc<ChunkWriteRequest, ChunkResponse> WriteChunk { get; } =
+        new("restorepb.Restores", "WriteChunk", ChunkResponse.Parser);
+
+    /// <summary>Holds and reads the chunks of a keyspace for a backup.</summary>
+    public static Rpc<ChunkReadRequest, ChunkResponse> ReadChunks { get; } =
+        new("restorepb.Restores", "ReadChunks", ChunkResponse.Parser);
+
     /// <summary>Ends the records of such a shard.</summary>
     public static Rpc<RestoreSealRequest, RestoreResponse> RestoreSeal { get; } =
         new("restorepb.Restores", "Seal", RestoreResponse.Parser, static _ => true);

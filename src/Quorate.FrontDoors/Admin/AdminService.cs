@@ -29,6 +29,7 @@ internal sealed class AdminService
         LocalLogins = new LocalLogins(served, Logins);
         Access = new ClusterAccessAdmin(served, Users);
         Backups = new BackupAdmin(served);
+        Chunks = new ChunkAdmin(served, Restores);
     }
 
     /// <summary>Lists and changes the members.</summary>
@@ -72,4 +73,7 @@ internal sealed class AdminService
 
     /// <summary>Streams backups.</summary>
     public BackupAdmin Backups { get; }
+
+    /// <summary>The chunks of backups and restores.</summary>
+    public ChunkAdmin Chunks { get; }
 }

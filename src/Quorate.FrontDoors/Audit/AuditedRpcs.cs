@@ -52,6 +52,7 @@ internal static class AuditedRpcs
         ["/etcdserverpb.Maintenance/MoveLeader"] = "leader-transfer",
         ["/etcdserverpb.Maintenance/Alarm"] = "alarm",
         [EtcdRpcs.Snapshot] = "snapshot",
+        ["/restorepb.Restores/ReadChunks"] = "backup-chunks",
         ["/restorepb.Restores/Begin"] = "restore-begin",
         ["/restorepb.Restores/Finish"] = "restore-finish",
         ["/restorepb.Restores/Cancel"] = "restore-cancel",

@@ -30,6 +30,9 @@ internal abstract class DoorKind
     /// <summary>What its keyspaces store of a password.</summary>
     public virtual PasswordForm PasswordForm => PasswordForm.Hash;
 
+    /// <summary>Backs up and restores the chunks of its volumes, once its door is open. Default: null.</summary>
+    public IChunkDoor? Chunks { get; protected set; }
+
     /// <summary>Makes the door. A server does so even without a port, since other members forward clients.</summary>
     public abstract IFrontDoor Open(DoorContext context);
 

@@ -73,6 +73,9 @@ internal static class EtcdRpcs
     /// <summary>By which backups are made.</summary>
     public const string Snapshot = "/etcdserverpb.Maintenance/Snapshot";
 
+    // A member must not repeat this call, because each attempt needs a number of its own.
+    private const string WriteChunk = "/restorepb.Restores/WriteChunk";
+
     public static readonly ImmutableArray<EtcdRpc> All =
     [
         Unary("/etcdserverpb.KV/Range", "/v3/kv/range", EtcdAccess.ByRequest, RangeRequest.Parser, static (s, r, c) => s.Range(r, c)) with
@@ -239,6 +242,10 @@ internal static class EtcdRpcs
             AllowedOnLearner = true,
             NeedsNoQuorum = true,
         },
+        Stream("/restorepb.Restores/ReadChunks", null, EtcdAccess.Root, ChunkReadRequest.Parser,
+            static (s, stream, c) => s.Admin.Chunks.Read(stream, c)) with { AllowedOnLearner = true },
+        Stream(WriteChunk, null, EtcdAccess.Root, ChunkWriteRequest.Parser,
+            static (s, stream, c) => s.Admin.Chunks.Write(stream, c)),
         Stream("/etcdserverpb.Watch/Watch", "/v3/watch", EtcdAccess.ByRequest, WatchRequest.Parser, static (s, stream, c) => s.Watch(stream, c)) with
         {
             BeginsInElection = true,
@@ -286,8 +293,9 @@ internal static class EtcdRpcs
     /// <summary>True if whichever member shows the keyspace can serve an RPC for another one.</summary>
     public static bool IsServedByAny(string path) => (ByPath.ContainsKey(path) || StreamsByPath.ContainsKey(path)) && !OfOneMember.Contains(path);
 
-    /// <summary>True if a call may be sent again whatever became of it, as long as its client has no answer. All streams are such: what they begin ends with them, and renewals do no harm.</summary>
-    public static bool IsRepeatable(string path) => Reads.Contains(path) || StreamsByPath.ContainsKey(path);
+    /// <summary>True if a call may be sent again whatever became of it, as long as its client has no answer. Most streams are such: what they begin ends with them, and renewals do no harm.</summary>
+    public static bool IsRepeatable(string path) =>
+        Reads.Contains(path) || (StreamsByPath.ContainsKey(path) && path != WriteChunk);
 
     /// <summary>True if a call takes a place in a queue, which its lease has once, and waits until that is the first.</summary>
     public static bool Queues(string path) => path is "/v3lockpb.Lock/Lock" or "/v3electionpb.Election/Campaign";

@@ -18,7 +18,21 @@ internal sealed record BackupFile(long Bytes, string Sha256);
 /// <param name="Shards">The number of its shards.</param>
 /// <param name="Revision">The revision or log entry of its first shard.</param>
 /// <param name="File">Its dump.</param>
-internal sealed record KeyspaceBackup(KeyspaceSettings Settings, int Shards, long Revision, BackupFile File);
+internal sealed record KeyspaceBackup(KeyspaceSettings Settings, int Shards, long Revision, BackupFile File)
+{
+    /// <summary>Its chunks in the <see cref="ChunkPool"/>; null if the dump has all its data.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public BackupChunks? Chunks { get; init; }
+
+    /// <summary>The length of its dump and its chunks.</summary>
+    [JsonIgnore]
+    public long Bytes => File.Bytes + (Chunks?.Bytes ?? 0);
+}
+
+/// <summary>The chunks of a keyspace in a backup.</summary>
+/// <param name="Bytes">Their total length.</param>
+/// <param name="CopiedBytes">The length of those that the place did not have yet.</param>
+internal sealed record BackupChunks(long Bytes, long CopiedBytes);
 
 /// <summary>Describes a complete backup of a cluster. Backups.md has the format.</summary>
 /// <param name="Format">The version of the format.</param>
@@ -48,10 +62,11 @@ internal sealed record BackupManifest(
 
     private const int HashDigits = 2 * SHA256.HashSizeInBytes;
     private const long MaxFileBytes = 1L << 45; // The lengths of all files can be added up.
+    private const long MaxChunkBytes = 1L << 48;
 
     /// <summary>The total length of the backup's files, without the manifest.</summary>
     [JsonIgnore]
-    public long Bytes => Keyspaces.Sum(static keyspace => keyspace.File.Bytes);
+    public long Bytes => Keyspaces.Sum(static keyspace => keyspace.Bytes);
 
     private static ReadOnlySpan<byte> BeforeHash => ",\n  \"sha256\": \""u8;
 
@@ -103,8 +118,10 @@ internal sealed record BackupManifest(
     private bool IsValid() =>
         Keyspaces.All(static keyspace => keyspace is { Shards: > 0 }
             && keyspace.File.Bytes is > SHA256.HashSizeInBytes and <= MaxFileBytes
+            && keyspace.Chunks is null or { Bytes: >= 0 and <= MaxChunkBytes, CopiedBytes: >= 0 }
             && keyspace.Settings is { QuotaBytes: >= 0 } settings && KeyspaceRules.IsName(settings.Name)
             && KeyspaceRules.IsNumberOfCopies(settings.Replicas))
+        && Keyspaces.Sum(static keyspace => (decimal)keyspace.Bytes) <= long.MaxValue
         && Keyspaces.DistinctBy(static keyspace => keyspace.Settings.Name).Count() == Keyspaces.Length;
 }
 

@@ -69,7 +69,7 @@ internal sealed class ClusterBackup
             if (await WriteKeyspaceAsync(contents.Cluster, keyspace, Report, stop) is { } written)
             {
                 keyspaces.Add(written);
-                done += written.File.Bytes;
+                done += written.Bytes;
             }
             else { notes.Add($"Keyspace {keyspace.Name} was deleted during the backup, and is not included."); }
         }
@@ -90,7 +90,10 @@ internal sealed class ClusterBackup
             try
             {
                 report(0);
-                return await WriteDumpAsync(cluster, keyspace, attempt, report, stop);
+                await using IChunkSource? chunks = _source.Begin(keyspace, attempt, stop);
+                if (chunks is not null) { await chunks.HoldAsync(stop); }
+                KeyspaceBackup dump = await WriteDumpAsync(cluster, keyspace, attempt, report, stop);
+                return chunks is null ? dump : await WriteChunksAsync(dump, chunks, report, stop);
             }
             catch (BackupInterruptedException e)
             {
@@ -155,6 +158,31 @@ internal sealed class ClusterBackup
             var summary = new BackupFile(length, Convert.ToHexStringLower(sha.GetCurrentHash()));
             written = new(keyspace, Math.Max(1, header.Group.Count), header.Revision, summary);
         }
+    }
+
+    // The stored dump decides which chunks the backup needs.
+    private async Task<KeyspaceBackup> WriteChunksAsync(
+        KeyspaceBackup keyspace, IChunkSource source, Action<long> report, CancellationToken stop)
+    {
+        string name = BackupShelf.DumpOf(_id, keyspace.Settings.Name);
+        string list = ChunkList.NameOf(_id, keyspace.Settings.Name);
+        await using (Stream file = await _store.OpenAsync(name, stop))
+        {
+            long left = keyspace.File.Bytes - SHA256.HashSizeInBytes;
+            await using var content = new CallbackStream(buffer =>
+            {
+                stop.ThrowIfCancellationRequested();
+                int count = left == 0 ? 0 : file.Read(buffer[..(int)Math.Min(buffer.Length, left)]);
+                left -= count;
+                return count;
+            });
+            var dump = new DumpReader(content, BackupShelf.PathOf(_store, name));
+            await WriteFileAsync(list, to => ChunkList.WriteAsync(to, dump.ListChunks(source.Layout), stop), stop);
+        }
+
+        BackupChunks chunks =
+            await new ChunkPool(_store).FillAsync(list, source, bytes => report(keyspace.File.Bytes + bytes), stop);
+        return keyspace with { Chunks = chunks };
     }
 
     // The name is noted first, because a write whose response was lost may have succeeded.

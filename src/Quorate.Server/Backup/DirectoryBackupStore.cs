@@ -6,6 +6,9 @@ namespace Quorate.Backup;
 /// <summary>Stores backups in a directory, which the first write creates.</summary>
 internal sealed class DirectoryBackupStore(string path) : IBackupStore
 {
+    /// <summary>Ends the name of a file while it is being written.</summary>
+    public const string PartSuffix = ".part";
+
     /// <inheritdoc/>
     public string Place => path;
 
@@ -19,13 +22,21 @@ internal sealed class DirectoryBackupStore(string path) : IBackupStore
             foreach (string folder in Directory.EnumerateDirectories(path))
             {
                 string id = Path.GetFileName(folder);
-                if (BackupShelf.StartOf(id) is null) { continue; } // Such as lost+found, which may be unreadable.
-                names.AddRange(FilesIn(folder).Select(file => $"{id}/{Path.GetFileName(file)}"));
+                names.AddRange(FilesIn(folder, isBackup: BackupShelf.StartOf(id) is not null)
+                    .Select(file => $"{id}/{Path.GetFileName(file)}"));
             }
         }
 
         return Task.FromResult<IReadOnlyList<string>>(names);
     }
+
+    /// <inheritdoc/>
+    public IAsyncEnumerable<string> ListAsync(string folder, CancellationToken stop) =>
+        !Directory.Exists(Path.Combine(path, folder))
+            ? AsyncEnumerable.Empty<string>()
+            : Directory.EnumerateFiles(Path.Combine(path, folder), "*", SearchOption.AllDirectories)
+                .Select(file => Path.GetRelativePath(path, file).Replace(Path.DirectorySeparatorChar, '/'))
+                .ToAsyncEnumerable();
 
     /// <inheritdoc/>
     public Task<Stream> OpenAsync(string name, CancellationToken stop)
@@ -44,7 +55,7 @@ internal sealed class DirectoryBackupStore(string path) : IBackupStore
     public async Task WriteAsync(string name, Func<Stream, Task> write, CancellationToken stop)
     {
         var files = new RealFileSystem(path);
-        (string folder, string part) = (FolderOf(name), name + ".part");
+        (string folder, string part) = (FolderOf(name), name + PartSuffix);
         files.CreateDirectory(folder);
         if (files.Exists(part)) { files.Delete(part); }
         try
@@ -73,7 +84,7 @@ internal sealed class DirectoryBackupStore(string path) : IBackupStore
         }
 
         files.Rename(part, name);
-        files.SyncDirectory(folder);
+        for (; folder.Length > 0; folder = FolderOf(folder)) { files.SyncDirectory(folder); }
         files.SyncDirectory("");
     }
 
@@ -85,7 +96,10 @@ internal sealed class DirectoryBackupStore(string path) : IBackupStore
         string folder = FolderOf(name);
         files.Delete(name);
         files.SyncDirectory(folder);
-        if (folder.Length > 0 && files.List(folder).Count == 0) { files.DeleteDirectory(folder); }
+
+        // The folders of the pool stay, because other backups may be writing to them.
+        bool isOwn = folder.Length > 0 && FolderOf(folder).Length == 0;
+        if (isOwn && files.List(folder).Count == 0) { files.DeleteDirectory(folder); }
         return Task.CompletedTask;
     }
 
@@ -96,11 +110,14 @@ internal sealed class DirectoryBackupStore(string path) : IBackupStore
 
     private static string FolderOf(string name) => name[..Math.Max(0, name.LastIndexOf('/'))];
 
-    private static string[] FilesIn(string folder)
+    // Another folder may be a renamed backup, or unreadable like lost+found.
+    private static string[] FilesIn(string folder, bool isBackup)
     {
         try
         {
-            return Directory.GetFiles(folder);
+            return isBackup
+                ? Directory.GetFiles(folder)
+                : Directory.GetFiles(folder, "*" + ChunkList.Suffix, new EnumerationOptions());
         }
         catch (DirectoryNotFoundException)
         {

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Quorate.StateMachines;
 
 namespace Quorate.Backup;
 
@@ -9,6 +10,9 @@ internal interface IBackupSource
     /// <exception cref="BackupInterruptedException">Another attempt may succeed.</exception>
     Task<ClusterContents> DescribeAsync(CancellationToken stop);
 
+    /// <summary>Begins each attempt to read a keyspace. Returns null if its dump has all its data.</summary>
+    IChunkSource? Begin(KeyspaceSettings keyspace, int attempt, CancellationToken stop) => null;
+
     /// <summary>Writes the full dump of a keyspace, shard after shard, without a SHA-256 behind it.</summary>
     /// <param name="keyspace">The keyspace.</param>
     /// <param name="attempt">Counts from 0, so that the source can ask another member each time.</param>
@@ -16,6 +20,19 @@ internal interface IBackupSource
     /// <param name="stop">Cancels the dump.</param>
     /// <exception cref="BackupInterruptedException">Another attempt may succeed, or the keyspace is gone.</exception>
     Task DumpAsync(KeyspaceSettings keyspace, int attempt, Stream to, CancellationToken stop);
+}
+
+/// <summary>Supplies the chunks that the dump of one keyspace refers to. It fails as its backup source does.</summary>
+internal interface IChunkSource : IAsyncDisposable
+{
+    /// <summary>Finds the chunks in the records of the dump.</summary>
+    IChunkLayout Layout { get; }
+
+    /// <summary>Keeps the chunks of every later dump from being deleted, until this object is disposed of.</summary>
+    Task HoldAsync(CancellationToken stop);
+
+    /// <summary>Reads a chunk. The bytes are valid until the next read.</summary>
+    Task<ReadOnlyMemory<byte>> ReadAsync(ExternalChunk chunk, CancellationToken stop);
 }
 
 /// <summary>What the cluster, rather than the keyspace's own data, records about a keyspace.</summary>

@@ -9,8 +9,11 @@ internal interface IBackupStore : IDisposable
     /// <summary>The place as the operator named it, without secrets.</summary>
     string Place { get; }
 
-    /// <summary>Lists the files of the place and of its folders. A place that does not exist is empty.</summary>
+    /// <summary>Lists the files of the backups, and all lists of chunks. A missing place is empty.</summary>
     Task<IReadOnlyList<string>> ListAsync(CancellationToken stop);
+
+    /// <summary>Lists all files below a folder. It misses none that exists from its start to its end.</summary>
+    IAsyncEnumerable<string> ListAsync(string folder, CancellationToken stop);
 
     /// <summary>Opens a file for sequential reads, synchronous or asynchronous.</summary>
     /// <exception cref="FileNotFoundException">The file does not exist.</exception>

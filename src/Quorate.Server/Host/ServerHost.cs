@@ -233,7 +233,7 @@ internal static class ServerHost
             var recovery = new ForcedRecovery(settings, node, log);
             Task recovering = node.Supervisor.RunAsync(
                 "force-new-cluster", () => recovery.RunAsync(isForced, ready.Token), ready.Token);
-            var schedule = new ScheduleRunner(settings, node, kinds.Catalog, locations, log);
+            var schedule = new ScheduleRunner(settings, node, kinds, locations, log);
             CancellationToken serving = ready.Token;
             Task backups = node.Supervisor.RunAsync(ScheduleRunner.TaskName, () => schedule.RunAsync(serving), serving);
             using var ended = new CancellationTokenSource();

@@ -6,6 +6,9 @@ namespace Quorate.StateMachines;
 /// <summary>What of a keyspace of one kind is in its dumps, and how a store is filled with it again.</summary>
 public abstract class DumpContent
 {
+    /// <summary>How its records refer to chunks in volumes. Default: null, the records hold all data.</summary>
+    public virtual IChunkLayout? Chunks => null;
+
     /// <summary>Says what a dump of a view will have.</summary>
     /// <param name="view">The state.</param>
     /// <param name="header">Asks for everything, or for the changes since a revision; gets the revisions that it will have.</param>

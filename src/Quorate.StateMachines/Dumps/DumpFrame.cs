@@ -5,7 +5,8 @@ namespace Quorate.StateMachines;
 
 /// <summary>
 /// Frames of a dump: length u32 | crc32c u32 of (number u64, payload) | payload, little-endian. The number counts frames from 0, so
-/// that a missing one is noticed. The payload begins with its kind, u8: 1 header, with the format u8 (1 to 3) | 2 records | 3 end.
+/// that a missing one is noticed. The payload begins with its kind, u8: 1 header, with the format u8 (1 to 3) | 2 records | 3 end
+/// | 4 a piece of a chunk.
 /// </summary>
 internal static class DumpFrame
 {
@@ -15,6 +16,7 @@ internal static class DumpFrame
     public const byte HeaderKind = 1;
     public const byte RecordsKind = 2;
     public const byte EndKind = 3;
+    public const byte ChunkKind = 4;
     public const int PrefixBytes = 8;
 
     /// <summary>A dump is padded with zeros to a multiple of this: etcd's clients tell by it that a checksum follows.</summary>

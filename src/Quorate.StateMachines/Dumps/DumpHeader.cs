@@ -27,6 +27,8 @@ public sealed record DumpHeader(ulong Cluster, long Since, long Revision, long C
     private const string KeyspaceMark = ", keyspace ";
     private const string ReplicasMark = ", replicas ";
     private const string QuotaMark = ", quota ";
+    private const string DataMark = ", data fragments ";
+    private const string ParityMark = ", parity fragments ";
 
     /// <summary>The name of the keyspace; null if an earlier release did not record it.</summary>
     public string? Keyspace => Program.IndexOf(KeyspaceMark, StringComparison.Ordinal) is >= 0 and int at
@@ -38,6 +40,11 @@ public sealed record DumpHeader(ulong Cluster, long Since, long Revision, long C
 
     /// <summary>The keyspace's quota; 0 for none, or if an earlier release did not record it.</summary>
     public long QuotaBytes => NumberAfter(QuotaMark);
+
+    /// <summary>The keyspace's erasure code; the default if it has none.</summary>
+    public ErasureScheme Erasure =>
+        new ErasureScheme(byte.CreateSaturating(NumberAfter(DataMark)), byte.CreateSaturating(NumberAfter(ParityMark)))
+            is { IsValid: true } scheme ? scheme : default;
 
     /// <summary>Id of the keyspace's kind.</summary>
     public int Machine { get; init; } = Catalog.KeyValue.Id;
@@ -65,8 +72,11 @@ public sealed record DumpHeader(ulong Cluster, long Since, long Revision, long C
         this with { Program = Program + KeyspaceMark + keyspace.Replace('_', '~') };
 
     /// <summary>Records the keyspace's settings in <see cref="Program"/>. Call it before <see cref="Named"/>.</summary>
-    public DumpHeader WithSettings(int replicas, long quotaBytes) =>
-        this with { Program = Program + Marked(ReplicasMark, replicas) + Marked(QuotaMark, quotaBytes) };
+    public DumpHeader WithSettings(int replicas, long quotaBytes, ErasureScheme erasure = default) => this with
+    {
+        Program = Program + Marked(ReplicasMark, replicas) + Marked(QuotaMark, quotaBytes)
+            + Marked(DataMark, erasure.Data) + Marked(ParityMark, erasure.Parity),
+    };
 
     private static string Marked(string mark, long number) =>
         number == 0 ? "" : mark + number.ToString(CultureInfo.InvariantCulture);

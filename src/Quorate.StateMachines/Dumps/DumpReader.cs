@@ -38,14 +38,17 @@ public sealed class DumpReader
     /// <summary>What the dump says of itself; of several groups, that of the one that is read.</summary>
     public DumpHeader Header { get; private set; }
 
+    /// <summary>Reads and verifies a chunk that is kept outside the dump. Default: null, the dump has them.</summary>
+    public Action<ExternalChunk, Memory<byte>>? ChunkSource { get; set; }
+
     /// <summary>Records read.</summary>
     public ulong Records => _records;
 
     /// <summary>The record's key in the store. Valid until the next move.</summary>
-    internal ReadOnlySpan<byte> Key => _payload.AsSpan(_key.Start, _key.Length);
+    public ReadOnlySpan<byte> Key => _payload.AsSpan(_key.Start, _key.Length);
 
     /// <summary>The record's value. Valid until the next move.</summary>
-    internal ReadOnlySpan<byte> Value => _payload.AsSpan(_value.Start, _value.Length);
+    public ReadOnlySpan<byte> Value => _payload.AsSpan(_value.Start, _value.Length);
 
     /// <summary>Moves to the next record. False at the end, when all of the dump was there, or all of the group.</summary>
     /// <exception cref="CorruptFileException">Something is damaged or missing. What was read before is as it was written.</exception>
@@ -57,6 +60,7 @@ public sealed class DumpReader
             byte kind = ReadFrame();
             _at = 1;
             if (kind == DumpFrame.EndKind) { End(); }
+            else if (kind == DumpFrame.ChunkKind) { _at = _length; }
             else if (kind != DumpFrame.RecordsKind) { throw Damaged($"a frame of the unknown kind {kind}"); }
         }
 
@@ -70,6 +74,43 @@ public sealed class DumpReader
         _at += reader.Offset;
         _records++;
         return true;
+    }
+
+    /// <summary>Moves through the remaining records, and lists their chunks. The caller may read each one.</summary>
+    public IEnumerable<ExternalChunk> ListChunks(IChunkLayout layout)
+    {
+        while (MoveNext())
+        {
+            foreach (ExternalChunk chunk in layout.ChunksOf(Key, Value)) { yield return chunk; }
+        }
+    }
+
+    /// <summary>Reads the next chunk of the current record. This invalidates the record's key and value.</summary>
+    /// <param name="chunk">The chunk.</param>
+    /// <param name="bytes">Has the length of the chunk.</param>
+    /// <exception cref="CorruptFileException">The chunk is damaged or missing.</exception>
+    public void ReadChunk(ExternalChunk chunk, Memory<byte> bytes)
+    {
+        if (ChunkSource is not null)
+        {
+            ChunkSource(chunk, bytes);
+            return;
+        }
+
+        for (Span<byte> rest = bytes.Span; !rest.IsEmpty; rest = rest[(_length - 1)..])
+        {
+            if (_at != _length || ReadFrame() != DumpFrame.ChunkKind)
+            {
+                throw Damaged(
+                    "it lacks the chunks of large values; if it is a file of a cluster backup, run "
+                    + "'quorate restore PLACE --keyspace NAME'");
+            }
+
+            _at = _length;
+            if (!_payload.AsSpan(1, _length - 1).TryCopyTo(rest)) { throw Damaged("a chunk is too long"); }
+        }
+
+        if (!chunk.Matches(bytes.Span)) { throw Damaged($"a chunk of record {_records} has the wrong checksum"); }
     }
 
     /// <summary>Parses the current record, which may have been damaged before the checksums were computed.</summary>

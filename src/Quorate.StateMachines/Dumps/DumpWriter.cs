@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Quorate.Core;
 
 namespace Quorate.StateMachines;
@@ -38,10 +39,37 @@ public sealed class DumpWriter : IDisposable
     /// <summary>What the dump says of itself.</summary>
     public DumpHeader Header { get; }
 
+    /// <summary>The kind's layout, if the dump is to contain the bytes of chunks. Default: null.</summary>
+    public IChunkLayout? Embeds { get; init; }
+
+    /// <summary>The chunks that the caller must write or skip, in this order, before the next move.</summary>
+    public ImmutableArray<ExternalChunk> DueChunks { get; private set; } = [];
+
+    /// <summary>Appends the next piece of a chunk, and returns the number of its bytes in that piece.</summary>
+    public int WriteChunk(ByteWriter output, ReadOnlySpan<byte> rest)
+    {
+        int count = Math.Min(rest.Length, ExternalChunk.PieceBytes);
+        int start = DumpFrame.Begin(output, DumpFrame.ChunkKind);
+        output.Raw(rest[..count]);
+        DumpFrame.End(output, start, _number++);
+        _bytes += output.Length - start;
+        return count;
+    }
+
+    /// <summary>Returns the length that a chunk takes in the dump, for a caller that only measures it.</summary>
+    public long SkipChunk(ExternalChunk chunk)
+    {
+        int pieces = (chunk.Length + ExternalChunk.PieceBytes - 1) / ExternalChunk.PieceBytes;
+        long length = chunk.Length + (pieces * (DumpFrame.PrefixBytes + 1));
+        _bytes += length;
+        return length;
+    }
+
     /// <summary>Appends the next piece of the dump: a frame, or at the end the padding. False if there is none any more.</summary>
     public bool MoveNext(ByteWriter output)
     {
         if (_stage == Stage.Done) { return false; }
+        DueChunks = [];
         int start = output.Length;
         switch (_stage)
         {
@@ -68,10 +96,11 @@ public sealed class DumpWriter : IDisposable
     private void WriteRecords(ByteWriter output)
     {
         int start = DumpFrame.Begin(output, DumpFrame.RecordsKind);
-        while (_stage == Stage.Records && output.Length - start < FrameBytes)
+        while (_stage == Stage.Records && output.Length - start < FrameBytes && DueChunks.IsEmpty)
         {
             output.Bytes(_records!.Key);
             output.Bytes(_records.Value);
+            DueChunks = Embeds?.ChunksOf(_records.Key, _records.Value) ?? [];
             _written++;
             Advance();
         }

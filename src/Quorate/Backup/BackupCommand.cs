@@ -12,7 +12,7 @@ using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Backup;
 
-/// <summary><c>quorate backup</c> and <c>quorate backup list|verify|export</c>.</summary>
+/// <summary><c>quorate backup</c> and <c>quorate backup list|verify|prune|export</c>.</summary>
 internal static class BackupCommand
 {
     /// <summary>Creates the verb.</summary>
@@ -45,7 +45,7 @@ internal static class BackupCommand
             "quorate backup --all --to ./backups", "quorate backup --to ./backups-default --every 10m",
             "quorate backup list ./backups", "quorate backup verify ./backups")
         {
-            to, all, every, exclude, logins, endpoints, List(), Verify(), Export(), ScheduleCommand.Create(),
+            to, all, every, exclude, logins, endpoints, List(), Verify(), Prune(), Export(), ScheduleCommand.Create(),
         };
         verb.SetAction(async (parsed, stop) =>
         {
@@ -250,6 +250,29 @@ internal static class BackupCommand
             }
 
             return (int)(isGood ? ExitCode.Ok : ExitCode.Integrity);
+        });
+        return verb;
+    }
+
+    private static Verb Prune()
+    {
+        var path = new Argument<string>("directory") { Description = "The place that holds the backups." };
+        var verb = new Verb(
+            "prune",
+            "Delete the chunks of large objects that no backup in a place needs. Run it after you delete backups. "
+            + "Other backups may run meanwhile. Exit code 12 if a backup's manifest or list of chunks is damaged.",
+            "quorate backup prune ./backups")
+        {
+            path,
+        };
+        verb.SetAction(async (parsed, stop) =>
+        {
+            string place = parsed.GetValue(path)!;
+            _ = Existing(place, id: null);
+            using IBackupStore store = Places.Open(place);
+            long count = await ChunkPruning.RunAsync(store, stop);
+            parsed.InvocationConfiguration.Output.WriteLine($"Deleted {count} unused chunk{(count == 1 ? "" : "s")}.");
+            return (int)ExitCode.Ok;
         });
         return verb;
     }

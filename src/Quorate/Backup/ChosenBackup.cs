@@ -14,6 +14,9 @@ internal sealed class ChosenBackup(IBackupStore store, BackupManifest manifest) 
     /// <summary>Describes the backup.</summary>
     public BackupManifest Manifest => manifest;
 
+    /// <summary>The chunks of its place. Backups that share this object verify each chunk once.</summary>
+    public ChunkPool Pool { get; init; } = new(store);
+
     /// <summary><c>--backup ID</c>.</summary>
     public static Option<string?> IdOption(string byDefault) => new("--backup")
     {
@@ -78,7 +81,7 @@ internal sealed class ChosenBackup(IBackupStore store, BackupManifest manifest) 
     /// <exception cref="CorruptFileException">The dump is damaged or missing.</exception>
     public DumpSummary Verify(KeyspaceBackup keyspace, ProgressLine progress, CancellationToken stop)
     {
-        using DumpFile file = Open(keyspace, "Verifying", progress, stop);
+        using DumpFile file = Open(keyspace, "Verifying", Pool.VerifyAsync, progress, stop);
         return file.ReadToEnd(DoorTable.Kinds.Catalog);
     }
 
@@ -92,7 +95,7 @@ internal sealed class ChosenBackup(IBackupStore store, BackupManifest manifest) 
         KeyspaceBackup keyspace, long revision, Catalog catalog, ProgressLine progress, CancellationToken stop) =>
         RestorePlan.OfDump(
             $"keyspace {keyspace.Settings.Name} of backup {manifest.Id}", Verify(keyspace, progress, stop), revision,
-            () => Open(keyspace, "Restoring", progress, stop), catalog) with
+            () => Open(keyspace, "Restoring", Pool.ReadAsync, progress, stop), catalog) with
         {
             Replicas = keyspace.Settings.Replicas,
             QuotaBytes = keyspace.Settings.QuotaBytes,
@@ -150,14 +153,27 @@ internal sealed class ChosenBackup(IBackupStore store, BackupManifest manifest) 
     }
 
     // The readers of dumps are synchronous. The command has a thread to spare for the wait.
-    private DumpFile Open(KeyspaceBackup keyspace, string action, ProgressLine progress, CancellationToken stop)
+    private DumpFile Open(
+        KeyspaceBackup keyspace, string action, Func<ExternalChunk, Memory<byte>, CancellationToken, Task> readChunk,
+        ProgressLine progress, CancellationToken stop)
     {
         string name = BackupShelf.DumpOf(manifest.Id, keyspace.Settings.Name);
         Stream file = BackupShelf.OpenAsync(store, name, stop).GetAwaiter().GetResult();
-        return DumpFile.Open(file, keyspace.File, BackupShelf.PathOf(store, name), bytes =>
+        (long dumpBytes, long chunkBytes) = (0, 0);
+        var dump = DumpFile.Open(
+            file, keyspace.File, BackupShelf.PathOf(store, name), bytes => Show((dumpBytes = bytes) + chunkBytes));
+        if (keyspace.Chunks is null) { return dump; }
+        dump.Dump.ChunkSource = (chunk, bytes) =>
+        {
+            readChunk(chunk, bytes, stop).GetAwaiter().GetResult();
+            Show(dumpBytes + (chunkBytes += chunk.Length));
+        };
+        return dump;
+
+        void Show(long bytes)
         {
             stop.ThrowIfCancellationRequested();
-            progress.Show($"{action} {keyspace.Settings.Name}: {ProgressLine.Part(bytes, keyspace.File.Bytes)}");
-        });
+            progress.Show($"{action} {keyspace.Settings.Name}: {ProgressLine.Part(bytes, keyspace.Bytes)}");
+        }
     }
 }

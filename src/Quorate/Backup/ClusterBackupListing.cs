@@ -17,6 +17,13 @@ internal static class ClusterBackupListing
                 ["KEYSPACE", "KIND", "SHARDS", "REPLICAS", "QUOTA", "CHANGES", "SIZE"],
                 .. backup.Keyspaces.Select(static keyspace => Row(keyspace)),
             ]);
+        foreach (KeyspaceBackup keyspace in backup.Keyspaces.Where(static one => one.Chunks?.Bytes > 0))
+        {
+            output.WriteLine(
+                $"Keyspace {keyspace.Settings.Name} has {Table.Size(keyspace.Chunks!.Bytes)} in chunks, of which "
+                + $"{Table.Size(keyspace.Chunks.CopiedBytes)} had to be copied.");
+        }
+
         PrintNotes(backup, error);
         output.WriteLine($"Backup {backup.Id} is complete: {Summary(backup)}.");
     }
@@ -72,10 +79,12 @@ internal static class ClusterBackupListing
         CancellationToken stop)
     {
         using var progress = new ProgressLine(error);
+        var pool = new ChunkPool(store);
         bool isGood = true;
         foreach (StoredBackup stored in backups)
         {
-            List<string> damage = stored.IsComplete ? await FindDamageAsync(store, stored.Id, progress, stop) : [];
+            List<string> damage =
+                stored.IsComplete ? await FindDamageAsync(store, pool, stored.Id, progress, stop) : [];
             progress.Clear();
             foreach (string defect in damage) { output.WriteLine($"{stored.Id} damaged: {defect}"); }
             if (damage.Count == 0) { output.WriteLine($"{stored.Id} {(stored.IsComplete ? "good" : "incomplete")}"); }
@@ -86,12 +95,13 @@ internal static class ClusterBackupListing
     }
 
     private static async Task<List<string>> FindDamageAsync(
-        IBackupStore store, string id, ProgressLine progress, CancellationToken stop)
+        IBackupStore store, ChunkPool pool, string id, ProgressLine progress, CancellationToken stop)
     {
         ChosenBackup backup;
         try
         {
-            backup = new(store, await BackupShelf.ReadAsync(store, id, stop)); // The caller disposes of the store.
+            // The caller disposes of the store.
+            backup = new(store, await BackupShelf.ReadAsync(store, id, stop)) { Pool = pool };
         }
         catch (CorruptFileException e)
         {
@@ -101,7 +111,13 @@ internal static class ClusterBackupListing
         List<string> damage = [];
         foreach (KeyspaceBackup keyspace in backup.Manifest.Keyspaces)
         {
-            try { backup.Verify(keyspace, progress, stop); }
+            try
+            {
+                backup.Verify(keyspace, progress, stop);
+                if (keyspace.Chunks is null) { continue; }
+                string list = ChunkList.NameOf(id, keyspace.Settings.Name);
+                _ = await ChunkList.ReadAsync(store, list, stop).LongCountAsync(stop);
+            }
             catch (CorruptFileException e) { damage.Add(e.Message); }
         }
 
@@ -115,7 +131,7 @@ internal static class ClusterBackupListing
         [
             name, kind, keyspace.Shards.ToString(CultureInfo.InvariantCulture),
             replicas == 0 ? "all" : replicas.ToString(CultureInfo.InvariantCulture),
-            quota == 0 ? "-" : Table.Size(quota), changes ? "on" : "-", Table.Size(keyspace.File.Bytes),
+            quota == 0 ? "-" : Table.Size(quota), changes ? "on" : "-", Table.Size(keyspace.Bytes),
         ];
     }
 
@@ -138,7 +154,7 @@ internal static class ClusterBackupListing
             ["quotaBytes"] = keyspace.Settings.QuotaBytes,
             ["changes"] = keyspace.Settings.Changes,
             ["revision"] = keyspace.Revision,
-            ["bytes"] = keyspace.File.Bytes,
+            ["bytes"] = keyspace.Bytes,
         })]),
     };
 }

@@ -1,4 +1,5 @@
 using Quorate.Node.Files;
+using Quorate.Replication;
 
 namespace Quorate.Backup;
 
@@ -40,6 +41,7 @@ internal sealed class DirectoryCopy : IDisposable
         Directory.CreateDirectory(to);
         foreach (string entry in Directory.EnumerateFileSystemEntries(from))
         {
+            if (Path.GetFileName(entry) == ChunkDirectory.Name) { continue; } // Chunks are read in place.
             string target = Path.Combine(to, Path.GetFileName(entry));
             if (Directory.Exists(entry)) { CopyFolder(entry, target); }
             else if (IsImmutable(entry) && !OperatingSystem.IsWindows()) { File.CreateSymbolicLink(target, entry); }

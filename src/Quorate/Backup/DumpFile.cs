@@ -104,17 +104,22 @@ internal sealed class DumpFile : IDisposable
     }
 
     /// <summary>Reads and checks all of a dump that was just opened.</summary>
-    /// <param name="catalog">If it has the dump's kind, each record is parsed too.</param>
+    /// <param name="catalog">If it has the dump's kind, each record is parsed too, and its chunks are read.</param>
     public DumpSummary ReadToEnd(Catalog? catalog)
     {
         DumpContent? content = catalog?.Find(Dump.Header.Machine)?.Dumps;
         List<DumpHeader> groups = [];
+        byte[] buffer = content?.Chunks is null ? [] : new byte[ExternalChunk.MaxLength];
         do
         {
             groups.Add(Dump.Header);
             while (Dump.MoveNext())
             {
                 if (content is not null) { Dump.VerifyRecord(content); }
+                foreach (ExternalChunk chunk in content?.Chunks?.ChunksOf(Dump.Key, Dump.Value) ?? [])
+                {
+                    Dump.ReadChunk(chunk, buffer.AsMemory(0, chunk.Length));
+                }
             }
         }
         while (Dump.NextGroup());

@@ -155,6 +155,8 @@ internal sealed class LiveRestore
             Copies = _target.Replicas,
             LastSlots = { _plan.Groups.Select(static shard => shard.Group.Slots.Last) },
             Source = _target.Source,
+            DataFragments = _plan.Erasure.Data,
+            ParityFragments = _plan.Erasure.Parity,
             CheckOnly = checkOnly,
         });
 
@@ -186,7 +188,10 @@ internal sealed class LiveRestore
         Task sending = Task.CompletedTask;
         KeyspaceImport? import = null;
         var batches = new RecordBatches(_plan.Kind.Dumps, batchBytes, Send);
-        import = _plan.Kind.Dumps.Import(batches, _plan.Revision);
+        var upload = new ChunkUpload(_client, _target.Name, _id, batchBytes, _timeout, _stop);
+        import = _plan.Kind.Dumps.Chunks is { } layout
+            ? new ChunkImport(batches, layout, SendChunk)
+            : _plan.Kind.Dumps.Import(batches, _plan.Revision);
         read(import);
         var seal = new RestoreSealRequest
         {
@@ -205,6 +210,13 @@ internal sealed class LiveRestore
             _report?.Invoke(_progress);
         }
         while (CallAsync(Rpcs.RestoreSeal, seal).GetAwaiter().GetResult().More);
+
+        Task<ExternalChunk> SendChunk(DumpReader dump, ExternalChunk chunk, int position)
+        {
+            _progress = _progress with { Bytes = _progress.Bytes + chunk.Length };
+            _report?.Invoke(_progress);
+            return upload.SendAsync(dump, chunk, position);
+        }
 
         void Send(ulong number, ByteString records, bool isPartial)
         {

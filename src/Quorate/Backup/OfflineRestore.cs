@@ -125,6 +125,12 @@ internal sealed class OfflineRestore
                 + $"copies of it. After the start, run 'quorate keyspace update {name} --replicas {plan.Replicas}'.";
         }
 
+        if (!plan.Erasure.IsNone)
+        {
+            yield return $"Note: keyspace {name} uses the erasure code {plan.Erasure} only for new data. To code the "
+                + "restored data too, restore into a running cluster with --endpoints.";
+        }
+
         if (plan.Changes)
         {
             yield return $"Note: keyspace {name} had a change topic. After the start, run "

@@ -65,7 +65,7 @@ internal abstract record RestorePlan(long Revision, long Compacted)
     /// <summary>What the source says of each group, if the keyspace has several; they are filled one after the other from <see cref="OpenGroups"/>.</summary>
     public ImmutableArray<DumpHeader> Groups { get; init; } = [];
 
-    /// <summary>Opens the source of several groups. To be disposed of.</summary>
+    /// <summary>Opens the source of several groups, or of volumes. To be disposed of.</summary>
     public virtual DumpFile OpenGroups() => throw new InvariantException("the source has no groups");
 
     /// <summary>What the keyspace is. Default: an etcd.</summary>
@@ -79,6 +79,9 @@ internal abstract record RestorePlan(long Revision, long Compacted)
 
     /// <summary>The keyspace's quota; 0 for none, or if the source does not record it.</summary>
     public long QuotaBytes { get; init; }
+
+    /// <summary>The erasure code of the keyspace's volumes.</summary>
+    public ErasureScheme Erasure => Newest?.Erasure ?? default;
 
     /// <summary>True if the source records that the keyspace had a change topic.</summary>
     public bool Changes { get; init; }

@@ -46,15 +46,18 @@ internal sealed class RestoreRun(ServerSettings settings, Catalog catalog, long 
         var lines = new List<string>();
         ShardSeed initial = new(first, main.Clock, (store, pause) =>
         {
-            long versions = Fill(store, main, keyspaces, pause);
+            long versions = Fill(main.Kind.Dumps.Import(store, main.Revision), main, keyspaces, pause);
             lines.Add(
                 $"Restored {versions} versions as of revision {main.Revision} to {settings.DataDir}: "
                 + $"member {settings.Self.Id.Value:x16} of cluster {cluster.Value:x16}.");
         });
         IEnumerable<ShardSeed> seeds = keyspaces.Zip(others).SelectMany(pair => pair.First.IsSpread ? SeedGroups(pair.First, pair.Second.Plan, lines) : [Seed(pair.First, pair.Second.Plan, lines)]);
         var random = new Prng(BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8)));
+        var files = new RealFileSystem(directory);
+        seeds = seeds.Concat(
+            keyspaces.Zip(others).SelectMany(one => VolumeSeeds.Of(one.First, one.Second.Plan, files)));
         seeds = seeds.Prepend(initial).Select(Stoppable);
-        DataDirectorySeed.Create(new RealFileSystem(directory), config, seeds, random);
+        DataDirectorySeed.Create(files, config, seeds, random);
         return lines;
     }
 
@@ -88,7 +91,8 @@ internal sealed class RestoreRun(ServerSettings settings, Catalog catalog, long 
         foreach ((string name, RestorePlan plan) in others)
         {
             ImmutableArray<KeyspaceGroup> groups = [.. plan.Groups.Select((group, i) => new KeyspaceGroup(new(all.Next.Value + (ulong)i), group.Group.Slots))];
-            keyspaces.Add(new Keyspace(name, all.Next, plan.Kind.Id, voters, plan.QuotaBytes) { Groups = groups });
+            var keyspace = new Keyspace(name, all.Next, plan.Kind.Id, voters, plan.QuotaBytes) { Groups = groups };
+            keyspaces.Add(keyspace with { Volumes = VolumeSeeds.Plan(keyspace, plan), Erasure = plan.Erasure });
             all = all.With(keyspaces[^1]);
         }
 
@@ -97,8 +101,11 @@ internal sealed class RestoreRun(ServerSettings settings, Catalog catalog, long 
 
     private ShardSeed Seed(Keyspace keyspace, RestorePlan plan, List<string> lines) => new(new(keyspace.Shard, keyspace.Machine, keyspace.Voters), plan.Clock, (store, pause) =>
     {
+        KeyspaceImport import = plan.Kind.Dumps.Chunks is { } layout
+            ? VolumeSeeds.Import(keyspace, layout, store)
+            : plan.Kind.Dumps.Import(store, plan.Revision);
         string words = plan.Kind == Catalog.KeyValue ? "versions as of revision" : "records as of entry";
-        lines.Add(string.Create(CultureInfo.InvariantCulture, $"Restored {Fill(store, plan, [], pause)} {words} {plan.Revision} as the {plan.Kind.Name} keyspace {keyspace.Name}."));
+        lines.Add(string.Create(CultureInfo.InvariantCulture, $"Restored {Fill(import, plan, [], pause)} {words} {plan.Revision} as the {plan.Kind.Name} keyspace {keyspace.Name}."));
     });
 
     // Their source is read once: each is filled before the next one is asked for.
@@ -125,9 +132,8 @@ internal sealed class RestoreRun(ServerSettings settings, Catalog catalog, long 
                 + $"{keyspace.Name}."));
     }
 
-    private long Fill(IStoreWriter store, RestorePlan plan, ImmutableArray<Keyspace> keyspaces, Action pause)
+    private long Fill(KeyspaceImport import, RestorePlan plan, ImmutableArray<Keyspace> keyspaces, Action pause)
     {
-        KeyspaceImport import = plan.Kind.Dumps.Import(store, plan.Revision);
         plan.Fill(import, pause);
         if (keyspaces.Length > 0) { ((KvImport)import).AddKeyspaces(keyspaces); }
         long current = checked(plan.Revision + skipped);

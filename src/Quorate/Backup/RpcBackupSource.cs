@@ -4,6 +4,7 @@ using Quorate.Cli;
 using Quorate.Client;
 using Quorate.Client.Calls;
 using Quorate.Core;
+using Quorate.Doors;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Recovery;
 using Quorate.StateMachines;
@@ -68,32 +69,41 @@ internal sealed class RpcBackupSource(Uri[] endpoints, Func<string, EndpointAcce
     }
 
     /// <inheritdoc/>
-    public async Task DumpAsync(KeyspaceSettings keyspace, int attempt, Stream to, CancellationToken stop)
+    public IChunkSource? Begin(KeyspaceSettings keyspace, int attempt, CancellationToken stop)
     {
         if (attempt > 0) { _endpoint = (_endpoint + 1) % endpoints.Length; }
+        if (LayoutOf(keyspace) is not { } layout) { return null; }
+        RpcClient client = access(keyspace.Name).Connect(endpoints[_endpoint]);
+        return new RpcChunkSource(client, layout, failure => Explain(failure, keyspace), stop);
+    }
+
+    /// <inheritdoc/>
+    public async Task DumpAsync(KeyspaceSettings keyspace, int attempt, Stream to, CancellationToken stop)
+    {
         using RpcClient client = access(keyspace.Name).Connect(endpoints[_endpoint]);
         try
         {
             // A snapshot is a member's own state, which may lag. This linearizable read tells how far it must be.
             AuthStatusResponse now = await client.CallAsync(Rpcs.AuthStatus, new AuthStatusRequest(), CallTime, stop);
-            await ReceiveAsync(client, now.Header.Revision, to, stop);
+            var request = new SnapshotRequest { WithoutChunks = LayoutOf(keyspace) is not null };
+            await ReceiveAsync(client, request, now.Header.Revision, to, stop);
         }
         catch (RpcFailure e)
         {
-            throw Explain(
-                e, $"Keyspace {keyspace.Name} refused the backup",
-                $"Pass its administrator as --keyspace-user {keyspace.Name}=USER:PASSWORD. To use --user instead, let "
-                + $"that administrator run 'quorate auth trust --keyspace {keyspace.Name}', and then lock the cluster "
-                + $"or run 'quorate role grant-keyspace ROLE admin {keyspace.Name}'.");
+            throw Explain(e, keyspace);
         }
     }
 
+    private static IChunkLayout? LayoutOf(KeyspaceSettings keyspace) =>
+        DoorTable.Kinds.Catalog.Find(keyspace.Kind)?.Dumps.Chunks;
+
     // The last message is the SHA-256 of all others, so each message is written only when the next one has arrived.
-    private static async Task ReceiveAsync(RpcClient client, long minRevision, Stream to, CancellationToken stop)
+    private static async Task ReceiveAsync(
+        RpcClient client, SnapshotRequest request, long minRevision, Stream to, CancellationToken stop)
     {
         await using RpcStream<SnapshotRequest, SnapshotResponse> stream =
             client.OpenStream(Rpcs.Snapshot, endpoint: 0, requireLeader: false, stop);
-        await stream.WriteAsync(new SnapshotRequest());
+        await stream.WriteAsync(request);
         await stream.CompleteAsync();
         ByteString last = (await stream.ReadAsync())?.Blob ?? ByteString.Empty;
         long revision = RevisionOf(last);
@@ -127,6 +137,12 @@ internal sealed class RpcBackupSource(Uri[] endpoints, Func<string, EndpointAcce
             throw new BackupInterruptedException(e.Message, e);
         }
     }
+
+    private static Exception Explain(RpcFailure e, KeyspaceSettings keyspace) => Explain(
+        e, $"Keyspace {keyspace.Name} refused the backup",
+        $"Pass its administrator as --keyspace-user {keyspace.Name}=USER:PASSWORD. To use --user instead, let "
+        + $"that administrator run 'quorate auth trust --keyspace {keyspace.Name}', and then lock the cluster "
+        + $"or run 'quorate role grant-keyspace ROLE admin {keyspace.Name}'.");
 
     private static Exception Explain(RpcFailure e, string refusal, string remedy)
     {

@@ -16,11 +16,12 @@ internal sealed class StoppedMemberSource : IBackupSource
     private const long CacheBytes = 32 * 1024 * 1024;
 
     private readonly StoppedNode _node;
+    private readonly IFileSystem _files;
     private readonly DirectoryOwner _owner;
     private readonly Catalog _catalog;
 
-    private StoppedMemberSource(StoppedNode node, DirectoryOwner owner, Catalog catalog) =>
-        (_node, _owner, _catalog) = (node, owner, catalog);
+    private StoppedMemberSource(StoppedNode node, IFileSystem files, DirectoryOwner owner, Catalog catalog) =>
+        (_node, _files, _owner, _catalog) = (node, files, owner, catalog);
 
     /// <summary>True if a path is a member's data directory.</summary>
     public static bool IsDataDirectory(string path) => path.Length > 0
@@ -48,7 +49,7 @@ internal sealed class StoppedMemberSource : IBackupSource
                     stop.ThrowIfCancellationRequested();
                     progress.Show($"Replaying the log of {shard}");
                 });
-            var source = new StoppedMemberSource(node, owner, catalog);
+            var source = new StoppedMemberSource(node, files, owner, catalog);
             return await ClusterBackup.WriteAsync(source, store, BackupManifest.Exported, progress, stop);
         }
         catch (DataDirectoryInUseException e)
@@ -79,6 +80,14 @@ internal sealed class StoppedMemberSource : IBackupSource
                 notes.Add(
                     $"Keyspace {keyspace.Name} is missing: the member has no usable replica of {keyspace.Shard}."
                     + (keyspace.Shard == ShardId.First ? " The cluster's users and lock are missing with it." : ""));
+                continue;
+            }
+
+            if (!HasChunks(keyspace, stop))
+            {
+                notes.Add(
+                    $"Keyspace {keyspace.Name} is missing: the member has no whole, intact copy of some of its chunks. "
+                    + "Export another member, or run 'quorate recover' and then 'quorate backup --all'.");
                 continue;
             }
 
@@ -117,6 +126,10 @@ internal sealed class StoppedMemberSource : IBackupSource
     }
 
     /// <inheritdoc/>
+    public IChunkSource? Begin(KeyspaceSettings keyspace, int attempt, CancellationToken stop) =>
+        _catalog.Find(keyspace.Kind)!.Dumps.Chunks is { } layout ? new StoppedChunkSource(_files, layout) : null;
+
+    /// <inheritdoc/>
     public async Task DumpAsync(KeyspaceSettings keyspace, int attempt, Stream to, CancellationToken stop)
     {
         Keyspace found = Find(keyspace.Name);
@@ -132,7 +145,7 @@ internal sealed class StoppedMemberSource : IBackupSource
                 Shard = part.Shard,
                 Clock = view is null || kind.Id == Catalog.KeyValue.Id ? 0 : ShardClock.Read(view),
                 Group = found.IsSpread ? new(number, parts.Length, part.Slots) : default,
-            }.WithSettings(keyspace.Replicas, keyspace.QuotaBytes);
+            }.WithSettings(keyspace.Replicas, keyspace.QuotaBytes, found.Erasure);
             if (part.Shard != ShardId.First) { header = header.Named(keyspace.Name); }
             KvRefusal refusal = view is null ? KvRefusal.None : kind.Dumps.Describe(view, ref header);
             Invariant.Holds(refusal == KvRefusal.None, $"a full dump was refused: {refusal}");
@@ -159,6 +172,14 @@ internal sealed class StoppedMemberSource : IBackupSource
         if (_node.Find(shard) is null) { return false; }
         using IReadView view = _node.OpenView(shard);
         return !RestoreState.IsIncomplete(keyspace, shard, view);
+    }
+
+    private bool HasChunks(Keyspace keyspace, CancellationToken stop)
+    {
+        if (_catalog.Find(keyspace.Machine)?.Dumps is not { Chunks: { } layout } content) { return true; }
+        using IReadView view = _node.OpenView(keyspace.Shard);
+        using IDumpRecords records = content.Records(view, new(_owner.Cluster.Value, 0, 1, 1, Program: ""));
+        return new StoppedChunkSource(_files, layout).HasAll(records, stop);
     }
 
     // During a split, the map and the replicas may be at different steps. Each replica's own record of its slots

@@ -92,6 +92,8 @@ internal static class DataRoutes
         ["Keyspaces/Split"] = (Need.ClusterRoot, """{"shard":"2","slot":1}"""),
         ["Restores/Begin"] = (Need.ClusterRoot, "{}"),
         ["Restores/Write"] = (Need.ClusterRoot, "{}"),
+        ["Restores/WriteChunk"] = (Need.ClusterRoot, "{}"),
+        ["Restores/ReadChunks"] = (Need.Administrator, "{}"),
         ["Restores/Seal"] = (Need.ClusterRoot, "{}"),
         ["Restores/Finish"] = (Need.ClusterRoot, "{}"),
         ["Restores/Cancel"] = (Need.ClusterRoot, "{}"),

@@ -128,7 +128,7 @@ public sealed class AuditLogTests
             "AuthStatus", "Check", "Defragment", "Downgrade", "Grants", "Hash", "List", "MemberList", "RoleGet",
             "RoleList", "Show", "Status", "UserGet", "UserList", "Watch",
         ];
-        string[] partsOfRestore = ["Seal", "Write"]; // Its beginning and its end are audited.
+        string[] partsOfRestore = ["Seal", "Write", "WriteChunk"]; // Its beginning and its end are audited.
         string[] paths = [.. Requests().Select(static rpc => rpc.Path)];
         Assert.Empty(AuditedRpcs.Events.Keys.Except(paths));
         Assert.Equal(
@@ -143,7 +143,7 @@ public sealed class AuditLogTests
     [Fact]
     public void Secrets_and_data_in_requests_are_hidden()
     {
-        string[] hidden = ["hashedPassword", "keyspace_token", "password"];
+        string[] hidden = ["chunk", "hashedPassword", "keyspace_token", "password"];
         Assert.Equal(
             hidden,
             Requests().Where(static rpc => AuditedRpcs.Events.ContainsKey(rpc.Path))

@@ -47,6 +47,8 @@ public class EtcdAuthTests
         ["Keyspaces/Update"] = "denied",
         ["Restores/Begin"] = "denied",
         ["Restores/Write"] = "denied",
+        ["Restores/WriteChunk"] = "denied",
+        ["Restores/ReadChunks"] = "denied",
         ["Restores/Seal"] = "denied",
         ["Restores/Finish"] = "denied",
         ["Restores/Cancel"] = "denied",

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Security.Cryptography;
 using Google.Protobuf;
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
@@ -34,6 +35,30 @@ internal sealed class BackupAdmin(ServedKeyspace served)
     {
         StreamRead read = await stream.ReadAsync(call.Stop).ConfigureAwait(false);
         if (read.Request is not SnapshotRequest request) { return read.Error ?? EtcdErrors.CutShort; }
+        if (request.WithoutChunks || _options.Kinds.Find(served.Machine)?.Chunks is not { } door)
+        {
+            return await SendAll(stream, request, chunks: null, call).ConfigureAwait(false);
+        }
+
+        // The hold must precede the view of the dump, and only an administrator may take one.
+        (IReadView? users, EtcdError? denied) =
+            await served.Read(ReadLevel.Local, call, allowedOnLearner: true, KvNeeds.Root).ConfigureAwait(false);
+        if (users is null) { return denied; }
+        users.Dispose();
+        await using ChunkHold hold = await ChunkHold.TakeAsync(door, _shard).ConfigureAwait(false);
+        try
+        {
+            return await SendAll(stream, request, hold, call).ConfigureAwait(false);
+        }
+        catch (ChunkDoorException failure)
+        {
+            return ChunkAdmin.ErrorOf(failure);
+        }
+    }
+
+    private async ValueTask<EtcdError?> SendAll(
+        IEtcdStream stream, SnapshotRequest request, ChunkHold? chunks, EtcdCall call)
+    {
         ImmutableArray<KeyspaceGroup> groups = _node.Keyspaces.Find(_shard)?.Groups ?? [];
 
         // The other groups are read as they are now, so the users that protect them must not come from an older state.
@@ -46,7 +71,8 @@ internal sealed class BackupAdmin(ServedKeyspace served)
         DumpGroup first = groups.IsEmpty ? default : new(0, groups.Length, groups[0].Slots);
         using (view)
         {
-            error = await Send(stream, view, _shard, first, request.SinceRevision, sha, call).ConfigureAwait(false);
+            error = await Send(stream, view, _shard, first, request.SinceRevision, sha, call, chunks)
+                .ConfigureAwait(false);
         }
 
         for (int i = 1; i < groups.Length && error is null; i++)
@@ -112,22 +138,38 @@ internal sealed class BackupAdmin(ServedKeyspace served)
 
     private async ValueTask<EtcdError?> Send(
         IEtcdStream stream, IReadView view, ShardId shard, DumpGroup group, long since,
-        IncrementalHash sha, EtcdCall call)
+        IncrementalHash sha, EtcdCall call, ChunkHold? chunks = null)
     {
         (DumpHeader header, EtcdError? error) =
             GroupDump.Describe(_node, view, shard, served.Kinds.Find(served.Machine)!, group, since);
         if (error is not null) { return error; }
-        long left = await Measure(view, header, call.Stop).ConfigureAwait(false);
-        using var writer = new DumpWriter(view, header, served.Kinds.Find(served.Machine)!);
+        MachineKind kind = served.Kinds.Find(served.Machine)!;
+        IChunkLayout? layout = chunks is null ? null : kind.Dumps.Chunks;
+        long left = await Measure(view, header, layout, call.Stop).ConfigureAwait(false);
+        using var writer = new DumpWriter(view, header, kind) { Embeds = layout };
         var frame = new ByteWriter(128 * 1024);
         while (writer.MoveNext(frame))
+        {
+            await SendFrame().ConfigureAwait(false);
+            foreach (ExternalChunk chunk in writer.DueChunks)
+            {
+                ReadOnlyMemory<byte> rest = await chunks!.ReadAsync(chunk, call.Stop).ConfigureAwait(false);
+                while (!rest.IsEmpty)
+                {
+                    rest = rest[writer.WriteChunk(frame, rest.Span)..];
+                    await SendFrame().ConfigureAwait(false);
+                }
+            }
+        }
+
+        return null;
+
+        async ValueTask SendFrame()
         {
             left -= frame.Length;
             await Send(stream, frame.WrittenMemory, left, sha, call).ConfigureAwait(false);
             frame.Clear();
         }
-
-        return null;
     }
 
     private static async ValueTask Send(
@@ -144,9 +186,10 @@ internal sealed class BackupAdmin(ServedKeyspace served)
         await stream.FlushAsync(call.Stop).ConfigureAwait(false);
     }
 
-    private async ValueTask<long> Measure(IReadView view, DumpHeader header, CancellationToken stop)
+    private async ValueTask<long> Measure(
+        IReadView view, DumpHeader header, IChunkLayout? layout, CancellationToken stop)
     {
-        using var measured = new DumpWriter(view, header, served.Kinds.Find(served.Machine)!);
+        using var measured = new DumpWriter(view, header, served.Kinds.Find(served.Machine)!) { Embeds = layout };
         var frame = new ByteWriter(128 * 1024);
         long all = 0;
         await _options.Memory.Turns.RunAsync(view, Step, stop).ConfigureAwait(false);
@@ -158,7 +201,7 @@ internal sealed class BackupAdmin(ServedKeyspace served)
             {
                 frame.Clear();
                 if (!measured.MoveNext(frame)) { return true; }
-                all += frame.Length;
+                all += frame.Length + measured.DueChunks.Sum(measured.SkipChunk);
             }
 
             return false;

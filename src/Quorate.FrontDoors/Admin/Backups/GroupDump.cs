@@ -31,7 +31,8 @@ internal static class GroupDump
             Group = group,
         };
         Keyspace? own = shard == ShardId.First ? null : node.Keyspaces.Find(shard);
-        header = header.WithSettings(node.CopiesOf(own?.PlacedShards.First() ?? shard), own?.QuotaBytes ?? 0);
+        header = header.WithSettings(
+            node.CopiesOf(own?.PlacedShards.First() ?? shard), own?.QuotaBytes ?? 0, own?.Erasure ?? default);
         if (own is not null) { header = header.Named(own.Name); }
 
         // Keys that went to another group meanwhile would be in neither.

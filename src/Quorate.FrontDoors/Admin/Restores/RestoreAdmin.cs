@@ -155,11 +155,16 @@ internal sealed class RestoreAdmin(
             new SlotRange(i == 0 ? 0 : Math.Min(request.LastSlots[i - 1], SlotRange.Count) + 1, last)),
     ];
 
+    private static ErasureScheme ErasureOf(RestoreBeginRequest request) =>
+        new(request.DataFragments, request.ParityFragments);
+
     private EtcdError? Objection(RestoreBeginRequest request, MachineKind kind, ImmutableArray<SlotRange> slots) =>
         request.Id == 0 ? RestoreErrors.NoId
         : !KeyspaceRules.IsName(request.Name) ? EtcdErrors.Of(KvRefusal.KeyspaceName)
         : request.QuotaBytes < 0 ? EtcdErrors.KeyspaceQuota
         : request.Name == Default && kind.Id != Catalog.KeyValue.Id ? RestoreErrors.DefaultIsEtcd(kind.Name)
+        : _node.Level < kind.Level ? EtcdErrors.NotEverywhere($"{kind.Name} keyspaces", kind.Level, _node.MemberLevels)
+        : ErasureOf(request) != default && (kind.Volumes is null || !ErasureOf(request).IsValid) ? RestoreErrors.Erasure
         : slots.IsEmpty ? null
         : kind.Slots is null ? EtcdErrors.OneGroup(kind, served.Kinds)
         : KeyspaceRules.CoverAllSlots(slots) ? null
@@ -206,6 +211,7 @@ internal sealed class RestoreAdmin(
             Groups = Math.Max(1, slots.Length),
             Copies = request.Copies,
             Places = places,
+            Erasure = ErasureOf(request),
             Restore = new(request.Id, request.Source),
             Slots = slots,
             Replaces = present?.Shard.Value ?? 0,
@@ -254,7 +260,8 @@ internal sealed class RestoreAdmin(
             : EtcdErrors.NotEverywhere("restores into a running cluster", FeatureLevel.LiveRestore, _node.MemberLevels);
     }
 
-    private async ValueTask<(ShardId Shard, EtcdError? Error)> ShardOf(
+    /// <summary>Admits the caller, and finds a shard of a running restore by its position.</summary>
+    public async ValueTask<(ShardId Shard, EtcdError? Error)> ShardOf(
         string name, ulong id, int position, EtcdCall call)
     {
         if (await Admit(call).ConfigureAwait(false) is { } denied) { return (default, denied); }

@@ -26,6 +26,9 @@ internal static class RestoreErrors
     public static readonly EtcdError Slots =
         Of(GrpcStatus.InvalidArgument, "the shards of the backup do not cover all hash slots in order");
 
+    public static readonly EtcdError Erasure =
+        Of(GrpcStatus.InvalidArgument, "the erasure code of the backup is not valid for a keyspace of its kind");
+
     private static readonly EtcdError OutOfOrder =
         Of(GrpcStatus.FailedPrecondition, "an earlier step of this restore is missing");
 

@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using System.Runtime.ExceptionServices;
 using Quorate.Core;
 using Quorate.FrontDoors.Admin;
+using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Host;
 using Quorate.Node;
@@ -17,7 +18,7 @@ namespace Quorate.Backup;
 /// Reads the cluster for a member's own backup. Each shard comes from a linearizable view, here or on a member that
 /// holds it. Members trust each other, so no login is involved.
 /// </summary>
-internal sealed class MemberBackupSource(INodeClient node, Catalog catalog) : IBackupSource
+internal sealed class MemberBackupSource(INodeClient node, DoorKinds kinds) : IBackupSource
 {
     private static readonly Keyspace Default =
         new(KeyspaceRules.DefaultName, ShardId.First, Catalog.KeyValue.Id, [], QuotaBytes: 0);
@@ -32,12 +33,18 @@ internal sealed class MemberBackupSource(INodeClient node, Catalog catalog) : IB
         Demand(read.Outcome, stop);
         KeyspaceList list = node.Keyspaces;
         return new(node.Cluster.Value, [.. list.All.Prepend(Default).Select(keyspace => new KeyspaceSettings(
-            keyspace.Name, catalog.NameOf(keyspace.Machine), keyspace.Shard.Value,
+            keyspace.Name, kinds.Catalog.NameOf(keyspace.Machine), keyspace.Shard.Value,
             node.CopiesOf(keyspace.PlacedShards.First()), keyspace.QuotaBytes, list.Told.Contains(keyspace.Name)))])
         {
             Notes = [.. list.Restoring.Select(static keyspace => ClusterContents.RestoringNote(keyspace.Name))],
         };
     }
+
+    /// <inheritdoc/>
+    public IChunkSource? Begin(KeyspaceSettings keyspace, int attempt, CancellationToken stop) =>
+        kinds.Catalog.Find(keyspace.Kind) is { Dumps.Chunks: { } layout } kind
+            ? new ChunkSource(kinds.Find(kind.Id)!.Chunks!, new(keyspace.Shard), layout)
+            : null;
 
     /// <inheritdoc/>
     public async Task DumpAsync(KeyspaceSettings keyspace, int attempt, Stream to, CancellationToken stop)
@@ -69,7 +76,7 @@ internal sealed class MemberBackupSource(INodeClient node, Catalog catalog) : IB
 
     private async Task<bool> ReadAsync(ShardId shard, ReadOnlyMemory<byte> question, Stream to, CancellationToken stop)
     {
-        ShardAnswer answer = await GroupDump.AnswerAsync(node, catalog, shard, question, stop);
+        ShardAnswer answer = await GroupDump.AnswerAsync(node, kinds.Catalog, shard, question, stop);
         if (answer.Rest is not { } send)
         {
             Demand(answer.Outcome, stop);
@@ -116,5 +123,28 @@ internal sealed class MemberBackupSource(INodeClient node, Catalog catalog) : IB
                 await call.CancelAsync();
             }
         }
+    }
+
+    private sealed class ChunkSource(IChunkDoor door, ShardId keyspace, IChunkLayout layout) : IChunkSource
+    {
+        private ChunkHold? _hold;
+
+        public IChunkLayout Layout => layout;
+
+        public async Task HoldAsync(CancellationToken stop) => _hold = await ChunkHold.TakeAsync(door, keyspace);
+
+        public async Task<ReadOnlyMemory<byte>> ReadAsync(ExternalChunk chunk, CancellationToken stop)
+        {
+            try
+            {
+                return await _hold!.ReadAsync(chunk, stop);
+            }
+            catch (ChunkDoorException e)
+            {
+                throw new BackupInterruptedException(e.Message, e);
+            }
+        }
+
+        public ValueTask DisposeAsync() => _hold?.DisposeAsync() ?? ValueTask.CompletedTask;
     }
 }

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.FrontDoors.Admin;
+using Quorate.FrontDoors.Common;
 using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.Replication;
 using Quorate.Settings;
-using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Backup;
@@ -15,7 +15,7 @@ namespace Quorate.Backup;
 /// <see cref="ScheduleRules"/> decides which member gets the claim and what may be deleted.
 /// </summary>
 internal sealed class ScheduleRunner(
-    ServerSettings settings, INodeClient node, Catalog catalog, BackupLocations locations, INodeLog log)
+    ServerSettings settings, INodeClient node, DoorKinds kinds, BackupLocations locations, INodeLog log)
 {
     /// <summary>The name of the background task.</summary>
     public const string TaskName = "backup-schedule";
@@ -106,7 +106,7 @@ internal sealed class ScheduleRunner(
         {
             using IBackupStore store = locations.Open(location);
             return await ClusterBackup.WriteAsync(
-                new MemberBackupSource(node, catalog), store, id, BackupManifest.Scheduled, null, claim.Token);
+                new MemberBackupSource(node, kinds), store, id, BackupManifest.Scheduled, null, claim.Token);
         }
         finally
         {
@@ -146,6 +146,9 @@ internal sealed class ScheduleRunner(
                 await BackupShelf.DeleteAsync(store, stored[id], stop);
                 log.Write(LogSeverity.Info, "backup-deleted", new("backup", id), new("location", location.ToString()));
             }
+
+            // The next backup can still use the chunks that a failed one has copied.
+            if (proof is not null) { await ChunkPruning.RunAsync(store, stop); }
 
             // This comes last, because it needs a permission that operators easily forget.
             foreach (string id in ids.Where(id => stored.GetValueOrDefault(id) is not { IsComplete: true }))

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Amazon.S3.Model;
 using Quorate.FrontDoors.Admin;
 
@@ -19,19 +20,19 @@ internal sealed class S3BackupStore(S3Bucket bucket, S3Folder location) : IBacku
     /// <remarks>The bucket may hold anything else, so objects outside the folders of backups are left out.</remarks>
     public async Task<IReadOnlyList<string>> ListAsync(CancellationToken stop)
     {
-        List<string> names = [];
-        var request = new ListObjectsV2Request { BucketName = bucket.Name, Prefix = location.Prefix };
-        do
-        {
-            ListObjectsV2Response page =
-                await bucket.SendAsync($"list {Place}", (s3, token) => s3.ListObjectsV2Async(request, token), stop);
-            names.AddRange((page.S3Objects ?? []).Select(file => file.Key[location.Prefix.Length..])
-                .Where(static name => name.Split('/') is [var id, not ""] && BackupShelf.StartOf(id) is not null));
-            request.ContinuationToken = page.IsTruncated == true ? page.NextContinuationToken : null;
-        }
-        while (request.ContinuationToken is not null);
-        return names;
+        // The pool may have millions of files, so the listing skips it. The character after '/' is '0'.
+        const string Pool = ChunkPool.Folder + "/";
+        return await ListAsync(prefix: "", after: null, stop)
+            .TakeWhile(static name => string.CompareOrdinal(name, Pool) < 0)
+            .Concat(ListAsync(prefix: "", after: location.Prefix + ChunkPool.Folder + "0", stop))
+            .Where(static name => name.Split('/') is [var id, not ""]
+                && (BackupShelf.StartOf(id) is not null || name.EndsWith(ChunkList.Suffix, StringComparison.Ordinal)))
+            .ToListAsync(stop);
     }
+
+    /// <inheritdoc/>
+    public IAsyncEnumerable<string> ListAsync(string folder, CancellationToken stop) =>
+        ListAsync(folder + "/", after: null, stop);
 
     /// <inheritdoc/>
     public Task<Stream> OpenAsync(string name, CancellationToken stop) =>
@@ -92,4 +93,23 @@ internal sealed class S3BackupStore(S3Bucket bucket, S3Folder location) : IBacku
 
     /// <inheritdoc/>
     public void Dispose() => bucket.Dispose();
+
+    private async IAsyncEnumerable<string> ListAsync(
+        string prefix, string? after, [EnumeratorCancellation] CancellationToken stop)
+    {
+        var request = new ListObjectsV2Request
+        {
+            BucketName = bucket.Name,
+            Prefix = location.Prefix + prefix,
+            StartAfter = after,
+        };
+        do
+        {
+            ListObjectsV2Response page =
+                await bucket.SendAsync($"list {Place}", (s3, token) => s3.ListObjectsV2Async(request, token), stop);
+            foreach (S3Object file in page.S3Objects ?? []) { yield return file.Key[location.Prefix.Length..]; }
+            request.ContinuationToken = page.IsTruncated == true ? page.NextContinuationToken : null;
+        }
+        while (request.ContinuationToken is not null);
+    }
 }

@@ -40,8 +40,8 @@ internal sealed class S3Upload(S3Bucket bucket, string key)
             int count = Math.Min(bytes.Length, size - _length);
             if (_length + count > _buffer.Length)
             {
-                // Most keyspaces are small. One that is not gets its whole part at once, to leave little garbage.
-                Array.Resize(ref _buffer, _parts.Count == 0 && _length + count <= 64 * 1024 ? 64 * 1024 : size);
+                // Most files end soon after their first write. Any other gets a whole part, to leave little garbage.
+                Array.Resize(ref _buffer, _buffer.Length == 0 ? Math.Min(size, count + (64 * 1024)) : size);
             }
 
             bytes[..count].CopyTo(_buffer.AsMemory(_length));

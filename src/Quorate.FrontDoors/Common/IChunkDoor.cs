@@ -1,0 +1,40 @@
+using Quorate.Core;
+using Quorate.Replication;
+using Quorate.StateMachines;
+
+namespace Quorate.FrontDoors.Common;
+
+/// <summary>
+/// Moves chunks to and from the volumes of a kind for backups and restores. It works on every member, and names a
+/// keyspace by its first shard. Thread-safe. Its tasks complete on the thread pool.
+/// </summary>
+internal interface IChunkDoor
+{
+    /// <summary>The upper limit of the attempts of <see cref="WriteAsync"/>.</summary>
+    const uint MaxAttempts = 1 << 26;
+
+    /// <summary>Stops the deletion of chunks for some time, or ends that hold if the time is zero.</summary>
+    /// <returns>False if the keyspace has not confirmed it.</returns>
+    Task<bool> HoldAsync(ShardId keyspace, ulong id, TimeSpan time, CancellationToken stop);
+
+    /// <summary>Reads a chunk into a buffer of its length.</summary>
+    /// <exception cref="ChunkDoorException">No volume of this keyspace can supply it.</exception>
+    Task ReadAsync(ShardId keyspace, ExternalChunk chunk, Memory<byte> bytes, CancellationToken stop);
+
+    /// <summary>Stores a chunk durably in a keyspace that is being restored, and returns its new place.</summary>
+    /// <param name="keyspace">The keyspace.</param>
+    /// <param name="chunk">The chunk as the backup describes it.</param>
+    /// <param name="attempt">Differs from that of every other call for the same owner and keyspace.</param>
+    /// <param name="bytes">The bytes.</param>
+    /// <param name="stop">Cancels the write.</param>
+    /// <exception cref="ChunkDoorException">No volume took it.</exception>
+    Task<ExternalChunk> WriteAsync(
+        ShardId keyspace, ExternalChunk chunk, uint attempt, ReadOnlyMemory<byte> bytes, CancellationToken stop);
+}
+
+/// <summary>The volumes cannot supply or take a chunk now.</summary>
+internal sealed class ChunkDoorException(RequestOutcome outcome, string message) : Exception(message)
+{
+    /// <summary>The reason, as for a command.</summary>
+    public RequestOutcome Outcome => outcome;
+}

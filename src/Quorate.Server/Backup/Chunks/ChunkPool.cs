@@ -1,0 +1,123 @@
+using System.Buffers;
+using System.Security.Cryptography;
+using Quorate.Core;
+using Quorate.StateMachines;
+
+namespace Quorate.Backup;
+
+/// <summary>The chunks that all backups of a place share. See Chunks.md. One caller at a time.</summary>
+internal sealed class ChunkPool(IBackupStore store)
+{
+    /// <summary>The folder of the pool, beside the folders of the backups.</summary>
+    public const string Folder = "chunks";
+
+    private const int WritesAtOnce = 4;
+
+    private readonly HashSet<UInt128> _verified = [];
+    private Dictionary<UInt128, ulong>? _writers;
+
+    /// <summary>Copies the chunks of a stored <see cref="ChunkList"/> that the pool lacks.</summary>
+    /// <param name="list">The name of the list, which protects its chunks from every later pruning.</param>
+    /// <param name="source">Supplies the chunks.</param>
+    /// <param name="report">Gets the length of the chunks that are done.</param>
+    /// <param name="stop">Cancels the copy.</param>
+    public async Task<BackupChunks> FillAsync(
+        string list, IChunkSource source, Action<long> report, CancellationToken stop)
+    {
+        Dictionary<UInt128, ulong> present = await ListAsync(withCondemned: false, stop);
+        ulong writer = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8));
+        (long bytes, long copied) = (0, 0);
+        var writes = new Queue<Task>();
+        try
+        {
+            await foreach (ExternalChunk chunk in ChunkList.ReadAsync(store, list, stop))
+            {
+                var file = new PooledFile(PooledFile.KeyOf(chunk), writer);
+                if (!present.ContainsKey(file.Key))
+                {
+                    if (writes.Count == WritesAtOnce) { await writes.Dequeue(); }
+                    writes.Enqueue(WriteAsync(file, chunk, await source.ReadAsync(chunk, stop), stop));
+                    copied += chunk.Length;
+                }
+
+                report(bytes += chunk.Length);
+            }
+
+            await Task.WhenAll(writes);
+            return new(bytes, copied);
+        }
+        finally
+        {
+            await Task.WhenAll(writes).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>Reads a chunk into a buffer of its length, and verifies it.</summary>
+    /// <exception cref="CorruptFileException">The chunk is damaged or missing.</exception>
+    public async Task ReadAsync(ExternalChunk chunk, Memory<byte> bytes, CancellationToken stop)
+    {
+        _writers ??= await ListAsync(withCondemned: true, stop);
+        UInt128 key = PooledFile.KeyOf(chunk);
+        if (!_writers.TryGetValue(key, out ulong writer))
+        {
+            throw new CorruptFileException(
+                BackupShelf.PathOf(store, Folder), 0,
+                $"the chunk {key:x32} is missing; a backup needs this folder beside its own");
+        }
+
+        string name = new PooledFile(key, writer).Name;
+        await using Stream file = await BackupShelf.OpenAsync(store, name, stop);
+        byte[] end = new byte[SHA256.HashSizeInBytes + 1];
+        await file.ReadAtLeastAsync(bytes, bytes.Length, throwOnEndOfStream: false, stop);
+        int count = await file.ReadAtLeastAsync(end, end.Length, throwOnEndOfStream: false, stop);
+        if (!end.AsSpan(0, count).SequenceEqual(SHA256.HashData(bytes.Span)) || !chunk.Matches(bytes.Span))
+        {
+            throw new CorruptFileException(
+                BackupShelf.PathOf(store, name), 0,
+                "the checksum does not match; delete this file, so that the next backup copies the chunk again");
+        }
+    }
+
+    /// <summary>Verifies a chunk, unless this object has done so for another backup.</summary>
+    /// <inheritdoc cref="ReadAsync"/>
+    public async Task VerifyAsync(ExternalChunk chunk, Memory<byte> bytes, CancellationToken stop)
+    {
+        UInt128 key = PooledFile.KeyOf(chunk);
+        if (_verified.Contains(key)) { return; }
+        await ReadAsync(chunk, bytes, stop);
+        _verified.Add(key);
+    }
+
+    // The notices come first: a pruning whose notice is gone has finished, so the listing lacks what it deleted.
+    private async Task<Dictionary<UInt128, ulong>> ListAsync(bool withCondemned, CancellationToken stop)
+    {
+        HashSet<string> condemned =
+            [.. (await ChunkPruning.ReadNoticesAsync(store, stop)).Values.SelectMany(static names => names)];
+        Dictionary<UInt128, ulong> writers = [];
+        await foreach (string name in store.ListAsync(Folder, stop))
+        {
+            if (PooledFile.Parse(name) is not { } file) { continue; }
+            if (!condemned.Contains(name)) { writers[file.Key] = file.Writer; }
+            else if (withCondemned) { writers.TryAdd(file.Key, file.Writer); }
+        }
+
+        return writers;
+    }
+
+    // The bytes are copied before the first wait, because the source reuses its buffer.
+    private async Task WriteAsync(
+        PooledFile file, ExternalChunk chunk, ReadOnlyMemory<byte> bytes, CancellationToken stop)
+    {
+        if (!chunk.Matches(bytes.Span)) { throw new BackupInterruptedException("a chunk arrived damaged"); }
+        using IMemoryOwner<byte> buffer = MemoryPool<byte>.Shared.Rent(bytes.Length);
+        bytes.CopyTo(buffer.Memory);
+        bytes = buffer.Memory[..bytes.Length];
+        await Task.Run(() => store.WriteAsync(file.Name, WriteContentAsync, stop), stop);
+
+        async Task WriteContentAsync(Stream to)
+        {
+            await to.WriteAsync(bytes, stop);
+            await to.WriteAsync(SHA256.HashData(bytes.Span), stop);
+        }
+    }
+}
