@@ -1,0 +1,207 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using Microsoft.AspNetCore.Connections;
+using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Sockets;
+
+namespace Quorate.S3.Door.Http;
+
+/// <summary>
+/// The bytes of a connection in both directions, with their timeouts. Input is parsed where the socket has put it, so
+/// the connection has no buffer of its own.
+/// </summary>
+internal sealed class HttpTransport : ByteSource, IDisposable
+{
+    /// <summary>How long a connection may wait between requests. Clients close theirs sooner.</summary>
+    public static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(10);
+
+    /// <summary>How long a client may take for a whole head, or for a body that is discarded.</summary>
+    public static readonly TimeSpan HeadTimeout = TimeSpan.FromSeconds(30);
+
+    /// <summary>How long a client may pause within a body, in either direction.</summary>
+    public static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(60);
+
+    private const long Never = long.MaxValue;
+    private const int HeadCopies = 4; // A head is held as UTF-16, and its path twice.
+
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(5);
+
+    private readonly ConnectionContext _connection;
+    private readonly IInlineSocket? _socket;
+    private readonly MemoryClient _memory;
+    private readonly MemoryShare _headShare;
+    private readonly CancellationTokenSource _gone;
+    private readonly CancellationToken _stops;
+    private readonly CancellationTokenRegistration _stopping;
+    private readonly CancellationTokenRegistration _closing;
+    private readonly ITimer _timer;
+    private ReadOnlySequence<byte> _unread;
+    private bool _holdsRead;
+    private int _headBytes = -1; // Negative outside a head.
+    private long _phaseEnd = Never; // While this is set, progress does not extend the deadline.
+    private long _deadline = Never;
+    private bool _isIdle;
+
+    /// <param name="connection">The connection, decrypted if it was TLS.</param>
+    /// <param name="memory">Its memory and its clock.</param>
+    /// <param name="adopted">Bytes that another member has received before those of the connection.</param>
+    /// <param name="stops">Cancelled when the server stops. A request that has begun may finish.</param>
+    public HttpTransport(
+        ConnectionContext connection, MemoryClient memory, ReadOnlyMemory<byte> adopted, CancellationToken stops)
+    {
+        (_connection, _memory, _unread, _stops) = (connection, memory, new(adopted), stops);
+        _headShare = new MemoryShare(memory.Memory.Requests, memory);
+        _gone = new CancellationTokenSource(Timeout.InfiniteTimeSpan, memory.Scheduler);
+        _socket = connection.Features.Get<IInlineSocket>();
+        _socket?.ReadsInline = true;
+        _socket?.SendsInline = true;
+        _timer = memory.Scheduler.CreateTimer(_ => Check(), null, CheckInterval, Timeout.InfiniteTimeSpan);
+        _stopping = stops.Register(() =>
+        {
+            if (Volatile.Read(ref _isIdle)) { _gone.Cancel(); }
+        });
+
+        // A client may close its half of the connection and still wait for the response.
+        _closing = connection.ConnectionClosed.Register(
+            () => _gone.CancelAfter(IsStopping ? TimeSpan.Zero : CheckInterval));
+    }
+
+    /// <summary>Cancelled when the client is gone or has timed out.</summary>
+    public CancellationToken Gone => _gone.Token;
+
+    /// <summary>True once the server stops.</summary>
+    public bool IsStopping => _stops.IsCancellationRequested;
+
+    /// <summary>The most bytes of a body that one send should have.</summary>
+    public int PieceBytes => 2 * _memory.SmallBytes;
+
+    /// <summary>Waits for the first byte of a request. Returns false if the connection should end.</summary>
+    public async ValueTask<bool> WaitForRequestAsync(bool isFirst)
+    {
+        _headShare.Shrink(0);
+        _socket?.ReceivesBulk = false;
+        _socket?.ReadsInline = true;
+        _phaseEnd = After(isFirst ? StallTimeout : IdleTimeout);
+        Interlocked.Exchange(ref _isIdle, true); // The fence orders this with the read of the token.
+        if (IsStopping) { return false; }
+        ReadOnlyMemory<byte> first = await PeekAsync().ConfigureAwait(false);
+        Volatile.Write(ref _isIdle, false);
+        return !first.IsEmpty;
+    }
+
+    /// <summary>Reads the head of the request that has begun to arrive.</summary>
+    public async ValueTask ReadHeadAsync(HttpRequest request)
+    {
+        (_phaseEnd, _headBytes) = (After(HeadTimeout), 0);
+        try { await HttpParser.ReadAsync(this, request).ConfigureAwait(false); }
+        finally { (_phaseEnd, _headBytes) = (Never, -1); }
+
+        if (request.ContentLength is null or > RequestMemory.SmallBytes)
+        {
+            // The socket's thread receives while a thread of the pool hashes.
+            _socket?.ReceivesBulk = true;
+            _socket?.ReadsInline = false;
+        }
+    }
+
+    /// <inheritdoc/>
+    public override ValueTask<ReadOnlyMemory<byte>> PeekAsync() =>
+        _unread.First is { IsEmpty: false } first ? new(first) : ReceiveAsync();
+
+    /// <inheritdoc/>
+    public override void Consume(int count)
+    {
+        _unread = _unread.Slice(count);
+        if (_headBytes >= 0 && (_headBytes += count) > _memory.SmallBytes
+            && !_headShare.TryGrow(HeadCopies * HttpParser.MaxHeadBytes))
+        {
+            throw new HttpException(HttpFault.Busy, "The server has no memory for such large headers now.");
+        }
+    }
+
+    /// <summary>
+    /// Reads a source to its end, for a limited time. Closing a socket with unread input would reset it, and the client
+    /// would lose the response.
+    /// </summary>
+    public async ValueTask DiscardAsync(ByteSource source)
+    {
+        _phaseEnd = After(HeadTimeout);
+        Interlocked.Exchange(ref _isIdle, true);
+        while (!IsStopping && await source.PeekAsync().ConfigureAwait(false) is { IsEmpty: false } bytes)
+        {
+            source.Consume(bytes.Length);
+        }
+    }
+
+    /// <summary>Sends two pieces with one system call, and waits while the client does not read.</summary>
+    public ValueTask SendAsync(ReadOnlySpan<byte> head, ReadOnlySpan<byte> body)
+    {
+        PipeWriter output = _connection.Transport.Output;
+        Span<byte> room = output.GetSpan(head.Length + body.Length);
+        head.CopyTo(room);
+        body.CopyTo(room[head.Length..]);
+        output.Advance(head.Length + body.Length);
+        return FlushAsync(output);
+    }
+
+    /// <summary>Returns the received bytes that the member which continues the connection must serve.</summary>
+    public byte[] HandOver()
+    {
+        byte[] unread = _unread.ToArray();
+        Release();
+        return unread;
+    }
+
+    /// <summary>Cancels <see cref="Gone"/>. Its source is not disposed of, since a timer may still use it.</summary>
+    public void Dispose()
+    {
+        _stopping.Unregister();
+        _closing.Unregister();
+        _timer.Dispose();
+        _headShare.Dispose();
+        _gone.Cancel();
+        Release();
+    }
+
+    private long After(TimeSpan time) =>
+        _memory.Scheduler.GetTimestamp() + ((long)time.TotalSeconds * _memory.Scheduler.TimestampFrequency);
+
+    private void Release()
+    {
+        if (_holdsRead) { _connection.Transport.Input.AdvanceTo(_unread.End); }
+        (_holdsRead, _unread) = (false, ReadOnlySequence<byte>.Empty);
+    }
+
+    private async ValueTask<ReadOnlyMemory<byte>> ReceiveAsync()
+    {
+        for (bool hasEnded = false; ;)
+        {
+            foreach (ReadOnlyMemory<byte> segment in _unread)
+            {
+                if (!segment.IsEmpty) { return segment; }
+            }
+
+            Release();
+            if (hasEnded) { return default; }
+            Volatile.Write(ref _deadline, _phaseEnd == Never ? After(StallTimeout) : _phaseEnd);
+            ReadResult read = await _connection.Transport.Input.ReadAsync(Gone).ConfigureAwait(false);
+            Volatile.Write(ref _deadline, Never);
+            (_holdsRead, _unread, hasEnded) = (true, read.Buffer, read.IsCompleted);
+        }
+    }
+
+    private async ValueTask FlushAsync(PipeWriter output)
+    {
+        Volatile.Write(ref _deadline, After(StallTimeout));
+        FlushResult flushed = await _memory.WatchAsync(output.FlushAsync(Gone)).ConfigureAwait(false);
+        Volatile.Write(ref _deadline, Never);
+        if (flushed.IsCompleted) { throw new OperationCanceledException("The client has closed the connection."); }
+    }
+
+    // One slow timer serves all waits, so a request only writes its deadlines into a field.
+    private void Check()
+    {
+        if (_memory.Scheduler.GetTimestamp() >= Volatile.Read(ref _deadline)) { _gone.Cancel(); }
+        else if (!_gone.IsCancellationRequested) { _timer.Change(CheckInterval, Timeout.InfiniteTimeSpan); }
+    }
+}

@@ -1,0 +1,120 @@
+using Quorate.S3.Door.Checksums;
+using Quorate.S3.Door.Http;
+
+namespace Quorate.S3.Door.Payloads;
+
+/// <summary>What the headers of a request say about its body: the encoding, the length and the digests.</summary>
+internal sealed class PayloadClaims
+{
+    /// <summary>The header that names the encoding, or carries the SHA-256.</summary>
+    public const string FormHeader = "x-amz-content-sha256";
+
+    /// <summary>Its value for a plain body that the signature does not cover.</summary>
+    public const string Unsigned = "UNSIGNED-PAYLOAD";
+
+    private const string ChecksumPrefix = "x-amz-checksum-";
+
+    private readonly byte[]? _md5;
+    private readonly string? _sha256;
+    private string? _checksum;
+    private bool _hasTrailer;
+
+    /// <exception cref="S3Exception">A header is malformed.</exception>
+    public PayloadClaims(HttpRequest request)
+    {
+        string form = request.Header(FormHeader) ?? Unsigned;
+        HasSignedChunks = form is "STREAMING-AWS4-HMAC-SHA256-PAYLOAD" or "STREAMING-AWS4-HMAC-SHA256-PAYLOAD-TRAILER";
+        IsChunked = HasSignedChunks || form == "STREAMING-UNSIGNED-PAYLOAD-TRAILER";
+        if (form.Length == 64 && form.All(char.IsAsciiHexDigit)) { _sha256 = form; }
+        else if (!IsChunked && form != Unsigned)
+        {
+            throw new S3Exception(S3Error.InvalidArgument, $"{FormHeader} is neither a hash nor a known encoding.");
+        }
+
+        Length = !IsChunked ? request.ContentLength
+            : request.Header("x-amz-decoded-content-length") is not { } decoded ? null
+            : HttpSyntax.Number(decoded)
+                ?? throw new S3Exception(S3Error.InvalidArgument, "x-amz-decoded-content-length is not a number.");
+        if (request.Header("content-md5") is { } md5)
+        {
+            _md5 = FromBase64(md5, 16) ?? throw new S3Exception(S3Error.InvalidDigest);
+        }
+
+        ReadChecksum(request);
+    }
+
+    /// <summary>True for the three <c>aws-chunked</c> encodings.</summary>
+    public bool IsChunked { get; }
+
+    /// <summary>True if each chunk has a signature.</summary>
+    public bool HasSignedChunks { get; }
+
+    /// <summary>True if the request carries the SHA-256 of its body.</summary>
+    public bool HasSha256 => _sha256 is not null;
+
+    /// <summary>The length of the decoded body, or null if it is not declared.</summary>
+    public long? Length { get; }
+
+    /// <summary>The algorithm of the checksum, or null.</summary>
+    public ChecksumAlgorithm? Algorithm { get; set; }
+
+    /// <summary>Forgets a checksum that describes something other than the body.</summary>
+    public void ForgetChecksum() => (Algorithm, _checksum, _hasTrailer) = (null, null, false);
+
+    /// <summary>Throws unless the body has all digests that the request claims.</summary>
+    public void Verify(Digests digests, byte[]? sha256, (string Name, string Value)? trailer)
+    {
+        if (_sha256 is not null && !Convert.FromHexString(_sha256).AsSpan().SequenceEqual(sha256))
+        {
+            throw new S3Exception(S3Error.XAmzContentSHA256Mismatch);
+        }
+
+        if (_md5 is not null && !_md5.AsSpan().SequenceEqual(digests.Md5))
+        {
+            throw new S3Exception(S3Error.BadDigest, "The body does not match its Content-MD5 header.");
+        }
+
+        if (trailer?.Name != (_hasTrailer ? Algorithm!.Header : null))
+        {
+            throw new S3Exception(S3Error.MalformedTrailerError, "The trailer differs from the x-amz-trailer header.");
+        }
+
+        if ((trailer?.Value ?? _checksum) is { } claimed
+            && !digests.Checksum!.Value.AsSpan().SequenceEqual(FromBase64(claimed, Algorithm!.Bytes)))
+        {
+            throw new S3Exception(S3Error.BadDigest, $"The body does not match its {Algorithm.Name} checksum.");
+        }
+    }
+
+    private static byte[]? FromBase64(string text, int length)
+    {
+        byte[] bytes = new byte[length];
+        return Convert.TryFromBase64String(text, bytes, out int written) && written == length ? bytes : null;
+    }
+
+    private void ReadChecksum(HttpRequest request)
+    {
+        foreach ((string name, string value) in request.Headers)
+        {
+            bool isTrailer = name == "x-amz-trailer";
+            bool isValue = name.StartsWith(ChecksumPrefix, StringComparison.Ordinal)
+                && name.AsSpan(ChecksumPrefix.Length) is not ("algorithm" or "type" or "mode");
+            if (!isTrailer && !isValue) { continue; }
+            if (Algorithm is not null)
+            {
+                throw new S3Exception(S3Error.InvalidRequest, "A request can have only one checksum.");
+            }
+
+            Algorithm = ChecksumAlgorithm.OfHeader(isTrailer ? value : name) ?? throw UnknownAlgorithm();
+            (_hasTrailer, _checksum) = (isTrailer, isTrailer ? null : value);
+        }
+
+        if (request.Header("x-amz-sdk-checksum-algorithm") is { } named)
+        {
+            Algorithm ??= ChecksumAlgorithm.Find(named) ?? throw UnknownAlgorithm();
+        }
+
+        static S3Exception UnknownAlgorithm() =>
+            new(S3Error.NotImplemented, "The supported checksums are CRC32, CRC32C, CRC64NVME, SHA1 and SHA256.");
+    }
+}
