@@ -117,6 +117,10 @@ internal static class Rpcs
     public static Rpc<KeyspaceCopiesRequest, KeyspaceResponse> KeyspaceCopies { get; } =
         new("keyspacepb.Keyspaces", "Copies", KeyspaceResponse.Parser);
 
+    /// <summary>Runs a command that the kind of the client's keyspace defines.</summary>
+    public static Rpc<KindCommandRequest, KindCommandResponse> KindCommand { get; } =
+        new("keyspacepb.Keyspaces", "Command", KindCommandResponse.Parser);
+
     /// <summary>Splits a group of a keyspace that has several.</summary>
     public static Rpc<ShardSplitRequest, KeyspaceResponse> ShardSplit { get; } =
         new("keyspacepb.Keyspaces", "Split", KeyspaceResponse.Parser);

@@ -20,6 +20,7 @@ internal sealed class AdminService
         Restores = new RestoreAdmin(served, records, Placement, spreader);
         Keyspaces = new KeyspaceAdmin(served, records, Placement, spreader, Restores);
         Listing = new KeyspaceListing(served, records);
+        Kind = new KindAdmin(served);
         Exposure = new ExposureAdmin(served);
         Shards = new ShardAdmin(served, records);
         Recovery = new RecoveryAdmin(served);
@@ -46,6 +47,9 @@ internal sealed class AdminService
 
     /// <summary>Lists the keyspaces.</summary>
     public KeyspaceListing Listing { get; }
+
+    /// <summary>Runs the commands of the keyspace's kind.</summary>
+    public KindAdmin Kind { get; }
 
     /// <summary>Lists what anonymous clients can use.</summary>
     public ExposureAdmin Exposure { get; }

@@ -44,6 +44,7 @@ internal static class AuditedRpcs
         ["/keyspacepb.Keyspaces/Create"] = "keyspace-create",
         ["/keyspacepb.Keyspaces/Update"] = "keyspace-update",
         ["/keyspacepb.Keyspaces/Changes"] = "keyspace-changes",
+        ["/keyspacepb.Keyspaces/Command"] = "keyspace-command",
         ["/keyspacepb.Keyspaces/Copies"] = "keyspace-replicas",
         ["/keyspacepb.Keyspaces/Delete"] = "keyspace-delete",
         ["/schedulepb.BackupSchedule/Set"] = "backup-schedule-set",
@@ -61,8 +62,8 @@ internal static class AuditedRpcs
     // A text that is not listed may be a secret. The key and its range end are those of a permission.
     private static readonly FrozenSet<string> ShownTexts =
     [
-        "key", "keyspace", "kind", "location", "max_memory_policy", "mode", "name", "peerURLs", "prefix", "range_end",
-        "right", "role", "user",
+        "command", "key", "keyspace", "kind", "location", "max_memory_policy", "mode", "name", "peerURLs", "prefix",
+        "range_end", "right", "role", "user",
     ];
 
     /// <summary>Returns the name of the event for a request; null if the request only reads.</summary>

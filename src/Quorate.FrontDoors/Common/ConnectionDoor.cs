@@ -67,7 +67,7 @@ internal abstract class ConnectionDoor<T>(ConnectionDoorOptions options) : IMovi
     public void EndStreams() => _stops.Cancel();
 
     /// <inheritdoc/>
-    public async ValueTask DisposeAsync()
+    public virtual async ValueTask DisposeAsync()
     {
         await _stops.CancelAsync().ConfigureAwait(false);
         await _working.ConfigureAwait(false);

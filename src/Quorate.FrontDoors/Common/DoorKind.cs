@@ -33,6 +33,12 @@ internal abstract class DoorKind
     /// <summary>Backs up and restores the chunks of its volumes, once its door is open. Default: null.</summary>
     public IChunkDoor? Chunks { get; protected set; }
 
+    /// <summary>Its server settings besides <c>--NAME-listen</c>.</summary>
+    public virtual ImmutableArray<KindSetting> Settings => [];
+
+    /// <summary>The commands that its part of the command line sends to the client port.</summary>
+    public virtual ImmutableArray<KindCommand> Commands => [];
+
     /// <summary>Makes the door. A server does so even without a port, since other members forward clients.</summary>
     public abstract IFrontDoor Open(DoorContext context);
 
@@ -66,6 +72,15 @@ internal sealed record KindRoute(
     public bool IsAction { get; init; }
 }
 
+/// <summary>A server setting of one kind. Its value is a comma-separated list.</summary>
+/// <param name="Flag">Without the dashes. It begins with the kind's name.</param>
+/// <param name="ValueName">What the help calls its value.</param>
+/// <param name="Default">The only entry if the setting is not given.</param>
+/// <param name="Help">Its description.</param>
+/// <param name="ProblemOf">Returns the end of the sentence that refuses an entry, or null for a valid one.</param>
+internal sealed record KindSetting(
+    string Flag, string ValueName, string Default, string Help, Func<string, string?> ProblemOf);
+
 /// <summary>What a server provides to the door of a kind.</summary>
 /// <param name="Node">The running node.</param>
 /// <param name="Catalog">All kinds that the server knows.</param>
@@ -77,4 +92,11 @@ internal sealed record KindRoute(
 /// <param name="MakeKeyspaces">Creates the keyspace that <c>--NAME-listen</c> promises.</param>
 internal sealed record DoorContext(
     INodeClient Node, Catalog Catalog, DoorHost Host, ImmutableArray<DoorPort> Ports, RequestMemory Memory,
-    INodeLog Log, Func<DoorPort, (string Host, int Port)> PlaceOf, Func<CancellationToken, Task> MakeKeyspaces);
+    INodeLog Log, Func<DoorPort, (string Host, int Port)> PlaceOf, Func<CancellationToken, Task> MakeKeyspaces)
+{
+    /// <summary>Returns the entries of one of the kind's settings.</summary>
+    public Func<KindSetting, ImmutableArray<string>> ValuesOf { get; init; } = static setting => [setting.Default];
+
+    /// <summary>The value of <c>--host-whitelist</c>, for a protocol that browsers can speak.</summary>
+    public ImmutableArray<string> AllowedHosts { get; init; } = [];
+}

@@ -116,6 +116,8 @@ internal static class EtcdRpcs
             static (s, r, c) => s.Admin.Keyspaces.Update(r, c)),
         Unary("/keyspacepb.Keyspaces/Changes", "/v3/keyspace/changes", EtcdAccess.Root, KeyspaceChangesRequest.Parser,
             static (s, r, c) => s.Admin.Keyspaces.SetChanges(r, c)),
+        Unary("/keyspacepb.Keyspaces/Command", "/v3/keyspace/command", EtcdAccess.AnyUser, KindCommandRequest.Parser,
+            static (s, r, c) => s.Admin.Kind.Run(r, c)),
         Unary("/keyspacepb.Keyspaces/Copies", "/v3/keyspace/copies", EtcdAccess.Root, KeyspaceCopiesRequest.Parser,
             static (s, r, c) => s.Admin.Placement.SetCopies(r, c)),
         Unary("/keyspacepb.Keyspaces/Split", "/v3/keyspace/split", EtcdAccess.Root, ShardSplitRequest.Parser,

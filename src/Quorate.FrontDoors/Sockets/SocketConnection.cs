@@ -18,6 +18,9 @@ internal interface IInlineSocket
 
     /// <summary>What is flushed from now on is sent by the thread that flushes it. That saves a wake-up; where many flush little at the same time, the pool makes one send of it.</summary>
     bool SendsInline { set; }
+
+    /// <summary>True while a large body arrives. It is then received in large buffers, with few system calls.</summary>
+    bool ReceivesBulk { set; }
 }
 
 /// <summary>A client's connection: a pipe each way, filled and emptied by <see cref="SocketThreads"/>.</summary>
@@ -33,6 +36,7 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
     private readonly Socket _socket;
     private readonly SocketThreads _threads;
     private readonly long _id;
+    private readonly int _bulkRoom;
     private readonly Turn _reading = new();
     private readonly Turn _sending = new();
     private readonly Pipe _input;
@@ -42,6 +46,7 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
     private volatile TaskCompletionSource _isWritable = new();
     private Task _hasSentAll = Task.CompletedTask;
     private uint _events; // That have come, and whether a thread serves them.
+    private volatile int _leastRoom = LeastRoom;
     private volatile bool _isStarted;
     private volatile bool _isPaused; // Until the reader has caught up.
     private volatile bool _isEnding; // The end stands behind what is to be received.
@@ -60,6 +65,7 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
             Volatile.Read(ref _open), GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
         _input = new Pipe(Options(_reading, UnreadAllowances * allowance.Bytes, memory));
         _output = new Pipe(Options(_sending, allowance.Bytes, memory));
+        _bulkRoom = (allowance.Bytes / 2) + 1; // The pool rounds this up to the allowance.
         Features.Set(allowance);
         Transport = new Ends(_input.Reader, _output.Writer);
         LocalEndPoint = socket.LocalEndPoint;
@@ -88,6 +94,12 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
     public bool SendsInline
     {
         set => _sending.IsInline = value;
+    }
+
+    /// <inheritdoc/>
+    public bool ReceivesBulk
+    {
+        set => _leastRoom = value ? _bulkRoom : LeastRoom;
     }
 
     /// <summary>Begins to receive and to send.</summary>
@@ -165,7 +177,7 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
         bool isFull;
         try
         {
-            Span<byte> room = _input.Writer.GetSpan(LeastRoom);
+            Span<byte> room = _input.Writer.GetSpan(_leastRoom);
             received = SocketCalls.Receive(_socket.SafeHandle, room);
             isFull = received == room.Length;
         }

@@ -102,6 +102,10 @@ internal static class DoorTable
         return new(
             start.Node, start.Kinds.Catalog, start.Host, Ports(start.Settings, kind.Schemes), start.Memory, start.Log,
             port => PlaceOf(start.Settings, port),
-            stop => KeyspaceMaker.MakeAsync(start.Node, promised, kind.Machine, TimeProvider.System, start.Log, stop));
+            stop => KeyspaceMaker.MakeAsync(start.Node, promised, kind.Machine, TimeProvider.System, start.Log, stop))
+        {
+            ValuesOf = setting => start.Settings.Door.OfKinds.GetValueOrDefault(setting.Flag, [setting.Default]),
+            AllowedHosts = start.Settings.Door.HostWhitelist,
+        };
     }
 }

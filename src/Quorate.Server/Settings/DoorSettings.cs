@@ -63,6 +63,9 @@ internal sealed record DoorSettings
     /// <summary>Names for unencrypted HTTP. Empty, or one of them <c>*</c>: all.</summary>
     public ImmutableArray<string> HostWhitelist { get; init; } = [];
 
+    /// <summary>The entries of the settings that kinds define, by flag. A missing one has its default.</summary>
+    public ImmutableDictionary<string, ImmutableArray<string>> OfKinds { get; init; } = [];
+
     /// <summary>Least level of lines.</summary>
     public string LogLevel { get; init; } = "info";
 

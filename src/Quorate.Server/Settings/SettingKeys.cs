@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Doors;
+using Quorate.FrontDoors.Common;
 
 namespace Quorate.Settings;
 
@@ -46,6 +47,13 @@ internal static class SettingKeys
                 $"{kind.Name}-listen", "address", "none",
                 $"The address that serves {kind.Title} clients, for example `127.0.0.1:{kind.Schemes[0].UsualPort}`. "
                 + $"It serves the keyspace `{kind.Name}`, which the server creates if it does not exist."));
+
+    /// <summary>The other flags of the kinds.</summary>
+    public static readonly ImmutableArray<(KindSetting Setting, SettingKey Key)> OfKinds =
+    [
+        .. DoorTable.Kinds.All.SelectMany(static kind => kind.Settings)
+            .Select(static one => (one, new SettingKey(one.Flag, one.ValueName, one.Default, one.Help))),
+    ];
 
     public static readonly SettingKey KeyspaceListen = new(
         "keyspace-listen", "name=url", "none",
@@ -548,7 +556,7 @@ internal static class SettingKeys
             [
                 ListenClientUrls, AdvertiseClientUrls,
                 .. DoorTable.Kinds.All.Select(static kind => KindListens[kind.Name]), KeyspaceListen, KeyspaceAdvertise,
-                ReadListen, ListenClientHttpUrls, AllowPlaintext,
+                .. OfKinds.Select(static one => one.Key), ReadListen, ListenClientHttpUrls, AllowPlaintext,
             ]),
         new(
             "Cluster",

@@ -27,6 +27,18 @@ internal sealed class SettingReader(IReadOnlyDictionary<string, RawSetting> give
     public ImmutableArray<string> List(SettingKey key, string otherwise = "") =>
         [.. Text(key, otherwise).Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)];
 
+    /// <summary>Reads a list, and reports each entry that has a problem.</summary>
+    public ImmutableArray<string> CheckedList(SettingKey key, string otherwise, Func<string, string?> problemOf)
+    {
+        ImmutableArray<string> entries = List(key, otherwise);
+        foreach (string entry in entries)
+        {
+            if (problemOf(entry) is { } why) { problems.Add($"{given[key.Flag].WrittenAs} has '{entry}', {why}"); }
+        }
+
+        return entries;
+    }
+
     /// <summary>Reads one of the key's choices, after <paramref name="normalize"/> has resolved synonyms.</summary>
     public string Choice(SettingKey key, string otherwise, Func<string, string>? normalize = null)
     {

@@ -202,6 +202,8 @@ internal sealed class SettingsBuilder
         Metrics = _read.Choice(SettingKeys.Metrics, plain.Metrics),
         Cors = _read.List(SettingKeys.Cors),
         HostWhitelist = _read.List(SettingKeys.HostWhitelist),
+        OfKinds = SettingKeys.OfKinds.ToImmutableDictionary(
+            static one => one.Key.Flag, one => _read.CheckedList(one.Key, one.Setting.Default, one.Setting.ProblemOf)),
         LogLevel = _read.Choice(SettingKeys.LogLevel, plain.LogLevel, LogLevelOf),
         LogOutputs = _read.List(SettingKeys.LogOutputs, string.Join(',', plain.LogOutputs)),
         LogFormat = _read.Choice(SettingKeys.LogFormat, defaults.LogFormat),

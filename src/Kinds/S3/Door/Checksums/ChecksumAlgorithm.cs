@@ -12,25 +12,24 @@ internal sealed record Checksum(ChecksumAlgorithm Algorithm, byte[] Value);
 /// <summary>One of the checksums that S3 stores with an object.</summary>
 internal sealed class ChecksumAlgorithm
 {
-    public static readonly ChecksumAlgorithm Crc32 = new(1, "CRC32", 4, 0xEDB88320, static () => new(new Crc32()));
+    public static readonly ChecksumAlgorithm Crc32 = new(1, "CRC32", 4, static () => new(new Crc32()));
 
     public static readonly ChecksumAlgorithm Crc32C =
-        new(2, "CRC32C", 4, 0x82F63B78, static () => new(new Crc32(Crc32ParameterSet.Crc32C)));
+        new(2, "CRC32C", 4, static () => new(new Crc32(Crc32ParameterSet.Crc32C)));
 
     public static readonly ChecksumAlgorithm Crc64Nvme =
-        new(3, "CRC64NVME", 8, 0x9A6C9329AC4BC9B5, static () => new(new Crc64(Crc64ParameterSet.Nvme)));
+        new(3, "CRC64NVME", 8, static () => new(new Crc64(Crc64ParameterSet.Nvme)));
 
-    public static readonly ChecksumAlgorithm Sha1 = new(4, "SHA1", 20, 0, static () => new(HashAlgorithmName.SHA1));
+    public static readonly ChecksumAlgorithm Sha1 = new(4, "SHA1", 20, static () => new(HashAlgorithmName.SHA1));
 
     public static readonly ChecksumAlgorithm Sha256 =
-        new(5, "SHA256", 32, 0, static () => new(HashAlgorithmName.SHA256));
+        new(5, "SHA256", 32, static () => new(HashAlgorithmName.SHA256));
 
-    private readonly ulong _polynomial; // Reflected: the highest bit stands for x^0.
     private readonly Func<Hasher> _start;
 
-    private ChecksumAlgorithm(byte id, string name, int bytes, ulong polynomial, Func<Hasher> start)
+    private ChecksumAlgorithm(byte id, string name, int bytes, Func<Hasher> start)
     {
-        (Id, Name, Bytes, _polynomial, _start) = (id, name, bytes, polynomial, start);
+        (Id, Name, Bytes, _start) = (id, name, bytes, start);
         (Header, Element) = ($"x-amz-checksum-{name.ToLowerInvariant()}", $"Checksum{name}");
     }
 
@@ -53,9 +52,7 @@ internal sealed class ChecksumAlgorithm
     public int Bytes { get; }
 
     /// <summary>True if values can be combined.</summary>
-    public bool IsCrc => _polynomial != 0;
-
-    private ulong One => 1UL << ((8 * Bytes) - 1);
+    public bool IsCrc => Bytes <= sizeof(ulong);
 
     /// <summary>Returns the algorithm with this name, in any case, or null.</summary>
     public static ChecksumAlgorithm? Find(string name) =>
@@ -77,32 +74,5 @@ internal sealed class ChecksumAlgorithm
         using Hasher hasher = Start();
         hasher.Append(bytes);
         return hasher.Finish();
-    }
-
-    /// <summary>Computes the CRC of two pieces from their CRCs: first * x^(8 * length) + second.</summary>
-    public byte[] Combine(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, long secondLength)
-    {
-        ulong crc = 0;
-        foreach (byte next in first) { crc = (crc << 8) | next; }
-        for (ulong power = One >> 8; secondLength > 0; secondLength >>= 1, power = Multiply(power, power))
-        {
-            if ((secondLength & 1) != 0) { crc = Multiply(crc, power); }
-        }
-
-        byte[] combined = second.ToArray();
-        for (int i = combined.Length - 1; i >= 0; i--, crc >>= 8) { combined[i] ^= (byte)crc; }
-        return combined;
-    }
-
-    private ulong Multiply(ulong left, ulong right)
-    {
-        ulong product = 0;
-        for (ulong bit = One; bit != 0; bit >>= 1)
-        {
-            if ((left & bit) != 0) { product ^= right; }
-            right = (right >> 1) ^ ((right & 1) * _polynomial);
-        }
-
-        return product;
     }
 }

@@ -9,9 +9,6 @@ internal sealed class HttpBody(HttpTransport transport, HttpRequest request) : B
     private long _left = request.ContentLength ?? long.MaxValue;
     private bool _owesContinue = !request.IsOldVersion && HttpSyntax.Lists(request.Header("expect"), "100-continue");
 
-    /// <summary>True if all of the body was read.</summary>
-    public bool HasEnded => _left == 0;
-
     /// <summary>True if the rest is short and certain to come, so that the connection can be used again.</summary>
     public bool CanSkip => !_owesContinue && _left <= MaxSkippedBytes;
 
@@ -37,10 +34,10 @@ internal sealed class HttpBody(HttpTransport transport, HttpRequest request) : B
         _input.Consume(count);
     }
 
-    /// <summary>Discards the rest after the response.</summary>
-    public ValueTask SkipAsync()
+    /// <summary>Returns what is left to discard after the response, or null.</summary>
+    public ByteSource? TakeRest()
     {
         _owesContinue = false;
-        return transport.DiscardAsync(this);
+        return _left == 0 ? null : this;
     }
 }

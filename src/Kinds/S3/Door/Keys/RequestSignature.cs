@@ -1,0 +1,145 @@
+using System.Globalization;
+using System.Text;
+using Quorate.S3.Door.Checksums;
+using Quorate.S3.Door.Http;
+using Quorate.S3.Door.Payloads;
+using Quorate.S3.Door.Signatures;
+
+namespace Quorate.S3.Door.Keys;
+
+/// <summary>The signature of a request, of either version, from its Authorization header or its URL.</summary>
+/// <param name="KeyId">The access key id.</param>
+/// <param name="V4">The signature of version 4, or null.</param>
+/// <param name="V2">The signature of version 2, or null.</param>
+/// <param name="IsPresigned">True if it is in the URL.</param>
+internal sealed record RequestSignature(string KeyId, SignatureV4? V4, string? V2, bool IsPresigned)
+{
+    /// <summary>The service that the scope of a signature must name.</summary>
+    public const string Service = "s3";
+
+    private const string Prefix = "x-amz-";
+    private const long MaxPresignedSeconds = 7 * 24 * 60 * 60;
+
+    private static readonly TimeSpan MaxSkew = TimeSpan.FromMinutes(15);
+
+    /// <summary>Reads an Authorization header, and checks the time of the request.</summary>
+    public static RequestSignature OfHeader(HttpRequest request, string header, DateTimeOffset now)
+    {
+        bool isV4 = header.StartsWith($"{SignatureV4.Algorithm} ", StringComparison.Ordinal);
+        if (!isV4 && !(header.StartsWith("AWS ", StringComparison.Ordinal) && header.Contains(':')))
+        {
+            throw new S3Exception(S3Error.InvalidArgument, "Sign requests with Signature Version 4 or 2.");
+        }
+
+        DateTimeOffset time = SignatureV4.ParseTime(request.Header("x-amz-date") ?? request.Header("date"))
+            ?? throw new S3Exception(S3Error.AccessDenied, "A signed request needs a valid Date or x-amz-date header.");
+        if ((time - now).Duration() > MaxSkew) { throw new S3Exception(S3Error.RequestTimeTooSkewed); }
+        if (!isV4)
+        {
+            string[] parts = header["AWS ".Length..].Split(':', 2);
+            return new(parts[0], null, parts[1], IsPresigned: false);
+        }
+
+        return SignatureV4.OfHeader(header, time, Service) is { } signature
+            ? new(signature.KeyId, signature, null, IsPresigned: false)
+            : throw new S3Exception(S3Error.AuthorizationHeaderMalformed);
+    }
+
+    /// <summary>Reads the signature of a URL, and checks that it has not expired. Returns null without one.</summary>
+    public static RequestSignature? OfUrl(HttpRequest request, DateTimeOffset now)
+    {
+        if (request.Query("X-Amz-Algorithm") is not null)
+        {
+            if (SignatureV4.OfQuery(request, Service) is not { } signature
+                || !long.TryParse(request.Query("X-Amz-Expires"), CultureInfo.InvariantCulture, out long seconds))
+            {
+                throw new S3Exception(S3Error.AuthorizationQueryParametersError);
+            }
+
+            if (seconds > MaxPresignedSeconds)
+            {
+                throw new S3Exception(S3Error.AuthorizationQueryParametersError, "X-Amz-Expires exceeds seven days.");
+            }
+
+            if (signature.Time - now > MaxSkew) { throw Denied("Request is not valid yet"); }
+            if ((now - signature.Time).TotalSeconds >= seconds) { throw Denied("Request has expired"); }
+            return new(signature.KeyId, signature, null, IsPresigned: true);
+        }
+
+        if (request.Query("AWSAccessKeyId") is not { } id) { return null; }
+        if (request.Query("Signature") is not { } value || HttpSyntax.Number(request.Query("Expires")) is not { } end)
+        {
+            throw Denied("A presigned URL needs the parameters Signature and Expires.");
+        }
+
+        if (now.ToUnixTimeSeconds() >= end) { throw Denied("Request has expired"); }
+        return new(id, null, value.Replace(' ', '+'), IsPresigned: true);
+    }
+
+    /// <summary>Removes the signature from the URL, and turns its other <c>x-amz-</c> parameters to headers.</summary>
+    public static void CleanUrl(HttpRequest request) => request.Parameters.RemoveAll(pair =>
+    {
+        if (!pair.Name.StartsWith(Prefix, StringComparison.OrdinalIgnoreCase))
+        {
+            return pair.Name is "AWSAccessKeyId" or "Signature" or "Expires" or "content-type" or "content-md5";
+        }
+
+        if (!HttpSyntax.IsToken(pair.Name) || Encoding.UTF8.GetBytes(pair.Value).ContainsAny(HttpSyntax.Controls))
+        {
+            throw new S3Exception(S3Error.InvalidArgument, "An x-amz- parameter is not valid as a header.");
+        }
+
+        // The JavaScript SDK presigns uploads with the checksum of an empty body.
+        string name = pair.Name.ToLowerInvariant();
+        bool isDropped = name.AsSpan(Prefix.Length)
+                is "algorithm" or "credential" or "date" or "expires" or "signedheaders" or "signature"
+            || (ChecksumAlgorithm.OfHeader(name) is { } sum && Convert.ToBase64String(sum.Hash([])) == pair.Value);
+        if (!isDropped && request.Header(name) is null) { request.AddHeader(name, pair.Value); }
+        return true;
+    });
+
+    /// <summary>True if the signature of version 4 fits a request whose URL is not cleaned yet.</summary>
+    public bool MatchesV4(HttpRequest request, SigningKey key)
+    {
+        SignatureV4 signature = V4!;
+        foreach ((string name, _) in request.Headers)
+        {
+            bool mustBeSigned = name == "host" || name.StartsWith(Prefix, StringComparison.Ordinal);
+            if (mustBeSigned && !signature.Covers(name) && !IsImplied(request, name))
+            {
+                throw Denied($"The header {name} must be signed.");
+            }
+        }
+
+        string payload = IsPresigned ? request.Query("X-Amz-Content-Sha256") ?? PayloadClaims.Unsigned
+            : request.Header(PayloadClaims.FormHeader) ?? (request.ContentLength == 0 ? SignatureV4.EmptyHash
+                : throw new S3Exception(S3Error.InvalidRequest, $"The header {PayloadClaims.FormHeader} is missing."));
+
+        // Most clients send the path as they have signed it. Both forms decode to the same key.
+        return signature.Matches(key, request, request.RawPath, payload)
+            || signature.Matches(key, request, PercentEncoding.Encode(request.Path, keepsSlash: true), payload);
+    }
+
+    /// <summary>Cleans the URL, whose <c>x-amz-</c> parameters version 2 signs as headers, and verifies.</summary>
+    /// <param name="request">The request.</param>
+    /// <param name="secret">The secret access key.</param>
+    /// <param name="hostBucket">The bucket that the host name names, or null.</param>
+    public bool MatchesV2(HttpRequest request, string secret, string? hostBucket)
+    {
+        string? expires = IsPresigned ? request.Query("Expires") : null;
+        CleanUrl(request);
+        string resource = hostBucket is null ? request.RawPath : $"/{hostBucket}{request.RawPath}";
+
+        // boto3 signs the path of a bucket with a final slash, and sends it without one.
+        bool isBucket = hostBucket is null && request.Path.LastIndexOf('/') == 0;
+        return Matches(resource) || (isBucket && Matches(resource + "/"));
+
+        bool Matches(string path) => SignatureV2.Matches(V2!, secret, SignatureV2.TextOf(request, path, expires));
+    }
+
+    private static S3Exception Denied(string message) => new(S3Error.AccessDenied, message);
+
+    // The hash of the body has a line of its own in the signed text. A header must not replace a presigned hash.
+    private bool IsImplied(HttpRequest request, string header) => header == PayloadClaims.FormHeader
+        && (!IsPresigned || request.Query("X-Amz-Content-Sha256") is null or PayloadClaims.Unsigned);
+}

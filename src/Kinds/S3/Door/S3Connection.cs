@@ -1,0 +1,116 @@
+using Microsoft.AspNetCore.Connections;
+using Quorate.Core;
+using Quorate.FrontDoors.Metrics;
+using Quorate.S3.Door.Api;
+using Quorate.S3.Door.Http;
+
+namespace Quorate.S3.Door;
+
+/// <summary>Serves the requests of a connection, one after another.</summary>
+internal static class S3Connection
+{
+    private const byte Format = 1; // Of what members tell each other. The unserved bytes follow it.
+
+    /// <summary>Serves a connection until it ends, or must continue on another member.</summary>
+    /// <param name="connection">The connection, decrypted if it was TLS.</param>
+    /// <param name="keyspace">Its port's keyspace.</param>
+    /// <param name="known">What the door of another member has handed over. It is empty for a new client.</param>
+    /// <param name="stops">Cancelled when the server stops.</param>
+    /// <returns>What the next door must know, or null if the connection has ended.</returns>
+    public static async Task<ReadOnlyMemory<byte>?> ServeAsync(
+        ConnectionContext connection, S3Keyspace keyspace, ReadOnlyMemory<byte> known, CancellationToken stops)
+    {
+        if (known.Span is [not Format, ..]) { return null; }
+        using var session = new S3Session(connection, keyspace, known.IsEmpty ? known : known[1..], stops);
+        var pool = new ThreadChange(keyspace.Scheduler.HasThreads);
+        try
+        {
+            for (bool isFirst = true; ; isFirst = false)
+            {
+                ValueTask<bool> waiting = session.Transport.WaitForRequestAsync(isFirst);
+                bool isPipelined = waiting.IsCompleted;
+                if (!await waiting.ConfigureAwait(false)) { return null; }
+                if (keyspace.IsElsewhere) { return (byte[])[Format, .. session.Transport.HandOver()]; }
+
+                // A client that never pauses must not keep the thread that has answered it.
+                if (isPipelined) { await pool; }
+                ByteSource? unread = await ServeRequestAsync(session).ConfigureAwait(false);
+                if (unread is not null) { await session.Transport.DiscardAsync(unread).ConfigureAwait(false); }
+                if (session.Response.Closes) { return null; }
+            }
+        }
+        catch (Exception e) when (e is HttpException || IsDisconnect(e))
+        {
+            // An orderly close would wait until the client has read what is left.
+            if (session.Memory.IsBlocked) { connection.Abort(); }
+            return null;
+        }
+        finally
+        {
+            await pool;
+        }
+    }
+
+    private static bool IsDisconnect(Exception failure) => failure
+        is OperationCanceledException or ObjectDisposedException
+        or (IOException and not (DiskException or CorruptFileException));
+
+    // Returns the input that must be discarded after the response, if there is any.
+    private static async ValueTask<ByteSource?> ServeRequestAsync(S3Session session)
+    {
+        using var exchange = new S3Exchange(session);
+        HttpResponse response = session.Response;
+        long begun = CallMeter.Begin();
+        var outcome = CallOutcome.Failed;
+        S3Exception? refusal = null;
+        HttpBody? body = null;
+        try
+        {
+            await session.Transport.ReadHeadAsync(exchange.Request).ConfigureAwait(false);
+            exchange.Source = body = new HttpBody(session.Transport, exchange.Request);
+            BeginResponse(exchange, body);
+            Addressing.Resolve(exchange);
+            exchange.Shard = session.Keyspace.Require();
+            await exchange.RefreshViewAsync().ConfigureAwait(false);
+            await session.Authenticator.IdentifyAsync(exchange).ConfigureAwait(false);
+            await S3Api.ServeAsync(exchange).ConfigureAwait(false);
+            await response.EndAsync().ConfigureAwait(false);
+            outcome = CallOutcome.Ok;
+        }
+        catch (Exception e) when ((refusal = ErrorResponse.Translate(e)) is not null)
+        {
+            outcome = refusal.Error.Status is 500 or > 501 ? CallOutcome.Unavailable : CallOutcome.Refused;
+            if (e is CorruptFileException damage) { session.Keyspace.ReportDamage(damage, exchange.Shard); }
+            if (body is null) { BeginResponse(exchange, body: null); }
+            if (response.HasStarted)
+            {
+                response.Closes = true;
+                session.Connection.Abort();
+                return null;
+            }
+
+            await ErrorResponse.SendAsync(exchange, refusal).ConfigureAwait(false);
+        }
+        catch (Exception e) when (IsDisconnect(e))
+        {
+            outcome = CallOutcome.Canceled;
+            throw;
+        }
+        finally
+        {
+            session.Keyspace.Meters.Note(exchange, outcome, refusal?.Error, begun);
+        }
+
+        return body is null ? session.Transport : body.TakeRest();
+    }
+
+    private static void BeginResponse(S3Exchange exchange, HttpBody? body)
+    {
+        HttpResponse response = exchange.Response;
+        response.Reset(exchange.Request, body);
+        response.Header("Date", exchange.Now);
+        response.Header("Server", "Quorate");
+        response.Header("x-amz-request-id", exchange.Id);
+        response.KeepHeaders();
+    }
+}

@@ -1,0 +1,57 @@
+using System.Collections.Immutable;
+using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Host;
+using Quorate.S3.Door.Keys;
+using Quorate.S3.Machine;
+using Quorate.StateMachines;
+
+namespace Quorate.S3.Door;
+
+/// <summary>Describes the S3 protocol to a server.</summary>
+internal sealed class S3DoorKind : DoorKind
+{
+    /// <summary>The scheme of its ports.</summary>
+    public static readonly UrlScheme Scheme = new("s3", "s3s", 9000);
+
+    private static readonly KindSetting Domain = new(
+        "s3-domain", "names", "localhost",
+        "The domains for virtual-hosted S3 requests. The host name `BUCKET.DOMAIN` then names a bucket. Other host "
+        + "names use path-style requests.",
+        static name => Uri.CheckHostName(name) == UriHostNameType.Dns
+            ? null
+            : "which is not a domain. Write it without a scheme or a port, for example s3.example.com.");
+
+    private S3Server? _server;
+
+    public override MachineKind Machine => S3Kind.Machine;
+
+    public override string Title => "S3";
+
+    public override ImmutableArray<UrlScheme> Schemes => [Scheme];
+
+    public override ImmutableArray<KindSetting> Settings => [Domain];
+
+    public override ImmutableArray<KindCommand> Commands =>
+    [
+        .. KeyAdmin.Commands,
+    ];
+
+    /// <summary>The door of the running server.</summary>
+    public S3Server Server => _server ?? throw new InvalidOperationException("The door is not open.");
+
+    public override IFrontDoor Open(DoorContext context) => _server = new S3Server(new S3ServerOptions
+    {
+        Node = context.Node,
+        Ports = context.Ports,
+        Log = context.Log,
+        Slow = context.Host.Slow,
+        Audit = context.Host.Options.Audit,
+        Memory = context.Memory,
+        MakeKeyspaces = context.MakeKeyspaces,
+        Domains = context.ValuesOf(Domain),
+        AllowedHosts = context.AllowedHosts,
+    });
+
+    public override string Example(int port) =>
+        $"aws s3 mb s3://greetings --endpoint-url http://127.0.0.1:{port} --no-sign-request";
+}

@@ -1,0 +1,57 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.FrontDoors.Common;
+using Quorate.Node;
+using Quorate.S3.Door.Chunks;
+using Quorate.S3.Machine;
+using Quorate.S3.Machine.Bodies;
+
+namespace Quorate.S3.Door;
+
+/// <summary>What the clients of one keyspace share on this member. Thread-safe.</summary>
+/// <param name="node">The node.</param>
+/// <param name="name">The keyspace's name. It need not exist yet.</param>
+/// <param name="bodies">Returns the store of the keyspace whose index is a shard.</param>
+/// <param name="run">A random number, which makes the ids of bodies and requests unique.</param>
+/// <param name="scheduler">The threads and the clock. Null means those of a real node.</param>
+internal sealed class S3Keyspace(
+    INodeClient node, string name, Func<ShardId, IBodyStore> bodies, ulong run, DoorScheduler? scheduler = null)
+    : KeyspaceHandle(node, name, S3Kind.Machine.Id, scheduler)
+{
+    private ulong _bodies;
+    private ulong _requests;
+
+    /// <summary>The sizes and periods of the store.</summary>
+    public S3Limits Limits { get; init; } = S3Limits.Default;
+
+    /// <summary>The domains whose subdomains name buckets.</summary>
+    public ImmutableArray<string> Domains { get; init; } = ["localhost"];
+
+    /// <summary>The host names that unencrypted requests may use. Empty, or with <c>*</c>, it allows all.</summary>
+    public ImmutableArray<string> AllowedHosts { get; init; } = [];
+
+    /// <summary>Counts the requests.</summary>
+    public RequestMeters Meters { get; } = new();
+
+    /// <summary>Compares the passwords that the console sends.</summary>
+    public Passwords Passwords => field ??= new(PasswordForm.Hash);
+
+    /// <inheritdoc/>
+    public override ShardId? Find() => Lookup(out _)?.Shard;
+
+    /// <summary>Returns the index, or throws an error that tells the operator what to do.</summary>
+    public ShardId Require() => Lookup(out bool exists)?.Shard ?? throw new S3Exception(
+        S3Error.ServiceUnavailable,
+        IsRestoring ? $"The keyspace {Name} is being restored."
+        : exists ? $"The keyspace {Name} is not an S3 keyspace. Assign another one with --keyspace-listen."
+        : $"The keyspace {Name} does not exist yet. Create it with: quorate keyspace create {Name} --kind s3");
+
+    /// <summary>Returns the store for the bodies of an index.</summary>
+    public IBodyStore BodiesOf(ShardId index) => bodies(index);
+
+    /// <summary>Returns an id that no body has had.</summary>
+    public BodyId NewBodyId(ushort slot, uint epoch) => new(slot, epoch, run, Interlocked.Increment(ref _bodies));
+
+    /// <summary>Returns the id of the next request.</summary>
+    public string NewRequestId() => $"{run + Interlocked.Increment(ref _requests):X16}";
+}

@@ -1,0 +1,100 @@
+using System.Collections.Immutable;
+using System.Security.Cryptography;
+using Microsoft.AspNetCore.Connections;
+using Quorate.Core;
+using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Host;
+using Quorate.FrontDoors.Metrics;
+using Quorate.Node.Logging;
+using Quorate.S3.Door.Chunks;
+using Quorate.S3.Door.Upkeep;
+using Quorate.S3.Machine;
+
+namespace Quorate.S3.Door;
+
+/// <summary>What the S3 door needs.</summary>
+internal sealed record S3ServerOptions : ConnectionDoorOptions
+{
+    /// <summary>The server's log.</summary>
+    public required INodeLog Log { get; init; }
+
+    /// <inheritdoc cref="S3Keyspace.Limits"/>
+    public S3Limits Limits { get; init; } = S3Limits.Default;
+
+    /// <inheritdoc cref="S3Keyspace.Domains"/>
+    public ImmutableArray<string> Domains { get; init; } = [];
+
+    /// <inheritdoc cref="S3Keyspace.AllowedHosts"/>
+    public ImmutableArray<string> AllowedHosts { get; init; } = [];
+}
+
+/// <summary>The S3 door. Every member has one, even without a port, because every member can store chunks.</summary>
+internal sealed class S3Server : ConnectionDoor<S3Keyspace>, IShardDoor
+{
+    private readonly S3ServerOptions _options;
+
+    /// <param name="options">The options.</param>
+    public S3Server(S3ServerOptions options)
+        : base(options)
+    {
+        _options = options;
+        Chunks = new ChunkService(new ChunkServiceOptions
+        {
+            Node = options.Node,
+            Memory = options.Memory,
+            Scheduler = DoorScheduler.Pool,
+            Limits = options.Limits,
+            Seed = NewSeed(),
+        });
+    }
+
+    /// <inheritdoc/>
+    public override string Name => S3Kind.Machine.Name;
+
+    /// <summary>Stores and moves the chunks of all keyspaces.</summary>
+    public ChunkService Chunks { get; }
+
+    /// <inheritdoc/>
+    public override ReadOnlyMemory<byte> FullAnswer { get; } = ErrorResponse.Unavailable(S3Error.SlowDown);
+
+    /// <inheritdoc/>
+    public override ReadOnlyMemory<byte> AwayAnswer { get; } = ErrorResponse.Unavailable(S3Error.ServiceUnavailable);
+
+    /// <inheritdoc/>
+    public override Task<ReadOnlyMemory<byte>?> ServeAsync(
+        ConnectionContext connection, DoorPort port, ReadOnlyMemory<byte> known)
+    {
+        connection.Features.Set(port);
+        return S3Connection.ServeAsync(connection, KeyspaceOf(port.Keyspace!), known, Stops);
+    }
+
+    /// <inheritdoc/>
+    public ValueTask<ShardAnswer> AnswerAsync(ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop) =>
+        ShardAnswers.AnswerAsync(_options.Node, shard, question, stop);
+
+    /// <inheritdoc/>
+    public override async ValueTask DisposeAsync()
+    {
+        await base.DisposeAsync().ConfigureAwait(false);
+        Chunks.Dispose();
+    }
+
+    /// <inheritdoc/>
+    protected override S3Keyspace Open(string name) => new(_options.Node, name, Chunks.BodiesOf, NewSeed())
+    {
+        SlowRequests = _options.Slow,
+        Audit = _options.Audit,
+        Memory = _options.Memory,
+        Limits = _options.Limits,
+        Domains = _options.Domains,
+        AllowedHosts = _options.AllowedHosts,
+    };
+
+    /// <inheritdoc/>
+    protected override IEnumerable<CallMeter> MetersOf(S3Keyspace keyspace) => keyspace.Meters.All;
+
+    /// <inheritdoc/>
+    protected override IEnumerable<(string Name, Func<Task> Run)> Tasks() => [];
+
+    private static ulong NewSeed() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
+}
