@@ -62,6 +62,12 @@ public sealed class TestCluster : IAsyncDisposable
     /// <exception cref="InvalidOperationException"><see cref="TestClusterOptions.Kafka"/> is not set.</exception>
     public string KafkaServers => _options.Kafka ? string.Join(',', _places.Select(static place => place.Kafka.Clients)) : throw NotServed(nameof(TestClusterOptions.Kafka));
 
+    /// <summary>The S3 endpoints in node order. Use path-style requests and any credentials.</summary>
+    /// <exception cref="InvalidOperationException"><see cref="TestClusterOptions.S3"/> is not set.</exception>
+    public IReadOnlyList<Uri> S3Endpoints => _options.S3
+        ? [.. _places.Select(static place => new Uri($"http://{place.S3.Clients}"))]
+        : throw NotServed(nameof(TestClusterOptions.S3));
+
     /// <summary>The combined log of all nodes, for diagnosing a failed test.</summary>
     public string Log => _log.ToString();
 
@@ -232,6 +238,7 @@ public sealed class TestCluster : IAsyncDisposable
     {
         if (_options.Redis) { yield return Served("redis", place.Redis); }
         if (_options.Kafka) { yield return Served("kafka", place.Kafka); }
+        if (_options.S3) { yield return Served("s3", place.S3); }
 
         static (string, UrlScheme, DoorPlace) Served(string name, DoorPlace door) =>
             (name, DoorTable.Kinds.All.Single(kind => kind.Name == name).Schemes[0], door);

@@ -27,6 +27,12 @@ public sealed class TestClusterOptions
     public bool Kafka { get; set; }
 
     /// <summary>
+    /// Serves the S3 protocol on all nodes, at <see cref="TestCluster.S3Endpoints"/>. It is off by default, because it
+    /// creates an additional keyspace.
+    /// </summary>
+    public bool S3 { get; set; }
+
+    /// <summary>
     /// Receives each line of the nodes' logs. With xUnit, set <c>Output = output.WriteLine</c> to see them when a test
     /// fails. Default: null; see also <see cref="TestCluster.Log"/>.
     /// </summary>

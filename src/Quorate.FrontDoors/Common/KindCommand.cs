@@ -48,4 +48,7 @@ internal sealed class KindCommandException(string message) : Exception(message)
 
     /// <summary>True if the sender lacks a permission.</summary>
     public bool IsDenied { get; init; }
+
+    /// <summary>True if nothing happened because the view was outdated. The call is then repeated.</summary>
+    public bool IsOutdated { get; init; }
 }

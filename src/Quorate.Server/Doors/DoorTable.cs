@@ -12,6 +12,7 @@ using Quorate.Node.Logging;
 using Quorate.Node.Tls;
 using Quorate.Redis.Door;
 using Quorate.Replication;
+using Quorate.S3.Door;
 using Quorate.Settings;
 
 namespace Quorate.Doors;
@@ -45,7 +46,7 @@ internal static class DoorTable
         [UrlScheme.Http, .. Kinds.All.SelectMany(static kind => kind.Schemes)];
 
     /// <summary>Makes the kinds of one server.</summary>
-    public static DoorKinds NewKinds() => new(new RedisDoorKind(), new KafkaDoorKind());
+    public static DoorKinds NewKinds() => new(new RedisDoorKind(), new KafkaDoorKind(), new S3DoorKind());
 
     /// <summary>Opens the doors that the settings want.</summary>
     /// <exception cref="IOException">An address cannot be listened on.</exception>

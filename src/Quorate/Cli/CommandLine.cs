@@ -23,6 +23,7 @@ using Quorate.Members;
 using Quorate.Migrate;
 using Quorate.Placements;
 using Quorate.Recovery;
+using Quorate.S3.Verbs;
 using Quorate.Sim;
 using Quorate.StateMachines;
 using StatusCode = Quorate.Client.StatusCode;
@@ -37,8 +38,8 @@ internal static class CommandLine
     public static RootCommand Create(Catalog? catalog = null)
     {
         var root = new RootCommand(
-            "Quorate is a Raft-replicated data store that serves the etcd, Redis and Kafka protocols, each from its "
-            + "own keyspaces. To try it, run 'quorate dev', which starts a local cluster of three members.")
+            "Quorate is a Raft-replicated data store that serves the etcd, Redis, Kafka and S3 protocols, each from "
+            + "its own keyspaces. To try it, run 'quorate dev', which starts a local cluster of three members.")
         {
             DevCommand.Create(),
             StartCommand.Create(),
@@ -57,6 +58,7 @@ internal static class CommandLine
             KeyspaceCommand.Create(),
             ShardCommand.Create(),
             StreamCommand.Create(),
+            S3Command.Create(),
             UserCommand.Create(),
             RoleCommand.Create(),
             AuthCommand.Create(),

@@ -35,16 +35,18 @@ internal sealed class EndpointsOption : Option<string>
     private UserLogin? _known;
 
     /// <param name="hasKeyspace">False for verbs that are about no keyspace, or about all.</param>
-    public EndpointsOption(bool hasKeyspace = true)
+    /// <param name="defaultKeyspace">The keyspace if none is named. Null: the one that the endpoints serve.</param>
+    public EndpointsOption(bool hasKeyspace = true, string? defaultKeyspace = null)
         : base("--endpoints", "-e")
     {
         if (hasKeyspace)
         {
             _keyspace = new("--keyspace")
             {
-                Description = "Keyspace to use. Default: QUORATE_KEYSPACE, or the keyspace that the endpoints serve.",
+                Description = "Keyspace to use. Default: QUORATE_KEYSPACE, or "
+                    + $"{defaultKeyspace ?? "the keyspace that the endpoints serve"}.",
                 HelpName = "name",
-                DefaultValueFactory = _ => Variable("--keyspace"),
+                DefaultValueFactory = _ => Variable("--keyspace") ?? defaultKeyspace,
             };
         }
 

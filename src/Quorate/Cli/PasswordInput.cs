@@ -28,19 +28,19 @@ internal static class PasswordInput
 
     /// <summary>A password for a user to be: asked for twice on a terminal, else the first line of the standard input.</summary>
     /// <exception cref="CliException">The two differ, or there is none.</exception>
-    public static string New(string user)
+    public static string New(string user, string what = "password")
     {
-        if (FromTerminal($"New password for {user}: ") is not { } typed)
+        if (FromTerminal($"New {what} for {user}: ") is not { } typed)
         {
             return Console.In.ReadLine() ?? throw new CliException(
                 ExitCode.Usage,
-                "No password was given. Pass it on standard input, or run the command in a terminal. Nothing was "
+                $"No {what} was given. Pass it on standard input, or run the command in a terminal. Nothing was "
                 + "changed.");
         }
 
-        return FromTerminal("Repeat the password: ") == typed
+        return FromTerminal($"Repeat the {what}: ") == typed
             ? typed
-            : throw new CliException(ExitCode.Usage, "The passwords do not match. Nothing was changed.");
+            : throw new CliException(ExitCode.Usage, $"The {what}s do not match. Nothing was changed.");
     }
 
     // Null if nobody sits there. Asked for beside the standard output, which may be a pipe.

@@ -14,7 +14,9 @@ namespace Quorate.FrontDoors.Admin;
 /// <param name="served">The keyspace that is called.</param>
 internal sealed class KindAdmin(ServedKeyspace served)
 {
-    public async ValueTask<EtcdResult> Run(KindCommandRequest request, EtcdCall call)
+    private const int MaxAttempts = 32;
+
+    public async ValueTask<EtcdResult> Run(KindCommandRequest request, EtcdCall call, int attempt = 1)
     {
         DoorKind? kind = served.Options.Kinds.Find(served.Machine);
         KindCommand? command =
@@ -44,6 +46,10 @@ internal sealed class KindAdmin(ServedKeyspace served)
                     IsAdministrator = served.Access.Gate.Check(view, call, KvNeeds.Root) == KvRefusal.None,
                 }).ConfigureAwait(false);
             return EtcdResult.Of(new KindCommandResponse { Payload = UnsafeByteOperations.UnsafeWrap(reply) });
+        }
+        catch (KindCommandException e) when (e.IsOutdated && attempt < MaxAttempts)
+        {
+            return await Run(request, call, attempt + 1).ConfigureAwait(false);
         }
         catch (KindCommandException e)
         {

@@ -1,0 +1,118 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using Google.Protobuf;
+using Quorate.Cli;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.S3.Door.Keys;
+using Quorate.StateMachines.Common;
+
+namespace Quorate.S3.Verbs;
+
+/// <summary><c>quorate s3 key create|list|delete</c>.</summary>
+internal static class AccessKeyCommands
+{
+    /// <summary>Creates the command.</summary>
+    public static Command Create() => new Verb(
+        "key", "Manage the access keys with which S3 clients sign requests. A key has the permissions of its user.",
+        "quorate s3 key create alice", "quorate s3 key list")
+    {
+        CreateKey(), List(), Delete(),
+    };
+
+    private static Verb CreateKey()
+    {
+        var user = new Argument<string?>("user")
+        {
+            Description = "The owner of the key. Default: the user that runs the command.",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+        var id = new Option<string?>("--id")
+        {
+            Description = "Import a key with this access key ID. The secret comes from a prompt or standard input.",
+            HelpName = "id",
+        };
+        var verb = new Verb(
+            "create",
+            "Create an access key and print its secret, which is shown only once. The key stops working when its user "
+            + "is deleted or gets a new password. Exit code 3 if the user does not exist or the ID is in use.",
+            "quorate s3 key create alice", "quorate s3 key create alice --id backup-agent --user root")
+        {
+            user, id,
+        };
+        var calls = new S3Calls(verb);
+        verb.SetAction(async (parsed, stop) =>
+        {
+            string? imported = parsed.GetValue(id);
+            string secret = imported is null ? KeyFormat.NewSecret() : PasswordInput.New(imported, "secret");
+            var request = new KindCommandRequest
+            {
+                Command = KeyAdmin.Create,
+                User = parsed.GetValue(user) ?? "",
+                Key = imported ?? KeyFormat.NewId(),
+                Payload = ByteString.CopyFromUtf8(secret),
+            };
+            KeyInfo key = KeyInfo.Read((await calls.CallAsync(parsed, request, isWrite: true, stop)).Span)[0];
+            JsonObject json = Json(key);
+            if (imported is null) { json["secretAccessKey"] = secret; }
+            parsed.InvocationConfiguration.Output.WriteLine(
+                calls.IsJson(parsed) ? json.ToJsonString()
+                : imported is null ? $"AWS_ACCESS_KEY_ID={key.Id}\nAWS_SECRET_ACCESS_KEY={secret}"
+                : $"Access key {key.Id} imported");
+        });
+        return verb;
+    }
+
+    private static Verb List()
+    {
+        var verb = new Verb(
+            "list", "List access keys without their secrets. Administrators see all keys, and other users their own.",
+            "quorate s3 key list", "quorate s3 key list --user root --format json");
+        var calls = new S3Calls(verb);
+        verb.SetAction(async (parsed, stop) =>
+        {
+            var request = new KindCommandRequest { Command = KeyAdmin.List };
+            List<KeyInfo> keys = KeyInfo.Read((await calls.CallAsync(parsed, request, isWrite: false, stop)).Span);
+            TextWriter output = parsed.InvocationConfiguration.Output;
+            if (calls.IsJson(parsed))
+            {
+                output.WriteLine(new JsonObject { ["keys"] = new JsonArray([.. keys.Select(Json)]) }.ToJsonString());
+            }
+            else { Table.Write(output, [["ID", "USER", "SCOPE", "CREATED", "STATUS"], .. keys.Select(Row)]); }
+        });
+        return verb;
+    }
+
+    private static Verb Delete()
+    {
+        var id = new Argument<string>("id") { Description = "The access key ID." };
+        var verb = new Verb(
+            "delete",
+            "Delete an access key. The key and its presigned URLs stop working at once. Exit code 3 if it does not "
+            + "exist.",
+            "quorate s3 key delete backup-agent", "quorate s3 key delete backup-agent --keyspace media")
+        {
+            id,
+        };
+        var calls = new S3Calls(verb);
+        verb.SetAction(async (parsed, stop) =>
+        {
+            var request = new KindCommandRequest { Command = KeyAdmin.Delete, Key = parsed.GetValue(id) };
+            KeyInfo key = KeyInfo.Read((await calls.CallAsync(parsed, request, isWrite: true, stop)).Span)[0];
+            parsed.InvocationConfiguration.Output.WriteLine(
+                calls.IsJson(parsed) ? Json(key).ToJsonString() : $"Access key {key.Id} deleted");
+        });
+        return verb;
+    }
+
+    private static string[] Row(KeyInfo key) =>
+        [.. Json(key).Select(static field => TerminalText.Clean(field.Value!.GetValue<string>()))];
+
+    private static JsonObject Json(KeyInfo key) => new()
+    {
+        ["accessKeyId"] = key.Id,
+        ["user"] = ClusterUser.Shown(key.User),
+        ["scope"] = ClusterUser.IsQualified(key.User) ? "cluster" : "keyspace",
+        ["created"] = $"{DateTimeOffset.FromUnixTimeMilliseconds(key.Created):s}Z",
+        ["status"] = key.IsValid ? "active" : "inactive",
+    };
+}

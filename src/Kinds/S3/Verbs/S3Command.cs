@@ -1,0 +1,16 @@
+using System.CommandLine;
+using Quorate.Cli;
+
+namespace Quorate.S3.Verbs;
+
+/// <summary><c>quorate s3</c>.</summary>
+internal static class S3Command
+{
+    /// <summary>Creates the command.</summary>
+    public static Command Create() => new Verb(
+        "s3", "Administer an S3 keyspace. Without --keyspace, the commands use the keyspace s3.",
+        "quorate s3 key create alice", "quorate s3 key list")
+    {
+        AccessKeyCommands.Create(),
+    };
+}
