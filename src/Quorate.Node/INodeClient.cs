@@ -104,6 +104,11 @@ public interface INodeClient
     /// <summary>What is wrong with this member and its keyspaces now.</summary>
     IReadOnlyList<HealthProblem> Problems => [];
 
+    /// <summary>Adds a door's check to <see cref="Problems"/>. It must be thread-safe and read only memory.</summary>
+    void AddHealthCheck(Func<IEnumerable<HealthProblem>> check)
+    {
+    }
+
     /// <summary>Runs the background tasks of the server and its doors.</summary>
     Supervisor Supervisor => Supervisor.None;
 

@@ -148,6 +148,9 @@ public sealed class NodeRuntime : INodeClient, IRecoverableNode, IReaderThread, 
     /// <inheritdoc/>
     public IReadOnlyList<HealthProblem> Problems => _health.Problems();
 
+    /// <inheritdoc/>
+    public void AddHealthCheck(Func<IEnumerable<HealthProblem>> check) => _health.DoorChecks.Enqueue(check);
+
     /// <summary>Where it listens for peers.</summary>
     public IPEndPoint PeerEndPoint => _network.Local;
 

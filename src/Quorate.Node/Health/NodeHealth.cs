@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Quorate.Node.Logging;
 using Quorate.Node.Loop;
 using Quorate.Replication;
@@ -11,6 +12,9 @@ internal sealed class NodeHealth(NodeCore core, NodeLoop loop, SpaceWatch space,
 
     private long _turns;
     private volatile int _secondsWithoutTurn; // Counted, not measured: a paused process has no stalled loop.
+
+    /// <summary>The checks that doors have added.</summary>
+    public ConcurrentQueue<Func<IEnumerable<HealthProblem>>> DoorChecks { get; } = new();
 
     /// <summary>Returns the current problems. Any thread.</summary>
     public List<HealthProblem> Problems()
@@ -38,6 +42,7 @@ internal sealed class NodeHealth(NodeCore core, NodeLoop loop, SpaceWatch space,
             HealthProblem.BackgroundTasks, $"the background task {task.Name} has failed with {task.LastError}")));
         problems.AddRange(core.OverQuota.Select(static name => new HealthProblem(
             HealthProblem.Quota, $"the keyspace {name} has reached its --quota-bytes, so writes are refused", name)));
+        problems.AddRange(DoorChecks.SelectMany(static check => check()));
         return problems;
     }
 

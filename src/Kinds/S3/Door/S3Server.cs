@@ -32,6 +32,7 @@ internal sealed record S3ServerOptions : ConnectionDoorOptions
 internal sealed class S3Server : ConnectionDoor<S3Keyspace>, IShardDoor
 {
     private readonly S3ServerOptions _options;
+    private readonly StorageUpkeep _upkeep;
 
     /// <param name="options">The options.</param>
     public S3Server(S3ServerOptions options)
@@ -46,6 +47,7 @@ internal sealed class S3Server : ConnectionDoor<S3Keyspace>, IShardDoor
             Limits = options.Limits,
             Seed = NewSeed(),
         });
+        _upkeep = new(options.Node, Chunks, DoorScheduler.Pool, options.Limits, options.Log);
     }
 
     /// <inheritdoc/>
@@ -70,7 +72,10 @@ internal sealed class S3Server : ConnectionDoor<S3Keyspace>, IShardDoor
 
     /// <inheritdoc/>
     public ValueTask<ShardAnswer> AnswerAsync(ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop) =>
-        ShardAnswers.AnswerAsync(_options.Node, shard, question, stop);
+        _upkeep.AnswerAsync(shard, question, stop);
+
+    /// <inheritdoc/>
+    public override void WriteMetrics(MetricsText page, string? keyspace) => _upkeep.WriteMetrics(page, keyspace);
 
     /// <inheritdoc/>
     public override async ValueTask DisposeAsync()
@@ -94,7 +99,10 @@ internal sealed class S3Server : ConnectionDoor<S3Keyspace>, IShardDoor
     protected override IEnumerable<CallMeter> MetersOf(S3Keyspace keyspace) => keyspace.Meters.All;
 
     /// <inheritdoc/>
-    protected override IEnumerable<(string Name, Func<Task> Run)> Tasks() => [];
+    protected override IEnumerable<(string Name, Func<Task> Run)> Tasks() =>
+    [
+        ("upkeep", () => _upkeep.RunAsync(Stops)),
+    ];
 
     private static ulong NewSeed() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
 }

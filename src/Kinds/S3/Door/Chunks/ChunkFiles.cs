@@ -43,6 +43,13 @@ internal sealed class ChunkFiles(ChunkServiceOptions options, ChunkDisk disk, IC
         List<ChunkId> leftovers = [];
         ChunkStatus status = await disk.RunAsync(() =>
         {
+            // An operator may have deleted the directory itself. Repairs then fill a new one.
+            if (!Files.Exists(replica.Directory) && options.Volumes.ReplicaOf(volume) == replica)
+            {
+                Files.CreateDirectory(replica.Directory);
+                Files.SyncDirectory(replica.Directory[..replica.Directory.LastIndexOf('/')]);
+            }
+
             foreach (string name in Files.List(replica.Directory))
             {
                 bool isLeftover = name.EndsWith(ChunkFile.TemporarySuffix, StringComparison.Ordinal);

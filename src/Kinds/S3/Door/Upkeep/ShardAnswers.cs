@@ -4,6 +4,7 @@ using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Host;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.S3.Machine;
 using Quorate.S3.Machine.Bodies;
 using Quorate.S3.Machine.Volumes;
 
@@ -71,8 +72,8 @@ internal static class ShardAnswers
     private static bool TryAnswer(
         INodeClient node, ShardId shard, IReadView view, ReadOnlySpan<byte> question, ByteWriter reply)
     {
-        if (node.Keyspaces.Find(shard) is not { } keyspace) { return false; }
-        bool isVolume = keyspace.Volumes.Any(volume => volume.Shard == shard);
+        if (node.Keyspaces.Find(shard) is not { } keyspace || keyspace.Machine != S3Kind.Machine.Id) { return false; }
+        bool isVolume = keyspace.VolumeOf(shard) is not null;
         var reader = new ByteReader(question);
         var number = (ShardQuestion)reader.U8();
         reader.Bool();
@@ -88,6 +89,9 @@ internal static class ShardAnswers
             case ShardQuestion.ListRows when isVolume:
                 ChunkId? after = reader.Bool() ? ChunkId.Read(ref reader) : null;
                 WriteRows(reply, LedgerQueries.Rows(view, after).Take(LedgerCommands.MaxBatch));
+                break;
+            case ShardQuestion.Verdicts when !isVolume && !keyspace.IsRestoring:
+                IndexClient.Judge(view, ref reader, reply);
                 break;
             default:
                 return false;

@@ -17,7 +17,7 @@ internal readonly record struct LedgerResult(RequestOutcome Outcome, LedgerStatu
 
 /// <summary>The members that hold a chunk. A chunk that the ledger lacks is lost and has no holders.</summary>
 internal sealed record ChunkLocation(
-    ChunkId Id, ChunkHealth Health, ImmutableArray<(VolumeReplica Replica, int Fragment)> Holders);
+    ChunkId Id, ChunkHealth Health, ImmutableArray<(VolumeMember Replica, int Fragment)> Holders);
 
 /// <summary>Reaches the ledger of a volume from any member. Thread-safe.</summary>
 /// <remarks>
@@ -65,28 +65,37 @@ internal sealed class VolumeClient(INodeClient node)
         return _caller.AskAsync(volume, question, ReadRows, stop);
     }
 
-    /// <summary>The holders of any number of chunks of one volume, in the order of the ids.</summary>
-    public async ValueTask<List<ChunkLocation>?> LocateAsync(
+    /// <summary>The rows of those chunks that the ledger has, in the order of the ids.</summary>
+    public async ValueTask<List<LedgerRow>?> FindAsync(
         ShardId volume, IEnumerable<ChunkId> ids, bool isFresh, CancellationToken stop)
     {
-        List<(ChunkId Id, LedgerRow? Row)> found = [];
+        List<LedgerRow> found = [];
         foreach (ChunkId[] batch in ids.Chunk(LedgerCommands.MaxBatch))
         {
             ByteWriter question = ShardAnswers.Begin(ShardQuestion.FindRows, isFresh);
             ListCodec.WriteIds(question, batch);
             LedgerRow[]? rows = await _caller.AskAsync(volume, question, ReadRows, stop).ConfigureAwait(false);
             if (rows is null) { return null; }
-            ILookup<ChunkId, LedgerRow> byId = rows.ToLookup(static row => row.Id);
-            found.AddRange(batch.Select(id => (id, byId[id].FirstOrDefault())));
+            found.AddRange(rows);
         }
 
+        return found;
+    }
+
+    /// <summary>The holders of any number of chunks of one volume, in the order of the ids.</summary>
+    public async ValueTask<List<ChunkLocation>?> LocateAsync(
+        ShardId volume, IEnumerable<ChunkId> ids, bool isFresh, CancellationToken stop)
+    {
+        List<ChunkId> all = [.. ids];
+        if (await FindAsync(volume, all, isFresh, stop).ConfigureAwait(false) is not { } rows) { return null; }
         if (await StatusAsync(volume, stop).ConfigureAwait(false) is not { } status) { return null; }
-        return found.ConvertAll(one => Locate(one.Id, one.Row?.Set ?? new(default, []), status));
+        ILookup<ChunkId, LedgerRow> byId = rows.ToLookup(static row => row.Id);
+        return all.ConvertAll(id => Locate(id, byId[id].FirstOrDefault()?.Set ?? new(default, []), status));
     }
 
     private static ChunkLocation Locate(ChunkId id, HolderSet set, VolumeStatus status)
     {
-        IEnumerable<(VolumeReplica, int)> holders =
+        IEnumerable<(VolumeMember, int)> holders =
             from holder in set.Holders
             join replica in status.Replicas on holder.Replica equals replica.Replica
             select (replica, holder.Fragment);

@@ -10,7 +10,7 @@ namespace Quorate.S3.Door.Upkeep;
 /// <param name="Node">The cluster member that has the replica.</param>
 /// <param name="IsVoter">False while the replica joins or leaves.</param>
 /// <param name="IsReachable">True if the member that answered is connected to it.</param>
-internal readonly record struct VolumeReplica(ReplicaId Replica, NodeId Node, bool IsVoter, bool IsReachable);
+internal readonly record struct VolumeMember(ReplicaId Replica, NodeId Node, bool IsVoter, bool IsReachable);
 
 /// <summary>The condition of a chunk, from best to worst.</summary>
 internal enum ChunkHealth
@@ -33,7 +33,7 @@ internal enum ChunkHealth
 /// <param name="Replicas">The members of the group. A holder that is not among them does not count.</param>
 /// <param name="Sets">The number of chunks for each set of holders.</param>
 internal sealed record VolumeStatus(
-    LedgerHead Head, ImmutableArray<VolumeReplica> Replicas, ImmutableArray<(HolderSet Set, long Chunks)> Sets)
+    LedgerHead Head, ImmutableArray<VolumeMember> Replicas, ImmutableArray<(HolderSet Set, long Chunks)> Sets)
 {
     public ImmutableArray<ReplicaId> Members { get; } = [.. Replicas.Select(static one => one.Replica)];
 
@@ -44,18 +44,20 @@ internal sealed record VolumeStatus(
         [.. Replicas.Where(static one => one.IsReachable).Select(static one => one.Replica)];
 
     /// <summary>Reads the status of this member's replica; null if it does not know its group.</summary>
-    public static VolumeStatus? Of(INodeClient node, ShardId volume, IStoreReader ledger)
-    {
-        if (node.StatusOf(volume) is not { Members.IsEmpty: false } group) { return null; }
-        IEnumerable<VolumeReplica> replicas = group.Members.Select(place => new VolumeReplica(
+    public static VolumeStatus? Of(INodeClient node, ShardId volume, IStoreReader ledger) =>
+        ReplicasOf(node, volume).ToImmutableArray() is { IsEmpty: false } replicas
+            ? new(LedgerQueries.Head(ledger), replicas, [.. LedgerQueries.Sets(ledger)])
+            : null;
+
+    /// <summary>The members of a volume's group, as this member's replica knows them.</summary>
+    public static IEnumerable<VolumeMember> ReplicasOf(INodeClient node, ShardId volume) =>
+        node.StatusOf(volume) is not { } group ? [] : group.Members.Select(place => new VolumeMember(
             place.Replica, place.Node, !group.Learners.Contains(place.Node), node.IsConnectedTo(place.Node)));
-        return new(LedgerQueries.Head(ledger), [.. replicas], [.. LedgerQueries.Sets(ledger)]);
-    }
 
     public static VolumeStatus Read(ref ByteReader reader) => new(
         LedgerHead.Read(ref reader),
         ListCodec.Read(ref reader, HolderSet.MaxHolders, static (ref from) =>
-            new VolumeReplica(new(from.U64()), new(from.U64()), from.Bool(), from.Bool())),
+            new VolumeMember(new(from.U64()), new(from.U64()), from.Bool(), from.Bool())),
         ListCodec.Read(ref reader, int.MaxValue, static (ref from) => (HolderSet.Read(ref from), from.VarInt())));
 
     public ChunkHealth HealthOf(HolderSet set)

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.S3.Machine.Chunks;
 
 namespace Quorate.S3.Machine.Volumes;
 
@@ -36,6 +37,12 @@ public readonly record struct ChunkShape(int Length, uint Crc, ErasureScheme Era
 
     /// <summary>True if both describe the same bytes in the same code.</summary>
     public bool Matches(ChunkShape other) => (Length, Crc, Erasure) == (other.Length, other.Crc, other.Erasure);
+
+    /// <summary>True if a file with this header has the chunk or one of its fragments.</summary>
+    public bool Accepts(ChunkHeader header) => header.Length == StoredBytes && HasFragment(header.Fragment)
+        && (Erasure.IsNone
+            ? header.Crc == Crc
+            : FragmentCrcs.IsDefaultOrEmpty || header.Crc == FragmentCrcs[header.Fragment]);
 
     /// <summary>Writes the shape.</summary>
     public void Write(ByteWriter writer)

@@ -17,7 +17,7 @@ public enum ChunkFate : byte
 }
 
 /// <summary>The fate of a chunk, with its length and checksum if it is listed.</summary>
-public readonly record struct ChunkVerdict(ChunkFate Fate, int Length = 0, uint Crc = 0);
+public readonly record struct IndexVerdict(ChunkFate Fate, int Length = 0, uint Crc = 0);
 
 /// <summary>
 /// Decides what may be deleted. Each rule rests on facts that stay true once a committed state has them, so a stale
@@ -29,7 +29,7 @@ public static class DeletionRules
     public static bool IsTooOld(uint epoch, uint current) => (long)epoch + 1 < current;
 
     /// <summary>Judges a chunk of a volume. The epoch and the body must come from one view of the index.</summary>
-    public static ChunkVerdict Judge(ShardId volume, ChunkId id, uint indexEpoch, StoredBody? body)
+    public static IndexVerdict Judge(ShardId volume, ChunkId id, uint indexEpoch, StoredBody? body)
     {
         foreach (ChunkRef chunk in body?.Chunks ?? [])
         {

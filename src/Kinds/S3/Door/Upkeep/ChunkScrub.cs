@@ -1,0 +1,42 @@
+using Quorate.Core;
+using Quorate.S3.Door.Chunks;
+using Quorate.S3.Machine.Bodies;
+using Quorate.S3.Machine.Chunks;
+using Quorate.S3.Machine.Volumes;
+
+namespace Quorate.S3.Door.Upkeep;
+
+/// <summary>Reads all chunk files of a member from its disk, to find damage in those that no client reads.</summary>
+internal sealed class ChunkScrub(UpkeepContext context)
+{
+    // No view stays open while the files are read.
+    private const int PageRows = 256;
+
+    private readonly RateLimit _rate = new();
+
+    /// <summary>Checks the files of one replica, and hands the bad ones to its keeper.</summary>
+    public async Task RunAsync(VolumeKeeper keeper, CancellationToken stop)
+    {
+        LocalVolume volume = keeper.Volume;
+        for (LedgerRow[] page = Page(volume, after: null); page.Length > 0; page = Page(volume, page[^1].Id))
+        {
+            foreach (LedgerRow row in page)
+            {
+                if (row.Set.FragmentOf(volume.Replica) is not { } fragment) { continue; }
+                ChunkReport file = await volume.InspectAsync(row.Id, ChunkCheck.Content).ConfigureAwait(false);
+                if (file.Status == ChunkStatus.NoReplica) { return; }
+                int bytes = row.Shape.StoredBytes;
+                if (volume.FragmentIn(file, row.Shape) != fragment) { keeper.Suspects.Add(row.Id); }
+                else { context.Counters.Add(UpkeepCount.ScrubbedBytes, bytes); }
+                TimeSpan wait = _rate.Book(bytes, context.Node.Volumes.ScrubBytesPerSecond, context.Now);
+                await context.PauseAsync(wait, stop).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private LedgerRow[] Page(LocalVolume volume, ChunkId? after)
+    {
+        using IReadView? ledger = context.ReadLocal(volume.Shard);
+        return ledger is null ? [] : [.. LedgerQueries.Rows(ledger, after).Take(PageRows)];
+    }
+}

@@ -1,0 +1,116 @@
+using Quorate.Core;
+using Quorate.Node;
+using Quorate.Replication;
+using Quorate.S3.Machine.Bodies;
+using Quorate.S3.Machine.Index;
+using Quorate.S3.Machine.Volumes;
+
+namespace Quorate.S3.Door.Upkeep;
+
+/// <summary>Empties the trash of one index. Its leader does this, but two collectors at once do no harm.</summary>
+internal sealed class Collector : IDisposable
+{
+    // A volume that does not answer must not delay each page of trash by a timeout.
+    private static readonly TimeSpan FailurePause = TimeSpan.FromSeconds(15);
+
+    private readonly UpkeepContext _context;
+    private readonly ShardId _index;
+    private readonly IDisposable _subscription;
+    private readonly Dictionary<ShardId, TimeSpan> _retryAt = [];
+    private readonly Dictionary<ShardId, TimeSpan> _raiseAt = [];
+    private volatile bool _hasNews = true;
+    private bool _hasGrace;
+    private bool _hasTrash;
+    private BodyId? _after;
+
+    public Collector(UpkeepContext context, ShardId index)
+    {
+        (_context, _index) = (context, index);
+        _subscription = context.Node.Subscribe(index, () => _hasNews = true);
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => _subscription.Dispose();
+
+    /// <summary>Handles one page of trash. Returns true if that made progress.</summary>
+    public async Task<bool> StepAsync(Keyspace keyspace, CancellationToken stop)
+    {
+        if (_hasNews) { Look(); }
+        bool hasSkipped = _hasGrace && IsShortOfSpace(keyspace)
+            && await _context.Index.ProposeAsync(_index, new SkipGrace(), stop).ConfigureAwait(false)
+                is { Number: > 0 };
+        if (!_hasTrash) { return hasSkipped; }
+
+        ReadResult read = await _context.Node.ReadAsync(_index, ReadLevel.Linearizable, stop).ConfigureAwait(false);
+        List<StoredBody> trash;
+        using (IReadView? view = read.View) { trash = view is null ? [] : BodyQueries.Trash(view, _after); }
+        _after = trash is [.., var last] ? last.Id : null;
+
+        HashSet<ShardId> done = [];
+        foreach (IGrouping<ShardId, ChunkId> ids in
+            from body in trash
+            from chunk in body.Chunks
+            group new ChunkId(body.Id, chunk.Number) by chunk.Volume)
+        {
+            if (await TryDropAsync(ids.Key, ids, stop).ConfigureAwait(false)) { done.Add(ids.Key); }
+        }
+
+        // The row is the only record of what remains to be dropped, so it goes last.
+        trash.RemoveAll(body => !body.Chunks.All(chunk => done.Contains(chunk.Volume)));
+        if (trash.Count == 0) { return hasSkipped; }
+        var clear = new ClearTrash([.. trash.Select(static body => body.Id)]);
+        return await _context.Index.ProposeAsync(_index, clear, stop).ConfigureAwait(false) is not null;
+    }
+
+    // A member also refuses writes while it is overloaded, which is no reason to cut downloads short.
+    private static bool IsFull(MemberDisk disk) => disk.RefusesWrites && disk.FreeBytes < disk.TotalBytes / 4;
+
+    private void Look()
+    {
+        _hasNews = false;
+        bool hasLooked = false;
+        try
+        {
+            using IReadView? view = _context.ReadLocal(_index);
+            if (view is null) { return; }
+            (_hasGrace, _hasTrash) = (BodyQueries.HasGrace(view), BodyQueries.Trash(view, max: 1).Count > 0);
+            hasLooked = true;
+        }
+        finally
+        {
+            if (!hasLooked) { _hasNews = true; }
+        }
+    }
+
+    private bool IsShortOfSpace(Keyspace keyspace)
+    {
+        INodeVolumes volumes = _context.Node.Volumes;
+        return volumes.IsDiskFull || volumes.IsOverQuota(_index) || keyspace.Volumes
+            .SelectMany(volume => volumes.PlacementsOf(volume.Shard)?.Wanted ?? [])
+            .Any(place => IsFull(volumes.DiskOf(place.Node)));
+    }
+
+    private async Task<bool> TryDropAsync(ShardId volume, IEnumerable<ChunkId> ids, CancellationToken stop)
+    {
+        // After a recovery, a body can name a shard that now belongs to another keyspace or to none.
+        KeyspaceList keyspaces = _context.Node.Keyspaces;
+        if (keyspaces.Find(_index)?.VolumeOf(volume) is null) { return volume.Value < keyspaces.Next.Value; }
+        if (_context.Now < _retryAt.GetValueOrDefault(volume)) { return false; }
+        if (!(await _context.Volumes.DropAsync(volume, ids, stop).ConfigureAwait(false)).IsDone)
+        {
+            _retryAt[volume] = _context.Now + _context.WithinEpoch(FailurePause);
+            return false;
+        }
+
+        // Tombstones go with their epoch, so they do not pile up in a volume with many deletions.
+        if (_context.Now >= _raiseAt.GetValueOrDefault(volume)
+            && await _context.Volumes.StatusAsync(volume, stop).ConfigureAwait(false) is { } status)
+        {
+            _raiseAt[volume] = _context.Now + _context.Limits.Epoch;
+            ReadOnlyMemory<byte> raise = LedgerCommands.RaiseEpoch(status.Head.Epoch, _context.Limits.Epoch);
+            await _context.Volumes.ProposeAsync(volume, raise, stop).ConfigureAwait(false);
+        }
+
+        return true;
+    }
+}

@@ -1,0 +1,60 @@
+using Quorate.Core;
+using Quorate.Node.Logging;
+using Quorate.S3.Machine.Bodies;
+using Quorate.S3.Machine.Volumes;
+
+namespace Quorate.S3.Door.Upkeep;
+
+/// <summary>Drops chunks that were added to a volume, but whose upload was never committed to the index.</summary>
+/// <remarks>It looks with stale reads, so shards without such chunks stay asleep.</remarks>
+internal sealed class LedgerSweep(UpkeepContext context, Keyspace keyspace)
+{
+    private bool _waitsForEpoch;
+    private long _dropped;
+
+    /// <summary>Walks every ledger once. What fails is left for the next walk.</summary>
+    public async Task RunAsync(CancellationToken stop)
+    {
+        foreach (ShardId volume in keyspace.Volumes.Select(static one => one.Shard))
+        {
+            ChunkId? after = null;
+            while (await context.Volumes.ListAsync(volume, after, isFresh: false, stop).ConfigureAwait(false)
+                is [.., var last] page && await TrySweepAsync(volume, page, stop).ConfigureAwait(false))
+            {
+                after = last.Id;
+                await context.PauseAsync(TimeSpan.FromMilliseconds(10), stop).ConfigureAwait(false);
+            }
+        }
+
+        if (_dropped > 0)
+        {
+            context.Log.Write(
+                LogSeverity.Info, "orphans-collected", new("keyspace", keyspace.Name), new("chunks", _dropped));
+        }
+
+        if (!_waitsForEpoch) { return; }
+        await context.Index.RaiseEpochAsync(keyspace.Shard, context.Limits.Epoch, stop).ConfigureAwait(false);
+    }
+
+    private async Task<bool> TrySweepAsync(ShardId volume, LedgerRow[] page, CancellationToken stop)
+    {
+        ChunkId[] ids = [.. page.Select(static row => row.Id)];
+        IndexVerdict[]? index = await JudgeAsync(isFresh: false).ConfigureAwait(false);
+        if (index is null) { return false; }
+        ids = [.. ids.Where((_, i) => index[i].Fate != ChunkFate.Listed)];
+        List<LedgerRow>? rows = await context.Volumes.FindAsync(volume, ids, isFresh: true, stop).ConfigureAwait(false);
+        if (rows is not { Count: > 0 }) { return rows is not null; }
+
+        ids = [.. rows.Select(static row => row.Id)];
+        index = await JudgeAsync(isFresh: true).ConfigureAwait(false);
+        if (index is null) { return false; }
+        _waitsForEpoch |= index.Any(static verdict => verdict.Fate == ChunkFate.Undecided);
+        ChunkId[] garbage = [.. ids.Where((_, i) => index[i].Fate == ChunkFate.Garbage)];
+        if (!(await context.Volumes.DropAsync(volume, garbage, stop).ConfigureAwait(false)).IsDone) { return false; }
+        _dropped += garbage.Length;
+        return true;
+
+        ValueTask<IndexVerdict[]?> JudgeAsync(bool isFresh) =>
+            context.Index.JudgeAsync(keyspace.Shard, volume, ids, isFresh, stop);
+    }
+}

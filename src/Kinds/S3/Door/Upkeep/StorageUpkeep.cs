@@ -1,0 +1,197 @@
+using Quorate.Core;
+using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Host;
+using Quorate.FrontDoors.Metrics;
+using Quorate.Node;
+using Quorate.Node.Health;
+using Quorate.Node.Logging;
+using Quorate.Raft;
+using Quorate.S3.Door.Chunks;
+using Quorate.S3.Machine;
+
+namespace Quorate.S3.Door.Upkeep;
+
+/// <summary>Repairs, scrubs and collects on one member, for all S3 keyspaces. See DESIGN.md. Thread-safe.</summary>
+internal sealed class StorageUpkeep
+{
+    /// <summary>The health check that fails for a keyspace with lost chunks.</summary>
+    public const string LostChunksCheck = "lost_chunks";
+
+    private static readonly TimeSpan Tick = UpkeepContext.Tick;
+    private static readonly TimeSpan SweepPoll = TimeSpan.FromMinutes(5);
+
+    private readonly UpkeepContext _context;
+    private readonly KeeperSet _keepers;
+    private volatile Selection _selection = new(KeyspaceList.Empty, []);
+
+    public StorageUpkeep(
+        INodeClient node, ChunkService chunks, DoorScheduler scheduler, S3Limits limits, INodeLog? log = null)
+    {
+        _context = new(node, chunks, scheduler, limits, log ?? NoLog.Instance);
+        _keepers = new(_context);
+        chunks.Files.Damaged = (volume, id) => _keepers.Find(volume)?.Suspects.Add(id);
+        node.AddHealthCheck(Problems);
+    }
+
+    // All S3 keyspaces, including those that a restore is filling.
+    private Keyspace[] Keyspaces
+    {
+        get
+        {
+            (KeyspaceList list, Selection known) = (_context.Node.Keyspaces, _selection);
+            if (known.List == list) { return known.Keyspaces; }
+            Keyspace[] all = [.. list.All.Concat(list.Restoring).Where(static one => one.Machine == S3Kind.Machine.Id)];
+            _selection = new(list, all);
+            return all;
+        }
+    }
+
+    private IEnumerable<Keyspace> Collected => Keyspaces.Where(keyspace =>
+        !keyspace.IsRestoring && _context.Node.StatusOf(keyspace.Shard)?.Role == Role.Leader);
+
+    /// <summary>Works until it is cancelled.</summary>
+    public async Task RunAsync(CancellationToken stop)
+    {
+        while (Keyspaces.Length == 0) { await _context.PauseAsync(Tick, stop).ConfigureAwait(false); }
+        using var ends = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        Func<CancellationToken, Task>[] loops =
+            [FollowAsync, CompareAsync, CompareAsync, RepairAsync, RepairAsync, ScrubAsync, CollectAsync, SweepAsync];
+        Task[] running = [.. loops.Select(loop => loop(ends.Token))];
+        Task first = await Task.WhenAny(running).ConfigureAwait(false);
+
+        // A simulated power cut is an exception, which must come out in the same step.
+        if (_context.Scheduler.HasThreads)
+        {
+            await ends.CancelAsync().ConfigureAwait(false);
+            await Task.WhenAll(running).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            _keepers.Follow([]);
+        }
+
+        await first.ConfigureAwait(false);
+    }
+
+    /// <inheritdoc cref="IShardDoor.AnswerAsync"/>
+    public ValueTask<ShardAnswer> AnswerAsync(ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop) =>
+        ShardAnswers.AnswerAsync(_context.Node, shard, question, stop);
+
+    /// <inheritdoc cref="IFrontDoor.WriteMetrics"/>
+    public void WriteMetrics(MetricsText page, string? keyspace) => StorageMetrics.Write(
+        page, _context, _keepers, [.. Keyspaces.Where(one => keyspace is null || one.Name == keyspace)]);
+
+    private IEnumerable<HealthProblem> Problems() => _keepers.All
+        .Where(static keeper => keeper.Status?.Count(ChunkHealth.Lost) > 0)
+        .Select(static keeper => keeper.Volume.Keyspace)
+        .Distinct()
+        .Select(static name => new HealthProblem(
+            LostChunksCheck, $"the keyspace {name} has lost chunks; 'quorate s3 check' lists their objects", name));
+
+    private async Task FollowAsync(CancellationToken stop)
+    {
+        while (true)
+        {
+            _keepers.Follow(Keyspaces);
+            await _context.PauseAsync(Tick, stop).ConfigureAwait(false);
+        }
+    }
+
+    private Task CompareAsync(CancellationToken stop) =>
+        WorkAsync("s3-keeper", _keepers.TakeToCompare, keeper => keeper.CompareAsync(stop), Tick, stop);
+
+    // With the same period as the comparisons, it could find a busy volume's keeper lent each time.
+    private Task RepairAsync(CancellationToken stop) =>
+        WorkAsync("s3-repair", _keepers.TakeToRepair, keeper => keeper.RepairAsync(stop), Tick * 0.7, stop);
+
+    private async Task WorkAsync(
+        string task, Func<VolumeKeeper?> take, Func<VolumeKeeper, Task> work, TimeSpan idle, CancellationToken stop)
+    {
+        while (true)
+        {
+            VolumeKeeper? keeper = take();
+            if (keeper is not null)
+            {
+                ShardId shard = keeper.Volume.Shard;
+                try { await _context.GuardAsync(task, shard, () => work(keeper), stop).ConfigureAwait(false); }
+                finally { _keepers.GiveBack(keeper); }
+            }
+
+            await _context.PauseAsync(keeper is null ? idle : TimeSpan.Zero, stop).ConfigureAwait(false);
+        }
+    }
+
+    private async Task ScrubAsync(CancellationToken stop)
+    {
+        var scrub = new ChunkScrub(_context);
+
+        // Each run of the member begins at another volume, because a pass may take longer than a run.
+        long offset = _context.Scheduler.GetUtcNow().UtcTicks / TimeSpan.TicksPerSecond;
+        while (true)
+        {
+            await _context.PauseAsync(_context.WithinEpoch(Tick * 10), stop).ConfigureAwait(false);
+            VolumeKeeper[] keepers = _context.Node.Volumes.ScrubBytesPerSecond > 0 ? _keepers.All : [];
+            for (int i = 0; i < keepers.Length; i++)
+            {
+                VolumeKeeper keeper = keepers[(offset + i) % keepers.Length];
+                await _context.GuardAsync("s3-scrub", keeper.Volume.Shard, () => scrub.RunAsync(keeper, stop), stop)
+                    .ConfigureAwait(false);
+            }
+
+            await _context.PauseAsync(_context.WithinEpoch(_context.Node.Volumes.ScrubPause), stop)
+                .ConfigureAwait(false);
+        }
+    }
+
+    private async Task CollectAsync(CancellationToken stop)
+    {
+        SortedDictionary<ShardId, Collector> collectors = [];
+        try
+        {
+            while (true)
+            {
+                bool isBusy = false;
+                foreach (Keyspace keyspace in Collected)
+                {
+                    if (!collectors.TryGetValue(keyspace.Shard, out Collector? collector))
+                    {
+                        collectors[keyspace.Shard] = collector = new(_context, keyspace.Shard);
+                    }
+
+                    await _context.GuardAsync("s3-collector", keyspace.Shard, StepAsync, stop).ConfigureAwait(false);
+
+                    async Task StepAsync() => isBusy |= await collector.StepAsync(keyspace, stop).ConfigureAwait(false);
+                }
+
+                foreach (ShardId gone in collectors.Keys.Where(_context.Node.Keyspaces.IsDeleted).ToList())
+                {
+                    collectors[gone].Dispose();
+                    collectors.Remove(gone);
+                }
+
+                await _context.PauseAsync(isBusy ? TimeSpan.Zero : Tick, stop).ConfigureAwait(false);
+            }
+        }
+        finally
+        {
+            foreach (Collector collector in collectors.Values) { collector.Dispose(); }
+        }
+    }
+
+    private async Task SweepAsync(CancellationToken stop)
+    {
+        Dictionary<ShardId, TimeSpan> dueAt = [];
+        while (true)
+        {
+            await _context.PauseAsync(_context.WithinEpoch(SweepPoll), stop).ConfigureAwait(false);
+            foreach (Keyspace keyspace in Collected.Where(one => _context.Now >= dueAt.GetValueOrDefault(one.Shard)))
+            {
+                var sweep = new LedgerSweep(_context, keyspace);
+                await _context.GuardAsync("s3-collector", keyspace.Shard, () => sweep.RunAsync(stop), stop)
+                    .ConfigureAwait(false);
+                dueAt[keyspace.Shard] = _context.Now + (_context.Limits.Epoch / 2);
+            }
+
+            foreach (ShardId gone in dueAt.Keys.Where(_context.Node.Keyspaces.IsDeleted)) { dueAt.Remove(gone); }
+        }
+    }
+
+    private sealed record Selection(KeyspaceList List, Keyspace[] Keyspaces);
+}

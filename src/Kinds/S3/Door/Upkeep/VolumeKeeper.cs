@@ -1,0 +1,201 @@
+using Quorate.Core;
+using Quorate.Node.Logging;
+using Quorate.S3.Machine.Bodies;
+using Quorate.S3.Machine.Volumes;
+
+namespace Quorate.S3.Door.Upkeep;
+
+/// <summary>Keeps the directory of one replica in line with its ledger. One worker uses it at a time.</summary>
+internal sealed class VolumeKeeper : IDisposable
+{
+    // A chunk is added once a majority has it, so this replica's copy may still be on its way.
+    private static readonly TimeSpan ArrivalTime = TimeSpan.FromSeconds(1);
+
+    // The interval grows with the volume, so that scans take the same small share of time at any size.
+    private static readonly TimeSpan MinScanInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ScanIntervalPerChunk = TimeSpan.FromMilliseconds(50);
+
+    private readonly UpkeepContext _context;
+    private readonly ChunkRepair _repair;
+    private readonly StrayFiles _strays;
+    private readonly IDisposable _subscription;
+    private volatile VolumeStatus? _status;
+    private volatile bool _hasNews;
+    private TimeSpan _scanAt;
+
+    // Identifies the files of the last scan, if that left nothing to do and the ledger has not changed since.
+    private ulong? _settledFiles;
+
+    public VolumeKeeper(LocalVolume volume)
+    {
+        (Volume, _context) = (volume, volume.Context);
+        (_repair, _strays, Suspects) = (new(volume), new(volume), new(volume));
+        _subscription = _context.Node.Subscribe(volume.Shard, () => _hasNews = true);
+    }
+
+    public LocalVolume Volume { get; }
+
+    /// <summary>Takes the files that a read or the scrub has found damaged. Any thread.</summary>
+    public SuspectFiles Suspects { get; }
+
+    /// <summary>The volume as of the last comparison; null while the replica has no state. Any thread.</summary>
+    public VolumeStatus? Status => _status;
+
+    /// <summary>When the last comparison ended.</summary>
+    public TimeSpan ComparedAt { get; private set; }
+
+    public bool NeedsComparison => _context.Now >= ComparedAt + (UpkeepContext.Tick / 2)
+        && (_hasNews || !Suspects.IsEmpty || _context.Now >= _scanAt || NeedsScan);
+
+    /// <summary>How many holders the most endangered chunk can still lose; null if no repair is due.</summary>
+    public int? RepairUrgency => _repair.Queue.Count == 0 || _status is null || !Volume.HasLeader
+        ? null
+        : _repair.Queue.Due(_context.Now).Select(static one => (int?)one.Spare).FirstOrDefault();
+
+    private bool NeedsScan => _status is not { } status || _repair.Queue.NeedsRefill
+        || !status.Replicas.SequenceEqual(VolumeStatus.ReplicasOf(_context.Node, Volume.Shard));
+
+    /// <inheritdoc/>
+    public void Dispose() => _subscription.Dispose();
+
+    /// <summary>Finds what differs. It reports bad files, deletes dropped ones, and queues repairs.</summary>
+    public async Task CompareAsync(CancellationToken stop)
+    {
+        try
+        {
+            var found = new Differences();
+            if (NeedsScan || (_hasNews && !TryFollowChanges(found))) { (_scanAt, _settledFiles) = (default, null); }
+            if (_context.Now >= _scanAt) { await ScanAsync(found, stop).ConfigureAwait(false); }
+
+            // A replica without a state cannot tell which files are needed.
+            if (_status is not { } status) { return; }
+            foreach (ChunkId id in found.Dropped.Distinct())
+            {
+                stop.ThrowIfCancellationRequested();
+                await Volume.UnlinkAsync(id).ConfigureAwait(false);
+            }
+
+            await Suspects.CheckAsync(found.Missing, stop).ConfigureAwait(false);
+            if (found.Strays is { } strays)
+            {
+                await _strays.HandleAsync(strays, status.Head.Epoch, stop).ConfigureAwait(false);
+            }
+        }
+        finally
+        {
+            ComparedAt = _context.Now;
+        }
+    }
+
+    /// <summary>Does one round of repairs. It compares first, because a long repair keeps other workers out.</summary>
+    public async Task RepairAsync(CancellationToken stop)
+    {
+        if (NeedsComparison) { await CompareAsync(stop).ConfigureAwait(false); }
+        if (_status is { } status) { await _repair.RunAsync(status, stop).ConfigureAwait(false); }
+    }
+
+    private static ulong Fingerprint(List<ChunkId> files) => files.Aggregate(0UL, static (sum, id) =>
+        unchecked(sum + ((id.Body.Run ^ (id.Body.Counter * 0x9E3779B97F4A7C15)) * ((2UL * id.Number) + 1)) + 1));
+
+    // Returns false if only a scan can tell what has changed.
+    private bool TryFollowChanges(Differences found)
+    {
+        (ulong? settled, _settledFiles, _hasNews) = (_settledFiles, null, false);
+        using IReadView? ledger = _context.ReadLocal(Volume.Shard);
+        if (ledger is null || _status is not { } before
+            || LedgerQueries.ChangedSince(ledger, before.Head.Sequence) is not { } changed
+            || Refresh(ledger) is not { } status || !status.Replicas.SequenceEqual(before.Replicas))
+        {
+            return false;
+        }
+
+        foreach (ChunkId id in changed.Distinct())
+        {
+            if (LedgerQueries.Find(ledger, id) is { } row)
+            {
+                Consider(row, status, mayHaveFile: true);
+                continue;
+            }
+
+            _repair.Queue.Remove(id);
+            if (LedgerQueries.IsDropped(ledger, id)) { found.Dropped.Add(id); }
+        }
+
+        if (changed.Count == 0) { _settledFiles = settled; }
+        return true;
+    }
+
+    private async Task ScanAsync(Differences found, CancellationToken stop)
+    {
+        using IReadView? ledger = _context.ReadLocal(Volume.Shard);
+        if (ledger is null)
+        {
+            _status = null;
+            return;
+        }
+
+        // The view is older than the listing, so the listing has every file that the view knows of.
+        if (await _context.Chunks.Files.ListAsync(Volume.Shard).ConfigureAwait(false) is not { } files) { return; }
+        await _context.PauseAsync(TimeSpan.Zero, stop).ConfigureAwait(false);
+        ulong fingerprint = Fingerprint(files);
+        if (fingerprint != _settledFiles)
+        {
+            _settledFiles = null;
+            if (Refresh(ledger) is not { } status) { return; }
+            Compare(ledger, status, files, found);
+            if (found is { Missing: [], Dropped: [], Strays: [] } && _repair.Queue.Count == 0)
+            {
+                _settledFiles = fingerprint;
+            }
+        }
+
+        long chunks = Math.Max(files.Count, _status?.Head.Chunks ?? 0);
+        _scanAt = _context.Now + _context.WithinEpoch(MinScanInterval + (ScanIntervalPerChunk * chunks));
+    }
+
+    private void Compare(IReadView ledger, VolumeStatus status, List<ChunkId> files, Differences found)
+    {
+        HashSet<ChunkId> unlisted = [.. files];
+        _repair.Queue.HasOverflowed = false;
+        foreach (LedgerRow row in LedgerQueries.Rows(ledger))
+        {
+            bool hasFile = unlisted.Remove(row.Id);
+            if (!hasFile && row.Set.FragmentOf(Volume.Replica) is not null) { found.Missing.Add(row.Id); }
+            Consider(row, status, hasFile);
+        }
+
+        found.Strays = [];
+        foreach (ChunkId id in files.Where(unlisted.Contains))
+        {
+            (LedgerQueries.IsDropped(ledger, id) ? found.Dropped : found.Strays).Add(id);
+        }
+    }
+
+    private void Consider(LedgerRow row, VolumeStatus status, bool mayHaveFile)
+    {
+        // A report whose outcome was unknown has taken effect, and may be out of date.
+        if (_repair.Queue.Contains(row.Id) && row.Set.FragmentOf(Volume.Replica) is not null) { Suspects.Add(row.Id); }
+        _repair.Consider(row, status, mayHaveFile, _context.Now + _context.WithinEpoch(ArrivalTime));
+    }
+
+    private VolumeStatus? Refresh(IReadView ledger)
+    {
+        long before = _status?.Count(ChunkHealth.Lost) ?? 0;
+        _status = VolumeStatus.Of(_context.Node, Volume.Shard, ledger);
+        long lost = _status?.Count(ChunkHealth.Lost) ?? 0;
+        if (lost > before) { Volume.Log(LogSeverity.Error, "chunks-lost", lost); }
+        return _status;
+    }
+
+    private sealed class Differences
+    {
+        /// <summary>Chunks of which the ledger names this replica a holder, and which have no file.</summary>
+        public List<ChunkId> Missing { get; } = [];
+
+        /// <summary>Chunks with a tombstone.</summary>
+        public List<ChunkId> Dropped { get; } = [];
+
+        /// <summary>Files with neither a row nor a tombstone; null unless the whole directory was compared.</summary>
+        public List<ChunkId>? Strays { get; set; }
+    }
+}
