@@ -72,6 +72,26 @@ public sealed class PeerLinkTests
         Eventually.True(() => one.IsConnectedTo(2) && two.IsConnectedTo(1), "the link, which goes on");
     }
 
+    [Fact]
+    public void Bulk_connections_reach_only_their_own_taker()
+    {
+        using var one = new PeerEnd(1);
+        using var two = new PeerEnd(2, static o => o with { Answer = static _ => [] });
+        Connect(one, two);
+        two.Network.Taker = static connection => Greet(connection, 1);
+        Assert.Null(one.Network.Bulk.Connect(two.Node)); // An older release answers in the same way.
+        two.Network.Bulk.Taker = static connection => Greet(connection, 2);
+        using Stream calls = one.Network.Connect(two.Node)!.Stream;
+        using Stream bulk = one.Network.Bulk.Connect(two.Node)!.Stream;
+        Assert.Equal((1, 2), (calls.ReadByte(), bulk.ReadByte()));
+
+        static void Greet(CallConnection connection, byte greeting)
+        {
+            using Stream stream = connection.Stream;
+            stream.WriteByte(greeting);
+        }
+    }
+
     // Goal: who is removed is believed nothing any more, on connections neither that he has already.
     [Fact]
     public void A_removed_member_loses_its_connections_for_calls()
