@@ -24,6 +24,18 @@ internal sealed class ChunkBuffer(UploadMemory memory) : IDisposable
         Length += count;
     }
 
+    /// <summary>Appends a copy of some bytes.</summary>
+    public void AppendCopy(ReadOnlySpan<byte> bytes)
+    {
+        while (Math.Min(ChunkHeader.BlockBytes, bytes.Length) is > 0 and int count)
+        {
+            byte[] block = memory.Pool.Rent(ChunkHeader.BlockBytes);
+            bytes[..count].CopyTo(block);
+            Append(block, count);
+            bytes = bytes[count..];
+        }
+    }
+
     /// <summary>Returns a block for parity, which lives as long as the chunk.</summary>
     public byte[] NewBlock() => Own(memory.Pool.Rent(ChunkHeader.BlockBytes));
 

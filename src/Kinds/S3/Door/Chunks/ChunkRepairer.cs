@@ -36,7 +36,7 @@ internal sealed class ChunkRepairer(
             int left = Math.Min(length - copy.Length, reader.FragmentLength - offset);
             using Window? read = await reader.ReadAsync(isWhole ? data : fragment, offset, left).ConfigureAwait(false);
             if (read is null || stop.IsCancellationRequested) { return new(ChunkStatus.Failed); }
-            Append(copy, read.Bytes[..Math.Min(left, read.Bytes.Count)]);
+            copy.AppendCopy(read.Bytes[..Math.Min(left, read.Bytes.Count)]);
         }
 
         List<ArraySegment<byte>> bytes = copy.Segments;
@@ -49,16 +49,5 @@ internal sealed class ChunkRepairer(
         }
 
         return await files.WriteAsync(volume, header, () => new(bytes), replaces: true).ConfigureAwait(false);
-    }
-
-    private void Append(ChunkBuffer copy, ReadOnlySpan<byte> bytes)
-    {
-        while (Math.Min(ChunkHeader.BlockBytes, bytes.Length) is > 0 and int count)
-        {
-            byte[] block = memory.Pool.Rent(ChunkHeader.BlockBytes);
-            bytes[..count].CopyTo(block);
-            copy.Append(block, count);
-            bytes = bytes[count..];
-        }
     }
 }

@@ -38,11 +38,18 @@ internal sealed class ChunkService : IDisposable
     public ChunkFiles Files { get; }
 
     /// <summary>Returns the bodies of a keyspace. This member needs no replica of its index.</summary>
-    public IBodyStore BodiesOf(ShardId index)
+    public IBodyStore BodiesOf(ShardId index) => StoreOf(index);
+
+    /// <summary>Stores bytes as exactly one chunk, for a restore. Each try takes the next number.</summary>
+    /// <exception cref="BodyStoreException">No volume took the chunk.</exception>
+    public async Task<ChunkRef> StoreChunkAsync(
+        ShardId index, ChunkId first, ReadOnlyMemory<byte> bytes, CancellationToken stop)
     {
-        if (_stores.TryGetValue(index, out BodyStore? store)) { return store; }
-        foreach (ShardId gone in _stores.Keys.Where(_options.Node.Keyspaces.IsDeleted)) { _stores.Remove(gone, out _); }
-        return _stores.GetOrAdd(index, new BodyStore(this, index));
+        int blocks = ChunkHeader.BlocksOf(bytes.Length);
+        await _uploads.TakeAsync(blocks).ConfigureAwait(false);
+        var chunk = new ChunkBuffer(_uploads) { Spare = blocks };
+        chunk.AppendCopy(bytes.Span);
+        return await StoreOf(index).Writer.StoreAsync(first, chunk, stop).ConfigureAwait(false);
     }
 
     /// <inheritdoc cref="ChunkRepairer.RepairAsync"/>
@@ -58,13 +65,20 @@ internal sealed class ChunkService : IDisposable
         _stop.Cancel();
     }
 
+    private BodyStore StoreOf(ShardId index)
+    {
+        if (_stores.TryGetValue(index, out BodyStore? store)) { return store; }
+        foreach (ShardId gone in _stores.Keys.Where(_options.Node.Keyspaces.IsDeleted)) { _stores.Remove(gone, out _); }
+        return _stores.GetOrAdd(index, new BodyStore(this, index));
+    }
+
     private sealed class BodyStore(ChunkService service, ShardId index) : IBodyStore
     {
-        private readonly ChunkWriter _writer = new(service._options, service._client, service._ledger, index);
+        public ChunkWriter Writer { get; } = new(service._options, service._client, service._ledger, index);
 
         public ValueTask<StoredBody> WriteAsync(
-            BodyId id, long length, BodySource source, MemoryClient memory, CancellationToken stop,
-            uint firstNumber = 0) => UploadAsync(new(id, firstNumber), length < 0 ? null : length, source, stop);
+            BodyId id, long length, BodySource source, MemoryClient memory, CancellationToken stop) =>
+            UploadAsync(new(id, 0), length < 0 ? null : length, source, stop);
 
         public ValueTask<StoredBody> WriteToEndAsync(
             BodyId id, BodySource source, MemoryClient memory, CancellationToken stop) =>
@@ -74,13 +88,13 @@ internal sealed class ChunkService : IDisposable
             StoredBody body, long offset, long length, BodySink sink, MemoryClient memory, CancellationToken stop) =>
             new BodyDownload(service._options, service._client, index, body).RunAsync(offset, length, sink, stop);
 
-        public void Abandon(StoredBody body) => _writer.Drop(body.Id, body.Chunks);
+        public void Abandon(StoredBody body) => Writer.Drop(body.Id, body.Chunks);
 
         private async ValueTask<StoredBody> UploadAsync(
             ChunkId first, long? length, BodySource source, CancellationToken stop)
         {
-            _writer.CheckQuota();
-            using var upload = new BodyUpload(service._options, service._uploads, _writer, first, stop);
+            Writer.CheckQuota();
+            using var upload = new BodyUpload(service._options, service._uploads, Writer, first, stop);
             return await upload.RunAsync(source, length).ConfigureAwait(false);
         }
     }

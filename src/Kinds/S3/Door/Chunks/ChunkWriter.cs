@@ -41,6 +41,7 @@ internal sealed class ChunkWriter(ChunkServiceOptions options, ChunkClient clien
         for (int tries = 1; ; tries++)
         {
             stop.ThrowIfCancellationRequested();
+            long start = options.Scheduler.GetTimestamp();
             (WriteTarget? target, RequestOutcome outcome) =
                 await (isCoded ? _coded : _replicated).PickAsync(failed).ConfigureAwait(false);
             if (target is not null)
@@ -55,7 +56,8 @@ internal sealed class ChunkWriter(ChunkServiceOptions options, ChunkClient clien
             if (outcome is RequestOutcome.OverQuota or RequestOutcome.Stopping) { throw Refusal(outcome); }
             if (isCoded)
             {
-                isCoded = target is not null && tries < MaxCodedTries;
+                isCoded = target is not null && tries < MaxCodedTries
+                    && options.Scheduler.GetElapsedTime(start) < RetryTime;
                 continue;
             }
 

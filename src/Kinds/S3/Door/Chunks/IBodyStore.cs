@@ -16,7 +16,7 @@ internal interface IBodyStore
     /// <summary>Stores a body durably. The caller then offers it to the index, in one command only.</summary>
     /// <exception cref="BodyStoreException">No volume took a chunk.</exception>
     ValueTask<StoredBody> WriteAsync(
-        BodyId id, long length, BodySource source, MemoryClient memory, CancellationToken stop, uint firstNumber = 0);
+        BodyId id, long length, BodySource source, MemoryClient memory, CancellationToken stop);
 
     /// <summary>Does the same for a body of unknown length, whose source returns 0 at the end.</summary>
     /// <exception cref="BodyStoreException">No volume took a chunk.</exception>

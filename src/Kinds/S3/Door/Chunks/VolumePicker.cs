@@ -32,7 +32,7 @@ internal sealed class VolumePicker(ChunkServiceOptions options, ShardId index, b
         RequestOutcome outcome = RequestOutcome.NoLeader;
         if (NeedsMore(candidates))
         {
-            bool isUrgent = !candidates.Exists(static one => one.IsReachable && one.HasDisks && !one.IsFull);
+            bool isUrgent = !candidates.Exists(static one => one.HasDisks && !one.IsFull);
             Task<RequestOutcome> growth = GrowAsync(keyspace, isUrgent);
             if (isUrgent)
             {
@@ -42,8 +42,8 @@ internal sealed class VolumePicker(ChunkServiceOptions options, ShardId index, b
             else { options.Detach(growth); }
         }
 
-        // A full volume, or one whose disks were refusing writes at their last report, is better than none.
-        WriteTarget? best = candidates.Where(static one => one.IsReachable).MinBy(one => (
+        // A full volume is better than none. So is a replicated one whose disks refused writes at their last report.
+        WriteTarget? best = candidates.Where(one => isCoded ? one.HasDisks : one.IsReachable).MinBy(one => (
             failed.LastIndexOf(one.Target.Volume.Shard), !one.HasDisks, one.IsFull, one.Troubled, one.Lot))?.Target;
         return (best, outcome == RequestOutcome.NoSpace ? outcome : RequestOutcome.NoLeader);
     }
