@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
+using Quorate.Backup;
 using Quorate.Client.Calls;
+using Quorate.FrontDoors.Admin;
 using Quorate.Host;
 using Quorate.Node;
 using Quorate.Node.Logging;
@@ -17,6 +19,9 @@ internal sealed class HostedServers : IAsyncDisposable
 
     /// <summary>Replaces the disk and the clock of the servers that start from now on.</summary>
     public NodeSurroundings? Machine { get; set; }
+
+    /// <summary>Opens the place of scheduled backups. Default: null, the servers take none.</summary>
+    public Func<S3Folder, IBackupStore>? BackupStore { get; set; }
 
     public int Port(string place)
     {
@@ -49,7 +54,7 @@ internal sealed class HostedServers : IAsyncDisposable
         ServerSettings settings = MemberSettings.Build(
             SettingsDefaults.Start, problems, [flags.Select(static f => new RawSetting(f.Key, f.Value, f.Key.Flag))]);
         Assert.Empty(problems);
-        _servers.Add(new HostedServer(settings, Machine));
+        _servers.Add(new HostedServer(settings, Machine, BackupStore));
         return _servers[^1];
     }
 
@@ -81,11 +86,14 @@ internal sealed class HostedServer : INodeLog, IAsyncDisposable
     private readonly TaskCompletionSource _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Task<ExitCode> _running;
 
-    public HostedServer(ServerSettings settings, NodeSurroundings? machine = null) => _running = Task.Run(
+    public HostedServer(
+        ServerSettings settings, NodeSurroundings? machine = null,
+        Func<S3Folder, IBackupStore>? backupStore = null) => _running = Task.Run(
         () => ServerHost.RunAsync(settings, this, _stop.Token, new()
         {
             IsGuest = true,
             Machine = machine,
+            OpenBackupStore = backupStore,
             Listening = node => Node = node,
             Ready = _ready.SetResult,
         }));

@@ -40,6 +40,14 @@ internal sealed class FakeNode : INodeClient
 
     public NodeId Node { get; init; } = new(0xA1);
 
+    /// <summary>The volume of its keyspace. Default: null, it has none.</summary>
+    public FakeVolumes? Storage { get; set; }
+
+    public INodeVolumes Volumes => Storage ?? throw new NotSupportedException("This node has no volume.");
+
+    /// <summary>The voters that its machine sees in commands.</summary>
+    public ImmutableArray<ReplicaPlace> Voters { get; init; } = [];
+
     /// <summary>What writes and reads come to; Done does them.</summary>
     public RequestOutcome Outcome { get; set; } = RequestOutcome.Done;
 
@@ -136,6 +144,7 @@ internal sealed class FakeNode : INodeClient
     public async ValueTask<ProposeResult> ProposeAsync(
         ShardId shard, ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default)
     {
+        if (LedgerOf(shard) is { } ledger) { return await ledger.ProposeAsync(Shard, command, cancellationToken); }
         BeforeProposal?.Invoke(command);
         if (shard != Shard || IsAbsent) { return new ProposeResult(RequestOutcome.NoShard, default); }
         Interlocked.Increment(ref _waiting);
@@ -161,7 +170,8 @@ internal sealed class FakeNode : INodeClient
             command = Judged(command);
             Commands?.Enqueue(command.ToArray());
             _machine.Apply(
-                new CommittedCommand(_applied, HybridTime.FromUnixMilliseconds(1), command.Span, Clock), _store, reply);
+                new CommittedCommand(_applied, HybridTime.FromUnixMilliseconds(1), command.Span, Clock, Voters),
+                _store, reply);
             _machine.Finish(_store);
         }
 
@@ -173,6 +183,7 @@ internal sealed class FakeNode : INodeClient
     public ValueTask<ReadResult> ReadAsync(
         ShardId shard, ReadLevel level, CancellationToken cancellationToken = default)
     {
+        if (LedgerOf(shard) is { } ledger) { return ledger.ReadAsync(Shard, level, cancellationToken); }
         LastLevel = level;
         RequestOutcome outcome = level == ReadLevel.Linearizable && Outcome == RequestOutcome.Done
             ? LinearizableOutcome
@@ -226,12 +237,14 @@ internal sealed class FakeNode : INodeClient
 
     public IDisposable Subscribe(ShardId shard, Action published)
     {
+        if (LedgerOf(shard) is { } ledger) { return ledger.Subscribe(Shard, published); }
         _published.TryAdd(published, 0);
         return new Subscription(() => _published.TryRemove(published, out _));
     }
 
-    public KeyspaceList Keyspaces =>
-        _kind == Catalog.KeyValue ? _machine.Keyspaces : new(new ShardId(2), [new Keyspace("cache", Shard, _kind.Id, [], QuotaBytes: 0)]);
+    public KeyspaceList Keyspaces => _kind == Catalog.KeyValue ? _machine.Keyspaces : new(
+        new ShardId(Storage is null ? 2UL : 3),
+        [new("cache", Shard, _kind.Id, [], QuotaBytes: 0) { Volumes = Storage is null ? [] : [Storage.Volume] }]);
 
     public int Level { get; set; } = FeatureLevel.Newest;
 
@@ -257,12 +270,13 @@ internal sealed class FakeNode : INodeClient
     public bool Shows(ShardId shard)
     {
         _looked?.Invoke();
-        return shard == Shard && !IsAbsent;
+        return (shard == Shard && !IsAbsent) || LedgerOf(shard) is not null;
     }
 
     public ShardStatus? StatusOf(ShardId shard)
     {
         _looked?.Invoke();
+        if (LedgerOf(shard) is { } ledger) { return ledger.Status with { Shard = shard }; }
         return shard != Shard || IsAbsent ? null : Status;
     }
 
@@ -279,6 +293,8 @@ internal sealed class FakeNode : INodeClient
 
     private ImmutableArray<MemberFact> MembersNow =>
         Facts.IsDefault ? [new MemberFact(Node, IsLearner: false, IsHeard: true, IsInSync: true, IsLeader: true)] : Facts;
+
+    private FakeNode? LedgerOf(ShardId shard) => shard == FakeVolumes.Shard ? Storage?.Ledger : null;
 
     // What a leader does with a command that changes members.
     private ReadOnlyMemory<byte> Judged(ReadOnlyMemory<byte> command)

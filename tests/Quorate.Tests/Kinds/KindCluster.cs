@@ -1,6 +1,8 @@
+using Quorate.Backup;
 using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.Doors;
+using Quorate.FrontDoors.Admin;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
 using Quorate.Settings;
@@ -22,6 +24,9 @@ internal sealed class KindCluster(IReadOnlyList<KindSample> kinds, params string
 
     /// <summary>Replaces the disk of every member.</summary>
     public NodeSurroundings? Machine { init => _servers.Machine = value; }
+
+    /// <summary>Opens the place of scheduled backups.</summary>
+    public Func<S3Folder, IBackupStore> BackupStore { init => _servers.BackupStore = value; }
 
     /// <summary>The log lines of all members since their last start.</summary>
     public IEnumerable<string> Log => _running.Values.SelectMany(static server => server.Log.Split('\n'));
@@ -68,7 +73,10 @@ internal sealed class KindCluster(IReadOnlyList<KindSample> kinds, params string
         await Task.WhenAll(names.Select(name => _running[name].ReadyAsync()));
     }
 
-    public KindConnection Connect(KindSample kind, string member) => new(PortOf(kind, member));
+    public Task StopAsync(string member) => _running[member].StopAsync();
+
+    public KindConnection Connect(KindSample kind, string member) =>
+        new(PortOf(kind, member)) { Admin = user => Admin(member, kind, user) };
 
     /// <summary>A client of a member's client port, for the keyspace of a kind or for the default one.</summary>
     public RpcClient Admin(string member, KindSample? kind = null, UserLogin? user = null) =>

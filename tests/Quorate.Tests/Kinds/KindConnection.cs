@@ -28,6 +28,12 @@ internal sealed class KindConnection(int port) : IDisposable
     /// <summary>The user of <see cref="Rpc"/>. It must be set before the first call.</summary>
     public UserLogin? User { get; set; }
 
+    /// <summary>Makes a client of the same keyspace on its member's client port; null without a server.</summary>
+    public Func<UserLogin?, RpcClient>? Admin { get; init; }
+
+    /// <summary>True once a send has written all but its <see cref="LastByte"/>.</summary>
+    public bool HasReachedLastByte { get; private set; }
+
     public async Task SendAsync(byte[] bytes)
     {
         if (_stream is null)
@@ -42,6 +48,7 @@ internal sealed class KindConnection(int port) : IDisposable
         int first = LastByte is null ? bytes.Length : bytes.Length - 1;
         await _stream.WriteAsync(bytes.AsMemory(0, first)).AsTask().WaitAsync(Eventually.Deadline);
         if (LastByte is null) { return; }
+        HasReachedLastByte = true;
         await LastByte;
         await _stream.WriteAsync(bytes.AsMemory(first)).AsTask().WaitAsync(Eventually.Deadline);
     }
@@ -99,7 +106,8 @@ internal sealed class KindConnection(int port) : IDisposable
         _rpc?.Dispose();
     }
 
-    private void Close()
+    /// <summary>Closes the socket. The next request opens another.</summary>
+    public void Close()
     {
         _input?.Dispose();
         _stream?.Dispose();

@@ -137,7 +137,14 @@ public sealed class KindContractTests
         await using var restored = new KindCluster(kinds, "r");
         await restored.RestoreAsync(dumps.Select(static dump => dump.File));
         await restored.StartAsync(["r"], hasKindPorts: false);
-        Assert.Equal(dumps.Select(static dump => dump.Hash), await Task.WhenAll(kinds.Select(restored.EqualHashAsync)));
+        foreach ((KindSample kind, (string file, uint hash)) in kinds.Zip(dumps))
+        {
+            // The hash covers the ids of volumes, which a restore must replace.
+            (string File, uint Hash) again = await restored.DumpAsync(kind);
+            if (kind.HasVolumes) { Assert.Equal(KindRestoreTests.RowsOf(file), KindRestoreTests.RowsOf(again.File)); }
+            else { Assert.Equal(hash, again.Hash); }
+        }
+
         await restored.StartAsync(["r"]);
         await Task.WhenAll(kinds.Select(kind => WriteAndCompareAsync(restored, kind, "r")));
 

@@ -20,6 +20,7 @@ internal sealed class KindDoor(FakeNode node, DoorHost host, EtcdDoor.Lines log)
         DoorKinds kinds = DoorTable.NewKinds();
         DoorKind? kind = kinds.All.SingleOrDefault(one => one.Name == sample.Name); // The etcd door has no descriptor.
         var node = new FakeNode(kind?.Machine) { Commands = [] };
+        if (kind?.Machine.Volumes is { } volumes) { node.Storage = new(volumes, node.Node); }
         var log = new EtcdDoor.Lines();
         var port = new DoorPort(kind?.Schemes[0].Clear ?? "http", new IPEndPoint(IPAddress.Loopback, 0))
         {
@@ -46,5 +47,9 @@ internal sealed class KindDoor(FakeNode node, DoorHost host, EtcdDoor.Lines log)
 
     public KindConnection Connect() => new(host.Addresses[0].Port);
 
-    public ValueTask DisposeAsync() => host.DisposeAsync();
+    public async ValueTask DisposeAsync()
+    {
+        await host.DisposeAsync();
+        node.Storage?.Dispose();
+    }
 }

@@ -33,7 +33,10 @@ public sealed class KindMemoryTests
         try
         {
             foreach (KindConnection one in silent) { await one.SendAsync(kind.Reads(8)); }
-            await Eventually.TrueAsync(() => _memory.Taken + _memory.Overdrawn > Budget / 4, "use of the budget");
+            await Eventually.TrueAsync(
+                () => _memory.Taken + _memory.Overdrawn > Budget / 4
+                    || (kind.HasVolumes && silent.All(static one => one.HasInput)),
+                "use of the budget, or a streamed reply to every client");
             for (int round = 0; round < 8; round++)
             {
                 Assert.Equal([Answer.Done], await ledger.AppendAsync(client, 10));
@@ -64,15 +67,19 @@ public sealed class KindMemoryTests
         await ledger.BeginAsync(client);
 
         var lastByte = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        KindConnection[] senders = [.. Enumerable.Range(0, Clients).Select(_ => door.Connect())];
         Task<Answer[][]> writes = Task.WhenAll(Enumerable.Range(0, Clients).Select(async i =>
         {
-            using KindConnection one = door.Connect();
+            using KindConnection one = senders[i];
             one.LastByte = lastByte.Task;
             return await Ledger.SendAsync(kind, one, $"large{i}:".PadRight(1_000_000, 'v'));
         }));
 
         // A sample that has a client library of its own sends its requests whole.
-        await Eventually.TrueAsync(() => _memory.Requests.HasQueue || writes.IsCompleted, "requests that wait");
+        await Eventually.TrueAsync(
+            () => _memory.Requests.HasQueue || writes.IsCompleted
+                || (kind.HasVolumes && senders.All(static one => one.HasReachedLastByte)),
+            "requests that wait");
         do
         {
             Assert.Equal([Answer.Done], await ledger.AppendAsync(client, 10));

@@ -4,6 +4,7 @@ using Quorate.Client.Calls;
 using Quorate.Core;
 using Quorate.Doors;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.StateMachines;
 using Xunit;
 
 namespace Quorate.Tests.Kinds;
@@ -37,7 +38,7 @@ public sealed class KindRestoreTests
 
             if (shards > 0) { await SplitAsync(cluster, kind.Name, shards); }
             (string file, uint hash, string address) = ("", 0, Convert.ToHexString(kind.AddressRows));
-            bool IsAddress(string row) => row.StartsWith(address, StringComparison.Ordinal);
+            bool IsAddress(string row) => address.Length > 0 && row.StartsWith(address, StringComparison.Ordinal);
             await Eventually.HoldsAsync(async () =>
             {
                 (file, hash) = await cluster.DumpAsync(kind);
@@ -52,10 +53,10 @@ public sealed class KindRestoreTests
             string copy = $"{kind.Name}-copy";
             await RestoreAsync(cluster, "b", plan, new(copy) { QuotaBytes = 1 << 30, Source = 5 });
             uint copied = await cluster.EqualHashAsync(copy);
-            if (address.Length == 0) { Assert.Equal(hash, copied); }
+            if (address.Length == 0 && !kind.HasVolumes) { Assert.Equal(hash, copied); }
             else
             {
-                // The source's addresses would lead the clients of the copy to the source.
+                // The source's addresses and volumes would lead the clients of the copy to the source.
                 await cluster.RunAsync($"snapshot save {cluster.PathOf(copy)}.db --keyspace {copy}");
                 Assert.Equal(RowsOf(file).Where(row => !IsAddress(row)), RowsOf($"{cluster.PathOf(copy)}.db"));
             }
@@ -178,12 +179,21 @@ public sealed class KindRestoreTests
         }
     }
 
-    private static IEnumerable<string> RowsOf(string path)
+    /// <summary>The rows of a dump. Each chunk counts with its bytes, but not with its place in a volume.</summary>
+    internal static IEnumerable<string> RowsOf(string path)
     {
         using var file = DumpFile.Open(path);
+        IChunkLayout? layout = DoorTable.Kinds.Catalog.Find(file.Dump.Header.Machine)!.Dumps.Chunks;
         while (file.Dump.MoveNext())
         {
-            yield return $"{Convert.ToHexString(file.Dump.Key)} {Crc32C.Compute(file.Dump.Value)}";
+            (byte[] key, byte[] value) = (file.Dump.Key.ToArray(), file.Dump.Value.ToArray());
+            if (layout?.ChunksOf(key, value) is [_, ..] chunks)
+            {
+                foreach (ExternalChunk chunk in chunks) { file.Dump.ReadChunk(chunk, new byte[chunk.Length]); }
+                value = layout.Relocate(key, value, chunks.Select(one => one with { Volume = default, Number = 0 }));
+            }
+
+            yield return $"{Convert.ToHexString(key)} {Crc32C.Compute(value)}";
         }
     }
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.Client.Calls;
 using Quorate.Core;
+using Quorate.Doors;
 using Quorate.FrontDoors.Etcd.Protos;
 
 namespace Quorate.Tests.Kinds;
@@ -37,6 +38,9 @@ internal abstract class KindSample
 
     /// <summary>True if the protocol promises that the writes of one connection take effect in order.</summary>
     public abstract bool KeepsOrder { get; }
+
+    /// <summary>True if its door streams large values to and from volumes, and so never holds a whole one.</summary>
+    public bool HasVolumes => DoorTable.Kinds.Catalog.Find(Name)!.Volumes is not null;
 
     /// <summary>All verbs, taken from the door's own table.</summary>
     public abstract IEnumerable<Verb> Verbs { get; }

@@ -3,6 +3,7 @@ using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
 using Quorate.Node.Files;
+using Quorate.Replication;
 using Quorate.Settings;
 using Xunit;
 
@@ -84,6 +85,7 @@ public sealed class KindSpaceTests
 
     // A file may go between the listing and the look at its length.
     private static long TableBytes(string root) => new DirectoryInfo(Path.Combine(root, "shards"))
-        .EnumerateFiles("*", SearchOption.AllDirectories).Where(static file => file.Extension is ".sst" or ".val")
+        .EnumerateFiles("*", SearchOption.AllDirectories)
+        .Where(static file => file.Extension is ".sst" or ".val" || file.Directory!.Name == ChunkDirectory.Name)
         .Sum(static file => file.Exists ? file.Length : 0);
 }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Host;
+using Quorate.S3.Door.Backup;
 using Quorate.S3.Door.Keys;
 using Quorate.S3.Machine;
 using Quorate.StateMachines;
@@ -39,18 +40,23 @@ internal sealed class S3DoorKind : DoorKind
     /// <summary>The door of the running server.</summary>
     public S3Server Server => _server ?? throw new InvalidOperationException("The door is not open.");
 
-    public override IFrontDoor Open(DoorContext context) => _server = new S3Server(new S3ServerOptions
+    public override IFrontDoor Open(DoorContext context)
     {
-        Node = context.Node,
-        Ports = context.Ports,
-        Log = context.Log,
-        Slow = context.Host.Slow,
-        Audit = context.Host.Options.Audit,
-        Memory = context.Memory,
-        MakeKeyspaces = context.MakeKeyspaces,
-        Domains = context.ValuesOf(Domain),
-        AllowedHosts = context.AllowedHosts,
-    });
+        _server = new S3Server(new S3ServerOptions
+        {
+            Node = context.Node,
+            Ports = context.Ports,
+            Log = context.Log,
+            Slow = context.Host.Slow,
+            Audit = context.Host.Options.Audit,
+            Memory = context.Memory,
+            MakeKeyspaces = context.MakeKeyspaces,
+            Domains = context.ValuesOf(Domain),
+            AllowedHosts = context.AllowedHosts,
+        });
+        Chunks = new BackupDoor(context.Node, _server.Chunks, context.Memory);
+        return _server;
+    }
 
     public override string Example(int port) =>
         $"aws s3 mb s3://greetings --endpoint-url http://127.0.0.1:{port} --no-sign-request";

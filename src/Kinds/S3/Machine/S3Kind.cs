@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.S3.Machine.Backup;
 using Quorate.S3.Machine.Index;
 using Quorate.S3.Machine.Volumes;
 using Quorate.StateMachines;
@@ -12,7 +13,7 @@ public static class S3Kind
     public static MachineKind Machine { get; } =
         new(5, "s3", FeatureLevel.ObjectKeyspaces, static (_, _) => new IndexMachine())
         {
-            Dumps = new RecordDumpContent(slots: null, IndexDump.IsWellFormed),
+            Dumps = new IndexDumpContent(),
             Volumes = VolumeMachine.Kind,
             WhyOneGroup = "the index cannot be split yet, and large objects are spread over volumes anyway",
         };

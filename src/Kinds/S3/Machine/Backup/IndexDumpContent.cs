@@ -1,0 +1,49 @@
+using Quorate.Core;
+using Quorate.S3.Machine.Index;
+using Quorate.StateMachines;
+using Quorate.StateMachines.KeyValue;
+
+namespace Quorate.S3.Machine.Backup;
+
+/// <summary>The dump of an index has all its rows except the trash, the holds of backups and unused bodies.</summary>
+internal sealed class IndexDumpContent : DumpContent
+{
+    private readonly RecordDumpContent _rows = new(slots: null, IndexDump.IsWellFormed);
+
+    /// <inheritdoc/>
+    public override IChunkLayout Chunks { get; } = new BodyLayout();
+
+    /// <inheritdoc/>
+    public override KvRefusal Describe(IReadView view, ref DumpHeader header) => _rows.Describe(view, ref header);
+
+    /// <inheritdoc/>
+    public override IDumpRecords Records(IReadView view, DumpHeader header) =>
+        new Needed(view, _rows.Records(view, header));
+
+    /// <inheritdoc/>
+    public override KeyspaceImport Import(IStoreWriter store, long last) => _rows.Import(store, last);
+
+    /// <inheritdoc/>
+    public override bool IsWellFormed(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
+        _rows.IsWellFormed(key, value)
+        && Chunks.ChunksOf(key, value).All(static chunk => chunk.Length is > 0 and <= ExternalChunk.MaxLength);
+
+    private sealed class Needed(IReadView view, IDumpRecords rows) : IDumpRecords
+    {
+        public ReadOnlySpan<byte> Key => rows.Key;
+
+        public ReadOnlySpan<byte> Value => rows.Value;
+
+        public bool MoveNext()
+        {
+            while (rows.MoveNext())
+            {
+                if (!IndexDump.IsDispensable(view, rows.Key)) { return true; }
+            }
+
+            return false;
+        }
+
+        public void Dispose() => rows.Dispose();
+    }
+}
