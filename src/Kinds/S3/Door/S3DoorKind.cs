@@ -3,6 +3,7 @@ using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Host;
 using Quorate.S3.Door.Backup;
 using Quorate.S3.Door.Keys;
+using Quorate.S3.Door.Upkeep;
 using Quorate.S3.Machine;
 using Quorate.StateMachines;
 
@@ -35,6 +36,7 @@ internal sealed class S3DoorKind : DoorKind
     public override ImmutableArray<KindCommand> Commands =>
     [
         .. KeyAdmin.Commands,
+        .. StorageAdmin.Commands,
     ];
 
     /// <summary>The door of the running server.</summary>

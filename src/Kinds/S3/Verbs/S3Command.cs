@@ -12,5 +12,8 @@ internal static class S3Command
         "quorate s3 key create alice", "quorate s3 key list")
     {
         AccessKeyCommands.Create(),
+        StorageCommands.Status(),
+        StorageCommands.Check(),
+        StorageCommands.GiveUp(),
     };
 }
