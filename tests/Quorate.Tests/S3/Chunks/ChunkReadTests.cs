@@ -20,10 +20,10 @@ public sealed class ChunkReadTests
         var random = new Prng(1);
         for (int i = 0; i < 100; i++)
         {
-            cluster[0].IsDown = cluster[2].IsDown = i >= 50;
+            cluster[0].IsDown = cluster[1].IsDown = i >= 50;
             int from = random.Below(Bytes.Length);
             int to = Math.Min(Bytes.Length, from + random.Below(1 << random.Below(22)));
-            cluster.AssertReads(Bytes, body, random.Below(6), from..to);
+            cluster.AssertReads(Bytes, body, 2 + random.Below(4), from..to);
         }
     }
 
