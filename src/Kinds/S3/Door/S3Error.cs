@@ -58,6 +58,8 @@ internal sealed record S3Error(string Code, int Status, string Message)
     public static readonly S3Error NoSuchLifecycleConfiguration = Of(404, "The bucket has no lifecycle configuration.");
     public static readonly S3Error NoSuchObjectLockConfiguration =
         Of(404, "The object has no object lock configuration.");
+    public static readonly S3Error NoSuchPublicAccessBlockConfiguration =
+        Of(404, "The bucket has no public access block.");
     public static readonly S3Error NoSuchTagSet = Of(404, "The bucket has no tags.");
     public static readonly S3Error NoSuchUpload =
         Of(404, "The multipart upload does not exist. It may have been completed or aborted.");
@@ -69,10 +71,13 @@ internal sealed record S3Error(string Code, int Status, string Message)
     public static readonly S3Error RequestHeaderSectionTooLarge = Of(400, "The headers of the request are too large.");
     public static readonly S3Error RequestTimeTooSkewed =
         Of(403, "The time of the request differs from the server's by more than 15 minutes.");
+    public static readonly S3Error ServerSideEncryptionConfigurationNotFoundError =
+        Of(404, "This server does not encrypt objects.");
     public static readonly S3Error ServiceUnavailable = Of(503, "The keyspace is not available now. Try again.");
     public static readonly S3Error SignatureDoesNotMatch =
         Of(403, "The signature does not match. Check the secret key and the signing method.");
     public static readonly S3Error SlowDown = Of(503, "The server is busy. Reduce the request rate.");
+    public static readonly S3Error TooManyBuckets = Of(400, "The keyspace has the maximum number of buckets.");
     public static readonly S3Error XAmzContentSHA256Mismatch =
         Of(400, "The body does not match the x-amz-content-sha256 header.");
 

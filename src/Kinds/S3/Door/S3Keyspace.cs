@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.Node;
+using Quorate.S3.Door.Api.Access;
 using Quorate.S3.Door.Chunks;
 using Quorate.S3.Machine;
 using Quorate.S3.Machine.Bodies;
@@ -29,6 +30,9 @@ internal sealed class S3Keyspace(
 
     /// <summary>The host names that unencrypted requests may use. Empty, or with <c>*</c>, it allows all.</summary>
     public ImmutableArray<string> AllowedHosts { get; init; } = [];
+
+    /// <summary>The parsed policies of buckets.</summary>
+    public PolicyCache Policies { get; } = new();
 
     /// <summary>Counts the requests.</summary>
     public RequestMeters Meters { get; } = new();

@@ -42,6 +42,13 @@ internal sealed class KeyIntervals
         return !isOpen && key.SequenceCompareTo(end) < 0 && (rangeEnd.IsEmpty || rangeEnd.SequenceCompareTo(end) <= 0);
     }
 
+    /// <summary>True if the set has a key that begins with the prefix.</summary>
+    public bool HasKeyWith(ReadOnlySpan<byte> prefix)
+    {
+        int next = LastAtOrBefore(prefix) + 1;
+        return Cover(prefix, []) || (next < _intervals.Count && _intervals[next].Start.AsSpan().StartsWith(prefix));
+    }
+
     private static bool Reaches(byte[]? end, ReadOnlySpan<byte> key) => end is null || key.SequenceCompareTo(end) <= 0;
 
     private int LastAtOrBefore(ReadOnlySpan<byte> key)

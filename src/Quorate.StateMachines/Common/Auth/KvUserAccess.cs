@@ -35,6 +35,10 @@ public sealed class KvUserAccess
 
     /// <summary>The same for writing.</summary>
     public bool MayWrite(ReadOnlySpan<byte> key, ReadOnlySpan<byte> rangeEnd) => IsRoot || _write.Cover(key, rangeEnd);
+
+    /// <summary>True if at least one key with the prefix may be read or written.</summary>
+    public bool MayUseSome(ReadOnlySpan<byte> prefix) =>
+        IsRoot || _read.HasKeyWith(prefix) || _write.HasKeyWith(prefix);
 }
 
 /// <summary>Remembers what users may do, as long as neither users nor roles change. One thread at a time.</summary>

@@ -1,0 +1,33 @@
+using System.Collections.Immutable;
+using System.Net;
+using Quorate.S3.Door.Http;
+using Quorate.S3.Machine.Index;
+
+namespace Quorate.S3.Door.Api.Access;
+
+/// <summary>What the conditions of a policy can ask about a request.</summary>
+/// <param name="Head">Its headers and parameters.</param>
+/// <param name="Address">The client's address.</param>
+/// <param name="IsTls">True if the connection is encrypted.</param>
+/// <param name="Time">When the request arrived.</param>
+internal readonly record struct RequestFacts(HttpRequest Head, IPAddress Address, bool IsTls, DateTimeOffset Time);
+
+/// <summary>The object that a request is about.</summary>
+/// <param name="Key">Its key, or an empty string for the bucket itself.</param>
+/// <param name="Version">The version, if the request names one.</param>
+/// <param name="Tags">Its stored tags, if the policy needs them.</param>
+/// <param name="NewTags">The tags that the request sets.</param>
+internal readonly record struct AccessTarget(
+    string Key, VersionId? Version = null, ImmutableArray<NamedValue> Tags = default,
+    ImmutableArray<NamedValue> NewTags = default);
+
+/// <summary>A request as a policy sees it. The user is null for an anonymous client.</summary>
+internal sealed record AccessQuestion(
+    string? User, S3Action Wanted, string Bucket, AccessTarget Target, RequestFacts Request)
+{
+    /// <summary>The name of the action.</summary>
+    public string Action => Target.Version is null ? Wanted.Name : Wanted.VersionName ?? Wanted.Name;
+
+    /// <summary>The ARN without its fixed beginning.</summary>
+    public string Resource { get; } = Target.Key.Length == 0 ? Bucket : $"{Bucket}/{Target.Key}";
+}

@@ -1,0 +1,85 @@
+using System.Text;
+using Quorate.Core;
+using Quorate.S3.Machine.Index;
+using Quorate.StateMachines.Common;
+
+namespace Quorate.S3.Door.Api.Access;
+
+/// <summary>What a caller may do in one bucket, as of one view. It can be used after the view is closed.</summary>
+internal sealed class BucketAccess
+{
+    private readonly string _name;
+    private readonly S3Caller _caller;
+    private readonly RequestFacts _request;
+    private readonly bool _isLockedOut;
+
+    /// <summary>Reads the rules of a bucket, which need not exist.</summary>
+    public BucketAccess(
+        IStoreReader view, ShardId index, PolicyCache policies, string name, S3Caller caller, RequestFacts request)
+    {
+        (_name, _caller, _request) = (name, caller, request);
+        Bucket = name.Length == 0 ? null : BucketQueries.Find(view, name);
+        Rules = Bucket is null ? default : policies.Find(view, index, Bucket);
+        _isLockedOut = caller is { IsOpen: false, Access: null } && AuthQueries.State(view).IsLocked;
+    }
+
+    /// <summary>The bucket, or null if it does not exist.</summary>
+    public Bucket? Bucket { get; }
+
+    /// <summary>The bucket's policy and public access block.</summary>
+    public BucketRules Rules { get; }
+
+    /// <summary>True if <see cref="TargetOf"/> reads the object.</summary>
+    public bool ReadsTags => Rules.Policy is { ReadsTags: true };
+
+    /// <summary>False if the caller is denied whatever the body of the request says.</summary>
+    public bool MayAllowSomething => !_isLockedOut && (Rules.Policy is not null || Has(_caller, Right.SomeKey, _name));
+
+    /// <summary>True if the caller's roles give a right for a key or a prefix.</summary>
+    public static bool Has(S3Caller caller, Right right, string bucket, string key = "")
+    {
+        if (caller.Access is not { } user) { return caller.IsOpen; }
+        if (user.IsRoot || right == Right.User) { return true; }
+        byte[] path = Encoding.UTF8.GetBytes($"{bucket}/{key}");
+        return right switch
+        {
+            Right.SomeKey => user.MayUseSome(path),
+            Right.ReadKey => user.MayRead(path, []),
+            Right.WriteKey => user.MayWrite(path, []),
+            Right.ReadPrefix => user.MayRead(path, EndOf(path)),
+            Right.WriteBucket => user.MayWrite(path, EndOf(path)),
+            _ => false,
+        };
+    }
+
+    /// <summary>Describes an object, with its tags if the policy asks about them.</summary>
+    public AccessTarget TargetOf(IStoreReader view, string key, VersionId? version) => new(
+        key, version, ReadsTags && key.Length > 0 ? ObjectQueries.Find(view, Bucket!, key, version)?.Tags ?? [] : []);
+
+    /// <summary>True if a role or the policy allows an action, and the policy does not deny it.</summary>
+    public bool Allows(S3Action action, in AccessTarget target)
+    {
+        if (_isLockedOut) { return false; }
+        if (Rules.Policy is { } policy && !(action.ManagesPolicy && Has(_caller, Right.Administer, _name)))
+        {
+            PolicyEffect effect = policy.Evaluate(
+                new(_caller.Access is null ? null : _caller.Name, action, _name, target, _request),
+                Rules.Block.HasFlag(PublicAccessBlock.RestrictPublicBuckets));
+            if (effect != PolicyEffect.None) { return effect == PolicyEffect.Allow; }
+        }
+
+        return Has(_caller, action.Right, _name, action.IsListing ? _request.Head.Query("prefix") ?? "" : target.Key);
+    }
+
+    /// <summary>Throws unless the action is allowed.</summary>
+    public void Require(S3Action action, in AccessTarget target)
+    {
+        if (!Allows(action, target)) { throw ApiErrors.Denied(action); }
+    }
+
+    /// <summary>Returns the bucket or throws. It follows the access check, so it reveals no name to others.</summary>
+    public Bucket RequireBucket() => Bucket ?? throw new S3Exception(S3Error.NoSuchBucket).With("BucketName", _name);
+
+    // UTF-8 has no byte FF.
+    private static byte[] EndOf(byte[] prefix) => [.. prefix.AsSpan(..^1), (byte)(prefix[^1] + 1)];
+}

@@ -1,0 +1,74 @@
+namespace Quorate.S3.Door.Api.Access;
+
+/// <summary>What a policy says about a request.</summary>
+internal enum PolicyEffect
+{
+    /// <summary>No statement applies.</summary>
+    None,
+
+    /// <summary>A statement allows the request, and none denies it.</summary>
+    Allow,
+
+    /// <summary>A statement denies the request.</summary>
+    Deny,
+}
+
+/// <summary>The actions or the resources of a statement. NotAction and NotResource negate the set.</summary>
+internal sealed record PatternSet(PolicyPattern[] Patterns, bool IsNegated)
+{
+    /// <summary>True if the statement applies to a text.</summary>
+    public bool Contains(string text, string? user) =>
+        Patterns.Any(pattern => pattern.Matches(text, user)) != IsNegated;
+}
+
+/// <summary>The users of a statement. Everyone includes anonymous clients. NotPrincipal negates the set.</summary>
+internal sealed record PrincipalSet(bool IsEveryone, string[] Users, bool IsNegated)
+{
+    /// <summary>True if the statement applies to a user, or for null to an anonymous client.</summary>
+    public bool Contains(string? user) => (IsEveryone || (user is not null && Users.Contains(user))) != IsNegated;
+}
+
+/// <summary>One statement of a policy.</summary>
+internal sealed record PolicyStatement(
+    PolicyEffect Effect, PrincipalSet Users, PatternSet Actions, PatternSet Resources, PolicyCondition[] Conditions)
+{
+    /// <summary>True if the statement allows something to anyone.</summary>
+    public bool IsPublic { get; } =
+        Effect == PolicyEffect.Allow && Users.IsEveryone && !Conditions.Any(static one => one.LimitsCallers);
+
+    /// <summary>True if the statement applies to a request.</summary>
+    public bool AppliesTo(AccessQuestion question) => Users.Contains(question.User)
+        && Actions.Contains(question.Action, null) && Resources.Contains(question.Resource, question.User)
+        && Conditions.All(condition => condition.Holds(question));
+}
+
+/// <summary>A parsed bucket policy. It is immutable.</summary>
+internal sealed class BucketPolicy(PolicyStatement[] statements)
+{
+    /// <summary>Denies every request.</summary>
+    public static BucketPolicy DenyAll { get; } =
+        new([new(PolicyEffect.Deny, new(true, [], false), new([], IsNegated: true), new([], IsNegated: true), [])]);
+
+    /// <summary>True if a question needs the tags of the stored object.</summary>
+    public bool ReadsTags { get; } = statements.SelectMany(static one => one.Conditions).Any(static c => c.ReadsTags);
+
+    /// <summary>True if the policy allows something to anyone.</summary>
+    public bool IsPublic => statements.Any(static statement => statement.IsPublic);
+
+    /// <summary>Evaluates a request. Deny wins.</summary>
+    /// <param name="question">The request.</param>
+    /// <param name="ignoresPublic">True if the bucket has the setting RestrictPublicBuckets.</param>
+    public PolicyEffect Evaluate(AccessQuestion question, bool ignoresPublic = false)
+    {
+        PolicyEffect effect = PolicyEffect.None;
+        foreach (PolicyStatement statement in statements)
+        {
+            if (statement.Effect > effect && !(ignoresPublic && statement.IsPublic) && statement.AppliesTo(question))
+            {
+                effect = statement.Effect;
+            }
+        }
+
+        return effect;
+    }
+}

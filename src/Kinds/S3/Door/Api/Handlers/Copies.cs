@@ -1,0 +1,124 @@
+using Quorate.S3.Door.Api.Access;
+using Quorate.S3.Door.Api.Objects;
+using Quorate.S3.Door.Api.Xml;
+using Quorate.S3.Machine.Index;
+
+namespace Quorate.S3.Door.Api.Handlers;
+
+/// <summary>CopyObject and UploadPartCopy.</summary>
+internal static class Copies
+{
+    private const string RangeHeader = "x-amz-copy-source-range";
+
+    /// <summary>Serves CopyObject.</summary>
+    public static async ValueTask ObjectAsync(ApiCall call)
+    {
+        if (call.Request.Header(RangeHeader) is not null)
+        {
+            throw ApiErrors.InvalidArgument($"Only UploadPartCopy accepts {RangeHeader}.");
+        }
+
+        Source source = FindSource(call);
+        ChecksumAlgorithm? chosen = StoredChecksums.Chosen(call.Request);
+        bool isInBucket = source.Name.Bucket == call.Bucket.Name;
+        if (!CopySource.ReplacesHeaders(call.Request) && isInBucket && source.Name.Key == call.Key
+            && source.Name.Version is null && chosen is null && call.Request.Header("x-amz-storage-class") is null)
+        {
+            throw ApiErrors.InvalidRequest("A copy of an object onto itself needs x-amz-metadata-directive: REPLACE.");
+        }
+
+        // The index copies the version that is current at the commit, whose tags the policy has not seen.
+        IndexReply reply = isInBucket && chosen is null && !call.Access.ReadsTags
+            ? await call.CommitAsync(() => Share(call)).ConfigureAwait(false)
+            : await StreamAsync(call, source, chosen ?? source.Version.Checksum.Algorithm).ConfigureAwait(false);
+        ObjectWrites.Describe(call, reply);
+        XmlOutput result = Result(call, "CopyObjectResult", reply);
+        await call.SendAsync(result.Add("ChecksumType", StoredChecksums.TypeOf(reply.Checksum))).ConfigureAwait(false);
+    }
+
+    /// <summary>Serves UploadPartCopy.</summary>
+    public static async ValueTask PartAsync(ApiCall call)
+    {
+        (int number, Upload upload, Source source) = (Uploads.PartNumber(call), Uploads.Find(call), FindSource(call));
+        CheckConditions(call, source);
+        var range = ByteRange.OfCopy(call.Request.Header(RangeHeader), source.Version.Size);
+        using var copy = new StreamedCopy(call.Exchange, upload.Algorithm);
+        NewBody body = await copy.RunAsync(source.Version, range, call.Bucket).ConfigureAwait(false);
+        IndexReply reply = await call.CommitAsync(
+            () => new PutPart(call.Bucket.Ref, call.Key, upload.Id, number, body), body.Stored).ConfigureAwait(false);
+        await call.SendAsync(Result(call, "CopyPartResult", reply with { SourceVersion = source.Id }))
+            .ConfigureAwait(false);
+    }
+
+    // Each attempt has a view of its own, by which it authorizes the source.
+    private static CopyObject Share(ApiCall call)
+    {
+        if (call.Access.ReadsTags) { throw ApiErrors.Of(IndexStatus.AccessChanged); }
+        Source source = FindSource(call);
+        return new(call.Bucket.Ref, call.Key, source.Name.Key, source.Name.Version)
+        {
+            Settings = ObjectHeaders.Permitted(call, ObjectHeaders.Read(call)),
+            ReplacesHeaders = CopySource.ReplacesHeaders(call.Request),
+            ReplacesTags = !source.GivesTags,
+            Conditions = ConditionHeaders.OfWrite(call.Request),
+            SourceConditions = ConditionHeaders.OfSource(call.Request),
+        };
+    }
+
+    private static async ValueTask<IndexReply> StreamAsync(ApiCall call, Source source, ChecksumAlgorithm algorithm)
+    {
+        CheckConditions(call, source);
+        ObjectSettings settings = ObjectHeaders.Read(call);
+        bool keepsHeaders = !CopySource.ReplacesHeaders(call.Request);
+        if (keepsHeaders) { settings = settings with { Headers = source.Version.Headers }; }
+        if (source.GivesTags) { settings = settings with { Tags = source.Version.Tags }; }
+        Conditions conditions = ConditionHeaders.OfWrite(call.Request);
+        using var copy = new StreamedCopy(call.Exchange, algorithm);
+        var whole = new ByteRange(0, source.Version.Size);
+        NewBody body = await copy.RunAsync(source.Version, whole, call.Bucket).ConfigureAwait(false);
+        IndexReply reply = await call.CommitAsync(
+            () => new PutObject(call.Bucket.Ref, call.Key, body, ObjectHeaders.Permitted(call, settings), conditions),
+            body.Stored).ConfigureAwait(false);
+        return reply with { SourceVersion = source.Id };
+    }
+
+    private static Source FindSource(ApiCall call)
+    {
+        CopySource name = CopySource.Of(call.Request)!;
+        BucketAccess access = call.AccessTo(name.Bucket);
+        AccessTarget target = access.TargetOf(call.View, name.Key, name.Version);
+        access.Require(S3Action.GetObject, target);
+        Bucket bucket = access.RequireBucket();
+        Owners.Check(bucket, call.Request.Header("x-amz-source-expected-bucket-owner"));
+        ObjectVersion? found = ObjectQueries.Find(call.View, bucket, name.Key, name.Version);
+        if (found is not { IsMarker: false })
+        {
+            throw found is not null && name.Version is not null
+                ? ApiErrors.InvalidRequest("The source of a copy cannot be a delete marker.")
+                : ApiErrors.Of(ObjectQueries.WhyMissing(found, name.Version)).With("Key", name.Key);
+        }
+
+        bool wantsTags = call.Request.Query("uploadId") is null && !CopySource.ReplacesTags(call.Request);
+        bool givesTags = wantsTags && access.Allows(S3Action.GetObjectTagging, target);
+        return wantsTags && !givesTags && !found.Tags.IsEmpty
+            ? throw ApiErrors.Denied(S3Action.GetObjectTagging)
+            : new(name, found, ObjectHeaders.IdOf(bucket, found), givesTags);
+    }
+
+    private static void CheckConditions(ApiCall call, Source source)
+    {
+        if (!ConditionHeaders.OfSource(call.Request).AreMetBy(source.Version))
+        {
+            throw new S3Exception(S3Error.PreconditionFailed);
+        }
+    }
+
+    private static XmlOutput Result(ApiCall call, string root, IndexReply reply)
+    {
+        ObjectHeaders.WriteVersion(call.Response, reply.SourceVersion, "x-amz-copy-source-version-id");
+        return new XmlOutput(root).AddTime("LastModified", reply.Time.Wall)
+            .Add("ETag", ObjectHeaders.Quoted(reply.ETag)).AddChecksum(reply.Checksum);
+    }
+
+    private sealed record Source(CopySource Name, ObjectVersion Version, VersionId? Id, bool GivesTags);
+}

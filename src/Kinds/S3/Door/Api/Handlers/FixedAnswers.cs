@@ -1,0 +1,57 @@
+using Quorate.S3.Door.Api.Access;
+using Quorate.S3.Door.Api.Xml;
+
+namespace Quorate.S3.Door.Api.Handlers;
+
+/// <summary>The settings that have only one possible value here, and that clients ask for anyway.</summary>
+internal static class FixedAnswers
+{
+    /// <summary>The only storage class.</summary>
+    public const string StorageClass = "STANDARD";
+
+    /// <summary>The region that an empty location stands for.</summary>
+    public const string Region = "us-east-1";
+
+    private const string FullControl = "FULL_CONTROL";
+    private const string UserType =
+        " xmlns:xsi=\"http://www.w3.org/2001/XMLSchema-instance\" xsi:type=\"CanonicalUser\"";
+
+    /// <summary>Serves GetBucketLocation.</summary>
+    public static ValueTask LocationAsync(ApiCall call) => call.SendAsync(new XmlOutput("LocationConstraint"));
+
+    /// <summary>Serves GetBucketEncryption.</summary>
+    public static ValueTask EncryptionAsync(ApiCall call) =>
+        throw new S3Exception(S3Error.ServerSideEncryptionConfigurationNotFoundError)
+            .With("BucketName", call.Bucket.Name);
+
+    /// <summary>Serves GetBucketOwnershipControls. The value means that ACLs are disabled.</summary>
+    public static ValueTask OwnershipAsync(ApiCall call) =>
+        call.SendAsync(new XmlOutput("OwnershipControls").Open("Rule").Add("ObjectOwnership", "BucketOwnerEnforced"));
+
+    /// <summary>Serves GetBucketAcl and GetObjectAcl.</summary>
+    public static ValueTask GetAclAsync(ApiCall call)
+    {
+        if (call.Key.Length > 0) { call.FindObject(); }
+        string owner = call.Bucket.Owner;
+        return call.SendAsync(new XmlOutput("AccessControlPolicy").AddUser("Owner", owner)
+            .Open("AccessControlList").Open("Grant").AddUser("Grantee", owner, UserType)
+            .Add("Permission", FullControl));
+    }
+
+    /// <summary>Serves PutBucketAcl and PutObjectAcl. It accepts only the ACL that is in force already.</summary>
+    public static async ValueTask PutAclAsync(ApiCall call)
+    {
+        if (call.Key.Length > 0) { call.FindObject(); }
+        XmlInput? acl = await call.TryReadXmlAsync("AccessControlPolicy").ConfigureAwait(false);
+        if (acl is null && call.Request.Header("x-amz-acl") is null)
+        {
+            throw ApiErrors.InvalidRequest("The request needs an x-amz-acl header or an AccessControlPolicy document.");
+        }
+
+        bool isPrivate = acl is null || (acl.Child("AccessControlList")?.Children is [var grant]
+            && grant.Value("Permission") == FullControl
+            && grant.Child("Grantee")?.Value("ID") == Owners.IdOf(call.Bucket.Owner));
+        if (!isPrivate) { throw ApiErrors.NotImplemented(UnservedHeaders.Grants); }
+        await call.Response.SendAsync(200).ConfigureAwait(false);
+    }
+}

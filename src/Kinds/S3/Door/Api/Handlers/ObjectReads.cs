@@ -1,0 +1,103 @@
+using Quorate.S3.Door.Api.Objects;
+using Quorate.S3.Door.Api.Xml;
+using Quorate.S3.Door.Http;
+using Quorate.S3.Machine.Index;
+
+namespace Quorate.S3.Door.Api.Handlers;
+
+/// <summary>GetObject, HeadObject and GetObjectAttributes.</summary>
+internal static class ObjectReads
+{
+    private static readonly string[] Attributes = ["ETag", "Checksum", "ObjectParts", "StorageClass", "ObjectSize"];
+
+    /// <summary>Serves GetObject and HeadObject.</summary>
+    public static async ValueTask GetAsync(ApiCall call)
+    {
+        (S3Exchange exchange, HttpResponse response) = (call.Exchange, call.Response);
+        ObjectVersion version = FindUnchanged(call);
+        ObjectHeaders.Write(call, version);
+        if (!ConditionHeaders.Changed(call.Request).AreMetBy(version))
+        {
+            response.Begin(304, 0);
+            return;
+        }
+
+        ByteRange? selected = Select(call, version, out ObjectChecksum checksum);
+        if (HttpSyntax.Lists(exchange.Header("x-amz-checksum-mode"), "ENABLED"))
+        {
+            StoredChecksums.Write(response, checksum, StoredChecksums.TypeOf(version.Checksum));
+        }
+
+        ByteRange range = selected ?? new(0, version.Size);
+        bool isPartial = selected is { Length: > 0 };
+        if (isPartial) { response.Header("Content-Range", $"bytes {range.Offset}-{range.End - 1}/{version.Size}"); }
+        response.Begin(isPartial ? 206 : 200, range.Length);
+        if (exchange.Method == "HEAD") { return; }
+
+        using var reader = new ObjectReader(exchange.Keyspace, exchange.Shard, exchange.Memory, exchange.Gone);
+        reader.Open(call.View, version, range.Offset);
+        exchange.ReleaseView();
+        await reader.ReadAsync(range.Length, response.WriteAsync).ConfigureAwait(false);
+    }
+
+    /// <summary>Serves GetObjectAttributes.</summary>
+    public static ValueTask AttributesAsync(ApiCall call) => call.SendPageAsync(DescribeAttributes);
+
+    private static ObjectVersion FindUnchanged(ApiCall call)
+    {
+        ObjectVersion version = call.FindObject();
+        return ConditionHeaders.Unchanged(call.Request).AreMetBy(version)
+            ? version
+            : throw new S3Exception(S3Error.PreconditionFailed);
+    }
+
+    // Returns null for the whole object. A range has no checksum, because clients would compare it with their bytes.
+    private static ByteRange? Select(ApiCall call, ObjectVersion version, out ObjectChecksum checksum)
+    {
+        string? header = ConditionHeaders.Range(call.Request, version);
+        checksum = header is null ? version.Checksum : default;
+        if (call.Request.Query("partNumber") is null) { return ByteRange.OfRead(header, version.Size); }
+        if (header is not null) { throw ApiErrors.InvalidRequest("A read cannot have both a Range and a partNumber."); }
+        int number = Uploads.PartNumber(call);
+        if (version.PartCount == 0 && number == 1) { return new(0, version.Size); }
+        if (number > version.PartCount) { throw new S3Exception(S3Error.InvalidPart, "The object has no such part."); }
+        Part part = ObjectQueries.PartByNumber(call.View, version.Content, number)!;
+        call.Response.Header("x-amz-mp-parts-count", version.PartCount);
+        checksum = checksum.IsNone ? default : part.Checksum;
+        return new(part.Offset, part.Size);
+    }
+
+    private static XmlOutput DescribeAttributes(ApiCall call)
+    {
+        const string Header = "x-amz-object-attributes";
+        string[] wanted = (call.Request.Header(Header) ?? "").Split(',', StringSplitOptions.TrimEntries);
+        if (wanted.Except(Attributes).Any())
+        {
+            throw ApiErrors.InvalidArgument($"{Header} must list some of {string.Join(", ", Attributes)}.");
+        }
+
+        ObjectVersion version = FindUnchanged(call);
+        ObjectHeaders.WriteIdentity(call, version);
+        var xml = new XmlOutput("GetObjectAttributesResponse");
+        if (wanted.Contains("ETag")) { xml.Add("ETag", version.ETag); }
+        if (wanted.Contains("Checksum") && StoredChecksums.TypeOf(version.Checksum) is { } type)
+        {
+            xml.Open("Checksum").AddChecksum(version.Checksum).Add("ChecksumType", type).Close();
+        }
+
+        if (wanted.Contains("ObjectParts") && version.PartCount > 0)
+        {
+            xml.Open("ObjectParts").Add("PartsCount", version.PartCount);
+            foreach (Part part in Uploads.Page(call, version.Content, xml, arg => call.Request.Header("x-amz-" + arg)))
+            {
+                xml.Open("Part").Add("PartNumber", part.Number).Add("Size", part.Size)
+                    .AddChecksum(version.Checksum.IsNone ? default : part.Checksum).Close();
+            }
+
+            xml.Close();
+        }
+
+        if (wanted.Contains("StorageClass")) { xml.Add("StorageClass", FixedAnswers.StorageClass); }
+        return wanted.Contains("ObjectSize") ? xml.Add("ObjectSize", version.Size) : xml;
+    }
+}

@@ -1,0 +1,39 @@
+using Microsoft.Net.Http.Headers;
+using Quorate.S3.Door.Http;
+using Quorate.S3.Machine.Index;
+
+namespace Quorate.S3.Door.Api.Objects;
+
+/// <summary>Reads conditional headers (RFC 9110, 13.2.2). The index judges those of writes when it commits.</summary>
+internal static class ConditionHeaders
+{
+    /// <summary>Returns the conditions whose failure makes a read answer 412.</summary>
+    public static Conditions Unchanged(HttpRequest request) =>
+        new(request.Header("if-match"), IfUnmodifiedSince: Seconds(request.Header("if-unmodified-since")));
+
+    /// <summary>Returns the conditions whose failure makes a read answer 304. They accept weak ETags.</summary>
+    public static Conditions Changed(HttpRequest request) => new(
+        IfNoneMatch: request.Header("if-none-match")?.Replace("W/", "", StringComparison.Ordinal),
+        IfModifiedSince: Seconds(request.Header("if-modified-since")));
+
+    /// <summary>Returns the conditions on the version that a write replaces.</summary>
+    public static Conditions OfWrite(HttpRequest request) =>
+        Unchanged(request) with { IfNoneMatch = request.Header("if-none-match") };
+
+    /// <summary>Returns the conditions on the source of a copy.</summary>
+    public static Conditions OfSource(HttpRequest request) => new(
+        request.Header("x-amz-copy-source-if-match"), request.Header("x-amz-copy-source-if-none-match"),
+        Seconds(request.Header("x-amz-copy-source-if-modified-since")),
+        Seconds(request.Header("x-amz-copy-source-if-unmodified-since")));
+
+    /// <summary>Returns the range of a read, unless If-Range names another state of the object.</summary>
+    public static string? Range(HttpRequest request, ObjectVersion version) =>
+        request.Header("if-range") is not { } state || Conditions.Matches(state, version.ETag)
+        || Seconds(state) == version.Modified.Wall / 1000
+            ? request.Header("range")
+            : null;
+
+    // HTTP ignores a condition with an invalid date.
+    private static long? Seconds(string? date) =>
+        date is not null && HeaderUtilities.TryParseDate(date, out DateTimeOffset at) ? at.ToUnixTimeSeconds() : null;
+}

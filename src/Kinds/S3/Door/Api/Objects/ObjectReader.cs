@@ -1,0 +1,105 @@
+using System.Buffers;
+using Quorate.Core;
+using Quorate.FrontDoors.Common;
+using Quorate.Replication;
+using Quorate.S3.Door.Chunks;
+using Quorate.S3.Machine.Bodies;
+using Quorate.S3.Machine.Index;
+
+namespace Quorate.S3.Door.Api.Objects;
+
+/// <summary>
+/// Reads the bytes of one version in order. It keeps no view open: content outlives its last reference by the grace
+/// period, and a long read extends that with holds.
+/// </summary>
+internal sealed class ObjectReader(S3Keyspace keyspace, ShardId index, MemoryClient memory, CancellationToken stop)
+    : IDisposable
+{
+    private const int HoldsPerGrace = 3;
+
+    private ContentRef _content;
+    private long _position;
+    private long _heldAt;
+
+    // The part that contains the position, or the whole object. Its bytes are in the body, or else in the array.
+    private ByteRange _piece;
+    private StoredBody? _body;
+    private byte[] _inline = [];
+
+    /// <summary>Starts at an offset of a version. The view that returned the version can be closed afterward.</summary>
+    public void Open(IStoreReader view, ObjectVersion version, long offset)
+    {
+        (_content, _position, _heldAt) = (version.Content, offset, keyspace.Scheduler.GetTimestamp());
+        if (_content.Kind != ContentKind.Parts) { Load(view, _content, new(0, version.Size)); }
+        else if (offset < version.Size) { LoadPart(view); }
+    }
+
+    /// <summary>Passes the next bytes to a sink. The version must have that many.</summary>
+    public async ValueTask ReadAsync(long length, BodySink sink)
+    {
+        for (long end = _position + length; _position < end;)
+        {
+            if (_position == _piece.End) { await NextPartAsync().ConfigureAwait(false); }
+            (long offset, long count) = (_position - _piece.Offset, Math.Min(end, _piece.End) - _position);
+            await (_body is null
+                ? PassAsync(_inline.AsMemory((int)offset, (int)count), sink)
+                : ReadChunksAsync(_body, offset, count, sink)).ConfigureAwait(false);
+            _position += count;
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => ReplaceInline([]);
+
+    private static S3Exception Gone() =>
+        new(S3Error.ServiceUnavailable, "The object was replaced or deleted while it was being read.");
+
+    private ValueTask ReadChunksAsync(StoredBody body, long offset, long count, BodySink sink) =>
+        keyspace.BodiesOf(index).ReadAsync(body, offset, count, bytes => PassAsync(bytes, sink), memory, stop);
+
+    private ValueTask PassAsync(ReadOnlyMemory<byte> bytes, BodySink sink) =>
+        _content.Kind != ContentKind.Inline
+        && keyspace.Scheduler.GetElapsedTime(_heldAt) >= keyspace.Limits.Grace / HoldsPerGrace
+            ? HoldAndPassAsync(bytes, sink)
+            : sink(bytes);
+
+    // The read continues if the hold fails. That matters only if the object is deleted too, and then the read fails.
+    private async ValueTask HoldAndPassAsync(ReadOnlyMemory<byte> bytes, BodySink sink)
+    {
+        byte[] hold = new HoldContent(_content, keyspace.Limits.Grace).ToBytes();
+        await keyspace.Node.ProposeAsync(index, hold, stop).ConfigureAwait(false);
+        _heldAt = keyspace.Scheduler.GetTimestamp();
+        await sink(bytes).ConfigureAwait(false);
+    }
+
+    // The parts of an object never change, so any view that has them will do.
+    private async ValueTask NextPartAsync()
+    {
+        var read = await keyspace.ReadAsync(index, ReadLevel.Local, caller: null).ConfigureAwait(false);
+        using IReadView view = read.View ?? throw new S3Exception(S3Error.ServiceUnavailable);
+        LoadPart(view);
+    }
+
+    private void LoadPart(IStoreReader view)
+    {
+        Part part = ObjectQueries.PartAt(view, _content, _position) ?? throw Gone();
+        Load(view, part.Content, new(part.Offset, part.Size));
+    }
+
+    private void Load(IStoreReader view, ContentRef content, ByteRange piece)
+    {
+        _piece = piece;
+        _body = content.Kind == ContentKind.Chunks ? BodyQueries.Find(view, content.Id) ?? throw Gone() : null;
+        if (_body is not null) { return; }
+        ReadOnlySpan<byte> bytes = BodyQueries.Inline(view, content);
+        Invariant.Holds(bytes.Length == piece.Length, $"the inline body {content.Id} has {bytes.Length} bytes");
+        ReplaceInline(ArrayPool<byte>.Shared.Rent(bytes.Length));
+        bytes.CopyTo(_inline);
+    }
+
+    private void ReplaceInline(byte[] next)
+    {
+        ArrayPool<byte>.Shared.Return(_inline);
+        _inline = next;
+    }
+}

@@ -1,0 +1,63 @@
+using Quorate.S3.Door.Api.Xml;
+using Quorate.S3.Door.Http;
+using Quorate.S3.Machine.Index;
+using Algorithm = Quorate.S3.Door.Checksums.ChecksumAlgorithm;
+using Checksum = Quorate.S3.Door.Checksums.Checksum;
+
+namespace Quorate.S3.Door.Api.Objects;
+
+/// <summary>Translates between the checksums of the index and their headers and elements.</summary>
+internal static class StoredChecksums
+{
+    /// <summary>The header that chooses an algorithm for an upload or a copy.</summary>
+    public const string AlgorithmHeader = "x-amz-checksum-algorithm";
+
+    /// <summary>The header that says how the checksums of parts are combined.</summary>
+    public const string TypeHeader = "x-amz-checksum-type";
+
+    /// <summary>Returns the implementation of an algorithm, or null for none.</summary>
+    public static Algorithm? Implementation(this ChecksumAlgorithm stored) => Algorithm.Find((int)stored);
+
+    /// <summary>Returns the protocol's name of a checksum type.</summary>
+    public static string TypeName(bool isFullObject) => isFullObject ? "FULL_OBJECT" : "COMPOSITE";
+
+    /// <summary>Returns the type of an object's checksum, or null if there is no checksum.</summary>
+    public static string? TypeOf(ObjectChecksum checksum) => checksum.IsNone ? null : TypeName(!checksum.IsComposite);
+
+    /// <summary>Returns the algorithm that a request chooses, or null.</summary>
+    public static ChecksumAlgorithm? Chosen(HttpRequest request) => request.Header(AlgorithmHeader) is { } name
+        ? (ChecksumAlgorithm)(Algorithm.Find(name) ?? throw ApiErrors.NotImplemented($"the checksum {name}")).Id
+        : null;
+
+    /// <summary>Adds the ETag and the checksum to a body.</summary>
+    public static NewBody WithDigests(this NewBody body, byte[] md5, Checksum? checksum) => body with
+    {
+        ETag = Convert.ToHexStringLower(md5),
+        Checksum = checksum is null
+            ? default
+            : new((ChecksumAlgorithm)checksum.Algorithm.Id, Convert.ToBase64String(checksum.Value)),
+    };
+
+    /// <summary>Returns the first checksum for which a client has given a value.</summary>
+    public static ObjectChecksum Given(Func<Algorithm, string?> valueOf)
+    {
+        foreach (Algorithm algorithm in Algorithm.All)
+        {
+            if (valueOf(algorithm) is [_, ..] value) { return new((ChecksumAlgorithm)algorithm.Id, value); }
+        }
+
+        return default;
+    }
+
+    /// <summary>Adds the element of a checksum, if there is one.</summary>
+    public static XmlOutput AddChecksum(this XmlOutput xml, ObjectChecksum checksum) =>
+        checksum.Algorithm.Implementation() is { } algorithm ? xml.Add(algorithm.Element, checksum.Value) : xml;
+
+    /// <summary>Adds the headers of a checksum, if there is one.</summary>
+    public static void Write(HttpResponse response, ObjectChecksum checksum, string? type)
+    {
+        if (checksum.Algorithm.Implementation() is not { } algorithm) { return; }
+        response.Header(algorithm.Header, checksum.Value);
+        if (type is not null) { response.Header(TypeHeader, type); }
+    }
+}
