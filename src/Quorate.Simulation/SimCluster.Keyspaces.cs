@@ -9,6 +9,7 @@ namespace Quorate.Simulation;
 public sealed partial class SimCluster
 {
     private readonly List<ShardId> _served = [];
+    private ShardId[] _volumes = [];
 
     /// <summary>The shards that it was born with.</summary>
     internal IEnumerable<ShardId> BornShards => _shards.Select(shard => shard.Shard);
@@ -25,7 +26,7 @@ public sealed partial class SimCluster
         return isKnown && NodesOf(cluster).SequenceEqual(NodesOf(first)) && cluster.Learners.Order().SequenceEqual(first.Learners.Order());
     }
 
-    /// <summary>Id of the machine that a shard runs.</summary>
+    /// <summary>Id of the machine of a shard's keyspace.</summary>
     internal int MachineOf(ShardId shard) => LeaderOf(ShardId.First)?.Core?.Keyspaces.Find(shard)?.Machine ?? Catalog.KeyValue.Id;
 
     /// <summary>Makes the keyspaces that the options ask for, and waits for their leaders.</summary>
@@ -41,12 +42,36 @@ public sealed partial class SimCluster
                     [.. Enumerable.Range(1, Options.Keyspaces).Select(i => $"served-{i}").Where(name => leader.Core!.Keyspaces.Find(name) is null)];
                 if (missing.Length == 0 || c.Now < askAt) { return missing.Length == 0; }
                 askAt = c.Now + 500_000;
-                foreach (string name in missing) { leader.Do(core => Propose(core, new KvCommand.KeyspaceCreate(name, 0) { Machine = Options.KeyspaceKind.Id, Groups = Options.KeyspaceGroups }, static _ => { })); }
+                foreach (string name in missing) { leader.Do(core => Propose(core, Creation(name), static _ => { })); }
                 return false;
             },
             within);
         _served.AddRange(LeaderOf(ShardId.First)!.Core!.Keyspaces.Shards);
         RunUntil(c => _served.All(shard => c.LeaderOf(shard) is not null), within);
+    }
+
+    /// <summary>True if a shard is a volume of some keyspace.</summary>
+    internal bool IsVolume(ShardId shard) => _volumes.Contains(shard);
+
+    /// <summary>A command that changes nothing in a shard.</summary>
+    internal ReadOnlyMemory<byte> IdleCommandOf(ShardId shard)
+    {
+        SimKind kind = SimKinds.Of(MachineOf(shard));
+        return IsVolume(shard) ? kind.VolumeIdle : kind.Idle;
+    }
+
+    private KvCommand.KeyspaceCreate Creation(string name) => new(name, 0)
+    {
+        Machine = Options.KeyspaceKind.Id,
+        Groups = Options.KeyspaceGroups,
+        Erasure = Options.Erasure,
+    };
+
+    // Doors add volumes at any time, and a recovery from quorum loss can lose the newest.
+    private void NoteVolumes()
+    {
+        if (Options.KeyspaceKind.Volumes is null || LeaderOf(Keeper)?.Core is not { } leader) { return; }
+        _volumes = [.. leader.Keyspaces.All.SelectMany(static one => one.Volumes).Select(static one => one.Shard)];
     }
 
     // Shards that splits have made are served like those before.

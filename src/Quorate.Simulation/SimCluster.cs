@@ -103,7 +103,7 @@ public sealed partial class SimCluster : IDisposable
     public ulong TraceHash => _trace;
 
     /// <summary>Its shards, but for keyspaces that come and go.</summary>
-    public IEnumerable<ShardId> Shards => BornShards.Concat(_served);
+    public IEnumerable<ShardId> Shards => BornShards.Concat(_served).Concat(_volumes);
 
     private IEnumerable<ShardId> Groups => Options.ClusterGroup ? Shards.Append(ShardId.Cluster) : Shards;
 
@@ -295,6 +295,7 @@ public sealed partial class SimCluster : IDisposable
     {
         if (Options.ClusterGroup && !HasMoved()) { return false; }
         NoteSplits();
+        NoteVolumes();
         foreach (ShardId shard in Groups)
         {
             if (LeaderOf(shard)?.Core?.StatusOf(shard) is not { } leader) { return false; }
@@ -322,6 +323,7 @@ public sealed partial class SimCluster : IDisposable
     /// <summary>Demands that all replicas of a shard that have ever stood at the same entry had the same state there.</summary>
     public void CompareStates()
     {
+        NoteVolumes();
         foreach (SimNode node in Nodes)
         {
             if (node.Core is not { } core || node.IsGivenUp) { continue; }

@@ -165,6 +165,10 @@ public sealed partial class SimNode
         core.JobDone(job, failure);
     })));
 
+    /// <summary>Runs a job of a door's own disk threads after the time that an fsync takes.</summary>
+    internal void RunOnDisk(Prng random, Action job) => Later(
+        random.Between(50, _cluster.Options.MaxSyncMicros) * DiskSlowness, () => WhenDiskAnswers(() => Do(_ => job())));
+
     /// <inheritdoc/>
     public void Published(ShardId shard)
     {

@@ -42,6 +42,9 @@ public sealed record SimOptions
     /// <summary>Groups among which the keys of each of these are spread. Default: 1.</summary>
     public int KeyspaceGroups { get; init; } = 1;
 
+    /// <summary>The erasure code of their volumes. Default: none.</summary>
+    public ErasureScheme Erasure { get; init; }
+
     /// <summary>Percent of the lives of nodes in which their Redis door has a wrong idea of who has which slots, until all is healed. Default: 0.</summary>
     public int OldMapPercent { get; init; }
 

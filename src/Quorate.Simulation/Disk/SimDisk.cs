@@ -26,11 +26,11 @@ public sealed partial class SimDisk : IFileSystem
 
     private SimDisk(SimDirectoryNode root) => _root = root;
 
-    /// <summary>Raised with the path of a file that has just been deleted.</summary>
-    internal event Action<string>? Unlinked;
+    /// <summary>Raised with the path of a file that is about to be deleted.</summary>
+    internal event Action<string>? Unlinking;
 
-    /// <summary>Raised with the new path of a file or directory that has just been renamed.</summary>
-    internal event Action<string>? Renamed;
+    /// <summary>Raised with the old and the new path of a file or directory that is about to be renamed.</summary>
+    internal event Action<string, string>? Renaming;
 
     /// <summary>Paths of the files that are open, as they were opened.</summary>
     public IReadOnlyList<string> OpenFiles
@@ -129,8 +129,8 @@ public sealed partial class SimDisk : IFileSystem
             (SimDirectoryNode directory, string name) = Slot("delete", path);
             if (!directory.Now.TryGetValue(name, out SimNode? node)) { throw Refused(DiskFault.NotFound, "delete", path); }
             if (node is not SimFileNode) { throw Refused(DiskFault.Failed, "delete", path, "it is a directory"); }
+            Unlinking?.Invoke(path);
             Change(new NameChange(directory, name, null, "", node));
-            Unlinked?.Invoke(path);
             CrashIf(crash);
         }
     }
@@ -151,8 +151,8 @@ public sealed partial class SimDisk : IFileSystem
                 throw Refused(DiskFault.Exists, "rename", to);
             }
 
+            Renaming?.Invoke(from, to);
             Change(new NameChange(fromDirectory, fromName, toDirectory, toName, node));
-            Renamed?.Invoke(to);
             CrashIf(crash);
         }
     }
@@ -192,6 +192,17 @@ public sealed partial class SimDisk : IFileSystem
             SimNode? node = _root;
             foreach (string name in Parts(path)) { node = (node as SimDirectoryNode)?.Durable.GetValueOrDefault(name); }
             return Find(path) is null ? null : (node as SimFileNode)?.ReadSynced();
+        }
+    }
+
+    /// <summary>Makes a file disappear for good. No I/O event.</summary>
+    internal void Lose(string path)
+    {
+        lock (_lock)
+        {
+            (SimDirectoryNode directory, string name) = Slot("lose", path);
+            directory.Now.Remove(name);
+            directory.Durable.Remove(name);
         }
     }
 

@@ -3,13 +3,14 @@ using System.Runtime.ExceptionServices;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.Node;
+using Quorate.Node.Health;
 using Quorate.Node.Peers;
 using Quorate.Replication;
 
 namespace Quorate.Simulation;
 
 /// <summary>
-/// What NodeRuntime, the thread pool and the clock are to the doors of Redis and Kafka, for one life of a node. Requests reach the node in the order in which they were made, as through its
+/// What NodeRuntime, the thread pool and the clock are to the door of a kind, for one life of a node. Requests reach the node in the order in which they were made, as through its
 /// inbox; answers come a moment later, each in its own time. All of it happens on the simulator's thread.
 /// </summary>
 internal sealed class SimDoorNode(SimCluster cluster, SimNode node, Prng random) : DoorScheduler, INodeClient
@@ -42,6 +43,15 @@ internal sealed class SimDoorNode(SimCluster cluster, SimNode node, Prng random)
     /// <summary>True if its doors take two groups of a keyspace for each other, as if slots had moved since they looked.</summary>
     public bool HasOldMap { get; init; }
 
+    /// <summary>True if its door sees broken peer connections. Default: all peers seem connected.</summary>
+    public bool SeesLinks { get; init; }
+
+    /// <inheritdoc/>
+    public Supervisor Supervisor { get; set; } = Supervisor.None;
+
+    /// <inheritdoc/>
+    public ShardId ClusterShard => node.Core?.Map.Keeper ?? ShardId.First;
+
     /// <inheritdoc/>
     public IShardCalls? ShardCalls { get; set; }
 
@@ -50,6 +60,16 @@ internal sealed class SimDoorNode(SimCluster cluster, SimNode node, Prng random)
 
     /// <inheritdoc/>
     public int Level => cluster.Options.Level;
+
+    /// <inheritdoc/>
+    public bool IsConnectedTo(NodeId member)
+    {
+        if (!SeesLinks || member == node.Id) { return true; }
+        int peer = (int)member.Value - 1;
+        return cluster.Network.HasStreams
+            ? cluster.Network.IsConnected(node.Index, peer)
+            : cluster.Nodes[peer].Core is not null;
+    }
 
     /// <inheritdoc/>
     public bool Shows(ShardId shard) => node.Core?.Shows(shard) == true;
@@ -64,8 +84,7 @@ internal sealed class SimDoorNode(SimCluster cluster, SimNode node, Prng random)
     public ValueTask<RequestOutcome> AddVolumeAsync(Keyspace seen, bool isCoded)
     {
         var answer = new TaskCompletionSource<RequestOutcome>();
-        Func<NodeId, bool> isConnected = ((INodeClient)this).IsConnectedTo;
-        Ask(core => core.AddVolume(seen, isCoded, isConnected, outcome => Soon(() => answer.SetResult(outcome))));
+        Ask(core => core.AddVolume(seen, isCoded, IsConnectedTo, outcome => Soon(() => answer.SetResult(outcome))));
         return new(answer.Task);
     }
 
@@ -186,8 +205,11 @@ internal sealed class SimDoorNode(SimCluster cluster, SimNode node, Prng random)
         return new(request.Answer.Task);
     }
 
-    private void Soon(Action code, long micros = 0) =>
+    private void Soon(Action code, long micros = 0)
+    {
+        cluster.DemandThread();
         node.Later(micros + random.Between(0, MaxHopMicros), () => node.Do(_ => Step(code)));
+    }
 
     private void Ask(Action<NodeCore> ask)
     {

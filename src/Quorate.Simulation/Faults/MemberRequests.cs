@@ -202,6 +202,8 @@ public sealed record MemberRequests : SimFault
         bool isWhole = report.Nodes.All(member => !NodeOf(cluster, member.Node).IsLost) && report.Table.All.All(shard => AreThree(shard.Wanted) && AreThree(shard.Members));
         if (!isWhole || report.Nodes.Count(static member => member is { IsVoter: true, Mode: not MemberMode.Leaving }) < FewestToLoseOne) { return; }
         SimNode victim = NodeOf(cluster, report.Nodes[random.Below(report.Nodes.Length)].Node);
+        SimNode[] survivors = [.. cluster.Nodes.Where(node => node != victim && !node.IsLost)];
+        if (!cluster.Invariants.All(invariant => invariant.IsHeldBy(survivors))) { return; }
         cluster.Strike("P1", "machine-is-lost", victim.Index);
         victim.Retire();
 

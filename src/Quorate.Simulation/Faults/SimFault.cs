@@ -18,7 +18,8 @@ public abstract record SimFault
         nameof(InterruptedSnapshots), nameof(KeyspaceChanges), nameof(LateRequests), nameof(LeaderIsolation), nameof(LeaderWithClients), nameof(LossyNetwork),
         nameof(LostDisks), nameof(LostFiles), nameof(MemberRequests), nameof(MembershipChanges), nameof(Partitions), nameof(PlacementChanges), nameof(PlacementWishes),
         nameof(Pauses), nameof(Resets), nameof(RestoredDisks), nameof(SilentChanges), nameof(SlowDisks), nameof(SlowLinks),
-        nameof(QuorumLoss), nameof(SlowNodes), nameof(Transfers), nameof(ZoneOutages),
+        nameof(QuorumLoss), nameof(SlowNodes), nameof(Transfers), nameof(VolumeMoves), nameof(ZoneOutages),
+        .. SimKinds.All.SelectMany(static kind => kind.Faults),
     ];
 
     /// <summary>The rows of the catalogue (docs/reliability.md) that it may strike by.</summary>

@@ -17,7 +17,9 @@ internal sealed class ApplyInvariant(SimCluster cluster)
     private readonly Dictionary<(ShardId, LogIndex), (ulong Commands, LogIndex Before, int Node)> _applied = [];
 
     /// <summary>A machine that tells of what it is given.</summary>
-    public IStateMachine Watched(IStateMachine machine, ShardId shard, int node) => new Machine(this, machine, shard, node);
+    public IStateMachine Watched(IStateMachine machine, ShardId shard, int node) => machine is IVolumeMachine volume
+        ? new Volume(this, volume, shard, node)
+        : new Machine(this, machine, shard, node);
 
     /// <summary>Forgets the entries that a quorum loss may replace.</summary>
     public void Forget(Func<ShardId, LogIndex, bool> isLost)
@@ -44,7 +46,23 @@ internal sealed class ApplyInvariant(SimCluster cluster)
         if (known.Before == LogIndex.Zero) { _applied[(shard, index)] = (commands, before, node); }
     }
 
-    private sealed class Machine(ApplyInvariant watch, IStateMachine machine, ShardId shard, int node) : IStateMachine, IClusterMachine, ISplitMachine
+    private sealed class Volume(ApplyInvariant watch, IVolumeMachine machine, ShardId shard, int node)
+        : Machine(watch, machine, shard, node), IVolumeMachine
+    {
+        private readonly IVolumeMachine _volume = machine;
+
+        public long ContentBytes => _volume.ContentBytes;
+
+        public long ReplicaBytes => _volume.ReplicaBytes;
+
+        public long ChunkCount => _volume.ChunkCount;
+
+        public bool CanSpare(ReplicaId leaving, ImmutableArray<ReplicaId> voters, Func<ReplicaId, bool> isHeard) =>
+            _volume.CanSpare(leaving, voters, isHeard);
+    }
+
+    private class Machine(ApplyInvariant watch, IStateMachine machine, ShardId shard, int node)
+        : IStateMachine, IClusterMachine, ISplitMachine
     {
         private LogIndex _before; // 0 if not known.
         private LogIndex _index;

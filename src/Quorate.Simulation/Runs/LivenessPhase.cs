@@ -26,7 +26,8 @@ internal static class LivenessPhase
         cluster.RunUntil(c => c.ReplicasAgree(), within);
         foreach (((ShardId shard, int node), ulong hash) in Hashes(cluster))
         {
-            if (shard == ShardId.Cluster && cluster.Options.PlacesCopies) { continue; } // What it has placed since is news.
+            // A replica that was placed since then changes the map, and the holders in a volume's state.
+            if ((shard == ShardId.Cluster || cluster.IsVolume(shard)) && cluster.Options.PlacesCopies) { continue; }
             bool isSame = !before.TryGetValue((shard, node), out ulong known) || known == hash;
             cluster.Demand(isSame, SimCheck.States, $"{shard}: node {node + 1} has another state after its log was replayed");
         }
@@ -41,7 +42,7 @@ internal static class LivenessPhase
             {
                 if (!IsMember(cluster, shard, node) || node.IsLost) { continue; }
                 left += 2;
-                AskUntilDone(node, shard, (core, ended) => core.Propose(new Write { Shard = shard, Command = SimKinds.Of(cluster.MachineOf(shard)).Idle, Ended = ended }));
+                AskUntilDone(node, shard, (core, ended) => core.Propose(new Write { Shard = shard, Command = cluster.IdleCommandOf(shard), Ended = ended }));
                 AskUntilDone(node, shard, (core, ended) => core.Read(new Read { Shard = shard, Ended = ended }));
             }
         }

@@ -3,6 +3,7 @@ using Quorate.Core;
 using Quorate.Kafka.Simulation;
 using Quorate.Redis.Simulation;
 using Quorate.Replication;
+using Quorate.S3.Simulation;
 using Quorate.StateMachines;
 using Quorate.StateMachines.KeyValue;
 
@@ -16,6 +17,12 @@ internal sealed record SimKind(MachineKind Kind, ReadOnlyMemory<byte> Idle, Func
 {
     /// <summary>The scenarios that run its door.</summary>
     public ImmutableArray<Scenario> Scenarios { get; init; } = [];
+
+    /// <summary>The names of the faults that only its scenarios use.</summary>
+    public ImmutableArray<string> Faults { get; init; } = [];
+
+    /// <summary>A command that changes nothing in a volume, if the kind has volumes.</summary>
+    public ReadOnlyMemory<byte> VolumeIdle { get; init; }
 
     /// <summary>Makes its own invariant check for a cluster. Default: null, it has none.</summary>
     public Func<SimCluster, IKindInvariant>? Invariant { get; init; }
@@ -43,7 +50,7 @@ internal interface IKindInvariant
 /// <summary>All kinds that can be simulated. To add one, add it to <see cref="All"/>.</summary>
 internal static class SimKinds
 {
-    public static readonly ImmutableArray<SimKind> All = [Etcd(), RedisSimKind.Kind, KafkaSimKind.Kind];
+    public static readonly ImmutableArray<SimKind> All = [Etcd(), RedisSimKind.Kind, KafkaSimKind.Kind, S3SimKind.Kind];
 
     /// <summary>Their state machines.</summary>
     public static readonly Catalog Catalog = new(All[1..].Select(static known => known.Kind));

@@ -1,0 +1,230 @@
+using Quorate.Core;
+using Quorate.Replication;
+using Quorate.S3.Machine.Bodies;
+using Quorate.S3.Machine.Chunks;
+using Quorate.S3.Machine.Index;
+using Quorate.S3.Machine.Volumes;
+using Quorate.Simulation;
+
+namespace Quorate.S3.Simulation;
+
+/// <summary>
+/// Follows the newest state of the index and of each ledger, on whichever node applies it first. It compares them with
+/// each other and with what the disks have synced. DESIGN.md lists the rules.
+/// </summary>
+internal sealed class ChunkInvariant(SimCluster cluster) : IKindInvariant
+{
+    // Counting references reads the whole index, and a wrong count lasts.
+    private const int ChangesBetweenCounts = 8;
+
+    private readonly OrderedDictionary<ChunkId, SimChunk> _chunks = [];
+    private readonly Dictionary<ShardId, Progress> _shards = [];
+    private HashSet<ChunkId> _trash = [];
+    private ShardId? _index;
+    private bool _isQuorumLost;
+
+    /// <summary>Counts the new states of the index and the ledgers.</summary>
+    public long Changes { get; private set; }
+
+    /// <summary>The chunks that the index lists, including those in their grace period.</summary>
+    public IEnumerable<SimChunk> Live => _chunks.Values.Where(static chunk => chunk.IsLive);
+
+    private bool HasLostWrites => cluster.Recovery is { HasLostWrites: true };
+
+    // The newest state of some shard is unknown while it is only in a corrupt table.
+    private bool KnowsAll => _shards.Values.All(static shard => shard.Read >= shard.Unreadable);
+
+    public static IEnumerable<ChunkId> IdsOf(IEnumerable<StoredBody> bodies) =>
+        bodies.SelectMany(static body => body.Chunks.Select(chunk => new ChunkId(body.Id, chunk.Number)));
+
+    public SimChunk? Find(ChunkId id) => _chunks.GetValueOrDefault(id);
+
+    /// <summary>Starts to check the keyspace that has this index.</summary>
+    public void Watch(ShardId index)
+    {
+        _index = index;
+        foreach (SimNode node in cluster.Nodes)
+        {
+            node.OnPublished(shard => node.Later(0, () => Read(node, shard)));
+            node.Disk.Unlinking += path => Unlinks(node, path);
+            node.Disk.Renaming += (from, to) => Renames(node, from, to);
+        }
+    }
+
+    public void Applies(LogIndex index)
+    {
+    }
+
+    public void Heard(int node, NodeEvent change)
+    {
+        if (_index is null) { return; }
+        if (change.Name == "shard-forced" && HasLostWrites) { Forget(change.Shard); }
+        if (change.Name != "membership-changed") { return; }
+        string voters = change.Detail.Split(' ').First(static one => one.StartsWith("voters=", StringComparison.Ordinal));
+        Progress shard = ProgressOf(change.Shard);
+        shard.FewestVoters = Math.Min(shard.FewestVoters, voters.Split(',').Length);
+    }
+
+    public void QuorumLost()
+    {
+        _isQuorumLost = true;
+        if (!HasLostWrites) { return; }
+        foreach (ShardId shard in _shards.Keys) { Forget(shard); }
+    }
+
+    public bool IsHeldBy(SimNode[] survivors)
+    {
+        if (_index is null) { return true; }
+
+        // A file that no ledger lists yet may belong to an upload that will still be committed.
+        bool hasUnlisted = cluster.Nodes.Except(survivors).Where(static node => !node.IsLost).Any(node =>
+            node.Disk.Files().Any(path => IdIn(path) is { } id && Find(id) is null &&
+                survivors.All(other => other.Disk.ReadSynced(path) is null)));
+        return !hasUnlisted &&
+            _chunks.Values.All(chunk => chunk.IsDropped || chunk.CountOn(survivors) >= chunk.Needed);
+    }
+
+    private static ChunkId? IdIn(string path) => ChunkFile.ParseName(path[(path.LastIndexOf('/') + 1)..]);
+
+    private Progress ProgressOf(ShardId shard) => _shards.GetValueOrDefault(shard) ?? (_shards[shard] = new());
+
+    // The shard may continue from an older state.
+    private void Forget(ShardId shard)
+    {
+        ProgressOf(shard).Read = LogIndex.Zero;
+        if (shard != _index) { return; }
+        foreach (SimChunk chunk in _chunks.Values) { chunk.IsLive = false; }
+    }
+
+    private void Read(SimNode node, ShardId shard)
+    {
+        if (node is not { IsGivenUp: false, Core: { } core }) { return; }
+        KeyspaceVolume? volume = core.Keyspaces.VolumeOf(shard);
+        if (volume is null && shard != _index) { return; }
+        Progress progress = ProgressOf(shard);
+        using IDisposable aside = node.Disk.Aside();
+        using IReadView? view = core.OpenLocalView(shard);
+        if (view is null || view.AppliedIndex <= progress.Read) { return; }
+        Changes++;
+        try
+        {
+            if (volume is null) { ReadIndex(view); }
+            else { ReadLedger(view, volume, core.StatusOf(shard)!); }
+            progress.Read = view.AppliedIndex;
+        }
+        catch (CorruptFileException) when (node.IsDamaged)
+        {
+            progress.Unreadable = LogIndex.Max(progress.Unreadable, view.AppliedIndex);
+        }
+    }
+
+    private void ReadIndex(IReadView view)
+    {
+        HashSet<ChunkId> listed = [.. IdsOf(BodyQueries.Bodies(view))];
+        HashSet<ChunkId> trash = [.. IdsOf(BodyQueries.Trash(view))];
+        foreach (SimChunk chunk in Live.Where(chunk => !listed.Contains(chunk.Id)))
+        {
+            (chunk.IsLive, chunk.IsReleased) = (false, true);
+        }
+
+        bool isStrict = KnowsAll && !HasLostWrites;
+        foreach (ChunkId id in listed)
+        {
+            SimChunk? chunk = Find(id);
+            bool isStored = chunk is { IsDropped: false, IsReleased: false };
+            cluster.Demand(isStored || !isStrict, SimCheck.Protocol, $"the index lists chunk {id}, which is dropped");
+            if (chunk is not { IsLive: false, IsReleased: false }) { continue; }
+            chunk.IsLive = true;
+            if (isStrict) { DemandSynced(chunk, cluster.Nodes, "is acknowledged"); }
+        }
+
+        foreach (ChunkId id in isStrict ? _trash.Except(trash) : [])
+        {
+            cluster.Demand(
+                Find(id)?.IsDropped != false, SimCheck.Protocol, $"chunk {id} leaves the trash before it is dropped");
+        }
+
+        _trash = trash;
+        if (Changes % ChangesBetweenCounts == 0 && ReferenceCounts.FindProblem(view) is { } problem)
+        {
+            cluster.Demand(false, SimCheck.States, problem);
+        }
+    }
+
+    private void ReadLedger(IReadView view, KeyspaceVolume volume, ShardStatus status)
+    {
+        Progress progress = ProgressOf(volume.Shard);
+        progress.FewestVoters = Math.Min(progress.FewestVoters, volume.Voters.Length);
+
+        // The entries since the last state may have changed the voters.
+        NodeId[] voters = [.. status.Members.Select(static member => member.Node).Except(status.Learners)];
+        NodeId[] counted = [.. voters, .. progress.Voters];
+        HashSet<ChunkId> rows = [];
+        foreach (LedgerRow row in LedgerQueries.Rows(view))
+        {
+            rows.Add(row.Id);
+            if (_chunks.ContainsKey(row.Id)) { continue; }
+            SimChunk chunk = _chunks[row.Id] = new(volume.Shard, row.Id, row.Shape);
+            if (_isQuorumLost) { continue; }
+            DemandSynced(chunk, cluster.Nodes.Where(node => counted.Contains(node.Id)), "is added to the ledger");
+        }
+
+        progress.Voters = voters;
+        foreach (SimChunk chunk in _chunks.Values.Where(chunk => chunk.Volume == volume.Shard))
+        {
+            chunk.IsDropped = !rows.Contains(chunk.Id);
+            bool isWrong = chunk is { IsDropped: true, IsLive: true } && KnowsAll && !HasLostWrites;
+            cluster.Demand(!isWrong, SimCheck.Protocol, $"{chunk} is dropped, although the index lists it");
+        }
+    }
+
+    // Only a file whose write has failed may go. Even a damaged one stays until a good one replaces it.
+    private void Unlinks(SimNode node, string path)
+    {
+        if (IdIn(path) is not { } id || Find(id) is not { IsLive: true } chunk || chunk.Path != path) { return; }
+        bool isNeeded = chunk.FragmentOn(node) is not null || chunk.Damaged.Contains(node);
+        cluster.Demand(
+            !isNeeded || !KnowsAll || node.IsGivenUp, SimCheck.Protocol, $"{node.Id} unlinks the live {chunk}");
+    }
+
+    private void Renames(SimNode node, string from, string to)
+    {
+        if (IdIn(to) is { } id && Find(id) is { } repaired)
+        {
+            bool isIntact = repaired.FragmentIn(node.Disk.ReadAll(from)) is not null;
+            cluster.Demand(isIntact, SimCheck.Protocol, $"{node.Id} repairs {repaired} with wrong bytes");
+        }
+
+        // A node begins to delete a replica by renaming its directory.
+        if (node.IsGivenUp || !KnowsAll) { return; }
+        string directory = from + "/";
+        foreach (SimChunk chunk in Live.Where(chunk => chunk.Path.StartsWith(directory, StringComparison.Ordinal)))
+        {
+            if (chunk.FragmentOn(node) is null) { continue; }
+            IEnumerable<SimNode> others = cluster.Nodes.Where(other => other != node && !other.IsGivenUp);
+            DemandSynced(chunk, others, $"loses its replica on {node.Id}");
+        }
+    }
+
+    // Files that faults have destroyed count as present. Those on dead machines are still on their disks.
+    private void DemandSynced(SimChunk chunk, IEnumerable<SimNode> nodes, string what)
+    {
+        int voters = ProgressOf(chunk.Volume).FewestVoters;
+        ErasureScheme code = chunk.Shape.Erasure;
+        int required = _isQuorumLost ? chunk.Needed : code.IsNone ? (voters / 2) + 1 : Math.Min(voters, code.Fragments);
+        required -= chunk.Damaged.Count + cluster.Nodes.Count(static node => node.HasDamagedLog);
+        int count = chunk.CountOn(nodes);
+        cluster.Demand(count >= required, SimCheck.Protocol, $"{chunk} {what} with {count} of {required} files synced");
+    }
+
+    private sealed class Progress
+    {
+        public LogIndex Read { get; set; }
+
+        public LogIndex Unreadable { get; set; }
+
+        public NodeId[] Voters { get; set; } = [];
+
+        public int FewestVoters { get; set; } = int.MaxValue;
+    }
+}

@@ -1,0 +1,108 @@
+using Microsoft.AspNetCore.Connections;
+using Quorate.Core;
+using Quorate.FrontDoors.Host;
+using Quorate.Node;
+using Quorate.Node.Logging;
+using Quorate.S3.Door;
+using Quorate.S3.Door.Chunks;
+using Quorate.S3.Door.Upkeep;
+using Quorate.Simulation;
+
+namespace Quorate.S3.Simulation;
+
+/// <summary>The production S3 door, chunk service and storage upkeep on one simulated node.</summary>
+internal sealed class SimS3Server : SimDoorServer
+{
+    private const long StartMicros = 50_000;
+
+    private readonly SimS3Door _doors;
+    private readonly Prng _random;
+    private S3Keyspace? _keyspace;
+    private StorageUpkeep? _upkeep;
+    private int _connections;
+
+    public SimS3Server(SimS3Door doors, SimNode node, Prng random)
+        : base(node, doors.Index)
+    {
+        (_doors, _random) = (doors, random);
+        doors.Cluster.After(0, KeepOpen);
+    }
+
+    /// <summary>The connections of the newest chunk service.</summary>
+    public SimChunkTransport? Transport { get; private set; }
+
+    /// <summary>True while the door has a connection to a client.</summary>
+    public bool IsServing => IsOpen && _connections > 0;
+
+    private bool IsOpen => Transport is { IsAlive: true };
+
+    protected override SimDoorNode Open(Keyspace keyspace)
+    {
+        SimCluster cluster = _doors.Cluster;
+        Prng life = _random.Split((ulong)Node.Lives);
+        var door = new SimDoorNode(cluster, Node, life.Split(0)) { SeesLinks = true };
+        var log = new Log(cluster, Node, door);
+        door.Supervisor = new(log, door);
+        door.ShardCalls = new SimShardCalls(cluster, Node, door, _doors.Servers, life.Split(1));
+        Transport = new(_doors, Node, door, life.Split(2));
+        var chunks = new ChunkService(new()
+        {
+            Node = door,
+            Scheduler = door,
+            Limits = _doors.Limits,
+            Seed = life.Next(),
+            Transport = Transport,
+            Disk = job => Node.RunOnDisk(life, () => door.Step(job)),
+        });
+        _connections = 0;
+        _keyspace = new(door, keyspace.Name, chunks.BodiesOf, life.Next(), door) { Limits = _doors.Limits };
+        StorageUpkeep upkeep = _upkeep = new(door, chunks, door, _doors.Limits, log);
+        door.Begin(() => _ = RunAsync(
+            door, () => upkeep.RunAsync(CancellationToken.None),
+            () => door.Fail(new InvalidOperationException("The storage upkeep has ended."))));
+        return door;
+    }
+
+    protected override async Task ServeAsync(ConnectionContext connection)
+    {
+        _connections++;
+        try
+        {
+            await S3Connection.ServeAsync(connection, _keyspace!, known: default, CancellationToken.None)
+                .ConfigureAwait(false);
+        }
+        finally
+        {
+            _connections--;
+        }
+    }
+
+    protected override async ValueTask<ProposeResult> AnswerAsync(ShardRequest question, CancellationToken stop)
+    {
+        ShardAnswer answer = await _upkeep!.AnswerAsync(question.Shard, question.Body, stop).ConfigureAwait(false);
+        return new(answer.Outcome, answer.Reply);
+    }
+
+    // A node stores and repairs chunks even if no client connects to it.
+    private void KeepOpen()
+    {
+        if (!IsOpen) { Node.Do(_ => TryOpen()); }
+        _doors.Cluster.After(StartMicros, KeepOpen);
+    }
+
+    // Traces the door's log. A background task may fail only because of the disk.
+    private sealed class Log(SimCluster cluster, SimNode node, SimDoorNode door) : INodeLog
+    {
+        public void Write(LogSeverity severity, string name, params ReadOnlySpan<LogField> fields)
+        {
+            string text = string.Join(' ', fields.ToArray().Select(static one => $"{one.Key}={one.Value}"));
+            if (name != "task-failed") { cluster.Log(node.Index, new(default, name, text)); }
+            else if (!Names(nameof(DiskException)) && !Names(nameof(CorruptFileException)))
+            {
+                door.Fail(new InvalidOperationException($"A background task has failed: {text}"));
+            }
+
+            bool Names(string type) => text.Contains($".{type}: ", StringComparison.Ordinal);
+        }
+    }
+}
