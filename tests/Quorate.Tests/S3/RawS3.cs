@@ -48,6 +48,15 @@ internal static class RawS3
     public static async Task<RawS3Response> SucceedAsync(
         this KindConnection connection, string line, byte[]? body = null, params (string, string)[] headers)
     {
+        RawS3Response response = await connection.InsistAsync(line, body, headers);
+        if (response.Status >= 300) { Assert.Fail($"{line}: {response.Status} {response.Text}"); }
+        return response;
+    }
+
+    /// <summary>Repeats a request while the server is unavailable.</summary>
+    public static async Task<RawS3Response> InsistAsync(
+        this KindConnection connection, string line, byte[]? body = null, params (string, string)[] headers)
+    {
         var closed = new RawS3Response(500, [], []);
         RawS3Response last = closed;
         await Eventually.TrueAsync(
@@ -55,7 +64,6 @@ internal static class RawS3
                 .Status is not (500 or 503),
             line,
             () => last.Text);
-        if (last.Status >= 300) { Assert.Fail($"{line}: {last.Status} {last.Text}"); }
         return last;
     }
 
