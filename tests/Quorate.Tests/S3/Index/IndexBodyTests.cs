@@ -1,4 +1,6 @@
+using Quorate.S3.Machine.Bodies;
 using Quorate.S3.Machine.Index;
+using Quorate.S3.Machine.Volumes;
 using Xunit;
 
 namespace Quorate.Tests.S3.Index;
@@ -15,7 +17,7 @@ public class IndexBodyTests
     {
         ContentRef content = PutAndDelete();
         _index.Pass(IndexHarness.Grace - Instant);
-        Assert.Equal(ChunkVerdict.Listed, BodyQueries.Judge(_index.Store, new(content.Id, 3)));
+        Assert.Equal(ChunkFate.Listed, FateOf(content.Id));
         _index.Pass(Instant);
         Assert.Equal([content.Id], _index.Trash);
         _index.Ignores(new HoldContent(content, Hour), IndexStatus.NoSuchKey);
@@ -54,9 +56,9 @@ public class IndexBodyTests
     }
 
     [Theory]
-    [InlineData(1, ChunkVerdict.Pending, IndexStatus.Ok)]
-    [InlineData(2, ChunkVerdict.Garbage, IndexStatus.BodyTooOld)]
-    public void A_chunk_is_garbage_only_when_its_body_is_refused(int epochs, ChunkVerdict verdict, IndexStatus status)
+    [InlineData(1, ChunkFate.Undecided, IndexStatus.Ok)]
+    [InlineData(2, ChunkFate.Garbage, IndexStatus.BodyTooOld)]
+    public void A_chunk_is_garbage_only_when_its_body_is_refused(int epochs, ChunkFate verdict, IndexStatus status)
     {
         NewBody late = _index.Chunked();
         for (int i = 1; i <= epochs; i++)
@@ -66,7 +68,7 @@ public class IndexBodyTests
             _index.Ignores(new RaiseEpoch(Hour), IndexStatus.Ok);
         }
 
-        Assert.Equal(verdict, BodyQueries.Judge(_index.Store, new(late.Stored!.Id, 3)));
+        Assert.Equal(verdict, FateOf(late.Stored!.Id));
         Assert.Equal(status, _index.Do(new PutObject(_index.Ref, "k", late)).Status);
     }
 
@@ -86,6 +88,9 @@ public class IndexBodyTests
         Assert.Equal(3, _index.Pass(Instant));
         Assert.Equal("H" + new string('T', 2500), _index.RowKinds);
     }
+
+    private ChunkFate FateOf(BodyId id) => DeletionRules
+        .Judge(new(9), new(id, 3), BodyQueries.Epoch(_index.Store), BodyQueries.Find(_index.Store, id)).Fate;
 
     private ContentRef PutAndDelete()
     {

@@ -3,19 +3,6 @@ using Quorate.S3.Machine.Bodies;
 
 namespace Quorate.S3.Machine.Index;
 
-/// <summary>What one view of the index says about a chunk.</summary>
-public enum ChunkVerdict
-{
-    /// <summary>No body lists the chunk, but a command may still add one that does.</summary>
-    Pending = 0,
-
-    /// <summary>A body lists the chunk.</summary>
-    Listed = 1,
-
-    /// <summary>No body lists the chunk, and none ever will.</summary>
-    Garbage = 2,
-}
-
 /// <summary>Reads bodies and trash.</summary>
 public static class BodyQueries
 {
@@ -50,14 +37,6 @@ public static class BodyQueries
     /// <summary>Returns the references to existing chunks or parts, and their hold.</summary>
     public static ContentUse Use(IStoreReader view, ContentRef content) =>
         view.TryGet(IndexRows.Use(content), out var value) ? Fields.Whole(value, ContentUse.Read) : ContentUse.Sole;
-
-    /// <summary>Decides whether a chunk may be deleted. Garbage is final, so the view may be stale.</summary>
-    public static ChunkVerdict Judge(IStoreReader view, ChunkId chunk)
-    {
-        bool isListed = Find(view, chunk.Body)?.Chunks.Any(listed => listed.Number == chunk.Number) == true;
-        if (isListed) { return ChunkVerdict.Listed; }
-        return IndexHead.Read(view).IsTooOld(chunk.Body) ? ChunkVerdict.Garbage : ChunkVerdict.Pending;
-    }
 
     /// <summary>True if content is in its grace period, so that <see cref="SkipGrace"/> may free space.</summary>
     public static bool HasGrace(IStoreReader view)

@@ -1,5 +1,6 @@
 using Quorate.Core;
 using Quorate.S3.Machine.Bodies;
+using Quorate.S3.Machine.Volumes;
 
 namespace Quorate.S3.Machine.Index;
 
@@ -18,7 +19,7 @@ public readonly record struct IndexHead(
         view.TryGet(IndexRows.Head, out ReadOnlySpan<byte> value) ? Fields.Whole(value, ReadFields) : default;
 
     /// <summary>True if no command can add the body any more. Once true, this stays true.</summary>
-    public bool IsTooOld(BodyId id) => id.Epoch + 1L < Epoch;
+    public bool IsTooOld(BodyId id) => DeletionRules.IsTooOld(id.Epoch, Epoch);
 
     internal static IndexHead ReadFields(ref ByteReader from) =>
         new(from.Number(), from.U32(), from.Number(), from.VarInt32(), from.VarInt32(), from.Number());
