@@ -4,6 +4,7 @@ using Quorate.FrontDoors.Common;
 using Quorate.Node;
 using Quorate.S3.Door.Api.Access;
 using Quorate.S3.Door.Chunks;
+using Quorate.S3.Door.Lifecycle;
 using Quorate.S3.Machine;
 using Quorate.S3.Machine.Bodies;
 
@@ -30,6 +31,9 @@ internal sealed class S3Keyspace(
 
     /// <summary>The host names that unencrypted requests may use. Empty, or with <c>*</c>, it allows all.</summary>
     public ImmutableArray<string> AllowedHosts { get; init; } = [];
+
+    /// <summary>The parsed lifecycle rules of buckets.</summary>
+    public LifecycleCache Lifecycles { get; } = new();
 
     /// <summary>The parsed policies of buckets.</summary>
     public PolicyCache Policies { get; } = new();

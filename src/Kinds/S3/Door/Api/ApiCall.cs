@@ -4,6 +4,7 @@ using Quorate.S3.Door.Api.Access;
 using Quorate.S3.Door.Api.Objects;
 using Quorate.S3.Door.Api.Xml;
 using Quorate.S3.Door.Http;
+using Quorate.S3.Door.Lifecycle;
 using Quorate.S3.Machine.Bodies;
 using Quorate.S3.Machine.Index;
 
@@ -49,6 +50,9 @@ internal sealed class ApiCall
 
     /// <summary>The bucket as of the latest authorization. It throws if there is none.</summary>
     public Bucket Bucket => Access.RequireBucket();
+
+    /// <summary>The bucket's lifecycle rules, if it has any and the request names an object.</summary>
+    public LifecycleRules? Lifecycle { get; private set; }
 
     /// <summary>The tags that the request sets, which a policy can ask about.</summary>
     public ImmutableArray<NamedValue> NewTags { get; set; } = [];
@@ -221,6 +225,9 @@ internal sealed class ApiCall
         if (_operation.Action is not { } action) { return; }
         if (_operation.Method is not ("GET" or "HEAD")) { _stamp = AccessStamp.Read(View); }
         _target = Access.TargetOf(View, Key, Version);
+        Lifecycle = Key.Length > 0 && Access.Bucket is { } bucket
+            ? Exchange.Keyspace.Lifecycles.Find(Exchange, bucket)
+            : null;
         if (action == S3Action.PutObject) { NewTags = TagsOfWrite(); }
         if (!(_operation.ChecksLater ? Access.MayAllowSomething : Allows(action))) { throw ApiErrors.Denied(action); }
         if (Exchange.Bucket.Length == 0 || action == S3Action.CreateBucket) { return; }
@@ -232,7 +239,8 @@ internal sealed class ApiCall
     {
         if (Request.Query("uploadId") is { } upload)
         {
-            return Access is { Rules.Policy: not null } && UploadId.TryParse(upload, out UploadId id)
+            bool needsTags = Access.Rules.Policy is not null || Lifecycle is not null;
+            return needsTags && UploadId.TryParse(upload, out UploadId id)
                 ? ObjectQueries.FindUpload(View, Bucket, Key, id)?.Settings.Tags ?? []
                 : [];
         }

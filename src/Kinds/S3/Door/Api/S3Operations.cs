@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using Quorate.S3.Door.Api.Access;
 using Quorate.S3.Door.Api.Handlers;
+using Quorate.S3.Door.Lifecycle;
+using Quorate.S3.Door.Locks;
 
 namespace Quorate.S3.Door.Api;
 
@@ -61,6 +63,25 @@ internal static class S3Operations
         new("DeleteBucketTagging", "DELETE /bucket?tagging", S3Action.PutBucketTagging, Tagging.DeleteBucketAsync),
         new("GetBucketVersioning", "GET /bucket?versioning", S3Action.GetBucketVersioning, Buckets.GetVersioningAsync),
         new("PutBucketVersioning", "PUT /bucket?versioning", S3Action.PutBucketVersioning, Buckets.PutVersioningAsync),
+
+        new("GetBucketLifecycleConfiguration", "GET /bucket?lifecycle", S3Action.GetLifecycleConfiguration,
+            LifecycleHandlers.GetAsync),
+        new("PutBucketLifecycleConfiguration", "PUT /bucket?lifecycle", S3Action.PutLifecycleConfiguration,
+            LifecycleHandlers.PutAsync),
+        new("DeleteBucketLifecycle", "DELETE /bucket?lifecycle", S3Action.PutLifecycleConfiguration,
+            LifecycleHandlers.DeleteAsync),
+        new("GetObjectLockConfiguration", "GET /bucket?object-lock", S3Action.GetBucketObjectLockConfiguration,
+            LockHandlers.GetConfigurationAsync),
+        new("PutObjectLockConfiguration", "PUT /bucket?object-lock", S3Action.PutBucketObjectLockConfiguration,
+            LockHandlers.PutConfigurationAsync),
+        new("GetObjectRetention", "GET /bucket/key?retention", S3Action.GetObjectRetention,
+            LockHandlers.GetRetentionAsync),
+        new("PutObjectRetention", "PUT /bucket/key?retention", S3Action.PutObjectRetention,
+            LockHandlers.PutRetentionAsync),
+        new("GetObjectLegalHold", "GET /bucket/key?legal-hold", S3Action.GetObjectLegalHold,
+            LockHandlers.GetLegalHoldAsync),
+        new("PutObjectLegalHold", "PUT /bucket/key?legal-hold", S3Action.PutObjectLegalHold,
+            LockHandlers.PutLegalHoldAsync),
 
         new("GetBucketPolicy", "GET /bucket?policy", S3Action.GetBucketPolicy, Policies.GetAsync),
         new("PutBucketPolicy", "PUT /bucket?policy", S3Action.PutBucketPolicy, Policies.PutAsync),

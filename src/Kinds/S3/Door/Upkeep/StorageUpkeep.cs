@@ -7,6 +7,7 @@ using Quorate.Node.Health;
 using Quorate.Node.Logging;
 using Quorate.Raft;
 using Quorate.S3.Door.Chunks;
+using Quorate.S3.Door.Lifecycle;
 using Quorate.S3.Machine;
 
 namespace Quorate.S3.Door.Upkeep;
@@ -55,7 +56,10 @@ internal sealed class StorageUpkeep
         while (Keyspaces.Length == 0) { await _context.PauseAsync(Tick, stop).ConfigureAwait(false); }
         using var ends = CancellationTokenSource.CreateLinkedTokenSource(stop);
         Func<CancellationToken, Task>[] loops =
-            [FollowAsync, CompareAsync, CompareAsync, RepairAsync, RepairAsync, ScrubAsync, CollectAsync, SweepAsync];
+        [
+            FollowAsync, CompareAsync, CompareAsync, RepairAsync, RepairAsync, ScrubAsync, CollectAsync, SweepAsync,
+            new LifecycleTask(_context, () => Collected).RunAsync,
+        ];
         Task[] running = [.. loops.Select(loop => loop(ends.Token))];
         Task first = await Task.WhenAny(running).ConfigureAwait(false);
 

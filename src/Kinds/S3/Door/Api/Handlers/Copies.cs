@@ -31,7 +31,7 @@ internal static class Copies
         IndexReply reply = isInBucket && chosen is null && !call.Access.ReadsTags
             ? await call.CommitAsync(() => Share(call)).ConfigureAwait(false)
             : await StreamAsync(call, source, chosen ?? source.Version.Checksum.Algorithm).ConfigureAwait(false);
-        ObjectWrites.Describe(call, reply);
+        ObjectWrites.Describe(call, reply, source.GivesTags ? source.Version.Tags : call.NewTags);
         XmlOutput result = Result(call, "CopyObjectResult", reply);
         await call.SendAsync(result.Add("ChecksumType", StoredChecksums.TypeOf(reply.Checksum))).ConfigureAwait(false);
     }

@@ -1,4 +1,6 @@
+using System.Collections.Immutable;
 using Quorate.S3.Door.Api.Objects;
+using Quorate.S3.Door.Lifecycle;
 using Quorate.S3.Machine.Index;
 
 namespace Quorate.S3.Door.Api.Handlers;
@@ -24,7 +26,7 @@ internal static class ObjectWrites
             .ConfigureAwait(false);
         call.Response.Header("ETag", ObjectHeaders.Quoted(reply.ETag));
         StoredChecksums.Write(call.Response, reply.Checksum, StoredChecksums.TypeOf(reply.Checksum));
-        Describe(call, reply);
+        Describe(call, reply, settings.Tags);
         return reply;
     }
 
@@ -39,9 +41,12 @@ internal static class ObjectWrites
     }
 
     /// <summary>Adds the headers that every write of a version returns. S3 does not name a new null version.</summary>
-    public static void Describe(ApiCall call, IndexReply reply)
+    public static void Describe(ApiCall call, IndexReply reply, ImmutableArray<NamedValue> tags)
     {
         if (reply.Version is { IsNull: false }) { ObjectHeaders.WriteVersion(call.Response, reply.Version); }
+        if (call.Lifecycle is null) { return; }
+        var written = new ObjectVersion(call.Key) { Modified = reply.Time, Size = reply.Size, Tags = tags };
+        LifecycleHandlers.AnnounceExpiration(call, written);
     }
 
     /// <summary>Refuses a request without any framing, which would otherwise store an empty body.</summary>

@@ -3,6 +3,7 @@ using Quorate.S3.Door.Api.Access;
 using Quorate.S3.Door.Api.Objects;
 using Quorate.S3.Door.Api.Xml;
 using Quorate.S3.Door.Http;
+using Quorate.S3.Door.Lifecycle;
 using Quorate.S3.Machine.Index;
 
 namespace Quorate.S3.Door.Api.Handlers;
@@ -25,6 +26,7 @@ internal static class Uploads
         IndexReply reply = await call.CommitAsync(() => new CreateUpload(
             call.Bucket.Ref, call.Key, ObjectHeaders.Permitted(call, settings), algorithm, isFullObject,
             call.Exchange.Caller.Name)).ConfigureAwait(false);
+        LifecycleHandlers.AnnounceAbort(call, reply.Time);
         if (algorithm.Implementation() is { } chosen)
         {
             call.Response.Header(StoredChecksums.AlgorithmHeader, chosen.Name);
@@ -70,7 +72,7 @@ internal static class Uploads
                 Checksum = StoredChecksums.Given(algorithm => request.Header(algorithm.Header)),
                 Size = ApiCall.ParseNumber(request.Header(SizeHeader), SizeHeader),
             }).ConfigureAwait(false);
-        ObjectWrites.Describe(call, reply);
+        ObjectWrites.Describe(call, reply, call.NewTags);
         await call.SendAsync(new XmlOutput("CompleteMultipartUploadResult")
             .Add("Location", $"{(call.Exchange.IsTls ? "https" : "http")}://{request.Header("host")}{request.RawPath}")
             .Add("Bucket", call.Bucket.Name).Add("Key", call.Key).Add("ETag", ObjectHeaders.Quoted(reply.ETag))
@@ -146,6 +148,7 @@ internal static class Uploads
         Upload upload = Find(call);
         XmlOutput xml = new XmlOutput("ListPartsResult").Add("Bucket", call.Bucket.Name).Add("Key", call.Key);
         Describe(xml, upload);
+        LifecycleHandlers.AnnounceAbort(call, upload.Created);
         foreach (Part part in Page(call, ObjectQueries.ContentOf(call.Bucket, upload.Id), xml, call.Request.Query))
         {
             xml.Open("Part").Add("PartNumber", part.Number).AddTime("LastModified", part.Modified)

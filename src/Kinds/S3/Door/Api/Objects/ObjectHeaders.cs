@@ -2,6 +2,8 @@ using System.Collections.Immutable;
 using System.Text;
 using Quorate.S3.Door.Api.Access;
 using Quorate.S3.Door.Http;
+using Quorate.S3.Door.Lifecycle;
+using Quorate.S3.Door.Locks;
 using Quorate.S3.Machine.Index;
 
 namespace Quorate.S3.Door.Api.Objects;
@@ -26,7 +28,7 @@ internal static class ObjectHeaders
     private static readonly string[] Overrides = [.. Standard.Select(static name => OverridePrefix + name)];
 
     /// <summary>Returns what a request sets on a new object. <see cref="Permitted"/> checks the rights.</summary>
-    public static ObjectSettings Read(ApiCall call) => new(Stored(call.Request), call.NewTags);
+    public static ObjectSettings Read(ApiCall call) => new(Stored(call.Request), call.NewTags, LockHeaders.Read(call));
 
     /// <summary>Returns the settings if the caller may set them, and otherwise throws.</summary>
     public static ObjectSettings Permitted(ApiCall call, ObjectSettings settings)
@@ -63,6 +65,8 @@ internal static class ObjectHeaders
         WriteIdentity(call, version);
         response.Header("ETag", Quoted(version.ETag));
         response.Header("Accept-Ranges", "bytes");
+        LockHeaders.Write(call, version.Lock);
+        if (call.Version is null) { LifecycleHandlers.AnnounceExpiration(call, version); }
         for (int i = 0; i < Standard.Length; i++)
         {
             if ((Override(call, Overrides[i]) ?? ValueOf(version, Standard[i])) is { } value)

@@ -72,6 +72,12 @@ internal sealed class XmlInput
         return found;
     }
 
+    /// <summary>Returns this element, or throws if it has text or a child with another name.</summary>
+    public XmlInput Only(params string[] names) =>
+        string.IsNullOrWhiteSpace(Text) && Children.All(child => names.Contains(child.Name))
+            ? this
+            : throw Malformed($"The element {Name} can contain only {string.Join(", ", names)}.");
+
     /// <summary>Returns the children with a name.</summary>
     public IEnumerable<XmlInput> All(string name) => Children.Where(child => child.Name == name);
 

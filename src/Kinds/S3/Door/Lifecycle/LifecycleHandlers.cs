@@ -1,0 +1,50 @@
+using System.Text;
+using Quorate.S3.Door.Api;
+using Quorate.S3.Door.Api.Xml;
+using Quorate.S3.Door.Http;
+using Quorate.S3.Machine.Index;
+
+namespace Quorate.S3.Door.Lifecycle;
+
+/// <summary>The operations on a lifecycle configuration, and the headers that announce its deadlines.</summary>
+internal static class LifecycleHandlers
+{
+    /// <summary>Serves GetBucketLifecycleConfiguration.</summary>
+    public static ValueTask GetAsync(ApiCall call) => call.SendPageAsync(static page =>
+    {
+        ReadOnlyMemory<byte> stored = page.Document(BucketDocument.Lifecycle, S3Error.NoSuchLifecycleConfiguration);
+
+        // This is the default of S3. It matters only for transitions, but provisioning tools compare it.
+        page.Response.Header("x-amz-transition-default-minimum-object-size", "all_storage_classes_128K");
+        return LifecycleXml.Write(LifecycleXml.Read(XmlInput.Parse(stored.Span)));
+    });
+
+    /// <summary>Serves PutBucketLifecycleConfiguration.</summary>
+    public static async ValueTask PutAsync(ApiCall call)
+    {
+        byte[] stored = LifecycleXml.Canonical(await call.ReadXmlAsync(LifecycleXml.Root).ConfigureAwait(false));
+        await call.SetDocumentAsync(BucketDocument.Lifecycle, stored).ConfigureAwait(false);
+    }
+
+    /// <summary>Serves DeleteBucketLifecycle.</summary>
+    public static ValueTask DeleteAsync(ApiCall call) => call.SetDocumentAsync(BucketDocument.Lifecycle, default);
+
+    /// <summary>Announces when a current version expires.</summary>
+    public static void AnnounceExpiration(ApiCall call, ObjectVersion version)
+    {
+        if (call.Lifecycle?.OfLatest(version) is not { } deadline) { return; }
+        string rule = PercentEncoding.Encode(deadline.RuleId, keepsSlash: true);
+        call.Response.Header("x-amz-expiration", $"expiry-date=\"{DateOf(deadline):R}\", rule-id=\"{rule}\"");
+    }
+
+    /// <summary>Announces when the request's upload is aborted.</summary>
+    public static void AnnounceAbort(ApiCall call, Moment created)
+    {
+        if (call.Lifecycle?.OfUpload(call.Key, created) is not { } deadline) { return; }
+        call.Response.Header("x-amz-abort-date", DateOf(deadline));
+        call.Response.Header("x-amz-abort-rule-id", PercentEncoding.Encode(deadline.RuleId, keepsSlash: true));
+    }
+
+    private static DateTimeOffset DateOf(LifecycleDeadline deadline) =>
+        DateTimeOffset.FromUnixTimeMilliseconds(Math.Min(deadline.Due.Wall, IndexLimits.Milliseconds));
+}

@@ -1,0 +1,78 @@
+using Quorate.Core;
+using Quorate.S3.Machine.Index;
+
+namespace Quorate.S3.Door.Lifecycle;
+
+/// <summary>Finds what has expired in one bucket, a page at a time. Each page may come from a newer view.</summary>
+/// <param name="bucket">The bucket.</param>
+/// <param name="rules">Its rules.</param>
+/// <param name="now">A time that the index has committed, so that every later command finds it passed.</param>
+/// <param name="pageSize">The number of versions or uploads in a page.</param>
+internal sealed class LifecycleScan(Bucket bucket, LifecycleRules rules, Moment now, int pageSize = 250)
+{
+    private readonly Queue<string> _versions =
+        PrefixesOf(rules.Enabled.Where(static rule => rule.HasExpiration || rule.NoncurrentDays is not null));
+
+    private readonly Queue<string> _uploads = PrefixesOf(rules.Enabled.Where(static rule => rule.UploadDays > 0));
+    private readonly bool _needsTags = rules.Enabled.Any(static rule => !rule.Filter.Tags.IsEmpty);
+    private (string Key, ulong? Id) _after = ("", null);
+
+    // These describe the newer versions of the key at which the scan stands.
+    private ulong _latest;
+    private Moment _successor;
+    private long _noncurrent;
+
+    public bool IsDone => _versions.Count == 0 && _uploads.Count == 0;
+
+    /// <summary>Reads the next page and returns the commands for it.</summary>
+    public List<IndexCommand> Next(IStoreReader view) => _versions.Count > 0 ? NextVersions(view) : NextUploads(view);
+
+    // Returns the prefixes that no other one contains, so that no key is read twice.
+    private static Queue<string> PrefixesOf(IEnumerable<LifecycleRule> rules)
+    {
+        List<string> outer = [];
+        foreach (string prefix in rules.Select(static rule => rule.Filter.Prefix ?? "").Order(StringComparer.Ordinal))
+        {
+            if (outer.Count == 0 || !prefix.StartsWith(outer[^1], StringComparison.Ordinal)) { outer.Add(prefix); }
+        }
+
+        return new(outer);
+    }
+
+    private List<IndexCommand> NextVersions(IStoreReader view)
+    {
+        var query = new ListQuery(_versions.Peek(), "", _after.Key, pageSize) { IsDetailed = _needsTags };
+        ListPage<ListedVersion> page = Listings.Versions(view, bucket, query, _after.Id is { } id ? new(id) : null);
+        List<ExpiredVersion> expired = [];
+        foreach ((ObjectVersion version, bool isLatest) in page.Entries)
+        {
+            if (isLatest) { (_latest, _noncurrent) = (version.Sequence, 0); }
+            bool isExpired = isLatest
+                ? IsDue(rules.OfLatest(version)) && (!version.IsMarker || ObjectQueries.IsOldest(view, bucket, version))
+                : IsDue(rules.OfNoncurrent(version, _successor, _noncurrent)) && !version.Lock.Protects(now, false);
+            if (isExpired) { expired.Add(new(version.Key, version.Sequence, version.TagRevision, _latest)); }
+            if (!isLatest && !version.IsMarker) { _noncurrent++; }
+            _successor = version.Modified;
+        }
+
+        Advance(_versions, page);
+        return expired.Count == 0 ? [] : [new ExpireVersions(bucket.Ref, [.. expired])];
+    }
+
+    private List<IndexCommand> NextUploads(IStoreReader view)
+    {
+        var query = new ListQuery(_uploads.Peek(), "", _after.Key, pageSize);
+        ListPage<Upload> page = Listings.Uploads(view, bucket, query, _after.Id is { } id ? new(id) : null);
+        Advance(_uploads, page);
+        IEnumerable<Upload> old = page.Entries.Where(upload => IsDue(rules.OfUpload(upload.Key, upload.Created)));
+        return [.. old.Select(upload => new AbortUpload(bucket.Ref, upload.Key, upload.Id))];
+    }
+
+    private bool IsDue(LifecycleDeadline? deadline) => deadline is { Due: var due } && now.HasReached(due);
+
+    private void Advance<T>(Queue<string> prefixes, ListPage<T> page)
+    {
+        _after = page.IsTruncated ? (page.LastKey, page.LastId) : ("", null);
+        if (!page.IsTruncated) { prefixes.Dequeue(); }
+    }
+}
