@@ -43,6 +43,9 @@ public sealed record DashboardRequest(DashboardSession Session, IQueryCollection
     /// <summary>What the page has sent for the keyspace that it asks for; null: nothing.</summary>
     public DashboardLogin? Login { get; init; }
 
+    /// <summary>The bytes of an upload, which the route streams; null if the request has only its JSON.</summary>
+    public Stream? Content { get; init; }
+
     /// <summary>The request with the session's own login, if it has no other and the user has rights there.</summary>
     internal DashboardRequest For(string keyspace) =>
         Login is null && Session.HasGrant(keyspace) ? this with { Login = Session.Login } : this;

@@ -22,7 +22,7 @@ public sealed class DashboardServer : IFrontDoor
     private static readonly TimeSpan BetweenLooks = TimeSpan.FromSeconds(2); // At whether who has a stream may still have it.
 
     // Other fields of an action, and the text of its refusal, may hold a key or a value.
-    private static readonly string[] AuditedFields = ["topic", "group", "to"];
+    private static readonly string[] AuditedFields = ["topic", "group", "to", "bucket", "method"];
 
     private readonly DashboardOptions _options;
     private readonly DoorHost _host;
@@ -198,7 +198,11 @@ public sealed class DashboardServer : IFrontDoor
 
         DashboardLogin? login = LoginOf(context.Request);
         DashboardAnswer answer = await route.Serve(
-            new DashboardRequest(session, context.Request.Query, body, context.RequestAborted) { Login = login });
+            new DashboardRequest(session, context.Request.Query, body, context.RequestAborted)
+            {
+                Login = login,
+                Content = RequestBody.ContentOf(context.Request),
+            });
 
         // A keyspace's own user sends the password with each request.
         if (login is not null)

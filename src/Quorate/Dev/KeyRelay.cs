@@ -38,6 +38,14 @@ internal sealed class KeyRelay : IDisposable
     /// <inheritdoc/>
     public void Dispose() => _http.Dispose();
 
+    private static void AddBody(HttpRequestMessage message, DashboardRequest request)
+    {
+        string json = request.Body.GetRawText();
+        if (request.Content is not null) { message.Headers.Add(RequestBody.Header, Uri.EscapeDataString(json)); }
+        message.Content = request.Content is null ? new StringContent(json) : new StreamContent(request.Content);
+        message.Content.Headers.ContentType = new("application/json");
+    }
+
     private async ValueTask<DashboardAnswer> AskAsync(string path, DashboardRequest request)
     {
         // With users on, nodes do not tell us who leads: then any that runs.
@@ -54,7 +62,7 @@ internal sealed class KeyRelay : IDisposable
             message.Headers.Add("Origin", node.AdminUrl);
             message.Headers.Add("X-Quorate", "1");
             if (request.Login is { } login) { message.Headers.Add("X-Quorate-Login", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{login.Name}:{login.Password}"))); }
-            if (hasBody) { message.Content = new StringContent(request.Body.GetRawText(), Encoding.UTF8, "application/json"); }
+            if (hasBody) { AddBody(message, request); }
             using HttpResponseMessage answer = await _http.SendAsync(message, request.Stop);
             return new DashboardAnswer((int)answer.StatusCode, "application/json", await answer.Content.ReadAsByteArrayAsync(request.Stop));
         }

@@ -1,5 +1,3 @@
-using System.IO.Pipelines;
-using System.Net;
 using System.Text;
 using Microsoft.AspNetCore.Connections;
 using Quorate.FrontDoors.Dashboard;
@@ -19,8 +17,7 @@ internal sealed class DoorClient : KafkaClient, IDisposable
     private const short ApiVersions = 18;
     private const short SaslAuthenticate = 36;
 
-    private readonly Stream _requests;
-    private readonly Stream _responses;
+    private readonly DoorStream _connection;
     private readonly RequestChannel _channel;
 
     /// <summary>Opens a connection.</summary>
@@ -28,18 +25,8 @@ internal sealed class DoorClient : KafkaClient, IDisposable
     /// <param name="host">The browser's address, for ACLs that name a host.</param>
     public DoorClient(Func<ConnectionContext, Task> serve, string host)
     {
-        // A door that has closed the connection reads no more, so writing a request must not wait for it.
-        var requests = new Pipe(new PipeOptions(pauseWriterThreshold: 0, useSynchronizationContext: false));
-        var responses = new Pipe(new PipeOptions(useSynchronizationContext: false));
-        (_requests, _responses) = (requests.Writer.AsStream(), responses.Reader.AsStream());
-        _channel = new RequestChannel(_requests, _responses);
-        var connection = new Connection(responses.Reader)
-        {
-            Transport = new Duplex(requests.Reader, responses.Writer),
-            RemoteEndPoint = IPAddress.TryParse(host, out IPAddress? address) ? new IPEndPoint(address, 0) : null,
-        };
-        _ = serve(connection).ContinueWith(
-            served => responses.Writer.Complete(served.Exception?.InnerException), TaskScheduler.Default);
+        _connection = new DoorStream(serve, host);
+        _channel = new RequestChannel(_connection, _connection);
     }
 
     /// <summary>Logs in if there is a login. Returns false if it is wrong, or is missing and required.</summary>
@@ -85,16 +72,5 @@ internal sealed class DoorClient : KafkaClient, IDisposable
     }
 
     /// <summary>Closes the connection.</summary>
-    public void Dispose()
-    {
-        _requests.Dispose();
-        _responses.Dispose();
-    }
-
-    private sealed record Duplex(PipeReader Input, PipeWriter Output) : IDuplexPipe;
-
-    private sealed class Connection(PipeReader responses) : DefaultConnectionContext("dashboard")
-    {
-        public override void Abort(ConnectionAbortedException abortReason) => responses.CancelPendingRead();
-    }
+    public void Dispose() => _connection.Dispose();
 }

@@ -16,13 +16,18 @@ export const forgetLogins = () => logins.clear();
 export const ask = (what, body) => askAs(`keys/${what}`, body);
 
 /** Calls any route with the login that was given for the keyspace of the body. */
-export async function askAs(path, body) {
+export const askAs = async (path, body) => (await postAs(path, body)).json();
+
+/** The same, but returns the response. If there is `content`, the body travels in a header. */
+export async function postAs(path, body, content) {
+  const json = JSON.stringify(body);
   const headers = { "Content-Type": "application/json", "X-Quorate": "1" };
   if (logins.has(body.keyspace)) headers["X-Quorate-Login"] = logins.get(body.keyspace);
-  const answer = await fetch(`api/${path}`, { method: "POST", headers, body: JSON.stringify(body) }).catch(() => {
+  if (content) headers["X-Quorate-Request"] = encodeURIComponent(json);
+  const answer = await fetch(`api/${path}`, { method: "POST", headers, body: content ?? json }).catch(() => {
     throw new Error("The server is unreachable.");
   });
-  const value = await answer.json();
-  if (!answer.ok) throw Object.assign(new Error(value.error), { login: value.login === "keyspace", keyspace: value.keyspace, status: answer.status });
-  return value;
+  if (answer.ok) return answer;
+  const { error, login: wanted, keyspace } = await answer.json();
+  throw Object.assign(new Error(error), { login: wanted === "keyspace", keyspace, status: answer.status });
 }
