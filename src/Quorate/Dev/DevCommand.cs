@@ -127,11 +127,12 @@ internal static class DevCommand
                 var load = new ProcessLoad(processes);
                 await using var lab = new LabHost(processes, load);
                 using var keys = new KeyRelay(cluster);
+                var lessons = new LessonRoutes([.. lab.Routes, .. keys.Routes], processes.LoadUrls, cluster);
                 var options = new DashboardOptions
                 {
                     Ports = [PageAt(DevPorts.Dashboard(portOffset))],
                     Source = lab,
-                    Routes = [.. lab.Routes, .. new LessonRoutes(lab.Routes, processes.LoadUrls).All, .. keys.Routes],
+                    Routes = [.. lab.Routes, .. lessons.All, .. keys.Routes],
                 };
                 await using DoorHost host = await ServeAsync(options, signals.Token);
                 screen.Ready(cluster, Stopwatch.GetElapsedTime(started), ((DashboardServer)host.Doors[0]).LinkOf(host.Addresses[0].Port));

@@ -164,6 +164,13 @@ internal sealed partial class DevNode : IDisposable
         Status = null;
     }
 
+    /// <summary>Deletes the data directory of a stopped member. It starts as its successor from now on.</summary>
+    public void DeleteData(NodeId successor)
+    {
+        Directory.Delete(Path.GetDirectoryName(_tokenFile)!, recursive: true);
+        Id = successor;
+    }
+
     /// <summary>SIGSTOP: it stands still and does not know it.</summary>
     public void Pause()
     {

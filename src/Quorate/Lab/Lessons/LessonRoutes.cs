@@ -2,8 +2,10 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
+using Quorate.Cli;
 using Quorate.Client;
 using Quorate.Client.Calls;
+using Quorate.Dev;
 using Quorate.FrontDoors.Dashboard;
 using Quorate.Lab.Lessons.Trials;
 using Quorate.Lab.Load;
@@ -13,7 +15,8 @@ namespace Quorate.Lab.Lessons;
 /// <summary>What the page of lessons can ask for. A lesson does what a reader could do himself, by the same calls.</summary>
 /// <param name="lab">Those calls.</param>
 /// <param name="nodes">Where the real nodes take requests.</param>
-internal sealed class LessonRoutes(ImmutableArray<DashboardRoute> lab, ImmutableArray<Uri> nodes)
+/// <param name="cluster">Their processes.</param>
+internal sealed class LessonRoutes(ImmutableArray<DashboardRoute> lab, ImmutableArray<Uri> nodes, DevCluster cluster)
 {
     // Whoever is to be killed as the leader may not have been elected yet.
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
@@ -75,10 +78,11 @@ internal sealed class LessonRoutes(ImmutableArray<DashboardRoute> lab, Immutable
             {
                 try
                 {
-                    foreach ((string name, JsonNode? value) in await TryAsync(step, request.Stop)) { facts[name] = value!.DeepClone(); }
+                    foreach ((string name, JsonNode? value) in await TryAsync(lesson, step, request)) { facts[name] = value!.DeepClone(); }
                     continue;
                 }
-                catch (Exception e) when (e is RpcFailure or QuorateException or OperationCanceledException && !request.Stop.IsCancellationRequested)
+                catch (Exception e) when (e is RpcFailure or QuorateException or CliException
+                    or OperationCanceledException && !request.Stop.IsCancellationRequested)
                 {
                     string why = e is OperationCanceledException
                         ? $"it timed out after {LongestTrial.TotalSeconds:0} seconds"
@@ -96,11 +100,14 @@ internal sealed class LessonRoutes(ImmutableArray<DashboardRoute> lab, Immutable
         return DashboardAnswer.Json(new JsonObject { ["done"] = done, ["facts"] = facts }) with { Outcome = done };
     }
 
-    private async Task<JsonObject> TryAsync(JsonObject step, CancellationToken stop)
+    private async Task<JsonObject> TryAsync(Lesson lesson, JsonObject step, DashboardRequest request)
     {
-        using var late = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        using var late = CancellationTokenSource.CreateLinkedTokenSource(request.Stop);
         late.CancelAfter(LongestTrial);
-        return await Trial.All.Single(trial => trial.Name == (string?)step["what"]).RunAsync(nodes, (string)step["way"]!, late.Token);
+        var tools = new TrialLab(
+            cluster, nodes,
+            (path, body, content) => CallAsync(lesson, path, body, request with { Content = content }));
+        return await Trial.All.Single(trial => trial.Name == (string?)step["what"]).RunAsync(tools, (string)step["way"]!, late.Token);
     }
 
     private async ValueTask<DashboardAnswer> DoAsync(Lesson lesson, JsonObject step, DashboardRequest request)

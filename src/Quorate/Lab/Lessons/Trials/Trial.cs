@@ -13,8 +13,9 @@ namespace Quorate.Lab.Lessons.Trials;
 /// </summary>
 /// <param name="Name">In files: <c>{"do":"try","what":"count","way":"again"}</c>.</param>
 /// <param name="Ways">How it can be done.</param>
-/// <param name="RunAsync">Runs it: where the nodes are, and which way.</param>
-internal sealed record Trial(string Name, ImmutableArray<string> Ways, Func<ImmutableArray<Uri>, string, CancellationToken, Task<JsonObject>> RunAsync)
+/// <param name="RunAsync">Runs it in one of its ways.</param>
+internal sealed record Trial(
+    string Name, ImmutableArray<string> Ways, Func<TrialLab, string, CancellationToken, Task<JsonObject>> RunAsync)
 {
     /// <summary>To add one: a class in this folder, and a line here.</summary>
     public static readonly ImmutableArray<Trial> All =
@@ -23,7 +24,15 @@ internal sealed record Trial(string Name, ImmutableArray<string> Ways, Func<Immu
         new("count", ["again", "compare"], Counting.RunAsync),
         new("fence", ["without-token", "with-token"], Fencing.RunAsync),
         new("transfer", ["two-phase", "saga"], Transfer.RunAsync),
+        new("lose-disk", ["upload", "destroy", "repair"], LostDisk.RunAsync),
     ];
+
+    private Trial(
+        string name, ImmutableArray<string> ways,
+        Func<ImmutableArray<Uri>, string, CancellationToken, Task<JsonObject>> run)
+        : this(name, ways, (TrialLab lab, string way, CancellationToken stop) => run(lab.Nodes, way, stop))
+    {
+    }
 
     /// <summary>Waits until all nodes follow one leader: those that were just mended may still elect one, and a write that is under way then has an unknown outcome.</summary>
     /// <param name="nodes">Where they take requests.</param>
