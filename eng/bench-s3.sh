@@ -34,7 +34,8 @@ start_quorate() {
   for name in replicated coded; do # The peers check signatures, so Quorate does too.
     admin user add root:bench --keyspace $name
     admin user grant-role root root --keyspace $name
-    admin s3 key create root --id $AWS_ACCESS_KEY_ID --secret "$AWS_SECRET_ACCESS_KEY" --keyspace $name
+    quorate s3 key create root --id $AWS_ACCESS_KEY_ID --keyspace $name --endpoints "127.0.0.1:$port" \
+      <<<"$AWS_SECRET_ACCESS_KEY" >/dev/null
     admin auth enable --keyspace $name
   done
 }

@@ -1,0 +1,134 @@
+using System.Net;
+using System.Net.NetworkInformation;
+using System.Runtime.CompilerServices;
+using System.Security.Cryptography;
+using Amazon.Runtime;
+using Amazon.S3;
+using Amazon.S3.Model;
+using Amazon.S3.Transfer;
+using Xunit;
+
+namespace Quorate.Conformance.Tests.S3;
+
+/// <summary>
+/// Unchanged clients do their work through HAProxy, with authentication on. As soon as a client has written a chunk,
+/// the member that serves it is killed. That member also leads the index.
+/// </summary>
+[Trait("Category", "Long")]
+public sealed class S3ClientTests(S3Cluster s3) : IClassFixture<S3Cluster>, IDisposable
+{
+    private const string Clients = "/usr/local/lib/s3-clients/bin";
+
+    private readonly string _home = Directory.CreateTempSubdirectory("quorate-s3-client-").FullName;
+
+    private static CancellationToken Stop => TestContext.Current.CancellationToken;
+
+    [Theory]
+    [InlineData("aws")]
+    [InlineData("boto3")]
+    [InlineData("rclone")]
+    [InlineData("restic")]
+    [InlineData("pyarrow")]
+    [InlineData("tofu")]
+    [InlineData("quorate")]
+    public Task A_client_finishes_its_work_while_its_member_is_killed(string client)
+    {
+        Assert.SkipUnless(Directory.Exists(Clients), "the S3 clients are not installed; .ci/run installs them");
+        return WithKillAsync(client, (endpoint, survivors) => Task.Run(() => Tool.Run(
+            Tool.Find("env"),
+            [
+                "-i", $"PATH={Clients}:/usr/bin:/bin", $"HOME={_home}", "LANG=C.UTF-8", $"AWS_ENDPOINT_URL={endpoint}",
+                $"AWS_ACCESS_KEY_ID={S3Cluster.KeyId}", $"AWS_SECRET_ACCESS_KEY={S3Cluster.Secret}",
+                $"DOTNET_ROOT={Environment.GetEnvironmentVariable("DOTNET_ROOT")}", $"QUORATE={ServerProcess.Binary}",
+                $"MEMBERS={survivors}", "bash", Script(), client, client,
+            ],
+            seconds: 300).Succeeded()));
+    }
+
+    [Fact]
+    public Task The_dotnet_SDK_finishes_a_transfer_while_its_member_is_killed() => WithKillAsync(
+        "dotnet", async (endpoint, _) =>
+        {
+            (string sent, string received) = (Path.Combine(_home, "sent"), Path.Combine(_home, "received"));
+            byte[] bytes = RandomNumberGenerator.GetBytes(40_000_000);
+            await File.WriteAllBytesAsync(sent, bytes, Stop);
+            using AmazonS3Client client = Connect(endpoint);
+            using var transfers = new TransferUtility(client);
+            await transfers.UploadAsync(sent, "dotnet", "a b/ü", Stop);
+            await client.CopyObjectAsync("dotnet", "a b/ü", "dotnet", "copy", Stop);
+            await client.DeleteObjectAsync("dotnet", "a b/ü", Stop);
+            await transfers.DownloadWithResponseAsync(received, "dotnet", "copy", Stop);
+            Assert.Equal(SHA256.HashData(bytes), SHA256.HashData(await File.ReadAllBytesAsync(received, Stop)));
+            ListObjectsV2Response listing = await client.ListObjectsV2Async(new() { BucketName = "dotnet" }, Stop);
+            Assert.Equal("copy", Assert.Single(listing.S3Objects).Key);
+        });
+
+    [Fact]
+    public void The_benchmark_signs_its_requests_and_reports_a_refusal()
+    {
+        Tool.Result Bench(string secret) => Tool.Run(
+            Tool.Find("env"),
+            [
+                $"AWS_ACCESS_KEY_ID={S3Cluster.KeyId}", $"AWS_SECRET_ACCESS_KEY={secret}", ServerProcess.Binary, "s3",
+                "bench", "get", "--clients", "2", "--duration", "100ms", "--endpoints", $"127.0.0.1:{s3.Ports[0]}",
+            ]);
+
+        Assert.Matches(@"^[\d,.]+ requests/s, [1-9]", Bench(S3Cluster.Secret).Succeeded());
+        Assert.Contains("status 403", Bench("wrong").Error, StringComparison.Ordinal);
+    }
+
+    public void Dispose() => Directory.Delete(_home, recursive: true);
+
+    private static string Script([CallerFilePath] string here = "") =>
+        Path.GetFullPath("../../s3-clients/work.sh", Path.GetDirectoryName(here)!);
+
+    private static AmazonS3Client Connect(string endpoint)
+    {
+        Environment.SetEnvironmentVariable("AWS_EC2_METADATA_DISABLED", "true");
+        return new(
+            new BasicAWSCredentials(S3Cluster.KeyId, S3Cluster.Secret),
+            new AmazonS3Config { ServiceURL = endpoint, ForcePathStyle = true });
+    }
+
+    private async Task WithKillAsync(string bucket, Func<string, string, Task> work)
+    {
+        ServerProcess victim = await s3.Cluster.LeaderOfAsync("s3");
+        int port = ServerProcess.FreePorts(1)[0];
+        using RunningTool proxy = StartProxy(port, s3.Cluster.Servers.IndexOf(victim));
+        await Eventually.TrueAsync(() => IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners()
+            .Contains(new IPEndPoint(IPAddress.Loopback, port)));
+        string endpoint = $"http://127.0.0.1:{port}";
+        using (AmazonS3Client client = Connect(endpoint)) { await client.PutBucketAsync(bucket, Stop); }
+
+        HashSet<string> before = [.. s3.ChunkNames()];
+        bool HasWritten() => !before.IsSupersetOf(s3.ChunkNames());
+        IEnumerable<Uri> survivors = s3.Cluster.Servers.Remove(victim).Select(static server => server.Endpoint);
+        Task working = work(endpoint, string.Join(',', survivors));
+        await Eventually.TrueAsync(() => working.IsCompleted || HasWritten());
+        victim.Kill();
+        try
+        {
+            await working;
+            Assert.True(HasWritten(), "the client wrote no chunk, so the member was killed only after its work");
+        }
+        finally
+        {
+            victim.Start();
+            victim.WaitUntilReady();
+        }
+    }
+
+    private RunningTool StartProxy(int port, int preferred)
+    {
+        string settings = Path.Combine(_home, "haproxy.cfg");
+        File.WriteAllLines(
+            settings,
+            [
+                "global", "maxconn 200", "listen s3", $"bind 127.0.0.1:{port}", "timeout connect 10s",
+                "timeout client 5m", "timeout server 5m", "retries 10", "option redispatch 1",
+                .. s3.Ports.Select((member, i) =>
+                    $"server n{i} 127.0.0.1:{member} check inter 500 fall 1 {(i == preferred ? "" : "backup")}"),
+            ]);
+        return new(Tool.Find("haproxy"), "-db", "-f", settings);
+    }
+}
