@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Quorate.Conformance.Tests.S3;
 using Xunit;
 
 namespace Quorate.Conformance.Tests;
@@ -14,11 +15,13 @@ public sealed partial class FirstStepsTests : IDisposable
     private const string Guide = "docs/getting-started.md";
 
     // Without a terminal, redis-cli prints another format. An election on a busy machine outlasts etcdctl's timeouts.
-    private const string Terminal = """
+    private const string Terminal = $$"""
         set -eo pipefail
         shopt -s expand_aliases
         redis-cli() { command redis-cli --no-raw "$@"; }
         export ETCDCTL_DIAL_TIMEOUT=60s ETCDCTL_COMMAND_TIMEOUT=60s
+        aws() { {{S3ClientTests.Clients}}/aws "$@"; }
+        export AWS_EC2_METADATA_DISABLED=true
 
         """;
 
@@ -41,6 +44,7 @@ public sealed partial class FirstStepsTests : IDisposable
     public void The_commands_of_getting_started_print_what_it_shows()
     {
         foreach (string client in (string[])["etcdctl", "redis-cli", "kcat"]) { Tool.Find(client); }
+        S3ClientTests.RequireClients();
         Follow(Page.Steps(Guide));
     }
 
@@ -54,7 +58,7 @@ public sealed partial class FirstStepsTests : IDisposable
                where run.Groups["sample"].Success
                select File.ReadAllText(Path.Combine(Sources.Directory, run.Groups["project"].Value, "Program.cs")),
         ];
-        Assert.Equal(3, samples.Length);
+        Assert.Equal(4, samples.Length);
         Assert.Equal(samples, Page.Programs(Guide));
     }
 
@@ -87,7 +91,7 @@ public sealed partial class FirstStepsTests : IDisposable
     private Dictionary<string, string> Ports()
     {
         JsonNode nodes = JsonNode.Parse(File.ReadAllText(Path.Combine(_directory, "dev.json")))!;
-        (string Name, int Port)[] protocols = [("client", 2379), ("redis", 6379), ("kafka", 9092)];
+        (string Name, int Port)[] protocols = [("client", 2379), ("redis", 6379), ("kafka", 9092), ("s3", 9000)];
         int[] offsets = [0, 20_000, 30_000];
         return protocols
             .SelectMany(protocol => offsets.Select((offset, node) =>

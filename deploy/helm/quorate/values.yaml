@@ -15,6 +15,7 @@ storage:
 # 0 closes a port. Without a value, a new release opens the port shown, and an upgrade keeps the port as it is.
 redisPort:             # 6379
 kafkaPort:             # 9092
+s3Port:                # closed; usually 9000
 dashboardPort:         # 2378
 
 # A Secret with tls.crt, tls.key and ca.crt. The certificate must cover *.NAME-members.NAMESPACE.svc.

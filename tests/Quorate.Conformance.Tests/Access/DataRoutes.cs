@@ -131,6 +131,8 @@ internal static class DataRoutes
         ["streams/create-topic"] = Need.Rights,
         ["streams/delete-topic"] = Need.Rights,
         ["streams/reset-offsets"] = Need.Rights,
+        ["objects/read"] = Need.Rights,
+        ["objects/write"] = Need.Rights,
         ["security"] = Need.Nothing, // It needs a session of root, and returns no data.
         ["maintenance/move-leader"] = Need.Administrator,
         ["maintenance/compact"] = Need.Administrator,

@@ -17,7 +17,7 @@ namespace Quorate.Conformance.Tests.S3;
 [Trait("Category", "Long")]
 public sealed class S3ClientTests(S3Cluster s3) : IClassFixture<S3Cluster>, IDisposable
 {
-    private const string Clients = "/usr/local/lib/s3-clients/bin";
+    internal const string Clients = "/usr/local/lib/s3-clients/bin";
 
     private readonly string _home = Directory.CreateTempSubdirectory("quorate-s3-client-").FullName;
 
@@ -33,7 +33,7 @@ public sealed class S3ClientTests(S3Cluster s3) : IClassFixture<S3Cluster>, IDis
     [InlineData("quorate")]
     public Task A_client_finishes_its_work_while_its_member_is_killed(string client)
     {
-        Assert.SkipUnless(Directory.Exists(Clients), "the S3 clients are not installed; .ci/run installs them");
+        RequireClients();
         return WithKillAsync(client, (endpoint, survivors) => Task.Run(() => Tool.Run(
             Tool.Find("env"),
             [
@@ -78,6 +78,9 @@ public sealed class S3ClientTests(S3Cluster s3) : IClassFixture<S3Cluster>, IDis
     }
 
     public void Dispose() => Directory.Delete(_home, recursive: true);
+
+    internal static void RequireClients() =>
+        Assert.SkipUnless(Directory.Exists(Clients), "the S3 clients are not installed; .ci/run installs them");
 
     private static string Script([CallerFilePath] string here = "") =>
         Path.GetFullPath("../../s3-clients/work.sh", Path.GetDirectoryName(here)!);
