@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Host;
 using Quorate.S3.Door.Backup;
+using Quorate.S3.Door.Dashboard;
 using Quorate.S3.Door.Keys;
 using Quorate.S3.Door.Upkeep;
 using Quorate.S3.Machine;
@@ -30,6 +31,8 @@ internal sealed class S3DoorKind : DoorKind
     public override string Title => "S3";
 
     public override ImmutableArray<UrlScheme> Schemes => [Scheme];
+
+    public override ImmutableArray<KindRoute> Routes => ObjectRoutes.All;
 
     public override ImmutableArray<KindSetting> Settings => [Domain];
 

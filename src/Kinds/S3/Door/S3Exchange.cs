@@ -59,7 +59,7 @@ internal sealed class S3Exchange(S3Session session) : IDisposable
     public bool IsTls => session.Scheme == "s3s";
 
     /// <summary>True if the console of a member has sent the request.</summary>
-    public bool IsDashboard => session.Scheme == "dashboard";
+    public bool IsDashboard => session.Scheme == Dashboard.ObjectRoutes.Scheme;
 
     /// <summary>The connection's memory.</summary>
     public MemoryClient Memory => session.Memory;

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Quorate.Cli;
+using Quorate.S3.Verbs.Bench;
 
 namespace Quorate.S3.Verbs;
 
@@ -15,5 +16,6 @@ internal static class S3Command
         StorageCommands.Status(),
         StorageCommands.Check(),
         StorageCommands.GiveUp(),
+        ObjectBenchCommand.Create(),
     };
 }

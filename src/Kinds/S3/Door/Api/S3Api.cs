@@ -1,3 +1,5 @@
+using Quorate.S3.Door.Dashboard;
+
 namespace Quorate.S3.Door.Api;
 
 /// <summary>Routes, authorizes and serves an authenticated request.</summary>
@@ -7,7 +9,9 @@ internal static class S3Api
     /// <exception cref="S3Exception">The request has failed, and the caller sends the error.</exception>
     public static ValueTask ServeAsync(S3Exchange exchange)
     {
-        S3Operation operation = Routing.Find(exchange.Request, exchange.Bucket, exchange.Key);
+        S3Operation operation = ChunkHolders.Matches(exchange)
+            ? ChunkHolders.Operation
+            : Routing.Find(exchange.Request, exchange.Bucket, exchange.Key);
         exchange.Operation = operation.Index;
         return operation.IsBrief
             ? operation.Serve(ApiCall.Begin(exchange, operation))

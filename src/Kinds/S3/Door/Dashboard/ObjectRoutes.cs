@@ -102,7 +102,7 @@ internal static class ObjectRoutes
     private static DashboardAnswer Refusal(
         DashboardRequest request, string keyspace, HttpStatusCode status, byte[] body)
     {
-        var error = XmlInput.Parse(body, "Error");
+        var error = XmlInput.Parse(body);
         if (error.Value("Code") == S3Error.InvalidAccessKeyId.Code)
         {
             return KeyRoutes.AskForLogin(keyspace, "Wrong user name or password.");

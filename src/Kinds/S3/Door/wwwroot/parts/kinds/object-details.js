@@ -6,6 +6,8 @@ import { Form } from "../keys/editor.js";
 import { Facts, Table } from "../table.js";
 import { usePolled } from "./object-polling.js";
 
+const tones = { Healthy: "good", Degraded: "warn" };
+
 export function Details({ store, bucket, object }) {
   const [isDeleting, setDeleting] = useState(false);
   const { value, error } = usePolled(() => store.client.chunks(bucket, object.key), [bucket, object.key, object.etag]);
@@ -38,19 +40,15 @@ function Chunks({ of, nodes }) {
   if (of.chunks.length === 0) {
     return html`<p class="quiet">This object is small, so it is stored in the index, on ${names(of.index)}.</p>`;
   }
-  const available = ({ holders, wanted }) => {
-    if (!holders) return html`<span class="warn">The volume does not respond</span>`;
-    const up = holders.filter(({ member }) => memberOf(member)[1].up).length;
-    return html`<span class=${up < wanted ? "warn" : "good"}>${up} of ${wanted}</span>`;
-  };
+  const health = (row) => html`<span class=${tones[row.health] ?? "bad"}>${row.health ?? "No response"}</span>`;
   return html`
     <${Table} label="Chunks" rows=${of.chunks} keyOf=${(row) => of.chunks.indexOf(row)} columns=${[
       { title: "Chunk", cell: (row) => String(of.chunks.indexOf(row) + 1) },
       { title: "Size", cell: (row) => size(row.bytes), isNumber: true },
       { title: "Volume", cell: (row) => String(row.volume), help: "The shard that records the chunk's holders" },
-      { title: "Redundancy", cell: (row) => (row.erasure ? `Erasure code ${row.erasure}` : "Replicated") },
+      { title: "Redundancy", cell: (row) => row.holders && (row.erasure ? `Coded ${row.erasure}` : "Replicated") },
       { title: "Members", cell: (row) => row.holders && names(row.holders) },
-      { title: "Available", cell: available },
+      { title: "Health", cell: health },
     ]} />
     ${of.more && html`<p class="quiet">Only the first ${count(of.chunks.length)} chunks are shown.</p>`}`;
 }
