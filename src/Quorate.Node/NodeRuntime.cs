@@ -98,8 +98,13 @@ public sealed class NodeRuntime : INodeClient, IRecoverableNode, IReaderThread, 
     }
 
     // Asked once the node runs, so there is a watch.
-    private NodeConfig WithSpace(NodeConfig node) =>
-        node.Placement is { Space: null } placement ? node with { Placement = placement with { Space = () => (_space.TotalBytes, _space.FreeBytes) } } : node;
+    private NodeConfig WithSpace(NodeConfig node) => node with
+    {
+        VolumeFiles = files => new GuardedFileSystem(files, bytes => _space.Admits(bytes)),
+        Placement = node.Placement is { Space: null } placement
+            ? placement with { Space = () => (_space.TotalBytes, _space.FreeBytes) }
+            : node.Placement,
+    };
 
     // Of a node that opens thousands of groups half the time is waiting for the disk.
     private static void DoTogether(IReadOnlyList<Action> works)

@@ -25,7 +25,7 @@ public readonly record struct MemberDisk(long TotalBytes, long FreeBytes, bool R
 /// <summary>What a node knows about volumes. Every member is quick and thread-safe. See Volumes.md.</summary>
 public interface INodeVolumes
 {
-    /// <summary>The data directory.</summary>
+    /// <summary>The data directory. A server refuses writes to it while the disk is nearly full.</summary>
     IFileSystem Files { get; }
 
     /// <summary>The rate at which this node may copy files for moves and repairs.</summary>

@@ -153,6 +153,9 @@ public sealed record NodeConfig
         foreach (Action work in works) { work(); }
     };
 
+    /// <summary>Wraps the data directory for <see cref="INodeVolumes.Files"/>. Default: it is used as it is.</summary>
+    public Func<IFileSystem, IFileSystem> VolumeFiles { get; init; } = static files => files;
+
     /// <summary>For simulated runs. Default: null, as in production.</summary>
     public Buggify? Buggify { get; init; }
 

@@ -14,7 +14,7 @@ internal sealed class NodeVolumes(NodeCore node, PlacementRunner? placement) : I
     private ImmutableSortedDictionary<ShardId, VolumeSize> _reported =
         ImmutableSortedDictionary<ShardId, VolumeSize>.Empty;
 
-    public IFileSystem Files => node.Files;
+    public IFileSystem Files { get; } = node.Config.VolumeFiles(node.Files);
 
     public long MoveBytesPerSecond => (node.Config.Placement ?? new()).MoveBytesPerSecond;
 

@@ -16,6 +16,7 @@ public sealed class KeyspaceOptionTests
         ("create", "--replicas 1", ["\"copies\":1", "\"copies\":1", "\"copies\":1"]),
         ("create", "--maxmemory-policy allkeys-lfu", ["refused", "refused", "refused"]),
         ("create", "--maxmemory 2mb --maxmemory-policy allkeys-lfu", ["refused", "\"redis\"", "refused"]),
+        ("create", "--erasure 2+1", ["refused", "refused", "refused"]),
         ("update", "--quota-bytes 6000000", ["6000000", "6000000", "6000000"]),
         ("update", "--quota-bytes -1", ["refused", "refused", "refused"]),
         ("update", "--replicas 1", ["\"copies\":1", "\"copies\":1", "\"copies\":1"]),

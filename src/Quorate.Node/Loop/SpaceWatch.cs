@@ -24,6 +24,7 @@ internal sealed class SpaceWatch : IDisposable
     private long _freeBytes = -1;
     private long _totalBytes;
     private long _writtenBytes; // To the log, since the last look that it has caused.
+    private long _admittedBytes; // The same for the files of volumes.
     private volatile bool _isDisposed;
     private volatile bool _isNearlyFull;
 
@@ -42,6 +43,8 @@ internal sealed class SpaceWatch : IDisposable
     // 0: not known.
     public long TotalBytes => Volatile.Read(ref _totalBytes);
 
+    private long BytesPerLook => Math.Max(MinBytesPerLook, (FreeBytes - _reserve) / 8);
+
     public void Start(Supervisor supervisor, TimeSpan period)
     {
         Look();
@@ -52,9 +55,21 @@ internal sealed class SpaceWatch : IDisposable
     public void NoteWritten(long bytes)
     {
         _writtenBytes += bytes;
-        if (_writtenBytes < Math.Max(MinBytesPerLook, (FreeBytes - _reserve) / 8)) { return; }
+        if (_writtenBytes < BytesPerLook) { return; }
         _writtenBytes = 0;
         ThreadPool.UnsafeQueueUserWorkItem(static watch => watch.Look(), this, preferLocal: false);
+    }
+
+    // True if a write beside the log may go ahead. Any thread that may wait for the disk.
+    public bool Admits(long bytes)
+    {
+        if (Interlocked.Add(ref _admittedBytes, bytes) >= BytesPerLook)
+        {
+            Volatile.Write(ref _admittedBytes, 0);
+            Look();
+        }
+
+        return !_isNearlyFull;
     }
 
     public void Look()

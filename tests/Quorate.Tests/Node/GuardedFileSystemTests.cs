@@ -1,0 +1,32 @@
+using Quorate.Core;
+using Quorate.Node.Files;
+using Quorate.Node.Loop;
+using Quorate.Simulation.Disk;
+using Xunit;
+
+namespace Quorate.Tests.Node;
+
+/// <summary>The files of volumes leave the disk's reserve to the log.</summary>
+public sealed class GuardedFileSystemTests
+{
+    private const long MiB = 1024 * 1024;
+
+    [Fact]
+    public void A_fast_writer_is_stopped_at_the_reserve_without_the_timer()
+    {
+        long free = 20 * MiB;
+        using var watch = new SpaceWatch(8 * MiB, () => new(100 * MiB, free), new RecordingLog(), static _ => { });
+        using IFile file = new GuardedFileSystem(new SimDisk(), watch.Admits).Open("file", OpenMode.Create);
+        byte[] frame = new byte[MiB / 4];
+        DiskException refusal = Assert.Throws<DiskException>(() =>
+        {
+            for (; free > 0; free -= frame.Length) { file.Write(0, frame); }
+        });
+        Assert.Equal(DiskFault.Full, refusal.Fault);
+        Assert.InRange(free, 7 * MiB, 8 * MiB);
+
+        free = 20 * MiB;
+        watch.Look();
+        file.Write(0, frame);
+    }
+}

@@ -1,0 +1,127 @@
+using System.Collections.Immutable;
+using Quorate.Cli;
+using Quorate.Core;
+using Quorate.FrontDoors.Admin;
+using Quorate.Keyspaces;
+using Quorate.Replication;
+using Quorate.StateMachines;
+using Xunit;
+
+namespace Quorate.Tests.Replication;
+
+/// <summary>Where volumes begin, and what members send each other about them.</summary>
+public sealed class VolumePlacesTests
+{
+    private static readonly ShardId Volume = new(3);
+
+    [Theory]
+    [InlineData("a", 0, "1")]
+    [InlineData("a a-down a", 0, "123")]
+    [InlineData("a a-down a a-full a", 0, "135")]
+    [InlineData("a a-tight a a", 0, "134")]
+    [InlineData("a-tight a-tight a-tight", 0, "123")]
+    [InlineData("a a-filling a a", 0, "134")]
+    [InlineData("a a-heavy b c", 0, "234")]
+    [InlineData("a a-leaving a", 0, "13")]
+    [InlineData("a a-down a-down", 0, "NoLeader")]
+    [InlineData("a a-full a-full", 0, "NoSpace")]
+    [InlineData("a a a", 1, "123")]
+    [InlineData("a a a-down", 1, "NoLeader")]
+    [InlineData("a a b c-down", 1, "NoLeader")]
+    [InlineData("a a a-tight b b c c-tight", 2, "124567")]
+    public void Members_are_chosen_by_liveness_zones_room_and_weight(string members, int parity, string expected)
+    {
+        RequestOutcome outcome = VolumePlaces.Choose(
+            new(PlacementTable.Empty, Members(members)), new("a", new(2), 90, [], 0), Volume, new(2 * parity, parity),
+            out ImmutableArray<NodeId> places);
+        string chosen = string.Concat(places.Select(static place => place.Value));
+        Assert.Equal(expected, outcome == RequestOutcome.Done ? chosen : outcome.ToString());
+    }
+
+    [Theory]
+    [InlineData("a a a a a a", 4, 2, "accepted")]
+    [InlineData("a a b b c c", 4, 2, "accepted")]
+    [InlineData("a a a b b b", 4, 2, "the zones allow only 4")]
+    [InlineData("a a a a a a-leaving", 4, 2, "the cluster has 5")]
+    [InlineData("a a a", 0, 1, "is invalid")]
+    [InlineData("a a a", int.MaxValue, 1, "is invalid")]
+    public void A_code_needs_enough_members_and_zones(string members, int data, int parity, string expected)
+    {
+        MachineKind kind = Catalog.KeyValue with { Volumes = Catalog.KeyValue };
+        string? objection = ErasureRules.Objection(kind, new(data, parity), Members(members))?.Message;
+        Assert.Contains(expected, objection ?? "accepted");
+    }
+
+    [Fact]
+    public void The_flag_takes_only_valid_codes()
+    {
+        Assert.Equal(new ErasureScheme(12, 4), ErasureOption.Parse("12+4", "s3"));
+        Assert.Throws<CliException>(() => ErasureOption.Parse("4+2", "etcd"));
+        Assert.All(
+            ["", "4", "4+0", "2+2", "13+4", "4+2+1", "4+-2", "99999999999+1"],
+            text => Assert.Throws<CliException>(() => ErasureOption.Parse(text, "s3")));
+    }
+
+    [Fact]
+    public void The_command_has_a_fixed_format_and_needs_level_14()
+    {
+        byte[] command = HostCommand.AddVolume(new(new(2), 5, IsCoded: true, [new(7)])).ToArray();
+        Assert.Equal("0011020501010700000000000000", Convert.ToHexString(command));
+        var read = Assert.IsType<PlacementChange.AddVolume>(HostCommand.ReadPlacementChange(command, [], 14));
+        Assert.Equal(command, HostCommand.AddVolume(read).ToArray());
+        Assert.Null(HostCommand.ReadPlacementChange(command, [], 13));
+        Assert.Null(HostCommand.ReadPlacementChange([.. command, 0], [], 14));
+        for (int length = 1; length < command.Length; length++)
+        {
+            Assert.Null(HostCommand.ReadPlacementChange(command.AsSpan(0, length), [], 14));
+        }
+    }
+
+    [Fact]
+    public void A_load_report_grows_only_if_the_member_has_volumes()
+    {
+        var plain = new HeldShard(new(2), 9, IsLeader: true);
+        HeldShard volume = plain with { Shard = Volume, Volume = new(300, 4) };
+        Assert.Equal("08040001020901", Convert.ToHexString(Encode(plain)));
+        Assert.Equal<HeldShard>([plain, volume], NodeLoad.Read(Encode(plain, volume))!.Shards);
+        Assert.Null(NodeLoad.Read(Encode(volume with { Volume = new(long.MaxValue, 1) })));
+
+        static byte[] Encode(params ImmutableArray<HeldShard> shards)
+        {
+            var bytes = new ByteWriter();
+            new NodeLoad(8, 4, 0, shards).Write(bytes);
+            return bytes.ToArray();
+        }
+    }
+
+    // Large volumes leave a member one at a time. Those that wait must not lose another replica as surplus.
+    [Fact]
+    public void A_drain_that_lowers_the_factor_drops_only_the_drained_replicas()
+    {
+        ImmutableArray<NodeFacts> members = Members("a a a-leaving");
+        ImmutableArray<Placement> all =
+            [.. members.Select(static one => new Placement(new(one.Node.Value), one.Node, ReplicaPart.Voter))];
+        ShardId[] shards = [.. Enumerable.Range(3, 8).Select(static id => new ShardId((ulong)id))];
+        PlacementTable table = shards.Aggregate(
+            PlacementTable.Empty, (sum, shard) => sum.With(new(shard, all, new(1), all, new(1)) { Copies = 2 }));
+        var load = new NodeLoad(
+            0, 0, 0, [.. shards.Select(shard => new HeldShard(shard, 1 << 30, false) { Volume = VolumeSize.Empty })]);
+        var report = new PlacementReport(table, [.. members.Select(member => member with { Load = load })]);
+        Assert.Equal(new NodeId(3), Assert.Single(report.Plan.Steps).From);
+    }
+
+    // Each word is a zone and an optional condition.
+    private static ImmutableArray<NodeFacts> Members(string text) => [.. text.Split(' ').Select(static (word, i) =>
+    {
+        string condition = word.Split('-')[^1];
+        return new NodeFacts(new(new((ulong)i + 1), word[..1], condition == "heavy" ? 10 : 1))
+        {
+            IsVoter = true,
+            Silence = condition == "down" ? 1000 : 0,
+            Mode = condition == "leaving" ? MemberMode.Leaving : MemberMode.Full,
+            Load = new(
+                100, condition == "tight" ? 15 : 90, condition == "full" ? 1000 : 0,
+                condition == "filling" ? [new(new(9), 80, false) { Volume = VolumeSize.Empty }] : []),
+        };
+    })];
+}
