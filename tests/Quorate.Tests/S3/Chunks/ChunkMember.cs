@@ -69,9 +69,9 @@ internal sealed class ChunkMember : INodeClient, INodeVolumes, IChunkTransport, 
 
     public IFileSystem Files => Disk;
 
-    public long MoveBytesPerSecond => 0;
+    public long MoveBytesPerSecond { get; set; }
 
-    public long ScrubBytesPerSecond => 0;
+    public long ScrubBytesPerSecond { get; set; }
 
     public TimeSpan ScrubPause => default;
 

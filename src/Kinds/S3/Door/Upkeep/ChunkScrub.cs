@@ -11,6 +11,7 @@ internal sealed class ChunkScrub(UpkeepContext context)
 {
     // No view stays open while the files are read.
     private const int PageRows = 256;
+    private const int MaxWaitTicks = 120;
 
     private readonly RateLimit _rate = new();
 
@@ -18,6 +19,13 @@ internal sealed class ChunkScrub(UpkeepContext context)
     public async Task RunAsync(VolumeKeeper keeper, CancellationToken stop)
     {
         LocalVolume volume = keeper.Volume;
+
+        // After a restart, the rows of recent chunks appear only when the log has been applied.
+        for (int ticks = 0; ticks < MaxWaitTicks && IsBehind(volume); ticks++)
+        {
+            await context.PauseAsync(UpkeepContext.Tick, stop).ConfigureAwait(false);
+        }
+
         for (LedgerRow[] page = Page(volume, after: null); page.Length > 0; page = Page(volume, page[^1].Id))
         {
             foreach (LedgerRow row in page)
@@ -33,6 +41,9 @@ internal sealed class ChunkScrub(UpkeepContext context)
             }
         }
     }
+
+    private bool IsBehind(LocalVolume volume) =>
+        context.Node.StatusOf(volume.Shard) is { } status && status.Applied < status.LastIndex;
 
     private LedgerRow[] Page(LocalVolume volume, ChunkId? after)
     {

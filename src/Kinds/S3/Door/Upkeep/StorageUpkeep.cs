@@ -132,6 +132,7 @@ internal sealed class StorageUpkeep
         {
             await _context.PauseAsync(_context.WithinEpoch(Tick * 10), stop).ConfigureAwait(false);
             VolumeKeeper[] keepers = _context.Node.Volumes.ScrubBytesPerSecond > 0 ? _keepers.All : [];
+            if (keepers.All(static keeper => keeper.Status is null)) { continue; }
             for (int i = 0; i < keepers.Length; i++)
             {
                 VolumeKeeper keeper = keepers[(offset + i) % keepers.Length];

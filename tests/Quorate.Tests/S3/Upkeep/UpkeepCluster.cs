@@ -1,0 +1,186 @@
+using Quorate.Core;
+using Quorate.Node;
+using Quorate.Node.Health;
+using Quorate.Raft;
+using Quorate.Replication;
+using Quorate.S3.Door.Upkeep;
+using Quorate.S3.Machine;
+using Quorate.S3.Machine.Bodies;
+using Quorate.S3.Machine.Index;
+using Quorate.S3.Machine.Volumes;
+using Quorate.Tests.S3.Chunks;
+using Quorate.Tests.S3.Index;
+using Quorate.Tests.StateMachines;
+using Xunit;
+
+namespace Quorate.Tests.S3.Upkeep;
+
+/// <summary>The upkeep of several members in virtual time. They share one index and one ledger, without Raft.</summary>
+internal sealed class UpkeepCluster : IDisposable
+{
+    public const int EpochSeconds = 20;
+
+    private static readonly S3Limits Limits = new() { Epoch = TimeSpan.FromSeconds(EpochSeconds), MinCodedBytes = 1 };
+
+    private readonly CancellationTokenSource _stop = new();
+    private readonly Task[] _running;
+    private Action? _published;
+
+    public UpkeepCluster(ErasureScheme erasure = default)
+    {
+        Chunks = new(Math.Max(3, erasure.Fragments), erasure, Limits);
+        Ledger.Voters = [.. Chunks.Members.Select(static member => member.Replica)];
+        while (Ledger.Head.Epoch < ChunkCluster.Epoch) { Ledger.RaiseEpoch(); }
+        _running = [.. Chunks.Members.Select(member =>
+            new StorageUpkeep(new Member(this, member), member.Service, Chunks, Limits).RunAsync(_stop.Token))];
+    }
+
+    public ChunkCluster Chunks { get; }
+
+    public LedgerHarness Ledger { get; } = new();
+
+    public IndexHarness Index { get; } = new();
+
+    public INodeClient Node => new Member(this, Chunks[0]);
+
+    public List<Func<IEnumerable<HealthProblem>>> HealthChecks { get; } = [];
+
+    public bool IsRestoring { get; set; }
+
+    public bool HasLedgerState { get; set; } = true;
+
+    public bool HasLedgerQuorum { get; set; } = true;
+
+    /// <summary>What reads of the index see unless they are linearizable. Null means the current state.</summary>
+    public CheckedStore? StaleIndex { get; set; }
+
+    /// <summary>The number of commands and linearizable reads, which would wake a shard.</summary>
+    public int Wakes { get; private set; }
+
+    public ChunkMember this[int member] => Chunks[member];
+
+    /// <summary>Writes the files of a body, and goes on with the upload as far as the arguments say.</summary>
+    public StoredBody Put(string? key, bool isAdded = true, int length = 9000)
+    {
+        BodyId id = Chunks.NewId() with { Slot = Index.Bucket.Slot, Epoch = BodyQueries.Epoch(Index.Store) };
+        StoredBody body = Chunks.Run(
+            this[0].Bodies.WriteAsync(id, length, ChunkCluster.SourceOf(ChunkCluster.Bytes(length)), null!, default));
+        (_, ChunkShape shape, Receipt[] receipts) = Chunks.Rows[IdOf(body)];
+        if (isAdded) { Assert.Equal(LedgerStatus.Done, Ledger.Apply(LedgerCommands.Add(IdOf(body), shape, receipts))); }
+        if (key is not null) { Commit(key, body); }
+        return body;
+    }
+
+    public void Commit(string key, StoredBody body) => Index.Put(key, new(default, body, new('0', 32)));
+
+    public void Pass(double seconds)
+    {
+        _published?.Invoke();
+        Chunks.Pass(seconds);
+        Assert.All(_running, static task => Assert.False(task.IsCompleted, $"{task.Exception}"));
+    }
+
+    /// <summary>The number of files of a body, and the copies or distinct fragments that the ledger records.</summary>
+    public (int Files, int Held) StateOf(StoredBody body) => (
+        Chunks.Members.Count(member => member.Disk.Exists(ChunkMember.PathOf(body))),
+        LedgerQueries.Find(Ledger.Store, IdOf(body))?.Set.CountAmong(Ledger.Voters) ?? 0);
+
+    public static ChunkId IdOf(StoredBody body) => new(body.Id, body.Chunks[0].Number);
+
+    public IReadView ViewOfIndex() => new View(((CheckedStore)Index.Store).Clone());
+
+    public void Dispose()
+    {
+        _stop.Cancel();
+        Chunks.Dispose();
+        _stop.Dispose();
+    }
+
+    private sealed class Member(UpkeepCluster cluster, ChunkMember member) : INodeClient
+    {
+        public ClusterId Cluster => default;
+
+        public NodeId Node => member.Node;
+
+        public INodeVolumes Volumes => member;
+
+        public KeyspaceList Keyspaces
+        {
+            get
+            {
+                Keyspace now = cluster.Chunks.Keyspace with { Restore = cluster.IsRestoring ? new(1, 1) : null };
+                return field = field?.Find(now.Shard) == now ? field : new(new(1000), [now]);
+            }
+        }
+
+        public void AddHealthCheck(Func<IEnumerable<HealthProblem>> check) => cluster.HealthChecks.Add(check);
+
+        public bool IsConnectedTo(NodeId other) => member.IsConnectedTo(other);
+
+        public ValueTask<ProposeResult> ProposeAsync(
+            ShardId shard, ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default)
+        {
+            if (!Wake(shard)) { return new(new ProposeResult(RequestOutcome.NoLeader, default)); }
+            cluster.Ledger.Clock = (long)cluster.Chunks.Now.TotalMilliseconds;
+            cluster.Index.Clock = Math.Max(cluster.Index.Clock, cluster.Ledger.Clock);
+            byte[] reply = shard == ChunkCluster.Index
+                ? cluster.Index.Apply(command.ToArray())
+                : [(byte)cluster.Ledger.Apply(command)];
+            cluster._published?.Invoke();
+            return new(new ProposeResult(RequestOutcome.Done, reply));
+        }
+
+        public ValueTask<ReadResult> ReadAsync(
+            ShardId shard, ReadLevel level, CancellationToken cancellationToken = default)
+        {
+            bool isLocal = level.Kind == ReadKind.Local;
+            IReadView? view = !isLocal && !Wake(shard) ? null
+                : shard != ChunkCluster.Index ? (cluster.HasLedgerState ? new View(cluster.Ledger.Store.Clone()) : null)
+                : isLocal && cluster.StaleIndex is { } stale ? new View(stale)
+                : cluster.ViewOfIndex();
+            return new(new ReadResult(view is null ? RequestOutcome.NoShard : RequestOutcome.Done, view));
+        }
+
+        public IDisposable Subscribe(ShardId shard, Action published)
+        {
+            cluster._published += published;
+            return default(CancellationTokenRegistration);
+        }
+
+        public ShardStatus? StatusOf(ShardId shard) => new(
+            shard, member.Replica, member == cluster[0] ? Role.Leader : Role.Follower, default, cluster[0].Replica,
+            cluster[0].Node, default, default, default, false, 0,
+            [.. cluster.Chunks.Members.Select(static one => new ReplicaPlace(one.Replica, one.Node))]);
+
+        public void Reclaim(ShardId shard) => throw new NotSupportedException();
+
+        public void Damaged(ShardId shard, CorruptFileException damage) => throw new NotSupportedException();
+
+        public ValueTask<bool> HandOverAsync(ShardId shard, NodeId to) => throw new NotSupportedException();
+
+        private bool Wake(ShardId shard)
+        {
+            cluster.Wakes++;
+            return !member.IsDown && (shard == ChunkCluster.Index || cluster.HasLedgerQuorum);
+        }
+    }
+
+    private sealed class View(CheckedStore store) : IReadView
+    {
+        public LogIndex AppliedIndex => default;
+
+        public IStoreReader Flushed => store;
+
+        public bool TryGet(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value) => store.TryGet(key, out value);
+
+        public bool TryGetFirst(
+            ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from, out ReadOnlySpan<byte> key,
+            out ReadOnlySpan<byte> value) => store.TryGetFirst(prefix, from, out key, out value);
+
+        public ICursor OpenCursor(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) => store.OpenCursor(lower, upper);
+
+        public void Dispose()
+        {
+        }
+    }
+}
