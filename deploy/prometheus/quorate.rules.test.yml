@@ -179,3 +179,25 @@ tests:
             exp_annotations:
               summary: the keyspace carts refuses writes (quota)
               description: Delete data or raise the quota. For an etcd keyspace, disarm the alarm afterwards.
+  - interval: 1m
+    input_series:
+      - {series: 'quorate_s3_chunks_degraded{job="quorate", instance="a", keyspace="s3"}', values: '7x40'}
+      - {series: 'quorate_s3_chunks_unavailable{job="quorate", instance="a", keyspace="s3"}', values: '0x40'}
+      - {series: 'quorate_s3_chunks_lost{job="quorate", instance="a", keyspace="s3"}', values: '0x30 2x9'}
+    alert_rule_test:
+      - {eval_time: 29m, alertname: QuorateChunksDegraded}
+      - {eval_time: 29m, alertname: QuorateChunksUnreadable}
+      - eval_time: 35m
+        alertname: QuorateChunksDegraded
+        exp_alerts:
+          - exp_labels: {severity: warning, job: quorate, keyspace: s3}
+            exp_annotations:
+              summary: 7 chunks of the keyspace s3 lack redundancy
+              description: quorate s3 status shows the members that lack chunks. Start or replace them, or free disk space.
+      - eval_time: 35m
+        alertname: QuorateChunksUnreadable
+        exp_alerts:
+          - exp_labels: {severity: critical, job: quorate, keyspace: s3}
+            exp_annotations:
+              summary: 2 chunks of the keyspace s3 cannot be read
+              description: Start the unreachable members. quorate s3 check lists the affected objects.

@@ -110,6 +110,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has a replica that diverged from the others or has damaged files"
           description: The replica is rebuilt automatically if a quorum of replicas agrees. Replace a disk that corrupts data.
+      - alert: QuorateChunksDegraded
+        expr: sum by (job, keyspace) (quorate_s3_chunks_degraded) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} chunks of the keyspace {{ $labels.keyspace }} lack redundancy"
+          description: quorate s3 status shows the members that lack chunks. Start or replace them, or free disk space.
+      - alert: QuorateChunksUnreadable
+        expr: sum by (job, keyspace) (quorate_s3_chunks_unavailable + quorate_s3_chunks_lost) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} chunks of the keyspace {{ $labels.keyspace }} cannot be read"
+          description: Start the unreachable members. quorate s3 check lists the affected objects.
       - alert: QuorateCertificateExpiresSoon
         expr: (quorate_certificate_expiry_timestamp_seconds - time() > 0 < 14 * 86400) < (quorate_certificate_expiry_timestamp_seconds - quorate_certificate_start_timestamp_seconds) / 5
         labels: {severity: warning}

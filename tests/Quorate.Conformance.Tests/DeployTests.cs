@@ -15,10 +15,10 @@ public sealed partial class DeployTests
     [Fact]
     public async Task Every_series_asked_for_is_on_the_page_of_a_running_cluster()
     {
-        int[] ports = ServerProcess.FreePorts(5);
+        int[] ports = ServerProcess.FreePorts(6);
         string[] first =
         [
-            "--metrics", "extensive", "--redis-listen", $"127.0.0.1:{ports[3]}",
+            "--metrics", "extensive", "--redis-listen", $"127.0.0.1:{ports[3]}", "--s3-listen", $"127.0.0.1:{ports[5]}",
             "--keyspace-listen", $"default=https://127.0.0.1:{ports[4]}", "--auto-tls",
         ];
         using var cluster = new ClusterProcesses(
@@ -152,7 +152,7 @@ public sealed partial class DeployTests
         return [.. panels, .. (await File.ReadAllLinesAsync(Rules)).Select(static line => line.Trim()).Where(static line => line.StartsWith("expr: ", StringComparison.Ordinal))];
     }
 
-    [GeneratedRegex(@"\b(etcd|quorate|process)_[a-z_]+\b(?=[\s{\[)])")]
+    [GeneratedRegex(@"\b(etcd|quorate|process)_[a-z0-9_]+\b(?=[\s{\[)])")]
     private static partial Regex Series();
 
     [GeneratedRegex(@"\bQUORATE_[A-Z_]+[A-Z]\b")]

@@ -187,7 +187,7 @@ public class VolumeLedgerTests
         Assert.All(Script, command => Assert.Equal(LedgerStatus.Done, _ledger.Apply(command)));
         Assert.Equal("10 01000000000C04A41FBC17", _ledger.HexRows[0]);
         string all = string.Join('\n', Script.Select(one => Convert.ToHexString(one.Span)).Concat(_ledger.HexRows));
-        Assert.Equal("GOLDEN", Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(all)), 0, 8));
+        Assert.Equal("3EAD099B2807C826", Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(all)), 0, 8));
     }
 
     private static ChunkId Id(int number) => new(new(1, 2, 3, 4), (uint)number);

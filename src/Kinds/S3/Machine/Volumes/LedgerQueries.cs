@@ -42,13 +42,6 @@ public static class LedgerQueries
     /// <summary>True if the chunk was dropped in this epoch or the previous one.</summary>
     public static bool IsDropped(IStoreReader store, ChunkId id) => IsDropped(store, id, Head(store).Epoch);
 
-    /// <summary>True if any chunk was dropped in this epoch or the previous one.</summary>
-    public static bool HasTombstones(IStoreReader store)
-    {
-        using ICursor cursor = store.OpenCursor([LedgerKeys.Tombstones], [LedgerKeys.Tombstones + 1]);
-        return cursor.SeekFirst();
-    }
-
     /// <summary>The chunks that have changed since an earlier <see cref="LedgerHead.Sequence"/>.</summary>
     /// <returns>Null if the ledger no longer lists them all.</returns>
     public static List<ChunkId>? ChangedSince(IStoreReader store, long sequence)
