@@ -8,10 +8,10 @@ using Xunit;
 
 namespace Quorate.Tests.S3.Upkeep;
 
-/// <summary>Three whole servers, of which two hold the volume.</summary>
+/// <summary>Four whole servers, of which three hold the volume.</summary>
 public sealed class HealingServerTests : IAsyncDisposable
 {
-    private static readonly string[] Members = ["a", "b", "c"];
+    private static readonly string[] Members = ["a", "b", "c", "d"];
 
     private readonly HostedServers _servers = new();
 
@@ -20,7 +20,7 @@ public sealed class HealingServerTests : IAsyncDisposable
     {
         HostedServer[] running = await Task.WhenAll(Members.Select(StartAsync));
         await Eventually.TrueAsync(async () =>
-            (await RunAsync("keyspace create s3 --kind s3 --replicas 2")).Code == 0
+            (await RunAsync("keyspace create s3 --kind s3")).Code == 0
             || (await RunAsync("s3 status")).Code == 0);
         byte[] content = new byte[200_000];
         new Prng(1).Fill(content);
@@ -79,12 +79,12 @@ public sealed class HealingServerTests : IAsyncDisposable
             .SelectMany(Directory.GetFiles),
     ];
 
-    // Waits until each chunk has two intact files that the ledger knows, and returns the members with files.
+    // Waits until each chunk has three intact files that the ledger knows, and returns the members with files.
     private async Task<string[]> HealedAsync(byte[] content)
     {
         string[] holders = [];
         string status = "";
-        await Eventually.TrueAsync(IsHealedAsync, "two intact replicas", () => status);
+        await Eventually.TrueAsync(IsHealedAsync, "three intact replicas", () => status);
         return holders;
 
         async Task<bool> IsHealedAsync()
@@ -97,7 +97,7 @@ public sealed class HealingServerTests : IAsyncDisposable
                 holders = [.. Members.Where(member => FilesOf(member).Length > 0)];
                 string[] files = [.. Members.SelectMany(FilesOf)];
                 return volumes.All(static volume => (long?)volume!["degraded"] == 0)
-                    && files.CountBy(static file => Path.GetFileName(file)).All(static name => name.Value == 2)
+                    && files.CountBy(static file => Path.GetFileName(file)).All(static name => name.Value == 3)
                     && files.All(file => File.ReadAllBytes(file).AsSpan().EndsWith(content));
             }
             catch (IOException)
