@@ -21,7 +21,7 @@ internal enum Answer
 internal sealed record Verb(string Name, string? Row, bool IsBeforeLogin = false);
 
 /// <summary>
-/// The requests with which <see cref="KindContractTests"/> drives one kind. They use the keyspace as one list of
+/// The requests with which <c>KindContractTests</c> drives one kind. They use the keyspace as one list of
 /// values. A method lets the <see cref="IOException"/> of a closed connection pass.
 /// </summary>
 internal abstract class KindSample
