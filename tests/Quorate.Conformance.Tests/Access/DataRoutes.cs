@@ -88,6 +88,7 @@ internal static class DataRoutes
         ["Keyspaces/Create"] = (Need.ClusterRoot, User),
         ["Keyspaces/Update"] = (Need.ClusterRoot, Other),
         ["Keyspaces/Changes"] = (Need.ClusterRoot, """{"name":"default","on":true}"""),
+        ["Keyspaces/Command"] = (Need.Administrator, "{}"),
         ["Keyspaces/Copies"] = (Need.ClusterRoot, Other),
         ["Keyspaces/Split"] = (Need.ClusterRoot, """{"shard":"2","slot":1}"""),
         ["Restores/Begin"] = (Need.ClusterRoot, "{}"),

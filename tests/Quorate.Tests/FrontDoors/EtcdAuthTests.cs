@@ -54,6 +54,7 @@ public class EtcdAuthTests
         ["Restores/Cancel"] = "denied",
         ["Keyspaces/Split"] = "denied",
         ["Keyspaces/Changes"] = "denied",
+        ["Keyspaces/Command"] = "denied",
         ["Keyspaces/Copies"] = "denied",
         ["Keyspaces/Delete"] = "denied",
         ["Keyspaces/List"] = "denied",

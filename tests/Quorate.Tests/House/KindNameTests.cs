@@ -49,7 +49,7 @@ public sealed partial class KindNameTests
     {
         string lower = kind.ToLowerInvariant();
         string code = Prose().Replace(source, match => match.Value == $"\"{lower}\"" ? match.Value : " ");
-        return Regex.IsMatch(code, $"({kind}|(?<![A-Za-z]){lower})(?![a-z])");
+        return Regex.IsMatch(Namesakes().Replace(code, " "), $"({kind}|(?<![A-Za-z]){lower})(?![a-z0-9])");
     }
 
     private static IEnumerable<string> Sources(string folder) =>
@@ -58,6 +58,10 @@ public sealed partial class KindNameTests
             .Where(static path => Path.GetExtension(path) is ".cs" or ".js")
             .Where(static path => !path.Split('/').Any(static part => part is "bin" or "obj"))
             .Order(StringComparer.Ordinal);
+
+    // Backups have a client for any S3 service, which is unrelated to the kind. Prng has the fields _s0 to _s3.
+    [GeneratedRegex(@"\b(Amazon\.?S3\w*|Backup\.S3|S3(BackupStore|Bucket|Download|Folder|Objects?|Upload)|_s3)\b")]
+    private static partial Regex Namesakes();
 
     // Line comments, and string and character literals.
     [GeneratedRegex("""//.*|"(\\.|[^"\\\n])*"|'(\\.|[^'\\\n])'""")]

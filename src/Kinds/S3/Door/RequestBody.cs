@@ -49,7 +49,7 @@ internal sealed class RequestBody : IDisposable
     public long? Length => _claims.Length;
 
     /// <summary>The algorithm of <see cref="Checksum"/>, or null.</summary>
-    public ChecksumAlgorithm? Algorithm => _claims.Algorithm;
+    public ChecksumMethod? Algorithm => _claims.Algorithm;
 
     /// <summary>The MD5 of a body that was read to its end.</summary>
     public byte[] Md5 => Verified.Md5;
@@ -61,7 +61,7 @@ internal sealed class RequestBody : IDisposable
         _isVerified ? _digests! : throw new InvalidOperationException("The body was not read to its end.");
 
     /// <summary>Computes this checksum unless the client has declared one. It must precede the first read.</summary>
-    public void Compute(ChecksumAlgorithm? algorithm) => _claims.Algorithm ??= algorithm;
+    public void Compute(ChecksumMethod? algorithm) => _claims.Algorithm ??= algorithm;
 
     /// <summary>Declares that the checksum headers describe an object, and not this body.</summary>
     public void IgnoreChecksumHeaders() => _claims.ForgetChecksum();
@@ -139,7 +139,7 @@ internal sealed class RequestBody : IDisposable
         {
             Beginning?.Invoke();
             _digests = new Digests(Algorithm);
-            if (_claims.HasSha256 && Algorithm != ChecksumAlgorithm.Sha256) { _sha256 = new(HashAlgorithmName.SHA256); }
+            if (_claims.HasSha256 && Algorithm != ChecksumMethod.Sha256) { _sha256 = new(HashAlgorithmName.SHA256); }
         }
 
         _memory.Requests.NoteWaitForClient();

@@ -53,7 +53,7 @@ internal sealed class RequestMeters
 
     private sealed class Meter(string name) : CallMeter(name, measures: true)
     {
-        private static readonly string[] Reads = ["Get", "Head", "List", "Other"];
+        private static readonly string[] Reads = ["Get", "Head", "List", "Other", "Preflight"];
 
         public override bool Writes => !Reads.Any(verb => Call.StartsWith(verb, StringComparison.Ordinal));
     }

@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
 using Quorate.FrontDoors.Metrics;
 using Quorate.S3.Door.Api;
+using Quorate.S3.Door.Cors;
 using Quorate.S3.Door.Http;
 
 namespace Quorate.S3.Door;
@@ -72,7 +73,7 @@ internal static class S3Connection
             Addressing.Resolve(exchange);
             exchange.Shard = session.Keyspace.Require();
             await exchange.RefreshViewAsync().ConfigureAwait(false);
-            await session.Authenticator.IdentifyAsync(exchange).ConfigureAwait(false);
+            if (exchange.Method != "OPTIONS") { await AdmitAsync(exchange).ConfigureAwait(false); }
             await S3Api.ServeAsync(exchange).ConfigureAwait(false);
             await response.EndAsync().ConfigureAwait(false);
             outcome = CallOutcome.Ok;
@@ -104,6 +105,18 @@ internal static class S3Connection
         return body is null ? session.Transport : body.TakeRest();
     }
 
+    private static async ValueTask AdmitAsync(S3Exchange exchange)
+    {
+        bool isOriginAllowed = await CrossOrigin.AnnotateAsync(exchange).ConfigureAwait(false);
+        await exchange.Session.Authenticator.IdentifyAsync(exchange).ConfigureAwait(false);
+
+        // Browsers send a POST without a preflight request, so any web page could otherwise change an open keyspace.
+        if (!isOriginAllowed && exchange.Caller.IsOpen && exchange.Method == "POST")
+        {
+            throw new S3Exception(S3Error.AccessForbidden);
+        }
+    }
+
     private static void BeginResponse(S3Exchange exchange, HttpBody? body)
     {
         HttpResponse response = exchange.Response;
@@ -111,6 +124,7 @@ internal static class S3Connection
         response.Header("Date", exchange.Now);
         response.Header("Server", "Quorate");
         response.Header("x-amz-request-id", exchange.Id);
+        response.Header("Vary", "Origin"); // A cached response without CORS headers must not be given to a script.
         response.KeepHeaders();
     }
 }

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using Quorate.S3.Door.Api.Access;
 using Quorate.S3.Door.Api.Handlers;
+using Quorate.S3.Door.Cors;
+using Quorate.S3.Door.Forms;
 using Quorate.S3.Door.Lifecycle;
 using Quorate.S3.Door.Locks;
 
@@ -82,6 +84,12 @@ internal static class S3Operations
             LockHandlers.GetLegalHoldAsync),
         new("PutObjectLegalHold", "PUT /bucket/key?legal-hold", S3Action.PutObjectLegalHold,
             LockHandlers.PutLegalHoldAsync),
+
+        new("GetBucketCors", "GET /bucket?cors", S3Action.GetBucketCORS, CorsHandlers.GetAsync),
+        new("PutBucketCors", "PUT /bucket?cors", S3Action.PutBucketCORS, CorsHandlers.PutAsync),
+        new("DeleteBucketCors", "DELETE /bucket?cors", S3Action.PutBucketCORS, CorsHandlers.DeleteAsync),
+        new("Preflight", "OPTIONS /bucket", null, static call => CrossOrigin.PreflightAsync(call.Exchange)),
+        new("PostObject", "POST /bucket", null, FormHandler.PostAsync),
 
         new("GetBucketPolicy", "GET /bucket?policy", S3Action.GetBucketPolicy, Policies.GetAsync),
         new("PutBucketPolicy", "PUT /bucket?policy", S3Action.PutBucketPolicy, Policies.PutAsync),

@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 namespace Quorate.S3.Door.Checksums;
 
 /// <summary>Computes what is stored about a body: the MD5 for its ETag, and optionally a checksum.</summary>
-internal sealed class Digests(ChecksumAlgorithm? algorithm) : IDisposable
+internal sealed class Digests(ChecksumMethod? algorithm) : IDisposable
 {
     private readonly Hasher _md5 = new(HashAlgorithmName.MD5);
     private readonly Hasher? _checksum = algorithm?.Start();

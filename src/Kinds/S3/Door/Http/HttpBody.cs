@@ -23,7 +23,7 @@ internal sealed class HttpBody(HttpTransport transport, HttpRequest request) : B
 
         if (_left == 0) { return default; }
         ReadOnlyMemory<byte> bytes = await _input.PeekAsync().ConfigureAwait(false);
-        if (bytes.IsEmpty) { _left = request.ContentLength is null ? 0 : throw HttpException.Incomplete(); }
+        if (bytes.IsEmpty) { _left = _input is ChunkedSource ? 0 : throw HttpException.Incomplete(); }
         return bytes[..(int)Math.Min(bytes.Length, _left)];
     }
 

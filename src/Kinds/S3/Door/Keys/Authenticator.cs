@@ -57,10 +57,12 @@ internal sealed class Authenticator : IDisposable
         return default;
     }
 
-    /// <summary>Sets the caller of a POST form from the signature of its policy.</summary>
-    public void IdentifyForm(S3Exchange exchange, RequestSignature signature, string policy)
+    /// <summary>Sets the caller of a POST form from the signature of its policy alone.</summary>
+    public void IdentifyForm(S3Exchange exchange, RequestSignature? signature, string policy)
     {
-        if (!exchange.Caller.IsOpen) { Verify(exchange, AuthQueries.State(exchange.View), signature, policy); }
+        KvAuthState state = AuthQueries.State(exchange.View);
+        (Chain, _key, exchange.Caller) = (null, null, WithoutUser(exchange, state));
+        if (!exchange.Caller.IsOpen && signature is not null) { Verify(exchange, state, signature, policy); }
     }
 
     /// <summary>Checks the credentials of the current request against its new view.</summary>

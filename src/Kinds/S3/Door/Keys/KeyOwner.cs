@@ -26,8 +26,8 @@ internal sealed record KeyOwner(S3Caller Caller, byte[] Binding)
     }
 
     /// <summary>Returns the binding of a user. Without a password, it is the revision that created the user.</summary>
-    public static byte[] BindingOf(KvUser user) =>
-        SHA256.HashData(user.Password.IsEmpty ? Encoding.UTF8.GetBytes($"{user.PasswordRevision}") : user.Password.Span);
+    public static byte[] BindingOf(KvUser user) => SHA256.HashData(
+        user.Password.IsEmpty ? Encoding.UTF8.GetBytes($"{user.PasswordRevision}") : user.Password.Span);
 
     /// <summary>True if a key with this binding is valid.</summary>
     public bool Has(ReadOnlyMemory<byte> binding) => binding.Span.SequenceEqual(Binding);

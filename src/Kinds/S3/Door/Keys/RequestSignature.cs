@@ -93,7 +93,7 @@ internal sealed record RequestSignature(string KeyId, SignatureV4? V4, string? V
         string name = pair.Name.ToLowerInvariant();
         bool isDropped = name.AsSpan(Prefix.Length)
                 is "algorithm" or "credential" or "date" or "expires" or "signedheaders" or "signature"
-            || (ChecksumAlgorithm.OfHeader(name) is { } sum && Convert.ToBase64String(sum.Hash([])) == pair.Value);
+            || (ChecksumMethod.OfHeader(name) is { } sum && Convert.ToBase64String(sum.Hash([])) == pair.Value);
         if (!isDropped && request.Header(name) is null) { request.AddHeader(name, pair.Value); }
         return true;
     });

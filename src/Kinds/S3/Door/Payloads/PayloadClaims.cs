@@ -56,7 +56,7 @@ internal sealed class PayloadClaims
     public long? Length { get; }
 
     /// <summary>The algorithm of the checksum, or null.</summary>
-    public ChecksumAlgorithm? Algorithm { get; set; }
+    public ChecksumMethod? Algorithm { get; set; }
 
     /// <summary>Forgets a checksum that describes something other than the body.</summary>
     public void ForgetChecksum() => (Algorithm, _checksum, _hasTrailer) = (null, null, false);
@@ -105,13 +105,13 @@ internal sealed class PayloadClaims
                 throw new S3Exception(S3Error.InvalidRequest, "A request can have only one checksum.");
             }
 
-            Algorithm = ChecksumAlgorithm.OfHeader(isTrailer ? value : name) ?? throw UnknownAlgorithm();
+            Algorithm = ChecksumMethod.OfHeader(isTrailer ? value : name) ?? throw UnknownAlgorithm();
             (_hasTrailer, _checksum) = (isTrailer, isTrailer ? null : value);
         }
 
         if (request.Header("x-amz-sdk-checksum-algorithm") is { } named)
         {
-            Algorithm ??= ChecksumAlgorithm.Find(named) ?? throw UnknownAlgorithm();
+            Algorithm ??= ChecksumMethod.Find(named) ?? throw UnknownAlgorithm();
         }
 
         static S3Exception UnknownAlgorithm() =>

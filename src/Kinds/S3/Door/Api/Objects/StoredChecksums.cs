@@ -1,7 +1,7 @@
 using Quorate.S3.Door.Api.Xml;
 using Quorate.S3.Door.Http;
 using Quorate.S3.Machine.Index;
-using Algorithm = Quorate.S3.Door.Checksums.ChecksumAlgorithm;
+using Algorithm = Quorate.S3.Door.Checksums.ChecksumMethod;
 using Checksum = Quorate.S3.Door.Checksums.Checksum;
 
 namespace Quorate.S3.Door.Api.Objects;

@@ -15,8 +15,8 @@ internal sealed class XmlOutput
     private int _length;
 
     /// <summary>Begins a document in the namespace of S3.</summary>
-    public XmlOutput(string root) => Raw("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n")
-        .Open(root, " xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\"");
+    public XmlOutput(string root, bool hasNamespace = true) => Raw("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n")
+        .Open(root, !hasNamespace ? "" : " xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\"");
 
     /// <summary>The memory that the document occupies, in bytes.</summary>
     public int Capacity => _buffer.Length;

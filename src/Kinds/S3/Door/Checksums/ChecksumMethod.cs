@@ -7,34 +7,34 @@ namespace Quorate.S3.Door.Checksums;
 /// <summary>The checksum of some bytes.</summary>
 /// <param name="Algorithm">How it is computed.</param>
 /// <param name="Value">Its bytes, in big-endian order.</param>
-internal sealed record Checksum(ChecksumAlgorithm Algorithm, byte[] Value);
+internal sealed record Checksum(ChecksumMethod Algorithm, byte[] Value);
 
 /// <summary>One of the checksums that S3 stores with an object.</summary>
-internal sealed class ChecksumAlgorithm
+internal sealed class ChecksumMethod
 {
-    public static readonly ChecksumAlgorithm Crc32 = new(1, "CRC32", 4, static () => new(new Crc32()));
+    public static readonly ChecksumMethod Crc32 = new(1, "CRC32", 4, static () => new(new Crc32()));
 
-    public static readonly ChecksumAlgorithm Crc32C =
+    public static readonly ChecksumMethod Crc32C =
         new(2, "CRC32C", 4, static () => new(new Crc32(Crc32ParameterSet.Crc32C)));
 
-    public static readonly ChecksumAlgorithm Crc64Nvme =
+    public static readonly ChecksumMethod Crc64Nvme =
         new(3, "CRC64NVME", 8, static () => new(new Crc64(Crc64ParameterSet.Nvme)));
 
-    public static readonly ChecksumAlgorithm Sha1 = new(4, "SHA1", 20, static () => new(HashAlgorithmName.SHA1));
+    public static readonly ChecksumMethod Sha1 = new(4, "SHA1", 20, static () => new(HashAlgorithmName.SHA1));
 
-    public static readonly ChecksumAlgorithm Sha256 =
+    public static readonly ChecksumMethod Sha256 =
         new(5, "SHA256", 32, static () => new(HashAlgorithmName.SHA256));
 
     private readonly Func<Hasher> _start;
 
-    private ChecksumAlgorithm(byte id, string name, int bytes, Func<Hasher> start)
+    private ChecksumMethod(byte id, string name, int bytes, Func<Hasher> start)
     {
         (Id, Name, Bytes, _start) = (id, name, bytes, start);
         (Header, Element) = ($"x-amz-checksum-{name.ToLowerInvariant()}", $"Checksum{name}");
     }
 
     /// <summary>All algorithms, in the order of their ids.</summary>
-    public static ImmutableArray<ChecksumAlgorithm> All { get; } = [Crc32, Crc32C, Crc64Nvme, Sha1, Sha256];
+    public static ImmutableArray<ChecksumMethod> All { get; } = [Crc32, Crc32C, Crc64Nvme, Sha1, Sha256];
 
     /// <summary>The number that the index stores.</summary>
     public byte Id { get; }
@@ -55,14 +55,14 @@ internal sealed class ChecksumAlgorithm
     public bool IsCrc => Bytes <= sizeof(ulong);
 
     /// <summary>Returns the algorithm with this name, in any case, or null.</summary>
-    public static ChecksumAlgorithm? Find(string name) =>
+    public static ChecksumMethod? Find(string name) =>
         All.FirstOrDefault(one => one.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
 
     /// <summary>Returns the algorithm with this id, or null.</summary>
-    public static ChecksumAlgorithm? Find(int id) => id >= 1 && id <= All.Length ? All[id - 1] : null;
+    public static ChecksumMethod? Find(int id) => id >= 1 && id <= All.Length ? All[id - 1] : null;
 
     /// <summary>Returns the algorithm whose values a header carries, or null.</summary>
-    public static ChecksumAlgorithm? OfHeader(string header) =>
+    public static ChecksumMethod? OfHeader(string header) =>
         All.FirstOrDefault(one => one.Header.Equals(header, StringComparison.OrdinalIgnoreCase));
 
     /// <summary>Begins a computation.</summary>
