@@ -83,7 +83,7 @@ public class CommandLineTests
     }
 
     [Theory]
-    [InlineData("", "serves the etcd, Redis and Kafka protocols")]
+    [InlineData("", "serves the etcd, Redis, Kafka and S3 protocols")]
     [InlineData("sim", "\nOutput options:\n  --trace <file>\n      Write every event")]
     [InlineData("bench put", "\nLoad options:\n  -c, --clients <number>\n")]
     [InlineData("keyspace create", "\n  --replicas, --copies <number>\n")]
