@@ -83,6 +83,7 @@ public sealed class SettingEffectTests
     // All stored values, without the lists of what was given.
     private static string Text(object? value) => value switch
     {
+        IDictionary map => Text(map.Values),
         IEnumerable items and not string => string.Join(',', items.Cast<object>().Select(Text)),
         ServerSettings or DoorSettings or TlsSettings or TraceSettings => string.Join(';', value.GetType()
             .GetProperties(BindingFlags.Public | BindingFlags.Instance)

@@ -60,7 +60,8 @@ public sealed partial class KindNameTests
             .Order(StringComparer.Ordinal);
 
     // Backups have a client for any S3 service, which is unrelated to the kind. Prng has the fields _s0 to _s3.
-    [GeneratedRegex(@"\b(Amazon\.?S3\w*|Backup\.S3|S3(BackupStore|Bucket|Download|Folder|Objects?|Upload)|_s3)\b")]
+    [GeneratedRegex(
+        @"\b(Amazon\.?S3\w*|S3(BackupStore|Bucket|Download|Folder|Objects?|Upload)|s3, token\) => s3|_s3)\b")]
     private static partial Regex Namesakes();
 
     // Line comments, and string and character literals.

@@ -43,7 +43,8 @@ internal static class S3Connection
         catch (Exception e) when (e is HttpException || IsDisconnect(e))
         {
             // An orderly close would wait until the client has read what is left.
-            if (session.Memory.IsBlocked) { connection.Abort(); }
+            bool hasTimedOut = session.Transport.Gone.IsCancellationRequested && !stops.IsCancellationRequested;
+            if (hasTimedOut || session.Memory.IsBlocked) { connection.Abort(); }
             return null;
         }
         finally
