@@ -1,0 +1,38 @@
+using Quorate.Tests.S3.Http;
+using Xunit;
+
+namespace Quorate.Tests.S3.Lifecycle;
+
+public class LifecycleHandlerTests
+{
+    private const string Rules = "<Rule><ID>a b</ID><Filter><Tag><Key>t</Key><Value>1</Value></Tag></Filter>"
+        + "<Status>Enabled</Status><Expiration><Days>1</Days></Expiration></Rule>"
+        + $"<Rule><ID>parts</ID><Status>Enabled</Status>{LifecycleXmlTests.Abort}</Rule>";
+
+    // The fake node stamps every entry with the first millisecond of 1970.
+    private const string Expiration = "expiry-date=\"Sat, 03 Jan 1970 00:00:00 GMT\", rule-id=\"a%20b\"";
+
+    [Fact]
+    public void Reads_and_writes_announce_the_deadline_while_the_rule_exists()
+    {
+        using var door = new PipedDoor();
+        door.Call("PUT /box?lifecycle", $"<LifecycleConfiguration>{Rules}</LifecycleConfiguration>");
+        Assert.Contains(Rules, door.Call("GET /box?lifecycle"));
+        Assert.DoesNotContain(Expiration, door.Call("PUT /box/k", "x"));
+        Assert.Contains(Expiration, door.Call("PUT /box/k", "x", "x-amz-tagging: t=1"));
+        Assert.Contains(Expiration, door.Call("HEAD /box/k"));
+        Assert.Contains(Expiration, door.Call("PUT /box/copy", "", "x-amz-copy-source: box/k"));
+
+        string created = door.Call("POST /box/k?uploads", "", "x-amz-tagging: t=1");
+        Assert.Contains("x-amz-abort-rule-id: parts", created);
+        string upload = "/box/k?uploadId=" + created.Split("<UploadId>")[1].Split('<')[0];
+        string etag = door.Call($"PUT {upload}&partNumber=1", "x").Split('"')[1];
+        string part = $"<Part><PartNumber>1</PartNumber><ETag>{etag}</ETag></Part>";
+        Assert.Contains(
+            Expiration, door.Call($"POST {upload}", $"<CompleteMultipartUpload>{part}</CompleteMultipartUpload>"));
+
+        Assert.Equal("204", PipedDoor.Code(door.Call("DELETE /box?lifecycle")));
+        Assert.Equal("NoSuchLifecycleConfiguration", PipedDoor.Code(door.Call("GET /box?lifecycle")));
+        Assert.DoesNotContain(Expiration, door.Call("HEAD /box/k"));
+    }
+}
