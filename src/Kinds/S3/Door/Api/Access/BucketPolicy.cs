@@ -38,8 +38,12 @@ internal sealed record PolicyStatement(
 
     /// <summary>True if the statement applies to a request.</summary>
     public bool AppliesTo(AccessQuestion question) => Users.Contains(question.User)
-        && Actions.Contains(question.Action, null) && Resources.Contains(question.Resource, question.User)
+        && NamesActionOf(question) && Resources.Contains(question.Resource, question.User)
         && Conditions.All(condition => condition.Holds(question));
+
+    // A Deny also covers versions. Otherwise versionId=null would evade it, since roles allow both forms alike.
+    private bool NamesActionOf(AccessQuestion question) => Actions.Contains(question.Action, null)
+        || (Effect == PolicyEffect.Deny && !Actions.IsNegated && Actions.Contains(question.Wanted.Name, null));
 }
 
 /// <summary>A parsed bucket policy. It is immutable.</summary>

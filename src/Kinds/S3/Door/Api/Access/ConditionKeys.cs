@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Net;
 using Quorate.S3.Door.Api.Objects;
 using Quorate.S3.Machine.Index;
 
@@ -22,7 +21,7 @@ internal static class ConditionKeys
         {
             "aws:username" or "aws:userid" => static question => question.User,
             "aws:principaltype" => static question => question.User is null ? "Anonymous" : "User",
-            "aws:sourceip" => static question => Unmapped(question.Request.Address).ToString(),
+            "aws:sourceip" => static question => question.Request.Address.ToString(),
             "aws:securetransport" => static question => question.Request.IsTls ? "true" : "false",
             "aws:currenttime" => static question => $"{question.Request.Time.UtcDateTime:s}Z",
             "aws:epochtime" => static question => $"{question.Request.Time.ToUnixTimeSeconds()}",
@@ -44,8 +43,6 @@ internal static class ConditionKeys
     // Other operations ignore these parameters, so they must not help a client to meet a condition there.
     private static string? OfListing(AccessQuestion question, string name) =>
         question.Wanted.IsListing ? question.Request.Head.Query(name) ?? (name == "prefix" ? "" : null) : null;
-
-    private static IPAddress Unmapped(IPAddress address) => address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
 
     private static string? ValueOf(ImmutableArray<NamedValue> tags, string name) =>
         tags.IsDefault ? null : tags.FirstOrDefault(tag => tag.Name == name).Value;

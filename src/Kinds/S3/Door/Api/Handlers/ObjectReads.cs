@@ -1,3 +1,4 @@
+using Quorate.S3.Door.Api.Access;
 using Quorate.S3.Door.Api.Objects;
 using Quorate.S3.Door.Api.Xml;
 using Quorate.S3.Door.Http;
@@ -70,6 +71,7 @@ internal static class ObjectReads
     private static XmlOutput DescribeAttributes(ApiCall call)
     {
         const string Header = "x-amz-object-attributes";
+        call.Require(S3Action.GetObject);
         string[] wanted = (call.Request.Header(Header) ?? "").Split(',', StringSplitOptions.TrimEntries);
         if (wanted.Except(Attributes).Any())
         {

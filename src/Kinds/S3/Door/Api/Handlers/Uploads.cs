@@ -34,7 +34,7 @@ internal static class Uploads
         }
 
         await call.SendAsync(new XmlOutput("InitiateMultipartUploadResult").Add("Bucket", call.Bucket.Name)
-            .Add("Key", call.Key).Add("UploadId", reply.Upload.ToString())).ConfigureAwait(false);
+            .Add("Key", Echo(call.Key)).Add("UploadId", reply.Upload.ToString())).ConfigureAwait(false);
     }
 
     /// <summary>Serves UploadPart.</summary>
@@ -75,7 +75,7 @@ internal static class Uploads
         ObjectWrites.Describe(call, reply, call.NewTags);
         await call.SendAsync(new XmlOutput("CompleteMultipartUploadResult")
             .Add("Location", $"{(call.Exchange.IsTls ? "https" : "http")}://{request.Header("host")}{request.RawPath}")
-            .Add("Bucket", call.Bucket.Name).Add("Key", call.Key).Add("ETag", ObjectHeaders.Quoted(reply.ETag))
+            .Add("Bucket", call.Bucket.Name).Add("Key", Echo(call.Key)).Add("ETag", ObjectHeaders.Quoted(reply.ETag))
             .AddChecksum(reply.Checksum).Add("ChecksumType", StoredChecksums.TypeOf(reply.Checksum)))
             .ConfigureAwait(false);
     }
@@ -121,6 +121,10 @@ internal static class Uploads
         long? Number(string name) => ApiCall.ParseNumber(argument(name), name);
     }
 
+    // XML 1.0 has no form for these characters, and a strict client would refuse the whole response.
+    private static string? Echo(string key) =>
+        key.All(static c => System.Xml.XmlConvert.IsXmlChar(c) || char.IsSurrogate(c)) ? key : null;
+
     private static UploadId IdOf(ApiCall call) => UploadId.TryParse(call.Request.Query("uploadId"), out UploadId id)
         ? id
         : throw new S3Exception(S3Error.NoSuchUpload);
@@ -146,7 +150,7 @@ internal static class Uploads
     private static XmlOutput ListParts(ApiCall call)
     {
         Upload upload = Find(call);
-        XmlOutput xml = new XmlOutput("ListPartsResult").Add("Bucket", call.Bucket.Name).Add("Key", call.Key);
+        XmlOutput xml = new XmlOutput("ListPartsResult").Add("Bucket", call.Bucket.Name).Add("Key", Echo(call.Key));
         Describe(xml, upload);
         LifecycleHandlers.AnnounceAbort(call, upload.Created);
         foreach (Part part in Page(call, ObjectQueries.ContentOf(call.Bucket, upload.Id), xml, call.Request.Query))
