@@ -59,7 +59,7 @@ internal sealed class S3DoorKind : DoorKind
             Domains = context.ValuesOf(Domain),
             AllowedHosts = context.AllowedHosts,
         });
-        Chunks = new BackupDoor(context.Node, _server.Chunks, context.Memory);
+        Chunks = new BackupDoor(context.Node, _server.Chunks);
         return _server;
     }
 

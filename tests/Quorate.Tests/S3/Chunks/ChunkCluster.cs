@@ -107,7 +107,7 @@ internal sealed class ChunkCluster : DoorScheduler, IChunkLedger, IDisposable
     public BodyId NewId() => new(1, 2, 3, ++_bodies);
 
     public Task<StoredBody> PutAsync(int length, BodySource source) =>
-        this[0].Bodies.WriteAsync(NewId(), length, source, null!, default).AsTask();
+        this[0].Bodies.WriteAsync(NewId(), length, source, default).AsTask();
 
     public StoredBody Put(byte[] bytes) => Run(PutAsync(bytes.Length, SourceOf(bytes)));
 
@@ -115,7 +115,7 @@ internal sealed class ChunkCluster : DoorScheduler, IChunkLedger, IDisposable
     {
         (int offset, int length) = (range ?? ..).GetOffsetAndLength(bytes.Length);
         int end = offset + length;
-        Run(this[member].Bodies.ReadAsync(body, offset, length, Compare, null!, default).AsTask());
+        Run(this[member].Bodies.ReadAsync(body, offset, length, Compare, default).AsTask());
         Assert.Equal(end, offset);
 
         ValueTask Compare(ReadOnlyMemory<byte> read)

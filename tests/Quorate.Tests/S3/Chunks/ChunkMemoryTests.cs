@@ -54,7 +54,7 @@ public sealed class ChunkMemoryTests
         StoredBody body = cluster.Put(Bytes);
         using var stop = new CancellationTokenSource();
         Task slow = Task.WhenAll(Enumerable.Range(0, 200).Select(_ => cluster[3].Bodies.ReadAsync(
-            body, 0, body.Length, _ => new(cluster.PauseAsync(10)), null!, stop.Token).AsTask()));
+            body, 0, body.Length, _ => new(cluster.PauseAsync(10)), stop.Token).AsTask()));
         cluster.Pass(1);
         Assert.InRange(cluster[3].Memory.Taken, 1, cluster[3].Memory.Bytes / 6);
         cluster.AssertReads(Bytes, body, 3);

@@ -41,7 +41,7 @@ public sealed class ChunkWriteTests
         using var cluster = new ChunkCluster(1, limits: new() { ChunkBytes = 100_000 });
         byte[] bytes = ChunkCluster.Bytes(length);
         StoredBody body = cluster.Run(
-            cluster[0].Bodies.WriteToEndAsync(cluster.NewId(), ChunkCluster.SourceOf(bytes), null!, default));
+            cluster[0].Bodies.WriteAsync(cluster.NewId(), null, ChunkCluster.SourceOf(bytes), default));
         Assert.Equal(length, body.Length);
         cluster.AssertReads(bytes, body);
     }

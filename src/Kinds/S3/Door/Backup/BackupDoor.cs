@@ -12,7 +12,7 @@ using Quorate.StateMachines;
 namespace Quorate.S3.Door.Backup;
 
 /// <summary>Gives backups and restores the data path of clients. Only servers run it, not the simulator.</summary>
-internal sealed class BackupDoor(INodeClient node, ChunkService chunks, RequestMemory memory) : IChunkDoor
+internal sealed class BackupDoor(INodeClient node, ChunkService chunks) : IChunkDoor
 {
     // The writer takes a new number for each volume that it tries, and gives up before it has used this many.
     private const uint NumbersPerAttempt = (uint)((1L << 32) / IChunkDoor.MaxAttempts);
@@ -30,11 +30,10 @@ internal sealed class BackupDoor(INodeClient node, ChunkService chunks, RequestM
     /// <inheritdoc/>
     public async Task ReadAsync(ShardId keyspace, ExternalChunk chunk, Memory<byte> bytes, CancellationToken stop)
     {
-        using var client = new MemoryClient(memory, DoorScheduler.Pool, "a backup", static () => { });
         var body = new StoredBody(BodyLayout.IdOf(chunk).Body, [BodyLayout.RefOf(chunk)]);
         try
         {
-            Task reading = chunks.BodiesOf(keyspace).ReadAsync(body, 0, chunk.Length, Take, client, stop).AsTask();
+            Task reading = chunks.BodiesOf(keyspace).ReadAsync(body, 0, chunk.Length, Take, stop).AsTask();
             await EndOnPoolAsync(reading).ConfigureAwait(false);
         }
         catch (BodyStoreException e)

@@ -5,7 +5,7 @@ namespace Quorate.S3.Door.Chunks;
 
 /// <summary>Cuts one body into chunks. It receives a chunk while the one before it is being stored.</summary>
 internal sealed class BodyUpload(
-    ChunkServiceOptions options, UploadMemory memory, ChunkWriter writer, ChunkId first, CancellationToken stop)
+    ChunkServiceOptions options, UploadMemory memory, ChunkWriter writer, BodyId body, CancellationToken stop)
     : IDisposable
 {
     // A fast client takes memory in steps of 1 MiB, so its chunks are never shorter than that.
@@ -42,7 +42,7 @@ internal sealed class BodyUpload(
 
             await CutAsync().ConfigureAwait(false);
             await CollectAsync().ConfigureAwait(false);
-            return new(first.Body, [.. _stored]);
+            return new(body, [.. _stored]);
         }
         catch
         {
@@ -128,7 +128,7 @@ internal sealed class BodyUpload(
         if (_chunk.Length == 0) { return; }
         _chunk.Trim();
         await CollectAsync().ConfigureAwait(false);
-        ChunkId id = _stored is [.., var last] ? first with { Number = last.Number + 1 } : first;
+        var id = new ChunkId(body, _stored is [.., var last] ? last.Number + 1 : 0);
         (_storing, _chunk) = (writer.StoreAsync(id, _chunk, stop), new(memory));
     }
 
@@ -147,6 +147,6 @@ internal sealed class BodyUpload(
             // The writer cleans up after a chunk that it could not store.
         }
 
-        writer.Drop(first.Body, _stored);
+        writer.Drop(body, _stored);
     }
 }

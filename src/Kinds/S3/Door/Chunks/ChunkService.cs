@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
 using Quorate.S3.Machine.Bodies;
 using Quorate.S3.Machine.Chunks;
 using Quorate.S3.Machine.Volumes;
@@ -76,25 +75,16 @@ internal sealed class ChunkService : IDisposable
     {
         public ChunkWriter Writer { get; } = new(service._options, service._client, service._ledger, index);
 
-        public ValueTask<StoredBody> WriteAsync(
-            BodyId id, long length, BodySource source, MemoryClient memory, CancellationToken stop) =>
-            UploadAsync(new(id, 0), length < 0 ? null : length, source, stop);
-
-        public ValueTask<StoredBody> WriteToEndAsync(
-            BodyId id, BodySource source, MemoryClient memory, CancellationToken stop) =>
-            UploadAsync(new(id, 0), null, source, stop);
-
-        public ValueTask ReadAsync(
-            StoredBody body, long offset, long length, BodySink sink, MemoryClient memory, CancellationToken stop) =>
+        public ValueTask ReadAsync(StoredBody body, long offset, long length, BodySink sink, CancellationToken stop) =>
             new BodyDownload(service._options, service._client, index, body).RunAsync(offset, length, sink, stop);
 
         public void Abandon(StoredBody body) => Writer.Drop(body.Id, body.Chunks);
 
-        private async ValueTask<StoredBody> UploadAsync(
-            ChunkId first, long? length, BodySource source, CancellationToken stop)
+        public async ValueTask<StoredBody> WriteAsync(
+            BodyId id, long? length, BodySource source, CancellationToken stop)
         {
             Writer.CheckQuota();
-            using var upload = new BodyUpload(service._options, service._uploads, Writer, first, stop);
+            using var upload = new BodyUpload(service._options, service._uploads, Writer, id, stop);
             return await upload.RunAsync(source, length).ConfigureAwait(false);
         }
     }

@@ -1,10 +1,9 @@
-using Quorate.FrontDoors.Common;
 using Quorate.Replication;
 using Quorate.S3.Machine.Bodies;
 
 namespace Quorate.S3.Door.Chunks;
 
-/// <summary>Reads the next bytes of an upload into a buffer. It returns at least one byte, or throws.</summary>
+/// <summary>Reads the next bytes of an upload into a buffer. It returns 0 only at the end.</summary>
 internal delegate ValueTask<int> BodySource(Memory<byte> buffer);
 
 /// <summary>Takes the next verified bytes of a download. They are valid until the task completes.</summary>
@@ -14,18 +13,13 @@ internal delegate ValueTask BodySink(ReadOnlyMemory<byte> bytes);
 internal interface IBodyStore
 {
     /// <summary>Stores a body durably. The caller then offers it to the index, in one command only.</summary>
+    /// <remarks>Without a length, the body ends with its source.</remarks>
     /// <exception cref="BodyStoreException">No volume took a chunk.</exception>
-    ValueTask<StoredBody> WriteAsync(
-        BodyId id, long length, BodySource source, MemoryClient memory, CancellationToken stop);
-
-    /// <summary>Does the same for a body of unknown length, whose source returns 0 at the end.</summary>
-    /// <exception cref="BodyStoreException">No volume took a chunk.</exception>
-    ValueTask<StoredBody> WriteToEndAsync(BodyId id, BodySource source, MemoryClient memory, CancellationToken stop);
+    ValueTask<StoredBody> WriteAsync(BodyId id, long? length, BodySource source, CancellationToken stop);
 
     /// <summary>Reads a range of a body.</summary>
     /// <exception cref="BodyStoreException">No replica could supply a part of the range.</exception>
-    ValueTask ReadAsync(
-        StoredBody body, long offset, long length, BodySink sink, MemoryClient memory, CancellationToken stop);
+    ValueTask ReadAsync(StoredBody body, long offset, long length, BodySink sink, CancellationToken stop);
 
     /// <summary>Starts to drop a body that was never offered to the index, and never will be.</summary>
     void Abandon(StoredBody body);

@@ -35,7 +35,7 @@ internal static class ObjectReads
         response.Begin(isPartial ? 206 : 200, range.Length);
         if (exchange.Method == "HEAD") { return; }
 
-        using var reader = new ObjectReader(exchange.Keyspace, exchange.Shard, exchange.Memory, exchange.Gone);
+        using var reader = new ObjectReader(exchange.Keyspace, exchange.Shard, exchange.Gone);
         reader.Open(call.View, version, range.Offset);
         exchange.ReleaseView();
         await reader.ReadAsync(range.Length, response.WriteAsync).ConfigureAwait(false);

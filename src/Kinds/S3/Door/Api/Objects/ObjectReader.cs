@@ -1,6 +1,5 @@
 using System.Buffers;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
 using Quorate.Replication;
 using Quorate.S3.Door.Chunks;
 using Quorate.S3.Machine.Bodies;
@@ -12,8 +11,7 @@ namespace Quorate.S3.Door.Api.Objects;
 /// Reads the bytes of one version in order. It keeps no view open: content outlives its last reference by the grace
 /// period, and a long read extends that with holds.
 /// </summary>
-internal sealed class ObjectReader(S3Keyspace keyspace, ShardId index, MemoryClient memory, CancellationToken stop)
-    : IDisposable
+internal sealed class ObjectReader(S3Keyspace keyspace, ShardId index, CancellationToken stop) : IDisposable
 {
     private const int HoldsPerGrace = 3;
 
@@ -55,7 +53,7 @@ internal sealed class ObjectReader(S3Keyspace keyspace, ShardId index, MemoryCli
         new(S3Error.ServiceUnavailable, "The object was replaced or deleted while it was being read.");
 
     private ValueTask ReadChunksAsync(StoredBody body, long offset, long count, BodySink sink) =>
-        keyspace.BodiesOf(index).ReadAsync(body, offset, count, bytes => PassAsync(bytes, sink), memory, stop);
+        keyspace.BodiesOf(index).ReadAsync(body, offset, count, bytes => PassAsync(bytes, sink), stop);
 
     private ValueTask PassAsync(ReadOnlyMemory<byte> bytes, BodySink sink) =>
         _content.Kind != ContentKind.Inline

@@ -1,6 +1,5 @@
 using System.Buffers;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
 using Quorate.S3.Door.Chunks;
 using Quorate.S3.Machine.Bodies;
 using Quorate.S3.Machine.Index;
@@ -8,8 +7,7 @@ using Quorate.S3.Machine.Index;
 namespace Quorate.S3.Door.Api.Objects;
 
 /// <summary>Takes the bytes of one object or part. It keeps a small body, and stores a large one in volumes.</summary>
-internal sealed class ObjectWriter(S3Keyspace keyspace, ShardId index, MemoryClient memory, CancellationToken stop)
-    : IDisposable
+internal sealed class ObjectWriter(S3Keyspace keyspace, ShardId index, CancellationToken stop) : IDisposable
 {
     private byte[] _buffer = [];
 
@@ -37,9 +35,7 @@ internal sealed class ObjectWriter(S3Keyspace keyspace, ShardId index, MemoryCli
 
         IBodyStore store = keyspace.BodiesOf(index);
         BodySource whole = Rejoined(_buffer.AsMemory(0, wanted), source);
-        StoredBody stored = length is { } known
-            ? await store.WriteAsync(id, known, whole, memory, stop).ConfigureAwait(false)
-            : await store.WriteToEndAsync(id, whole, memory, stop).ConfigureAwait(false);
+        StoredBody stored = await store.WriteAsync(id, length, whole, stop).ConfigureAwait(false);
         return new(default, stored, "");
     }
 

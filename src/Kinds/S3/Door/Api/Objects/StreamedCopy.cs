@@ -12,8 +12,8 @@ internal sealed class StreamedCopy(S3Exchange exchange, ChecksumAlgorithm algori
 {
     private const int StepBytes = 512 * 1024;
 
-    private readonly ObjectReader _reader = new(exchange.Keyspace, exchange.Shard, exchange.Memory, exchange.Gone);
-    private readonly ObjectWriter _writer = new(exchange.Keyspace, exchange.Shard, exchange.Memory, exchange.Gone);
+    private readonly ObjectReader _reader = new(exchange.Keyspace, exchange.Shard, exchange.Gone);
+    private readonly ObjectWriter _writer = new(exchange.Keyspace, exchange.Shard, exchange.Gone);
     private readonly Digests _digests = new(algorithm.Implementation());
     private byte[] _buffer = [];
     private int _start;
