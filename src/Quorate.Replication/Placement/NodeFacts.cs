@@ -158,6 +158,9 @@ public sealed record PlacementLimits
     /// <summary>Percent of a disk that a node may reach by what it gets. Default: 75.</summary>
     public int ReceivePercent { get; init; } = 75;
 
+    /// <summary>The same for the repair of a volume, if no member would stay below that. Default: 95.</summary>
+    public int VolumeRepairPercent { get; init; } = 95;
+
     /// <summary>Percent of its share by which a node may be off it without anything being moved. Default: 5.</summary>
     public int GapPercent { get; init; } = 5;
 

@@ -69,7 +69,7 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
                 continue;
             }
 
-            NodeId receiver = draft.Receiver(shard, lost);
+            NodeId receiver = draft.Receiver(shard, lost, isRepair: true);
             if (receiver != NodeId.None) { draft.TryAdd(PlacementReason.Repair, shard, receiver, lost); }
         }
     }

@@ -110,11 +110,12 @@ internal sealed class PlanDraft
     }
 
     /// <summary>The best of those that may get a copy now, or none: first by zones, then by what it holds beside its weight. The rest is chance, the same for everybody.</summary>
-    public NodeId Receiver(ShardPlacements shard, NodeId without)
+    public NodeId Receiver(ShardPlacements shard, NodeId without, bool isRepair = false)
     {
+        int percent = isRepair ? RepairPercent(shard) : _limits.ReceivePercent;
         NodeId[] holders = [.. HoldersOf(shard).Where(holder => holder != without)];
         long units = UnitsOf(shard);
-        return _nodes.Values.Where(node => MayGet(node, shard))
+        return _nodes.Values.Where(node => MayGet(node, shard, percent))
             .OrderBy(node => Zones.Excess([.. holders, node.Facts.Node], shard.Copies))
             .ThenBy(node => LoadWith(node.Facts.Node, units))
             .ThenByDescending(node => Chance(shard.Shard, node.Facts.Node))
@@ -126,7 +127,8 @@ internal sealed class PlanDraft
         (Int128)(_nodes[node].Units + units) * 1000 / _nodes[node].Facts.Traits.Weight;
 
     /// <summary>True if the node may get a copy of the shard now.</summary>
-    public bool MayGet(NodeId node, ShardPlacements shard) => _nodes.TryGetValue(node, out NodeDraft? draft) && MayGet(draft, shard);
+    public bool MayGet(NodeId node, ShardPlacements shard) =>
+        _nodes.TryGetValue(node, out NodeDraft? draft) && MayGet(draft, shard, _limits.ReceivePercent);
 
     /// <summary>How many bytes a node holds beyond its share of all that has a number of copies, once there are as many as wanted; each copy counts some more, and what is written to it.</summary>
     public SortedDictionary<NodeId, (long Above, long Share)> Shares()
@@ -162,9 +164,19 @@ internal sealed class PlanDraft
         }
     }
 
-    private bool MayGet(NodeDraft node, ShardPlacements shard) =>
+    // Volumes fill disks beyond the limit for moves. A member that replaces such a disk must get all of them back.
+    private int RepairPercent(ShardPlacements shard) =>
+        IsVolume(shard) && !_nodes.Values.Any(node =>
+            node.Facts is { IsVoter: true, IsLost: false, Mode: not MemberMode.Leaving }
+            && shard.Wanted.All(placement => placement.Node != node.Facts.Node)
+            && node.PercentWith(SizeOf(shard)) <= _limits.ReceivePercent)
+            ? _limits.VolumeRepairPercent
+            : _limits.ReceivePercent;
+
+    private bool MayGet(NodeDraft node, ShardPlacements shard, int percent) =>
         node.Facts is { IsVoter: true, IsHeard: true, IsLost: false, Mode: MemberMode.Full, Load: { } load } && load.Pressure <= _limits.MostPressure &&
-        shard.Wanted.All(placement => placement.Node != node.Facts.Node) && IsFree(node.In, node.BytesIn, SizeOf(shard)) && node.PercentWith(SizeOf(shard)) <= _limits.ReceivePercent;
+        shard.Wanted.All(placement => placement.Node != node.Facts.Node) &&
+        IsFree(node.In, node.BytesIn, SizeOf(shard)) && node.PercentWith(SizeOf(shard)) <= percent;
 
     // That may take long, and must not hold up the repair of another replica.
     private bool HandsOverFiles(ShardPlacements shard, Placement leaving) =>

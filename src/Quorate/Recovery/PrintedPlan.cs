@@ -96,7 +96,7 @@ internal sealed record PrintedPlan(RecoveryPlanResponse Plan, bool StartsEmpty)
             ["lastIndex"] = shard.LastIndex,
             ["lastWrite"] = TimeOf(shard),
             ["revision"] = shard.Revision != 0 ? shard.Revision : null,
-            ["mayLoseWrites"] = shard.MayLoseWrites || shard.Source == 0,
+            ["mayLoseWrites"] = shard.MayLoseWrites || shard.Source == 0 || LacksFragments(shard),
         })]),
     };
 
@@ -111,9 +111,12 @@ internal sealed record PrintedPlan(RecoveryPlanResponse Plan, bool StartsEmpty)
         : DateTimeOffset.FromUnixTimeMilliseconds(shard.LastWriteUnixMilliseconds)
             .ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
 
+    private static bool LacksFragments(RecoveryShard shard) => shard.SurvivingVoters < shard.NeededFragments;
+
     private static string LossOf(RecoveryShard shard)
     {
         if (shard.Source == 0) { return "all its data"; }
+        if (LacksFragments(shard)) { return $"all its data (its erasure code needs {shard.NeededFragments} replicas)"; }
         if (!shard.MayLoseWrites) { return "nothing"; }
         string after = TimeOf(shard) ?? $"log index {shard.LastIndex}";
         // The replica's log may hold revisions that it has not applied yet.

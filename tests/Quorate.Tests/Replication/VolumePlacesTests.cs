@@ -2,7 +2,9 @@ using System.Collections.Immutable;
 using Quorate.Cli;
 using Quorate.Core;
 using Quorate.FrontDoors.Admin;
+using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Keyspaces;
+using Quorate.Recovery;
 using Quorate.Replication;
 using Quorate.StateMachines;
 using Xunit;
@@ -108,6 +110,32 @@ public sealed class VolumePlacesTests
             0, 0, 0, [.. shards.Select(shard => new HeldShard(shard, 1 << 30, false) { Volume = VolumeSize.Empty })]);
         var report = new PlacementReport(table, [.. members.Select(member => member with { Load = load })]);
         Assert.Equal(new NodeId(3), Assert.Single(report.Plan.Steps).From);
+    }
+
+    [Theory]
+    [InlineData("a a a-tight", 5, 3)]
+    [InlineData("a a b-tight a", 5, 4)]
+    [InlineData("a a a-tight", 12, 0)]
+    public void A_repair_uses_a_tight_disk_only_as_a_last_resort(string text, long bytes, ulong receiver)
+    {
+        ImmutableArray<NodeFacts> members = Members(text);
+        ImmutableArray<Placement> two =
+            [new(new(1), new(1), ReplicaPart.Voter), new(new(2), new(2), ReplicaPart.Voter)];
+        var load = new NodeLoad(0, 0, 0, [new(Volume, bytes, IsLeader: true) { Volume = VolumeSize.Empty }]);
+        var report = new PlacementReport(
+            PlacementTable.Empty.With(new(Volume, two, new(1), two, new(1)) { Copies = 3 }),
+            members.SetItem(0, members[0] with { Load = load }));
+        Assert.Equal(receiver, report.Plan.Steps.Select(static step => step.To.Value).SingleOrDefault());
+    }
+
+    // Half of the replicas have every entry of the log, but too few fragments.
+    [Fact]
+    public void A_recovery_plan_warns_of_a_volume_with_too_few_fragments()
+    {
+        var volume = new RecoveryShard { Source = 1, Voters = 6, SurvivingVoters = 3, NeededFragments = 4 };
+        using var output = new StringWriter();
+        new PrintedPlan(new() { Shards = { volume } }, StartsEmpty: false).Write(output);
+        Assert.Contains("all its data (its erasure code needs 4 replicas)", output.ToString());
     }
 
     // Each word is a zone and an optional condition.

@@ -63,7 +63,7 @@ internal sealed class RecoveryAdmin(ServedKeyspace served)
     private static EtcdError Refusal(RecoveryMembers members, string objection) =>
         new(GrpcStatus.FailedPrecondition, members.WithNames(objection));
 
-    private static RecoveryShard Describe(ShardRecovery shard) => new()
+    private RecoveryShard Describe(ShardRecovery shard) => new()
     {
         Keyspace = shard.Keyspace,
         Shard = shard.Shard.Value,
@@ -74,5 +74,6 @@ internal sealed class RecoveryAdmin(ServedKeyspace served)
         LastWriteUnixMilliseconds = shard.LastWriteUnixMilliseconds,
         Revision = shard.Revision,
         MayLoseWrites = shard.MayLoseWrites,
+        NeededFragments = served.Node.Keyspaces.VolumeOf(shard.Shard)?.Erasure.Data ?? 0,
     };
 }
