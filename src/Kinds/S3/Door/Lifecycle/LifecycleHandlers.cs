@@ -1,4 +1,3 @@
-using System.Text;
 using Quorate.S3.Door.Api;
 using Quorate.S3.Door.Api.Xml;
 using Quorate.S3.Door.Http;
