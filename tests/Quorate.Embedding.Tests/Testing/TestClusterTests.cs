@@ -144,6 +144,19 @@ public sealed class TestClusterTests(ITestOutputHelper output)
         Assert.Contains("Kafka = true", Assert.Throws<InvalidOperationException>(() => cluster.KafkaServers).Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Every_node_serves_S3_if_the_options_say_so()
+    {
+        await using TestCluster cluster = await StartAsync(new() { S3 = true });
+        using var http = new HttpClient();
+        await Eventually.TrueAsync(async () =>
+        {
+            using HttpResponseMessage made = await http.PutAsync(new Uri(cluster.S3Endpoints[0], "box"), null, Stop);
+            using HttpResponseMessage seen = await http.GetAsync(new Uri(cluster.S3Endpoints[2], "box"), Stop);
+            return seen.IsSuccessStatusCode;
+        });
+    }
+
     // Goal: whoever looks for the reason of a failed test finds the lines of all nodes, and no data is left behind.
     [Fact]
     public async Task Logs_are_told_and_data_is_deleted()

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Diagnostics.CodeAnalysis;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Host;
 using Quorate.S3.Door.Backup;
@@ -11,6 +12,7 @@ using Quorate.StateMachines;
 namespace Quorate.S3.Door;
 
 /// <summary>Describes the S3 protocol to a server.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "The host disposes of the door.")]
 internal sealed class S3DoorKind : DoorKind
 {
     /// <summary>The scheme of its ports.</summary>
