@@ -59,8 +59,8 @@ internal sealed class ChunkUpload(
         {
             await using RpcStream<ChunkWriteRequest, ChunkResponse> stream =
                 client.OpenStream(Rpcs.WriteChunk, endpoint, requireLeader: false, limit.Token);
-            await stream.WriteAsync(
-                new() { Name = keyspace, Id = restore, Chunk = ByteString.CopyFrom(chunk.Encode()), Attempt = attempt });
+            var description = ByteString.CopyFrom(chunk.Encode());
+            await stream.WriteAsync(new() { Name = keyspace, Id = restore, Chunk = description, Attempt = attempt });
             while (!rest.IsEmpty)
             {
                 int count = Math.Min(rest.Length, Math.Min(maxBytes, ExternalChunk.PieceBytes));

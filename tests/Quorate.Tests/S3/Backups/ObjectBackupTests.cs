@@ -198,6 +198,8 @@ public sealed class ObjectBackupTests
         {
             Assert.True((await client.SucceedAsync($"GET /list/{target}")).Body.AsSpan().SequenceEqual(bytes), target);
         }
+
+        await Eventually.HoldsAsync(() => cluster.RunAsync("s3 check")); // The ledgers list every chunk of the index.
     }
 
     private async Task PutAsync(KindConnection client, string key, int size)
