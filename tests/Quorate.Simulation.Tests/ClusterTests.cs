@@ -231,6 +231,7 @@ public sealed class ClusterTests
     [InlineData("swarm", 42)]
     [InlineData("swarm", 4711)]
     [InlineData("groups", 2)]
+    [InlineData("erasure", 1)]
     [Trait("Category", "Long")]
     public void The_same_seed_gives_the_same_trace(string scenario, int seed)
     {

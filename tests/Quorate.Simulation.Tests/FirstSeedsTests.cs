@@ -11,7 +11,7 @@ public sealed class FirstSeedsTests
     [InlineData("keyspaces", 4)]
     [InlineData("placements", 6)]
     [InlineData("planner", 4)]
-    [InlineData("quorum-loss", 8)]
+    [InlineData("quorum-loss", 9)]
     [InlineData("redis", 4)]
     [InlineData("scale", 2)]
     [InlineData("slots", 4)]
@@ -21,6 +21,9 @@ public sealed class FirstSeedsTests
     [InlineData("kafka", 4)]
     [InlineData("groups", 4)]
     [InlineData("order", 8)]
+    [InlineData("objects", 6)]
+    [InlineData("volumes", 3)]
+    [InlineData("erasure", 2)]
     [InlineData("routing", 4)]
     [Trait("Category", "Long")]
     public void They_hold(string scenario, int seeds)

@@ -65,6 +65,9 @@ internal abstract class SimClientLink
         return true;
     }
 
+    /// <summary>Delays the next bytes and all that follow them.</summary>
+    protected void Pause(long micros) => _lastThere = Math.Max(_lastThere, Cluster.Now + micros);
+
     /// <summary>Closes the connection at the client.</summary>
     protected void End()
     {
@@ -85,11 +88,10 @@ internal abstract class SimClientLink
     /// <summary>No further response will arrive.</summary>
     protected abstract void Ended();
 
-    // Delays the next bytes and all that follow them.
     private void Hold(long patienceMicros)
     {
         long micros = _random.Between(0, Cluster.ClientLinks.LongestHeldMicros);
-        _lastThere = Math.Max(_lastThere, Cluster.Now + micros);
+        Pause(micros);
         if (micros > patienceMicros) { Cluster.Strike("K1", "request-late", Node.Index); }
     }
 

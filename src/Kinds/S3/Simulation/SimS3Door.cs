@@ -25,7 +25,7 @@ internal sealed class SimS3Door
             MinCodedBytes = 200,
             MinPartBytes = 16,
             VolumeBytes = random.Between(12, 48) * 1024,
-            Epoch = TimeSpan.FromMilliseconds(random.Between(400, 2_000)),
+            Epoch = TimeSpan.FromMilliseconds(random.Between(300, 1_500)),
             Grace = TimeSpan.FromMilliseconds(random.Between(100, 2_000)),
         };
         cluster.ClientLinks.LongestHeldMicros = 4_000_000;

@@ -29,12 +29,13 @@ internal sealed class SimS3Client(SimS3Door door, Prng random)
             _link = new(door.Cluster, _number, server, random);
         }
 
-        // The link can delay the second half of an upload for longer than an epoch, or lose it.
-        byte[] bytes = request.ToBytes();
-        int first = bytes.Length - (random.Chance(1, 2) ? 0 : random.Below(request.Body.Length + 1));
-        long timeout = door.Cluster.IsHealed ? 10_000_000 : random.Between(300_000, 4_000_000);
+        // Some uploads stall before their last bytes, for long enough that their first chunks are collected.
+        bool stalls = request.Body.Length > door.Limits.ChunkBytes && random.Chance(1, 15);
+        long pause = stalls ? random.Between(0, 4 * (long)door.Limits.Epoch.TotalMicroseconds) : 0;
+        int rest = stalls ? 1 : random.Chance(1, 2) ? 0 : random.Below(request.Body.Length + 1);
+        long timeout = door.Cluster.IsHealed || random.Chance(1, 4) ? 10_000_000 : random.Between(300_000, 3_000_000);
         door.Cluster.Note(-1, $"client {_number} sends {request}");
-        _link.Send(first == bytes.Length ? [bytes] : [bytes[..first], bytes[first..]], timeout, response =>
+        _link.Send(request.ToBytes(), rest, pause, pause + timeout, response =>
         {
             door.Cluster.Trace(-1, "s3-response", (ulong)(response.Status + 1), $"client {_number}: {response}");
             if (response.IsFailure || response.Header("Connection") == "close") { _link.Close(); }
@@ -48,17 +49,16 @@ internal sealed class SimS3Client(SimS3Door door, Prng random)
         private readonly List<byte> _received = [];
         private Action<SimResponse>? _done;
 
-        public void Send(byte[][] pieces, long timeoutMicros, Action<SimResponse> done)
+        public void Send(byte[] bytes, int rest, long pauseMicros, long timeoutMicros, Action<SimResponse> done)
         {
             _done = done;
             Cluster.After(timeoutMicros, () =>
             {
                 if (ReferenceEquals(_done, done)) { End(); }
             });
-            foreach (byte[] piece in pieces)
-            {
-                if (!Transmit(piece, timeoutMicros)) { break; }
-            }
+            if (!Transmit(bytes[..^rest], timeoutMicros) || rest == 0) { return; }
+            Pause(pauseMicros);
+            Transmit(bytes[^rest..], timeoutMicros);
         }
 
         public void Close() => End();
