@@ -20,9 +20,15 @@ internal static class QuorumLossScenario
 
     public static SimPlan Plan(ulong seed)
     {
-        var random = new Prng(seed ^ 0x9105E);
         string name = Bases[(int)(seed % (ulong)Bases.Length)];
-        SimPlan plan = Scenarios.All.Single(scenario => scenario.Name == name).Plan(random.Next() >> 32);
+        return Plan(seed, Scenarios.All.Single(scenario => scenario.Name == name).Plan);
+    }
+
+    /// <summary>The same for one given scenario.</summary>
+    public static SimPlan Plan(ulong seed, Func<ulong, SimPlan> scenario)
+    {
+        var random = new Prng(seed ^ 0x9105E);
+        SimPlan plan = scenario(random.Next() >> 32);
         bool losesWrites = random.Chance(1, 2);
 
         // These changes bypass the records of members, which a recovery relies on.

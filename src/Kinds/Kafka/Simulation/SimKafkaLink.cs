@@ -78,7 +78,8 @@ internal sealed class SimKafkaLink(SimKafkaDoor door, int client, SimKafkaServer
             (int correlation, bool isFlexible, Action<WireReader?> done) = _awaited.Dequeue();
             var answer = new WireReader(all.AsMemory(4, length)) { IsFlexible = isFlexible };
             int answered = answer.Int32();
-            Cluster.Demand(answered == correlation, SimCheck.Answers, $"answer {answered} came to request {correlation}");
+            Cluster.Demand(
+                answered == correlation, SimCheck.Answers, $"answer {answered} came to request {correlation}");
             answer.Tags();
             Cluster.Trace(Node.Index, "kafka-answer", (ulong)length);
             done(answer);

@@ -14,9 +14,10 @@ internal static class S3Scenario
     {
         var random = new Prng(seed ^ 0x0B1EC75);
         SimPlan plan = SwarmScenario.Registers(seed);
+        int nodes = Math.Min(plan.Options.Nodes, 5);
         return plan with
         {
-            Options = WithKeyspace(plan.Options) with { Shards = 1, Spares = 0, Nodes = Math.Min(plan.Options.Nodes, 5) },
+            Options = WithKeyspace(plan.Options) with { Shards = 1, Spares = 0, Nodes = nodes },
             Workloads = Workloads(random),
             Faults =
             [
@@ -28,7 +29,7 @@ internal static class S3Scenario
         };
     }
 
-    /// <summary>Replicated volumes. A quarter of the runs has three fixed members, one of them with a bad disk.</summary>
+    /// <summary>Replicated volumes. A quarter of the runs has three fixed members, one with a bad disk.</summary>
     public static SimPlan Volumes(ulong seed)
     {
         var random = new Prng(seed ^ 0x701BE5);
@@ -50,6 +51,16 @@ internal static class S3Scenario
         int nodes = code.Fragments + 1;
         return Moving(seed, random, new() { Nodes = nodes, Zones = random.Chance(1, 2) ? 1 : nodes, Erasure = code });
     }
+
+    /// <summary>A quorum loss in a plan of the other scenarios, without their faults that destroy data.</summary>
+    public static SimPlan Recovery(ulong seed) => QuorumLossScenario.Plan(seed, static drawn =>
+    {
+        SimPlan plan = (drawn % 4) switch { 0 => Erasure(drawn), 1 => Volumes(drawn), _ => Objects(drawn) };
+        return plan with
+        {
+            Faults = plan.Faults.RemoveAll(static one => one is ChunkRot or DamageFault or LostDisks or MemberRequests),
+        };
+    });
 
     // Undetected corruption together with a lost machine can exceed the redundancy, so a run has one of the two.
     private static SimPlan Moving(ulong seed, Prng random, SimOptions options) => Plan(
@@ -115,7 +126,8 @@ internal static class S3Scenario
         ];
     }
 
-    private static SimFault[] Some(Prng random, params SimFault[] faults) => [.. faults.Where(_ => random.Chance(1, 3))];
+    private static SimFault[] Some(Prng random, params SimFault[] faults) =>
+        [.. faults.Where(_ => random.Chance(1, 3))];
 
     private static TimeSpan Millis(long millis) => TimeSpan.FromMilliseconds(millis);
 }

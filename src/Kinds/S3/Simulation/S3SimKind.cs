@@ -28,6 +28,10 @@ internal static class S3SimKind
                 "erasure",
                 "Erasure-coded S3 volumes move and are drained, members are lost, and fragments are corrupted.",
                 S3Scenario.Erasure),
+            new(
+                "salvage",
+                "An S3 keyspace is recovered from quorum loss. The chunks that the survivors have must stay.",
+                S3Scenario.Recovery),
         ],
     };
 

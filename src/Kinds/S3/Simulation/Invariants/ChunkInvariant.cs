@@ -60,7 +60,7 @@ internal sealed class ChunkInvariant(SimCluster cluster) : IKindInvariant
         if (_index is null) { return; }
         if (change.Name == "shard-forced" && HasLostWrites) { Forget(change.Shard); }
         if (change.Name != "membership-changed") { return; }
-        string voters = change.Detail.Split(' ').First(static one => one.StartsWith("voters=", StringComparison.Ordinal));
+        string voters = change.Detail.Split("voters=")[1].Split(' ')[0];
         Progress shard = ProgressOf(change.Shard);
         shard.FewestVoters = Math.Min(shard.FewestVoters, voters.Split(',').Length);
     }

@@ -34,7 +34,7 @@ internal sealed class StorageAudit(SimCluster cluster, ShardId index)
             .FirstOrDefault(static problem => problem is not null);
     }
 
-    /// <summary>Makes unlinks durable, as the kernel would by now, so that a power cut brings no garbage back.</summary>
+    /// <summary>Makes unlinks durable, as a kernel soon would, so that a power cut brings no garbage back.</summary>
     public void SyncDeletions()
     {
         foreach (SimNode node in Running)
