@@ -64,7 +64,7 @@ internal sealed class UpkeepCluster : IDisposable
     {
         BodyId id = Chunks.NewId() with { Slot = Index.Bucket.Slot, Epoch = BodyQueries.Epoch(Index.Store) };
         StoredBody body = Chunks.Run(
-            this[0].Bodies.WriteAsync(id, length, ChunkCluster.SourceOf(ChunkCluster.Bytes(length)), null!, default));
+            this[0].Bodies.WriteAsync(id, length, ChunkCluster.SourceOf(ChunkCluster.Bytes(length)), default));
         (_, ChunkShape shape, Receipt[] receipts) = Chunks.Rows[IdOf(body)];
         if (isAdded) { Assert.Equal(LedgerStatus.Done, Ledger.Apply(LedgerCommands.Add(IdOf(body), shape, receipts))); }
         if (key is not null) { Commit(key, body); }
