@@ -46,6 +46,9 @@ internal sealed class SimDoorNode(SimCluster cluster, SimNode node, Prng random)
     /// <summary>True if its door sees broken peer connections. Default: all peers seem connected.</summary>
     public bool SeesLinks { get; init; }
 
+    /// <summary>The percentage of proposals that end as Unknown and still proceed, until the cluster heals.</summary>
+    public int UnknownPercent { get; init; }
+
     /// <inheritdoc/>
     public Supervisor Supervisor { get; set; } = Supervisor.None;
 
@@ -202,7 +205,8 @@ internal sealed class SimDoorNode(SimCluster cluster, SimNode node, Prng random)
     {
         var request = new Proposal(this) { Shard = shard, Command = command.ToArray(), Order = order };
         Ask(core => core.Propose(request));
-        return new(request.Answer.Task);
+        bool isUnknown = UnknownPercent > 0 && !cluster.IsHealed && random.Chance(UnknownPercent, 100);
+        return isUnknown ? new(new ProposeResult(RequestOutcome.Unknown, default)) : new(request.Answer.Task);
     }
 
     private void Soon(Action code, long micros = 0)

@@ -40,7 +40,7 @@ internal sealed class SimS3Server : SimDoorServer
     {
         SimCluster cluster = _doors.Cluster;
         Prng life = _random.Split((ulong)Node.Lives);
-        var door = new SimDoorNode(cluster, Node, life.Split(0)) { SeesLinks = true };
+        var door = new SimDoorNode(cluster, Node, life.Split(0)) { SeesLinks = true, UnknownPercent = life.Below(4) };
         var log = new Log(cluster, Node, door);
         door.Supervisor = new(log, door);
         door.ShardCalls = new SimShardCalls(cluster, Node, door, _doors.Servers, life.Split(1));
