@@ -19,6 +19,11 @@ const meanings = {
   "replica-set-aside": "Discarded a damaged replica",
   "replica-healed": "Repaired its replica",
   "scrub-found": "A background check found corrupt data",
+  "chunks-missing": "Found that chunk files are missing",
+  "chunks-corrupt": "Found corrupt chunk files",
+  "chunks-repaired": "Restored chunks from other members",
+  "chunks-adopted": "Recorded chunks again after a recovery",
+  "chunks-lost": "Found chunks that no member can restore",
 };
 
 export function Events({ state, route }) {
