@@ -6,20 +6,20 @@ const MaxParts = 10000;
 const RangeBytes = 1024 * 1024; // The server returns no larger response.
 const PageSize = 100;
 
-const all = (node, name) => [...node.querySelectorAll(name)];
-const text = (node, name) => node.querySelector(name)?.textContent;
+// The page's security policy forbids DOMParser. Keys arrive URL-encoded, so only the quotes of an ETag are escaped.
+const all = (xml, name) => xml.split(`<${name}>`).slice(1).map((rest) => rest.slice(0, rest.indexOf(`</${name}>`)));
+const text = (xml, name) => all(xml, name)[0]?.replaceAll(/&quot;|&#34;/g, '"');
 const decoded = (node, name) => decodeURIComponent(text(node, name).replaceAll("+", " "));
 
 export function clientOf(keyspace) {
   const read = (request) => postAs("objects/read", { keyspace, ...request });
   const write = async (method, request, content = new Blob()) =>
     (await postAs("objects/write", { keyspace, method, ...request, length: content.size }, content)).json();
-  const parse = (xml) => new DOMParser().parseFromString(xml, "application/xml");
-  const readXml = async (request) => parse(await (await read(request)).text());
+  const readXml = async (request) => (await read(request)).text();
 
   async function uploadParts(object, file, progress) {
     const begun = await write("POST", { ...object, query: { uploads: "" }, type: file.type });
-    const uploadId = text(parse(begun.xml), "UploadId");
+    const uploadId = text(begun.xml, "UploadId");
     const step = Math.max(PartBytes, Math.ceil(file.size / MaxParts));
     try {
       let parts = "";
