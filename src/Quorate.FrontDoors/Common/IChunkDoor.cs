@@ -30,6 +30,10 @@ internal interface IChunkDoor
     /// <exception cref="ChunkDoorException">No volume took it.</exception>
     Task<ExternalChunk> WriteAsync(
         ShardId keyspace, ExternalChunk chunk, uint attempt, ReadOnlyMemory<byte> bytes, CancellationToken stop);
+
+    /// <summary>Explains why the removal of a member could lose chunks. Returns null if it loses none.</summary>
+    /// <exception cref="ChunkDoorException">A volume with a replica on the member does not answer.</exception>
+    Task<string?> ObjectionToRemovalAsync(NodeId member, CancellationToken stop);
 }
 
 /// <summary>The volumes cannot supply or take a chunk now.</summary>

@@ -20,8 +20,6 @@ internal sealed record S3Error(string Code, int Status, string Message)
     public static readonly S3Error BucketNotEmpty = Of(409, "The bucket is not empty.");
     public static readonly S3Error EntityTooLarge = Of(400, "The upload exceeds the maximum size.");
     public static readonly S3Error EntityTooSmall = Of(400, "The upload is smaller than the minimum size.");
-    public static readonly S3Error IllegalVersioningConfigurationException =
-        Of(400, "The versioning configuration is not valid.");
     public static readonly S3Error IncompleteBody = Of(400, "The body does not have the declared length.");
     public static readonly S3Error InsufficientStorage = Of(507, "A disk is full. Delete objects or add space.");
     public static readonly S3Error InternalError = Of(500, "The request failed. It may or may not have taken effect.");
@@ -37,7 +35,6 @@ internal sealed record S3Error(string Code, int Status, string Message)
     public static readonly S3Error InvalidRange = Of(416, "The requested range is not satisfiable.");
     public static readonly S3Error InvalidRequest = Of(400, "The request is not valid.");
     public static readonly S3Error InvalidRetentionPeriod = Of(400, "The retention period is not valid.");
-    public static readonly S3Error InvalidStorageClass = Of(400, "The storage class is not supported.");
     public static readonly S3Error InvalidTag = Of(400, "A tag is not valid.");
     public static readonly S3Error InvalidURI = Of(400, "The URL is not valid percent-encoded UTF-8.");
     public static readonly S3Error KeyTooLongError = Of(400, "The key is longer than 1,024 bytes.");

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Google.Protobuf.Collections;
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
@@ -77,6 +78,7 @@ internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records)
 
     public async ValueTask<EtcdResult> Remove(MemberRemoveRequest request, EtcdCall call)
     {
+        if (await AskVolumes(new(request.ID), call).ConfigureAwait(false) is { } objection) { return objection; }
         if (await ProposeRemoval(request.ID, call).ConfigureAwait(false) is { } error) { return error; }
         var response = new MemberRemoveResponse { Header = served.ClusterHeader() };
         await AddMembersNow(response.Members, call).ConfigureAwait(false);
@@ -100,6 +102,26 @@ internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records)
         return to == _node.Node || await _node.HandOverAsync(_shard, to).ConfigureAwait(false)
             ? EtcdResult.Of(new MoveLeaderResponse())
             : EtcdErrors.LeaderTransferTimedOut;
+    }
+
+    // The cluster's records show where volumes are, but only a volume knows which replicas have its files.
+    private async ValueTask<EtcdError?> AskVolumes(NodeId member, EtcdCall call)
+    {
+        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
+        try
+        {
+            foreach (IChunkDoor door in _options.Kinds.All.Select(static kind => kind.Chunks).OfType<IChunkDoor>())
+            {
+                string? objection = await door.ObjectionToRemovalAsync(member, call.Stop).ConfigureAwait(false);
+                if (objection is not null) { return EtcdErrors.CannotLeave(objection); }
+            }
+
+            return null;
+        }
+        catch (ChunkDoorException)
+        {
+            return EtcdErrors.Unhealthy;
+        }
     }
 
     // Groups follow a change of the members, and tell the map a moment later. Who promotes one member and removes the

@@ -70,6 +70,14 @@ internal sealed class BackupDoor(INodeClient node, ChunkService chunks) : IChunk
         }
     }
 
+    /// <inheritdoc/>
+    public async Task<string?> ObjectionToRemovalAsync(NodeId member, CancellationToken stop)
+    {
+        Task<string?> check = RemovalCheck.RunAsync(node, member, stop);
+        await EndOnPoolAsync(check).ConfigureAwait(false);
+        return await check.ConfigureAwait(false);
+    }
+
     // The work may end on a socket's, a disk's or the node's thread, and the callers hash and read files.
     private static async Task EndOnPoolAsync(Task work)
     {

@@ -56,6 +56,10 @@ internal sealed class VolumeClient(INodeClient node)
     public ValueTask<VolumeStatus?> StatusAsync(ShardId volume, CancellationToken stop = default) => _caller.AskAsync(
         volume, ShardAnswers.Begin(ShardQuestion.VolumeStatus, isFresh: false), VolumeStatus.Read, stop);
 
+    /// <summary>The same from a linearizable view.</summary>
+    public ValueTask<VolumeStatus?> FreshStatusAsync(ShardId volume, CancellationToken stop) => _caller.AskAsync(
+        volume, ShardAnswers.Begin(ShardQuestion.VolumeStatus, isFresh: true), VolumeStatus.Read, stop);
+
     /// <summary>The next page of a ledger's rows. It is empty at the end.</summary>
     public ValueTask<LedgerRow[]?> ListAsync(ShardId volume, ChunkId? after, bool isFresh, CancellationToken stop)
     {

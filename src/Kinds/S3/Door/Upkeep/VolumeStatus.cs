@@ -69,6 +69,15 @@ internal sealed record VolumeStatus(
         return reachable < wanted ? ChunkHealth.Degraded : ChunkHealth.Healthy;
     }
 
+    /// <summary>True if a member holds a chunk that is not lost, and that the others cannot supply now.</summary>
+    public bool DependsOn(NodeId member)
+    {
+        ImmutableArray<ReplicaId> own = [.. Replicas.Where(one => one.Node == member).Select(one => one.Replica)];
+        ImmutableArray<ReplicaId> others = Reachable.RemoveRange(own);
+        return Sets.Select(static one => one.Set).Any(set =>
+            set.CountAmong(own) > 0 && set.CountAmong(others) < set.Needed && HealthOf(set) != ChunkHealth.Lost);
+    }
+
     /// <summary>The number of chunks in a condition.</summary>
     public long Count(ChunkHealth health) => Sets.Sum(one => HealthOf(one.Set) == health ? one.Chunks : 0);
 
