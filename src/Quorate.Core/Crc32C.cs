@@ -1,17 +1,28 @@
 using System.Buffers.Binary;
 using System.Numerics;
+using System.Runtime.InteropServices;
+using System.Runtime.Intrinsics.X86;
 
 namespace Quorate.Core;
 
 /// <summary>CRC-32C (Castagnoli, RFC 3720 B.4): the checksum of every record, block and frame. "123456789" gives e3069283.</summary>
 public static class Crc32C
 {
+    private const int LaneBytes = 16 * 1024;
+    private const int StripeBytes = 4 * LaneBytes;
+
     /// <summary>Checksum of the bytes.</summary>
     public static uint Compute(ReadOnlySpan<byte> bytes) => Append(0, bytes);
 
     /// <summary>Checksum of what <paramref name="crc"/> covers followed by <paramref name="bytes"/>.</summary>
     public static uint Append(uint crc, ReadOnlySpan<byte> bytes)
     {
+        while (bytes.Length >= StripeBytes && Sse42.X64.IsSupported)
+        {
+            crc = AppendStripe(crc, MemoryMarshal.Cast<byte, ulong>(bytes[..StripeBytes]));
+            bytes = bytes[StripeBytes..];
+        }
+
         crc = ~crc;
         while (bytes.Length >= 8)
         {
@@ -38,6 +49,27 @@ public static class Crc32C
         return first ^ second;
     }
 
+    // The instruction takes three cycles, but a new one can start in each cycle, so four lanes keep it busy. In the
+    // native binary, BitOperations would test for the instruction at each word.
+    private static uint AppendStripe(uint crc, ReadOnlySpan<ulong> words)
+    {
+        const int Words = LaneBytes / sizeof(ulong);
+        ReadOnlySpan<ulong> first = words[..Words];
+        ReadOnlySpan<ulong> second = words.Slice(Words, Words);
+        ReadOnlySpan<ulong> third = words.Slice(2 * Words, Words);
+        ReadOnlySpan<ulong> fourth = words.Slice(3 * Words, Words);
+        (ulong a, ulong b, ulong c, ulong d) = (~crc, ~0u, ~0u, ~0u);
+        for (int i = 0; i < Words; i = unchecked(i + 1))
+        {
+            a = Sse42.X64.Crc32(a, first[i]);
+            b = Sse42.X64.Crc32(b, second[i]);
+            c = Sse42.X64.Crc32(c, third[i]);
+            d = Sse42.X64.Crc32(d, fourth[i]);
+        }
+
+        return Combine(Combine(Combine(~(uint)a, ~(uint)b, LaneBytes), ~(uint)c, LaneBytes), ~(uint)d, LaneBytes);
+    }
+
     // x^(8 * 2^i) modulo the polynomial. Polynomials have their highest bit for x^0.
     private static readonly uint[] BytePowers = MakeBytePowers();
 
@@ -55,8 +87,9 @@ public static class Crc32C
         uint product = 0;
         for (; a != 0; a <<= 1)
         {
-            if ((a & 0x8000_0000) != 0) { product ^= b; }
-            b = (b & 1) != 0 ? (b >> 1) ^ 0x82F6_3B78 : b >> 1;
+            // The bits are random, so masks are faster than branches.
+            product ^= b & unchecked(0 - (a >> 31));
+            b = (b >> 1) ^ (0x82F6_3B78 & unchecked(0 - (b & 1)));
         }
 
         return product;

@@ -52,6 +52,7 @@ internal sealed class S3Keyspace(
         S3Error.ServiceUnavailable,
         IsRestoring ? $"The keyspace {Name} is being restored."
         : exists ? $"The keyspace {Name} is not an S3 keyspace. Assign another one with --keyspace-listen."
+        : Node.IsCatchingUp || Node.IsJoining ? "This member is still starting. Try again, or try another member."
         : $"The keyspace {Name} does not exist yet. Create it with: quorate keyspace create {Name} --kind s3");
 
     /// <summary>Returns the store for the bodies of an index.</summary>

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Numerics;
 using System.Runtime.InteropServices;
 using Quorate.Core;
 using Quorate.S3.Machine.Bodies;
@@ -62,7 +61,7 @@ public sealed record ChunkHeader(ChunkId Id, int Fragment, uint Epoch, int Lengt
             for (ReadOnlySpan<byte> rest = segment; !rest.IsEmpty;)
             {
                 int count = Math.Min(rest.Length, BlockBytes - (offset % BlockBytes));
-                blocks[offset / BlockBytes] = Append(blocks[offset / BlockBytes], rest[..count]);
+                blocks[offset / BlockBytes] = Crc32C.Append(blocks[offset / BlockBytes], rest[..count]);
                 rest = rest[count..];
                 offset += count;
             }
@@ -106,34 +105,11 @@ public sealed record ChunkHeader(ChunkId Id, int Fragment, uint Epoch, int Lengt
     {
         int intact = 0;
         while (Math.Min(BlockBytes, Length - offset - intact) is > 0 and int count && count <= bytes.Length - intact
-            && Append(0, bytes.Slice(intact, count)) == Blocks[(offset + intact) / BlockBytes])
+            && Crc32C.Compute(bytes.Slice(intact, count)) == Blocks[(offset + intact) / BlockBytes])
         {
             intact += count;
         }
 
         return intact;
-    }
-
-    // The CRC instruction takes three cycles, but a new one can start in each cycle. Four lanes keep it busy.
-    private static uint Append(uint crc, ReadOnlySpan<byte> bytes)
-    {
-        const int LaneBytes = BlockBytes / 4;
-        const int Words = LaneBytes / sizeof(ulong);
-        if (bytes.Length != BlockBytes || !BitConverter.IsLittleEndian) { return Crc32C.Append(crc, bytes); }
-        ReadOnlySpan<ulong> words = MemoryMarshal.Cast<byte, ulong>(bytes);
-        ReadOnlySpan<ulong> first = words[..Words];
-        ReadOnlySpan<ulong> second = words.Slice(Words, Words);
-        ReadOnlySpan<ulong> third = words.Slice(2 * Words, Words);
-        ReadOnlySpan<ulong> fourth = words.Slice(3 * Words, Words);
-        (uint a, uint b, uint c, uint d) = (~crc, ~0u, ~0u, ~0u);
-        for (int i = 0; i < Words; i = unchecked(i + 1))
-        {
-            a = BitOperations.Crc32C(a, first[i]);
-            b = BitOperations.Crc32C(b, second[i]);
-            c = BitOperations.Crc32C(c, third[i]);
-            d = BitOperations.Crc32C(d, fourth[i]);
-        }
-
-        return Crc32C.Combine(Crc32C.Combine(Crc32C.Combine(~a, ~b, LaneBytes), ~c, LaneBytes), ~d, LaneBytes);
     }
 }
