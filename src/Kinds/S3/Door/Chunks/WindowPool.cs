@@ -13,14 +13,17 @@ internal sealed class WindowPool(RequestMemory memory, long limit)
     /// <summary>The largest window. It still fits the processor's cache between the read and the send.</summary>
     public const int MaxBytes = 8 * ChunkHeader.BlockBytes;
 
+    // The shared pool keeps only 32 arrays for each processor, so hundreds of downloads would make garbage.
+    private readonly ArrayPool<byte> _blocks = ArrayPool<byte>.Create(ChunkHeader.BlockBytes, 512);
+    private readonly ArrayPool<byte> _windows = ArrayPool<byte>.Create(MaxBytes, 64);
     private long _taken;
 
     /// <summary>Returns a window of whole blocks, for as many of the wanted bytes as possible.</summary>
     public Window Rent(int wanted)
     {
         int bytes = ChunkHeader.BlocksOf(Math.Min(wanted, MaxBytes)) * ChunkHeader.BlockBytes;
-        if (Volatile.Read(ref _taken) + bytes > limit) { bytes = ChunkHeader.BlockBytes; }
-        byte[] array = ArrayPool<byte>.Shared.Rent(bytes);
+        if (Volatile.Read(ref _taken) + MaxBytes > limit) { bytes = ChunkHeader.BlockBytes; }
+        byte[] array = bytes > ChunkHeader.BlockBytes ? _windows.Rent(MaxBytes) : _blocks.Rent(bytes);
         Count(array, 1);
         return new(this, new(array, 0, bytes));
     }
@@ -29,7 +32,7 @@ internal sealed class WindowPool(RequestMemory memory, long limit)
     public void Return(byte[] array)
     {
         Count(array, -1);
-        ArrayPool<byte>.Shared.Return(array);
+        (array.Length == MaxBytes ? _windows : _blocks).Return(array);
     }
 
     private void Count(byte[] array, int sign)
