@@ -42,7 +42,10 @@ internal static partial class PlantedBugs
             "using var older = new KeyWalk(view, bucket, RowKind.Version, query with { Prefix = \"c/\" }, null); "
             + "return Page(query, rows, query.Delimiter.Length > 0 ? older : null,"),
         new("s3-a-replaced-part-keeps-its-count", 0, "PutPart.Apply", "state.Bodies.Release(old.Content);", ""),
-        new("s3-trash-is-cleared-before-the-drop", 0, "Collector.StepAsync", "done.Contains(chunk.Volume)", "true"),
+        new("s3-trash-is-cleared-before-the-drop", 0, "Collector.StepAsync",
+            "HashSet<ShardId> done =",
+            "await _context.Index.ProposeAsync(_index, new ClearTrash([.. trash.Select(body => body.Id)]), stop); "
+            + "HashSet<ShardId> done ="),
         new("s3-uncommitted-chunks-stay", 0, "DeletionRules.Judge", "IsTooOld(id.Body.Epoch, indexEpoch)", "false"),
     ];
 

@@ -108,7 +108,7 @@ internal sealed class ChunkInvariant(SimCluster cluster) : IKindInvariant
         Changes++;
         try
         {
-            if (volume is null) { ReadIndex(view); }
+            if (volume is null) { ReadIndex(view, progress); }
             else { ReadLedger(view, volume, core.StatusOf(shard)!); }
             progress.Read = view.AppliedIndex;
         }
@@ -118,7 +118,7 @@ internal sealed class ChunkInvariant(SimCluster cluster) : IKindInvariant
         }
     }
 
-    private void ReadIndex(IReadView view)
+    private void ReadIndex(IReadView view, Progress progress)
     {
         HashSet<ChunkId> listed = [.. IdsOf(BodyQueries.Bodies(view))];
         HashSet<ChunkId> trash = [.. IdsOf(BodyQueries.Trash(view))];
@@ -135,7 +135,9 @@ internal sealed class ChunkInvariant(SimCluster cluster) : IKindInvariant
             cluster.Demand(isStored || !isStrict, SimCheck.Protocol, $"the index lists chunk {id}, which is dropped");
             if (chunk is not { IsLive: false, IsReleased: false }) { continue; }
             chunk.IsLive = true;
-            if (isStrict) { DemandSynced(chunk, cluster.Nodes, "is acknowledged"); }
+            if (!isStrict) { continue; }
+            cluster.Demand(progress.Admits(id.Body.Epoch), SimCheck.Protocol, $"{chunk} was garbage, and is listed");
+            DemandSynced(chunk, cluster.Nodes, "is acknowledged");
         }
 
         foreach (ChunkId id in isStrict ? _trash.Except(trash) : [])
@@ -144,7 +146,7 @@ internal sealed class ChunkInvariant(SimCluster cluster) : IKindInvariant
                 Find(id)?.IsDropped != false, SimCheck.Protocol, $"chunk {id} leaves the trash before it is dropped");
         }
 
-        _trash = trash;
+        (_trash, progress.Epoch) = (trash, BodyQueries.Epoch(view));
         if (Changes % ChangesBetweenCounts == 0 && ReferenceCounts.FindProblem(view) is { } problem)
         {
             cluster.Demand(false, SimCheck.States, problem);
@@ -166,10 +168,12 @@ internal sealed class ChunkInvariant(SimCluster cluster) : IKindInvariant
             if (_chunks.ContainsKey(row.Id)) { continue; }
             SimChunk chunk = _chunks[row.Id] = new(volume.Shard, row.Id, row.Shape);
             if (_isQuorumLost) { continue; }
-            DemandSynced(chunk, cluster.Nodes.Where(node => counted.Contains(node.Id)), "is added to the ledger");
+            IEnumerable<SimNode> holders = cluster.Nodes.Where(node => counted.Contains(node.Id) &&
+                ChunkHeader.Read(node.Disk.ReadSynced(chunk.Path)) is { } file && progress.Admits(file.Epoch));
+            DemandSynced(chunk, holders, "is added to the ledger");
         }
 
-        progress.Voters = voters;
+        (progress.Voters, progress.Epoch) = (voters, LedgerQueries.Head(view).Epoch);
         foreach (SimChunk chunk in _chunks.Values.Where(chunk => chunk.Volume == volume.Shard))
         {
             chunk.IsDropped = !rows.Contains(chunk.Id);
@@ -226,5 +230,10 @@ internal sealed class ChunkInvariant(SimCluster cluster) : IKindInvariant
         public NodeId[] Voters { get; set; } = [];
 
         public int FewestVoters { get; set; } = int.MaxValue;
+
+        public uint Epoch { get; set; }
+
+        /// <summary>False if the last state allowed an unlisted chunk of this epoch to be deleted.</summary>
+        public bool Admits(uint epoch) => epoch + 1 >= Epoch;
     }
 }
