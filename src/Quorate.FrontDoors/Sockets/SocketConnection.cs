@@ -21,6 +21,9 @@ internal interface IInlineSocket
 
     /// <summary>True while a large body arrives. It is then received in large buffers, with few system calls.</summary>
     bool ReceivesBulk { set; }
+
+    /// <summary>Limits the bytes that wait in the kernel for a slow client. Bytes in flight do not count.</summary>
+    void LimitUnsent(int bytes);
 }
 
 /// <summary>A client's connection: a pipe each way, filled and emptied by <see cref="SocketThreads"/>.</summary>
@@ -100,6 +103,17 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
     public bool ReceivesBulk
     {
         set => _leastRoom = value ? _bulkRoom : LeastRoom;
+    }
+
+    /// <inheritdoc/>
+    public void LimitUnsent(int bytes)
+    {
+        const int NotSentLowWater = 25; // TCP_NOTSENT_LOWAT
+        try { _socket.SetRawSocketOption((int)ProtocolType.Tcp, NotSentLowWater, BitConverter.GetBytes(bytes)); }
+        catch (Exception e) when (e is ObjectDisposedException or SocketException)
+        {
+            // The socket is closed, or does not use TCP.
+        }
     }
 
     /// <summary>Begins to receive and to send.</summary>

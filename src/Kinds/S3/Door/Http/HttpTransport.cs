@@ -23,6 +23,7 @@ internal sealed class HttpTransport : ByteSource, IDisposable
 
     private const long Never = long.MaxValue;
     private const int HeadCopies = 4; // A head is held as UTF-16, and its path twice.
+    private const int MaxUnsentBytes = 512 * 1024; // By default, the kernel would hold 4 MiB for each slow download.
 
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(5);
 
@@ -55,6 +56,7 @@ internal sealed class HttpTransport : ByteSource, IDisposable
         _socket = connection.Features.Get<IInlineSocket>();
         _socket?.ReadsInline = true;
         _socket?.SendsInline = true;
+        _socket?.LimitUnsent(MaxUnsentBytes);
         _timer = memory.Scheduler.CreateTimer(_ => Check(), null, CheckInterval, Timeout.InfiniteTimeSpan);
         _stopping = stops.Register(() =>
         {
