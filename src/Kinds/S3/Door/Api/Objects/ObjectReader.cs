@@ -39,9 +39,9 @@ internal sealed class ObjectReader(S3Keyspace keyspace, ShardId index, Cancellat
         {
             if (_position == _piece.End) { await NextPartAsync().ConfigureAwait(false); }
             (long offset, long count) = (_position - _piece.Offset, Math.Min(end, _piece.End) - _position);
-            await (_body is null
-                ? PassAsync(_inline.AsMemory((int)offset, (int)count), sink)
-                : ReadChunksAsync(_body, offset, count, sink)).ConfigureAwait(false);
+            if (_body is not null) { await ReadChunksAsync(_body, offset, count, sink).ConfigureAwait(false); }
+            else { await PassAsync(_inline.AsMemory((int)offset, (int)count), sink).ConfigureAwait(false); }
+
             _position += count;
         }
     }
