@@ -89,6 +89,7 @@ public sealed class ApiObjectTests : IAsyncDisposable
     [InlineData("NotImplemented", "PUT /box/a", "x-amz-server-side-encryption: AES256")]
     [InlineData("NotImplemented", "PUT /box/a", "x-amz-write-offset-bytes: 3")]
     [InlineData("NotImplemented", "PUT /box/a", "x-amz-storage-class: GLACIER")]
+    [InlineData("NotImplemented", "PUT /box/a", "x-amz-object-lock-event-hold: ON")]
     [InlineData("NotImplemented", "PUT /new", "x-amz-acl: public-read")]
     [InlineData("NotImplemented", "POST /box/a?uploads", "x-amz-grant-read: id=bob")]
     [InlineData("InvalidArgument", "PUT /box/a?partNumber=1")]
@@ -135,6 +136,15 @@ public sealed class ApiObjectTests : IAsyncDisposable
         RawS3Response parts = await Client.OkAsync("GET /box/m?attributes", "", "x-amz-object-attributes: ObjectParts");
         Assert.Equal(["1500", "200", "10"], parts.All("Size"));
         await Client.ExpectAsync("NoSuchUpload", $"DELETE {upload}");
+    }
+
+    [Fact]
+    public async Task A_plus_sign_in_a_copy_source_is_a_space()
+    {
+        await Client.OkAsync("PUT /box/a%20b", "space");
+        await Client.OkAsync("PUT /box/a%2Bb", "plus");
+        await Client.OkAsync("PUT /box/copy", "", "x-amz-copy-source: box/a+b");
+        Assert.Equal("space", await Client.TextAsync("/box/copy"));
     }
 
     [Fact]

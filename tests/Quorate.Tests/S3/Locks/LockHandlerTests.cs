@@ -49,6 +49,8 @@ public sealed class LockHandlerTests : IDisposable
     [InlineData("safe", "<Years>2</Years>", "200")]
     [InlineData("safe", "<Days>0</Days>", "InvalidRetentionPeriod")]
     [InlineData("safe", "<Days>1</Days><Years>1</Years>", "MalformedXML")]
+    [InlineData("safe", "<Days>1</Days><Months>1</Months>", "MalformedXML")]
+    [InlineData("safe", "<Days>1</Days><DefaultEventHold><Days>9</Days></DefaultEventHold>", "NotImplemented")]
     [InlineData("box", "<Days>1</Days>", "InvalidBucketState")]
     public void A_valid_default_retention_applies_to_new_versions(string bucket, string period, string code)
     {

@@ -34,6 +34,7 @@ internal static class UnservedHeaders
         "mfa" => "multi-factor authentication",
         "if-match-last-modified-time" or "if-match-initiated-time" => "conditions on an exact time",
         "confirm-remove-self-bucket-access" when value != "false" => "policies that lock administrators out",
+        _ when name.StartsWith("object-lock-event-hold") && value != "OFF" => "event holds",
         _ when name.StartsWith("grant-") => Grants,
         _ when name.StartsWith("server-side-encryption") || name.StartsWith("copy-source-server-side-encryption") =>
             "server-side encryption",

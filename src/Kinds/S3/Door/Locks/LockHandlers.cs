@@ -82,6 +82,8 @@ internal static class LockHandlers
         }
 
         if (root.Child("Rule")?.Only("DefaultRetention").Child("DefaultRetention") is not { } xml) { return default; }
+        if (xml.Child("DefaultEventHold") is not null) { throw ApiErrors.NotImplemented("event holds"); }
+        xml.Only("Mode", "Days", "Years");
         RetentionMode mode = LockHeaders.ParseMode(xml.Value("Mode"), S3Error.MalformedXML);
         return (xml.Number("Days"), xml.Number("Years")) switch
         {

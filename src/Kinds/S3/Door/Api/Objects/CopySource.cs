@@ -18,7 +18,9 @@ internal sealed record CopySource(string Bucket, string Key, VersionId? Version)
     {
         if (request.Method != "PUT" || request.Header(Header) is not { } header) { return null; }
         string[] halves = header.Split("?versionId=", 2);
-        string path = PercentEncoding.Decode(halves[0]);
+
+        // S3 reads a plus sign as a space here, and s5cmd relies on that.
+        string path = PercentEncoding.Decode(halves[0].Replace('+', ' '));
         return (path is ['/', .. var rest] ? rest : path).Split('/', 2) is [[_, ..] bucket, [_, ..] key]
             && bucket.Length <= IndexLimits.NameBytes && Encoding.UTF8.GetByteCount(key) <= IndexLimits.KeyBytes
                 ? new(bucket, key, ApiCall.ParseVersion(halves.ElementAtOrDefault(1)))
