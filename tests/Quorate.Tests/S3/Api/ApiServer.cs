@@ -128,22 +128,15 @@ internal sealed class ApiServer : DoorScheduler, IBodyStore, IAsyncDisposable
     }
 
     public ValueTask<StoredBody> WriteAsync(
-        BodyId id, long length, BodySource source, MemoryClient memory, CancellationToken stop)
+        BodyId id, long? length, BodySource source, CancellationToken stop)
     {
         Written.Enqueue(id);
-        return BeginTransfer().WriteAsync(id, length, source, memory, stop);
-    }
-
-    public ValueTask<StoredBody> WriteToEndAsync(
-        BodyId id, BodySource source, MemoryClient memory, CancellationToken stop)
-    {
-        Written.Enqueue(id);
-        return BeginTransfer().WriteToEndAsync(id, source, memory, stop);
+        return BeginTransfer().WriteAsync(id, length, source, stop);
     }
 
     public ValueTask ReadAsync(
-        StoredBody body, long offset, long length, BodySink sink, MemoryClient memory, CancellationToken stop) =>
-        BeginTransfer().ReadAsync(body, offset, length, sink, memory, stop);
+        StoredBody body, long offset, long length, BodySink sink, CancellationToken stop) =>
+        BeginTransfer().ReadAsync(body, offset, length, sink, stop);
 
     public void Abandon(StoredBody body) => Abandoned.Enqueue(body.Id);
 
