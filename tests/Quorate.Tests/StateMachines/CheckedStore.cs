@@ -73,7 +73,6 @@ internal sealed class CheckedStore : IStoreWriter
         int index = LowerBound(from);
         bool found = index < _records.Count && _records.Keys[index].AsSpan().StartsWith(prefix);
         if (found) { Assert.Equal(prefix.Length, _machine.FilterPrefixLength(_records.Keys[index])); }
-        if (found) { SkippedBySearches += Deleted?.GetViewBetween(from.ToArray(), _records.Keys[index]).Count ?? 0; }
         key = found ? HandOut(_records.Keys[index]) : default;
         value = found ? HandOut(_records.Values[index].Value) : default;
         return found;
@@ -84,9 +83,6 @@ internal sealed class CheckedStore : IStoreWriter
 
     /// <summary>How many of them cursors have met on the way to their first key.</summary>
     public int SteppedOver { get; private set; }
-
-    /// <summary>How many of them <see cref="TryGetFirst"/> has met before the keys that it found.</summary>
-    public int SkippedBySearches { get; private set; }
 
     public ICursor OpenCursor(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
     {

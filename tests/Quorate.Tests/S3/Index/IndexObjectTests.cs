@@ -28,23 +28,6 @@ public class IndexObjectTests
     }
 
     [Fact]
-    public void A_batch_that_deletes_the_versions_of_a_key_does_not_search_the_deleted_ones_again()
-    {
-        _index.Ok(new SetVersioning(_index.Ref, IsEnabled: true));
-        VersionId?[] ids =
-            [.. Enumerable.Range(0, 200).Select(i => i % 2 == 0 ? _index.Put("k").Version : _index.Delete("k").Marker)];
-        var store = (CheckedStore)_index.Store;
-        store.Deleted = new(CheckedStore.ByBytes);
-        _index.Ok(new DeleteObjects(_index.Ref, [.. ids.Skip(5).Reverse().Select(id => new DeleteTarget("k", id))]));
-        Assert.InRange(store.SkippedBySearches, 1, ids.Length);
-        Assert.Equal(ids[4], _index.Find("k")!.Version);
-
-        // A marker that the batch itself adds must keep the key hidden.
-        _index.Ok(new DeleteObjects(_index.Ref, [new("k", ids[0]), new("k"), new("k", ids[1])]));
-        Assert.True(_index.Find("k")!.IsMarker);
-    }
-
-    [Fact]
     public void A_retry_does_not_lose_against_its_own_first_attempt()
     {
         _index.Ok(new SetVersioning(_index.Ref, true));

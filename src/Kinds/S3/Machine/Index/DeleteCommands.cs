@@ -30,14 +30,10 @@ public sealed record DeleteObjects(BucketRef Bucket, ImmutableArray<DeleteTarget
         writer.Bool(target.BypassesGovernance);
     });
 
-    internal override IndexReply Apply(IndexState state, Bucket bucket)
-    {
-        Dictionary<string, ulong> ceilings = [];
-        return new(IndexStatus.Ok) { Deleted = [.. Targets.Select(target => Delete(state, bucket, target, ceilings))] };
-    }
+    internal override IndexReply Apply(IndexState state, Bucket bucket) =>
+        new(IndexStatus.Ok) { Deleted = [.. Targets.Select(target => Delete(state, bucket, target))] };
 
-    private static DeleteResult Delete(
-        IndexState state, Bucket bucket, DeleteTarget target, Dictionary<string, ulong> ceilings)
+    private static DeleteResult Delete(IndexState state, Bucket bucket, DeleteTarget target)
     {
         ObjectVersion? found = ObjectQueries.Find(state.Store, bucket, target.Key, target.Version);
         VersionId? marker = found is { IsMarker: true } ? found.Version : null;
@@ -49,14 +45,12 @@ public sealed record DeleteObjects(BucketRef Bucket, ImmutableArray<DeleteTarget
         if (found is not null && !target.Conditions.AreMetBy(found)) { return new(IndexStatus.PreconditionFailed); }
         if (target.Version is null)
         {
-            ceilings.Remove(target.Key); // A new delete marker is above the ceiling.
             return new(IndexStatus.Ok, state.Versions.DeleteKey(bucket, target.Key, marker is null ? found : null));
         }
 
         if (found is null) { return new(IndexStatus.Ok); }
         if (found.Lock.Protects(state.Now, target.BypassesGovernance)) { return new(IndexStatus.Locked); }
-        ulong ceiling = ceilings.GetValueOrDefault(target.Key, ulong.MaxValue);
-        ceilings[target.Key] = state.Versions.Remove(bucket, found, ceiling);
+        state.Versions.Remove(bucket, found);
         return new(IndexStatus.Ok, marker);
     }
 }

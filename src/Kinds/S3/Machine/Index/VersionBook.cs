@@ -52,14 +52,7 @@ internal sealed class VersionBook(IndexState state)
     }
 
     /// <summary>Removes a version for good. If it was the latest, the next one takes its place.</summary>
-    /// <param name="bucket">The bucket.</param>
-    /// <param name="version">The version.</param>
-    /// <param name="ceiling">
-    /// No version of the key has a higher sequence number. The search for the next version starts there, because it
-    /// would otherwise step over the store's tombstones of all newer versions again.
-    /// </param>
-    /// <returns>The ceiling after the removal.</returns>
-    public ulong Remove(Bucket bucket, ObjectVersion version, ulong ceiling = ulong.MaxValue)
+    public void Remove(Bucket bucket, ObjectVersion version)
     {
         ObjectVersion? current =
             bucket.Versioning == Versioning.Off ? version : ObjectQueries.Current(state.Store, bucket, version.Key);
@@ -72,15 +65,13 @@ internal sealed class VersionBook(IndexState state)
         else
         {
             DeleteOlder(bucket, version);
-            if (current is not null) { return current.Sequence; }
+            if (current is not null) { return; }
         }
 
-        ObjectVersion? next = ObjectQueries.NewestOlder(state.Store, bucket, version.Key, current?.Sequence ?? ceiling);
-        if (next is not { IsMarker: false }) { return next?.Sequence ?? 0; }
+        if (ObjectQueries.NewestOlder(state.Store, bucket, version.Key) is not { IsMarker: false } next) { return; }
         DeleteOlder(bucket, next);
         PutCurrent(bucket, next);
         state.Count(bucket, objects: 1);
-        return next.Sequence;
     }
 
     /// <summary>Stores a changed version in its place.</summary>
