@@ -24,6 +24,7 @@ public sealed class FirstSeedsTests
     [InlineData("objects", 6)]
     [InlineData("volumes", 3)]
     [InlineData("erasure", 2)]
+    [InlineData("salvage", 3)]
     [InlineData("routing", 4)]
     [Trait("Category", "Long")]
     public void They_hold(string scenario, int seeds)
