@@ -15,6 +15,15 @@ public sealed class ScanScheduler
 
     private readonly SemaphoreSlim _turns = new(Math.Max(1, Environment.ProcessorCount / 2));
 
+    /// <summary>Runs a read of bounded length, such as a page of a listing, in one turn.</summary>
+    public async ValueTask<T> RunOnceAsync<T>(Func<T> read, CancellationToken stop)
+    {
+        ArgumentNullException.ThrowIfNull(read);
+        await _turns.WaitAsync(stop).ConfigureAwait(false);
+        try { return read(); }
+        finally { _turns.Release(); }
+    }
+
     /// <summary>Runs a walk to its end.</summary>
     /// <param name="view">What it reads.</param>
     /// <param name="step">Goes on for so many bytes of the view. True: it has ended.</param>

@@ -41,6 +41,9 @@ internal sealed class S3Keyspace(
     /// <summary>Counts the requests.</summary>
     public RequestMeters Meters { get; } = new();
 
+    /// <summary>Keeps listings from using all processors. On the simulator's one thread, none ever waits.</summary>
+    public ScanScheduler Scans { get; } = new();
+
     /// <summary>Compares the passwords that the console sends.</summary>
     public Passwords Passwords => field ??= new(PasswordForm.Hash);
 

@@ -29,6 +29,10 @@ public sealed class HealingServerTests : IAsyncDisposable
             await Eventually.TrueAsync(() => connection.TryAsync(
                 static async open => (await open.CallAsync("PUT /photos")).Status is 200 or 409, false));
             await connection.SucceedAsync("PUT /photos/cat", content);
+            foreach (string path in (string[])["archive", "archive/empty", "notes"])
+            {
+                await connection.SucceedAsync($"PUT /{path}", []); // The check must get past these buckets.
+            }
         }
 
         string[] holders = await HealedAsync(content);
@@ -47,7 +51,7 @@ public sealed class HealingServerTests : IAsyncDisposable
 
         await ExpectAsync($"member drain {holders[0]}", 0, "");
         Assert.Equal(Members.Except([holders[0]]), await HealedAsync(content));
-        await ExpectAsync("s3 check", 0, "Objects checked: 1, degraded: 0, unavailable: 0, lost: 0");
+        await ExpectAsync("s3 check", 0, "Objects checked: 2, degraded: 0, unavailable: 0, lost: 0");
 
         Array.ForEach([.. Members.SelectMany(FilesOf)], File.Delete);
         await ExpectAsync("s3 check", 10, "s3://photos/cat");

@@ -199,7 +199,8 @@ internal sealed class ApiCall
     {
         while (true)
         {
-            XmlOutput page = build(this);
+            XmlOutput page =
+                await Exchange.Keyspace.Scans.RunOnceAsync(() => build(this), Exchange.Gone).ConfigureAwait(false);
             int size = page.Finish().Length;
             if (size <= Exchange.Memory.SmallBytes || Exchange.Memory.Replies.TryGrow(page.Capacity))
             {

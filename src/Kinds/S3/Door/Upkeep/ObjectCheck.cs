@@ -12,18 +12,14 @@ internal static class ObjectCheck
 {
     // A page ends with the object that reaches this number of chunks.
     private const int PageChunks = 16_384;
+    private const int PageEntries = 1000;
 
     public static async Task<AdminPage> RunAsync(KindRequest request)
     {
         Position start = StorageAdmin.PositionOf(request, new(""), Position.Read);
-        Bucket? bucket = BucketQueries.Find(request.View, start.Bucket)
-            ?? BucketQueries.All(request.View).Find(one => string.CompareOrdinal(one.Name, start.Bucket) > 0);
-        if (bucket is null) { return new([], 0, Next: null); }
-        if (bucket.Name != start.Bucket) { start = new(bucket.Name); }
-
         List<Entry> entries = [];
         List<(Entry Entry, ShardId Volume, ChunkId Id)> chunks = [];
-        foreach (Entry entry in Entries(request.View, bucket, start).TakeWhile(_ => chunks.Count < PageChunks))
+        foreach (Entry entry in Entries(request.View, start).Take(PageEntries).TakeWhile(_ => chunks.Count < PageChunks))
         {
             entries.Add(entry);
             chunks.AddRange(BodyQueries.BodiesOf(request.View, entry.Content).SelectMany(
@@ -36,24 +32,37 @@ internal static class ObjectCheck
         ILookup<ChunkId, ChunkHealth> unhealthy = (await Task.WhenAll(asked).ConfigureAwait(false))
             .SelectMany(static found => found).ToLookup(static one => one.Id, static one => one.Health);
         IEnumerable<JsonNode> affected = chunks.Where(one => unhealthy.Contains(one.Id)).GroupBy(
-            static one => one.Entry, one => unhealthy[one.Id].Max(), (entry, all) => Describe(start, entry, all.Max()));
+            static one => one.Entry, one => unhealthy[one.Id].Max(), (entry, all) => Describe(entry, all.Max()));
 
-        // No bucket has a name that ends with U+0000, so that position leads to the next bucket.
-        Position next = entries is [.., var last] ? start with { Key = last.Key, Id = last.Id }
-            : start.InUploads ? new(bucket.Name + '\0') : new(bucket.Name, InUploads: true);
-        return new([.. affected], entries.Count(static entry => !entry.IsMarker), next.Write());
+        ByteWriter? next = entries.LastOrDefault()?.At.Write();
+        return new([.. affected], entries.Count(static entry => !entry.IsMarker), next);
     }
 
-    private static IEnumerable<Entry> Entries(IReadView view, Bucket bucket, Position start)
+    // Everything after a position: the versions and then the uploads of each bucket.
+    private static IEnumerable<Entry> Entries(IReadView view, Position start)
+    {
+        foreach (Bucket bucket in BucketQueries.From(view, start.Bucket))
+        {
+            for (Position? at = bucket.Name == start.Bucket ? start : new(bucket.Name); at is not null;)
+            {
+                Entry[] listed = [.. List(view, bucket, at)];
+                foreach (Entry entry in listed) { yield return entry; }
+                at = listed is [.., var last] ? last.At : at.InUploads ? null : new(bucket.Name, InUploads: true);
+            }
+        }
+    }
+
+    private static IEnumerable<Entry> List(IReadView view, Bucket bucket, Position start)
     {
         var query = new ListQuery(After: start.Key);
         bool isStart = start.Key.Length == 0;
+        Position At(string key, ulong id) => start with { Key = key, Id = id };
         return start.InUploads
-            ? Listings.Uploads(view, bucket, query, isStart ? null : new UploadId(start.Id)).Entries
-                .Select(one => new Entry(one.Key, one.Id.Value, $"{one.Id}", ObjectQueries.ContentOf(bucket, one.Id)))
+            ? Listings.Uploads(view, bucket, query, isStart ? null : new UploadId(start.Id)).Entries.Select(one =>
+                new Entry(At(one.Key, one.Id.Value), $"{one.Id}", ObjectQueries.ContentOf(bucket, one.Id)))
             : Listings.Versions(view, bucket, query, isStart ? null : new VersionId(start.Id)).Entries
                 .Select(static one => one.Version)
-                .Select(static one => new Entry(one.Key, one.Sequence, $"{one.Version}", one.Content, one.IsMarker));
+                .Select(one => new Entry(At(one.Key, one.Sequence), $"{one.Version}", one.Content, one.IsMarker));
     }
 
     private static async Task<ChunkLocation[]> FindUnhealthyAsync(KindRequest request, ShardId volume, ChunkId[] ids)
@@ -80,16 +89,16 @@ internal static class ObjectCheck
             ?? [.. some.Select(static id => new ChunkLocation(id, ChunkHealth.Unavailable, []))];
     }
 
-    private static JsonObject Describe(Position page, Entry entry, ChunkHealth health) => new()
+    private static JsonObject Describe(Entry entry, ChunkHealth health) => new()
     {
         ["state"] = health.ToString().ToLowerInvariant(),
-        ["bucket"] = page.Bucket,
-        ["key"] = entry.Key,
-        [page.InUploads ? "uploadId" : "versionId"] = entry.Name,
+        ["bucket"] = entry.At.Bucket,
+        ["key"] = entry.At.Key,
+        [entry.At.InUploads ? "uploadId" : "versionId"] = entry.Name,
     };
 
     // A version of an object, or a multipart upload in progress.
-    private sealed record Entry(string Key, ulong Id, string Name, ContentRef Content, bool IsMarker = false);
+    private sealed record Entry(Position At, string Name, ContentRef Content, bool IsMarker = false);
 
     private sealed record Position(string Bucket, bool InUploads = false, string Key = "", ulong Id = 0)
     {

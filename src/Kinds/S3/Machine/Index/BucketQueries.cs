@@ -10,16 +10,16 @@ public static class BucketQueries
         view.TryGet(IndexRows.Bucket(name), out ReadOnlySpan<byte> value) ? Bucket.Read(name, value) : null;
 
     /// <summary>Returns all buckets in the order of their names.</summary>
-    public static List<Bucket> All(IStoreReader view)
-    {
-        var buckets = new List<Bucket>();
-        using ICursor rows = view.OpenPrefix(IndexRows.Bucket(""));
-        for (bool has = rows.SeekFirst(); has; has = rows.Next())
-        {
-            buckets.Add(Bucket.Read(IndexRows.NameIn(rows.Key), rows.Value));
-        }
+    public static List<Bucket> All(IStoreReader view) => [.. From(view, "")];
 
-        return buckets;
+    /// <summary>Returns the buckets from a name on, while the view is open.</summary>
+    public static IEnumerable<Bucket> From(IStoreReader view, string name)
+    {
+        using ICursor rows = view.OpenPrefix(IndexRows.Bucket(""));
+        for (bool has = rows.Seek(IndexRows.Bucket(name)); has; has = rows.Next())
+        {
+            yield return Bucket.Read(IndexRows.NameIn(rows.Key), rows.Value);
+        }
     }
 
     /// <summary>Returns a document of a bucket, or null.</summary>
