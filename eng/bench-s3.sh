@@ -23,10 +23,10 @@ start_quorate() {
   for i in 0 1 2; do cluster+="${cluster:+,}n$i=http://127.0.0.1:$((port + 10 + i))"; done
   for i in 0 1 2; do
     server_command=start BENCH_QUORATE_FLAGS="$flags --keyspace-listen replicated=s3://127.0.0.1:$((port + 20 + i))
-      --keyspace-listen coded=s3://127.0.0.1:$((port + 30 + i))" \
+      --keyspace-listen coded=s3://127.0.0.1:$((port + 25 + i))" \
       start_node quorate "quorate-$i" $((port + i)) $((port + 10 + i)) $i "$cluster"
     endpoints[replicated]+="${endpoints[replicated]:+,}127.0.0.1:$((port + 20 + i))"
-    endpoints[coded]+="${endpoints[coded]:+,}127.0.0.1:$((port + 30 + i))"
+    endpoints[coded]+="${endpoints[coded]:+,}127.0.0.1:$((port + 25 + i))"
   done
   admin() { retry quorate "$@" --endpoints "127.0.0.1:$port"; }
   admin keyspace create replicated --kind s3

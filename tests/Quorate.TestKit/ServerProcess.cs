@@ -110,7 +110,8 @@ public sealed class ServerProcess : IDisposable
     /// </summary>
     public static void ChooseDevPorts(string directory, int nodes = 3) => File.WriteAllText(
         Path.Combine(directory, "dev.json"),
-        JsonSerializer.Serialize(FreePorts(4 * nodes).Chunk(4).Select(static four => new { client = four[0], peer = four[1], redis = four[2], kafka = four[3] })));
+        JsonSerializer.Serialize(FreePorts(5 * nodes).Chunk(5).Select(static ports =>
+            new { client = ports[0], peer = ports[1], redis = ports[2], kafka = ports[3], s3 = ports[4] })));
 
     /// <summary>The end of the log of every server that a test is using, for the message of a failure.</summary>
     public static string RecentLogs() => string.Concat(
