@@ -17,12 +17,13 @@ public sealed class ObjectsTests(Site site)
         byte[] bytes = RandomNumberGenerator.GetBytes(9_000_000);
         ILocator Named(AriaRole role, string name) => page.GetByRole(role, new() { Name = name, Exact = true });
         Task ClickAsync(string name) => Named(AriaRole.Button, name).ClickAsync();
-        Task OpenAsync(string name) => Named(AriaRole.Link, name).ClickAsync();
+        ILocator Link(string name) => page.GetByRole(AriaRole.Link, new() { Name = name });
+        Task OpenAsync(string name) => Link(name).ClickAsync();
         async Task DeleteAsync(string name)
         {
             await ClickAsync("Delete");
             await ClickAsync("Delete object");
-            await Expect(Named(AriaRole.Link, name)).ToHaveCountAsync(0);
+            await Expect(Link(name)).ToHaveCountAsync(0);
         }
 
         await ClickAsync("New bucket");

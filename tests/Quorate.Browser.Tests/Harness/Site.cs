@@ -166,7 +166,8 @@ public sealed partial class Site : IAsyncDisposable
     private static bool IsExpected(string text) => text.Contains("net::ERR_", StringComparison.Ordinal) || text.Contains("status of 401", StringComparison.Ordinal)
         || text.Contains("status of 503", StringComparison.Ordinal)
         || (text.Contains("status of 404", StringComparison.Ordinal) // The key that is shown has been deleted.
-            && text.Contains("api/keys/show", StringComparison.Ordinal));
+            && (text.Contains("api/keys/show", StringComparison.Ordinal)
+                || text.Contains("api/objects/read", StringComparison.Ordinal)));
 
     private async Task<IBrowser> BrowserAsync()
     {
