@@ -40,8 +40,11 @@ public sealed record MemberRequests : SimFault
     /// </summary>
     public bool LosesMachines { get; init; }
 
+    /// <summary>False if the plan's runs do not get as far as removing a leader. Default: true.</summary>
+    public bool RemovesLeaders { get; init; } = true;
+
     /// <inheritdoc/>
-    public override ImmutableArray<string> Rows => ["O1", "O2"];
+    public override ImmutableArray<string> Rows => RemovesLeaders ? ["O1", "O2"] : ["O1"];
 
     internal override bool IsIdle => !_isBusy;
 

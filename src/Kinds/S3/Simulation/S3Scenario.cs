@@ -67,7 +67,7 @@ internal static class S3Scenario
         seed, random, options with { Spares = 1, PlacesCopies = true },
         [
             random.Chance(1, 2)
-                ? new MemberRequests { Interval = Millis(500), LosesMachines = true }
+                ? new MemberRequests { Interval = Millis(500), LosesMachines = true, RemovesLeaders = false }
                 : new ChunkRot { Interval = Millis(random.Between(100, 600)) },
             new VolumeMoves { Interval = Millis(random.Between(400, 2_000)) },
             .. NarrowScenarios.Some(random, new PlacementWishes { WantsOne = false }),
