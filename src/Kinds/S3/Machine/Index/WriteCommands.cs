@@ -121,6 +121,8 @@ public sealed record CopyObject(BucketRef Bucket, string Key, string SourceKey, 
     }
 
     private static IndexReply Reply(Bucket bucket, ObjectVersion source, ObjectVersion copy) =>
-        IndexReply.Of(bucket, copy)
-            with { SourceVersion = bucket.Versioning == Versioning.Off ? null : source.Version };
+        IndexReply.Of(bucket, copy) with
+        {
+            SourceVersion = bucket.Versioning == Versioning.Off ? null : source.Version,
+        };
 }
