@@ -202,8 +202,8 @@ public sealed class SimNetwork
 
     private void Deliver(int from, int to, int life, ReadOnlyMemory<byte> frame, SimFrame? seen)
     {
-        // A cut also stops what is on its way.
-        if (_cut[from, to])
+        // A cut also stops what is on its way. StartWait relies on TCP, which delivers no frame to a later process.
+        if (_cut[from, to] || (_cluster.Nodes[to].IsGivenUp && _cluster.Nodes[to].Lives != life))
         {
             Lost++;
             _cluster.Note(to, $"lost on the way from n{from + 1}: {FrameText.Of(frame)}");

@@ -10,6 +10,9 @@ namespace Quorate.Replication;
 /// </summary>
 internal static class RecoveryCodec
 {
+    private const byte SplitShard = 1;
+    private const byte VolumeShard = 2; // Only a cluster whose members all know volumes has one.
+
     private const byte Format = 1;
     private const int MaxItems = 100_000; // A cluster has at most 10,000 shards.
     private const ulong MaxTerm = 1UL << 61; // Raft's messages carry numbers below 2^62.
@@ -119,21 +122,29 @@ internal static class RecoveryCodec
         writer.Text(shard.Keyspace);
         HostRecords.WritePlaces(writer, shard.InitialVoters);
         writer.VarUInt(shard.Parent.Value);
-        writer.Bool(shard.DependsOnSplit);
+        writer.U8(shard.IsVolume ? VolumeShard : shard.DependsOnSplit ? SplitShard : (byte)0);
         Placement.WriteAll(writer, shard.Wanted);
         writer.VarUInt(shard.WantedAt.Value);
         writer.VarUInt(shard.MembersAt.Value);
     }
 
-    private static MappedShard ReadShard(ref ByteReader reader) => new(new(reader.VarUInt()), reader.Text())
+    private static MappedShard ReadShard(ref ByteReader reader)
     {
-        InitialVoters = ReadPlaces(ref reader),
-        Parent = new(reader.VarUInt()),
-        DependsOnSplit = reader.Bool(),
-        Wanted = Placement.ReadAll(ref reader),
-        WantedAt = new(reader.VarUInt()),
-        MembersAt = new(reader.VarUInt()),
-    };
+        var shard = new MappedShard(new(reader.VarUInt()), reader.Text())
+        {
+            InitialVoters = ReadPlaces(ref reader),
+            Parent = new(reader.VarUInt()),
+        };
+        int sort = reader.Count(VolumeShard);
+        return shard with
+        {
+            DependsOnSplit = sort == SplitShard,
+            IsVolume = sort == VolumeShard,
+            Wanted = Placement.ReadAll(ref reader),
+            WantedAt = new(reader.VarUInt()),
+            MembersAt = new(reader.VarUInt()),
+        };
+    }
 
     private static void Write(ByteWriter writer, ReplicaSurvey replica)
     {

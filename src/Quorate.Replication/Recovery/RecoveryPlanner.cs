@@ -220,7 +220,11 @@ internal sealed class RecoveryPlanner
             wanted.Count(other => other.Node == one.Node) == 1);
         if (!shard.HasQuorum || !hasDestination)
         {
-            changes = changes.Concat(shard.NewVoters
+            // A learner that was leaving a volume may have the last files, even some that the best log does not record.
+            IEnumerable<ReplicaPlace> holders = shard.Mapped.IsVolume
+                ? shard.Staying.Select(static replica => replica.Place)
+                : [];
+            changes = changes.Concat(shard.NewVoters.Union(holders)
                 .Where(voter => wanted.Contains(new(voter.Replica, voter.Node, ReplicaPart.None)))
                 .Select(static voter => new Placement(voter.Replica, voter.Node, ReplicaPart.Voter)));
         }

@@ -73,6 +73,9 @@ internal sealed record MappedShard(ShardId Shard, string Keyspace)
     /// <summary>True if an empty replica would not own the slots that the map gives the shard.</summary>
     public bool DependsOnSplit { get; init; }
 
+    /// <summary>True if its replicas keep files that its log cannot restore.</summary>
+    public bool IsVolume { get; init; }
+
     /// <summary>See <see cref="ShardPlacements.Wanted"/>; empty if the placement map does not list the shard.</summary>
     public ImmutableArray<Placement> Wanted { get; init; } = [];
 
@@ -93,6 +96,7 @@ internal sealed record MappedShard(ShardId Shard, string Keyspace)
             Parent = origin?.Parent ?? default,
             DependsOnSplit = origin is { Stage: SplitStage.Begun } ||
                 keyspace?.Splits.Any(split => split.Parent == shard) == true,
+            IsVolume = keyspace?.VolumeOf(shard) is not null,
             Wanted = placed?.Wanted ?? [],
             WantedAt = placed?.WantedAt ?? LogIndex.Zero,
             MembersAt = placed?.MembersAt ?? LogIndex.Zero,
