@@ -12,7 +12,7 @@ internal static class ErrorResponse
 {
     private const string ContentType = "application/xml";
 
-    /// <summary>Returns what a client is told, or null for a bug and for a connection that has ended.</summary>
+    /// <summary>Returns the client's error, or null for a bug and for a connection that has ended.</summary>
     public static S3Exception? Translate(Exception failure) => failure switch
     {
         S3Exception own => own,
