@@ -95,6 +95,12 @@ public static class FeatureLevel
     /// <summary>Keyspaces may be of the kind s3, and may have volumes.</summary>
     public const int ObjectKeyspaces = 14;
 
+    /// <summary>A transaction can span shards and keyspaces, and a shard's gate can be closed.</summary>
+    public const int Transactions = 15;
+
+    /// <summary>A Kafka keyspace may spread its partitions over several shards.</summary>
+    public const int ShardedKafka = 15;
+
     /// <summary>This build's.</summary>
-    public const int Newest = ObjectKeyspaces;
+    public const int Newest = Transactions;
 }
