@@ -226,6 +226,9 @@ public interface IStateMachine
     /// <summary>How a running shard of this machine is filled from a dump; null if it cannot be.</summary>
     IRestoreRules? Restore => null;
 
+    /// <summary>Its share of transactions that span shards; null if it takes no part in them.</summary>
+    IShardTransactions? Transactions => null;
+
     /// <summary>How members that do not all have <see cref="FeatureLevel.HostChecks"/> compare replicas; null if they cannot.</summary>
     IOldChecks? OldChecks => null;
 }

@@ -447,6 +447,9 @@ public sealed record ShardStatus(
     /// <summary>The number by which its clients know the state, as of <see cref="Applied"/>; 0 if they know none.</summary>
     public long Revision { get; init; }
 
+    /// <summary>What it holds of transactions that span shards.</summary>
+    public TransactionCounts Transactions { get; init; }
+
     /// <summary>Those of the members that are still learning, and have no vote.</summary>
     public ImmutableArray<NodeId> Learners { get; init; } = [];
 

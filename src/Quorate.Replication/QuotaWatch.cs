@@ -34,7 +34,9 @@ internal sealed class QuotaWatch(NodeCore node, PlacementRunner? placement)
         && (keyspace.IsSpread || !keyspace.Volumes.IsEmpty ? TotalOf(keyspace) : SizeOf(replica)) + waiting
             >= keyspace.QuotaBytes
         && request.Identity is null && !HostCommand.Is(request.Command.Span)
-        && replica.Machine.NeedsQuota(request.Command.Span);
+        && (replica.Machine.Transactions?.UrgencyOf(request.Command.Span) is { } urgency
+            ? urgency == CommandUrgency.Ordinary
+            : replica.Machine.NeedsQuota(request.Command.Span));
 
     /// <summary>A tick has passed.</summary>
     public void Tick()

@@ -206,7 +206,8 @@ internal sealed partial class Replica
 
             // The entry's timer must not overtake a command that moves a deadline.
             if (_entryReplyBytes > MaxEntryReplyBytes && !HostCommand.Is(command) &&
-                _machine.UrgencyOf(command) != CommandUrgency.MovesDeadline)
+                (_machine.Transactions?.UrgencyOf(command) ?? _machine.UrgencyOf(command))
+                    != CommandUrgency.MovesDeadline)
             {
                 _proposals.SendAgain(session, sequence);
                 continue;

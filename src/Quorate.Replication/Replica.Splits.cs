@@ -29,6 +29,11 @@ internal sealed partial class Replica
     /// <summary>True if it leads, and each other voter has confirmed a part of its log: so each has a state to which that belongs.</summary>
     public bool IsHeldByAll => CanChangeMembers && _raft.Status is { } status && status.Followers.All(follower => !status.Membership.IsVoter(follower.Id) || follower.Match > LogIndex.Zero);
 
+    // While a part is prepared, a Split only closes the gate to new parts. That is of no use if the gate is closed
+    // already, or if a part is stuck.
+    private bool AwaitsTransactions =>
+        _machine.Transactions?.Counts is { Prepared: > 0 } counts && (counts.IsDraining || counts.Stale > 0);
+
     /// <summary>Proposes the next step of a split that the map wants of it, if it leads. Steps come one at a time, and whoever compares again finds out what has become of them.</summary>
     /// <returns>What the map is to be told; null: nothing.</returns>
     public SplitStage? GoOnWith(GroupSplit wanted)
@@ -47,7 +52,7 @@ internal sealed partial class Replica
         bool isMapOld = _split?.Child.Value > child.Value;
         if ((wanted.Stage != SplitStage.Begun && !isLost) || isMapOld) { return null; }
         if (!machine.IsPreparing(slot)) { AskFor(SplitStepKind.Prepare); }
-        else if (machine.CanSplit(slot) && CanChangeMembers) { AskFor(SplitStepKind.Split); }
+        else if (machine.CanSplit(slot) && CanChangeMembers && !AwaitsTransactions) { AskFor(SplitStepKind.Split); }
         return null;
 
         void AskFor(SplitStepKind kind)
@@ -71,7 +76,9 @@ internal sealed partial class Replica
                 _isFlushWanted = true; // Then little is left to be written when it comes to the split.
                 break;
             case SplitStepKind.Split when _split is null || (!_split.IsOpen && _split.Child.Value < step.Child.Value):
-                if (machine.CanSplit(step.Slot)) { Split(step, machine, index); }
+                if (!machine.CanSplit(step.Slot)) { break; }
+                if (_machine.Transactions is { Counts.Prepared: > 0 } busy) { busy.BeginDrain(_clock.Applied, _engine); }
+                else { Split(step, machine, index); }
                 break;
             case SplitStepKind.Trim when _split is { IsOpen: true } open && open.Child == step.Child:
                 _engine.DeleteRange(HostRecords.SplitKey, HostRecords.SplitUpper);
@@ -87,6 +94,7 @@ internal sealed partial class Replica
     private void Split(SplitStep step, ISplitMachine machine, LogIndex index)
     {
         bool isPossible = machine.MaySplit(_engine) && !_raft.Membership.IsJoint && Voters.Select(static voter => voter.Node).Order().SequenceEqual(step.Nodes.Order());
+        _machine.Transactions?.EndDrain(_engine);
         if (isPossible)
         {
             Probes.Split.Hit();

@@ -83,6 +83,7 @@ internal sealed class ReplicaReports(
             ScrubbedBytes = replica.ScrubbedBytes,
             ScrubDamage = replica.ScrubDamage,
             Operations = machine.Operations,
+            Transactions = machine.Transactions?.Counts ?? default,
             Revision = replica.IsBlank ? 0 : machine.Revision,
             WritePressure = replica.Pressure,
             DebtBytes = engine.DebtBytes,

@@ -3,6 +3,7 @@ using Quorate.Core;
 using Quorate.FrontDoors.Dashboard;
 using Quorate.FrontDoors.Dashboard.Keys;
 using Quorate.FrontDoors.Host;
+using Quorate.FrontDoors.Transactions;
 using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.StateMachines;
@@ -32,6 +33,9 @@ internal abstract class DoorKind
 
     /// <summary>Backs up and restores the chunks of its volumes, once its door is open. Default: null.</summary>
     public IChunkDoor? Chunks { get; protected set; }
+
+    /// <summary>Translates its parts of transactions, once its door is open. Default: null, it has none.</summary>
+    public IPartPlanner? Planner { get; protected set; }
 
     /// <summary>Its server settings besides <c>--NAME-listen</c>.</summary>
     public virtual ImmutableArray<KindSetting> Settings => [];

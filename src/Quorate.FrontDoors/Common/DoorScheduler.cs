@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+
 namespace Quorate.FrontDoors.Common;
 
 /// <summary>Where clients go on who must not hold up whoever has called them, and the clock by which they wait: the thread pool and the system's. A simulation has others.</summary>
@@ -8,6 +10,17 @@ internal class DoorScheduler : TimeProvider
 
     /// <summary>False if the thread that calls is the only one, and may take its time.</summary>
     public virtual bool HasThreads => true;
+
+    /// <summary>A random number, for ids and for the length of pauses.</summary>
+    public virtual ulong NextRandom()
+    {
+        Span<byte> bytes = stackalloc byte[sizeof(ulong)];
+        RandomNumberGenerator.Fill(bytes);
+        return BitConverter.ToUInt64(bytes);
+    }
+
+    /// <summary>Waits. The caller continues on the thread of the timer.</summary>
+    public Task DelayAsync(TimeSpan time, CancellationToken stop = default) => Task.Delay(time, this, stop);
 
     /// <summary>Does it soon, never at once.</summary>
     public virtual void Begin(Action work) => ThreadPool.UnsafeQueueUserWorkItem(static next => next(), work, preferLocal: false);

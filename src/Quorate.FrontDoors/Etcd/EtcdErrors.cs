@@ -388,6 +388,7 @@ internal static class EtcdErrors
     public static EtcdError Of(KvRefusal refusal) => refusal switch
     {
         KvRefusal.EmptyKey => EmptyKey,
+        KvRefusal.Locked => TooManyRequests, // Clients know that nothing happened, and that they may try again.
         KvRefusal.KeyNotFound => KeyNotFound,
         KvRefusal.ClusterLocked => ClusterLocked,
         KvRefusal.TooManyGrants => TooManyGrants,

@@ -82,6 +82,9 @@ public record EtcdServiceOptions
     /// <summary>Records logins and administrative calls. Default: nothing is recorded.</summary>
     internal AuditLog Audit { get; init; } = AuditLog.None;
 
+    /// <summary>The clock by which requests wait for the locks of transactions.</summary>
+    internal DoorScheduler Scheduler { get; init; } = DoorScheduler.Pool;
+
     /// <summary>How users show who they are. It matters once users are asked for.</summary>
     public EtcdAuthOptions Auth { get; init; } = new();
 

@@ -31,8 +31,8 @@ internal sealed partial class EtcdService
     {
         KvReply reply = ServedKeyspace.Decoded(buffers.Reply.ToArray());
 
-        // Users are asked for since a moment ago: nothing has happened yet, and now the command goes with its sender.
-        if (reply is KvReply.Refused { Refusal: KvRefusal.UserNameEmpty })
+        // Nothing has happened yet. The general path adds the sender, or waits for the lock.
+        if (reply is KvReply.Refused { Refusal: KvRefusal.UserNameEmpty or KvRefusal.Locked })
         {
             return Served.Propose(buffers.Command.ToArray(), call);
         }

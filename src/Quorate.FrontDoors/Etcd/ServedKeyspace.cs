@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.FrontDoors.Transactions;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines;
@@ -121,8 +122,41 @@ internal sealed class ServedKeyspace
     {
         if (Refusal(call, allowedOnLearner) is { } refusal) { return (null, refusal); }
         (ReadResult read, EtcdError? error) = await Access.Open(level, call, needs).ConfigureAwait(false);
+        if (level.Kind == ReadKind.Linearizable && IsLocked(read.View, needs))
+        {
+            (read, error) = await OpenUnlocked(call, needs).ConfigureAwait(false);
+        }
+
         if (read.View is not null && call.Reads is { IsTold: true } wish) { Tell(wish, read); }
         return (read.View, error);
+    }
+
+    // Disposes of a view that cannot be used.
+    private bool IsLocked(IReadView? view, in KvNeeds needs)
+    {
+        if (view is null || !IsEtcd) { return false; }
+        bool isLocked = true;
+        try
+        {
+            return isLocked = KvLocks.BlocksRead(view, needs);
+        }
+        finally
+        {
+            if (isLocked) { view.Dispose(); }
+        }
+    }
+
+    private async ValueTask<(ReadResult Read, EtcdError? Error)> OpenUnlocked(EtcdCall call, KvNeeds needs)
+    {
+        using var wait = new LockWait(Node, Options.Scheduler);
+        while (await wait.PauseAsync(Shard, call.Stop).ConfigureAwait(false))
+        {
+            (ReadResult read, EtcdError? error) =
+                await Access.Open(ReadLevel.Linearizable, call, needs).ConfigureAwait(false);
+            if (!IsLocked(read.View, needs)) { return (read, error); }
+        }
+
+        return (default, EtcdErrors.Of(KvRefusal.Locked));
     }
 
     /// <summary>Tells a caller who wants to know what he was given.</summary>
@@ -179,13 +213,30 @@ internal sealed class ServedKeyspace
     private async ValueTask<(KvReply? Reply, EtcdError? Error)> ReplicateAsIs(
         ReadOnlyMemory<byte> command, EtcdCall call)
     {
-        Term term = BeginProposal();
-        ProposeResult proposed = await Node.ProposeAsync(Shard, command, call.Stop).ConfigureAwait(false);
-        call.Subject?.Times = proposed.Times;
-        if (FailureOf(proposed.Outcome, term) is { } failure) { return (null, failure); }
-        KvReply reply = Decoded(proposed.Reply);
-        if (call.Reads is { IsTold: true } wish) { Tell(wish, served: null, reply.Revision); }
-        return (reply, null);
+        LockWait? wait = null;
+        try
+        {
+            while (true)
+            {
+                Term term = BeginProposal();
+                ProposeResult proposed = await Node.ProposeAsync(Shard, command, call.Stop).ConfigureAwait(false);
+                call.Subject?.Times = proposed.Times;
+                if (FailureOf(proposed.Outcome, term) is { } failure) { return (null, failure); }
+                KvReply reply = Decoded(proposed.Reply);
+                if (reply is KvReply.Refused { Refusal: KvRefusal.Locked })
+                {
+                    wait ??= new LockWait(Node, Options.Scheduler);
+                    if (await wait.PauseAsync(Shard, call.Stop).ConfigureAwait(false)) { continue; }
+                }
+
+                if (call.Reads is { IsTold: true } wish) { Tell(wish, served: null, reply.Revision); }
+                return (reply, null);
+            }
+        }
+        finally
+        {
+            wait?.Dispose();
+        }
     }
 
     /// <summary>Proposes a command; <see cref="FailureOf"/> must follow, with the term.</summary>

@@ -116,7 +116,8 @@ internal sealed class CommandAdmission
 
         // Host commands move replicas off full disks, and let groups forget what they gave away.
         CommandUrgency urgency = RestoreStep.IsWrite(command.Span) ? CommandUrgency.Ordinary
-            : HostCommand.Is(command.Span) ? CommandUrgency.FreesSpace : _machine.UrgencyOf(command.Span);
+            : HostCommand.Is(command.Span) ? CommandUrgency.FreesSpace
+            : _machine.Transactions?.UrgencyOf(command.Span) ?? _machine.UrgencyOf(command.Span);
         if (_node.DiskNearlyFull && urgency == CommandUrgency.Ordinary) { return RequestOutcome.NoSpace; }
         bool isTaken = urgency == CommandUrgency.MovesDeadline || MustDelete ? !HasNoRoom : !isBusy;
         return isTaken ? null : RequestOutcome.TooBusy;

@@ -5,6 +5,7 @@ using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Dashboard.Reports;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Traces;
+using Quorate.FrontDoors.Transactions;
 using Quorate.Host;
 using Quorate.Kafka.Door;
 using Quorate.Node;
@@ -90,6 +91,7 @@ internal static class DoorTable
     {
         yield return EtcdSettings.Make(start);
         foreach (DoorKind kind in start.Kinds.All) { yield return kind.Open(ContextOf(kind, start)); }
+        yield return new TransactionDoor(start.Node, DoorScheduler.Pool, start.Log);
         if (DashboardSettings.Make(start) is { } dashboard) { yield return dashboard; }
     }
 

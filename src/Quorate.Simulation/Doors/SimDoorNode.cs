@@ -112,6 +112,9 @@ internal sealed class SimDoorNode(SimCluster cluster, SimNode node, Prng random)
     }
 
     /// <inheritdoc/>
+    public override ulong NextRandom() => random.Next();
+
+    /// <inheritdoc/>
     public override void Begin(Action work) => Soon(work);
 
     /// <inheritdoc/>

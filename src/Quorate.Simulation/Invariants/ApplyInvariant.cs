@@ -105,6 +105,8 @@ internal sealed class ApplyInvariant(SimCluster cluster)
 
         public long Revision => machine.Revision;
 
+        public IShardTransactions? Transactions => machine.Transactions;
+
         public void Rest() => machine.Rest();
 
         public void PrefetchFor(ReadOnlySpan<byte> command, IStoreWriter store) => machine.PrefetchFor(command, store);

@@ -1,12 +1,13 @@
 using System.Diagnostics.CodeAnalysis;
 using Quorate.Core;
 using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Transactions;
 
 namespace Quorate.StateMachines.Common;
 
 /// <summary>
-/// The base of every kind's machine but etcd's. It runs the state that all kinds share (users, tokens, alarms), and
-/// merges that state's deadlines with the kind's own.
+/// The base of every kind's machine but etcd's. It runs the state that all kinds share (users, tokens, alarms,
+/// transactions), and merges that state's deadlines with the kind's own.
 /// </summary>
 /// <remarks>
 /// A kind's commands begin with neither 00 nor 01, and its rows with neither 00 nor 07 to 0B. The derived class names
@@ -21,7 +22,10 @@ public abstract class KindMachine
     protected KindMachine() => _common = new(ProtocolRequiresLogin);
 
     /// <inheritdoc cref="IStateMachine.NextDeadline"/>
-    public long? NextDeadline => Earlier(_common.NextDeadline, OwnDeadline);
+    public long? NextDeadline => Earlier(Earlier(_common.NextDeadline, TransactionBook.NextDeadline), OwnDeadline);
+
+    /// <inheritdoc cref="IStateMachine.Transactions"/>
+    public IShardTransactions Transactions => TransactionBook;
 
     /// <inheritdoc cref="IStateMachine.ReplyBytes"/>
     public long ReplyBytes { get; protected set; }
@@ -34,6 +38,12 @@ public abstract class KindMachine
 
     /// <summary>The <see cref="MachineKind.Dumps"/> of its kind, which checks the rows of a restore.</summary>
     protected virtual DumpContent Dumps => new RecordDumpContent(slots: null);
+
+    /// <summary>The shard's share of transactions that span shards.</summary>
+    protected TransactionBook TransactionBook { get; } = new();
+
+    /// <summary>Runs the kind's parts of such transactions. Default: null, the kind has none.</summary>
+    protected virtual ITransactionParts? Parts => null;
 
     /// <summary>When the kind has something to do, by the shard's clock; null if it has nothing.</summary>
     protected virtual long? OwnDeadline => null;
@@ -48,6 +58,7 @@ public abstract class KindMachine
     public void Open(IStoreReader store)
     {
         _common.Open(store);
+        TransactionBook.Open(store);
         OpenOwn(store);
     }
 
@@ -55,6 +66,12 @@ public abstract class KindMachine
     public void Apply(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
     {
         ReplyBytes = 0;
+        if (TransactionCommand.Is(command.Payload) && TransactionBook.TryApply(command, Parts, store, reply))
+        {
+            TransactionApplied(command, store, reply);
+            return;
+        }
+
         (AccessMark before, long revision) = (Access, Users.Revision);
         if (!_common.TryApply(command, store, reply)) { ApplyOwn(command, store, reply); }
         else if (Access.Sequence != 0 && revision != Users.Revision)
@@ -71,6 +88,7 @@ public abstract class KindMachine
     public void ApplyTimer(LogIndex index, long due, IStoreWriter store)
     {
         _common.EndDue(due, store);
+        TransactionBook.ApplyTimer(due, store);
         ApplyOwnTimer(index, due, store);
     }
 
@@ -78,7 +96,7 @@ public abstract class KindMachine
     public void MarkDiverged(IStoreWriter store) => _common.MarkDiverged(store);
 
     /// <summary>Returns the earlier of two deadlines. Null means never.</summary>
-    protected static long? Earlier(long? one, long? other) => other is null || one < other ? one : other;
+    protected internal static long? Earlier(long? one, long? other) => other is null || one < other ? one : other;
 
     /// <summary>True for a command about users, which must work on a full disk.</summary>
     protected static bool IsAboutUsers(ReadOnlySpan<byte> command) => KvCommand.IsAboutUsers(command);
@@ -88,6 +106,11 @@ public abstract class KindMachine
     /// <param name="store">The store, which has the copy.</param>
     /// <param name="isNewlyLocked">True if clients that came in without a password must now lose their access.</param>
     protected virtual void ClusterUsersChanged(in CommittedCommand command, IStoreWriter store, bool isNewlyLocked)
+    {
+    }
+
+    /// <summary>Lets a kind follow a transaction command, which may have taken or released locks.</summary>
+    protected virtual void TransactionApplied(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
     {
     }
 

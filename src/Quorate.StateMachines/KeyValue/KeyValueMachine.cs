@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.Common;
+using Quorate.StateMachines.Transactions;
 
 namespace Quorate.StateMachines.KeyValue;
 
@@ -24,6 +25,8 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
     private readonly ClusterBooks _cluster = new(catalog ?? Catalog.Base);
     private readonly RemovalSteps _removal = new();
     private readonly ByteWriter _command = new();
+    private readonly TransactionBook _transactions = new();
+    private KvPartRunner? _parts;
     private KvMeta? _meta;
     private bool _isMetaWritten = true;
     private bool _isRestoring;
@@ -50,17 +53,20 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
         _checks.Open(store);
         _cluster.Open(store);
         _removal.Open(store);
+        _transactions.Open(store);
     }
 
     /// <inheritdoc/>
     public void Apply(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
     {
+        ReplyBytes = 0;
         if (_isRestoring && KvRestore.Refuses(KvCommand.KindOf(command.Payload)))
         {
             Refuse(reply, KvRefusal.Restoring);
             return;
         }
 
+        if (TransactionCommand.Is(command.Payload) && TryApplyTransaction(command, store, reply)) { return; }
         _removal.Begin(command.Index);
         _writer.Start(store, Meta.Current, _removal.Changes);
         ReadOnlySpan<byte> payload = KvCommand.Unwrap(command.Payload, out KvCaller caller);
@@ -80,6 +86,35 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
     }
 
     /// <inheritdoc/>
+    public long ReplyBytes { get; private set; }
+
+    /// <inheritdoc/>
+    public IShardTransactions Transactions => _transactions;
+
+    /// <summary>Executes the checked writes of a transaction's part as one revision.</summary>
+    internal void WriteRevision(ImmutableArray<KvCommand.Op> operations, IStoreWriter store)
+    {
+        var unused = new ByteWriter();
+        _writer.Start(store, Meta.Current);
+        foreach (KvCommand.Op operation in operations)
+        {
+            if (operation is KvCommand.Put put) { _writer.TryPut(new KvCommand.PutFields(put), unused); }
+            else if (operation is KvCommand.DeleteRange delete) { _writer.DeleteRange(delete, unused, isAwaited: false); }
+        }
+
+        if (_writer.HasChanged) { SetMeta(Meta with { Current = _writer.Revision }); }
+        _writer.End();
+    }
+
+    private bool TryApplyTransaction(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
+    {
+        if (!_transactions.TryApply(command, _parts ??= new(this, _auth, _alarms), store, reply)) { return false; }
+        if (Meta.HasLocks != _transactions.HasLocks) { SetMeta(Meta with { HasLocks = _transactions.HasLocks }); }
+        ReplyBytes = reply.Length;
+        return true;
+    }
+
+    /// <inheritdoc/>
     public bool IsUnfinished => _removal.IsUnfinished;
 
     /// <inheritdoc/>
@@ -87,7 +122,8 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
 
     private void ApplyOther(ReadOnlyMemory<byte> payload, in KvCaller caller, in CommittedCommand command, IStoreWriter store, ByteWriter reply)
     {
-        if (!_auth.IsEnabled && KvCommand.TryReadGuardedPut(payload, out KvCompare condition, out KvCommand.PutFields put) &&
+        if (!_auth.IsEnabled && !_transactions.HasLocks &&
+            KvCommand.TryReadGuardedPut(payload, out KvCompare condition, out KvCommand.PutFields put) &&
             TryApplyGuardedPut(condition, put, store, reply))
         {
             return;
@@ -173,9 +209,8 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
     }
 
     /// <inheritdoc/>
-    public long? NextDeadline => _leases.NextDeadline is { } lease && _auth.NextDeadline is { } token
-        ? Math.Min(lease, token)
-        : _leases.NextDeadline ?? _auth.NextDeadline;
+    public long? NextDeadline =>
+        KindMachine.Earlier(KindMachine.Earlier(_leases.NextDeadline, _auth.NextDeadline), _transactions.NextDeadline);
 
     /// <inheritdoc/>
     public void ApplyTimer(LogIndex index, long due, IStoreWriter store) => ApplyTimer(index, due, FeatureLevel.First, store);
@@ -184,6 +219,7 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
     public void ApplyTimer(LogIndex index, long due, int level, IStoreWriter store)
     {
         _auth.EndDue(due, store);
+        _transactions.ApplyTimer(due, store);
         _leases.EndDue(due, level, store, (id, most) =>
         {
             _writer.Start(store, Meta.Current);
@@ -257,6 +293,11 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
     private void Apply(KvCommand decoded, in CommittedCommand command, IStoreWriter store, ByteWriter reply)
     {
         KvRefusal refusal = _alarms.RefusalOf(decoded);
+        if (refusal == KvRefusal.None && _transactions.HasLocks && KvLocks.Blocks(store, decoded))
+        {
+            refusal = KvRefusal.Locked;
+        }
+
         if (refusal != KvRefusal.None)
         {
             Refuse(reply, refusal);
@@ -323,6 +364,11 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
         if (refusal == KvRefusal.None) { refusal = RequestChecks.Check(put); }
         bool hasLease = put.Lease == 0 || LeaseStore.IsAlive(store, put.Lease);
         if (refusal == KvRefusal.None && !hasLease) { refusal = KvRefusal.LeaseNotFound; }
+        if (_transactions.HasLocks && refusal == KvRefusal.None && KvLocks.Blocks(store, put.Key, [], isWrite: true))
+        {
+            refusal = KvRefusal.Locked;
+        }
+
         if (refusal == KvRefusal.None)
         {
             int start = reply.Length;

@@ -57,17 +57,19 @@ public static class KvQueries
     public static KvShortReply Get(IStoreReader view, ReadOnlySpan<byte> key, ByteWriter place)
     {
         KvMeta meta = KvMeta.Read(view);
+        bool isLocked = meta.HasLocks && KvLocks.Blocks(view, key, end: default, isWrite: false);
         Span<byte> prefix = place.Reserve(VersionKeys.MaxLength(key.Length));
         prefix = prefix[..(VersionKeys.WritePrefix(key, prefix) + VersionKeys.SuffixBytes)];
         if (!RangeReader.TryFind(view, prefix, meta.Current, out long modRevision, out VersionValue version))
         {
-            return new KvShortReply { IsRange = true, Revision = meta.Current };
+            return new KvShortReply { IsRange = true, Revision = meta.Current, IsLocked = isLocked };
         }
 
         return new KvShortReply
         {
             IsRange = true,
             Revision = meta.Current,
+            IsLocked = isLocked,
             Count = 1,
             HasRecord = true,
             Record = new KvRecordFields

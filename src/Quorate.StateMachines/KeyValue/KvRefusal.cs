@@ -53,6 +53,9 @@ public enum KvRefusal : byte
     /// <summary>It looks at more keys than <see cref="CommandCost.MostKeys"/>, or answers and deletes more than <see cref="CommandCost.MostBytes"/>.</summary>
     TooMuch = 15,
 
+    /// <summary>A transaction across shards holds a lock on a key or a lease. The door proposes it again.</summary>
+    Locked = 16,
+
     /// <summary>The caller has not said who it is, or a user without a name is to be added. etcd: "user name is empty".</summary>
     UserNameEmpty = 40,
 

@@ -1,5 +1,6 @@
 using Quorate.Core;
 using Quorate.StateMachines.Common;
+using Quorate.StateMachines.Transactions;
 
 namespace Quorate.StateMachines.KeyValue;
 
@@ -32,15 +33,16 @@ internal sealed class KvRestore : IRestoreRules
     public static bool IsRunning(IStoreReader store) => store.TryGet([Kind], out _);
 
     /// <summary>True for the commands that would change what the restore replaces. Logins continue.</summary>
-    public static bool Refuses(KvCommand.Kind command) => command is < KvCommand.Kind.Alarm
+    public static bool Refuses(KvCommand.Kind command) => command is (< KvCommand.Kind.Alarm
         and not (KvCommand.Kind.TokenAdd or KvCommand.Kind.TokenRenew or KvCommand.Kind.VerifierSet)
-        and not KvCommand.Kind.KeyspacesLock;
+        and not KvCommand.Kind.KeyspacesLock) || TransactionCommand.BeginsWork([KvCommand.Format, (byte)command]);
 
     /// <inheritdoc/>
     public bool IsUnused(IStoreReader store)
     {
         using ICursor leases = store.OpenCursor(LeaseStore.Lower, LeaseStore.Upper);
-        return KvMeta.Read(store).Current == 1 && !leases.SeekFirst();
+        return KvMeta.Read(store) is { Current: 1, HasLocks: false } && !leases.SeekFirst()
+            && TransactionHead.Read(store).Records == 0;
     }
 
     /// <inheritdoc/>

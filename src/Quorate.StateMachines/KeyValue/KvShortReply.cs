@@ -45,6 +45,9 @@ public readonly ref struct KvShortReply
     /// <summary>Of a range: whether the key exists.</summary>
     public long Count { get; init; }
 
+    /// <summary>Of a get from a view: true if a transaction across shards may be about to change the key.</summary>
+    public bool IsLocked { get; init; }
+
     /// <summary>True if a transaction did it.</summary>
     public bool IsTxn { get; init; }
 

@@ -13,6 +13,8 @@ internal sealed class LeaseBook
     private const long MostKeysAtOnce = 10_000;
     private const long MostKeysOfOne = 20_000; // Of one lease; of a larger one the rest is deleted in later revisions.
 
+    private const long LockedMilliseconds = 100; // Until an expired lease that a transaction holds is examined again.
+
     private LogIndex _choseIn;
     private uint _chosen;
 
@@ -87,7 +89,8 @@ internal sealed class LeaseBook
             last = (time, id);
             bool exists = LeaseStore.TryRead(store, id, out LeaseRecord lease);
             Invariant.Holds(exists && lease.LookAt == time, $"lease {id} stands on the agenda at {time}, but is {lease}");
-            if (lease.Deadline <= due)
+            bool isLocked = lease.Deadline <= due && KvLocks.HoldsLease(store, id);
+            if (lease.Deadline <= due && !isLocked)
             {
                 (long deleted, bool isDone) = deleteKeys(id, MostKeysAt(level));
                 keys += deleted;
@@ -97,8 +100,9 @@ internal sealed class LeaseBook
             }
 
             LeaseStore.TakeFromAgenda(store, time, id);
-            LeaseStore.AddToAgenda(store, lease.Deadline, id);
-            LeaseStore.Write(store, lease with { LookAt = lease.Deadline });
+            long next = isLocked ? due + LockedMilliseconds : lease.Deadline;
+            LeaseStore.AddToAgenda(store, next, id);
+            LeaseStore.Write(store, lease with { LookAt = next });
         }
 
         LookAhead(store, last.Time, last.Id);

@@ -205,8 +205,9 @@ internal sealed class DirectCall : CallSubject, IInlineCaller
             {
                 _buffers.Reply.Clear();
                 KvShortReply reply = KvQueries.Get(view, _buffers.Command.Written, _buffers.Reply);
-                isLarge = IsLarge(reply);
-                if (!isLarge)
+                bool mustWait = reply.IsLocked && _level.Kind == ReadKind.Linearizable;
+                isLarge = !mustWait && IsLarge(reply);
+                if (!isLarge && !mustWait)
                 {
                     if (_call.Reads is { IsTold: true } wish) { _route.Served.Tell(wish, read.Served, reply.Revision); }
                     sending = Answer(reply);
@@ -219,7 +220,7 @@ internal sealed class DirectCall : CallSubject, IInlineCaller
             view.GiveBack();
         }
 
-        // Users are asked for since a moment ago; or it is large, and what this node has seen it need not ask the others for again.
+        // The key is locked; or users are asked for since a moment ago; or it is large, and what this node has seen it need not ask the others for again.
         var request = new RangeRequest { Key = ByteString.CopyFrom(_buffers.Command.Written), Serializable = _isSerializable || isLarge };
         return _route.Service.Range(request, _call);
     }

@@ -1,0 +1,42 @@
+namespace Quorate.Core;
+
+/// <summary>What a shard holds of transactions that span shards.</summary>
+/// <param name="Prepared">The parts that hold locks and wait for a decision.</param>
+/// <param name="Locks">The locks of those parts.</param>
+/// <param name="Records">The commit records that the shard keeps as a coordinator.</param>
+public readonly record struct TransactionCounts(int Prepared, int Locks, long Records)
+{
+    /// <summary>The shard's clock at the last review. Reviews happen twice a second while there is work.</summary>
+    public long ReviewedAt { get; init; }
+
+    /// <summary>The parts that were older than 2 s at the last review. Recovery asks for their outcome.</summary>
+    public int Stale { get; init; }
+
+    /// <summary>The parts that were older than 10 s at the last review.</summary>
+    public int Overdue { get; init; }
+
+    /// <summary>The gates that are closed.</summary>
+    public int ClosedGates { get; init; }
+
+    /// <summary>True while the shard refuses all new parts for a moment, so that its locks drain.</summary>
+    public bool IsDraining { get; init; }
+
+    /// <summary>The parts whose results at commit differed from their trial run, since the node started.</summary>
+    public long Mismatches { get; init; }
+}
+
+/// <summary>What the host of a state machine needs to know about the machine's transactions.</summary>
+public interface IShardTransactions
+{
+    /// <summary>The current counts.</summary>
+    TransactionCounts Counts { get; }
+
+    /// <summary>The urgency of a transaction command; null for any other command. Reads no state.</summary>
+    CommandUrgency? UrgencyOf(ReadOnlySpan<byte> command);
+
+    /// <summary>Refuses new parts for 2 s, unless a part is stale: then the locks would not drain anyway.</summary>
+    void BeginDrain(long clock, IStoreWriter store);
+
+    /// <summary>Accepts new parts again.</summary>
+    void EndDrain(IStoreWriter store);
+}

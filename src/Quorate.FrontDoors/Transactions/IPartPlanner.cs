@@ -1,0 +1,91 @@
+using System.Collections.Immutable;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.Unicode;
+using Quorate.Core;
+using Quorate.StateMachines.Common;
+using Quorate.StateMachines.Transactions;
+
+namespace Quorate.FrontDoors.Transactions;
+
+/// <summary>Translates between the JSON of <c>POST /v1/transactions</c> and the parts of one kind's machine.</summary>
+internal interface IPartPlanner
+{
+    /// <summary>
+    /// Divides what a request asks of one keyspace among the keyspace's shards. It runs on a member that holds the
+    /// first shard, which need not have a port for the keyspace.
+    /// </summary>
+    /// <param name="view">The first shard. If a local view leads to a refusal, the caller tries a linearizable one.</param>
+    /// <param name="request">What is asked.</param>
+    /// <exception cref="PartRefusedException">The request is malformed, or its sender may not make it.</exception>
+    ImmutableArray<ShardPlan> Plan(IReadView view, PartRequest request);
+
+    /// <summary>Translates the results of a part: one value for each of its <see cref="ShardPlan.Operations"/>.</summary>
+    IEnumerable<JsonNode?> ResultsOf(ReadOnlyMemory<byte> results);
+}
+
+/// <summary>What a request asks of one keyspace.</summary>
+/// <param name="Keyspace">The keyspace.</param>
+/// <param name="Conditions">The elements of "if".</param>
+/// <param name="Operations">The elements of "then". Each is an array that begins with a string.</param>
+internal sealed record PartRequest(
+    Keyspace Keyspace, ImmutableArray<JsonElement> Conditions, ImmutableArray<JsonElement> Operations)
+{
+    /// <summary>The sender, if a token or a certificate names one of the users that every kind has.</summary>
+    public KvCaller? Caller { get; init; }
+
+    /// <summary>A login for the kind's <c>ProtocolUsers</c>, which the planner must check.</summary>
+    public (string User, string Password)? ProtocolLogin { get; init; }
+
+    /// <summary>A number that is the same whenever the request is repeated, for choosing a partition.</summary>
+    public ulong Seed { get; init; }
+}
+
+/// <summary>The part of one shard.</summary>
+/// <param name="Part">The part, without a label.</param>
+/// <param name="Conditions">The positions of its conditions in the <see cref="PartRequest"/>.</param>
+/// <param name="Operations">The positions of its operations.</param>
+internal sealed record ShardPlan(PlannedPart Part, ImmutableArray<int> Conditions, ImmutableArray<int> Operations);
+
+/// <summary>A planner refuses a request.</summary>
+/// <param name="message">A sentence for the client.</param>
+/// <param name="status">Invalid, Denied or NoSpace.</param>
+internal sealed class PartRefusedException(string message, TransactionStatus status = TransactionStatus.Invalid)
+    : Exception(message)
+{
+    public TransactionStatus Status => status;
+}
+
+/// <summary>Keys and values in JSON: a string for UTF-8 text, and <c>{"base64":"..."}</c> for any bytes.</summary>
+internal static class JsonBytes
+{
+    /// <summary>Reads a value. A number stands for its own text.</summary>
+    /// <exception cref="PartRefusedException">The element is no value.</exception>
+    public static byte[] Read(JsonElement value)
+    {
+        try
+        {
+            return value.ValueKind switch
+            {
+                JsonValueKind.String => Encoding.UTF8.GetBytes(value.GetString()!),
+                JsonValueKind.Number => Encoding.UTF8.GetBytes(value.GetRawText()),
+                JsonValueKind.Object when value.GetPropertyCount() == 1 && value.TryGetProperty("base64", out JsonElement text)
+                    && text.ValueKind == JsonValueKind.String && text.TryGetBytesFromBase64(out byte[]? bytes) => bytes,
+                _ => throw NoValue(),
+            };
+        }
+        catch (InvalidOperationException)
+        {
+            throw NoValue(); // The string has half of a surrogate pair, or is not UTF-8.
+        }
+    }
+
+    /// <summary>Writes a value.</summary>
+    public static JsonNode Write(ReadOnlySpan<byte> value) => Utf8.IsValid(value)
+        ? JsonValue.Create(Encoding.UTF8.GetString(value))
+        : new JsonObject { ["base64"] = Convert.ToBase64String(value) };
+
+    private static PartRefusedException NoValue() =>
+        new("""A key or a value must be a Unicode string, a number, or {"base64":"..."}.""");
+}

@@ -1,0 +1,70 @@
+using System.Collections.Immutable;
+using Microsoft.AspNetCore.Connections;
+using Quorate.Core;
+using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Host;
+using Quorate.FrontDoors.Metrics;
+using Quorate.Node;
+using Quorate.Node.Logging;
+using Quorate.Replication;
+using Quorate.StateMachines.Transactions;
+
+namespace Quorate.FrontDoors.Transactions;
+
+/// <summary>
+/// The door without a port that every member has for transactions. It proposes the commands of other members to the
+/// shards that are here, and runs recovery.
+/// </summary>
+/// <param name="node">This member.</param>
+/// <param name="scheduler">The clock.</param>
+/// <param name="log">The server's log.</param>
+internal sealed class TransactionDoor(INodeClient node, DoorScheduler scheduler, INodeLog log) : IShardDoor
+{
+    /// <summary>The name by which other members address it.</summary>
+    public const string DoorName = "transactions";
+
+    private readonly CancellationTokenSource _stop = new();
+    private readonly TransactionReconciler _recovery = new(node, scheduler, log);
+    private Task _running = Task.CompletedTask;
+
+    /// <summary>Commits the transactions that this member receives.</summary>
+    public TransactionDriver Driver { get; } = new(node, scheduler);
+
+    /// <inheritdoc/>
+    public string Name => DoorName;
+
+    /// <inheritdoc/>
+    public ImmutableArray<DoorPort> Ports => [];
+
+    /// <inheritdoc/>
+    public IEnumerable<KeyspaceCalls> Calls => [];
+
+    /// <inheritdoc/>
+    public void Start() => _running =
+        node.Supervisor.RunAsync(TransactionReconciler.TaskName, () => _recovery.RunAsync(_stop.Token), _stop.Token);
+
+    /// <inheritdoc/>
+    public Task ServeAsync(ConnectionContext connection, DoorPort port) =>
+        throw new NotSupportedException("The door of transactions has no port.");
+
+    /// <inheritdoc/>
+    public async ValueTask<ShardAnswer> AnswerAsync(ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop)
+    {
+        if (question.Span is not [RoutedNodeClient.Propose, .. var command] || !TransactionCommand.Is(command))
+        {
+            return new(RequestOutcome.NoShard, default);
+        }
+
+        ProposeResult result = await node.ProposeAsync(shard, question[1..], stop).ConfigureAwait(false);
+        return new(result.Outcome, result.Reply);
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask DisposeAsync()
+    {
+        if (_stop.IsCancellationRequested) { return; }
+        await _stop.CancelAsync().ConfigureAwait(false);
+        await _running.ConfigureAwait(false);
+        _stop.Dispose();
+    }
+}

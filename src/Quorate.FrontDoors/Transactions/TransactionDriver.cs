@@ -1,0 +1,105 @@
+using System.Collections.Immutable;
+using Quorate.FrontDoors.Common;
+using Quorate.Node;
+using Quorate.StateMachines.Transactions;
+
+namespace Quorate.FrontDoors.Transactions;
+
+/// <summary>The parts of a transaction, or why it has none.</summary>
+/// <param name="Parts">One for each shard.</param>
+/// <param name="Refusal">If it is transient, the driver plans again.</param>
+internal sealed record TransactionPlan(ImmutableArray<PlannedPart> Parts, TransactionOutcome? Refusal = null);
+
+/// <summary>A transaction that a door wants to commit.</summary>
+/// <param name="Plan">Divides it among the shards. It is called again after a shard has been split or lost.</param>
+internal sealed record TransactionRequest(Func<ValueTask<TransactionPlan>> Plan)
+{
+    /// <summary>The client's id for it.</summary>
+    public ClientId? Client { get; init; }
+
+    /// <summary>True to wait up to a second until the participants have settled, which gives their revisions.</summary>
+    public bool AwaitsSettle { get; init; }
+
+    /// <summary>Called with each round's commands. The driver sends them once the task completes.</summary>
+    public Func<ImmutableArray<ShardCommand>, ValueTask>? BeforeRound { get; init; }
+
+    /// <summary>Called with each round's commands and replies, and the timestamp at which the round began.</summary>
+    public Action<ImmutableArray<ShardCommand>, TransactionReply[], long>? AfterRound { get; init; }
+}
+
+/// <summary>
+/// Commits transactions. It carries the messages of <see cref="TransactionAttempt"/>, and begins a new attempt after a
+/// conflict. A transaction runs to its end even if its client has gone. Thread-safe.
+/// </summary>
+/// <param name="node">This member.</param>
+/// <param name="scheduler">The clock and the source of the driver's id.</param>
+internal sealed class TransactionDriver(INodeClient node, DoorScheduler scheduler)
+{
+    private static readonly TimeSpan MaxSettleWait = TimeSpan.FromSeconds(1);
+
+    private readonly Lazy<ulong> _id = new(scheduler.NextRandom);
+    private ulong _attempts;
+
+    /// <summary>The attempts that it has begun.</summary>
+    public long Attempts => (long)Volatile.Read(ref _attempts);
+
+    /// <summary>Runs a transaction. The caller has checked that all members support transactions.</summary>
+    /// <returns>The outcome. If it is transient, the time ran out and nothing happened.</returns>
+    public async Task<TransactionOutcome> RunAsync(TransactionRequest request)
+    {
+        ulong age = (ulong)Math.Max(1, (scheduler.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / 10);
+        using var wait = new LockWait(node, scheduler, age);
+        TransactionPlan? plan = null;
+        while (true)
+        {
+            plan ??= await request.Plan().ConfigureAwait(false);
+            TransactionOutcome outcome =
+                plan.Refusal ?? await AttemptAsync(request, plan.Parts, age, wait).ConfigureAwait(false);
+            if (!outcome.IsTransient || !await wait.PauseAsync(locked: null).ConfigureAwait(false)) { return outcome; }
+            if (outcome.Status != TransactionStatus.Conflict || plan.Refusal is not null) { plan = null; }
+        }
+    }
+
+    private async Task<TransactionOutcome> AttemptAsync(
+        TransactionRequest request, ImmutableArray<PlannedPart> parts, ulong age, LockWait wait)
+    {
+        var attempt = new TransactionAttempt(
+            new(_id.Value, Interlocked.Increment(ref _attempts)), age, parts, request.Client);
+        while (attempt.Outcome is null)
+        {
+            if (attempt.WaitsFor is { } shard)
+            {
+                bool isLocked = attempt.Commands[0].Command is not TransactionCommand.Resolve;
+                await wait.PauseAsync(isLocked ? shard : null).ConfigureAwait(false);
+            }
+
+            attempt.Advance(await RoundAsync(request, attempt.Commands).ConfigureAwait(false), wait.HasTime);
+        }
+
+        if (attempt.Commands.IsEmpty) { return attempt.Outcome; }
+
+        // The next attempt would meet this one's locks. Recovery releases them if a Settle is lost.
+        Task<TransactionReply[]> settling = RoundAsync(request, attempt.Commands);
+        if ((request.AwaitsSettle || attempt.Outcome.IsTransient) && await InTimeAsync(settling).ConfigureAwait(false))
+        {
+            attempt.Advance(await settling.ConfigureAwait(false), mayWait: false);
+        }
+
+        return attempt.Outcome;
+    }
+
+    private async Task<TransactionReply[]> RoundAsync(TransactionRequest request, ImmutableArray<ShardCommand> commands)
+    {
+        if (request.BeforeRound is { } before) { await before(commands).ConfigureAwait(false); }
+        long began = scheduler.GetTimestamp();
+        TransactionReply[] replies = await node.SendAsync(commands).ConfigureAwait(false);
+        request.AfterRound?.Invoke(commands, replies, began);
+        return replies;
+    }
+
+    private async Task<bool> InTimeAsync(Task task)
+    {
+        await task.WaitAsync(MaxSettleWait, scheduler).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return task.IsCompleted;
+    }
+}

@@ -1,0 +1,71 @@
+using System.Buffers.Binary;
+using Quorate.Core;
+
+namespace Quorate.StateMachines.Transactions;
+
+/// <summary>The outcomes that a coordinator keeps under the ids of clients.</summary>
+/// <remarks>
+/// They have no deadline, so that an idle shard can sleep. Instead, each new row examines its next neighbors and deletes
+/// the expired ones. Ids are hashed, so the neighbors are a random sample, and about a third of the rows are expired.
+/// </remarks>
+public static class ClientOutcomes
+{
+    /// <summary>The bytes of a row's key after <see cref="ITransactionParts.OutcomePrefix"/>.</summary>
+    public const int IdBytes = 16;
+
+    private const int Neighbors = 3;
+
+    /// <summary>True if the value of a row from a backup can be read.</summary>
+    public static bool IsWellFormed(ReadOnlySpan<byte> row)
+    {
+        if (row is not [TransactionRows.Format, ..]) { return false; }
+        ByteReader reader = TransactionRows.Open(row);
+        _ = (reader.VarInt(), ClientId.Read(ref reader), TransactionReply.Read(ref reader));
+        return reader.AtEnd;
+    }
+
+    /// <summary>Returns the reply to a repeated request, or null if the id is new.</summary>
+    internal static TransactionReply? Find(IStoreReader store, byte[] prefix, ClientId id)
+    {
+        if (!store.TryGet(Key(prefix, id.Id), out ReadOnlySpan<byte> row)) { return null; }
+        ByteReader reader = TransactionRows.Open(row);
+        reader.VarInt();
+        return ClientId.Read(ref reader) == id
+            ? TransactionReply.Read(ref reader) with { IsRepeated = true }
+            : new(TransactionStatus.IdReused);
+    }
+
+    internal static void Add(IStoreWriter store, byte[] prefix, ClientId id, long clock, TransactionReply outcome)
+    {
+        byte[] key = Key(prefix, id.Id);
+        foreach (byte[] expired in ExpiredNeighbors(store, prefix, key, clock)) { store.Delete(expired); }
+        ByteWriter row = TransactionRows.NewValue(128);
+        row.VarInt(clock);
+        id.Write(row);
+        outcome.Write(row);
+        store.Put(key, row.Written);
+    }
+
+    private static List<byte[]> ExpiredNeighbors(IStoreReader store, byte[] prefix, byte[] key, long clock)
+    {
+        var expired = new List<byte[]>();
+        if (clock <= TransactionLimits.ClientIdMilliseconds) { return expired; }
+        using ICursor rows = store.OpenCursor(prefix, Key(prefix, UInt128.MaxValue));
+        bool isValid = rows.Seek(key) || rows.SeekFirst();
+        for (int left = Neighbors; left > 0 && isValid; left--, isValid = rows.Next())
+        {
+            long age = clock - TransactionRows.Open(rows.Value).VarInt();
+            if (age > TransactionLimits.ClientIdMilliseconds) { expired.Add(rows.Key.ToArray()); }
+        }
+
+        return expired;
+    }
+
+    private static byte[] Key(byte[] prefix, UInt128 id)
+    {
+        byte[] key = new byte[prefix.Length + IdBytes];
+        prefix.CopyTo(key, 0);
+        BinaryPrimitives.WriteUInt128BigEndian(key.AsSpan(prefix.Length), id);
+        return key;
+    }
+}

@@ -1,0 +1,110 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+
+namespace Quorate.StateMachines.Transactions;
+
+/// <summary>The locks that one part needs. Each kind chooses the names of its locks.</summary>
+public sealed class LockSet
+{
+    private static readonly Comparer<byte[]> ByName =
+        Comparer<byte[]>.Create(static (one, other) => one.AsSpan().SequenceCompareTo(other));
+
+    private readonly SortedDictionary<byte[], bool> _locks = new(ByName);
+
+    /// <summary>The names, each with true if the lock is exclusive.</summary>
+    internal IReadOnlyDictionary<byte[], bool> All => _locks;
+
+    /// <summary>Adds a lock. If a name is added several times, the exclusive lock counts.</summary>
+    public void Add(ReadOnlySpan<byte> name, bool isExclusive)
+    {
+        byte[] key = name.ToArray();
+        _locks[key] = isExclusive || _locks.GetValueOrDefault(key);
+    }
+}
+
+/// <summary>
+/// The rows of a shard's locks. A write conflicts with every lock, and a read only with an exclusive one. Callers skip
+/// these lookups while the shard has no locks (<see cref="TransactionBook.HasLocks"/>).
+/// </summary>
+public static class LockTable
+{
+    /// <summary>True if a lock forbids a read or a write of a name.</summary>
+    public static bool Blocks(IStoreReader store, ReadOnlySpan<byte> name, bool isWrite) =>
+        store.TryGet(TransactionRows.Lock(name), out ReadOnlySpan<byte> row) && (isWrite || row[0] != 0);
+
+    /// <summary>True if a lock forbids a read or a write of the names in [lower, upper).</summary>
+    /// <param name="store">The shard's state.</param>
+    /// <param name="lower">The first name.</param>
+    /// <param name="upper">Empty for all names from the first one on.</param>
+    /// <param name="isWrite">False for a read.</param>
+    public static bool Blocks(IStoreReader store, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, bool isWrite)
+    {
+        if (!upper.IsEmpty && lower.SequenceCompareTo(upper) >= 0) { return false; }
+        using ICursor locks = store.OpenCursor(
+            TransactionRows.Lock(lower), upper.IsEmpty ? TransactionRows.AfterLocks : TransactionRows.Lock(upper));
+        for (bool isValid = locks.SeekFirst(); isValid; isValid = locks.Next())
+        {
+            if (isWrite || locks.Value[0] != 0) { return true; }
+        }
+
+        return false;
+    }
+
+    /// <summary>Applies wait-die: only a transaction that is older than all holders may wait for them.</summary>
+    /// <returns>Done, Wait or Conflict.</returns>
+    internal static TransactionStatus Check(IStoreReader store, LockSet wanted, ulong age)
+    {
+        TransactionStatus status = TransactionStatus.Done;
+        foreach ((byte[] name, bool isExclusive) in wanted.All)
+        {
+            if (!store.TryGet(TransactionRows.Lock(name), out ReadOnlySpan<byte> row)) { continue; }
+            if (!isExclusive && row[0] == 0) { continue; }
+            if (HoldersIn(row).Any(holder => holder.Age <= age)) { return TransactionStatus.Conflict; }
+            status = TransactionStatus.Wait;
+        }
+
+        return status;
+    }
+
+    internal static void Take(IStoreWriter store, LockSet wanted, AttemptId attempt, ulong age)
+    {
+        foreach ((byte[] name, bool isExclusive) in wanted.All)
+        {
+            byte[] key = TransactionRows.Lock(name);
+            ImmutableArray<Holder> others = store.TryGet(key, out ReadOnlySpan<byte> row) ? HoldersIn(row) : [];
+            Write(store, key, isExclusive, others.Add(new(attempt, age)));
+        }
+    }
+
+    internal static void Release(IStoreWriter store, ImmutableArray<byte[]> names, AttemptId attempt)
+    {
+        foreach (byte[] name in names)
+        {
+            byte[] key = TransactionRows.Lock(name);
+            if (!store.TryGet(key, out ReadOnlySpan<byte> row)) { continue; }
+            ImmutableArray<Holder> others = HoldersIn(row).RemoveAll(holder => holder.Attempt == attempt);
+            if (others.IsEmpty) { store.Delete(key); }
+            else { Write(store, key, isExclusive: row[0] != 0, others); }
+        }
+    }
+
+    private static ImmutableArray<Holder> HoldersIn(ReadOnlySpan<byte> row)
+    {
+        var reader = new ByteReader(row[1..]);
+        return TransactionCodec.List(ref reader, static (ref from) => new Holder(AttemptId.Read(ref from), from.U64()));
+    }
+
+    private static void Write(IStoreWriter store, byte[] key, bool isExclusive, ImmutableArray<Holder> holders)
+    {
+        var row = new ByteWriter(32);
+        row.Bool(isExclusive);
+        TransactionCodec.List(row, holders, static (holder, to) =>
+        {
+            holder.Attempt.Write(to);
+            to.U64(holder.Age);
+        });
+        store.Put(key, row.Written);
+    }
+
+    private readonly record struct Holder(AttemptId Attempt, ulong Age);
+}

@@ -1,0 +1,334 @@
+using System.Collections.Immutable;
+using System.Text;
+using Quorate.Core;
+using static Quorate.StateMachines.Transactions.TransactionCommand;
+
+namespace Quorate.StateMachines.Transactions;
+
+/// <summary>
+/// Applies the commands of two-phase commit to one shard, as a participant and as a coordinator. Every command
+/// tolerates duplicates that arrive arbitrarily late. DESIGN.md describes the protocol.
+/// </summary>
+public sealed class TransactionBook : IShardTransactions
+{
+    private const long ReviewMilliseconds = 500;
+    private const int MaxGates = 64;
+
+    private static readonly TransactionReply Done = new(TransactionStatus.Done);
+    private static readonly TransactionReply Conflict = new(TransactionStatus.Conflict);
+
+    private readonly Dictionary<AttemptId, long> _preparedAt = [];
+    private TransactionHead _head = TransactionHead.Empty;
+    private int _locks;
+    private long _mismatches;
+
+    /// <summary>True if any key is locked. A machine copies this into the row that all its readers read.</summary>
+    public bool HasLocks => _locks > 0;
+
+    /// <summary>The time of the next review, which keeps the shard awake and its clock running; or null.</summary>
+    public long? NextDeadline { get; private set; }
+
+    /// <inheritdoc/>
+    public TransactionCounts Counts => new(_preparedAt.Count, _locks, _head.Records)
+    {
+        ReviewedAt = _head.ReviewedAt,
+        Stale = CountOlder(_head.ReviewedAt - TransactionLimits.StaleMilliseconds),
+        Overdue = CountOlder(_head.ReviewedAt - TransactionLimits.OverdueMilliseconds),
+        ClosedGates = _head.Gates.Length,
+        IsDraining = _head.Gates.Any(static gate => gate is { Owner: Gate.DrainOwner, Age: 0 }),
+        Mismatches = _mismatches,
+    };
+
+    /// <summary>Reads what it keeps in memory.</summary>
+    public void Open(IStoreReader store)
+    {
+        _head = TransactionHead.Read(store);
+        _preparedAt.Clear();
+        _locks = 0;
+        foreach (PreparedPart part in ReferenceEquals(_head, TransactionHead.Empty) ? [] : PreparedPart.ReadAll(store))
+        {
+            _preparedAt.Add(part.Attempt, part.Clock);
+            _locks += part.Locks;
+        }
+
+        SetDeadline();
+    }
+
+    /// <summary>Applies a transaction command. Returns false for any other, and for one that must be refused.</summary>
+    /// <param name="command">The command.</param>
+    /// <param name="parts">Runs the parts of the machine's kind; null if the kind has none.</param>
+    /// <param name="store">The shard's state.</param>
+    /// <param name="reply">Gets a <see cref="TransactionReply"/>.</param>
+    public bool TryApply(in CommittedCommand command, ITransactionParts? parts, IStoreWriter store, ByteWriter reply)
+    {
+        if (!Is(command.Payload)) { return false; }
+
+        // An entry's level can fall for a moment after an election. What ends a transaction must not depend on it.
+        bool isSupported = command.Level >= FeatureLevel.Transactions;
+        TransactionHead before = _head;
+        if (NextDeadline is null) { _head = _head with { ReviewedAt = command.Clock }; }
+        TransactionReply? answer = Decode(command.Payload) switch
+        {
+            Prepare prepare when isSupported && parts is not null => ApplyPrepare(prepare, command, parts, store),
+            Decide decide when isSupported && parts is not null => ApplyDecide(decide, command, parts, store),
+            Settle settle when parts is not null => ApplySettle(settle, command, parts, store),
+            Resolve resolve => ApplyResolve(resolve.Attempt, store),
+            Forget forget => ApplyForget(forget, store),
+            CloseGate close when isSupported => ApplyCloseGate(close, command.Clock),
+            OpenGate open => ApplyOpenGate(open.Owner),
+            _ => null,
+        };
+        Save(before, store);
+        answer?.Write(reply);
+        return answer is not null;
+    }
+
+    /// <summary>Notes the time for recovery, and opens the gates that have expired.</summary>
+    public void ApplyTimer(long due, IStoreWriter store)
+    {
+        if (NextDeadline is not { } deadline || deadline > due) { return; }
+        TransactionHead before = _head;
+        _head = _head with { ReviewedAt = due, Gates = _head.Gates.RemoveAll(gate => gate.Until <= due) };
+        Save(before, store);
+    }
+
+    /// <inheritdoc/>
+    public CommandUrgency? UrgencyOf(ReadOnlySpan<byte> command) =>
+        !Is(command) ? null : BeginsWork(command) ? CommandUrgency.Ordinary : CommandUrgency.MovesDeadline;
+
+    /// <inheritdoc/>
+    public void BeginDrain(long clock, IStoreWriter store)
+    {
+        TransactionHead before = _head;
+        ApplyCloseGate(new(Gate.DrainOwner, GateLevel.Prepare), clock);
+        Save(before, store);
+    }
+
+    /// <inheritdoc/>
+    public void EndDrain(IStoreWriter store)
+    {
+        TransactionHead before = _head;
+        ApplyOpenGate(Gate.DrainOwner);
+        Save(before, store);
+    }
+
+    private static TransactionReply Reply(TransactionStatus status, ReadOnlyMemory<byte> results, long revision = 0) =>
+        new(status) { Results = [new(Label: default, results, revision)] };
+
+    private static TransactionReply Vote(StoredPart part) =>
+        Reply(TransactionStatus.Done, part.Results) with { PreparedIn = part.Header.PreparedIn };
+
+    private static TransactionReply TooLarge(string what) =>
+        Reply(TransactionStatus.Invalid, Encoding.UTF8.GetBytes(what));
+
+    private static PartRun RunOf(PartMode mode, AttemptId attempt, long clock, HybridTime stampedAt) =>
+        new(mode, clock, stampedAt, unchecked((attempt.Sequence * 0x9E3779B97F4A7C15) ^ attempt.Driver));
+
+    private static TransactionReply ApplyResolve(AttemptId attempt, IStoreWriter store)
+    {
+        if (CommitRecord.Find(store, attempt) is { } record) { return record.Reply; }
+        Fence fence = Fence.Of(store, attempt.Driver);
+        if (fence.Sequence < attempt.Sequence) { (fence with { Sequence = attempt.Sequence }).Write(store); }
+        return new(attempt.Sequence <= fence.Forgotten ? TransactionStatus.Forgotten : TransactionStatus.Aborted);
+    }
+
+    private TransactionReply ApplyPrepare(
+        Prepare prepare, in CommittedCommand command, ITransactionParts parts, IStoreWriter store)
+    {
+        if (_preparedAt.ContainsKey(prepare.Attempt)) { return Vote(StoredPart.Find(store, prepare.Attempt)!); }
+        (var locks, var results) = (new LockSet(), new ByteWriter());
+        TransactionStatus status = parts.Admit(command, prepare.Part, store, locks, results);
+        if (status != TransactionStatus.Done) { return Reply(status, results.WrittenMemory); }
+        int count = locks.All.Count;
+        if (count > TransactionLimits.MaxLocks)
+        {
+            return TooLarge($"The transaction locks more than {TransactionLimits.MaxLocks} keys of one shard.");
+        }
+
+        if (_locks + count > TransactionLimits.MaxLocks || _preparedAt.Count >= TransactionLimits.MaxLocks)
+        {
+            return Conflict;
+        }
+
+        status = Enter(GateLevel.Prepare, locks, prepare.Age, store);
+        if (status != TransactionStatus.Done) { return new(status); }
+        PartRun trial = RunOf(PartMode.Trial, prepare.Attempt, command.Clock, command.StampedAt);
+        status = parts.Run(command, prepare.Part, trial, store, results);
+        if (status != TransactionStatus.Done) { return Reply(status, results.WrittenMemory); }
+        if (results.Length > TransactionLimits.MaxResultBytes)
+        {
+            return TooLarge($"The results of one shard exceed {TransactionLimits.MaxResultBytes >> 20} MiB.");
+        }
+
+        var part = new StoredPart(
+            new(prepare.Attempt, prepare.Coordinator, command.Index, command.Clock, count), command.StampedAt,
+            [.. locks.All.Keys], prepare.Part, results.WrittenMemory);
+        part.Write(store);
+        LockTable.Take(store, locks, prepare.Attempt, prepare.Age);
+        _preparedAt.Add(prepare.Attempt, command.Clock);
+        _locks += count;
+        return Vote(part);
+    }
+
+    private TransactionReply ApplyDecide(
+        Decide decide, in CommittedCommand command, ITransactionParts parts, IStoreWriter store)
+    {
+        if (CommitRecord.Find(store, decide.Attempt) is { } record) { return record.Reply; }
+        if (decide.Attempt.Sequence <= Fence.Of(store, decide.Attempt.Driver).Sequence)
+        {
+            return new(TransactionStatus.Aborted);
+        }
+
+        (var locks, var results) = (new LockSet(), new ByteWriter());
+        TransactionStatus status = parts.Admit(command, decide.Part, store, locks, results);
+        if (decide.Client is { } client && status is TransactionStatus.Done or TransactionStatus.NoSpace)
+        {
+            if (ClientOutcomes.Find(store, parts.OutcomePrefix(client.Slot), client.Id) is { } known) { return known; }
+            if (client.Vote != TransactionStatus.Done && status == TransactionStatus.Done)
+            {
+                var refusal = new TransactionReply(client.Vote) { Results = client.Results, IsRepeated = true };
+                ClientOutcomes.Add(store, parts.OutcomePrefix(client.Slot), client.Id, command.Clock, refusal);
+                return refusal;
+            }
+        }
+
+        if (status == TransactionStatus.Done) { status = Enter(GateLevel.Decide, locks, decide.Age, store); }
+        if (status != TransactionStatus.Done) { return Reply(status, results.WrittenMemory); }
+        PartRun run = RunOf(PartMode.Decide, decide.Attempt, command.Clock, command.StampedAt);
+        status = parts.Run(command, decide.Part, run, store, results);
+        TransactionReply reply = Reply(status, results.WrittenMemory, parts.Revision);
+        if (status == TransactionStatus.Done)
+        {
+            reply = reply with { Participants = decide.Participants };
+            new CommitRecord(decide.Attempt, command.Clock, reply with { Results = PartResult.Kept(reply.Results) })
+                .Write(store);
+            _head = _head with { Records = _head.Records + 1 };
+        }
+
+        RecordOutcome(decide, reply, command.Clock, parts, store);
+        return reply;
+    }
+
+    private static void RecordOutcome(
+        Decide decide, TransactionReply reply, long clock, ITransactionParts parts, IStoreWriter store)
+    {
+        if (decide.Client is not { } client || reply.Status > TransactionStatus.Invalid) { return; }
+        PartResult own = reply.Results[0] with { Label = client.Label };
+        ImmutableArray<PartResult> results = reply.Status != TransactionStatus.Done ? [own]
+            : client.Results.Length == decide.Participants.Length ? PartResult.Kept([own, .. client.Results])
+            : [];
+        ClientOutcomes.Add(
+            store, parts.OutcomePrefix(client.Slot), client.Id, clock, new(reply.Status) { Results = results });
+    }
+
+    private TransactionStatus Enter(GateLevel level, LockSet locks, ulong age, IStoreReader store)
+    {
+        foreach (Gate gate in _head.Gates)
+        {
+            if (gate.Level >= level && (gate.Age == 0 || age > gate.Age)) { return TransactionStatus.Conflict; }
+        }
+
+        return HasLocks ? LockTable.Check(store, locks, age) : TransactionStatus.Done;
+    }
+
+    private TransactionReply ApplySettle(
+        Settle settle, in CommittedCommand command, ITransactionParts parts, IStoreWriter store)
+    {
+        long revision = 0;
+        foreach ((AttemptId attempt, LogIndex preparedIn) in settle.Attempts)
+        {
+            if (!_preparedAt.Remove(attempt)) { continue; }
+            StoredPart part = StoredPart.Find(store, attempt)!;
+            store.Delete(TransactionRows.Part(attempt));
+            LockTable.Release(store, part.Locks, attempt);
+            _locks -= part.Locks.Length;
+
+            // A duplicate Prepare that arrives after the Settle stores the part again, in another entry.
+            if (part.Header.PreparedIn == preparedIn) { revision = Execute(part, command, parts, store); }
+        }
+
+        return Reply(TransactionStatus.Done, results: default, revision);
+    }
+
+    // A difference is only counted. Halting would stop every replica at the same entry for good.
+    private long Execute(StoredPart part, in CommittedCommand command, ITransactionParts parts, IStoreWriter store)
+    {
+        var results = new ByteWriter(part.Results.Length);
+        PartRun run = RunOf(PartMode.Settle, part.Header.Attempt, part.Header.Clock, part.StampedAt);
+        TransactionStatus status = parts.Run(command, part.Part, run, store, results);
+        if (status != TransactionStatus.Done || !results.Written.SequenceEqual(part.Results.Span)) { _mismatches++; }
+        return parts.Revision;
+    }
+
+    private TransactionReply ApplyForget(Forget forget, IStoreWriter store)
+    {
+        foreach (IGrouping<ulong, AttemptId> attempts in forget.Attempts.GroupBy(static attempt => attempt.Driver))
+        {
+            ulong last = 0;
+            foreach (AttemptId attempt in attempts)
+            {
+                byte[] key = TransactionRows.Record(attempt);
+                if (!store.TryGet(key, out _)) { continue; }
+                store.Delete(key);
+                _head = _head with { Records = _head.Records - 1 };
+                last = Math.Max(last, attempt.Sequence);
+            }
+
+            if (last == 0) { continue; }
+            Fence fence = Fence.Of(store, attempts.Key);
+            new Fence(attempts.Key, Math.Max(fence.Sequence, last), Math.Max(fence.Forgotten, last)).Write(store);
+        }
+
+        return Done;
+    }
+
+    private TransactionReply ApplyCloseGate(CloseGate close, long clock)
+    {
+        var gate = new Gate(
+            close.Owner, close.Level, close.Age,
+            close.IsPermanent ? long.MaxValue : clock + TransactionLimits.GateMilliseconds);
+        ImmutableArray<Gate> others = _head.Gates.RemoveAll(other => other.Owner == close.Owner);
+        if (close.Owner == Gate.DrainOwner)
+        {
+            // The lock of a lost coordinator does not drain, and its waiters must not stop all other transactions.
+            if (CountOlder(clock - TransactionLimits.StaleMilliseconds) > 0) { return Conflict; }
+            if (_head.Gates.Any(other => other.Owner == close.Owner && other.Age <= close.Age)) { return Done; }
+        }
+
+        if (others.Length >= MaxGates) { return Conflict; }
+        _head = _head with { Gates = others.Add(gate) };
+        return Done;
+    }
+
+    private TransactionReply ApplyOpenGate(ulong owner)
+    {
+        if (_head.Gates.Any(gate => gate.Owner == owner))
+        {
+            _head = _head with { Gates = _head.Gates.RemoveAll(gate => gate.Owner == owner) };
+        }
+
+        return Done;
+    }
+
+    private int CountOlder(long clock) => _preparedAt.Count == 0 ? 0 : _preparedAt.Values.Count(at => at <= clock);
+
+    private void Save(TransactionHead before, IStoreWriter store)
+    {
+        if (_preparedAt.Count == 0 && _head is { Records: 0, Gates.IsEmpty: true })
+        {
+            _head = TransactionHead.Empty;
+            if (!ReferenceEquals(before, _head)) { store.Delete(TransactionRows.Head); }
+        }
+        else if (!ReferenceEquals(before, _head))
+        {
+            _head.Write(store);
+        }
+
+        SetDeadline();
+    }
+
+    private void SetDeadline() => NextDeadline =
+        _preparedAt.Count > 0 || _head.Records > 0 || _head.Gates.Any(static gate => gate.Until != long.MaxValue)
+            ? _head.ReviewedAt + ReviewMilliseconds
+            : null;
+}

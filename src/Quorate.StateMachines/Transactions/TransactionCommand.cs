@@ -1,0 +1,207 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.StateMachines.KeyValue;
+
+namespace Quorate.StateMachines.Transactions;
+
+/// <summary>A command of two-phase commit, which the state machines of all kinds apply alike.</summary>
+public abstract record TransactionCommand
+{
+    private TransactionCommand()
+    {
+    }
+
+    // The second byte of a command. The first is that of a KvCommand, which no kind uses for its own commands.
+    private enum Kind : byte
+    {
+        Prepare = 120,
+        Decide = 121,
+        Settle = 122,
+        Resolve = 123,
+        Forget = 124,
+        CloseGate = 125,
+        OpenGate = 126,
+    }
+
+    /// <summary>True if the bytes are meant as a transaction command.</summary>
+    public static bool Is(ReadOnlySpan<byte> command) =>
+        command is [KvCommand.Format, >= (byte)Kind.Prepare and <= (byte)Kind.OpenGate, ..];
+
+    /// <summary>True for Prepare and Decide. The other commands end transactions or hold them back.</summary>
+    public static bool BeginsWork(ReadOnlySpan<byte> command) =>
+        command is [KvCommand.Format, (byte)Kind.Prepare or (byte)Kind.Decide, ..];
+
+    /// <summary>Reads a command. Returns null if it is malformed.</summary>
+    public static TransactionCommand? Decode(ReadOnlySpan<byte> bytes)
+    {
+        if (!Is(bytes)) { return null; }
+        var reader = new ByteReader(bytes[2..]);
+        TransactionCommand command = (Kind)bytes[1] switch
+        {
+            Kind.Prepare => new Prepare(
+                AttemptId.Read(ref reader), reader.U64(), new(reader.VarUInt()), TransactionCodec.Copy(ref reader)),
+            Kind.Decide => ReadDecide(ref reader),
+            Kind.Settle => new Settle(TransactionCodec.List(
+                ref reader, static (ref from) => new Settlement(AttemptId.Read(ref from), new(from.VarUInt())))),
+            Kind.Resolve => new Resolve(AttemptId.Read(ref reader)),
+            Kind.Forget => new Forget(TransactionCodec.List(ref reader, AttemptId.Read)),
+            Kind.CloseGate => new CloseGate(reader.U64(), (GateLevel)reader.U8())
+            {
+                Age = reader.U64(),
+                IsPermanent = reader.Bool(),
+            },
+            _ => new OpenGate(reader.U64()),
+        };
+        return reader.AtEnd ? command : null;
+    }
+
+    /// <summary>Writes the command for the log.</summary>
+    public ReadOnlyMemory<byte> Encode()
+    {
+        var writer = new ByteWriter();
+        writer.U8(KvCommand.Format);
+        Write(writer);
+        return writer.WrittenMemory;
+    }
+
+    private protected abstract void Write(ByteWriter writer);
+
+    private static Decide ReadDecide(ref ByteReader reader) =>
+        new(AttemptId.Read(ref reader), reader.U64(), TransactionCodec.Copy(ref reader))
+        {
+            Participants = TransactionCodec.List(ref reader, Participant.Read),
+            Client = !reader.Bool() ? null : new(
+                ClientId.Read(ref reader), reader.Count(SlotRange.Count - 1), TransactionCodec.Copy(ref reader),
+                (TransactionStatus)reader.U8(), TransactionCodec.List(ref reader, PartResult.Read)),
+        };
+
+    /// <summary>Asks a participant to check a part, and to store it with its locks.</summary>
+    /// <param name="Attempt">The attempt.</param>
+    /// <param name="Age">When the transaction began, in microseconds of the driver's wall clock.</param>
+    /// <param name="Coordinator">The shard that will know the outcome.</param>
+    /// <param name="Part">The conditions and operations, in the form of the shard's kind.</param>
+    public sealed record Prepare(AttemptId Attempt, ulong Age, ShardId Coordinator, ReadOnlyMemory<byte> Part)
+        : TransactionCommand
+    {
+        private protected override void Write(ByteWriter writer)
+        {
+            writer.U8((byte)Kind.Prepare);
+            Attempt.Write(writer);
+            writer.U64(Age);
+            writer.VarUInt(Coordinator.Value);
+            writer.Bytes(Part.Span);
+        }
+    }
+
+    /// <summary>Asks the coordinator to execute its own part, and to record the commit in the same entry.</summary>
+    /// <param name="Attempt">The attempt.</param>
+    /// <param name="Age">As for <see cref="Prepare"/>.</param>
+    /// <param name="Part">The coordinator's own part.</param>
+    public sealed record Decide(AttemptId Attempt, ulong Age, ReadOnlyMemory<byte> Part) : TransactionCommand
+    {
+        /// <summary>The shards that have prepared.</summary>
+        public ImmutableArray<Participant> Participants { get; init; } = [];
+
+        /// <summary>What the coordinator records under the client's id; null if the request has no id.</summary>
+        public ClientRequest? Client { get; init; }
+
+        private protected override void Write(ByteWriter writer)
+        {
+            writer.U8((byte)Kind.Decide);
+            Attempt.Write(writer);
+            writer.U64(Age);
+            writer.Bytes(Part.Span);
+            TransactionCodec.List(writer, Participants, static (one, to) => one.Write(to));
+            writer.Bool(Client is not null);
+            if (Client is null) { return; }
+            Client.Id.Write(writer);
+            writer.VarUInt((ulong)Client.Slot);
+            writer.Bytes(Client.Label.Span);
+            writer.U8((byte)Client.Vote);
+            TransactionCodec.List(writer, Client.Results, static (one, to) => one.Write(to));
+        }
+    }
+
+    /// <summary>Commits or discards prepared parts, and releases their locks. It cannot fail.</summary>
+    /// <param name="Attempts">The attempts with their outcomes.</param>
+    public sealed record Settle(ImmutableArray<Settlement> Attempts) : TransactionCommand
+    {
+        private protected override void Write(ByteWriter writer)
+        {
+            writer.U8((byte)Kind.Settle);
+            TransactionCodec.List(writer, Attempts, static (one, to) =>
+            {
+                one.Attempt.Write(to);
+                to.VarUInt(one.PreparedIn.Value);
+            });
+        }
+    }
+
+    /// <summary>Asks the coordinator for an attempt's outcome. An undecided attempt is aborted.</summary>
+    /// <param name="Attempt">The attempt.</param>
+    public sealed record Resolve(AttemptId Attempt) : TransactionCommand
+    {
+        private protected override void Write(ByteWriter writer)
+        {
+            writer.U8((byte)Kind.Resolve);
+            Attempt.Write(writer);
+        }
+    }
+
+    /// <summary>Deletes commit records whose participants have all settled.</summary>
+    /// <param name="Attempts">The attempts.</param>
+    public sealed record Forget(ImmutableArray<AttemptId> Attempts) : TransactionCommand
+    {
+        private protected override void Write(ByteWriter writer)
+        {
+            writer.U8((byte)Kind.Forget);
+            TransactionCodec.List(writer, Attempts, static (one, to) => one.Write(to));
+        }
+    }
+
+    /// <summary>Closes a gate for 2 s. The reply is Conflict if the shard does not close it.</summary>
+    /// <param name="Owner">A random number, or <see cref="Gate.DrainOwner"/>.</param>
+    /// <param name="Level">What the gate refuses.</param>
+    public sealed record CloseGate(ulong Owner, GateLevel Level) : TransactionCommand
+    {
+        /// <summary>See <see cref="Gate.Age"/>.</summary>
+        public ulong Age { get; init; }
+
+        /// <summary>True if the gate stays closed until its owner opens it.</summary>
+        public bool IsPermanent { get; init; }
+
+        private protected override void Write(ByteWriter writer)
+        {
+            writer.U8((byte)Kind.CloseGate);
+            writer.U64(Owner);
+            writer.U8((byte)Level);
+            writer.U64(Age);
+            writer.Bool(IsPermanent);
+        }
+    }
+
+    /// <summary>Opens a gate.</summary>
+    /// <param name="Owner">As it was closed.</param>
+    public sealed record OpenGate(ulong Owner) : TransactionCommand
+    {
+        private protected override void Write(ByteWriter writer)
+        {
+            writer.U8((byte)Kind.OpenGate);
+            writer.U64(Owner);
+        }
+    }
+}
+
+/// <summary>The outcome of an attempt, for one participant.</summary>
+/// <param name="Attempt">The attempt.</param>
+/// <param name="PreparedIn">The entry that prepared the committed part; zero if the attempt has aborted.</param>
+public readonly record struct Settlement(AttemptId Attempt, LogIndex PreparedIn);
+
+/// <summary>What a Decide carries of a request that has an id.</summary>
+/// <param name="Id">The id.</param>
+/// <param name="Slot">The coordinator's <see cref="PlannedPart.Slot"/>, in which the outcome is stored.</param>
+/// <param name="Label">The coordinator's <see cref="PlannedPart.Label"/>.</param>
+/// <param name="Vote">Done, or why a participant refused. A refusal is only recorded, and nothing executes.</param>
+/// <param name="Results">What the participants returned; empty if that is too large to keep.</param>
+public sealed record ClientRequest(
+    ClientId Id, int Slot, ReadOnlyMemory<byte> Label, TransactionStatus Vote, ImmutableArray<PartResult> Results);

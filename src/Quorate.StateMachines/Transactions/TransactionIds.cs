@@ -1,0 +1,60 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using Quorate.Core;
+
+namespace Quorate.StateMachines.Transactions;
+
+/// <summary>Names one attempt to commit a transaction.</summary>
+/// <param name="Driver">A random number that names one driver in one run of its process.</param>
+/// <param name="Sequence">Rises with each attempt of that driver, from 1.</param>
+public readonly record struct AttemptId(ulong Driver, ulong Sequence)
+{
+    /// <summary>The form that operators see and type.</summary>
+    public override string ToString() => $"{Driver:x16}-{Sequence}";
+
+    internal static AttemptId Read(ref ByteReader reader) => new(reader.U64(), reader.VarUInt());
+
+    internal void Write(ByteWriter writer)
+    {
+        writer.U64(Driver);
+        writer.VarUInt(Sequence);
+    }
+}
+
+/// <summary>A shard that has prepared a part.</summary>
+/// <param name="Shard">The shard.</param>
+/// <param name="PreparedIn">The entry of its log that prepared the part. Only that part may commit.</param>
+public readonly record struct Participant(ShardId Shard, LogIndex PreparedIn)
+{
+    internal static Participant Read(ref ByteReader reader) => new(new(reader.VarUInt()), new(reader.VarUInt()));
+
+    internal void Write(ByteWriter writer)
+    {
+        writer.VarUInt(Shard.Value);
+        writer.VarUInt(PreparedIn.Value);
+    }
+}
+
+/// <summary>The id that a client gave its request, by which it can repeat the request safely.</summary>
+/// <param name="Id">A hash of the id.</param>
+/// <param name="Content">A hash of the request without its credentials.</param>
+public readonly record struct ClientId(UInt128 Id, UInt128 Content)
+{
+    /// <summary>Hashes an id and the content of its request.</summary>
+    public static ClientId Of(ReadOnlySpan<byte> id, ReadOnlySpan<byte> content) => new(Hash(id), Hash(content));
+
+    internal static ClientId Read(ref ByteReader reader) =>
+        new(new(reader.U64(), reader.U64()), new(reader.U64(), reader.U64()));
+
+    internal void Write(ByteWriter writer)
+    {
+        foreach (UInt128 hash in (ReadOnlySpan<UInt128>)[Id, Content])
+        {
+            writer.U64((ulong)(hash >> 64));
+            writer.U64(unchecked((ulong)hash));
+        }
+    }
+
+    private static UInt128 Hash(ReadOnlySpan<byte> bytes) =>
+        BinaryPrimitives.ReadUInt128BigEndian(SHA256.HashData(bytes));
+}
