@@ -13,7 +13,7 @@ internal sealed class AdminService
     public AdminService(ServedKeyspace served)
     {
         var records = new ClusterRecords(served);
-        var passwords = new Passwords(served.Options.Kinds.Find(served.Machine)?.PasswordForm ?? PasswordForm.Hash);
+        Passwords = new Passwords(served.Options.Kinds.Find(served.Machine)?.PasswordForm ?? PasswordForm.Hash);
         var spreader = new UserSpreader(served.Node);
         Members = new MemberAdmin(served, records);
         Placement = new PlacementAdmin(served, records);
@@ -25,13 +25,16 @@ internal sealed class AdminService
         Shards = new ShardAdmin(served, records);
         Recovery = new RecoveryAdmin(served);
         Schedule = new ScheduleAdmin(served);
-        Users = new UserAdmin(served, passwords, spreader);
-        Logins = new Logins(served, passwords, Users, spreader);
+        Users = new UserAdmin(served, Passwords, spreader);
+        Logins = new Logins(served, Passwords, Users, spreader);
         LocalLogins = new LocalLogins(served, Logins);
         Access = new ClusterAccessAdmin(served, Users);
         Backups = new BackupAdmin(served);
         Chunks = new ChunkAdmin(served, Restores);
     }
+
+    /// <summary>Hashes and compares the passwords of the keyspace's users.</summary>
+    public Passwords Passwords { get; }
 
     /// <summary>Lists and changes the members.</summary>
     public MemberAdmin Members { get; }

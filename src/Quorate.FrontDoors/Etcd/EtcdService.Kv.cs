@@ -67,7 +67,7 @@ internal sealed partial class EtcdService
         KvCommand.Txn txn = EtcdMessages.ToCommand(request);
         KvRefusal refusal = RequestChecks.Check(txn, _options.MaxTxnOps);
         if (refusal != KvRefusal.None) { return EtcdErrors.Of(refusal); }
-        if (txn.HasPut && ExceedsQuota(CostOf(txn))) { return await RefuseForSpace(call, KvNeeds.Txn(txn)).ConfigureAwait(false); }
+        if (ExceedsQuota(txn)) { return await RefuseForSpace(call, KvNeeds.Txn(txn)).ConfigureAwait(false); }
         if (!txn.IsReadOnly) { return await ProposeWrite(txn, call).ConfigureAwait(false); }
 
         // Nothing to replicate. Linearizable unless all its ranges say that they need not be (etcd).

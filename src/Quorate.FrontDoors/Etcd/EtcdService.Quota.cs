@@ -24,6 +24,13 @@ internal sealed partial class EtcdService
         _ => 0,
     };
 
+    /// <summary>True if the puts of a transaction do not fit into the quota.</summary>
+    public bool ExceedsQuota(KvCommand.Txn txn) => txn.HasPut && ExceedsQuota(CostOf(txn));
+
+    /// <summary>Raises the alarm for a write that was refused elsewhere, and whose sender may write.</summary>
+    public async ValueTask RaiseNoSpaceAlarm(CancellationToken stop) =>
+        await RefuseForSpace(new(RequireLeader: false, stop) { IsMember = true }, KvNeeds.Nothing).ConfigureAwait(false);
+
     private bool ExceedsQuota(long bytes) =>
         Quota is > 0 and var quota && _node.StatusOf(_shard) is { } status && status.DiskBytes + bytes >= quota;
 

@@ -2,6 +2,7 @@ using System.Text;
 using Microsoft.AspNetCore.Http;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Host;
+using Quorate.FrontDoors.Transactions;
 
 namespace Quorate.FrontDoors.Http;
 
@@ -9,13 +10,17 @@ namespace Quorate.FrontDoors.Http;
 internal sealed class DoorRouter
 {
     private readonly JsonGateway _gateway;
+    private readonly TransactionRoute _transactions;
     private readonly StatusPages _pages;
     private readonly HttpAccess _access;
     private readonly bool _clientPortsAreGrpcOnly;
 
-    public DoorRouter(JsonGateway gateway, StatusPages pages, HttpAccess access, bool clientPortsAreGrpcOnly)
+    public DoorRouter(
+        JsonGateway gateway, TransactionRoute transactions, StatusPages pages, HttpAccess access,
+        bool clientPortsAreGrpcOnly)
     {
         _gateway = gateway;
+        _transactions = transactions;
         _pages = pages;
         _access = access;
         _clientPortsAreGrpcOnly = clientPortsAreGrpcOnly;
@@ -33,7 +38,9 @@ internal sealed class DoorRouter
 
         if (!_access.Admits(context)) { return Task.CompletedTask; }
         if (_pages.Claims(context)) { return _pages.ServeAsync(context); }
-        return role == PortRole.Pages ? NotHere(context, "404 page not found\n") : _gateway.ServeAsync(context);
+        return role == PortRole.Pages ? NotHere(context, "404 page not found\n")
+            : TransactionRoute.Claims(context) ? _transactions.ServeAsync(context)
+            : _gateway.ServeAsync(context);
     }
 
     private static Task NotHere(HttpContext context, string text)

@@ -55,6 +55,9 @@ internal sealed class PartRefusedException(string message, TransactionStatus sta
     : Exception(message)
 {
     public TransactionStatus Status => status;
+
+    /// <summary>True if the <see cref="PartRequest.ProtocolLogin"/> is wrong, which the audit log records.</summary>
+    public bool IsLoginFailure { get; init; }
 }
 
 /// <summary>Keys and values in JSON: a string for UTF-8 text, and <c>{"base64":"..."}</c> for any bytes.</summary>

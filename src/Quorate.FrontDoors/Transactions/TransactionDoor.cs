@@ -30,6 +30,12 @@ internal sealed class TransactionDoor(INodeClient node, DoorScheduler scheduler,
     /// <summary>Commits the transactions that this member receives.</summary>
     public TransactionDriver Driver { get; } = new(node, scheduler);
 
+    /// <summary>Plans the parts of clients' requests. Default: null, it serves no requests.</summary>
+    public PartPlanning? Planning { get; init; }
+
+    /// <summary>Serves the requests of clients; null without <see cref="Planning"/>.</summary>
+    public TransactionApi? Api => field ??= Planning is null ? null : new(node, scheduler, Driver, Planning);
+
     /// <inheritdoc/>
     public string Name => DoorName;
 
@@ -50,6 +56,11 @@ internal sealed class TransactionDoor(INodeClient node, DoorScheduler scheduler,
     /// <inheritdoc/>
     public async ValueTask<ShardAnswer> AnswerAsync(ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop)
     {
+        if (question.Span is [PlanQuestion.Mark, ..] && Planning is not null)
+        {
+            return await Planning.AnswerAsync(shard, question, stop).ConfigureAwait(false);
+        }
+
         if (question.Span is not [RoutedNodeClient.Propose, .. var command] || !TransactionCommand.Is(command))
         {
             return new(RequestOutcome.NoShard, default);

@@ -3,6 +3,7 @@ using Quorate.Backup;
 using Quorate.FrontDoors.Audit;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Dashboard.Reports;
+using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Traces;
 using Quorate.FrontDoors.Transactions;
@@ -89,9 +90,13 @@ internal static class DoorTable
 
     private static IEnumerable<IFrontDoor> Doors(DoorStart start)
     {
-        yield return EtcdSettings.Make(start);
+        EtcdServer etcd = EtcdSettings.Make(start);
+        yield return etcd;
         foreach (DoorKind kind in start.Kinds.All) { yield return kind.Open(ContextOf(kind, start)); }
-        yield return new TransactionDoor(start.Node, DoorScheduler.Pool, start.Log);
+        yield return new TransactionDoor(start.Node, DoorScheduler.Pool, start.Log)
+        {
+            Planning = new(start.Node, etcd.ServiceOf),
+        };
         if (DashboardSettings.Make(start) is { } dashboard) { yield return dashboard; }
     }
 

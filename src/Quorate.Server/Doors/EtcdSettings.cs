@@ -11,7 +11,7 @@ namespace Quorate.Doors;
 internal static class EtcdSettings
 {
     /// <summary>Makes the door; there always is one.</summary>
-    public static IFrontDoor Make(DoorStart start) => new EtcdServer(Options(start), start.Host, start.Log);
+    public static EtcdServer Make(DoorStart start) => new(Options(start), start.Host, start.Log);
 
     private static EtcdServerOptions Options(DoorStart start)
     {

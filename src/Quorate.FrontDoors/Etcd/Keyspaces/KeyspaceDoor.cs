@@ -3,6 +3,7 @@ using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Http;
 using Quorate.FrontDoors.Metrics;
 using Quorate.FrontDoors.Routing;
+using Quorate.FrontDoors.Transactions;
 
 namespace Quorate.FrontDoors.Etcd;
 
@@ -24,6 +25,7 @@ internal sealed class KeyspaceDoor : IAsyncDisposable
         Gateway = new JsonGateway(Service, options.MaxRequestBytes + OverheadBytes, options.Slow.Traces, router);
         _router = new DoorRouter(
             Gateway,
+            new TransactionRoute(Service.Served),
             new StatusPages(
                 Service, new EtcdMetrics(Service, options, meters), meters.Health, new MetricsAccess(options)),
             new HttpAccess(options.HostWhitelist, options.Cors),

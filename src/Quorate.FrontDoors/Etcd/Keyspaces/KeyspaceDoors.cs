@@ -6,6 +6,7 @@ using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Http2;
 using Quorate.FrontDoors.Metrics;
 using Quorate.FrontDoors.Routing;
+using Quorate.FrontDoors.Transactions;
 using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.StateMachines.Cluster;
@@ -70,6 +71,12 @@ internal sealed class KeyspaceDoors : IHttp2Server, IAsyncDisposable
     {
         if (context.Features.Get<CallingMember>() is not null) { return ServeMemberAsync(context); }
         (string? name, EtcdError? error) = KeyspaceChoice.Of(context);
+        if (error is null && TransactionRoute.Claims(context))
+        {
+            if (name is not null) { context.Features.Set(new SoughtKeyspace(name)); }
+            return _default.ServeAsync(context);
+        }
+
         KeyspaceDoor? door = error is null ? Find(name, out error) : null;
         if (door is not null) { return door.ServeAsync(context); }
         if (error == EtcdErrors.KeyspaceNotHere && JsonGateway.RpcOf(context.Request) is not (null, null))

@@ -1,0 +1,183 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.FrontDoors.Audit;
+using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Etcd;
+using Quorate.FrontDoors.Host;
+using Quorate.Node;
+using Quorate.Replication;
+using Quorate.StateMachines;
+using Quorate.StateMachines.Cluster;
+using Quorate.StateMachines.Common;
+using Quorate.StateMachines.Transactions;
+
+namespace Quorate.FrontDoors.Transactions;
+
+/// <summary>
+/// Checks the credentials of a request's part and divides the part among shards. That needs the keyspace's first shard,
+/// so a member without it asks another member. Thread-safe.
+/// </summary>
+/// <param name="node">This member.</param>
+/// <param name="serviceOf">Returns the service of a keyspace of any kind, which knows its users and limits.</param>
+internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> serviceOf)
+{
+    private static readonly Keyspace Default =
+        new(KeyspaceRules.DefaultName, ShardId.First, Catalog.KeyValue.Id, Voters: [], QuotaBytes: 0);
+
+    private readonly KvPlanner _etcd = new(serviceOf);
+
+    /// <summary>The planner of a kind; null if the kind takes no part in transactions.</summary>
+    public IPartPlanner? PlannerOf(int machine) => machine == Catalog.KeyValue.Id
+        ? _etcd
+        : serviceOf(Default.Name)?.Served.Options.Kinds.Find(machine)?.Planner;
+
+    /// <summary>Plans a part, here or on another member.</summary>
+    public async ValueTask<PlanAnswer> PlanAsync(PlanQuestion question, CancellationToken stop)
+    {
+        string name = question.Part.Keyspace;
+        if (Find(name) is null)
+        {
+            // The keyspace may be newer than this member's state.
+            ReadResult read = await node.ReadAsync(node.ClusterShard, ReadLevel.Linearizable, stop).ConfigureAwait(false);
+            if (read.View is null) { return Unavailable(name); }
+            read.View.Dispose();
+        }
+
+        if (Find(name) is not { } keyspace)
+        {
+            return new([], node.Keyspaces.IsLocked ? NotAccepted(question) : new(
+                404, "keyspace-not-found", $"The keyspace {TransactionError.Quote(name)} does not exist."));
+        }
+
+        if (!node.Shows(keyspace.Shard) && node.ShardCalls is { } others)
+        {
+            var request = new ShardRequest(
+                TransactionDoor.DoorName, keyspace.Shard, question.Encode(), ChangesNothing: true);
+            if (await others.AskAsync(request, stop).ConfigureAwait(false) is { } answer)
+            {
+                return (answer.Outcome == RequestOutcome.Done ? PlanAnswer.Decode(answer.Reply.Span) : null)
+                    ?? Unavailable(name);
+            }
+        }
+
+        return await PlanHereAsync(keyspace, question, stop).ConfigureAwait(false);
+    }
+
+    /// <summary>Answers another member.</summary>
+    public async ValueTask<ShardAnswer> AnswerAsync(ShardId shard, ReadOnlyMemory<byte> bytes, CancellationToken stop) =>
+        PlanQuestion.Decode(bytes.Span) is { } question && Find(question.Part.Keyspace) is { } keyspace
+        && keyspace.Shard == shard && node.Shows(shard)
+            ? new(RequestOutcome.Done, (await PlanHereAsync(keyspace, question, stop).ConfigureAwait(false)).Encode())
+            : new(RequestOutcome.NoShard, default);
+
+    private static PlanAnswer Unavailable(string keyspace) => new([], TransactionError.Unavailable(
+        $"The keyspace {TransactionError.Quote(keyspace)} has no leader, or no member that holds it answers."));
+
+    private Keyspace? Find(string name) => name == Default.Name ? Default : node.Keyspaces.Find(name);
+
+    // A locked cluster does not reveal which keyspaces exist.
+    private TransactionError NotAccepted(PlanQuestion question)
+    {
+        string name = TransactionError.Quote(question.Part.Keyspace);
+        return TransactionError.Unauthenticated(
+            question.Part.Credentials.IsAnonymous ? $"The keyspace {name} requires a login. {TransactionApi.HowToLogIn}"
+            : node.Keyspaces.IsLocked ? $"The keyspace {name} does not exist, or it did not accept the credentials."
+            : $"The keyspace {name} did not accept the credentials. Check the user and the password, or get a new token.");
+    }
+
+    private async ValueTask<PlanAnswer> PlanHereAsync(Keyspace keyspace, PlanQuestion question, CancellationToken stop)
+    {
+        if (serviceOf(keyspace.Name) is not { } service || service.Shard != keyspace.Shard)
+        {
+            return Unavailable(keyspace.Name);
+        }
+
+        PlanAnswer? answer = null;
+        (long Revision, PartLogin? Login)? known = null;
+        bool hasPassword = ProtocolLogin.NameOf(question.Part.Credentials.Token) is not null;
+        ReadLevel[] levels = question.IsLinearizable ? [ReadLevel.Linearizable] : [ReadLevel.Local, ReadLevel.Linearizable];
+        foreach (ReadLevel level in levels)
+        {
+            using IReadView? view = (await node.ReadAsync(keyspace.Shard, level, stop).ConfigureAwait(false)).View;
+            if (view is null) { return Unavailable(keyspace.Name); }
+
+            // A wrong password is slow to compare, and stays wrong until the users change.
+            long revision = service.Served.Access.Gate.StateOf(view).Revision;
+            PartLogin? login = hasPassword && known == (revision, null)
+                ? null
+                : await PartLogin.CheckAsync(service, view, question.Part.Credentials, stop).ConfigureAwait(false);
+            known = (revision, login);
+            answer = login is null ? new([], NotAccepted(question)) : Plan(service, view, keyspace, question, login);
+            if (answer.Error is null) { return answer; }
+            if (answer.Error.Status == 401 && level.Kind == ReadKind.Linearizable && login?.OfProtocol is var (user, password))
+            {
+                LoginCandidates found = AuthQueries.Candidates(view, user);
+                await Passwords.HideAbsenceAsync(found.OfCluster, found.AnyPassword, password, stop).ConfigureAwait(false);
+            }
+        }
+
+        await NoteRefusalAsync(service, question, answer!.Error!, stop).ConfigureAwait(false);
+        return answer;
+    }
+
+    private PlanAnswer Plan(EtcdService service, IReadView view, Keyspace keyspace, PlanQuestion question, PartLogin login)
+    {
+        RequestedPart part = question.Part;
+        if (PlannerOf(keyspace.Machine) is not { } planner)
+        {
+            return new([], TransactionError.Invalid(
+                $"The keyspace '{keyspace.Name}' is of the kind {service.Served.Kinds.NameOf(keyspace.Machine)}, which "
+                + "cannot take part in a transaction."));
+        }
+
+        ImmutableArray<ShardPlan> plans;
+        try
+        {
+            plans = planner.Plan(view, new(keyspace, part.Conditions, part.Operations)
+            {
+                Caller = login.Caller,
+                ProtocolLogin = login.OfProtocol,
+                Seed = question.Seed,
+            });
+        }
+        catch (PartRefusedException refusal)
+        {
+            return new([], refusal.IsLoginFailure
+                ? NotAccepted(question)
+                : TransactionError.Of(refusal.Status, part, refusal.Message));
+        }
+
+        int maxBytes = service.Served.Options.MaxRequestBytes;
+        if (service.Served.IsEtcd && plans[0].Part.Payload.Length > maxBytes)
+        {
+            return new([], TransactionError.TooLarge(
+                $"The part of the keyspace '{keyspace.Name}' is larger than --max-request-bytes, which is {maxBytes}."));
+        }
+
+        return new(
+        [
+            .. plans.Select(plan => plan.Part with
+            {
+                Label = new PartLabel(question.Position, keyspace.Machine, plan.Part.Shard, plan.Conditions, plan.Operations)
+                    .Encode(),
+            }),
+        ]);
+    }
+
+    private static async ValueTask NoteRefusalAsync(
+        EtcdService service, PlanQuestion question, TransactionError error, CancellationToken stop)
+    {
+        if (error.Status == 401 && ProtocolLogin.NameOf(question.Part.Credentials.Token) is { } user)
+        {
+            service.Served.Options.Audit.Write(
+                new(AuditEvent.Login, TransactionDoor.DoorName, service.Keyspace, user, question.From, AuditOutcome.Denied)
+                {
+                    Reason = error.Message,
+                });
+        }
+        else if (error.Status == 507 && service.Served.IsEtcd)
+        {
+            await service.RaiseNoSpaceAlarm(stop).ConfigureAwait(false);
+        }
+    }
+}

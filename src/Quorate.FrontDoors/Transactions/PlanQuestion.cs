@@ -1,0 +1,117 @@
+using System.Collections.Immutable;
+using System.Runtime.InteropServices;
+using System.Text.Json;
+using Quorate.Core;
+using Quorate.StateMachines.Transactions;
+
+namespace Quorate.FrontDoors.Transactions;
+
+/// <summary>Asks a member that holds a keyspace's first shard to plan a part. It changes nothing.</summary>
+/// <param name="Position">The part's position in the request.</param>
+/// <param name="Part">The part.</param>
+/// <param name="Seed">As <see cref="PartRequest.Seed"/>.</param>
+/// <param name="From">The client's address, for the audit log.</param>
+/// <param name="IsLinearizable">True if a local view will not do.</param>
+internal sealed record PlanQuestion(int Position, RequestedPart Part, ulong Seed, string From, bool IsLinearizable)
+{
+    /// <summary>The first byte of the question.</summary>
+    public const byte Mark = 16;
+
+    /// <summary>Reads another member's question; null if it is malformed.</summary>
+    public static PlanQuestion? Decode(ReadOnlySpan<byte> bytes)
+    {
+        var reader = new ByteReader(bytes[1..]);
+        try
+        {
+            var question = new PlanQuestion(
+                reader.Count(int.MaxValue),
+                new(reader.Text(), ReadElements(ref reader), ReadElements(ref reader),
+                    new(ReadText(ref reader), ReadText(ref reader)) { IsOfPart = reader.Bool() }),
+                reader.U64(), reader.Text(), reader.Bool());
+            return reader.AtEnd ? question : null;
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Writes it for another member.</summary>
+    public ReadOnlyMemory<byte> Encode()
+    {
+        var writer = new ByteWriter();
+        writer.U8(Mark);
+        writer.VarUInt((ulong)Position);
+        writer.Text(Part.Keyspace);
+        foreach (ImmutableArray<JsonElement> list in new[] { Part.Conditions, Part.Operations })
+        {
+            writer.VarUInt((ulong)list.Length);
+            foreach (JsonElement element in list) { writer.Bytes(JsonMarshal.GetRawUtf8Value(element)); }
+        }
+
+        foreach (string? text in new[] { Part.Credentials.Token, Part.Credentials.CertificateUser })
+        {
+            writer.Bool(text is not null);
+            if (text is not null) { writer.Text(text); }
+        }
+
+        writer.Bool(Part.Credentials.IsOfPart);
+        writer.U64(Seed);
+        writer.Text(From);
+        writer.Bool(IsLinearizable);
+        return writer.WrittenMemory;
+    }
+
+    private static string? ReadText(ref ByteReader reader) => reader.Bool() ? reader.Text() : null;
+
+    private static ImmutableArray<JsonElement> ReadElements(ref ByteReader reader)
+    {
+        var elements = new JsonElement[reader.Count(TransactionLimits.MaxOperations)];
+        for (int i = 0; i < elements.Length; i++) { elements[i] = JsonElement.Parse(reader.Bytes()); }
+        return [.. elements];
+    }
+}
+
+/// <summary>The answer to a <see cref="PlanQuestion"/>.</summary>
+/// <param name="Parts">One for each shard, with its label.</param>
+/// <param name="Error">Why there are none.</param>
+internal sealed record PlanAnswer(ImmutableArray<PlannedPart> Parts, TransactionError? Error = null)
+{
+    /// <summary>Reads another member's answer; null if it is malformed.</summary>
+    public static PlanAnswer? Decode(ReadOnlySpan<byte> bytes)
+    {
+        var reader = new ByteReader(bytes);
+        TransactionError? error = reader.Bool() ? TransactionError.Read(ref reader) : null;
+        var parts = new PlannedPart[reader.Count(reader.Remaining)];
+        for (int i = 0; i < parts.Length; i++)
+        {
+            parts[i] = new(new(reader.VarUInt()), reader.Bytes().ToArray())
+            {
+                Rank = (PartRank)reader.U8(),
+                Slot = reader.VarInt32(),
+                Label = reader.Bytes().ToArray(),
+            };
+        }
+
+        return reader.AtEnd ? new([.. parts], error) : null;
+    }
+
+    /// <summary>Writes it for another member.</summary>
+    public ReadOnlyMemory<byte> Encode()
+    {
+        var writer = new ByteWriter();
+        writer.Bool(Error is not null);
+        Error?.Write(writer);
+        writer.VarUInt((ulong)Parts.Length);
+        foreach (PlannedPart part in Parts)
+        {
+            writer.VarUInt(part.Shard.Value);
+            writer.Bytes(part.Payload.Span);
+            writer.U8((byte)part.Rank);
+            writer.VarInt(part.Slot);
+            writer.Bytes(part.Label.Span);
+        }
+
+        return writer.WrittenMemory;
+    }
+}

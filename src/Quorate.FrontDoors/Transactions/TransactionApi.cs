@@ -1,0 +1,135 @@
+using Quorate.Core;
+using Quorate.FrontDoors.Common;
+using Quorate.Node;
+using Quorate.StateMachines.Transactions;
+
+namespace Quorate.FrontDoors.Transactions;
+
+/// <summary>What is known of a request besides its body.</summary>
+/// <param name="Credentials">From its Authorization header and its client's certificate.</param>
+internal sealed record TransactionCall(PartCredentials Credentials = default)
+{
+    /// <summary>The client's address, for the audit log.</summary>
+    public string From { get; init; } = "";
+
+    /// <summary>The only keyspace that its port or its URL reaches. Default: null, all of them.</summary>
+    public string? OnlyKeyspace { get; init; }
+
+    /// <summary>Takes memory for results of this size. If it returns false, the answer omits them.</summary>
+    public Func<long, bool> AdmitsResults { get; init; } = static _ => true;
+
+    /// <summary>Ends the planning. Once an attempt has begun, it runs to its end.</summary>
+    public CancellationToken Stop { get; init; }
+}
+
+/// <summary>Serves <c>POST /v1/transactions</c> without knowing HTTP, so that the simulator can run it.</summary>
+/// <param name="node">This member.</param>
+/// <param name="scheduler">The source of random numbers.</param>
+/// <param name="driver">Commits the transactions.</param>
+/// <param name="planning">Divides them among shards.</param>
+internal sealed class TransactionApi(
+    INodeClient node, DoorScheduler scheduler, TransactionDriver driver, PartPlanning planning)
+{
+    /// <summary>Advice for an anonymous client.</summary>
+    public const string HowToLogIn =
+        "Send an Authorization header, or give the part a \"token\", or a \"user\" and a \"password\".";
+
+    /// <summary>Serves one request, whatever is wrong with it.</summary>
+    public async Task<TransactionAnswer> RunAsync(ReadOnlyMemory<byte> body, TransactionCall call)
+    {
+        RequestedTransaction request;
+        try
+        {
+            request = RequestedTransaction.Parse(body.Span, call.Credentials);
+        }
+        catch (TransactionRefusedException refusal)
+        {
+            return TransactionAnswer.Of(refusal.Error);
+        }
+
+        ClientId? id = request.Identify();
+        (TransactionOutcome outcome, TransactionError? error) =
+            await CommitAsync(request, id, call, isLinearizable: false).ConfigureAwait(false);
+        if (outcome.Status == TransactionStatus.Denied && request.Parts.Any(static part => !part.Credentials.IsAnonymous))
+        {
+            // The shard may know of a change to its users that the planner's local view lacked.
+            (outcome, error) = await CommitAsync(request, id, call, isLinearizable: true).ConfigureAwait(false);
+        }
+
+        if (error is not null) { return TransactionAnswer.Of(error); }
+        if (outcome.Status == TransactionStatus.Done
+            && !call.AdmitsResults(outcome.Results.Sum(static result => (long)result.Bytes.Length)))
+        {
+            outcome = outcome with { Results = [] };
+        }
+
+        return TransactionAnswer.Of(request, outcome, planning.PlannerOf);
+    }
+
+    private static TransactionError? ProblemOf(List<PlannedPart> parts) =>
+        parts.Count > TransactionLimits.MaxShards
+            ? TransactionError.Invalid($"A transaction can use at most {TransactionLimits.MaxShards} shards.")
+        : parts.Sum(static part => (long)part.Payload.Length) > TransactionLimits.MaxBytes
+            ? TransactionError.TooLarge(
+                $"The keys and values exceed {TransactionLimits.MaxBytes >> 20} MiB. Divide the transaction.")
+        : parts.Count(static part => part.Rank == PartRank.Appends) > 1
+            ? TransactionError.Invalid(
+                "Only one shard of a transaction can append records. Produce to one Kafka keyspace and, if that is "
+                + "sharded, to one partition.")
+        : null;
+
+    private async Task<(TransactionOutcome Outcome, TransactionError? Error)> CommitAsync(
+        RequestedTransaction request, ClientId? id, TransactionCall call, bool isLinearizable)
+    {
+        ulong seed = id is { } known ? (ulong)(known.Id >> 64) : scheduler.NextRandom();
+        TransactionError? error = null;
+        TransactionOutcome outcome =
+            await driver.RunAsync(new(PlanAsync) { Client = id, AwaitsSettle = true }).ConfigureAwait(false);
+        return (outcome, error);
+
+        async ValueTask<TransactionPlan> PlanAsync()
+        {
+            var parts = new List<PlannedPart>();
+            error = Objection(request, call);
+            for (int i = 0; i < request.Parts.Length && error is null; i++)
+            {
+                PlanAnswer answer = await planning
+                    .PlanAsync(new(i, request.Parts[i], seed, call.From, isLinearizable), call.Stop).ConfigureAwait(false);
+                parts.AddRange(answer.Parts);
+                error = answer.Error ?? ProblemOf(parts);
+            }
+
+            bool isTransient = error is { IsTransient: true } && !call.Stop.IsCancellationRequested;
+            return error is null
+                ? new([.. parts])
+                : new([], new(isTransient ? TransactionStatus.Unavailable : TransactionStatus.Invalid, []));
+        }
+    }
+
+    private TransactionError? Objection(RequestedTransaction request, TransactionCall call)
+    {
+        if (node.Keyspaces.IsLocked && request.Parts.Any(static part => part.Credentials.IsAnonymous))
+        {
+            return TransactionError.Unauthenticated($"The cluster requires a login. {HowToLogIn}");
+        }
+
+        if (call.OnlyKeyspace is { } only && request.Parts.Any(part => part.Keyspace != only))
+        {
+            return TransactionError.Denied(
+                $"This port or URL reaches only the keyspace {TransactionError.Quote(only)}. Send a transaction with "
+                + "other keyspaces to /v1/transactions on the client port.");
+        }
+
+        if (node.Level >= FeatureLevel.Transactions) { return null; }
+        string older = string.Join(
+            ", ",
+            node.MemberLevels.Where(static member => member.Level < FeatureLevel.Transactions)
+                .Select(static member => member.Name.Length > 0 ? member.Name : $"{member.Node.Value:x}"));
+        return older.Length > 0
+            ? new(
+                400, "not-supported",
+                $"Transactions need all members to be upgraded. These members run an older version: {older}.")
+            : TransactionError.Unavailable(
+                "Not all members have confirmed that they support transactions. Each must have been reachable once.");
+    }
+}

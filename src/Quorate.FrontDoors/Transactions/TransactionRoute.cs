@@ -1,0 +1,122 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using Microsoft.AspNetCore.Http;
+using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Etcd;
+using Quorate.FrontDoors.Host;
+using Quorate.FrontDoors.Http;
+using Quorate.FrontDoors.Routing;
+using Quorate.StateMachines.Transactions;
+
+namespace Quorate.FrontDoors.Transactions;
+
+/// <summary>The HTTP side of <see cref="TransactionApi"/>.</summary>
+/// <param name="served">The default keyspace, for the node's doors and memory.</param>
+internal sealed class TransactionRoute(ServedKeyspace served)
+{
+    /// <summary>The path on the client port.</summary>
+    public const string Path = "/v1/transactions";
+
+    private const int BodyCopies = 5; // As received, parsed, decoded, planned, and as a command.
+    private const int ResultCopies = 5; // As received, as UTF-16 text, and as JSON in a buffer that doubles.
+
+    /// <summary>True if a request is for this route.</summary>
+    public static bool Claims(HttpContext context) => context.Request.Path.Value == Path;
+
+    /// <summary>Serves one request, whatever is wrong with it.</summary>
+    public async Task ServeAsync(HttpContext context)
+    {
+        using var memory = new MemoryClient(
+            served.Options.Memory, DoorScheduler.Pool, $"{context.Connection.RemoteIpAddress}", context.Abort);
+        try
+        {
+            TransactionAnswer answer = await AnswerAsync(context, memory);
+            memory.Requests.Shrink(0);
+            HttpResponse response = context.Response;
+            response.StatusCode = answer.Status;
+            response.ContentType = "application/json";
+            response.ContentLength = answer.Body.Length;
+            for (int sent = 0; sent < answer.Body.Length; sent += RequestMemory.PieceBytes)
+            {
+                ReadOnlyMemory<byte> piece =
+                    answer.Body.Slice(sent, Math.Min(RequestMemory.PieceBytes, answer.Body.Length - sent));
+                await memory.WatchAsync(response.BodyWriter.WriteAsync(piece, context.RequestAborted));
+            }
+        }
+        catch (Exception e)
+        {
+            // The client cannot know the outcome, and a broken connection says so.
+            if (e is not (OperationCanceledException or TimeoutException) && !BrokenConnection.IsCauseOf(e))
+            {
+                served.Failed(Path, e);
+            }
+
+            context.Abort();
+        }
+    }
+
+    // Returns null if the body is too large.
+    private static async ValueTask<byte[]?> ReadBodyAsync(HttpRequest request, MemoryShare memory, CancellationToken stop)
+    {
+        if (request.ContentLength > RequestedTransaction.MaxBodyBytes) { return null; }
+        PipeReader body = request.BodyReader;
+        long progress = 0;
+        while (true)
+        {
+            ReadResult read = await body.ReadAsync(stop);
+            if (read.Buffer.Length > RequestedTransaction.MaxBodyBytes)
+            {
+                body.AdvanceTo(read.Buffer.End);
+                return null;
+            }
+
+            if (read.Buffer.Length - progress > RequestMemory.SmallBytes)
+            {
+                progress = read.Buffer.Length; // The stall timeout restarts only after so many bytes.
+                await memory.GrowAsync(BodyCopies * (request.ContentLength ?? RequestedTransaction.MaxBodyBytes), stop);
+                memory.NoteWaitForClient();
+            }
+
+            if (read.IsCompleted)
+            {
+                byte[] bytes = read.Buffer.ToArray();
+                body.AdvanceTo(read.Buffer.End);
+                memory.NoteProgress();
+                return bytes;
+            }
+
+            body.AdvanceTo(read.Buffer.Start, read.Buffer.End);
+        }
+    }
+
+    private async Task<TransactionAnswer> AnswerAsync(HttpContext context, MemoryClient memory)
+    {
+        HttpRequest request = context.Request;
+        if (request.Method != HttpMethods.Post)
+        {
+            context.Response.Headers.Allow = HttpMethods.Post;
+            return TransactionAnswer.Of(new TransactionError(405, "method-not-allowed", "Send a transaction with POST."));
+        }
+
+        if (served.Options.Doors.OfType<TransactionDoor>().FirstOrDefault()?.Api is not { } api)
+        {
+            return TransactionAnswer.Of(new TransactionError(400, "not-supported", "This server has no transactions."));
+        }
+
+        if (await ReadBodyAsync(request, memory.Requests, context.RequestAborted) is not { } body)
+        {
+            return TransactionAnswer.Of(RequestedTransaction.BodyTooLarge);
+        }
+
+        // A browser presents its certificate for any page that makes it send a request.
+        string? certified = request.Headers.Origin.Count == 0 ? context.Features.Get<CertificateUser>()?.Name : null;
+        return await api.RunAsync(body, new(new(TokenHeader.Of(request.Headers, TokenHeader.Json), certified))
+        {
+            From = context.Connection.RemoteIpAddress?.ToString() ?? "",
+            OnlyKeyspace = context.Features.Get<SoughtKeyspace>()?.Name,
+            AdmitsResults = bytes => bytes <= RequestMemory.SmallBytes
+                || (bytes <= TransactionLimits.MaxResultBytes && memory.Replies.TryOverdraw(ResultCopies * bytes)),
+            Stop = context.RequestAborted,
+        });
+    }
+}
