@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.Replication;
 using Quorate.StateMachines;
@@ -13,6 +14,9 @@ public sealed partial class SimCluster
 
     /// <summary>The shards that it was born with.</summary>
     internal IEnumerable<ShardId> BornShards => _shards.Select(shard => shard.Shard);
+
+    /// <summary>The keyspaces as they were after <see cref="CreateLayout"/>.</summary>
+    internal KeyspaceList Created { get; private set; } = KeyspaceList.Empty;
 
     /// <summary>The shard that keeps members and keyspaces, as far as any node knows.</summary>
     internal ShardId Keeper => Nodes.Any(static node => node.Core?.Map.Keeper == ShardId.Cluster) ? ShardId.Cluster : ShardId.First;
@@ -48,6 +52,34 @@ public sealed partial class SimCluster
             within);
         _served.AddRange(LeaderOf(ShardId.First)!.Core!.Keyspaces.Shards);
         RunUntil(c => _served.All(shard => c.LeaderOf(shard) is not null), within);
+    }
+
+    /// <summary>Creates the keyspaces of <see cref="SimOptions.Layout"/>, and waits until all nodes know them.</summary>
+    internal void CreateLayout(TimeSpan within)
+    {
+        Prng random = StreamFor("layout");
+        foreach (SimKeyspace keyspace in Options.Layout)
+        {
+            IEnumerable<NodeId> nodes = Nodes.Take(Options.Nodes).Select(static node => node.Id);
+            ImmutableArray<NodeId> places = [.. nodes.OrderBy(_ => random.Next()).Take(keyspace.Replicas).Order()];
+            var create = new KvCommand.KeyspaceCreate(keyspace.Name, 0)
+            {
+                Machine = keyspace.Kind.Id,
+                Groups = keyspace.Shards,
+                Copies = places.Length,
+                Places = places,
+            };
+            AskUntil(
+                map => map.Keyspaces.Find(keyspace.Name) is not null, within,
+                core => Propose(core, create, static _ => { }));
+        }
+
+        _served.AddRange(LeaderOf(ShardId.Cluster)!.Core!.Keyspaces.Shards.Except(_served).ToArray());
+        RunUntil(
+            c => _served.All(shard => c.LeaderOf(shard) is not null
+                && Nodes.Take(Options.Nodes).All(node => node.Core?.Keyspaces.Find(shard) is not null)),
+            within);
+        Created = Nodes[0].Core!.Keyspaces;
     }
 
     /// <summary>True if a shard is a volume of some keyspace.</summary>

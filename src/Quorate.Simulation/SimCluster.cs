@@ -58,6 +58,7 @@ public sealed partial class SimCluster : IDisposable
         Placements = new(this, _shards);
         Changed += Placements.Heard;
         foreach (IKindInvariant invariant in Invariants) { Changed += invariant.Heard; }
+        Transactions = options.Transactions ? new(this) : null;
     }
 
     /// <summary>Where all its randomness comes from.</summary>
@@ -83,6 +84,9 @@ public sealed partial class SimCluster : IDisposable
 
     /// <summary>The invariant checks that kinds add.</summary>
     internal ImmutableArray<IKindInvariant> Invariants { get; }
+
+    /// <summary>The door of transactions on all nodes; null unless <see cref="SimOptions.Transactions"/>.</summary>
+    internal SimTransactions? Transactions { get; }
 
     /// <summary>Checks recoveries from quorum loss; null in runs that have none.</summary>
     internal RecoveryInvariant? Recovery { get; set; }

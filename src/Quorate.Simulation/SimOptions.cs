@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.Raft;
 using Quorate.Replication;
@@ -6,6 +7,18 @@ using Quorate.Storage.Engine;
 using Quorate.Storage.Wal;
 
 namespace Quorate.Simulation;
+
+/// <summary>A keyspace that is created before a run begins.</summary>
+/// <param name="Name">Its name.</param>
+/// <param name="Kind">Its kind.</param>
+public sealed record SimKeyspace(string Name, MachineKind Kind)
+{
+    /// <summary>The number of its shards. Default: 1.</summary>
+    public int Shards { get; init; } = 1;
+
+    /// <summary>The number of nodes on which a keyspace with one shard begins. Default: 0, all.</summary>
+    public int Replicas { get; init; }
+}
 
 /// <summary>What a simulated cluster is made of. Sizes are small on purpose, so that flushes, compactions and snapshots are frequent.</summary>
 public sealed record SimOptions
@@ -35,6 +48,12 @@ public sealed record SimOptions
 
     /// <summary>What kind these are of. Default: etcd.</summary>
     public MachineKind KeyspaceKind { get; init; } = Catalog.KeyValue;
+
+    /// <summary>More keyspaces, created in this order. They need <see cref="ClusterGroup"/>. Default: none.</summary>
+    public ImmutableArray<SimKeyspace> Layout { get; init; } = [];
+
+    /// <summary>True if every node runs the door of transactions. Default: false.</summary>
+    public bool Transactions { get; init; }
 
     /// <summary>The kinds that the nodes know. Default: all that can be simulated.</summary>
     public Catalog Kinds { get; init; } = SimKinds.Catalog;

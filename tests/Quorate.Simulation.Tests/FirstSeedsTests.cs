@@ -26,6 +26,7 @@ public sealed class FirstSeedsTests
     [InlineData("erasure", 2)]
     [InlineData("salvage", 3)]
     [InlineData("routing", 4)]
+    [InlineData("transactions", 8)]
     [Trait("Category", "Long")]
     public void They_hold(string scenario, int seeds)
     {

@@ -6,6 +6,7 @@ using Quorate.Node;
 using Quorate.Node.Health;
 using Quorate.Node.Peers;
 using Quorate.Replication;
+using Quorate.StateMachines.Transactions;
 
 namespace Quorate.Simulation;
 
@@ -119,7 +120,9 @@ internal sealed class SimDoorNode(SimCluster cluster, SimNode node, Prng random)
 
     /// <inheritdoc/>
     public ValueTask<ProposeResult> ProposeAsync(ShardId shard, ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>
-        Propose(shard, command, order: null);
+        cluster.Transactions is { } transactions && TransactionCommand.Is(command.Span)
+            ? transactions.CarryAsync(this, shard, command, () => Propose(shard, command, order: null))
+            : Propose(shard, command, order: null);
 
     /// <inheritdoc/>
     public async ValueTask<ProposeResult> ProposeAsync(

@@ -83,10 +83,13 @@ internal abstract class SimDoorServer(SimNode node, ShardId shard)
     protected SimDoorNode? TryOpen()
     {
         if (_door is not null && _life == node.Lives) { return _door; }
-        if (node.Core!.Keyspaces.Find(shard) is not { } keyspace) { return null; }
+        if (FindKeyspace() is not { } keyspace) { return null; }
         _life = node.Lives;
         return _door = Open(keyspace);
     }
+
+    /// <summary>Returns the keyspace that the door serves, or null while the node does not know it.</summary>
+    protected virtual Keyspace? FindKeyspace() => node.Core!.Keyspaces.Find(shard);
 
     /// <summary>Creates the production door for a new life of the node.</summary>
     protected abstract SimDoorNode Open(Keyspace keyspace);

@@ -1,6 +1,8 @@
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Http2;
 using Quorate.FrontDoors.Routing;
+using Quorate.FrontDoors.Transactions;
 using Quorate.Node;
 using Quorate.Replication;
 
@@ -27,6 +29,21 @@ internal sealed class SimShardCalls(
     /// <inheritdoc/>
     public async ValueTask<ProposeResult?> AskAsync(ShardRequest question, CancellationToken cancellationToken = default)
     {
+        if (question is not { Door: TransactionDoor.DoorName, Body.Span: [RoutedNodeClient.Propose, ..] })
+        {
+            return await SearchAsync(question, cancellationToken).ConfigureAwait(false);
+        }
+
+        ReadOnlyMemory<byte> command = question.Body[1..];
+        return await cluster.Transactions!.CarryAsync(door, question.Shard, command, SendAsync).ConfigureAwait(false);
+
+        async ValueTask<ProposeResult> SendAsync() =>
+            await SearchAsync(question, cancellationToken).ConfigureAwait(false)
+            ?? await door.ProposeAsync(question.Shard, command, cancellationToken).ConfigureAwait(false);
+    }
+
+    private async ValueTask<ProposeResult?> SearchAsync(ShardRequest question, CancellationToken cancellationToken)
+    {
         var call = new Call(this, question, cancellationToken);
         SentCallEnd end = await _search.RunAsync(call).ConfigureAwait(false);
         return ShardRouting.ResultOf(end, call.Answer);
@@ -51,7 +68,9 @@ internal sealed class SimShardCalls(
 
         public ValueTask<SentCallEnd> TryAsync(NodeId member)
         {
-            SimDoorServer server = calls.Doors.Single(one => one.Node.Id == member);
+            IReadOnlyList<SimDoorServer> servers =
+                question.Door == TransactionDoor.DoorName ? _cluster.Transactions!.Servers : calls.Doors;
+            SimDoorServer server = servers.Single(one => one.Node.Id == member);
             SimNode there = server.Node;
             var end = new TaskCompletionSource<SentCallEnd>();
             var stop = new CancellationTokenSource();

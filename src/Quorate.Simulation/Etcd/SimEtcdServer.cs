@@ -68,6 +68,7 @@ internal sealed class SimEtcdServer
                     Shard = _shard,
                     Members = static place => new EtcdMember($"{place}", [], []),
                     MaxWatchQueueBytes = 2048,
+                    Scheduler = new SimCallScheduler(_cluster, _node, _client, _routes),
                 },
                 ReportBug,
                 () => new SimWakeSignal(_client, _client.Running ?? throw new InvariantException("nobody's call waits")));

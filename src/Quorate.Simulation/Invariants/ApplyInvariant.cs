@@ -14,6 +14,8 @@ internal sealed class ApplyInvariant(SimCluster cluster)
 
     private ImmutableArray<IKindInvariant> Kinds => cluster.Invariants;
 
+    private TransactionInvariant? Transactions => cluster.Transactions?.Invariant;
+
     private readonly Dictionary<(ShardId, LogIndex), (ulong Commands, LogIndex Before, int Node)> _applied = [];
 
     /// <summary>A machine that tells of what it is given.</summary>
@@ -67,6 +69,7 @@ internal sealed class ApplyInvariant(SimCluster cluster)
         private LogIndex _before; // 0 if not known.
         private LogIndex _index;
         private ulong _commands;
+        private int _position; // Of the current command in its entry.
 
         public void Hold(SlotRange slots) => machine.Hold(slots);
 
@@ -79,7 +82,9 @@ internal sealed class ApplyInvariant(SimCluster cluster)
         public void Apply(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
         {
             if (!machine.IsUnfinished) { Add(command.Index, Crc32C.Compute(command.Payload) ^ (command.StampedAt.Value << 8) ^ ((ulong)command.Clock << 32)); }
+            int start = reply.Length;
             machine.Apply(command, store, reply);
+            watch.Transactions?.Applied(shard, machine, (command.Index, _position), command.Payload, reply, start);
             watch.Changes.Applied(shard, node, store);
         }
 
@@ -151,7 +156,11 @@ internal sealed class ApplyInvariant(SimCluster cluster)
 
         public bool MaySplit(IStoreReader store) => ((ISplitMachine)machine).MaySplit(store);
 
-        public ImmutableArray<(byte[] Key, byte[] Value)> Split(int slot, IStoreWriter store) => ((ISplitMachine)machine).Split(slot, store);
+        public ImmutableArray<(byte[] Key, byte[] Value)> Split(int slot, IStoreWriter store)
+        {
+            watch.Transactions?.Splits(shard, machine);
+            return ((ISplitMachine)machine).Split(slot, store);
+        }
 
         public long? NextDeadline => machine.NextDeadline;
 
@@ -185,9 +194,10 @@ internal sealed class ApplyInvariant(SimCluster cluster)
             if (index != _index)
             {
                 EndEntry();
-                (_index, _commands) = (index, HashStart);
+                (_index, _commands, _position) = (index, HashStart, 0);
             }
 
+            _position++;
             _commands = unchecked((_commands ^ hash) * 1099511628211);
         }
 

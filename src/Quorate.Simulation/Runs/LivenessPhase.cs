@@ -18,6 +18,7 @@ internal static class LivenessPhase
         cluster.RunUntil(c => c.Now >= c.Network.LateUntil && c.ReplicasAgree(), within);
         AskEverywhere(cluster, within);
         cluster.RunUntil(c => c.ReplicasAgree(), within);
+        cluster.Transactions?.Drain(within);
         foreach (SimWorkload workload in workloads) { workload.Settle(cluster); }
         cluster.RunUntil(c => c.ReplicasAgree(), within);
         Dictionary<(ShardId, int), ulong> before = Hashes(cluster);

@@ -2,7 +2,6 @@ using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
 using Quorate.FrontDoors.Host;
 using Quorate.Node;
-using Quorate.Node.Logging;
 using Quorate.S3.Door;
 using Quorate.S3.Door.Chunks;
 using Quorate.S3.Door.Upkeep;
@@ -41,7 +40,7 @@ internal sealed class SimS3Server : SimDoorServer
         SimCluster cluster = _doors.Cluster;
         Prng life = _random.Split((ulong)Node.Lives);
         var door = new SimDoorNode(cluster, Node, life.Split(0)) { SeesLinks = true, UnknownPercent = life.Below(4) };
-        var log = new Log(cluster, Node, door);
+        var log = new SimDoorLog(cluster, Node, door);
         door.Supervisor = new(log, door);
         door.ShardCalls = new SimShardCalls(cluster, Node, door, _doors.Servers, life.Split(1));
         Transport = new(_doors, Node, door, life.Split(2));
@@ -88,21 +87,5 @@ internal sealed class SimS3Server : SimDoorServer
     {
         if (!IsOpen) { Node.Do(_ => TryOpen()); }
         _doors.Cluster.After(StartMicros, KeepOpen);
-    }
-
-    // Traces the door's log. A background task may fail only because of the disk.
-    private sealed class Log(SimCluster cluster, SimNode node, SimDoorNode door) : INodeLog
-    {
-        public void Write(LogSeverity severity, string name, params ReadOnlySpan<LogField> fields)
-        {
-            string text = string.Join(' ', fields.ToArray().Select(static one => $"{one.Key}={one.Value}"));
-            if (name != "task-failed") { cluster.Log(node.Index, new(default, name, text)); }
-            else if (!Names(nameof(DiskException)) && !Names(nameof(CorruptFileException)))
-            {
-                door.Fail(new InvalidOperationException($"A background task has failed: {text}"));
-            }
-
-            bool Names(string type) => text.Contains($".{type}: ", StringComparison.Ordinal);
-        }
     }
 }

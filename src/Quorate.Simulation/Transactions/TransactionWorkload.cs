@@ -1,0 +1,171 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Text;
+using System.Text.Json.Nodes;
+using Google.Protobuf;
+using Quorate.Client.Calls;
+using Quorate.Core;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Simulation.Checkers;
+using Quorate.Simulation.Etcd;
+using Quorate.StateMachines.KeyValue;
+
+namespace Quorate.Simulation;
+
+/// <summary>Clients that commit transactions across keyspaces, and also use the keyspaces' own protocols.</summary>
+internal abstract record TransactionWorkload : SimWorkload
+{
+    private int _busy;
+    private int _processes;
+
+    /// <summary>The names of the keyspaces that they use.</summary>
+    public required ImmutableArray<string> Keyspaces { get; init; }
+
+    /// <summary>The mean time in milliseconds between an answer and the next request. Default: 100.</summary>
+    public int ThinkMillis { get; init; } = 100;
+
+    /// <summary>The longest time that a client waits for an answer; the shortest is a tenth. Default: 4 s.</summary>
+    public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(4);
+
+    /// <inheritdoc/>
+    public override History History { get; } = new();
+
+    /// <inheritdoc/>
+    public override int Operations => History.Operations.Count(static one => one.Outcome != HistoryOutcome.Failed);
+
+    /// <inheritdoc/>
+    public override int Acknowledged => History.Operations.Count(static one => one.Outcome == HistoryOutcome.Ok);
+
+    /// <inheritdoc/>
+    public override bool IsIdle => _busy == 0;
+
+    /// <inheritdoc/>
+    public override void Start(SimCluster cluster, long end)
+    {
+        Prng random = cluster.StreamFor($"{Name} at {cluster.Now}");
+        for (int i = 0; i < Clients; i++) { new Session(this, cluster, end, random.Split((ulong)i)).Think(); }
+    }
+
+    /// <inheritdoc/>
+    public override void Check()
+    {
+        if (History.Model is not { } model) { return; }
+        Verdict verdict = Models.Find(model)!.Check(History, new());
+        if (!verdict.IsLegal) { throw new SimulationException(SimCheck.Histories, $"{Name}: {verdict.Explanation}"); }
+    }
+
+    /// <summary>Reads the state of a keyspace's first shard on its leader, when all replicas agree.</summary>
+    protected static IReadView FinalView(SimCluster cluster, string keyspace)
+    {
+        ShardId shard = cluster.Created.Find(keyspace)!.Shard;
+        return cluster.LeaderOf(shard)!.Core!.OpenLocalView(shard)!;
+    }
+
+    /// <summary>Reads a key of an etcd keyspace when all replicas agree. An absent key has version 0.</summary>
+    protected static (string? Value, long Version) FinalValue(SimCluster cluster, string keyspace, string key)
+    {
+        using IReadView view = FinalView(cluster, keyspace);
+        return KvQueries.Range(view, new() { Key = Encoding.UTF8.GetBytes(key) }).Records is [var record]
+            ? (Encoding.UTF8.GetString(record.Value.Span), record.Version)
+            : (null, 0);
+    }
+
+    protected static string Text(long number) => number.ToString(CultureInfo.InvariantCulture);
+
+    protected static long Number(string? text) => long.Parse(text ?? "0", CultureInfo.InvariantCulture);
+
+    /// <summary>Begins the next operation of a client, which ends with <see cref="Session.End"/>.</summary>
+    protected abstract void Ask(Session session);
+
+    /// <summary>Records the beginning of an operation, as a process of its own.</summary>
+    protected HistoryOperation Invoke(SimCluster cluster, string function, JsonNode? value = null) =>
+        History.Invoke(_processes++, function, cluster.Now, value: value);
+
+    /// <summary>A key that a client has read through the etcd door.</summary>
+    protected sealed record Seen(string Keyspace, string Key, string? Value, long ModRevision);
+
+    /// <summary>One client.</summary>
+    protected sealed class Session(TransactionWorkload workload, SimCluster cluster, long end, Prng random)
+    {
+        private readonly SimTransactionClient _client =
+            new(cluster, random.Split(1), (long)workload.Timeout.TotalMicroseconds);
+
+        private readonly Dictionary<string, SimEtcdClient> _etcd = [];
+
+        public SimCluster Cluster => cluster;
+
+        public Prng Random => random;
+
+        /// <summary>Waits for a moment, and then begins the next operation.</summary>
+        public void Think() => cluster.After(random.Between(1_000, workload.ThinkMillis * 2_000L), () =>
+        {
+            if (cluster.Now >= end) { return; }
+            workload._busy++;
+            workload.Ask(this);
+        });
+
+        /// <summary>Records the end of its operation.</summary>
+        public void End(HistoryOperation operation, CommitFate fate, JsonNode? value = null)
+        {
+            HistoryEventType type = fate switch
+            {
+                CommitFate.Committed => HistoryEventType.Ok,
+                CommitFate.Unknown => HistoryEventType.Info,
+                _ => HistoryEventType.Fail,
+            };
+            workload.History.Complete(operation, type, cluster.Now, value);
+            workload._busy--;
+            Think();
+        }
+
+        /// <inheritdoc cref="SimTransactionClient.Commit"/>
+        public void Commit(SimTransaction request, Action<SimCommit> done) => _client.Commit(request, done);
+
+        /// <summary>Calls the etcd door of a keyspace.</summary>
+        public void Call<TRequest, TResponse>(
+            string keyspace, Rpc<TRequest, TResponse> method, TRequest request, Action<SimEtcdAnswer<TResponse>> done)
+            where TRequest : IMessage<TRequest>
+            where TResponse : class, IMessage<TResponse>
+        {
+            if (!_etcd.TryGetValue(keyspace, out SimEtcdClient? client))
+            {
+                client = new(cluster.EtcdOf(cluster.Created.Find(keyspace)!.Shard), new(random.Next()));
+                _etcd.Add(keyspace, client);
+            }
+
+            long longest = (long)workload.Timeout.TotalMicroseconds;
+            client.Call(method, request, random.Between(longest / 10, longest), done);
+        }
+
+        /// <summary>Reads etcd keys one after another, linearizably. The result is null if a read fails.</summary>
+        public void Read(IReadOnlyList<(string Keyspace, string Key)> keys, Action<List<Seen>?> done)
+        {
+            var seen = new List<Seen>();
+            Next();
+
+            void Next()
+            {
+                if (seen.Count == keys.Count)
+                {
+                    done(seen);
+                    return;
+                }
+
+                (string keyspace, string key) = keys[seen.Count];
+                Call(keyspace, Rpcs.Range, new RangeRequest { Key = ByteString.CopyFromUtf8(key) }, answer =>
+                {
+                    if (answer.Response is not { } range)
+                    {
+                        done(null);
+                        return;
+                    }
+
+                    seen.Add(range.Kvs is [var found]
+                        ? new(keyspace, key, found.Value.ToStringUtf8(), found.ModRevision)
+                        : new(keyspace, key, Value: null, ModRevision: 0));
+                    Next();
+                });
+            }
+        }
+    }
+}
