@@ -34,6 +34,9 @@ public sealed record MachineKind(int Id, string Name, int Level, Func<ShardId, M
     /// <summary>How its keys are spread over the shards of a keyspace. Default: null, a keyspace has one shard.</summary>
     public ISlotLayout? Slots { get; init; }
 
+    /// <summary>The <see cref="FeatureLevel"/> from which a keyspace of this kind may have several shards.</summary>
+    public int ShardedLevel { get; init; } = FeatureLevel.SpreadKeyspaces;
+
     /// <summary>Why a keyspace has only one shard, if the kind has no <see cref="Slots"/>.</summary>
     public string WhyOneGroup { get; init; } = "their keys have no hash slots";
 

@@ -19,6 +19,7 @@ public sealed class FirstSeedsTests
     [InlineData("splits", 6)]
     [InlineData("users", 4)]
     [InlineData("kafka", 4)]
+    [InlineData("kafka-shards", 4)]
     [InlineData("groups", 4)]
     [InlineData("order", 8)]
     [InlineData("objects", 6)]

@@ -7,6 +7,15 @@ cd "$(dirname "$0")"
 # Where the tests look for npm's packages.
 home=/usr/local/lib/kafka-clients
 
+# Debian's kafka-python is too old for transactions, so conda-forge's is installed beside it.
+newer="python=3.12 kafka-python=2.3"
+has_newer_kafka_python() { [ "$(cat "$home/python/installed" 2>/dev/null)" = "$newer" ]; }
+
+install_newer_kafka_python() {
+  rm -rf "$home/python"
+  micromamba create -q -y -p "$home/python" -c conda-forge $newer && echo "$newer" >"$home/python/installed"
+}
+
 has_npm_packages() { cmp -s package-lock.json "$home/node_modules/installed-lock.json"; }
 
 missing() {
@@ -33,5 +42,7 @@ install_packages() {
 }
 
 if [ -n "$(missing)" ] && [ "$(id -u)" -eq 0 ]; then install_packages >&2; fi
+if ! has_newer_kafka_python && [ "$(id -u)" -eq 0 ]; then install_newer_kafka_python >&2; fi
 wanted="$(missing | tr '\n' ' ')"
+has_newer_kafka_python || wanted+="kafka-python-2.3 (needs micromamba)"
 [ -z "$wanted" ] || { echo "not installed: $wanted"; exit 1; }

@@ -302,7 +302,7 @@ internal static class EtcdErrors
 
     /// <summary>A keyspace that cannot be spread over several groups.</summary>
     public static EtcdError OneGroup(MachineKind kind, Catalog catalog) => Invalid(
-        $"{kind.Name} keyspaces cannot be sharded: {kind.WhyOneGroup}; sharding is supported for the kind "
+        $"{kind.Name} keyspaces cannot be sharded: {kind.WhyOneGroup}; sharding is supported for these kinds: "
         + string.Join(", ", catalog.All.Where(static one => one.Slots is not null).Select(static one => one.Name)));
 
     /// <summary>The changes of a keyspace with several groups were asked for.</summary>

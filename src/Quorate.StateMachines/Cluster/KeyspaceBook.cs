@@ -110,7 +110,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
         int others = List.ShardCount - (holder?.AllShards.Count() ?? 0);
         if (others + Math.Max(1L, create.Groups) > most) { return KvRefusal.TooManyKeyspaces; }
         if (catalog.Find(create.Machine) is not { } kind || command.Level < kind.Level) { return KvRefusal.KeyspaceKind; }
-        if (create.Groups > 1 && (kind.Slots is null || command.Level < FeatureLevel.SpreadKeyspaces)) { return KvRefusal.KeyspaceKind; }
+        if (create.Groups > 1 && (kind.Slots is null || command.Level < kind.ShardedLevel)) { return KvRefusal.KeyspaceKind; }
         if (!create.Erasure.IsNone && kind.Volumes is null) { return KvRefusal.KeyspaceKind; }
         if (holder is not null) { Remove(holder, store); }
         bool hasReplaced = holder is { IsRestoring: false } or { Restore.HasReplaced: true };

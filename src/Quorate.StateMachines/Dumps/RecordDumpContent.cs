@@ -10,8 +10,11 @@ namespace Quorate.StateMachines;
 /// </summary>
 /// <param name="slots">The kind's layout, if it has slots.</param>
 /// <param name="isOwnRow">Checks a row of the kind itself; null accepts all.</param>
+/// <param name="completeImport">Adapts the rows that an offline restore has written.</param>
 internal sealed class RecordDumpContent(
-    ISlotLayout? slots, Func<ReadOnlySpan<byte>, ReadOnlySpan<byte>, bool>? isOwnRow = null) : DumpContent
+    ISlotLayout? slots,
+    Func<ReadOnlySpan<byte>, ReadOnlySpan<byte>, bool>? isOwnRow = null,
+    Action<IStoreWriter>? completeImport = null) : DumpContent
 {
     /// <inheritdoc/>
     public override bool IsWellFormed(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
@@ -34,7 +37,7 @@ internal sealed class RecordDumpContent(
     public override IDumpRecords Records(IReadView view, DumpHeader header) => new Source(view.OpenCursor([1], default), header.Group, slots);
 
     /// <inheritdoc/>
-    public override KeyspaceImport Import(IStoreWriter store, long last) => new Importing(store);
+    public override KeyspaceImport Import(IStoreWriter store, long last) => new Importing(store, completeImport);
 
     private sealed class Source(ICursor records, DumpGroup group, ISlotLayout? slots) : IDumpRecords
     {
@@ -58,7 +61,7 @@ internal sealed class RecordDumpContent(
         public void Dispose() => records.Dispose();
     }
 
-    private sealed class Importing(IStoreWriter store) : KeyspaceImport
+    private sealed class Importing(IStoreWriter store, Action<IStoreWriter>? complete) : KeyspaceImport
     {
         public override void AddDump(DumpReader dump, bool withState, Action pause)
         {
@@ -70,8 +73,6 @@ internal sealed class RecordDumpContent(
             }
         }
 
-        public override void Finish(long current, long compacted, Action pause)
-        {
-        }
+        public override void Finish(long current, long compacted, Action pause) => complete?.Invoke(store);
     }
 }

@@ -53,7 +53,7 @@ internal static class KeyspaceCommand
         var groups = new Option<string>("--shards", "--groups")
         {
             Description = "Number of shards, so that all members share the writes. 'auto' chooses four or more per "
-                + "member. Only for redis keyspaces. Default: 1.",
+                + "member. Only for redis and kafka keyspaces. Default: 1.",
             HelpName = "number",
             DefaultValueFactory = static _ => "1",
         };

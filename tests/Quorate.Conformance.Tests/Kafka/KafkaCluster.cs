@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json.Nodes;
 using Xunit;
 
 namespace Quorate.Conformance.Tests.Kafka;
@@ -11,14 +12,29 @@ internal sealed class KafkaCluster : IDisposable
     /// <param name="count">How many servers.</param>
     /// <param name="more">Flags for each of them.</param>
     public KafkaCluster(int count, params string[] more)
+        : this(count, shards: 1, replicas: count, more)
     {
+    }
+
+    /// <param name="count">How many servers.</param>
+    /// <param name="shards">How many shards the keyspace has.</param>
+    /// <param name="replicas">The replication factor of a sharded keyspace.</param>
+    /// <param name="more">Flags for each server.</param>
+    public KafkaCluster(int count, int shards, int replicas, params string[] more)
+    {
+        (string flag, string prefix) = shards == 1 ? ("--kafka-listen", "") : ("--keyspace-listen", "kafka=kafka://");
         _ports = ServerProcess.FreePorts(count);
         Cluster = new ClusterProcesses(
-            count, "start", Directory.CreateTempSubdirectory("quorate-kafka-").FullName, i => ["--kafka-listen", string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{_ports[i]}"), .. more]);
+            count, "start", Directory.CreateTempSubdirectory("quorate-kafka-").FullName, i => [flag, $"{prefix}127.0.0.1:{_ports[i]}", .. more]);
         try
         {
             string kcat = Tool.Find("kcat");
             Cluster.StartAll();
+            if (shards > 1)
+            {
+                Administer($"keyspace create kafka --kind kafka --shards {shards} --replicas {replicas} --timeout 60");
+            }
+
             foreach (int port in _ports) { WaitUntilAllAreTold(kcat, string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{port}")); }
         }
         catch
@@ -38,6 +54,21 @@ internal sealed class KafkaCluster : IDisposable
     /// <summary>Runs kcat, which has two minutes.</summary>
     public string Kcat(string? input, params string[] arguments) => Tool.Run(Tool.Find("kcat"), ["-b", Brokers, .. arguments], input).Succeeded();
 
+    /// <summary>Runs a command of the binary against the client ports, and returns its output.</summary>
+    public string Administer(string line) =>
+        Tool.Quorate([.. line.Split(' '), "--endpoints", Cluster.Endpoints]).Succeeded();
+
+    /// <summary>Returns the server that Metadata names as the leader of each partition; -1 if it names none.</summary>
+    public int[] LeadersOf(string topic)
+    {
+        JsonNode metadata = JsonNode.Parse(Kcat(null, "-L", "-J", "-m", "30", "-t", topic))!;
+        Dictionary<int, int> servers = metadata["brokers"]!.AsArray().ToDictionary(
+            static broker => (int)broker!["id"]!,
+            broker => Array.IndexOf(Brokers.Split(','), (string)broker!["name"]!));
+        JsonArray partitions = metadata["topics"]![0]!["partitions"]!.AsArray();
+        return [.. partitions.Select(partition => servers.GetValueOrDefault((int)partition!["leader"]!, -1))];
+    }
+
     /// <summary>Sets up users of the keyspace: words of our verbs, a line each.</summary>
     public void AddUsers(params string[] lines)
     {
@@ -53,6 +84,14 @@ internal sealed class KafkaCluster : IDisposable
         string python = Tool.Find("python3");
         if (Tool.Run(python, ["-c", "import kafka, confluent_kafka"]).ExitCode != 0) { Assert.Skip("python3-kafka or python3-confluent-kafka is not installed; .ci/run installs them"); }
         return python;
+    }
+
+    /// <summary>The Python whose kafka-python has transactions, or a skip with the reason.</summary>
+    public static string FindNewerPython()
+    {
+        const string Python = "/usr/local/lib/kafka-clients/python/bin/python";
+        if (!File.Exists(Python)) { Assert.Skip("kafka-python 2.3 is not installed; .ci/run installs it"); }
+        return Python;
     }
 
     /// <summary>Where npm's packages are, for NODE_PATH; or a skip with the reason.</summary>

@@ -4,7 +4,7 @@ namespace Quorate.Conformance.Tests.Kafka;
 
 /// <summary>What people do to topics, with the tools that they have.</summary>
 [Trait("Category", "Long")]
-public sealed class KafkaTopicTests(KafkaTopicTests.Nodes nodes) : IClassFixture<KafkaTopicTests.Nodes>
+public abstract class KafkaTopicTests(KafkaTopicTests.Nodes nodes)
 {
     private readonly KafkaCluster _kafka = nodes.Kafka;
 
@@ -43,10 +43,22 @@ public sealed class KafkaTopicTests(KafkaTopicTests.Nodes nodes) : IClassFixture
             () => $"The start offset is {left}, and the compacted topic holds:\n{compacted}");
     }
 
-    public sealed class Nodes : IDisposable
-    {
-        internal KafkaCluster Kafka { get; } = new(1);
+    public sealed class Unsharded(OneShard nodes) : KafkaTopicTests(nodes), IClassFixture<OneShard>;
 
-        public void Dispose() => Kafka.Dispose();
+    public sealed class Sharded(FourShards nodes) : KafkaTopicTests(nodes), IClassFixture<FourShards>;
+
+    public sealed class OneShard() : Nodes(shards: 1);
+
+    public sealed class FourShards() : Nodes(shards: 4);
+
+    public abstract class Nodes(int shards) : IDisposable
+    {
+        internal KafkaCluster Kafka { get; } = new(1, shards, replicas: 1);
+
+        public void Dispose()
+        {
+            Kafka.Dispose();
+            GC.SuppressFinalize(this);
+        }
     }
 }

@@ -14,7 +14,6 @@ public sealed class KafkaTransactionTests(ITestOutputHelper output)
     public async Task Transactions_are_whole_and_happen_once_while_leaders_are_killed()
     {
         const int Kills = 6;
-        const int Each = 20; // Transactions between two of them.
         string python = KafkaCluster.FindPython();
         string packages = KafkaCluster.FindNodePackages();
         using var kafka = new KafkaCluster(3);
@@ -25,16 +24,64 @@ public sealed class KafkaTransactionTests(ITestOutputHelper output)
         RunningTool[] counters = [librdkafka, kafkajs];
         for (int round = 1; round <= Kills; round++)
         {
-            int[] goals = [.. counters.Select(static counter => Committed(counter).Length + Each)];
-            await Eventually.TrueAsync(
-                () => counters.Zip(goals).All(static one => Committed(one.First).Length >= one.Second),
-                $"the commits of round {round}",
-                () => string.Join('\n', counters.Select(static one => $"{Committed(one).Length} done\n{one.Error}")));
+            await WaitForCommitsAsync(counters, round);
             (await kafka.FindLeaderAsync()).Kill();
             if (round == Kills) { foreach (ServerProcess server in kafka.Cluster.Servers) { server.Kill(); } }
             kafka.Cluster.StartAll();
         }
 
+        StopAndDemandNumbers(kafka, counters, topics);
+    }
+
+    // The same for transactions over several shards, with their outcomes in yet another. This is a part of the soak.
+    [Fact]
+    public async Task Sharded_transactions_are_whole_while_leaders_are_killed_and_a_member_is_drained()
+    {
+        (string python, string newerPython) = (KafkaCluster.FindPython(), KafkaCluster.FindNewerPython());
+        using var kafka = new KafkaCluster(5, shards: 8, replicas: 3);
+        string[] topics = ["librdkafka", "kafka-python"];
+        foreach (string topic in topics)
+        {
+            Tool.Run(python, [KafkaCluster.Script("groups.py"), "create", kafka.Brokers, topic, "3"]).Succeeded();
+        }
+
+        using var librdkafka = new RunningTool(python, KafkaCluster.Script("counter.py"), kafka.Brokers, topics[0]);
+        using var kafkaPython =
+            new RunningTool(newerPython, KafkaCluster.Script("counter_kafka_python.py"), kafka.Brokers, topics[1]);
+        RunningTool[] counters = [librdkafka, kafkaPython];
+        for (int round = 0; round < 6; round++)
+        {
+            await WaitForCommitsAsync(counters, round);
+            int leader = -1;
+            Eventually.True(() => (leader = kafka.LeadersOf(topics[round / 2 % 2])[round % 3]) >= 0);
+            ServerProcess killed = round % 2 == 0 ? await kafka.FindLeaderAsync() : kafka.Cluster.Servers[leader];
+            killed.Kill();
+            await WaitForCommitsAsync(counters, round);
+            kafka.Cluster.StartAll();
+            if (round != 3) { continue; }
+            string drained = kafka.Administer($"member drain {killed.Name} --timeout 100");
+            Assert.Contains("the member is empty", drained, StringComparison.Ordinal);
+            Eventually.True(() => topics.All(topic => !kafka.LeadersOf(topic).Contains(leader)));
+        }
+
+        await WaitForCommitsAsync(counters, round: 6);
+        StopAndDemandNumbers(kafka, counters, topics);
+        string script = KafkaCluster.Script("transactions_librdkafka.py");
+        Assert.Equal("ok\n", Tool.Run(python, [script, kafka.Brokers]).Succeeded());
+    }
+
+    private static async Task WaitForCommitsAsync(RunningTool[] counters, int round)
+    {
+        const int Each = 20; // Transactions between two faults.
+        int[] goals = [.. counters.Select(static counter => Committed(counter).Length + Each)];
+        await Eventually.TrueAsync(
+            () => counters.Zip(goals).All(static one => Committed(one.First).Length >= one.Second),
+            $"the commits of round {round}",
+            () => string.Join('\n', counters.Select(static one => $"{Committed(one).Length} done\n{one.Error}")));
+    }
+
+    private void StopAndDemandNumbers(KafkaCluster kafka, RunningTool[] counters, string[] topics)
+    {
         foreach ((RunningTool counter, string topic) in counters.Zip(topics))
         {
             counter.Signal("INT"); // It ends what it is about.

@@ -4,7 +4,7 @@ namespace Quorate.Conformance.Tests.Kafka;
 
 /// <summary>Users whom our own verbs manage, and who log in with the clients that people have.</summary>
 [Trait("Category", "Long")]
-public sealed class KafkaUserTests(KafkaUserTests.Nodes nodes) : IClassFixture<KafkaUserTests.Nodes>
+public abstract class KafkaUserTests(KafkaUserTests.Nodes nodes)
 {
     private readonly KafkaCluster _kafka = nodes.Kafka;
 
@@ -67,11 +67,20 @@ public sealed class KafkaUserTests(KafkaUserTests.Nodes nodes) : IClassFixture<K
     private Tool.Result As(string user, params string[] arguments) => Tool.Run(
         Tool.Find("kcat"), ["-b", _kafka.Brokers, "-X", "security.protocol=SASL_PLAINTEXT", "-X", "sasl.mechanism=SCRAM-SHA-256", "-X", $"sasl.username={user}", "-X", $"sasl.password={user}", .. arguments]);
 
+    public sealed class Unsharded(OneShard nodes) : KafkaUserTests(nodes), IClassFixture<OneShard>;
+
+    public sealed class Sharded(FourShards nodes) : KafkaUserTests(nodes), IClassFixture<FourShards>;
+
+    public sealed class OneShard() : Nodes(shards: 1);
+
+    public sealed class FourShards() : Nodes(shards: 4);
+
     /// <summary>Three nodes with the users root, alice, who may do everything with orders, and bob, who may do nothing. Passwords are names.</summary>
-    public sealed class Nodes : IDisposable
+    public abstract class Nodes : IDisposable
     {
-        public Nodes()
+        protected Nodes(int shards)
         {
+            Kafka = new(1, shards, replicas: 1);
             Kafka.Kcat("first", "-P", "-t", "orders");
             Kafka.Kcat("first", "-P", "-t", "secrets");
             Kafka.AddUsers(
@@ -79,8 +88,12 @@ public sealed class KafkaUserTests(KafkaUserTests.Nodes nodes) : IClassFixture<K
                 "user add bob:bob", "auth enable");
         }
 
-        internal KafkaCluster Kafka { get; } = new(1);
+        internal KafkaCluster Kafka { get; }
 
-        public void Dispose() => Kafka.Dispose();
+        public void Dispose()
+        {
+            Kafka.Dispose();
+            GC.SuppressFinalize(this);
+        }
     }
 }

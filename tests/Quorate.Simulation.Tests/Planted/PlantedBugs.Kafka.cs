@@ -31,6 +31,9 @@ internal static partial class PlantedBugs
             "heard <= transaction.Turn ? StreamError.None : StreamError.ConcurrentTransactions") { Scenario = "kafka" },
         new("kafka-late-offsets-get-into-the-next-transaction", 0, "StageOffsets.Apply",
             "if (heard != transaction!.Turn && (setsBack || !IsHarmless(state, transaction, heard, group, who)))", "if (heard > transaction!.Turn)") { Scenario = "late-requests" },
+        new("kafka-a-late-request-reopens-an-ended-turn", 0, "OpenTurn.Open",
+            "if (turn.Turn <= producer.EndedTurn) { return StreamError.InvalidTransactionState; }", "")
+        { Scenario = "kafka-shards" },
         new("kafka-a-batch-opens-a-transaction", 0, "ProducerState.Judge",
             "if (isInTransaction != ((batch.Attributes & BatchAttributes.Transactional) != 0)) { return StreamError.InvalidTransactionState; }", "") { Scenario = "kafka" },
         new("kafka-an-offset-of-a-group-is-lost", 0, "StagedOffsets.End",

@@ -86,6 +86,18 @@ public class OtherKindTests
     }
 
     [Fact]
+    public async Task A_sharded_Kafka_keyspace_waits_for_its_feature_level()
+    {
+        var node = new FakeNode { Level = FeatureLevel.ShardedKafka - 1 };
+        await using EtcdDoor door = await OpenAsync(node);
+        var request = new KeyspaceCreateRequest { Name = "a", Kind = "kafka", Groups = 4 };
+        string refusal = await door.ErrorOf(Rpcs.KeyspaceCreate, request);
+        Assert.StartsWith("Unavailable: etcdserver: not all members", refusal);
+        node.Level = FeatureLevel.ShardedKafka;
+        await door.Call(Rpcs.KeyspaceCreate, request);
+    }
+
+    [Fact]
     public async Task Several_groups_are_for_kinds_whose_keys_can_be_spread()
     {
         await using EtcdDoor door = await OpenAsync(new FakeNode());
@@ -93,10 +105,7 @@ public class OtherKindTests
         [
             (new() { Name = "a", Groups = 4 },
                 "InvalidArgument: etcdserver: etcd keyspaces cannot be sharded: revisions are counted across all keys; "
-                + "sharding is supported for the kind redis"),
-            (new() { Name = "a", Kind = "kafka", Groups = 4 },
-                "InvalidArgument: etcdserver: kafka keyspaces cannot be sharded: transactions and committed offsets "
-                + "cannot span shards yet; sharding is supported for the kind redis"),
+                + "sharding is supported for these kinds: redis, kafka"),
             (new() { Name = "a", Kind = "redis", Groups = -1 },
                 "InvalidArgument: etcdserver: a keyspace must have at least 1 shard"),
             (new() { Name = "a", Kind = "redis", Groups = 10_001 },

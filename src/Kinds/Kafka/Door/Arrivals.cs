@@ -12,9 +12,9 @@ internal sealed class Arrivals(INodeClient node, DoorScheduler scheduler, Func<I
     : Waiters<uint, long>(node, scheduler, nextOf, static (next, offset) => next > offset)
 {
     /// <summary>What somebody waits for.</summary>
-    /// <param name="Hub">Who tells.</param>
+    /// <param name="Hub">Who tells; null if another member has the partition.</param>
     /// <param name="Shard">Where the partition is.</param>
     /// <param name="Partition">Its number there.</param>
     /// <param name="Offset">A record there or behind it is news.</param>
-    internal readonly record struct Place(Arrivals Hub, ShardId Shard, uint Partition, long Offset);
+    internal readonly record struct Place(Arrivals? Hub, ShardId Shard, uint Partition, long Offset);
 }

@@ -15,13 +15,13 @@ namespace Quorate.Kafka.Door;
 internal sealed record BrokerList(ImmutableArray<(int Number, BrokerPlace Place)> All, int Leader)
 {
     /// <summary>The brokers that hold the keyspace, live or not.</summary>
-    public ImmutableArray<int> Replicas { get; private init; } = [];
+    public ImmutableArray<int> Replicas { get; init; } = [];
 
     /// <summary>The live brokers that vote, and so count towards the quorum of a write.</summary>
-    public ImmutableArray<int> InSync { get; private init; } = [];
+    public ImmutableArray<int> InSync { get; init; } = [];
 
     /// <summary>The replicas that are not live.</summary>
-    public ImmutableArray<int> Offline { get; private init; } = [];
+    public ImmutableArray<int> Offline { get; init; } = [];
 
     /// <summary>Whether a connection to the address of <see cref="Leader"/> may arrive at this node.</summary>
     public bool IsLeaderHere { get; private init; }

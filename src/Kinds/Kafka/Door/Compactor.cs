@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Quorate.Core;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Compaction;
+using Quorate.Kafka.Machine.Shards;
 using Quorate.Kafka.Machine.Topics;
 using Quorate.Node;
 using Quorate.Replication;
@@ -9,7 +10,7 @@ using Quorate.Replication;
 namespace Quorate.Kafka.Door;
 
 /// <summary>
-/// Compacts topics, on one member for each keyspace: the leader if it has a port for it. Two at once would do no harm,
+/// Compacts topics, on one member for each shard: its leader, if that serves the keyspace. Two at once would do no harm,
 /// since each command names what it replaces. One pass runs at a time, so memory does not grow with the partitions.
 /// </summary>
 internal sealed class Compactor
@@ -43,7 +44,15 @@ internal sealed class Compactor
             _retries.Remove(due);
         }
 
-        if (!keyspace.Exists || keyspace.Find() is not { } shard) { return; }
+        if (!keyspace.Exists || keyspace.Find() is not { } first) { return; }
+        foreach (ShardId shard in keyspace.Sharded?.Shards.Skip(1) ?? [first])
+        {
+            await CompactAsync(keyspace, shard, stops).ConfigureAwait(false);
+        }
+    }
+
+    private async Task CompactAsync(KafkaKeyspace keyspace, ShardId shard, CancellationToken stops)
+    {
         try
         {
             (List<Topic> topics, long clock) = await FindTopicsAsync(keyspace, shard, stops).ConfigureAwait(false);
@@ -51,6 +60,7 @@ internal sealed class Compactor
             {
                 foreach (uint partition in topic.Partitions.Where(number => !_retries.ContainsKey((shard, number))))
                 {
+                    if (!IsIn(keyspace, shard, partition)) { continue; }
                     await CompactAsync(keyspace, shard, topic.Name, partition, clock, stops).ConfigureAwait(false);
                 }
             }
@@ -71,7 +81,7 @@ internal sealed class Compactor
         KafkaKeyspace keyspace, ShardId shard, CancellationToken stops)
     {
         List<Topic> topics;
-        using (IReadView? view = keyspace.ReadNow())
+        using (IReadView? view = keyspace.ReadNow(shard))
         {
             topics = view is not null && IsOurs(keyspace, shard, view) ? StreamQueries.CompactedTopics(view) : [];
         }
@@ -90,7 +100,7 @@ internal sealed class Compactor
         try
         {
             CompactionPass? pass;
-            using (IReadView? view = keyspace.Find() == shard ? keyspace.ReadNow() : null)
+            using (IReadView? view = keyspace.ReadNow(shard))
             {
                 // The topic may have changed during the passes before this one.
                 Topic? topic = view is null ? null : StreamQueries.FindTopic(view, name);
@@ -99,7 +109,7 @@ internal sealed class Compactor
                     : null;
             }
 
-            if (pass is not null) { await RunAsync(keyspace, pass, stops).ConfigureAwait(false); }
+            if (pass is not null) { await RunAsync(keyspace, shard, pass, stops).ConfigureAwait(false); }
         }
         catch (Exception failure) when (!stops.IsCancellationRequested)
         {
@@ -108,21 +118,26 @@ internal sealed class Compactor
         }
     }
 
+    private static bool IsIn(KafkaKeyspace keyspace, ShardId shard, uint partition) =>
+        keyspace.Sharded is not { } sharded || PartitionSlots.ShardOf(sharded, partition) == shard;
+
     private static bool IsOurs(KafkaKeyspace keyspace, ShardId shard, IReadView view)
     {
         if (keyspace.Node.StatusOf(shard) is not { } status) { return false; }
+        if (keyspace.Sharded is not null) { return status.LeaderNode == keyspace.Node.Node; }
         NodeId[] live = BrokerList.LiveMembers(keyspace, status);
         NodeId[] able = [.. StreamQueries.Brokers(view).Select(static broker => broker.Node).Intersect(live)];
         return keyspace.Node.Node == (able.Contains(status.LeaderNode) ? status.LeaderNode : able.FirstOrDefault());
     }
 
-    private static async Task RunAsync(KafkaKeyspace keyspace, CompactionPass pass, CancellationToken stops)
+    private static async Task RunAsync(
+        KafkaKeyspace keyspace, ShardId shard, CompactionPass pass, CancellationToken stops)
     {
         for (bool hasMore = true; hasMore;)
         {
             var command = new ByteWriter();
             long begun = Stopwatch.GetTimestamp();
-            using (IReadView? view = keyspace.ReadNow())
+            using (IReadView? view = keyspace.ReadNow(shard))
             {
                 if (view is null) { return; }
                 hasMore = pass.Step(view, command);
@@ -131,7 +146,8 @@ internal sealed class Compactor
             TimeSpan worked = Stopwatch.GetElapsedTime(begun);
             if (command.Length > 0)
             {
-                (StreamError error, ReadOnlyMemory<byte> reply) = await keyspace.ProposeAsync(command.WrittenMemory, stops).ConfigureAwait(false);
+                (StreamError error, ReadOnlyMemory<byte> reply, _) = await keyspace
+                    .ProposeSignedAsync(shard, command.WrittenMemory, order: null, stops).ConfigureAwait(false);
                 if (error != StreamError.None || CreateTopic.ReadReply(reply.Span) != StreamError.None) { return; }
             }
 

@@ -4,6 +4,7 @@ using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Metrics;
 using Quorate.Kafka.Door.Access;
 using Quorate.Kafka.Door.Changes;
+using Quorate.Kafka.Door.Shards;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
@@ -35,11 +36,11 @@ internal sealed class KafkaKeyspace(
     /// <summary>What clients call the cluster: some refuse to go from one to another.</summary>
     public string ClusterId { get; } = $"{node.Cluster.Value:x16}-{name}";
 
-    /// <summary>Who waits for records.</summary>
-    public Arrivals Arrivals { get; } = new(node, scheduler ?? DoorScheduler.Pool, static (view, partition) => StreamQueries.Extent(view, partition).Next);
+    /// <summary>Reaches its shards, and wakes their consumers.</summary>
+    public KeyspaceShards Shards { get; } = new(node, scheduler ?? DoorScheduler.Pool);
 
-    /// <summary>Who waits for committed records: they may come long after their offsets.</summary>
-    public Arrivals Commits { get; } = new(node, scheduler ?? DoorScheduler.Pool, static (view, partition) => StreamQueries.Extent(view, partition).Stable);
+    /// <summary>The keyspace with its shards; null if it has only one, or does not exist.</summary>
+    public Keyspace? Sharded => Lookup(out _) is { IsSpread: true } keyspace ? keyspace : null;
 
     /// <summary>The kinds whose changes can be topics.</summary>
     public Catalog Catalog { get; } = catalog ?? Catalog.Base;
@@ -119,6 +120,13 @@ internal sealed class KafkaKeyspace(
         return refusal != StreamError.IllegalSaslState ? (refusal, reply, sent.Times) : throw NotLoggedIn();
     }
 
+    /// <summary>Opens a view of any shard's applied state, which the caller disposes of; null without one.</summary>
+    public IReadView? ReadNow(ShardId shard)
+    {
+        ValueTask<ReadResult> read = Node.ReadAsync(shard, ReadLevel.Local); // A local read does not wait.
+        return read.IsCompletedSuccessfully ? read.Result.View : null;
+    }
+
     /// <summary>Opens a view, to be disposed of; null if there is none in time.</summary>
     /// <exception cref="MalformedRequestException">The client has to log in first.</exception>
     public async ValueTask<IReadView?> ReadAsync(ReadLevel level, CancellationToken stop)
@@ -153,8 +161,7 @@ internal sealed class KafkaKeyspace(
     /// <inheritdoc/>
     public void Dispose()
     {
-        Arrivals.Dispose();
-        Commits.Dispose();
+        Shards.Dispose();
         GroupNews.Dispose();
         Changes.Dispose();
     }

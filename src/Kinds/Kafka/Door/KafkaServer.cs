@@ -5,8 +5,10 @@ using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Metrics;
 using Quorate.Kafka.Door.Figures;
+using Quorate.Kafka.Door.Shards;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Brokers;
+using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.Replication;
 using Quorate.StateMachines;
@@ -37,9 +39,10 @@ public sealed record KafkaServerOptions : ConnectionDoorOptions
 /// member can serve: clients connect again.
 /// </summary>
 /// <param name="options">The options.</param>
-internal sealed class KafkaServer(KafkaServerOptions options) : ConnectionDoor<KafkaKeyspace>(options)
+internal sealed class KafkaServer(KafkaServerOptions options) : ConnectionDoor<KafkaKeyspace>(options), IShardDoor
 {
     private static readonly TimeSpan AdvertiseInterval = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan IdleInterval = TimeSpan.FromSeconds(1);
 
     private readonly KafkaServerOptions _options = options;
 
@@ -58,6 +61,15 @@ internal sealed class KafkaServer(KafkaServerOptions options) : ConnectionDoor<K
         ConnectionContext connection, DoorPort port, ReadOnlyMemory<byte> known) =>
         KafkaConnection.ServeAsync(
             connection, KeyspaceOf(port.Keyspace!), port.NameAmong(Ports), _options.MostRequestBytes, known, Stops);
+
+    /// <inheritdoc/>
+    public async ValueTask<ShardAnswer> AnswerAsync(
+        ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop)
+    {
+        ProposeResult answer =
+            await KeyspaceShards.AnswerAsync(_options.Node, shard, question, stop).ConfigureAwait(false);
+        return new(answer.Outcome, answer.Reply);
+    }
 
     /// <inheritdoc/>
     protected override KafkaKeyspace Open(string name) =>
@@ -83,7 +95,29 @@ internal sealed class KafkaServer(KafkaServerOptions options) : ConnectionDoor<K
                 "address", () => AdvertiseAsync(keyspace, AdvertiseInterval, _ => TryPublishAsync(keyspace, places)));
         }
 
-        if (!Ports.IsEmpty) { yield return ("compaction", () => new Compactor().KeepAsync(() => Keyspaces, Stops)); }
+        yield return ("compaction", () => new Compactor().KeepAsync(() => Keyspaces, Stops));
+        yield return ("shards", KeepShardsAsync);
+    }
+
+    // Any member may lead a shard, so each opens all sharded keyspaces, even those for which it has no port.
+    private async Task KeepShardsAsync()
+    {
+        KeyspaceList? known = null;
+        Dictionary<ShardId, ShardUpkeep> upkeeps = [];
+        while (true)
+        {
+            if (_options.Node.Keyspaces is { } list && !ReferenceEquals(list, known))
+            {
+                known = list;
+                upkeeps = list.All.Where(static each => each.IsSpread && each.Machine == KafkaKind.Machine.Id)
+                    .ToDictionary(
+                        static each => each.Shard,
+                        each => upkeeps.GetValueOrDefault(each.Shard) ?? new(KeyspaceOf(each.Name)));
+            }
+
+            foreach (ShardUpkeep upkeep in upkeeps.Values) { upkeep.Step(Stops); }
+            await Task.Delay(upkeeps.Count > 0 ? ShardUpkeep.Interval : IdleInterval, Stops).ConfigureAwait(false);
+        }
     }
 
     // Stores this member's addresses by the names of their ports. A member may have one port for each network.

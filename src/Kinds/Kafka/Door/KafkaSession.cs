@@ -4,6 +4,7 @@ using Quorate.Core;
 using Quorate.FrontDoors.Audit;
 using Quorate.FrontDoors.Common;
 using Quorate.Kafka.Door.Access;
+using Quorate.Kafka.Door.Apis;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
@@ -30,6 +31,7 @@ internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndP
     private SaslLogin? _login;
     private RequestTimes? _times;
     private ProposalOrder _order = new();
+    private Dictionary<ShardId, ProposalOrder>? _shardOrders;
     private bool _hadUnknownOutcome;
 
     /// <summary>Its port's keyspace, as far as the client may use it.</summary>
@@ -86,6 +88,12 @@ internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndP
 
     /// <summary>What the client calls itself.</summary>
     public string ClientId { get; set; } = "";
+
+    /// <summary>
+    /// True for the dashboard and the <c>quorate stream</c> commands. They do not follow a partition's leader, so this
+    /// member reaches the shards that it lacks for them.
+    /// </summary>
+    public bool UsesOneMember => ClientId == Listings.CommandLineClientId;
 
     /// <summary>Of which transactions the client has heard at this connection.</summary>
     public HeardTransactions Heard { get; } = new();
@@ -171,14 +179,46 @@ internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndP
     public void NoteIdle()
     {
         if (_order.IsBroken) { _order = new(); }
+        if (_shardOrders is null) { return; }
+        foreach ((ShardId shard, ProposalOrder order) in _shardOrders)
+        {
+            if (order.IsBroken) { _shardOrders.Remove(shard); }
+        }
     }
 
     /// <summary>
     /// Proposes batches, which take effect in the order of the calls. Once a call has failed, later ones fail too,
     /// until <see cref="NoteIdle"/>. Any thread may write the answer.
     /// </summary>
+    /// <param name="buffers">The command.</param>
+    /// <param name="shard">The shard of its partitions; null for the first or only shard.</param>
     /// <returns>What a client is told if nothing came of it; None if it was applied: the reply is in the buffers. And where the time went.</returns>
-    public async ValueTask<(StreamError Error, RequestTimes? Times)> ProposeAsync(ProposalBuffers buffers)
+    public ValueTask<(StreamError Error, RequestTimes? Times)> ProposeAsync(ProposalBuffers buffers, ShardId? shard) =>
+        shard is { } other ? ProposeToOtherAsync(buffers, other) : ProposeToFirstAsync(buffers);
+
+    // Such a shard has no users. ProduceRoute has authorized the client.
+    private async ValueTask<(StreamError, RequestTimes?)> ProposeToOtherAsync(ProposalBuffers buffers, ShardId shard)
+    {
+        _shardOrders ??= [];
+        if (!_shardOrders.TryGetValue(shard, out ProposalOrder? order)) { _shardOrders[shard] = order = new(); }
+        if (order.IsBroken) { return (StreamError.NotLeaderOrFollower, null); }
+        if (keyspace.Node.Shows(shard))
+        {
+            buffers.Order = order;
+            ProposeResult result = await keyspace.ProposeAsync(shard, buffers, this, Gone).ConfigureAwait(false);
+            return Ended(order, KafkaKeyspace.ErrorOf(result.Outcome), result.Times);
+        }
+
+        // Commands that other members propose have no order, so clients that pipeline must go there themselves.
+        if (!UsesOneMember) { return Ended(order, StreamError.NotLeaderOrFollower, null); }
+        ProposeResult sent =
+            await keyspace.Shards.ProposeAsync(shard, buffers.Command.ToArray(), Gone).ConfigureAwait(false);
+        buffers.Reply.Clear();
+        buffers.Reply.Raw(sent.Reply.Span);
+        return Ended(order, KafkaKeyspace.ErrorOf(sent.Outcome), sent.Times);
+    }
+
+    private async ValueTask<(StreamError, RequestTimes?)> ProposeToFirstAsync(ProposalBuffers buffers)
     {
         ProposalOrder order = _order;
         if (keyspace.Find() is not { } shard) { return Ended(order, StreamError.NotLeaderOrFollower, null); }

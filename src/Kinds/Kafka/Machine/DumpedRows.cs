@@ -1,8 +1,10 @@
+using System.Buffers.Binary;
 using Quorate.Core;
 using Quorate.Kafka.Machine.Brokers;
 using Quorate.Kafka.Machine.Groups;
 using Quorate.Kafka.Machine.Partitions;
 using Quorate.Kafka.Machine.Retention;
+using Quorate.Kafka.Machine.Shards;
 using Quorate.Kafka.Machine.Topics;
 using Quorate.Kafka.Machine.Transactions;
 
@@ -17,8 +19,10 @@ internal static class DumpedRows
         [0x01] => StreamHead.Read(value).Partitions >= 0,
         [0x03, (byte)'n', .. var node] => node.Length == 8 && Broker.Read(NodeId.None, value).Number >= 0,
         [0x03, (byte)'t', ..] => !Topic.Read(StreamRows.TopicIn(row), value).Partitions.IsEmpty,
+        [0x03, (byte)'o', .. var sequence] => sequence.Length == 8,
+        [0x03, (byte)'r'] => value.Length == 4,
         [0x03, _, ..] => true,
-        [0x02, 0, 0, var kind, .. var rest] => (char)kind switch
+        [0x02, var high, var low, var kind, .. var rest] when IsInSlot((high << 8) | low, kind, rest) => (char)kind switch
         {
             'b' => rest.Length == 12 && BatchHeader.TryRead(value, out BatchHeader batch)
                 && batch.Length == value.Length,
@@ -30,6 +34,7 @@ internal static class DumpedRows
             'o' => rest.Length >= 9 && GroupOffset.Read(value).ToldAt >= 0,
             'p' => rest.Length == 4 && PartitionExtent.Read(value).Next >= 0,
             't' => rest.Length == 12 && Segment.Read(value).Bytes >= 0,
+            'u' => rest.Length > 0,
             'w' or 'x' => rest.Length == 12,
             'y' => Enum.IsDefined(Transaction.Read(value).State),
             'z' => rest.Length >= 10,
@@ -37,4 +42,9 @@ internal static class DumpedRows
         },
         _ => false,
     };
+
+    // Only the rows of a partition lie outside slot 0.
+    private static bool IsInSlot(int slot, byte kind, ReadOnlySpan<byte> rest) =>
+        slot == 0 || ("bikptwx"u8.Contains(kind) && rest.Length >= 4
+            && PartitionSlots.SlotOf(BinaryPrimitives.ReadUInt32BigEndian(rest)) == slot);
 }

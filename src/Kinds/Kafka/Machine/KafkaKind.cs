@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Kafka.Machine.Shards;
 using Quorate.StateMachines;
 
 namespace Quorate.Kafka.Machine;
@@ -10,7 +11,8 @@ public static class KafkaKind
     public static MachineKind Machine { get; } =
         new(4, "kafka", FeatureLevel.KafkaKeyspaces, static (_, _) => new KafkaMachine())
         {
-            Dumps = new RecordDumpContent(slots: null, DumpedRows.IsWellFormed),
-            WhyOneGroup = "transactions and committed offsets cannot span shards yet",
+            Dumps = new RecordDumpContent(new ShardSlots(), DumpedRows.IsWellFormed, TopicSync.CompleteRestore),
+            Slots = new ShardSlots(),
+            ShardedLevel = FeatureLevel.ShardedKafka,
         };
 }

@@ -1,6 +1,8 @@
+using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Partitions;
+using Quorate.Kafka.Machine.Shards;
 using Quorate.Kafka.Machine.Topics;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Common;
@@ -11,7 +13,7 @@ namespace Quorate.Kafka.Machine;
 /// Event streams: topics whose partitions are sequences of batches, as Kafka's clients know them. A partition is rows, many of them in a group: what changes together is one
 /// entry of the log. Commands are lines of <see cref="StreamWorks"/>; what only reads is <see cref="StreamQueries"/>.
 /// </summary>
-public sealed class KafkaMachine : KindMachine, IStateMachine
+public sealed class KafkaMachine : KindMachine, IStateMachine, ISplitMachine
 {
     private readonly StreamState _state;
 
@@ -26,8 +28,14 @@ public sealed class KafkaMachine : KindMachine, IStateMachine
 
     /// <inheritdoc/>
     /// <remarks>The brokers' addresses lead to the source of the backup, which may be a keyspace in use.</remarks>
-    protected override void CompleteRestore(IStoreWriter store) =>
+    protected override void CompleteRestore(IStoreWriter store)
+    {
         store.DeleteRange(StreamRows.Brokers, StreamRows.BrokersEnd);
+        TopicSync.CompleteRestore(store);
+    }
+
+    /// <inheritdoc/>
+    public void Hold(SlotRange slots) => _state.FirstSlots = slots;
 
     /// <inheritdoc/>
     protected override void OpenOwn(IStoreReader store) => _state.Open(store);
@@ -42,6 +50,7 @@ public sealed class KafkaMachine : KindMachine, IStateMachine
         _state.Begin(store, command.Index, command.Clock, command.StampedAt.UnixMilliseconds);
         _state.IsFull = RefusesWrites;
         _state.Level = command.Level;
+        if (_state.Sync.IsStale && _state.IsFirstOfSeveral) { ResyncShards.Begin(_state, highest: 0); }
         var reader = new ByteReader(command.Payload);
         if (!_state.Access.Admits(store, command.Level, ref reader, reply)) { return; }
         if (StreamWorks.Find(reader.U8()) is { } work) { work(ref reader, _state, reply); }
@@ -76,6 +85,28 @@ public sealed class KafkaMachine : KindMachine, IStateMachine
 
     /// <inheritdoc/>
     public ICompactionFilter? CreateCompactionFilter(IStoreReader store) => null;
+
+    /// <inheritdoc/>
+    public ReadOnlyMemory<byte> RowsOf(int slot) => StreamRows.Slot(slot);
+
+    /// <inheritdoc/>
+    public void PrepareSplit(int slot, in CommittedCommand command, IStoreWriter store)
+    {
+        // A split needs no counts.
+    }
+
+    /// <inheritdoc/>
+    public bool IsPreparing(int slot) => true;
+
+    /// <inheritdoc/>
+    public bool CanSplit(int slot) => slot > _state.Slots.First && slot <= _state.Slots.Last;
+
+    /// <inheritdoc/>
+    public bool MaySplit(IStoreReader store) => true;
+
+    /// <inheritdoc/>
+    public ImmutableArray<(byte[] Key, byte[] Value)> Split(int slot, IStoreWriter store) =>
+        ShardSlots.Split(_state.Slots, slot, store);
 
     private static byte NumberOf(ReadOnlySpan<byte> command)
     {

@@ -3,11 +3,12 @@ using System.Text;
 using Quorate.Core;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Groups;
+using Quorate.Kafka.Machine.Shards;
 
 namespace Quorate.Kafka.Machine;
 
 /// <summary>
-/// Keys of the store's rows. What grows with use begins with <c>02 | slot u16</c>, as in other kinds of keyspaces; the slot is 0, since such a keyspace stays one group.
+/// Keys of the store's rows. What grows with use begins with <c>02 | slot u16</c>, as in other kinds of keyspaces; the slot is 0, except for partitions of a sharded keyspace.
 /// What there is once begins with 03. Numbers are big-endian, so that rows lie in their order.
 /// </summary>
 /// <remarks>
@@ -18,6 +19,10 @@ namespace Quorate.Kafka.Machine;
 /// settings   03 'c'                             BrokerSettings
 /// ACL        03 'a' all of it                   nothing
 /// changes    03 's'                             how often ACLs were changed, varuint
+/// slots      03 'r'                             the slots of a shard that was split: first u16, last u16
+/// slot count 03 'q' slot u16                    how many partitions a slot has ever had, varuint
+/// sync       03 'm'                             TopicSync
+/// topic log  03 'o' sequence u64                TopicChange
 /// partition  02 0 0 'p' partition u32           Partition
 /// batch      02 0 0 'b' partition last u64      the batch as it is sent to consumers; last: its last offset
 /// producer   02 0 0 'i' partition producer u64  ProducerState
@@ -29,6 +34,7 @@ namespace Quorate.Kafka.Machine;
 /// open       02 0 0 'w' partition first u64     nothing: an open transaction has written from this offset on
 /// aborted    02 0 0 'x' partition marker u64    AbortedTransaction; marker: the offset of the batch that ended it
 /// id         02 0 0 'y' transactional id        Transaction
+/// pending    02 0 0 'u' transactional id        nothing: some partitions may lack its markers
 /// staged     02 0 0 'z' u16 group producer u64  StagedOffsets; the number before the group is its length in bytes
 /// agenda     02 0 0 'e' time u64 kind u8 ...    nothing: looked at when the shard's clock has come to the time
 /// </code>
@@ -53,6 +59,7 @@ internal static class StreamRows
     private const byte AbortedKind = (byte)'x';
     private const byte TransactionKind = (byte)'y';
     private const byte StagedKind = (byte)'z';
+    private const byte PendingKind = (byte)'u';
 
     /// <summary>The row of <see cref="StreamHead"/>.</summary>
     public static ReadOnlySpan<byte> Head => [0x01];
@@ -80,6 +87,32 @@ internal static class StreamRows
 
     /// <summary>The row that tells how often ACLs were changed.</summary>
     public static ReadOnlySpan<byte> AclChanges => [0x03, (byte)'s'];
+
+    /// <summary>The row of the slots that a shard has kept after a split.</summary>
+    public static ReadOnlySpan<byte> Slots => [0x03, (byte)'r'];
+
+    /// <summary>The row of <see cref="Shards.TopicSync"/>.</summary>
+    public static ReadOnlySpan<byte> TopicSync => [0x03, (byte)'m'];
+
+    /// <summary>Where the rows of <see cref="PendingMarkers"/> end.</summary>
+    public static ReadOnlySpan<byte> PendingMarkersEnd => [0x02, 0, 0, PendingKind + 1];
+
+    /// <summary>Where the rows of a slot begin.</summary>
+    public static byte[] Slot(int slot) => [0x02, (byte)(slot >> 8), (byte)(slot & 0xFF)];
+
+    /// <summary>The row that counts the partitions of a slot.</summary>
+    public static byte[] SlotCount(int slot) => [0x03, (byte)'q', (byte)(slot >> 8), (byte)(slot & 0xFF)];
+
+    /// <summary>The row of an entry of the <see cref="TopicLog"/>.</summary>
+    public static byte[] TopicChange(ulong sequence)
+    {
+        byte[] row = [0x03, (byte)'o', .. new byte[8]];
+        BinaryPrimitives.WriteUInt64BigEndian(row.AsSpan(2), sequence);
+        return row;
+    }
+
+    /// <summary>The row that lists a transactional id whose markers are not confirmed yet.</summary>
+    public static byte[] PendingMarkers(string id) => [0x02, 0, 0, PendingKind, .. Encoding.UTF8.GetBytes(id)];
 
     /// <summary>Bytes that all batches of a partition have in common, and all its segments.</summary>
     public const int BatchPrefixBytes = PrefixBytes + 4;
@@ -232,6 +265,8 @@ internal static class StreamRows
     {
         byte[] row = new byte[PrefixBytes + 4 + more];
         Prefix(row, kind);
+        int slot = kind is MemberKind or OffsetKind ? 0 : PartitionSlots.SlotOf(partition); // Those number groups.
+        BinaryPrimitives.WriteUInt16BigEndian(row.AsSpan(1), (ushort)slot);
         BinaryPrimitives.WriteUInt32BigEndian(row.AsSpan(PrefixBytes), partition);
         return row;
     }

@@ -2,6 +2,7 @@ using Quorate.Core;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Groups;
 using Quorate.Kafka.Machine.Partitions;
+using Quorate.Kafka.Machine.Shards;
 using Quorate.Kafka.Machine.Topics;
 using Quorate.StateMachines.Common;
 
@@ -54,10 +55,39 @@ internal sealed class StreamState(AuthBook users)
     /// <summary>What is to be done later.</summary>
     public Agenda Agenda { get; } = new(StreamRows.Agenda);
 
+    /// <summary>The slots that the shard was created with; the default in an unsharded keyspace.</summary>
+    public SlotRange FirstSlots { get; set; }
+
+    /// <summary>The slots that the shard has now.</summary>
+    public SlotRange Slots { get; private set; }
+
+    /// <summary>True in the first shard of a sharded keyspace, which has everything but the partitions.</summary>
+    public bool IsFirstOfSeveral => Slots is { First: 0, Last: > 0 };
+
+    /// <summary>True in the other shards of a sharded keyspace.</summary>
+    public bool IsPartitionShard => Slots.First > 0;
+
+    /// <summary>How far the shard is in the <see cref="TopicLog"/>.</summary>
+    public TopicSync Sync { get; private set; }
+
+    /// <summary>True if a partition, given its number, lies in the slots of this shard.</summary>
+    public bool Holds(uint partition) => Slots.Contains(PartitionSlots.SlotOf(partition));
+
+    /// <summary>Changes <see cref="Sync"/>.</summary>
+    public void SetSync(TopicSync sync)
+    {
+        Sync = sync;
+        Store.Put(StreamRows.TopicSync, sync.Encode());
+    }
+
     /// <summary>Forgets all that is in memory, and reads what has to be there.</summary>
     public void Open(IStoreReader store)
     {
         Head = StreamHead.Read(store);
+        (Slots, Sync) = (ShardSlots.Read(store) ?? FirstSlots, TopicSync.Read(store));
+
+        // Only the first shard knows which producer ids exist. The others assume that all do.
+        if (IsPartitionShard) { Head.LastProducer = long.MaxValue; }
         IsHeadChanged = false;
         Access.Forget();
         Topics.Forget();

@@ -5,6 +5,7 @@ using Quorate.Kafka.Machine.Compaction;
 using Quorate.Kafka.Machine.Groups;
 using Quorate.Kafka.Machine.Partitions;
 using Quorate.Kafka.Machine.Retention;
+using Quorate.Kafka.Machine.Shards;
 using Quorate.Kafka.Machine.Topics;
 using Quorate.Kafka.Machine.Transactions;
 
@@ -55,6 +56,12 @@ internal static class StreamWorks
         (CreateAcls.Number, CreateAcls.Apply),
         (DeleteAcls.Number, DeleteAcls.Apply),
         (ChangeScram.Number, ChangeScram.Apply),
+        (CopyTopics.Number, CopyTopics.Apply),
+        (ConfirmTopics.Number, ConfirmTopics.Apply),
+        (ResyncShards.Number, ResyncShards.Apply),
+        (OpenTurn.Number, OpenTurn.Apply),
+        (WriteMarkers.Number, WriteMarkers.Apply),
+        (ConfirmMarkers.Number, ConfirmMarkers.Apply),
     ]);
 
     private static readonly StreamDue?[] Dues = Table<StreamDue>(
@@ -81,6 +88,10 @@ internal static class StreamWorks
 
         // Consumers must be able to read a full topic before an operator deletes it.
         JoinGroup.Number or SyncGroup.Number or CommitOffsets.Number or TellPlace.Number => CommandUrgency.FreesSpace,
+        
+        // These complete the deletion of a topic or the end of a transaction.
+        CopyTopics.Number or ConfirmTopics.Number or ResyncShards.Number => CommandUrgency.FreesSpace,
+        WriteMarkers.Number or ConfirmMarkers.Number => CommandUrgency.FreesSpace,
         _ => CommandUrgency.Ordinary,
     };
 

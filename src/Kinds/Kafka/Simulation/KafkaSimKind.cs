@@ -28,6 +28,10 @@ internal static class KafkaSimKind
                 "late-requests",
                 "Kafka requests arrive long after their clients have abandoned them.",
                 KafkaScenario.LateRequests),
+            new(
+                "kafka-shards",
+                "Kafka producers, transactions and consumer groups on shards that move and split under faults.",
+                ShardedKafkaScenario.Plan),
         ],
     };
 

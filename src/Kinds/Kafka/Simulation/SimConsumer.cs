@@ -22,7 +22,9 @@ internal static class SimConsumer
     /// <param name="waitMillis">How long the node is to wait for more if there is nothing.</param>
     /// <param name="done">Takes the records and where to go on; null if nobody can tell now.</param>
     public static void Fetch(SimCluster cluster, SimKafkaClient client, string topic, int place, long offset, bool isCommitted, int mostBytes, int waitMillis, Action<ConsumedRecords?> done) => client.Ask(
-        1, 11,
+            (topic, place),
+            1,
+            11,
         to =>
         {
             to.Int32(-1);
@@ -47,13 +49,21 @@ internal static class SimConsumer
             to.Count(0);
             to.String("");
         },
-        answer => done(answer is null ? null : Read(cluster, answer, offset, isCommitted)),
+        answer =>
+            {
+                ConsumedRecords? read = answer is null ? null : Read(cluster, answer, offset, isCommitted);
+                if (answer is not null && read is null)
+                {
+                    client.Hear((topic, place), StreamError.NotLeaderOrFollower);
+                }
+
+                done(read);
+            },
         waitMillis);
 
     /// <summary>All that a member's state has for readers of committed records.</summary>
-    public static ConsumedRecords ReadAll(IReadView view, string topic, int place)
+    public static ConsumedRecords ReadAll(IReadView view, uint partition)
     {
-        uint partition = StreamQueries.FindTopic(view, topic)!.Partitions[place];
         long end = StreamQueries.Extent(view, partition).Stable;
         var batches = new ByteWriter();
         StreamQueries.CopyBatches(view, partition, 0, end, int.MaxValue, hasOneAtLeast: true, batches);

@@ -15,6 +15,9 @@ internal sealed class SimKafkaLink(SimKafkaDoor door, int client, SimKafkaServer
     private readonly List<byte> _came = [];
     private int _requests;
 
+    /// <summary>What the client calls itself.</summary>
+    public string ClientId { get; set; } = "simulated";
+
     /// <summary>Connects to a node; null if that cannot be reached.</summary>
     /// <param name="door">The keyspace's ports.</param>
     /// <param name="client">The client's number; see <see cref="SimClientLinks"/>.</param>
@@ -39,7 +42,7 @@ internal sealed class SimKafkaLink(SimKafkaDoor door, int client, SimKafkaServer
         request.Int16(key);
         request.Int16(version);
         request.Int32(correlation);
-        request.String("simulated");
+        request.String(ClientId);
         request.IsFlexible = version >= api.Flexible;
         request.Tags();
         write(request);

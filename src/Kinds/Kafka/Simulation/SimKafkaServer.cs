@@ -3,6 +3,8 @@ using System.Diagnostics.CodeAnalysis;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
 using Quorate.Kafka.Door;
+using Quorate.Kafka.Door.Shards;
+using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.Simulation;
 
@@ -15,30 +17,63 @@ internal sealed class SimKafkaDoor
     {
         Cluster = cluster;
         Prng random = cluster.StreamFor($"kafka {shard}");
-        Servers = [.. cluster.Nodes.Select(node => new SimKafkaServer(cluster, node, shard, random.Split((ulong)node.Index)))];
+        Servers = [.. cluster.Nodes.Select(node => new SimKafkaServer(cluster, node, shard, random.Split((ulong)node.Index), this))];
+        if (IsSharded) { KeepShards(); }
     }
 
     public SimCluster Cluster { get; }
 
     /// <summary>By position of the node.</summary>
     public ImmutableArray<SimKafkaServer> Servers { get; }
+
+    /// <summary>True if the keyspace has several shards.</summary>
+    public bool IsSharded => Cluster.Options.KeyspaceGroups > 1;
+
+    private void KeepShards() => Cluster.After((long)ShardUpkeep.Interval.TotalMicroseconds, () =>
+    {
+        foreach (SimKafkaServer server in Servers.Where(static server => server.Node.Core is not null))
+        {
+            server.Node.Do(_ => server.KeepShards());
+        }
+
+        KeepShards();
+    });
 }
 
 /// <summary>The product's Kafka door on a simulated node, from the bytes of a connection to those of its answers.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "What the keyspace subscribes to ends with the simulated node.")]
-internal sealed class SimKafkaServer(SimCluster cluster, SimNode node, ShardId shard, Prng random)
+internal sealed class SimKafkaServer(SimCluster cluster, SimNode node, ShardId shard, Prng random, SimKafkaDoor doors)
     : SimDoorServer(node, shard)
 {
     private const int MostRequestBytes = 1024 * 1024;
 
     private KafkaKeyspace? _keyspace;
+    private ShardUpkeep? _upkeep;
+
+    /// <summary>Runs a step of the door's background task. Call it only within <see cref="SimNode.Do"/>.</summary>
+    public void KeepShards()
+    {
+        if (TryOpen() is { } door) { door.Step(() => _ = RunAsync(door, StepAsync, static () => { })); }
+
+        Task StepAsync()
+        {
+            _upkeep!.Step(CancellationToken.None);
+            return Task.CompletedTask;
+        }
+    }
 
     protected override SimDoorNode Open(Keyspace keyspace)
     {
-        var door = new SimDoorNode(cluster, Node, random.Split((ulong)Node.Lives));
+        Prng life = random.Split((ulong)Node.Lives);
+        var door = new SimDoorNode(cluster, Node, life);
         _keyspace = new KafkaKeyspace(door, keyspace.Name, NoLog.Instance, door);
+        _upkeep = new ShardUpkeep(_keyspace);
+        if (doors.IsSharded) { door.ShardCalls = new SimShardCalls(cluster, Node, door, doors.Servers, life.Split(1)); }
         return door;
     }
+
+    protected override ValueTask<ProposeResult> AnswerAsync(ShardRequest question, CancellationToken stop) =>
+        KeyspaceShards.AnswerAsync(_keyspace!.Node, question.Shard, question.Body, stop);
 
     protected override Task ServeAsync(ConnectionContext connection) => KafkaConnection.ServeAsync(
         connection, _keyspace!, "simulated", MostRequestBytes, known: default, CancellationToken.None);

@@ -100,7 +100,7 @@ internal sealed class SimProducer(SimCluster cluster, SimKafkaClient client, Prn
         batch.IsOnItsWay = true;
         _onTheirWay++;
         int life = _life;
-        client.Ask(0, 7, Write, answer =>
+        client.Ask((topic, batch.Partition), 0, 7, Write, answer =>
         {
             if (life != _life) { return; }
             _onTheirWay--;
@@ -115,6 +115,7 @@ internal sealed class SimProducer(SimCluster cluster, SimKafkaClient client, Prn
     private void Take(Batch batch, bool isFirst, WireReader? answer)
     {
         (StreamError error, long offset) = ReadAnswer(answer);
+        client.Hear((topic, batch.Partition), error);
         switch (error)
         {
             case StreamError.None or StreamError.DuplicateSequenceNumber:

@@ -52,10 +52,9 @@ internal sealed class KeyspaceAdmin(
         if (request.Groups > 1)
         {
             if (kind.Slots is null) { return EtcdErrors.OneGroup(kind, served.Kinds); }
-            if (_node.Level < FeatureLevel.SpreadKeyspaces)
+            if (_node.Level < kind.ShardedLevel)
             {
-                return EtcdErrors.NotEverywhere(
-                    "sharded keyspaces", FeatureLevel.SpreadKeyspaces, _node.MemberLevels);
+                return EtcdErrors.NotEverywhere("sharded keyspaces", kind.ShardedLevel, _node.MemberLevels);
             }
         }
 

@@ -167,6 +167,8 @@ internal sealed class RestoreAdmin(
         : ErasureOf(request) != default && (kind.Volumes is null || !ErasureOf(request).IsValid) ? RestoreErrors.Erasure
         : slots.IsEmpty ? null
         : kind.Slots is null ? EtcdErrors.OneGroup(kind, served.Kinds)
+        : _node.Level < kind.ShardedLevel
+            ? EtcdErrors.NotEverywhere("sharded keyspaces", kind.ShardedLevel, _node.MemberLevels)
         : KeyspaceRules.CoverAllSlots(slots) ? null
         : RestoreErrors.Slots;
 

@@ -13,13 +13,16 @@ namespace Quorate.Tests.Kafka.Machine;
 /// <summary>The machine on a checked store, driven by its commands.</summary>
 internal sealed class StreamsHarness
 {
+    private readonly SlotRange _slots;
     private ulong _index;
 
-    public StreamsHarness()
+    /// <param name="slots">The slots of a shard in a sharded keyspace.</param>
+    public StreamsHarness(SlotRange slots = default)
     {
+        _slots = slots;
         Machine = new KafkaMachine();
         Store = new CheckedStore(Machine);
-        Machine.Open(Store);
+        Restart();
     }
 
     public KafkaMachine Machine { get; private set; }
@@ -63,6 +66,7 @@ internal sealed class StreamsHarness
     public void Restart()
     {
         Machine = new KafkaMachine();
+        Machine.Hold(_slots);
         Machine.Open(Store);
     }
 

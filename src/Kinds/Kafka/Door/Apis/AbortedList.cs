@@ -35,7 +35,8 @@ internal static class AbortedList
         }
     }
 
-    private static long EndOf(ReadOnlySpan<byte> batches)
+    /// <summary>Returns the offset behind the last of these batches.</summary>
+    public static long EndOf(ReadOnlySpan<byte> batches)
     {
         long end = 0;
         for (; BatchHeader.TryRead(batches, out BatchHeader batch); batches = batches[batch.Length..]) { end = batch.FirstOffset + batch.LastDelta + 1; }

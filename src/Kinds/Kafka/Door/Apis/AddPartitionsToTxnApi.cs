@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Kafka.Door.Shards;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
@@ -24,6 +25,12 @@ internal static class AddPartitionsToTxnApi
         EnlistPartitions.Write(command, id, producer, epoch, all);
         StreamError[] errors =
             await TransactionCalls.AskAsync(call, id, producer, command, all.Length).ConfigureAwait(false);
+        if (errors is [StreamError.None, ..]
+            && !await TurnSender.OpenAsync(call.Session, id, producer, epoch, all).ConfigureAwait(false))
+        {
+            Array.Fill(errors, StreamError.ConcurrentTransactions);
+        }
+
         call.Answer.Int32(0);
         TopicErrors.Write(call, topics, errors.Zip(all, (error, each) => Worded(call, error, each.Topic)));
     }

@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Kafka.Door.Shards;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Topics;
@@ -8,6 +9,8 @@ namespace Quorate.Kafka.Door.Apis;
 /// <summary>What requests about topics have in common.</summary>
 internal static class Administration
 {
+    private static readonly TimeSpan MaxCopyTime = TimeSpan.FromSeconds(5);
+
     /// <summary>Proposes a change. That nothing came of it for now is told as <see cref="StreamError.NotController"/>: after that, clients of every kind try again.</summary>
     public static async ValueTask<(StreamError Error, ReadOnlyMemory<byte> Reply)> ProposeAsync(KafkaCall call, Action<ByteWriter> write)
     {
@@ -24,8 +27,27 @@ internal static class Administration
         return Objection.Of(error == StreamError.None ? CreateTopic.ReadReply(reply.Span) : error);
     }
 
-    /// <summary>How many members have a copy of all topics.</summary>
-    public static int CopiesOf(KafkaKeyspace keyspace) => keyspace.Find() is { } shard && keyspace.Node.StatusOf(shard) is { } status ? status.Members.Length - status.Learners.Length : 1;
+    /// <summary>Creates, changes or deletes a topic, and waits until all shards have the change.</summary>
+    public static async ValueTask<Objection> ChangeTopicAsync(KafkaCall call, Action<ByteWriter> write)
+    {
+        Objection objection = await ChangeAsync(call, write).ConfigureAwait(false);
+        TimeProvider clock = call.Session.Keyspace.Scheduler;
+        long begun = clock.GetTimestamp();
+        while (objection.Error == StreamError.None && !await TopicCopier
+            .CopyAsync(call.Session.Keyspace, checksShards: false, call.Session.Gone).ConfigureAwait(false))
+        {
+            if (clock.GetElapsedTime(begun) > MaxCopyTime) { return Objection.Of(StreamError.RequestTimedOut); }
+            await Task.Delay(ShardUpkeep.Interval, clock, call.Session.Gone).ConfigureAwait(false);
+        }
+
+        return objection;
+    }
+
+    /// <summary>How many replicas each partition has.</summary>
+    public static int CopiesOf(KafkaKeyspace keyspace) =>
+        keyspace.Sharded is { } sharded && keyspace.Node.CopiesOf(sharded.Groups[^1].Shard) is > 0 and int copies
+            ? copies
+        : keyspace.Find() is { } shard && keyspace.Node.StatusOf(shard) is { } status ? status.Members.Length - status.Learners.Length : 1;
 }
 
 /// <summary>Why something is not done.</summary>

@@ -46,7 +46,7 @@ internal static class AlterConfigsApi
         });
     }
 
-    private static ValueTask<Objection> ChangeAsync(KafkaCall call, Alteration one, bool replacesAll) => Administration.ChangeAsync(call, to => ChangeSettings.Write(
+    private static ValueTask<Objection> ChangeAsync(KafkaCall call, Alteration one, bool replacesAll) => Administration.ChangeTopicAsync(call, to => ChangeSettings.Write(
         to, one.Owner == SettingOwner.Topic ? one.Name : "", replacesAll, [.. one.Changes.Select(static change => new SettingChange(change.Name, change.How, change.Value ?? ""))]));
 
     private static async ValueTask<Objection> CheckBrokerAsync(KafkaCall call, string name)

@@ -29,7 +29,7 @@ internal static class CreatePartitionsApi
                 : default;
             if (objection.Error == StreamError.None && !isTrial)
             {
-                objection = await Administration.ChangeAsync(call, to => AddPartitions.Write(to, name, count))
+                objection = await Administration.ChangeTopicAsync(call, to => AddPartitions.Write(to, name, count))
                     .ConfigureAwait(false);
             }
 

@@ -54,7 +54,7 @@ internal static class CreateTopicsApi
         });
     }
 
-    private static ValueTask<Objection> MakeAsync(KafkaCall call, WantedTopic topic) => Administration.ChangeAsync(call, to => CreateTopic.Write(
+    private static ValueTask<Objection> MakeAsync(KafkaCall call, WantedTopic topic) => Administration.ChangeTopicAsync(call, to => CreateTopic.Write(
         to, topic.Name, topic.KnownPartitions, topic.Settings.ToImmutableSortedDictionary(static setting => setting.Name, static setting => setting.Value!, StringComparer.Ordinal)));
 
     private static async ValueTask<Objection> TryAsync(KafkaCall call, WantedTopic topic)

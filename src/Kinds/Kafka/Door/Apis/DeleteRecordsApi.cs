@@ -1,5 +1,9 @@
+using Quorate.Core;
 using Quorate.Kafka.Machine;
+using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Retention;
+using Quorate.Kafka.Machine.Shards;
+using Quorate.Replication;
 
 namespace Quorate.Kafka.Door.Apis;
 
@@ -21,7 +25,7 @@ internal static class DeleteRecordsApi
                 (StreamError error, long start) = (StreamError.UnknownTopicOrPartition, -1);
                 if (partition >= 0)
                 {
-                    (error, ReadOnlyMemory<byte> reply) = await Administration.ProposeAsync(call, to => DeleteRecords.Write(to, topic, partition, offset)).ConfigureAwait(false);
+                    (error, ReadOnlyMemory<byte> reply) = await ProposeAsync(call, topic, partition, offset).ConfigureAwait(false);
                     if (error == StreamError.None) { (error, start) = DeleteRecords.ReadReply(reply.Span); }
                 }
 
@@ -42,5 +46,29 @@ internal static class DeleteRecordsApi
                 call.WriteError(partition.Error);
             });
         });
+    }
+
+    // The first shard has the errors for a partition that does not exist or that the client may not change.
+    private static async ValueTask<(StreamError Error, ReadOnlyMemory<byte> Reply)> ProposeAsync(
+        KafkaCall call, string topic, int partition, long offset)
+    {
+        KafkaKeyspace keyspace = call.Session.Keyspace;
+        ShardId? shard = null;
+        if (keyspace.Sharded is { } sharded)
+        {
+            using IReadView? view =
+                await keyspace.ReadAsync(ReadLevel.Linearizable, call.Session.Gone).ConfigureAwait(false);
+            if (view is not null && keyspace.Allows(view, AclOperation.Delete, AclResource.Topic, topic))
+            {
+                shard = PartitionSlots.ShardOf(sharded, view, topic, partition);
+            }
+        }
+
+        if (shard is null) { return await Administration.ProposeAsync(call, Write).ConfigureAwait(false); }
+        return await keyspace.Shards.SendAsync(shard.Value, Write, call.Session.Gone).ConfigureAwait(false) is { } reply
+            ? (StreamError.None, reply)
+            : (StreamError.RequestTimedOut, default);
+
+        void Write(ByteWriter to) => DeleteRecords.Write(to, topic, partition, offset);
     }
 }

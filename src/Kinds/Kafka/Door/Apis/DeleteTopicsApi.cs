@@ -17,7 +17,7 @@ internal static class DeleteTopicsApi
         foreach (string name in names.Except(repeated))
         {
             bool isMade = name.StartsWith(TopicNames.Changes, StringComparison.Ordinal); // 'quorate keyspace update NAME --changes off' ends it.
-            answers.Add((name, isMade ? StreamError.InvalidTopic : (await Administration.ChangeAsync(call, to => DeleteTopic.Write(to, name)).ConfigureAwait(false)).Error));
+            answers.Add((name, isMade ? StreamError.InvalidTopic : (await Administration.ChangeTopicAsync(call, to => DeleteTopic.Write(to, name)).ConfigureAwait(false)).Error));
         }
 
         if (call.Version >= 1) { call.Answer.Int32(0); }

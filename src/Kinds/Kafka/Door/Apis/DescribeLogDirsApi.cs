@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Kafka.Door.Shards;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Topics;
@@ -16,9 +17,8 @@ internal static class DescribeLogDirsApi
         KafkaKeyspace keyspace = call.Session.Keyspace;
         using IReadView? view = await keyspace.ReadAsync(ReadLevel.Local, call.Session.Gone).ConfigureAwait(false);
         StreamError error = view is null ? StreamError.StorageError : call.May(view, AclResource.Cluster, Acl.Cluster) ? StreamError.None : StreamError.ClusterAuthorizationFailed;
-        List<(string Name, List<(int Number, long Bytes)> Partitions)> topics = view is null || error != StreamError.None ? []
-            : asked is null ? [.. StreamQueries.AllTopics(view).Select(topic => (topic.Name, Sizes(view, topic.Topic, Enumerable.Range(0, topic.Topic.Partitions.Length))))]
-            : [.. asked.Select(topic => (topic.Topic, StreamQueries.FindTopic(view, topic.Topic) is { } found ? Sizes(view, found, topic.Partitions) : []))];
+        List<(string Name, List<(int Number, long Bytes)> Partitions)> topics =
+            error == StreamError.None ? await SizesAsync(call.Session, view!, asked).ConfigureAwait(false) : [];
         topics.RemoveAll(static topic => topic.Partitions.Count == 0);
         call.Answer.Int32(0);
         call.Answer.Count(1);
@@ -37,6 +37,27 @@ internal static class DescribeLogDirsApi
         });
     }
 
-    private static List<(int Number, long Bytes)> Sizes(IStoreReader view, Topic topic, IEnumerable<int> partitions) =>
-        [.. partitions.Where(number => number >= 0 && number < topic.Partitions.Length).Select(number => (number, StreamQueries.Extent(view, topic.Partitions[number]).Bytes))];
+    // In a sharded keyspace, a broker reports the partitions of which it has a replica.
+    private static async ValueTask<List<(string Name, List<(int Number, long Bytes)> Partitions)>> SizesAsync(
+        KafkaSession session, IReadView view, List<(string Topic, List<int> Partitions)>? asked)
+    {
+        asked ??= StreamQueries.AllTopics(view)
+            .ConvertAll(static each => (each.Name, Enumerable.Range(0, each.Topic.Partitions.Length).ToList()));
+        IEnumerable<PartitionRead> reads = asked.SelectMany(
+            static each => each.Partitions, static (each, place) => new PartitionRead(each.Topic, place));
+        using PartitionViews? shards =
+            await PartitionViews.OpenAsync(session, view, reads, ReadLevel.Local).ConfigureAwait(false);
+        return asked.ConvertAll(
+            each => (each.Topic, Sizes(StreamQueries.FindTopic(view, each.Topic), each.Partitions)));
+
+        List<(int Number, long Bytes)> Sizes(Topic? topic, List<int> places) =>
+        [
+            .. from place in places
+               where topic is not null && place >= 0 && place < topic.Partitions.Length
+               let number = topic!.Partitions[place]
+               let extent = shards is null ? StreamQueries.Extent(view, number) : shards.ExtentOf(number)
+               where extent is not null
+               select (place, extent.Value.Bytes),
+        ];
+    }
 }

@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Kafka.Door.Shards;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
@@ -21,6 +22,10 @@ internal static class DescribeProducersApi
             return topic;
         });
         using IReadView? view = await call.Session.Keyspace.ReadAsync(ReadLevel.Linearizable, call.Session.Gone).ConfigureAwait(false);
+        IEnumerable<PartitionRead> reads = topics.SelectMany(
+            static asked => asked.Places, static (asked, place) => new PartitionRead(asked.Topic, place));
+        using PartitionViews? shards = view is null ? null
+            : await PartitionViews.OpenAsync(call.Session, view, reads, ReadLevel.Linearizable).ConfigureAwait(false);
         call.Answer.Int32(0);
         call.Answer.List(topics, (to, asked) =>
         {
@@ -30,10 +35,13 @@ internal static class DescribeProducersApi
             to.List(asked.Places, (each, place) =>
             {
                 bool isThere = topic is not null && place >= 0 && place < topic.Partitions.Length;
+                IReadView? rows = isThere && shards is not null ? shards.LocalOf(topic!.Partitions[place]) : view;
                 each.Int32(place);
-                call.WriteError(view is null ? StreamError.NotLeaderOrFollower : isRefused ? StreamError.TopicAuthorizationFailed : isThere ? StreamError.None : StreamError.UnknownTopicOrPartition);
+                call.WriteError(rows is null ? StreamError.NotLeaderOrFollower : isRefused ? StreamError.TopicAuthorizationFailed : isThere ? StreamError.None : StreamError.UnknownTopicOrPartition);
                 each.String(null);
-                each.List(isThere ? TransactionQueries.ProducersOf(view!, topic!.Partitions[place]) : [], Write);
+                each.List(
+                    isThere && rows is not null ? TransactionQueries.ProducersOf(rows, topic!.Partitions[place]) : [],
+                    Write);
                 each.Tags();
             });
             to.Tags();

@@ -21,7 +21,7 @@ internal static class DescribeTransactionsApi
             Transaction? found = view is null || isRefused ? null : TransactionQueries.Find(view, id);
             call.WriteError(view is null ? StreamError.CoordinatorNotAvailable : isRefused ? StreamError.TransactionalIdAuthorizationFailed : found is null ? StreamError.TransactionalIdNotFound : StreamError.None);
             to.String(id);
-            to.String(found?.State.ToString() ?? "");
+            to.String(found?.StateName ?? "");
             to.Int32((int)(found?.Patience ?? 0));
             to.Int64(found is { State: TransactionState.Ongoing } ? found.BegunTime : -1);
             to.Int64(found?.Producer ?? -1);

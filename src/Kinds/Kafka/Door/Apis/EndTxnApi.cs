@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Kafka.Door.Shards;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
@@ -19,6 +20,12 @@ internal static class EndTxnApi
         var command = new ByteWriter();
         EndTransaction.Write(command, id, producer, epoch, call.Session.Heard.Of(producer), request.Bool());
         StreamError[] errors = await TransactionCalls.AskAsync(call, id, producer, command).ConfigureAwait(false);
+        if (errors[0] == StreamError.None
+            && !await TurnSender.EndAsync(call.Session.Keyspace, id, call.Session.Gone).ConfigureAwait(false))
+        {
+            errors[0] = StreamError.CoordinatorNotAvailable; // The outcome is decided. The retry waits for the markers.
+        }
+
         call.Answer.Int32(0);
         call.WriteError(TransactionCalls.Worded(call, errors[0], fencedFrom: 2));
     }

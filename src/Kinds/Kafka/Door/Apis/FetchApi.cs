@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Quorate.Kafka.Door.Shards;
 using Quorate.Kafka.Door.Topics;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
@@ -51,13 +52,15 @@ internal static class FetchApi
         var level = ReadLevel.Local;
         long asked = topics.Sum(static topic => topic.Partitions.Sum(static one => (long)Math.Max(0, one.MostBytes)));
         var room = new FetchRoom(call, (int)Math.Min(asked, mostBytes));
+        IEnumerable<PartitionRead> reads = topics.SelectMany(static topic => topic.Partitions, static (topic, one) =>
+            new PartitionRead(topic.Topic, one.Number) { Offset = one.Offset, MaxBytes = Math.Max(1, one.MostBytes) });
         while (true)
         {
             var waitsFor = new List<Arrivals.Place>();
             call.Answer.Bytes.Truncate(begin);
             bool isEnough;
             bool isBehind;
-            using (TopicViews? views = await TopicViews.OpenAsync(call.Session, topics.Select(static topic => topic.Topic), level, isCommitted).ConfigureAwait(false))
+            using (TopicViews? views = await TopicViews.OpenAsync(call.Session, reads, level, isCommitted).ConfigureAwait(false))
             {
                 (isEnough, isBehind) = Write(call, topics, isCommitted, views, level, leastBytes, room, waitsFor);
             }
@@ -81,6 +84,7 @@ internal static class FetchApi
             room.Release(begin); // A consumer that waits holds no memory.
             level = ReadLevel.Local;
             using var waits = new PartitionWaits(waitsFor);
+            left = Math.Min(left, waits.MaxMilliseconds);
             await call.Session.WaitAsync(Task.WhenAny(waits.Arrived, call.Hurried), TimeSpan.FromMilliseconds(left)).ConfigureAwait(false);
         }
     }
@@ -114,9 +118,10 @@ internal static class FetchApi
             to.List(fetched.Partitions, (_, wanted) =>
             {
                 bool isThere = topic is not null && wanted.Number >= 0 && wanted.Number < topic.Partitions;
-                PartitionExtent extent = isThere ? topic!.ExtentOf(wanted.Number) : new(-1, -1, 0);
-                isBehind |= views is not null && (!isThere || wanted.Offset < extent.Start || wanted.Offset > extent.Next);
-                StreamError error = views is null ? StreamError.NotLeaderOrFollower
+                bool isServed = views is not null && (!isThere || topic!.Serves(wanted.Number));
+                PartitionExtent extent = isThere && isServed ? topic!.ExtentOf(wanted.Number) : new(-1, -1, 0);
+                isBehind |= isServed && (!isThere || wanted.Offset < extent.Start || wanted.Offset > extent.Next);
+                StreamError error = !isServed ? StreamError.NotLeaderOrFollower
                     : isRefused ? StreamError.TopicAuthorizationFailed
                     : !isThere ? StreamError.UnknownTopicOrPartition
                     : wanted.LeaderEpoch > 0 ? StreamError.UnknownLeaderEpoch

@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Kafka.Door.Shards;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
@@ -53,6 +54,14 @@ internal static class InitProducerIdApi
         var command = new ByteWriter();
         TakeTransactionalId.Write(command, id, patience, asker.Producer, asker.Epoch);
         (StreamError error, ReadOnlyMemory<byte> reply) = await GroupRequests.ProposeAsync(call, command).ConfigureAwait(false);
-        return error == StreamError.None ? TakeTransactionalId.ReadReply(reply.Span) : (error, -1, -1);
+        if (error != StreamError.None) { return (error, -1, -1); }
+        (StreamError Error, long, short) taken = TakeTransactionalId.ReadReply(reply.Span);
+        if (taken.Error == StreamError.None)
+        {
+            // If this fails, the producer's first transaction waits for the markers of its predecessor.
+            await TurnSender.EndAsync(call.Session.Keyspace, id, call.Session.Gone).ConfigureAwait(false);
+        }
+
+        return taken;
     }
 }

@@ -1,3 +1,4 @@
+using Quorate.Kafka.Door.Shards;
 using Quorate.Kafka.Door.Topics;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
@@ -24,7 +25,11 @@ internal static class ListOffsetsApi
                 from.List(part => (part.Int32(), call.Version >= 4 ? part.Int32() : -1, part.Int64()))));
         HashSet<(string, int)> repeated = Repeated.Among(
             topics.SelectMany(static asked => asked.Partitions.Select(partition => (asked.Topic, partition.Number))));
-        using TopicViews? views = await TopicViews.OpenAsync(call.Session, topics.Select(static asked => asked.Topic), ReadLevel.Linearizable).ConfigureAwait(false);
+        IEnumerable<PartitionRead> reads = topics.SelectMany(
+            static asked => asked.Partitions,
+            static (asked, partition) => new PartitionRead(asked.Topic, partition.Number) { Time = partition.Time });
+        using TopicViews? views =
+            await TopicViews.OpenAsync(call.Session, reads, ReadLevel.Linearizable).ConfigureAwait(false);
         if (call.Version >= 2) { call.Answer.Int32(0); }
         call.Answer.List(topics, (to, asked) =>
         {
@@ -39,6 +44,7 @@ internal static class ListOffsetsApi
                     : repeated.Contains((asked.Topic, partition.Number)) ? StreamError.InvalidRequest
                     : partition.Time < Beginning ? StreamError.UnsupportedVersion // Special values of later versions.
                     : !isThere ? StreamError.UnknownTopicOrPartition
+                    : !topic!.Serves(partition.Number) ? StreamError.NotLeaderOrFollower
                     : partition.Epoch > 0 ? StreamError.UnknownLeaderEpoch : StreamError.None;
                 (long time, long offset) = error == StreamError.None
                     ? Find(topic!, partition.Number, partition.Time, isCommitted) : (-1, -1);

@@ -10,7 +10,7 @@ namespace Quorate.Kafka.Door.Apis;
 /// <summary>Lists transactional ids, by state or producer.</summary>
 internal static class ListTransactionsApi
 {
-    // A transaction ends in one step here, so it is never seen in Kafka's other states.
+    // Only a sharded keyspace has PrepareCommit and PrepareAbort. The last two states never occur.
     private static readonly string[] KnownStates =
         [.. Enum.GetNames<TransactionState>(), "PrepareCommit", "PrepareAbort", "PrepareEpochFence", "Dead"];
 
@@ -23,7 +23,7 @@ internal static class ListTransactionsApi
         using IReadView? view = await call.Session.Keyspace.ReadAsync(ReadLevel.Linearizable, call.Session.Gone).ConfigureAwait(false);
         (StreamError error, bool isListed) = Listings.Decide(call, view);
         (string Id, Transaction Transaction)[] all = !isListed ? [] : [.. TransactionQueries.All(view!).Where(each =>
-            (states.Count == 0 || states.Contains(each.Transaction.State.ToString())) && (producers.Count == 0 || producers.Contains(each.Transaction.Producer))
+            (states.Count == 0 || states.Contains(each.Transaction.StateName)) && (producers.Count == 0 || producers.Contains(each.Transaction.Producer))
             && call.May(view!, AclResource.TransactionalId, each.Id))];
         call.Answer.Int32(0);
         call.WriteError(error);
@@ -33,7 +33,7 @@ internal static class ListTransactionsApi
         {
             to.String(each.Id);
             to.Int64(each.Transaction.Producer);
-            to.String(each.Transaction.State.ToString());
+            to.String(each.Transaction.StateName);
             to.Tags();
         });
         call.Answer.Tags();

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.Kafka.Door.Shards;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
@@ -8,7 +9,7 @@ using Quorate.Replication;
 
 namespace Quorate.Kafka.Door.Apis;
 
-/// <summary>Tells clients which nodes and topics there are. The node that leads the group is named as leader of all partitions, as it is quickest there; but any node serves.</summary>
+/// <summary>Tells clients which nodes and topics there are. A partition's leader is that of its shard, but every replica serves it.</summary>
 internal static class MetadataApi
 {
     /// <summary>Serves it.</summary>
@@ -20,10 +21,9 @@ internal static class MetadataApi
         bool makes = call.Version < 4 || request.Bool();
         bool wantsClusterOperations = call.Version >= 8 && request.Bool();
         bool wantsTopicOperations = call.Version >= 8 && request.Bool();
-        KafkaKeyspace keyspace = call.Session.Keyspace;
         var notMade = new Dictionary<string, StreamError>();
         using IReadView? view = await ReadAsync(call, names, makes, notMade, call.Session.Gone).ConfigureAwait(false);
-        BrokerList brokers = BrokerList.Of(view, keyspace, call.Session.Listener);
+        PartitionBrokers brokers = await PartitionBrokers.ReadAsync(view, call.Session).ConfigureAwait(false);
         Write(call, view, names, brokers, notMade, wantsTopicOperations);
         if (call.Version < 8) { return; }
         call.Answer.Int32(wantsClusterOperations && view is not null
@@ -48,7 +48,7 @@ internal static class MetadataApi
             foreach (string name in missing)
             {
                 if (!call.May(view, AclResource.Topic, name)) { continue; }
-                Objection objection = await Administration.ChangeAsync(call, to => CreateTopic.Write(
+                Objection objection = await Administration.ChangeTopicAsync(call, to => CreateTopic.Write(
                     to, name, partitions: 0, ImmutableSortedDictionary<string, string>.Empty)).ConfigureAwait(false);
 
                 // After any other failure the client asks again, as it does while Kafka creates a topic.
@@ -63,12 +63,12 @@ internal static class MetadataApi
         StreamQueries.FindTopic(view, name)?.Partitions.Length ?? (keyspace.Changes.Find(name) is null ? 0 : 1);
 
     private static void Write(
-        KafkaCall call, IReadView? view, List<string>? names, BrokerList brokers,
+        KafkaCall call, IReadView? view, List<string>? names, PartitionBrokers shards,
         Dictionary<string, StreamError> notMade, bool wantsOperations)
     {
         WireWriter answer = call.Answer;
         if (call.Version >= 3) { answer.Int32(0); }
-        answer.List(brokers.All, (to, broker) =>
+        answer.List(shards.All.All, (to, broker) =>
         {
             to.Int32(broker.Number);
             to.String(broker.Place.Host);
@@ -76,7 +76,7 @@ internal static class MetadataApi
             if (call.Version >= 1) { to.String(null); }
         });
         if (call.Version >= 2) { answer.String(call.Session.Keyspace.ClusterId); }
-        if (call.Version >= 1) { answer.Int32(brokers.Leader); }
+        if (call.Version >= 1) { answer.Int32(shards.All.Leader); }
         KafkaKeyspace keyspace = call.Session.Keyspace;
         bool IsRefused(string name) => view is not null && !call.May(view, AclResource.Topic, name);
         (string Name, int Partitions)[] topics = names is not null ? [.. names.Select(name => (name, view is null || IsRefused(name) ? 0 : PartitionsOf(view, keyspace, name)))]
@@ -93,8 +93,10 @@ internal static class MetadataApi
             to.String(topic.Name);
             if (call.Version >= 1) { to.Bool(false); }
             to.Count(topic.Partitions);
+            Topic? definition = topic.Partitions > 0 ? StreamQueries.FindTopic(view!, topic.Name) : null;
             for (int i = 0; i < topic.Partitions; i++)
             {
+                BrokerList brokers = shards.Of(definition, i);
                 to.Int16((short)(brokers.Leader < 0 ? StreamError.LeaderNotAvailable : StreamError.None));
                 to.Int32(i);
                 to.Int32(brokers.Leader);

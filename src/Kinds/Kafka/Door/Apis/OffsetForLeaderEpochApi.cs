@@ -1,3 +1,4 @@
+using Quorate.Kafka.Door.Shards;
 using Quorate.Kafka.Door.Topics;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
@@ -18,7 +19,10 @@ internal static class OffsetForLeaderEpochApi
         if (call.Version >= 3) { request.Int32(); } // A replica's number.
         List<(string Topic, List<(int Number, int Known, int Epoch)> Partitions)> topics = request.List(from => (from.String(), from.List(
             part => (part.Int32(), call.Version >= 2 ? part.Int32() : -1, part.Int32()))));
-        using TopicViews? views = await TopicViews.OpenAsync(call.Session, topics.Select(static asked => asked.Topic), ReadLevel.Linearizable).ConfigureAwait(false);
+        IEnumerable<PartitionRead> reads = topics.SelectMany(
+            static asked => asked.Partitions, static (asked, each) => new PartitionRead(asked.Topic, each.Number));
+        using TopicViews? views =
+            await TopicViews.OpenAsync(call.Session, reads, ReadLevel.Linearizable).ConfigureAwait(false);
         if (call.Version >= 2) { call.Answer.Int32(0); }
         call.Answer.List(topics, (to, asked) =>
         {
@@ -30,6 +34,7 @@ internal static class OffsetForLeaderEpochApi
                 StreamError error = views is null ? StreamError.NotLeaderOrFollower
                     : isRefused ? StreamError.TopicAuthorizationFailed
                     : topic is null || partition.Number < 0 || partition.Number >= topic.Partitions ? StreamError.UnknownTopicOrPartition
+                    : !topic.Serves(partition.Number) ? StreamError.NotLeaderOrFollower
                     : partition.Known > 0 ? StreamError.UnknownLeaderEpoch : StreamError.None;
                 bool isKnown = error == StreamError.None && partition.Epoch == 0;
                 call.WriteError(error);

@@ -6,6 +6,7 @@ using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Metrics;
 using Quorate.FrontDoors.Sockets;
 using Quorate.Kafka.Door.Batches;
+using Quorate.Kafka.Door.Shards;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
@@ -54,7 +55,7 @@ internal static class ProduceApi
         RecordErrors? recordErrors = null;
 
         // All are on their way before the first is waited for.
-        foreach (Appending append in appends) { append.Proposal = call.Session.ProposeAsync(append.Buffers); }
+        foreach (Appending append in appends) { append.Proposal = call.Session.ProposeAsync(append.Buffers, append.Shard); }
         hasRead?.Tell();
         foreach (Appending append in appends)
         {
@@ -109,6 +110,7 @@ internal static class ProduceApi
         if (call.Subject.Name is null) { call.About(AclResource.Topic, Encoding.UTF8.GetString(topic)); }
         int partitions = request.Count();
         answer.Count(partitions);
+        var route = new ProduceRoute(call.Session.Keyspace, topic);
         for (; partitions > 0; partitions--)
         {
             int partition = request.Int32();
@@ -132,10 +134,21 @@ internal static class ProduceApi
             }
 
             if (error != StreamError.None) { continue; }
-            if (appends.Count == 0 || appends[^1].Buffers.Command.Length + batch.Length > MostCommandBytes) { appends.Add(Appending.Begin()); }
-            Produce.Add(appends[^1].Buffers.Command, topic, partition, batch, validated.Summary);
-            appends[^1].Places.Add(place);
+            (ShardId? shard, uint topicId) = route.Of(partition);
+            Appending append = CommandFor(appends, shard, batch.Length);
+            Produce.Add(append.Buffers.Command, topic, partition, batch, validated.Summary, topicId);
+            append.Places.Add(place);
         }
+    }
+
+    // Returns the last command for the shard, or a new one if that has no room.
+    private static Appending CommandFor(List<Appending> appends, ShardId? shard, int bytes)
+    {
+        int last = appends.Count - 1;
+        while (last >= 0 && appends[last].Shard != shard) { last--; }
+        if (last >= 0 && appends[last].Buffers.Command.Length + bytes <= MostCommandBytes) { return appends[last]; }
+        appends.Add(Appending.Begin(shard));
+        return appends[^1];
     }
 
     private static void Answer(KafkaCall call, Appending append, StreamError error, ReadOnlySpan<byte> reply)
@@ -186,11 +199,12 @@ internal static class ProduceApi
 
         private static readonly Spares<Appending> Free = new();
 
-        public static Appending Begin()
+        public static Appending Begin(ShardId? shard)
         {
             Appending append = Free.Take() ?? new Appending();
             append.Buffers.Command.Clear();
             append.Places.Clear();
+            append.Shard = shard;
             Produce.Begin(append.Buffers.Command);
             return append;
         }
@@ -202,6 +216,9 @@ internal static class ProduceApi
         }
 
         public ProposalBuffers Buffers { get; } = new();
+
+        /// <summary>The shard of its partitions; null for the first or only shard.</summary>
+        public ShardId? Shard { get; private set; }
 
         public ValueTask<(StreamError Error, RequestTimes? Times)> Proposal { get; set; }
 

@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Kafka.Door.Shards;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Transactions;
@@ -61,6 +62,11 @@ internal static class WriteTxnMarkersApi
         AbortHung.Write(command, found.Id, marker.Producer, marker.Epoch);
         StreamError[] errors =
             await TransactionCalls.AskAsync(call, found.Id, marker.Producer, command).ConfigureAwait(false);
+
+        if (errors[0] == StreamError.None)
+        {
+            await TurnSender.EndAsync(keyspace, found.Id, call.Session.Gone).ConfigureAwait(false);
+        }
 
         // Admin clients send this request to the leader of a partition, and retry only the errors of a leader.
         return errors[0] == StreamError.CoordinatorNotAvailable ? StreamError.NotLeaderOrFollower : errors[0];

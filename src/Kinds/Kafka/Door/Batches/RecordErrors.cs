@@ -73,6 +73,7 @@ internal sealed class RecordErrors(KafkaCall call)
         byte[] plain = answer.Bytes.ToArray();
         answer.Bytes.Clear();
         int copied = 0;
+        _refused.Sort(static (one, other) => one.Place.CompareTo(other.Place)); // Commands are grouped by shard.
         foreach ((int place, List<(int Index, string Reason)> records, string reason) in _refused)
         {
             answer.Bytes.Raw(plain.AsSpan(copied..(place + FieldsAt)));

@@ -4,6 +4,7 @@ using Quorate.Kafka.Door.Changes;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Groups;
 using Quorate.Kafka.Machine.Partitions;
+using Quorate.Kafka.Machine.Shards;
 using Quorate.Kafka.Machine.Topics;
 using Quorate.Node;
 using Quorate.StateMachines;
@@ -38,7 +39,7 @@ internal sealed record GroupFigures(string Name, ImmutableArray<GroupPlace> Plac
 /// <summary>What a keyspace of event streams holds, and how far those who read it are, as this node knows it.</summary>
 internal sealed record StreamFigures(ImmutableArray<TopicFigures> Topics, ImmutableArray<GroupFigures> Groups)
 {
-    /// <summary>Reads them.</summary>
+    /// <summary>Reads those of the first or only shard.</summary>
     /// <param name="node">The node.</param>
     /// <param name="catalog">The kinds whose changes can be topics.</param>
     /// <param name="view">The keyspace.</param>
@@ -47,10 +48,30 @@ internal sealed record StreamFigures(ImmutableArray<TopicFigures> Topics, Immuta
         using var changes = new ChangesTopics(node, catalog);
         ImmutableArray<TopicFigures> topics =
         [
-            .. StreamQueries.AllTopics(view).Select(topic => new TopicFigures(
-                topic.Name, [.. topic.Topic.Partitions.Select(number => StreamQueries.Extent(view, number))])),
+            .. StreamQueries.AllTopics(view).Where(static topic => PartitionSlots.SlotOf(topic.Topic.Partitions[0]) == 0)
+                .Select(topic => new TopicFigures(
+                    topic.Name, [.. topic.Topic.Partitions.Select(number => StreamQueries.Extent(view, number))])),
             .. changes.All.Select(name => new TopicFigures(name, [changes.Find(name)?.Look() ?? default])),
         ];
+        return WithGroups(topics, view);
+    }
+
+    /// <summary>Reads those of one shard among several. The partitions of other shards count as empty.</summary>
+    /// <param name="firstShard">The view that has the topics and the committed offsets.</param>
+    /// <param name="shard">The view that has the partitions.</param>
+    /// <param name="slots">The slots of that shard.</param>
+    public static StreamFigures Read(IReadView firstShard, IReadView shard, SlotRange slots)
+    {
+        bool Holds(uint number) => slots.Contains(PartitionSlots.SlotOf(number));
+        PartitionExtent ExtentOf(uint number) => Holds(number) ? StreamQueries.Extent(shard, number) : default;
+        IEnumerable<TopicFigures> topics = StreamQueries.AllTopics(firstShard)
+            .Where(each => each.Topic.Partitions.Any(Holds))
+            .Select(each => new TopicFigures(each.Name, [.. each.Topic.Partitions.Select(ExtentOf)]));
+        return WithGroups([.. topics], firstShard);
+    }
+
+    private static StreamFigures WithGroups(ImmutableArray<TopicFigures> topics, IReadView view)
+    {
         Dictionary<string, TopicFigures> byName = topics.ToDictionary(static topic => topic.Name, StringComparer.Ordinal);
         IEnumerable<GroupFigures> groups = GroupQueries.All(view)
             .Select(group => new GroupFigures(group.Name, PlacesOf(view, group.State.Number, byName)));

@@ -1,10 +1,11 @@
+using System.Globalization;
 using Quorate.Core;
 using Quorate.FrontDoors.Metrics;
 using Quorate.Raft;
 
 namespace Quorate.Kafka.Door.Figures;
 
-/// <summary>Topics and groups on <c>/metrics</c>, told by the member that leads the keyspace alone: so sums over all members are right.</summary>
+/// <summary>Topics and groups on <c>/metrics</c>, reported only by each shard's leader, so sums are right.</summary>
 internal static class StreamMetrics
 {
     private const string Lag = "quorate_stream_group_lag";
@@ -15,7 +16,7 @@ internal static class StreamMetrics
     /// <param name="keyspaces">Those that this node serves.</param>
     public static void Write(MetricsText page, IEnumerable<KafkaKeyspace> keyspaces)
     {
-        (string Name, StreamFigures Figures)[] all = [.. keyspaces.Select(static keyspace => (keyspace.Name, Read(keyspace))).Where(static one => one.Item2 is not null).Select(static one => (one.Name, one.Item2!))];
+        ShardFigures[] all = [.. keyspaces.SelectMany(Read)];
         if (all.Length == 0) { return; }
         WriteTopics(
             "quorate_stream_records_total", "counter", "Records appended to a topic since its creation.",
@@ -25,7 +26,7 @@ internal static class StreamMetrics
             static topic => topic.Bytes);
         page.Begin(
             Lag, "gauge", "Consumer group lag on a topic, in records. For a change topic, it counts revisions.");
-        foreach ((string keyspace, StreamFigures figures) in all)
+        foreach ((string keyspace, StreamFigures figures, (string, string)[] labels) in all)
         {
             (string Group, string Topic, long Lag)[] lags =
             [
@@ -36,7 +37,7 @@ internal static class StreamMetrics
             if (!page.MayNameDataOf(keyspace) && lags.Length > 0) { lags = [("", "", lags.Max(static l => l.Lag))]; }
             foreach ((string group, string topic, long lag) in lags)
             {
-                page.Sample(Lag, lag, ("keyspace", keyspace), ("group", group), ("topic", topic));
+                page.Sample(Lag, lag, [.. labels, ("group", group), ("topic", topic)]);
             }
         }
 
@@ -44,7 +45,7 @@ internal static class StreamMetrics
         void WriteTopics(string name, string type, string help, Func<TopicFigures, long> value)
         {
             page.Begin(name, type, help);
-            foreach ((string keyspace, StreamFigures figures) in all)
+            foreach ((string keyspace, StreamFigures figures, (string, string)[] labels) in all)
             {
                 IEnumerable<TopicFigures> topics = figures.Topics.Where(static topic => !topic.IsChanges);
                 IEnumerable<(string, long)> samples = page.MayNameDataOf(keyspace)
@@ -52,16 +53,30 @@ internal static class StreamMetrics
                     : [("", topics.Sum(value))];
                 foreach ((string topic, long number) in samples)
                 {
-                    page.Sample(name, number, ("keyspace", keyspace), ("topic", topic));
+                    page.Sample(name, number, [.. labels, ("topic", topic)]);
                 }
             }
         }
     }
 
-    private static StreamFigures? Read(KafkaKeyspace keyspace)
+    private static IEnumerable<ShardFigures> Read(KafkaKeyspace keyspace)
     {
-        if (!keyspace.Exists || keyspace.Find() is not { } shard) { return null; }
-        using IReadView? view = keyspace.Node.StatusOf(shard)?.Role == Role.Leader ? keyspace.ReadNow() : null;
-        return view is null ? null : StreamFigures.Read(keyspace.Node, keyspace.Catalog, view);
+        if (!keyspace.Exists || keyspace.Find() is not { } first) { yield break; }
+        Keyspace? sharded = keyspace.Sharded;
+        foreach (ShardId shard in sharded?.Shards ?? [first])
+        {
+            if (keyspace.Node.StatusOf(shard)?.Role != Role.Leader) { continue; }
+            using IReadView? topics = keyspace.ReadNow(first);
+            using IReadView? partitions = keyspace.ReadNow(shard);
+            if (topics is null || partitions is null) { continue; }
+            StreamFigures figures = shard == first
+                ? StreamFigures.Read(keyspace.Node, keyspace.Catalog, topics)
+                : StreamFigures.Read(topics, partitions, sharded!.SlotsOf(shard));
+            (string, string)[] label =
+                sharded is null ? [] : [("shard", shard.Value.ToString(CultureInfo.InvariantCulture))];
+            yield return new(keyspace.Name, figures, [("keyspace", keyspace.Name), .. label]);
+        }
     }
+
+    private sealed record ShardFigures(string Keyspace, StreamFigures Figures, (string, string)[] Labels);
 }

@@ -10,6 +10,9 @@ internal interface ITopicView
     /// <summary>How many partitions it has.</summary>
     int Partitions { get; }
 
+    /// <summary>False if the client has to ask another member for this partition.</summary>
+    bool Serves(int partition) => true;
+
     /// <summary>Where to wait for more of a partition, once <see cref="CopyBatches"/> has found nothing from an offset on.</summary>
     Arrivals.Place PlaceOf(int partition, long offset);
 

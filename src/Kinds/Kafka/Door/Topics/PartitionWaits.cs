@@ -5,11 +5,23 @@ namespace Quorate.Kafka.Door.Topics;
 /// <summary>Waits until one of several partitions has more, wherever its records come from. To be disposed of.</summary>
 internal sealed class PartitionWaits : IDisposable
 {
+    private const long PollMilliseconds = 100;
+
     private readonly Arrivals.Waiter[] _waiters;
 
     /// <summary>Begins to wait.</summary>
-    public PartitionWaits(IEnumerable<Arrivals.Place> places) =>
-        _waiters = [.. places.GroupBy(static place => (place.Hub, place.Shard)).Select(Wait)];
+    public PartitionWaits(IEnumerable<Arrivals.Place> places)
+    {
+        _waiters =
+        [
+            .. places.Where(static place => place.Hub is not null)
+                .GroupBy(static place => (place.Hub!, place.Shard)).Select(Wait),
+        ];
+        MaxMilliseconds = places.Any(static place => place.Hub is null) ? PollMilliseconds : long.MaxValue;
+    }
+
+    /// <summary>How long the caller may wait. Nothing announces the records that other members hold.</summary>
+    public long MaxMilliseconds { get; }
 
     /// <summary>Ends when something has come; never if nothing is waited for.</summary>
     public Task Arrived => _waiters.Length switch

@@ -8,7 +8,7 @@ namespace Quorate.Kafka.Door.Topics;
 
 /// <summary>A topic that clients write to.</summary>
 /// <param name="keyspace">Its keyspace.</param>
-/// <param name="shard">The keyspace's shard.</param>
+/// <param name="shard">The shard that has the partitions.</param>
 /// <param name="view">The rows.</param>
 /// <param name="topic">The topic.</param>
 /// <param name="isCommitted">For a reader of committed records: batches end where a transaction is open.</param>
@@ -22,7 +22,8 @@ internal sealed class RowsTopic(KafkaKeyspace keyspace, ShardId shard, IReadView
     public Arrivals.Place PlaceOf(int partition, long offset)
     {
         PartitionExtent extent = ExtentOf(partition);
-        return new(isCommitted ? keyspace.Commits : keyspace.Arrivals, shard, topic.Partitions[partition], Math.Max(offset, isCommitted ? extent.Stable : extent.Next));
+        long end = Math.Max(offset, isCommitted ? extent.Stable : extent.Next);
+        return new(keyspace.Shards.ArrivalsOf(shard, isCommitted), shard, topic.Partitions[partition], end);
     }
 
     /// <inheritdoc/>

@@ -1,5 +1,6 @@
 using Quorate.Core;
 using Quorate.Kafka.Door.Changes;
+using Quorate.Kafka.Door.Shards;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Topics;
@@ -15,21 +16,25 @@ internal sealed class TopicViews : IDisposable
     private readonly IReadView _rows;
     private readonly Dictionary<string, ChangesTopic> _changes = [];
     private readonly bool _isCommitted;
+    private PartitionViews? _partitions;
 
     private TopicViews(KafkaKeyspace keyspace, ShardId shard, IReadView rows, bool isCommitted) => (_keyspace, _shard, _rows, _isCommitted) = (keyspace, shard, rows, isCommitted);
 
     /// <summary>Opens them; null if there is no view in time.</summary>
     /// <param name="session">Who asks.</param>
-    /// <param name="topics">Their names.</param>
+    /// <param name="reads">What the request reads.</param>
     /// <param name="level">How fresh.</param>
     /// <param name="isCommitted">Whether it wants committed records only.</param>
-    public static async ValueTask<TopicViews?> OpenAsync(KafkaSession session, IEnumerable<string> topics, ReadLevel level, bool isCommitted = false)
+    public static async ValueTask<TopicViews?> OpenAsync(
+        KafkaSession session, IEnumerable<PartitionRead> reads, ReadLevel level, bool isCommitted = false)
     {
         if (session.Keyspace.Find() is not { } shard || await session.Keyspace.ReadAsync(level, session.Gone).ConfigureAwait(false) is not { } rows) { return null; }
         var views = new TopicViews(session.Keyspace, shard, rows, isCommitted);
         try
         {
-            foreach (string name in topics)
+            views._partitions =
+                await PartitionViews.OpenAsync(session, rows, reads, level, isCommitted).ConfigureAwait(false);
+            foreach ((string name, _) in reads)
             {
                 if (!name.StartsWith(TopicNames.Changes, StringComparison.Ordinal) || views._changes.ContainsKey(name) || session.Keyspace.Changes.Find(name) is not { } feed) { continue; }
                 if (await feed.OpenAsync(session, level).ConfigureAwait(false) is { } changes) { views._changes[name] = changes; }
@@ -51,12 +56,15 @@ internal sealed class TopicViews : IDisposable
 
     /// <summary>A topic; null if there is none of that name.</summary>
     public ITopicView? Find(string name) =>
-        _changes.TryGetValue(name, out ChangesTopic? changes) ? changes : StreamQueries.FindTopic(_rows, name) is { } topic ? new RowsTopic(_keyspace, _shard, _rows, topic, _isCommitted) : null;
+        _changes.TryGetValue(name, out ChangesTopic? changes) ? changes : StreamQueries.FindTopic(_rows, name) is not { } topic ? null
+        : _partitions is null ? new RowsTopic(_keyspace, _shard, _rows, topic, _isCommitted)
+        : new ShardedTopic(topic, _partitions);
 
     /// <inheritdoc/>
     public void Dispose()
     {
         _rows.Dispose();
+        _partitions?.Dispose();
         foreach (ChangesTopic changes in _changes.Values) { changes.Dispose(); }
     }
 }

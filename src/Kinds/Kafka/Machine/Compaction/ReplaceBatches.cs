@@ -40,8 +40,9 @@ internal static class ReplaceBatches
     public static Partition? Find(ref ByteReader command, StreamState state)
     {
         Topic? topic = state.Topics.Find(state.Store, Encoding.UTF8.GetBytes(command.Text()));
-        uint number = (uint)command.Count(int.MaxValue);
-        return topic is not null && topic.Has(number) ? state.Partitions.Of(state.Store, number) : null;
+        uint number = (uint)Math.Min(command.VarUInt(), uint.MaxValue);
+        bool isHere = topic is not null && topic.Has(number) && state.Holds(number);
+        return isHere ? state.Partitions.Of(state.Store, number) : null;
     }
 
     /// <summary>Does it.</summary>

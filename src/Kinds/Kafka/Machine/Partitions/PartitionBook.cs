@@ -51,6 +51,13 @@ internal sealed class PartitionBook
         }
     }
 
+    /// <summary>Like <see cref="Remove"/>, for scattered numbers: unused partitions cost no range deletions.</summary>
+    public void RemoveUsed(IStoreWriter store, uint[] numbers) => Remove(
+        store,
+        Array.FindAll(numbers, number =>
+            _kept.GetValueOrDefault(number) is { IsChanged: true }
+            || store.TryGet(StreamRows.Partition(number), out _)));
+
     /// <summary>Writes what has changed.</summary>
     public void Write(IStoreWriter store)
     {

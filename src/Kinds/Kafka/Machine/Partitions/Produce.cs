@@ -10,6 +10,7 @@ namespace Quorate.Kafka.Machine.Partitions;
 /// Appends batches, at most one to a partition. Each: topic bytes | partition varuint | batch bytes, until the end. Reply, for each: error u16 | first offset varint | start of
 /// the partition varint | time of the append varint. What is refused of one touches no other.
 /// If bit 32 of the partition is set, a summary follows it: earliest time varint | has all keys bool.
+/// If bit 33 is set, the topic's id follows as a varuint.
 /// </summary>
 public static class Produce
 {
@@ -17,6 +18,7 @@ public static class Produce
     internal const byte Number = 0x10;
 
     private const ulong HasSummary = 1UL << 32;
+    private const ulong HasTopicId = 1UL << 33;
 
     /// <summary>Begins the command.</summary>
     public static void Begin(ByteWriter to) => to.U8(Number);
@@ -27,17 +29,24 @@ public static class Produce
     /// <param name="partition">Its place in the topic, from 0.</param>
     /// <param name="batch">One that <see cref="BatchHeader.Check"/> has found good.</param>
     /// <param name="summary">Of its records. Must be null below <see cref="FeatureLevel.KafkaValidation"/>.</param>
+    /// <param name="topicId">In a sharded keyspace, the id of the topic by which the shard was chosen.</param>
     public static void Add(
-        ByteWriter to, ReadOnlySpan<byte> topic, int partition, ReadOnlySpan<byte> batch, BatchSummary? summary = null)
+        ByteWriter to,
+        ReadOnlySpan<byte> topic,
+        int partition,
+        ReadOnlySpan<byte> batch,
+        BatchSummary? summary = null,
+        uint topicId = 0)
     {
         to.Bytes(topic);
-        to.VarUInt((uint)partition | (summary is null ? 0 : HasSummary));
+        to.VarUInt((uint)partition | (summary is null ? 0 : HasSummary) | (topicId == 0 ? 0 : HasTopicId));
         if (summary is { } known)
         {
             to.VarInt(known.EarliestTime);
             to.Bool(known.HasAllKeys);
         }
 
+        if (topicId != 0) { to.VarUInt(topicId); }
         to.Bytes(batch);
     }
 
@@ -47,7 +56,14 @@ public static class Produce
         ReadOnlySpan<byte> topic = command.Bytes();
         ulong partition = command.VarUInt();
         BatchSummary? summary = (partition & HasSummary) == 0 ? null : new(command.VarInt(), command.Bool());
-        return new() { Topic = topic, Partition = partition & ~HasSummary, Summary = summary, Bytes = command.Bytes() };
+        return new()
+        {
+            Topic = topic,
+            Partition = partition & ~(HasSummary | HasTopicId),
+            Summary = summary,
+            TopicId = (partition & HasTopicId) == 0 ? 0 : (uint)command.Count(int.MaxValue),
+            Bytes = command.Bytes(),
+        };
     }
 
     /// <summary>Reads what became of the next batch.</summary>
@@ -63,6 +79,7 @@ public static class Produce
             Topic? topic = command.Failed ? null : state.Topics.Find(state.Store, name);
             StreamError refusal = state.Access.Judge(AclOperation.Write, AclResource.Topic, name);
             AppendResult result = refusal != StreamError.None ? new(refusal, -1, -1)
+                : IsElsewhere(state, topic, batch) ? new(StreamError.NotLeaderOrFollower, -1, -1)
                 : topic is not null && place < (ulong)topic.Partitions.Length ? Append(state, topic, state.Partitions.Of(state.Store, topic.Partitions[(int)place]), batch)
                 : new(name.StartsWith("changes."u8) ? StreamError.InvalidTopic : StreamError.UnknownTopicOrPartition, -1, -1); // As Kafka of topics that it writes itself.
             reply.U16((ushort)result.Error);
@@ -71,6 +88,14 @@ public static class Produce
             reply.VarInt(result.Time);
         }
     }
+
+    // Only the first shard can say that a partition does not exist. Another shard may have yet to learn of it.
+    private static bool IsElsewhere(StreamState state, Topic? topic, in ProducedBatch batch) =>
+        topic is null || batch.Partition >= (ulong)topic.Partitions.Length
+            ? state.IsPartitionShard
+            : !state.Holds(topic.Partitions[(int)batch.Partition])
+                || state.Sync.IsStale
+                || (batch.TopicId != 0 && batch.TopicId != topic.Id);
 
     private static AppendResult Append(StreamState state, Topic topic, Partition partition, in ProducedBatch produced)
     {

@@ -9,6 +9,9 @@ public readonly ref struct ProducedBatch
     /// <summary>The index of the partition in the topic.</summary>
     public ulong Partition { get; init; }
 
+    /// <summary>The id of the topic that the sender meant; 0 means whichever topic has the name.</summary>
+    public uint TopicId { get; init; }
+
     /// <summary>The batch.</summary>
     public ReadOnlySpan<byte> Bytes { get; init; }
 

@@ -21,6 +21,12 @@ internal sealed class ProducerState
     /// <summary>Whether it may write as a part of its open transaction: only where it has said before that it will. A batch that comes too late would else open one that nobody ends.</summary>
     public bool IsInTransaction { get; private set; }
 
+    /// <summary>In a sharded keyspace, its last transaction that was opened here; 0 if none was.</summary>
+    public long OpenedTurn { get; set; }
+
+    /// <summary>In a sharded keyspace, its last transaction that has ended here; 0 if none has.</summary>
+    public long EndedTurn { get; private set; }
+
     /// <summary>Where the open transaction began here; null if it has written nothing.</summary>
     public long? FirstOpen { get; private set; }
 
@@ -115,6 +121,13 @@ internal sealed class ProducerState
         FirstOpen = null;
     }
 
+    /// <summary>Records the end of a transaction in a sharded keyspace, so that it is never opened again.</summary>
+    public void EndTurn(long turn, short epoch, long clock)
+    {
+        Leave(epoch);
+        (EndedTurn, _seenAt) = (turn, clock);
+    }
+
     private void Enter(short epoch)
     {
         if (epoch > Epoch) { _batches.Clear(); }
@@ -146,6 +159,7 @@ internal sealed class ProducerState
     {
         uint number = BinaryPrimitives.ReadUInt32BigEndian(rest);
         long id = BinaryPrimitives.ReadInt64BigEndian(rest[4..]);
+        if (!state.Holds(number)) { return; }
         Partition partition = state.Partitions.Of(state.Store, number);
         if (Find(state.Store, partition, id) is not { } producer) { return; }
         long left = producer._seenAt + LongestSilence - state.Clock;
@@ -177,6 +191,10 @@ internal sealed class ProducerState
             to.VarUInt((ulong)sent.Last);
             to.VarUInt((ulong)sent.Offset);
         }
+
+        if (OpenedTurn == 0 && EndedTurn == 0) { return; }
+        to.VarInt(OpenedTurn);
+        to.VarInt(EndedTurn);
     }
 
     /// <summary>Reads it from its row.</summary>
@@ -192,6 +210,7 @@ internal sealed class ProducerState
             LastTime = reader.VarInt(),
         };
         for (int left = reader.Count(MostBatches); left > 0; left--) { producer._batches.Add(new((int)reader.VarUInt(), (int)reader.VarUInt(), (long)reader.VarUInt())); }
+        if (reader.Remaining > 0) { (producer.OpenedTurn, producer.EndedTurn) = (reader.VarInt(), reader.VarInt()); }
         return producer;
     }
 

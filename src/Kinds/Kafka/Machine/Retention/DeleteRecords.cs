@@ -39,8 +39,11 @@ public static class DeleteRecords
         Topic? topic = state.Topics.Find(state.Store, Encoding.UTF8.GetBytes(command.Text()));
         int place = command.Count(int.MaxValue);
         long offset = command.VarInt();
-        Partition? partition = topic is not null && place < topic.Partitions.Length ? state.Partitions.Of(state.Store, topic.Partitions[place]) : null;
-        StreamError error = partition is null ? StreamError.UnknownTopicOrPartition
+        uint? number = topic is not null && place < topic.Partitions.Length ? topic.Partitions[place] : null;
+        bool isElsewhere = number is null ? state.IsPartitionShard : !state.Holds(number.Value) || state.Sync.IsStale;
+        Partition? partition = number is null || isElsewhere ? null : state.Partitions.Of(state.Store, number.Value);
+        StreamError error = isElsewhere ? StreamError.NotLeaderOrFollower
+            : partition is null ? StreamError.UnknownTopicOrPartition
             : !topic!.Rules.Deletes ? StreamError.PolicyViolation // As in Kafka: who only compacts promises each key's last record.
             : offset < All || offset > partition.Extent.Next ? StreamError.OffsetOutOfRange : StreamError.None;
         if (error == StreamError.None)

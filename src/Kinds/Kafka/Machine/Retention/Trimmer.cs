@@ -37,6 +37,7 @@ internal static class Trimmer
     public static void LookAtPartition(ReadOnlySpan<byte> rest, StreamState state)
     {
         uint number = BinaryPrimitives.ReadUInt32BigEndian(rest);
+        if (!state.Holds(number)) { return; }
         if (state.Topics.Find(state.Store, rest[4..]) is not { } topic || !topic.Has(number)) { return; }
         Partition partition = state.Partitions.Of(state.Store, number);
         if (state.Clock < partition.LookAt) { return; } // It has another line on the agenda.
@@ -51,7 +52,12 @@ internal static class Trimmer
         if (state.Topics.Find(state.Store, rest[4..]) is not { } topic) { return; }
         int begin = BinaryPrimitives.ReadInt32BigEndian(rest);
         int end = Math.Min(topic.Partitions.Length, begin + MostPartitions);
-        for (int i = begin; i < end; i++) { Trim(state, topic, state.Partitions.Of(state.Store, topic.Partitions[i])); }
+        for (int i = begin; i < end; i++)
+        {
+            uint number = topic.Partitions[i];
+            if (state.Holds(number)) { Trim(state, topic, state.Partitions.Of(state.Store, number)); }
+        }
+
         if (end < topic.Partitions.Length) { LookAtTopic(state, topic, end); }
     }
 

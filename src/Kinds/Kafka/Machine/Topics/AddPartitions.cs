@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using Quorate.Core;
+using Quorate.Kafka.Machine.Shards;
 
 namespace Quorate.Kafka.Machine.Topics;
 
@@ -26,7 +27,11 @@ public static class AddPartitions
         if (error == StreamError.None && state.IsFull) { error = StreamError.StorageError; }
         reply.U16((ushort)error);
         if (error != StreamError.None) { return; }
-        state.Topics.Put(state.Store, new Topic(topic!.Id, topic.Partitions.AddRange(NewNumbers(state, partitions - topic.Partitions.Length)), topic.Settings) { Name = topic.Name });
+        ImmutableArray<uint> added =
+            NewNumbers(state, topic!.Id, topic.Partitions.Length, partitions - topic.Partitions.Length);
+        topic = new Topic(topic.Id, topic.Partitions.AddRange(added), topic.Settings) { Name = topic.Name };
+        state.Topics.Put(state.Store, topic);
+        TopicLog.NoteTopic(state, topic.Name, topic);
     }
 
     /// <summary>Why a topic cannot have so many, for those who only want to know.</summary>
@@ -38,10 +43,11 @@ public static class AddPartitions
         : partitions - topic.Partitions.Length > CreateTopic.MostPartitions - there ? StreamError.PolicyViolation : StreamError.None;
 
     /// <summary>Numbers for new partitions.</summary>
-    internal static ImmutableArray<uint> NewNumbers(StreamState state, int count)
+    internal static ImmutableArray<uint> NewNumbers(StreamState state, uint topic, int first, int count)
     {
         state.IsHeadChanged = true;
         state.Head.Partitions += count;
+        if (state.IsFirstOfSeveral) { return PartitionSlots.NewNumbers(state, topic, first, count); }
         var numbers = ImmutableArray.CreateBuilder<uint>(count);
         while (numbers.Count < count) { numbers.Add(++state.Head.LastPartition); }
         return numbers.MoveToImmutable();

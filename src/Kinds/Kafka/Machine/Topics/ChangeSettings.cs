@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text;
 using Quorate.Core;
 using Quorate.Kafka.Machine.Retention;
+using Quorate.Kafka.Machine.Shards;
 
 namespace Quorate.Kafka.Machine.Topics;
 
@@ -53,6 +54,7 @@ public static class ChangeSettings
 
         topic = new Topic(topic.Id, topic.Partitions, settings.ToImmutable()) { Name = name };
         state.Topics.Put(state.Store, topic);
+        TopicLog.NoteTopic(state, name, topic);
         Trimmer.LookAtTopic(state, topic);
         return StreamError.None;
     }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.Kafka.Machine.Shards;
 
 namespace Quorate.Kafka.Machine.Topics;
 
@@ -40,7 +41,10 @@ public static class CreateTopic
         StreamError objection = Objection(state.Store, name, partitions, state.Head.Partitions);
         if (objection != StreamError.None) { return objection; }
         if (state.IsFull) { return StreamError.StorageError; }
-        state.Topics.Put(state.Store, new Topic(++state.Head.LastTopic, AddPartitions.NewNumbers(state, partitions), settings) { Name = name });
+        uint id = ++state.Head.LastTopic;
+        var topic = new Topic(id, AddPartitions.NewNumbers(state, id, first: 0, partitions), settings) { Name = name };
+        state.Topics.Put(state.Store, topic);
+        TopicLog.NoteTopic(state, name, topic);
         return StreamError.None;
     }
 

@@ -1,5 +1,6 @@
 using System.Text;
 using Quorate.Core;
+using Quorate.Kafka.Machine.Shards;
 
 namespace Quorate.Kafka.Machine.Topics;
 
@@ -24,9 +25,10 @@ public static class DeleteTopic
             : BrokerSettings.IsTrue(state.Store, BrokerSettings.DeletesTopics) ? StreamError.None : StreamError.TopicDeletionDisabled;
         reply.U16((ushort)error);
         if (error != StreamError.None) { return; }
-        state.Partitions.Remove(state.Store, topic!.Partitions.AsSpan());
+        if (!state.IsFirstOfSeveral) { state.Partitions.Remove(state.Store, topic!.Partitions.AsSpan()); }
+        TopicLog.NoteTopic(state, name, topic: null);
         state.Topics.Remove(state.Store, name);
-        state.Head.Partitions -= topic.Partitions.Length;
+        state.Head.Partitions -= topic!.Partitions.Length;
         state.Head.LastForgottenProducer = state.Head.LastProducer; // Who goes on writing when the topic is made anew does not begin with 0.
         state.IsHeadChanged = true;
     }

@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.Kafka.Machine.Shards;
 
 namespace Quorate.Kafka.Machine.Topics;
 
 /// <summary>A topic.</summary>
 /// <param name="Id">Another topic of the same name has another one.</param>
-/// <param name="Partitions">The numbers of its partitions, in their order, which is ascending. A partition has its number for ever, and no other gets it.</param>
+/// <param name="Partitions">The numbers of its partitions, in their order. A partition has its number for ever, and no other gets it.</param>
 /// <param name="Settings">What was said of it, by name; what was not has its default (<see cref="TopicSettings"/>).</param>
 public sealed record Topic(uint Id, ImmutableArray<uint> Partitions, ImmutableSortedDictionary<string, string> Settings)
 {
@@ -24,16 +25,28 @@ public sealed record Topic(uint Id, ImmutableArray<uint> Partitions, ImmutableSo
         : Rules.AllowsTime(time, now) ? StreamError.None : StreamError.InvalidTimestamp;
 
     /// <summary>Whether a partition, by its number, is one of it.</summary>
-    internal bool Has(uint partition) => Partitions.AsSpan().BinarySearch(partition) >= 0;
+    internal bool Has(uint partition) => PartitionSlots.SlotOf(partition) == 0
+        ? Partitions.AsSpan().BinarySearch(partition) >= 0 // Only an unsharded keyspace has ascending numbers.
+        : Partitions.AsSpan().Contains(partition);
 
     /// <summary>Reads a topic's row.</summary>
     public static Topic Read(string name, ReadOnlySpan<byte> value)
     {
         var reader = new ByteReader(value);
-        uint id = (uint)reader.VarUInt();
+        return Read(name, ref reader);
+    }
+
+    /// <summary>Reads the same from a command.</summary>
+    internal static Topic Read(string name, ref ByteReader reader)
+    {
+        uint id = (uint)Math.Min(reader.VarUInt(), uint.MaxValue);
         ImmutableSortedDictionary<string, string> settings = ReadSettings(ref reader);
         var partitions = ImmutableArray.CreateBuilder<uint>(reader.Count(reader.Remaining));
-        for (int left = partitions.Capacity; left > 0; left--) { partitions.Add((uint)reader.VarUInt()); }
+        for (int left = partitions.Capacity; left > 0; left--)
+        {
+            partitions.Add((uint)Math.Min(reader.VarUInt(), uint.MaxValue));
+        }
+
         return new Topic(id, partitions.MoveToImmutable(), settings) { Name = name };
     }
 

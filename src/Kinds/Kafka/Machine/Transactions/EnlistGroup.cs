@@ -26,7 +26,7 @@ public static class EnlistGroup
         (long producer, short epoch) = (command.VarInt(), command.VarInt16());
         string group = command.Text();
         Transaction? transaction = TransactionBook.Find(state.Store, id);
-        StreamError error = command.AtEnd ? TransactionBook.Judge(transaction, producer, epoch) : StreamError.InvalidRequest;
+        StreamError error = command.AtEnd ? TransactionBook.JudgeBegin(transaction, producer, epoch) : StreamError.InvalidRequest;
         if (error == StreamError.None && group.Length is 0 or > GroupBook.MostNameCharacters) { error = StreamError.InvalidGroupId; }
         if (error == StreamError.None) { error = state.Access.Judge(AclOperation.Read, AclResource.Group, group); }
         if (error == StreamError.None)

@@ -37,7 +37,7 @@ public static class EnlistPartitions
         var wanted = new (string Topic, int Place)[command.Count(command.Remaining)];
         for (int i = 0; i < wanted.Length; i++) { wanted[i] = (command.Text(), command.VarInt32()); }
         Transaction? transaction = TransactionBook.Find(state.Store, id);
-        StreamError error = command.AtEnd ? TransactionBook.Judge(transaction, producer, epoch) : StreamError.InvalidRequest;
+        StreamError error = command.AtEnd ? TransactionBook.JudgeBegin(transaction, producer, epoch) : StreamError.InvalidRequest;
         var errors = new StreamError[wanted.Length];
         Array.Fill(errors, error);
         if (error == StreamError.None)
@@ -65,7 +65,7 @@ public static class EnlistPartitions
     {
         transaction = Begin(state, transaction);
         TransactionPartition[] added = [.. wanted.Select(static partition => partition!.Value).Distinct().Except(transaction.Partitions)];
-        foreach (TransactionPartition each in added)
+        foreach (TransactionPartition each in added.Where(each => state.Holds(each.Number)))
         {
             Partition partition = state.Partitions.Of(state.Store, each.Number);
             ProducerState.FindOrAdd(state, partition, transaction.Producer).Join(transaction.Epoch);

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.Kafka.Machine.Shards;
 
 namespace Quorate.Kafka.Machine.Transactions;
 
@@ -48,6 +49,12 @@ public sealed record Transaction
     /// <summary>The consumer groups whose offsets it may move.</summary>
     public ImmutableArray<string> Groups { get; init; } = [];
 
+    /// <summary>In a sharded keyspace, the ended transaction whose markers some partitions may still lack.</summary>
+    public TransactionTurn? Markers { get; init; }
+
+    /// <summary>The name that Kafka has for its state.</summary>
+    public string StateName => Markers is null ? State.ToString() : Markers.Commits ? "PrepareCommit" : "PrepareAbort";
+
     /// <summary>Reads it from its row.</summary>
     public static Transaction Read(ReadOnlySpan<byte> value)
     {
@@ -70,7 +77,12 @@ public sealed record Transaction
         for (int left = partitions.Capacity; left > 0; left--) { partitions.Add(new(reader.Text(), (int)reader.VarUInt(), (uint)reader.VarUInt())); }
         var groups = ImmutableArray.CreateBuilder<string>(reader.Count(reader.Remaining));
         for (int left = groups.Capacity; left > 0; left--) { groups.Add(reader.Text()); }
-        return transaction with { Partitions = partitions.MoveToImmutable(), Groups = groups.MoveToImmutable() };
+        return transaction with
+        {
+            Partitions = partitions.MoveToImmutable(),
+            Groups = groups.MoveToImmutable(),
+            Markers = reader.Remaining > 0 ? TransactionTurn.Read(ref reader) : null,
+        };
     }
 
     /// <summary>Writes it as its row.</summary>
@@ -98,6 +110,7 @@ public sealed record Transaction
 
         to.VarUInt((ulong)Groups.Length);
         foreach (string group in Groups) { to.Text(group); }
+        Markers?.Write(to);
     }
 }
 

@@ -24,6 +24,12 @@ internal static class TransactionBook
         : transaction.Epoch != epoch ? StreamError.InvalidProducerEpoch
         : StreamError.None;
 
+    /// <summary>The same for a request that may begin a transaction, which must wait for the last markers.</summary>
+    public static StreamError JudgeBegin(Transaction? transaction, long producer, short epoch) =>
+        Judge(transaction, producer, epoch) is not StreamError.None and var error ? error
+        : transaction!.Markers is null ? StreamError.None
+        : StreamError.ConcurrentTransactions;
+
     /// <summary>Keeps what has become of it. It is looked at when its transaction has taken too long, or nobody has used it for long; a line that is on the agenda before that will do.</summary>
     public static void Put(StreamState state, string id, Transaction transaction)
     {
@@ -39,6 +45,7 @@ internal static class TransactionBook
         var value = new ByteWriter();
         transaction.Write(value);
         state.Store.Put(StreamRows.Transaction(id), value.Written);
+        if (transaction.Markers is not null) { state.Store.Put(StreamRows.PendingMarkers(id), []); }
     }
 
     /// <summary>Aborts a transaction that takes too long, and shuts its producer out; forgets an id that nobody uses.</summary>
@@ -46,6 +53,7 @@ internal static class TransactionBook
     {
         string id = Encoding.UTF8.GetString(rest);
         if (Find(state.Store, id) is not { } transaction || state.Clock < transaction.LookAt) { return; }
+        if (transaction.Markers is not null) { transaction = transaction with { SeenAt = state.Clock }; }
         bool isOpen = transaction.State == TransactionState.Ongoing;
         if (!isOpen && state.Clock - transaction.SeenAt >= LongestIdle)
         {

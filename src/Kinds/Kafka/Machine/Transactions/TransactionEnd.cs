@@ -3,11 +3,13 @@ using Quorate.Core;
 using Quorate.Kafka.Machine.Partitions;
 using Quorate.Kafka.Machine.Records;
 using Quorate.Kafka.Machine.Retention;
+using Quorate.Kafka.Machine.Shards;
 using Quorate.Kafka.Machine.Topics;
 
 namespace Quorate.Kafka.Machine.Transactions;
 
 /// <summary>Ends transactions: markers in all partitions and offsets of all groups are in the entry that ends it, so nobody ever sees a part.</summary>
+/// <remarks>In a sharded keyspace, that entry only records the markers. <see cref="WriteMarkers"/> follows.</remarks>
 internal static class TransactionEnd
 {
     private const short LastEpoch = 32766; // Its successor shuts the last producer out, and is never used.
@@ -23,7 +25,7 @@ internal static class TransactionEnd
     {
         foreach (TransactionPartition joined in transaction.Partitions)
         {
-            if (TopicOf(state, joined) is { } topic) { EndIn(state, topic, state.Partitions.Of(state.Store, joined.Number), transaction.Producer, commits, epoch, time); }
+            if (state.Holds(joined.Number) && TopicOf(state, joined) is { } topic) { EndIn(state, topic, state.Partitions.Of(state.Store, joined.Number), transaction.Producer, commits, epoch, time); }
         }
 
         foreach (string group in transaction.Groups) { StagedOffsets.End(state, group, transaction.Producer, commits, setsBack: transaction.LastUndone == transaction.Turn); }
@@ -31,6 +33,13 @@ internal static class TransactionEnd
         {
             State = commits ? TransactionState.CompleteCommit : TransactionState.CompleteAbort,
             LastUndone = commits ? transaction.LastUndone : transaction.Turn,
+            Markers = state.IsFirstOfSeveral && !transaction.Partitions.IsEmpty
+                ? new(transaction.Producer, epoch, transaction.Turn, transaction.Partitions)
+                {
+                    Commits = commits,
+                    Time = time,
+                }
+                : null,
             Partitions = [],
             Groups = [],
             SeenAt = state.Clock,
@@ -48,9 +57,10 @@ internal static class TransactionEnd
         return transaction with { Producer = ++state.Head.LastProducer, Epoch = 0 };
     }
 
-    /// <summary>True if the open transaction has records or offsets.</summary>
+    /// <summary>True if the open transaction has records or offsets, or may have records in another shard.</summary>
     public static bool HasContent(StreamState state, Transaction transaction) =>
         transaction.Groups.Any(group => state.Store.TryGet(StreamRows.StagedOffsets(group, transaction.Producer), out _))
+        || (state.IsFirstOfSeveral && !transaction.Partitions.IsEmpty)
         || transaction.Partitions.Any(joined => TopicOf(state, joined) is not null
             && ProducerState.Find(state.Store, state.Partitions.Of(state.Store, joined.Number), transaction.Producer) is { FirstOpen: not null });
 
@@ -58,7 +68,9 @@ internal static class TransactionEnd
     private static Topic? TopicOf(StreamState state, TransactionPartition joined) =>
         state.Topics.Find(state.Store, Encoding.ASCII.GetBytes(joined.Topic)) is { } topic && topic.Has(joined.Number) ? topic : null;
 
-    private static void EndIn(StreamState state, Topic topic, Partition partition, long id, bool commits, short epoch, long time)
+    /// <summary>Ends a producer's open transaction in one partition, if it has one there.</summary>
+    public static void EndIn(
+        StreamState state, Topic topic, Partition partition, long id, bool commits, short epoch, long time)
     {
         if (ProducerState.Find(state.Store, partition, id) is not { IsInTransaction: true } producer) { return; }
         long? opened = producer.FirstOpen;

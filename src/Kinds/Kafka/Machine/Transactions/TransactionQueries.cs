@@ -47,7 +47,10 @@ public static class TransactionQueries
         for (bool isValid = rows.SeekFirst(); isValid; isValid = rows.Next())
         {
             var producer = ProducerState.Read(rows.Value);
-            all.Add(new(StreamRows.NumberIn(rows.Key), producer.Epoch, producer.LastSequence, producer.LastTime, producer.FirstOpen));
+            all.Add(new(StreamRows.NumberIn(rows.Key), producer.Epoch, producer.LastSequence, producer.LastTime, producer.FirstOpen)
+            {
+                IsInTransaction = producer.IsInTransaction,
+            });
         }
 
         return all;
@@ -60,4 +63,8 @@ public static class TransactionQueries
 /// <param name="LastSequence">The last number that it gave a record; -1 if there was none.</param>
 /// <param name="LastTime">The time of its last batch, in milliseconds since 1970; -1 if there was none.</param>
 /// <param name="FirstOpen">Where its open transaction begins in the partition; null if it has written nothing there.</param>
-public readonly record struct KnownProducer(long Id, short Epoch, int LastSequence, long LastTime, long? FirstOpen);
+public readonly record struct KnownProducer(long Id, short Epoch, int LastSequence, long LastTime, long? FirstOpen)
+{
+    /// <summary>True if it has a transaction open in the partition, with or without records.</summary>
+    public bool IsInTransaction { get; init; }
+}

@@ -78,11 +78,12 @@ public abstract record KafkaMemberWorkload : KafkaWorkload
         using IReadView? view = cluster.LeaderOf(Shard)?.Core?.OpenLocalView(Shard);
         if (view is null || StreamQueries.FindTopic(view, Topic) is not { } topic) { return false; }
         uint group = GroupQueries.Find(view, Group)?.Number ?? 0;
-        return Enumerable.Range(0, Keys).All(place => IsDone(view, topic, group, place));
+        return Enumerable.Range(0, Keys).All(place => IsDone(cluster, view, topic, group, place));
     }
 
-    private bool IsDone(IReadView view, Topic topic, uint group, int place) =>
-        StreamQueries.Extent(view, topic.Partitions[place]).Next is var next && (next == 0 || GroupQueries.FindOffset(view, group, Topic, place)?.Offset == next);
+    private bool IsDone(SimCluster cluster, IReadView view, Topic topic, uint group, int place) =>
+        ExtentOf(cluster, topic.Partitions[place]) is { Next: var next }
+        && (next == 0 || GroupQueries.FindOffset(view, group, Topic, place)?.Offset == next);
 
     /// <summary>A client while it is one member.</summary>
     private protected abstract class Member

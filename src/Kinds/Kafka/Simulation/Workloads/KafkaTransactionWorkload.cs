@@ -1,6 +1,7 @@
 using System.Globalization;
 using Quorate.Core;
 using Quorate.Kafka.Machine;
+using Quorate.Kafka.Machine.Shards;
 using Quorate.Simulation;
 
 namespace Quorate.Kafka.Simulation;
@@ -34,8 +35,9 @@ public sealed record KafkaTransactionWorkload : KafkaWorkload
         if (cluster.LeaderOf(Shard)?.Core?.OpenLocalView(Shard) is not { } view) { return false; }
         using (view)
         {
+            if (ConfirmMarkers.Pending(view).Count > 0 || TopicLog.Read(view).Count > 0) { return false; }
             return StreamQueries.FindTopic(view, Topic) is not { } topic
-                || topic.Partitions.All(partition => StreamQueries.Extent(view, partition) is var extent && extent.Stable == extent.Next);
+                || topic.Partitions.All(partition => ExtentOf(cluster, partition) is { } extent && extent.Stable == extent.Next);
         }
     }
 

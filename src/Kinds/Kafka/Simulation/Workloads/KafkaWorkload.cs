@@ -91,13 +91,17 @@ public abstract partial record KafkaWorkload : SimWorkload
         // All members at one moment, when they agree; twice, so that whatever one partition shows is followed by a look at all others.
         for (int round = 0; round < 2; round++)
         {
-            ReadEverywhere(cluster, view =>
+            ReadEverywhere(cluster, (node, view) =>
             {
                 foreach ((string topic, int place) in Topics.SelectMany(topic => Enumerable.Range(0, Keys).Select(place => (topic, place))))
                 {
+                    uint partition = StreamQueries.FindTopic(view, topic)!.Partitions[place];
+                    using IReadView? rows = OpenPartition(cluster, node, partition);
+                    if (rows is null) { continue; }
+                    DemandAgreement(cluster, view, rows, partition);
                     int process = _processes++;
                     History.Add(HistoryEvent.Create(process, HistoryEventType.Invoke, "drain", cluster.Now + round, KeyOf(topic, place)));
-                    History.Add(HistoryEvent.Create(process, HistoryEventType.Ok, "drain", cluster.Now + round, KeyOf(topic, place), more: ("records", Json(SimConsumer.ReadAll(view, topic, place)))));
+                    History.Add(HistoryEvent.Create(process, HistoryEventType.Ok, "drain", cluster.Now + round, KeyOf(topic, place), more: ("records", Json(SimConsumer.ReadAll(rows, partition)))));
                 }
             });
         }
@@ -132,14 +136,17 @@ public abstract partial record KafkaWorkload : SimWorkload
     }
 
     /// <summary>The members of the shard that can serve, each with its state, when all agree.</summary>
-    private protected void ReadEverywhere(SimCluster cluster, Action<IReadView> read)
+    private protected void ReadEverywhere(SimCluster cluster, Action<IReadView> read) =>
+        ReadEverywhere(cluster, (_, view) => read(view));
+
+    private void ReadEverywhere(SimCluster cluster, Action<SimNode, IReadView> read)
     {
-        foreach (SimNode node in cluster.Nodes.Where(node => !node.IsLost && cluster.LeaderOf(Shard)?.Core?.StatusOf(Shard)?.Members.Any(member => member.Node == node.Id) == true))
+        foreach (SimNode node in cluster.Nodes.Where(node => IsMember(cluster, Shard, node)))
         {
             if (node.Core?.OpenLocalView(Shard) is not { } view) { continue; }
             using (view)
             {
-                if (Topics.All(topic => StreamQueries.FindTopic(view, topic) is not null)) { read(view); }
+                if (Topics.All(topic => StreamQueries.FindTopic(view, topic) is not null)) { read(node, view); }
             }
         }
     }

@@ -1,0 +1,109 @@
+using System.Collections.Concurrent;
+using System.Text;
+using Quorate.Core;
+using Quorate.FrontDoors.Common;
+using Quorate.Kafka.Machine;
+using Quorate.Kafka.Machine.Access;
+using Quorate.Kafka.Machine.Partitions;
+using Quorate.Kafka.Machine.Shards;
+using Quorate.Kafka.Machine.Topics;
+using Quorate.Node;
+using Quorate.Replication;
+
+namespace Quorate.Kafka.Door.Shards;
+
+/// <summary>Reaches the shards of a keyspace, on this member or on others. Thread-safe.</summary>
+/// <param name="node">This member.</param>
+/// <param name="scheduler">The threads and the clock of requests.</param>
+internal sealed class KeyspaceShards(INodeClient node, DoorScheduler scheduler)
+    : RoutedNodeClient(node, KafkaKind.Machine.Name), IDisposable
+{
+    private static readonly TimeSpan ReportLife = TimeSpan.FromSeconds(1);
+
+    private readonly ConcurrentDictionary<(ShardId Shard, bool IsCommitted), Arrivals> _arrivals = [];
+    private volatile KnownTopics? _topics;
+    private volatile Report? _report;
+
+    /// <summary>Answers the door of another member about a shard with partitions that this member holds.</summary>
+    public static async ValueTask<ProposeResult> AnswerAsync(
+        INodeClient node, ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop)
+    {
+        if (question.IsEmpty || node.Keyspaces.Find(shard) is not { } keyspace
+            || keyspace.Machine != KafkaKind.Machine.Id || keyspace.Shard == shard)
+        {
+            return new(RequestOutcome.NoShard, default);
+        }
+
+        return question.Span[0] switch
+        {
+            Propose => await node.ProposeAsync(shard, question[1..], CancellationToken.None).ConfigureAwait(false),
+            RemotePartition.Question =>
+                await RemotePartition.AnswerAsync(node, shard, question[1..], stop).ConfigureAwait(false),
+            _ => new(RequestOutcome.NoShard, default),
+        };
+    }
+
+    /// <summary>Proposes a command of this member itself. Returns the reply, or null if there is none.</summary>
+    public async Task<ReadOnlyMemory<byte>?> SendAsync(ShardId shard, Action<ByteWriter> write, CancellationToken stop)
+    {
+        var command = new ByteWriter();
+        write(command);
+        ProposeResult result = await ProposeAsync(shard, command.WrittenMemory, stop).ConfigureAwait(false);
+        if (result.Outcome != RequestOutcome.Done) { return null; }
+        return result.Reply;
+    }
+
+    /// <summary>Proposes a command to the first shard in the name of this member, and ignores the outcome.</summary>
+    public Task TellFirstAsync(Keyspace keyspace, Action<ByteWriter> write, CancellationToken stop)
+    {
+        var command = new ByteWriter();
+        write(command);
+        return SendAsync(keyspace.Shard, to => SentCommand.Write(to, StreamCaller.Node, command.Written), stop);
+    }
+
+    /// <summary>Returns what wakes the consumers of a shard.</summary>
+    public Arrivals ArrivalsOf(ShardId shard, bool isCommitted) =>
+        _arrivals.GetOrAdd((shard, isCommitted), static (key, shards) => shards.NewArrivals(key.IsCommitted), this);
+
+    /// <summary>Finds a topic in a view of the first shard. Each version of a topic is parsed once.</summary>
+    public Topic? FindTopic(ShardId firstShard, IReadView view, ReadOnlySpan<byte> name)
+    {
+        ulong sequence = TopicSync.Read(view).Sequence;
+        KnownTopics? known = _topics;
+        if (known is null || known.Shard != firstShard || known.Sequence != sequence)
+        {
+            _topics = known = new(firstShard, sequence, new(StringComparer.Ordinal));
+        }
+
+        string text = Encoding.UTF8.GetString(name);
+        if (known.ByName.TryGetValue(text, out Topic? topic)) { return topic; }
+        return StreamQueries.FindTopic(view, text) is { } found ? known.ByName[text] = found : null;
+    }
+
+    /// <summary>Returns the leaders that the members have reported. They may be a few seconds old.</summary>
+    public async ValueTask<IReadOnlyDictionary<ShardId, (NodeId Leader, long Bytes)>> ReportedLeadersAsync()
+    {
+        if (_report is { } known && scheduler.GetElapsedTime(known.Time) < ReportLife) { return known.Leaders; }
+        PlacementReport? report = await PlacementsAsync().ConfigureAwait(false);
+        return (_report = new(scheduler.GetTimestamp(), report?.Held() ?? [])).Leaders;
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        foreach (Arrivals arrivals in _arrivals.Values) { arrivals.Dispose(); }
+    }
+
+    /// <inheritdoc/>
+    protected override bool ChangesNothing(byte question, ReadOnlyMemory<byte> body) => question != Propose;
+
+    private Arrivals NewArrivals(bool isCommitted) => new(this, scheduler, (view, partition) =>
+    {
+        PartitionExtent extent = StreamQueries.Extent(view, partition);
+        return isCommitted ? extent.Stable : extent.Next;
+    });
+
+    private sealed record KnownTopics(ShardId Shard, ulong Sequence, ConcurrentDictionary<string, Topic> ByName);
+
+    private sealed record Report(long Time, Dictionary<ShardId, (NodeId Leader, long Bytes)> Leaders);
+}

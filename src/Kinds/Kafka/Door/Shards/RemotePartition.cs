@@ -1,0 +1,171 @@
+using Quorate.Core;
+using Quorate.Kafka.Door.Apis;
+using Quorate.Kafka.Door.Topics;
+using Quorate.Kafka.Machine;
+using Quorate.Kafka.Machine.Partitions;
+using Quorate.Kafka.Machine.Shards;
+using Quorate.Kafka.Machine.Transactions;
+using Quorate.Node;
+using Quorate.Replication;
+
+namespace Quorate.Kafka.Door.Shards;
+
+/// <summary>
+/// A partition as another member has read it for one request. It answers only what its <see cref="PartitionRead"/>
+/// asked for.
+/// </summary>
+/// <remarks>
+/// <code>
+/// question  linearizable bool | committed bool | room varuint | each: number u32 | offset | max bytes | time
+/// answer    for each that the shard has: number u32 | extent bytes | time | offset | batches bytes | aborted bytes...
+/// </code>
+/// </remarks>
+internal sealed record RemotePartition(
+    uint Number, PartitionExtent Extent, (long, long) Found, byte[] Batches, List<AbortedTransaction> Aborted)
+    : ITopicView
+{
+    /// <summary>The first byte of the question.</summary>
+    public const byte Question = 2;
+
+    /// <inheritdoc/>
+    public int Partitions => 1;
+
+    /// <summary>Has a member that holds the shard read partitions. Returns none if no member answers.</summary>
+    public static async ValueTask<List<RemotePartition>> AskAsync(
+        KafkaSession session,
+        ShardId shard,
+        IEnumerable<(uint Number, PartitionRead Read)> reads,
+        ReadLevel level,
+        bool isCommitted,
+        int room)
+    {
+        var question = new ByteWriter();
+        question.Bool(level == ReadLevel.Linearizable);
+        question.Bool(isCommitted);
+        question.VarUInt((ulong)room);
+        foreach ((uint number, PartitionRead read) in reads.DistinctBy(static each => each.Number))
+        {
+            question.U32(number);
+            question.VarInt(read.Offset);
+            question.VarInt(read.MaxBytes);
+            question.VarInt(read.Time ?? -1);
+        }
+
+        ProposeResult? answer = await session.Keyspace.Shards
+            .AskAsync(Question, shard, question.WrittenMemory, session.Gone).ConfigureAwait(false);
+        return answer is { Outcome: RequestOutcome.Done } done ? ReadAnswer(done.Reply.Span) : [];
+    }
+
+    /// <summary>Reads partitions for another member, which has authorized its client.</summary>
+    public static async ValueTask<ProposeResult> AnswerAsync(
+        INodeClient node, ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop)
+    {
+        ReadLevel level = question.Span is [0, ..] ? ReadLevel.Local : ReadLevel.Linearizable;
+        ReadResult read = await node.ReadAsync(shard, level, stop).ConfigureAwait(false);
+        using IReadView? view = read.View;
+        try
+        {
+            return view is null ? new(read.Outcome, default) : new(RequestOutcome.Done, Answer(view, question.Span));
+        }
+        catch (CorruptFileException damage)
+        {
+            node.Damaged(shard, damage);
+            return new(RequestOutcome.NoShard, default);
+        }
+    }
+
+    /// <inheritdoc/>
+    public Arrivals.Place PlaceOf(int partition, long offset) => default;
+
+    /// <inheritdoc/>
+    public PartitionExtent ExtentOf(int partition) => Extent;
+
+    /// <inheritdoc/>
+    public (long Time, long Offset) FindTime(int partition, long time) => Found;
+
+    /// <inheritdoc/>
+    public int FirstBatchBytes(int partition, long offset) =>
+        BatchHeader.TryRead(Batches, out BatchHeader first) ? first.Length : 0;
+
+    /// <inheritdoc/>
+    public int CopyBatches(int partition, long offset, int mostBytes, bool hasOneAtLeast, ByteWriter to)
+    {
+        int length = 0;
+        while (BatchHeader.TryRead(Batches.AsSpan(length), out BatchHeader batch)
+            && (batch.Length <= mostBytes - length || (hasOneAtLeast && length == 0)))
+        {
+            length += batch.Length;
+        }
+
+        to.Raw(Batches.AsSpan(0, length));
+        return length;
+    }
+
+    /// <inheritdoc/>
+    public List<AbortedTransaction> AbortedIn(int partition, long from, long until) =>
+        Aborted.FindAll(aborted => aborted.First < until);
+
+    private static ReadOnlyMemory<byte> Answer(IReadView view, ReadOnlySpan<byte> bytes)
+    {
+        var question = new ByteReader(bytes);
+        (_, bool isCommitted, int room) = (question.Bool(), question.Bool(), question.Count(int.MaxValue));
+        int lastSlot = ShardSlots.Read(view)?.Last ?? SlotRange.Count;
+        (ByteWriter answer, ByteWriter field) = (new(), new());
+        for (int copied = 0; question.Remaining > 0;)
+        {
+            (uint number, long offset) = (question.U32(), question.VarInt());
+            (int maxBytes, long time) = (Math.Min(question.VarInt32(), room - copied), question.VarInt());
+            if (question.Failed || PartitionSlots.SlotOf(number) > lastSlot) { continue; }
+            PartitionExtent extent = StreamQueries.Extent(view, number);
+            answer.U32(number);
+            AddField(extent.Write);
+            (long Time, long Offset) found = time < 0 ? (-1, -1) : StreamQueries.FindTime(view, number, extent, time);
+            answer.VarInt(found.Time);
+            answer.VarInt(found.Offset);
+
+            field.Clear();
+            long end = isCommitted ? extent.Stable : extent.Next;
+            if (maxBytes > 0 && offset >= extent.Start && offset < end)
+            {
+                copied += StreamQueries.CopyBatches(view, number, offset, end, maxBytes, copied == 0, field);
+            }
+
+            answer.Bytes(field.Written);
+            List<AbortedTransaction> aborted = isCommitted && field.Length > 0
+                ? TransactionQueries.AbortedIn(view, number, offset, AbortedList.EndOf(field.Written))
+                : [];
+            answer.VarUInt((ulong)aborted.Count);
+            aborted.ForEach(each => AddField(each.Write));
+        }
+
+        return answer.WrittenMemory;
+
+        void AddField(Action<ByteWriter> write)
+        {
+            field.Clear();
+            write(field);
+            answer.Bytes(field.Written);
+        }
+    }
+
+    private static List<RemotePartition> ReadAnswer(ReadOnlySpan<byte> bytes)
+    {
+        var all = new List<RemotePartition>();
+        var answer = new ByteReader(bytes);
+        while (answer.Remaining > 0)
+        {
+            all.Add(new(
+                answer.U32(),
+                PartitionExtent.Read(answer.Bytes()),
+                (answer.VarInt(), answer.VarInt()),
+                answer.Bytes().ToArray(),
+                []));
+            for (int left = answer.Count(answer.Remaining); left > 0; left--)
+            {
+                all[^1].Aborted.Add(AbortedTransaction.Read(answer.Bytes()));
+            }
+        }
+
+        return answer.Failed ? [] : all;
+    }
+}

@@ -1,0 +1,50 @@
+using Quorate.Core;
+using Quorate.Kafka.Machine;
+using Quorate.Simulation;
+
+namespace Quorate.Kafka.Simulation;
+
+/// <summary>A sharded Kafka keyspace whose shards are split, and in half of the seeds moved.</summary>
+internal static class ShardedKafkaScenario
+{
+    /// <summary>Returns the plan of a seed.</summary>
+    public static SimPlan Plan(ulong seed)
+    {
+        var random = new Prng(seed ^ 0x5CAFCA);
+        SimPlan plan = seed % 2 == 0 ? NarrowScenarios.Planner(seed) : KafkaScenario.Plan(seed);
+        bool hasGroup = random.Chance(1, 3);
+        KafkaWorkload[] workloads = hasGroup
+            ? [new KafkaPipelineWorkload()]
+            : [new KafkaTransactionWorkload(), new KafkaProducerWorkload(), new KafkaOffsetWorkload()];
+        return plan with
+        {
+            Options = plan.Options with
+            {
+                Keyspaces = 1,
+                KeyspaceKind = KafkaKind.Machine,
+                KeyspaceGroups = 2 + random.Below(3),
+                ClusterGroup = true,
+                DoorsAsk = true,
+            },
+            Workloads =
+            [
+                .. workloads.Select(workload => workload with
+                {
+                    Clients = 3 + random.Below(4),
+                    Keys = 2 + random.Below(4),
+                    ThinkMillis = 20 + random.Below(80),
+
+                    // An impatient client goes on through another member while its first one is still at work.
+                    Patience = TimeSpan.FromMilliseconds(random.Between(400, 3_000)),
+                }),
+            ],
+            Faults =
+            [
+                .. plan.Faults.Where(fault => fault is not MembershipChanges || random.Chance(1, 4)),
+                new GroupSplits { Interval = TimeSpan.FromMilliseconds(random.Between(1_000, 5_000)) },
+            ],
+            Span = TimeSpan.FromSeconds(random.Between(12, 19)),
+            FewestPerMinute = 1, // A shard with one replica stands still while its node is away.
+        };
+    }
+}
