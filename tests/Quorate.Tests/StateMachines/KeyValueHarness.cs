@@ -115,7 +115,7 @@ internal sealed class KeyValueHarness
         return decoded;
     }
 
-    private byte[] Apply(ReadOnlySpan<byte> payload)
+    public byte[] Apply(ReadOnlySpan<byte> payload)
     {
         _index = _index.Next;
         var reply = new ByteWriter();

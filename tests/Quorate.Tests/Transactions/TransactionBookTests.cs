@@ -1,0 +1,197 @@
+using System.Text;
+using Quorate.Core;
+using Quorate.StateMachines.Common;
+using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Transactions;
+using Quorate.Tests.StateMachines;
+using Xunit;
+using static Quorate.StateMachines.Transactions.TransactionCommand;
+using static Quorate.Tests.StateMachines.KeyValueHarness;
+
+namespace Quorate.Tests.Transactions;
+
+/// <summary>The rules of two-phase commit in one shard, on the machine of an etcd keyspace.</summary>
+public sealed class TransactionBookTests
+{
+    private readonly KeyValueHarness _shard = new();
+
+    private TransactionCounts Counts => _shard.Machine.Transactions!.Counts;
+
+    [Fact]
+    public void A_prepared_part_changes_nothing_until_it_is_settled()
+    {
+        _shard.Do(Put("a", "old"));
+        TransactionReply vote = Prepare(1, Get("a"), Put("a", "new"), Delete("b"));
+        Assert.Equal("1@2 a=old(2,2,1)", _shard.Ask("a"));
+        Assert.Equal("old", Encoding.UTF8.GetString(KvPart.ReadResults(vote.Results[0].Bytes.Span)[0].Record!.Value.Value.Span));
+        Assert.Equal(vote.PreparedIn, Prepare(1, Put("a", "new")).PreparedIn);
+
+        Assert.Equal(3, Settle(1, vote.PreparedIn).Results[0].Revision);
+        Assert.Equal("1@3 a=new(2,3,2)", _shard.Ask("a"));
+        Assert.Equal(default, Counts);
+        Assert.Null(_shard.Machine.NextDeadline);
+    }
+
+    [Fact]
+    public void A_late_duplicate_of_a_prepare_is_not_executed()
+    {
+        LogIndex first = Prepare(1, Put("a")).PreparedIn;
+        Settle(1, first);
+        Assert.NotEqual(first, Prepare(1, Put("a")).PreparedIn);
+        Settle(1, first);
+        Assert.Equal("1@2 a=(2,2,1)", _shard.Ask("a"));
+        Assert.Equal(0, Counts.Locks);
+    }
+
+    [Fact]
+    public void Locks_refuse_the_commands_that_conflict_with_them_also_after_a_restart()
+    {
+        Prepare(1, Get("read"), Put("written"));
+        _shard.Machine.Open(_shard.Writer);
+        KvCommand[] conflicting =
+        [
+            Put("read"), Put("written"), Delete("read"), Delete("a", "s"), Delete("s", "\0"), Get("written"),
+            If([CompareValue("written", KvCompareResult.NotEqual, "x")], [Put("other")], []),
+            If([], [], [All(Put("read"))]),
+        ];
+        Assert.All(conflicting, command => Assert.Equal("Locked@1", _shard.Do(command)));
+        Assert.Equal("0@1", _shard.Do(Get("read")));
+        Assert.Equal("deleted 0@1", _shard.Do(Delete("a", "read")));
+        Assert.Equal("put@2", _shard.Do(Put("other")));
+        Assert.True(KvLocks.BlocksRead(_shard.Writer, KvNeeds.Range(Bytes("a"), Bytes("\0"))));
+        Assert.False(KvLocks.BlocksRead(_shard.Writer, KvNeeds.Range(Bytes("a"), Bytes("written"))));
+        Assert.True(KvQueries.Get(_shard.Writer, "written"u8, new()).IsLocked);
+    }
+
+    [Fact]
+    public void An_older_transaction_waits_and_a_younger_one_aborts()
+    {
+        Prepare(5, Get("shared"), Put("own"));
+        Assert.Equal(TransactionStatus.Wait, Prepare(4, Get("own")).Status);
+        Assert.Equal(TransactionStatus.Conflict, Prepare(6, Get("own")).Status);
+        Assert.Equal(TransactionStatus.Done, Prepare(3, Get("shared")).Status);
+        Assert.Equal(TransactionStatus.Conflict, Decide(4, Put("shared")).Status);
+        Settle(3, LogIndex.Zero);
+        Assert.Equal(TransactionStatus.Wait, Decide(4, Put("shared")).Status);
+    }
+
+    [Fact]
+    public void A_lease_with_a_locked_key_ends_later_as_a_whole()
+    {
+        _shard.Do(new KvCommand.LeaseGrant(7, 1));
+        _shard.Do(Put("a") with { Lease = 7 });
+        _shard.Do(Put("b") with { Lease = 7 });
+        Prepare(1, Get("a"));
+        Assert.Equal("Locked@3", _shard.Do(new KvCommand.LeaseRevoke(7)));
+        _shard.Timer(_shard.Clock = 1500);
+        Assert.StartsWith("2@3", _shard.Ask("a", "z"), StringComparison.Ordinal);
+        Assert.Equal(TransactionStatus.Conflict, Prepare(2, Get("b")).Status);
+
+        Settle(1, LogIndex.Zero);
+        _shard.Timer(_shard.Clock = _shard.Machine.NextDeadline!.Value);
+        Assert.Equal("0@4", _shard.Ask("a", "z"));
+    }
+
+    [Fact]
+    public void Resolve_fences_an_attempt_and_distinguishes_it_from_a_forgotten_one()
+    {
+        Assert.Equal(TransactionStatus.Done, Decide(1, Put("a")).Status);
+        Assert.Equal(TransactionStatus.Aborted, Send(new Resolve(Id(2))).Status);
+        Assert.Equal(TransactionStatus.Aborted, Decide(2, Put("a")).Status);
+        Assert.Equal(TransactionStatus.Done, Decide(1, Put("a")).Status);
+        Assert.Equal(TransactionStatus.Done, Decide(3, Put("b")).Status);
+
+        Send(new Forget([Id(1), Id(3), Id(3)]));
+        Assert.Equal(TransactionStatus.Aborted, Decide(3, Put("b")).Status);
+        Assert.Equal(TransactionStatus.Forgotten, Send(new Resolve(Id(3))).Status);
+        Assert.Equal("2@3 a=(2,2,1) b=(3,3,1)", _shard.Ask("a", "z"));
+        Assert.Null(_shard.Machine.NextDeadline);
+    }
+
+    [Fact]
+    public void A_client_id_commits_once_and_expires_only_after_ten_minutes()
+    {
+        ulong attempt = 0;
+        TransactionReply Commit(string id, string content = "x") => Send(new Decide(Id(++attempt), 1, Part(Put(id)))
+        {
+            Client = new(
+                ClientId.Of(Bytes(id).Span, Bytes(content).Span), 0, Bytes("label"), TransactionStatus.Done, []),
+        });
+
+        Assert.False(Commit("first").IsRepeated);
+        _shard.Clock = TransactionLimits.ClientIdMilliseconds;
+        for (int i = 0; i < 50; i++) { Commit($"early {i}"); }
+        TransactionReply again = Commit("first");
+        Assert.Equal((TransactionStatus.Done, true, 2), (again.Status, again.IsRepeated, again.Results[0].Revision));
+        Assert.Equal(TransactionStatus.IdReused, Commit("first", "y").Status);
+
+        _shard.Clock += TransactionLimits.ClientIdMilliseconds + 1;
+        for (int i = 0; i < 2000; i++) { Commit($"late {i}"); }
+        Assert.InRange(Enumerable.Range(0, 50).Count(i => Commit($"early {i}").IsRepeated), 0, 5);
+    }
+
+    [Fact]
+    public void A_gate_lets_older_transactions_pass_and_opens_by_itself()
+    {
+        Send(new CloseGate(Gate.DrainOwner, GateLevel.Prepare) { Age = 5 });
+        Assert.Equal(TransactionStatus.Conflict, Prepare(6, Put("a")).Status);
+        Assert.Equal(TransactionStatus.Done, Decide(7, Put("a")).Status);
+        Assert.Equal(TransactionStatus.Done, Prepare(5, Put("a")).Status);
+        _shard.Timer(_shard.Clock = TransactionLimits.GateMilliseconds);
+        Assert.Equal(TransactionStatus.Done, Prepare(8, Put("b")).Status);
+
+        // The first part is stale by now, so a gate would only stop the transactions on other keys.
+        Assert.Equal(1, Counts.Stale);
+        Assert.Equal(TransactionStatus.Conflict, Send(new CloseGate(Gate.DrainOwner, GateLevel.Prepare)).Status);
+    }
+
+    [Fact]
+    public void A_commit_ignores_alarms_and_the_feature_level()
+    {
+        LogIndex preparedIn = Prepare(1, Put("a")).PreparedIn;
+        _shard.Do(new KvCommand.Alarm(Raise: true, 1, KvAlarmType.NoSpace));
+        Assert.Equal(TransactionStatus.NoSpace, Prepare(2, Put("b")).Status);
+        _shard.Level = FeatureLevel.Transactions - 1;
+        Assert.Equal(TransactionStatus.Unavailable, Prepare(3, Get("b")).Status);
+        Assert.Equal(2, Settle(1, preparedIn).Results[0].Revision);
+    }
+
+    [Fact]
+    public void Damaged_commands_never_throw_or_leave_a_lock_without_its_part()
+    {
+        var client = new ClientRequest(default, 3, Bytes("label"), TransactionStatus.Done, [new(Bytes("l"), Bytes("r"))]);
+        TransactionCommand[] commands =
+        [
+            new Prepare(Id(1), 1, new(2), Part(Get("a"), Put("b", "value"), Delete("c"))),
+            new Decide(Id(2), 1, Part(Put("d"))) { Participants = [new(new(3), new(4))], Client = client },
+            new Settle([new(Id(1), new(5))]), new Resolve(Id(1)), new Forget([Id(2)]),
+            new CloseGate(9, GateLevel.Decide), new OpenGate(9),
+        ];
+        var random = new Prng(37);
+        for (int round = 0; round < 5000; round++)
+        {
+            byte[] bytes = commands[random.Below(commands.Length)].Encode().ToArray();
+            for (int left = random.Below(3); left > 0; left--) { bytes[random.Between(2, bytes.Length - 1)] ^= (byte)random.Next(); }
+            Assert.NotEmpty(_shard.Apply(bytes.AsSpan(0, random.Chance(1, 4) ? random.Below(bytes.Length) : bytes.Length)));
+        }
+
+        Send(new Settle([.. PreparedPart.ReadAll(_shard.Writer).Select(static part => new Settlement(part.Attempt, part.PreparedIn))]));
+        Assert.False(LockTable.Blocks(_shard.Writer, [], [], isWrite: true));
+        Assert.Equal((0, 0, 0), (Counts.Prepared, Counts.Locks, Counts.Mismatches));
+    }
+
+    private static AttemptId Id(ulong sequence) => new(Driver: 1, sequence);
+
+    private static ReadOnlyMemory<byte> Part(params KvCommand.Op[] operations) => KvPart.Encode([], [.. operations], null);
+
+    private TransactionReply Send(TransactionCommand command) => TransactionReply.Decode(_shard.Apply(command.Encode().Span));
+
+    // An attempt's number is also its age.
+    private TransactionReply Prepare(ulong attempt, params KvCommand.Op[] operations) =>
+        Send(new Prepare(Id(attempt), attempt, new(2), Part(operations)));
+
+    private TransactionReply Decide(ulong attempt, params KvCommand.Op[] operations) =>
+        Send(new Decide(Id(attempt), attempt, Part(operations)));
+
+    private TransactionReply Settle(ulong attempt, LogIndex preparedIn) => Send(new Settle([new(Id(attempt), preparedIn)]));
+}
