@@ -38,6 +38,9 @@ internal sealed record PartRequest(
     /// <summary>A login for the kind's <c>ProtocolUsers</c>, which the planner must check.</summary>
     public (string User, string Password)? ProtocolLogin { get; init; }
 
+    /// <summary>The client's IP address, for access rules that name hosts.</summary>
+    public string ClientHost { get; init; } = "";
+
     /// <summary>A number that is the same whenever the request is repeated, for choosing a partition.</summary>
     public ulong Seed { get; init; }
 }

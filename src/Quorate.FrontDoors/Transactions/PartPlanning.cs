@@ -137,6 +137,7 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
             {
                 Caller = login.Caller,
                 ProtocolLogin = login.OfProtocol,
+                ClientHost = question.From,
                 Seed = question.Seed,
             });
         }

@@ -3,6 +3,7 @@ using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Host;
 using Quorate.Kafka.Door.Access;
+using Quorate.Kafka.Door.Commits;
 using Quorate.Kafka.Door.Dashboard;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Brokers;
@@ -15,6 +16,8 @@ internal sealed class KafkaDoorKind : DoorKind
 {
     /// <summary>The scheme of its ports.</summary>
     public static readonly UrlScheme Scheme = new("kafka", "kafkas", 9092);
+
+    public KafkaDoorKind() => Planner = new KafkaPlanner();
 
     public override MachineKind Machine => KafkaKind.Machine;
 

@@ -1,11 +1,13 @@
 using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.Kafka.Machine.Access;
+using Quorate.Kafka.Machine.Commits;
 using Quorate.Kafka.Machine.Partitions;
 using Quorate.Kafka.Machine.Shards;
 using Quorate.Kafka.Machine.Topics;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Common;
+using Quorate.StateMachines.Transactions;
 
 namespace Quorate.Kafka.Machine;
 
@@ -22,6 +24,9 @@ public sealed class KafkaMachine : KindMachine, IStateMachine, ISplitMachine
 
     /// <inheritdoc/>
     protected override long? OwnDeadline => _state.Agenda.Next;
+
+    /// <inheritdoc/>
+    protected override ITransactionParts Parts => field ??= new CommitRunner(_state, () => RefusesWrites);
 
     /// <inheritdoc/>
     protected override DumpContent Dumps => KafkaKind.Machine.Dumps;

@@ -36,6 +36,7 @@ namespace Quorate.Kafka.Machine;
 /// id         02 0 0 'y' transactional id        Transaction
 /// pending    02 0 0 'u' transactional id        nothing: some partitions may lack its markers
 /// staged     02 0 0 'z' u16 group producer u64  StagedOffsets; the number before the group is its length in bytes
+/// outcome    02 slot 'j' hash of a client's id    ClientOutcomes, of transactions across keyspaces
 /// agenda     02 0 0 'e' time u64 kind u8 ...    nothing: looked at when the shard's clock has come to the time
 /// </code>
 /// A batch lies under its last offset, so the first one at or after an offset is the one that holds it.
@@ -60,6 +61,9 @@ internal static class StreamRows
     private const byte TransactionKind = (byte)'y';
     private const byte StagedKind = (byte)'z';
     private const byte PendingKind = (byte)'u';
+
+    /// <summary>Where the outcomes of a slot's client ids begin.</summary>
+    public static byte[] Outcomes(int slot) => [.. Slot(slot), (byte)'j'];
 
     /// <summary>The row of <see cref="StreamHead"/>.</summary>
     public static ReadOnlySpan<byte> Head => [0x01];

@@ -1,7 +1,9 @@
 using Quorate.Core;
+using Quorate.FrontDoors.Transactions;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
+using Quorate.Kafka.Machine.Commits;
 using Quorate.Kafka.Machine.Groups;
 using Quorate.Replication;
 
@@ -23,7 +25,7 @@ internal static class OffsetFetchApi
         });
         if (asked is null && call.Version < 2) { throw new MalformedRequestException("the list of topics is missing"); }
         bool isStable = call.Version >= 7 && request.Bool();
-        using IReadView? view = await call.Session.Keyspace.ReadAsync(ReadLevel.Linearizable, call.Session.Gone).ConfigureAwait(false);
+        using IReadView? view = await ReadUnlockedAsync(call, name).ConfigureAwait(false);
         StreamError error = view is null ? StreamError.CoordinatorNotAvailable : call.May(view, AclResource.Group, name) ? StreamError.None : StreamError.GroupAuthorizationFailed;
         GroupState? group = error != StreamError.None ? null : GroupQueries.Find(view!, name);
         IEnumerable<(string Topic, int Partition, GroupOffset? Offset)> found = asked is not null
@@ -53,5 +55,29 @@ internal static class OffsetFetchApi
         });
         if (call.Version >= 2) { call.WriteError(error); }
         answer.Tags();
+    }
+
+    // A transaction across keyspaces that has locked an offset of the group may have committed already.
+    private static async ValueTask<IReadView?> ReadUnlockedAsync(KafkaCall call, string group)
+    {
+        KafkaKeyspace keyspace = call.Session.Keyspace;
+        using var wait = new LockWait(keyspace.Node, keyspace.Scheduler);
+        do
+        {
+            IReadView? view = await keyspace.ReadAsync(ReadLevel.Linearizable, call.Session.Gone).ConfigureAwait(false);
+            bool isLocked = true;
+            try
+            {
+                isLocked = view is not null && call.May(view, AclResource.Group, group)
+                    && OffsetLocks.Block(view, group, isWrite: false);
+                if (!isLocked) { return view; }
+            }
+            finally
+            {
+                if (isLocked) { view?.Dispose(); }
+            }
+        }
+        while (await wait.PauseAsync(keyspace.Find(), call.Session.Gone).ConfigureAwait(false));
+        return null;
     }
 }

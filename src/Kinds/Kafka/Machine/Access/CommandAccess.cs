@@ -64,6 +64,13 @@ internal sealed class CommandAccess(AuthBook users)
     /// <summary>What is done now is the cluster's own.</summary>
     public void BeNode() => _caller = StreamCaller.Node;
 
+    /// <summary>What is judged from now on comes from this sender.</summary>
+    public void Be(IStoreReader store, in StreamCaller caller)
+    {
+        _caller = caller;
+        if (!IsFree) { (_store, _state) = (store, AccessState.Read(store)); }
+    }
+
     /// <summary>Reads who sends a command, and judges whether it may be done.</summary>
     /// <param name="store">As it is before.</param>
     /// <param name="level">The <see cref="FeatureLevel"/> of the command's entry.</param>

@@ -37,7 +37,7 @@ public static class CommitOffsets
         while (command.Remaining > 0)
         {
             var told = ToldOffset.Read(ref command);
-            StreamError error = judged != StreamError.None ? judged : OffsetBook.Check(state, told);
+            StreamError error = judged != StreamError.None ? judged : OffsetBook.Check(state, name, told);
             if (error == StreamError.None) { OffsetBook.Commit(state, name, told, keptFor); }
             reply.U16((ushort)error);
         }

@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Kafka.Machine.Commits;
 using Quorate.Kafka.Machine.Topics;
 
 namespace Quorate.Kafka.Machine.Groups;
@@ -20,6 +21,7 @@ public static class DeleteGroup
     {
         Group? group = state.Groups.Find(state.Store, command.Text());
         StreamError error = group is null ? StreamError.GroupIdNotFound
+            : OffsetLocks.Block(state.Store, group.Name, isWrite: true) ? OffsetLocks.Error
             : IsInUse(state, group) ? StreamError.NonEmptyGroup : StreamError.None;
         if (error == StreamError.None) { state.Groups.Remove(state.Store, group!); }
         reply.U16((ushort)error);

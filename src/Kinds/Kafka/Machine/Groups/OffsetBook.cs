@@ -1,6 +1,7 @@
 using System.Text;
 using Quorate.Core;
 using Quorate.Kafka.Machine.Access;
+using Quorate.Kafka.Machine.Commits;
 using Quorate.Kafka.Machine.Topics;
 
 namespace Quorate.Kafka.Machine.Groups;
@@ -34,10 +35,11 @@ internal static class OffsetBook
     }
 
     /// <summary>What is wrong with an offset.</summary>
-    public static StreamError Check(StreamState state, in ToldOffset told) =>
+    public static StreamError Check(StreamState state, string group, in ToldOffset told) =>
         state.Access.Judge(AclOperation.Read, AclResource.Topic, told.Topic) is not StreamError.None and var refusal ? refusal
         : TopicOf(state, told.Topic, told.Partition) is null ? StreamError.UnknownTopicOrPartition
         : Encoding.UTF8.GetByteCount(told.Metadata) > MostMetadataBytes ? StreamError.OffsetMetadataTooLarge
+        : OffsetLocks.Block(state.Store, group, told.Topic, told.Partition) ? OffsetLocks.Error
         : StreamError.None;
 
     /// <summary>How far a group is in a partition; -1 if it has not said so.</summary>
@@ -75,6 +77,7 @@ internal static class OffsetBook
     public static StreamError Delete(StreamState state, Group group, string topic, int partition)
     {
         if (TopicOf(state, topic, partition) is not { } id) { return StreamError.UnknownTopicOrPartition; }
+        if (OffsetLocks.Block(state.Store, group.Name, topic, partition)) { return OffsetLocks.Error; }
         if (state.Level >= FeatureLevel.KafkaValidation
             && Find(state.Store, group, topic, partition, id) is { Pending: > 0 } known)
         {
@@ -107,7 +110,8 @@ internal static class OffsetBook
                 (string topic, int partition) = StreamRows.OffsetIn(rows.Key);
                 var offset = GroupOffset.Read(rows.Value);
                 long ends = EndOf(group, subscribed, topic, offset);
-                if (TopicOf(state, topic, partition) != offset.Topic || ends <= state.Clock) { gone.Add(rows.Key.ToArray()); }
+                if (OffsetLocks.Block(state.Store, group.Name, topic, partition)) { isAnyLeft = true; }
+                else if (TopicOf(state, topic, partition) != offset.Topic || ends <= state.Clock) { gone.Add(rows.Key.ToArray()); }
                 else { (isAnyLeft, next) = (true, Math.Min(next, ends)); }
             }
         }
@@ -132,7 +136,8 @@ internal static class OffsetBook
         return group.State.Phase == GroupPhase.Empty ? Math.Max(offset.ToldAt, group.State.Since) + life : long.MaxValue;
     }
 
-    private static GroupOffset? Find(IStoreReader store, Group group, string topic, int partition, uint id) =>
+    /// <summary>Returns a group's offset in the topic with an id, whether or not that topic still exists.</summary>
+    public static GroupOffset? Find(IStoreReader store, Group group, string topic, int partition, uint id) =>
         store.TryGet(StreamRows.Offset(group.State.Number, topic, partition), out ReadOnlySpan<byte> value) && GroupOffset.Read(value) is { } offset && offset.Topic == id ? offset : null;
 
     private static void Put(StreamState state, Group group, string topic, int partition, GroupOffset offset)
@@ -143,8 +148,8 @@ internal static class OffsetBook
         state.Store.Put(StreamRows.Offset(group.State.Number, topic, partition), value.Written);
     }
 
-    // The id of the topic that has such a partition; null if there is none. Changes of keyspaces have no rows, and one partition.
-    private static uint? TopicOf(StreamState state, string name, int partition)
+    /// <summary>The id of the topic that has such a partition, or null. A change topic has the id 0.</summary>
+    public static uint? TopicOf(StreamState state, string name, int partition)
     {
         if (!TopicNames.IsLegal(name) || partition < 0) { return null; }
         if (name.StartsWith(TopicNames.Changes, StringComparison.Ordinal)) { return partition == 0 ? 0 : null; }

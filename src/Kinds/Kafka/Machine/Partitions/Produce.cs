@@ -97,7 +97,8 @@ public static class Produce
                 || state.Sync.IsStale
                 || (batch.TopicId != 0 && batch.TopicId != topic.Id);
 
-    private static AppendResult Append(StreamState state, Topic topic, Partition partition, in ProducedBatch produced)
+    internal static AppendResult Append(
+        StreamState state, Topic topic, Partition partition, in ProducedBatch produced)
     {
         ReadOnlySpan<byte> batch = produced.Bytes;
         PartitionExtent extent = partition.Extent;

@@ -55,7 +55,7 @@ public static class StageOffsets
             else if (setsBack) { TransactionBook.Put(state, id, transaction with { LastUndone = transaction.Turn }); }
         }
 
-        StreamError[] errors = [.. offsets.Select(offset => error != StreamError.None ? error : OffsetBook.Check(state, offset))];
+        StreamError[] errors = [.. offsets.Select(offset => error != StreamError.None ? error : OffsetBook.Check(state, group, offset))];
         ToldOffset[] good = [.. offsets.Where((_, i) => errors[i] == StreamError.None)];
         if (good.Length > 0) { StagedOffsets.Add(state, group, producer, good); }
         TransactionReply.Write(reply, transaction, errors);
