@@ -33,20 +33,30 @@ public sealed class AnyCommandTests
         CommandSpec[] specs = [.. CommandTable.WithSubcommands.Where(static spec => spec.IsOfMachine && spec.Name != "flushall" && spec.Name != "flushdb")];
         for (int i = 0; i < 30_000; i++)
         {
-            CommandSpec spec = specs[random.Below(specs.Length)];
-            var words = new List<string>(spec.Name.Split('|'));
-            int count = Math.Abs(spec.Arity) + (spec.Arity < 0 && random.Chance(2, 3) ? random.Below(7) : 0);
-            while (words.Count < count)
-            {
-                bool isKey = words.Count == Math.Max(1, spec.FirstKey) || random.Chance(1, 5);
-                words.Add(isKey ? $"k{random.Below(12)}" : random.Chance(1, 3) ? Options[random.Below(Options.Length)] : random.Chance(1, 2) ? Odd[random.Below(Odd.Length)] : random.Below(40).ToString(CultureInfo.InvariantCulture));
-            }
-
+            string[] words = RandomWords(specs[random.Below(specs.Length)], random);
             redis.Clock += random.Below(5);
-            string reply = redis.Do([.. words]);
+            string reply = redis.Do(words);
             Assert.False(reply.Length == 0, $"no reply to {string.Join(' ', words)}");
         }
 
         Assert.StartsWith("*", redis.Do("KEYS *"), StringComparison.Ordinal);
+    }
+
+    /// <summary>Makes up arguments for a command. Its keys are k0 to k11.</summary>
+    internal static string[] RandomWords(CommandSpec spec, Prng random)
+    {
+        var words = new List<string>(spec.Name.Split('|'));
+        int count = Math.Abs(spec.Arity) + (spec.Arity < 0 && random.Chance(2, 3) ? random.Below(7) : 0);
+        while (words.Count < count)
+        {
+            bool isKey = words.Count == Math.Max(1, spec.FirstKey) || random.Chance(1, 5);
+            words.Add(
+                isKey ? $"k{random.Below(12)}"
+                : random.Chance(1, 3) ? Options[random.Below(Options.Length)]
+                : random.Chance(1, 2) ? Odd[random.Below(Odd.Length)]
+                : random.Below(40).ToString(CultureInfo.InvariantCulture));
+        }
+
+        return [.. words];
     }
 }

@@ -152,7 +152,7 @@ public sealed class SplitTests
         for (int key = 100; key < 300; key++) { Assert.Equal($"$3 {key}", restored[SlotOf(key) < Slot ? 0 : 1].Do($"GET k{key}")); }
     }
 
-    private static StructuresHarness Restored(StructuresHarness group, DumpGroup place)
+    internal static StructuresHarness Restored(StructuresHarness group, DumpGroup place)
     {
         var restored = new StructuresHarness(place.Slots);
         using IDumpRecords records = RedisKind.Machine.Dumps.Records(group.OpenView(), new DumpHeader(Cluster: 1, Since: 0, Revision: 1, Compacted: 1, "test") { Machine = RedisKind.Machine.Id, Group = place });
@@ -195,14 +195,14 @@ public sealed class SplitTests
         }
     }
 
-    private static void Prepare(StructuresHarness redis)
+    internal static void Prepare(StructuresHarness redis)
     {
         redis.Machine.PrepareSplit(Slot, new CommittedCommand(new(100_000), default, [1], redis.Clock), redis.Store);
         redis.Machine.Finish(redis.Store);
     }
 
     // What the host does with the files, by rows.
-    private static StructuresHarness Split(StructuresHarness whole)
+    internal static StructuresHarness Split(StructuresHarness whole)
     {
         Assert.True(whole.Machine.CanSplit(Slot));
         var upper = new StructuresHarness(new SlotRange(Slot, SlotRange.Count - 1)) { Clock = whole.Clock };

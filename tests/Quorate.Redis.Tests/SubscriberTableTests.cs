@@ -54,7 +54,7 @@ public sealed class SubscriberTableTests
         Assert.Equal("+OK", DoOld("CONFIG SET slowlog-max-len -1"));
     }
 
-    private static byte[] Command(ulong sequence, bool replaces, string channel, int subscribers)
+    internal static byte[] Command(ulong sequence, bool replaces, string channel, int subscribers)
     {
         var command = new ByteWriter();
         SubscriberTable.WriteCommand(command, new NodeId(1), sequence, replaces, TimeSpan.FromSeconds(5));

@@ -20,7 +20,11 @@ public enum PartMode
 /// <param name="Clock">The shard's clock.</param>
 /// <param name="StampedAt">The leader's wall clock.</param>
 /// <param name="Seed">For random choices.</param>
-public readonly record struct PartRun(PartMode Mode, long Clock, HybridTime StampedAt, ulong Seed);
+public readonly record struct PartRun(PartMode Mode, long Clock, HybridTime StampedAt, ulong Seed)
+{
+    /// <summary>At Settle, the trial's results, in which a kind can pin anything else that they depend on.</summary>
+    public ReadOnlyMemory<byte> TrialResults { get; init; }
+}
 
 /// <summary>What a state machine supplies so that its shards can take part in transactions.</summary>
 /// <remarks>

@@ -255,7 +255,8 @@ public sealed class TransactionBook : IShardTransactions
     {
         var results = new ByteWriter(part.Results.Length);
         PartRun run = RunOf(PartMode.Settle, part.Header.Attempt, part.Header.Clock, part.StampedAt);
-        TransactionStatus status = parts.Run(command, part.Part, run, store, results);
+        TransactionStatus status =
+            parts.Run(command, part.Part, run with { TrialResults = part.Results }, store, results);
         if (status != TransactionStatus.Done || !results.Written.SequenceEqual(part.Results.Span)) { _mismatches++; }
         return parts.Revision;
     }

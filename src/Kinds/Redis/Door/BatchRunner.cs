@@ -1,9 +1,9 @@
-using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Sockets;
+using Quorate.FrontDoors.Transactions;
 using Quorate.Node;
 using Quorate.Raft;
 using Quorate.Redis.Machine;
@@ -24,6 +24,10 @@ namespace Quorate.Redis.Door;
 /// <param name="reply">Gets the replies.</param>
 internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IInlineCaller
 {
+    /// <summary>The error for a command that has waited in vain for the lock of a transaction.</summary>
+    public const string Locked =
+        "TRYAGAIN a transaction across shards has locked a key of this command for too long; nothing was done";
+
     private const int MaxBatchBytes = 256 * 1024;
     private const int MaxRiding = 32; // Every replica computes these replies, so keep the number small.
     private const int MaxBrief = 64;
@@ -34,8 +38,10 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
     private readonly ProposalBuffers _buffers = new() { AdmitsReply = bytes => Admits(session, bytes) };
     private readonly ReplyRoom _room = new(session.Output.Client.Replies, reply.Bytes);
     private StructureReader? _reader;
+    private LockWait? _lockWait; // Of the command that has met a lock.
     private int _riding; // Reads among the batch's writes.
     private bool _isBrief = true; // Whether a view answers the batch so quickly that any thread may do it.
+    private bool _isLinearizable; // Whether the last view is.
     private bool _hasUnseen; // Whether the next read must be linearizable.
     private (ShardId Shard, LogIndex Entry) _seen; // The latest state that the client has read from.
 
@@ -53,6 +59,9 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
 
     /// <summary>True if the group asked last has other slots than believed. It has run nothing that is left.</summary>
     public bool IsElsewhere { get; private set; }
+
+    /// <summary>True if the next command, or the transaction, has met a lock and must be sent again.</summary>
+    public bool IsLocked { get; private set; }
 
     /// <summary>Where the last batch spent its time, if it was slow or is traced.</summary>
     public RequestTimes? Times { get; private set; }
@@ -115,6 +124,7 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
     {
         Batch.Clear(session.Output.SmallBytes);
         ReleaseCommand();
+        EndLockWait();
         _specs.Clear();
         _riding = 0;
         _isBrief = true;
@@ -186,13 +196,20 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
                 if (result.Outcome != RequestOutcome.Done) { return LeaveOrFail(result.Outcome); }
                 if (!TakeReply(result.Reply.Span, out int part)) { return false; }
                 if (IsElsewhere) { break; }
-                if (part == 0) { return true; }
-                Batch.Skip(part);
+                if (part == 0 && !IsLocked) { return true; }
+                if (part > 0)
+                {
+                    Batch.Skip(part);
 
-                // These replies go out now: they may be large, and the client needs them even if the rest fails.
-                _keyspace.Deliver();
-                WriteReplies();
-                await session.Output.FlushAsync().ConfigureAwait(false);
+                    // These replies go out now: they may be large, and the client needs them even if the rest fails.
+                    _keyspace.Deliver();
+                    WriteReplies();
+                    await session.Output.FlushAsync().ConfigureAwait(false);
+                }
+
+                if (!IsLocked || await WaitForLockAsync(shard).ConfigureAwait(false)) { continue; }
+                RefuseAll(Refusal = Locked, Batch.Count);
+                return true;
             }
 
             if (await _keyspace.WaitForSplitAsync(spread, attempt).ConfigureAwait(false)) { continue; }
@@ -209,6 +226,16 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
         await RunAsync().ConfigureAwait(false);
         Batch.Clear();
         _bytes.Clear();
+        EndLockWait();
+    }
+
+    /// <summary>Pauses after a reply with <see cref="IsLocked"/>. False: the command has waited long enough.</summary>
+    public async ValueTask<bool> WaitForLockAsync(ShardId shard)
+    {
+        _lockWait ??= _keyspace.NewLockWait();
+        if (await _lockWait.PauseAsync(shard, session.Stops).ConfigureAwait(false)) { return true; }
+        EndLockWait();
+        return false;
     }
 
     /// <summary>Runs a transaction as one command of the log, and writes its reply.</summary>
@@ -229,16 +256,18 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
     /// <param name="part">How many commands ran, if not all did; else 0.</param>
     public bool TakeReply(ReadOnlySpan<byte> answer, out int part)
     {
-        (part, IsElsewhere) = (0, false);
+        (part, IsElsewhere, IsLocked) = (0, false, false);
         _hasUnseen = true;
         if ((answer[0] & CommandBatch.IsNobody) == 0) { session.Access.Confirm(); }
         if ((answer[0] & CommandBatch.Cut) != 0) { return Fail(RequestOutcome.Unknown, replies: 0); }
         session.Select(answer[0] & CommandBatch.DatabaseBits);
         bool isPart = (answer[0] & CommandBatch.Part) != 0;
         if ((answer[0] & CommandBatch.HasRead) != 0) { session.Tracking.NoteScriptRead(); }
-        if (isPart) { part = BinaryPrimitives.ReadInt32LittleEndian(answer[^4..]); }
+        bool isLocked = false;
+        if (isPart) { part = CommandBatch.CountIn(answer, out isLocked); }
         else { session.Tracking.ForgetUnreadScriptKeys(); }
-        IsElsewhere = isPart && part == 0;
+        (IsLocked, IsElsewhere) = (isLocked, isPart && part == 0 && !isLocked);
+        if (!isLocked || part > 0) { EndLockWait(); }
         _bytes.Raw(isPart ? answer[1..^4] : answer[1..]);
         _buffers.Reply.Clear(mostKept: session.Output.SmallBytes);
         return true;
@@ -280,6 +309,7 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
         // What the client has seen is known for one group only.
         bool isSession = session.ReadsHere && !_hasUnseen && !session.Access.IsNew && session.Tracking.Mode is null &&
             _keyspace.Spread is null;
+        _isLinearizable = !isSession;
         ReadLevel level = isSession
             ? ReadLevel.Session(SessionToken.Empty.With(_seen.Shard, _seen.Entry.Value))
             : ReadLevel.Linearizable;
@@ -290,6 +320,12 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
     {
         session.Output.Client.IsWriting = true; // Until the command is released.
         return _keyspace.ProposeAsync(shard, _buffers, this);
+    }
+
+    private void EndLockWait()
+    {
+        _lockWait?.Dispose();
+        _lockWait = null;
     }
 
     private void ReleaseCommand()
@@ -332,6 +368,7 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
                 _reader.Room = _room;
             }
             else { _reader.Reopen(view, clock, now, seed, access.Caller, access.IsNew, KindOf(Batch), Batch.LastSlot); }
+            _reader.IsLinearizable = _isLinearizable;
             if (!_reader.IsNobody) { access.Confirm(); }
             if (shard != _seen.Shard || view.AppliedIndex > _seen.Entry) { _seen = (shard, view.AppliedIndex); }
             _hasUnseen = false;
@@ -409,16 +446,24 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
 
         WriteCommand(transaction, isTransaction: true);
         if (spread is null) { transaction.Clear(); } // Only a sharded keyspace may need the commands again.
-        ProposeResult result = await ProposeAsync(shard).ConfigureAwait(false);
-        if (MayWait(result)) { result = await ProposeAsync(shard).ConfigureAwait(false); }
+        ProposeResult result;
+        do
+        {
+            result = await ProposeAsync(shard).ConfigureAwait(false);
+            if (MayWait(result)) { result = await ProposeAsync(shard).ConfigureAwait(false); }
+        }
+        while (result.Outcome == RequestOutcome.Done && TakeReply(result.Reply.Span, out _) && IsLocked
+            && await WaitForLockAsync(shard).ConfigureAwait(false));
+
         ReleaseCommand();
+        EndLockWait();
         if (result.Outcome != RequestOutcome.Done)
         {
             Fail(result.Outcome, replies: 1);
             return null;
         }
 
-        TakeReply(result.Reply.Span, out _);
+        if (IsLocked) { reply.Error(Locked); }
         if (IsElsewhere) { return spread; }
         HasWritten = true;
         _keyspace.Access.Log.Take(session);
@@ -488,18 +533,7 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
 
             if (group.IsWriting)
             {
-                var command = new ByteWriter();
-                group.Batch.Origin = session.Tracking.Origin;
-                group.Batch.Write(
-                    command, session.Database, session.Protocol, isTransaction: false, session.Access.Caller);
-                ProposeResult result = await _keyspace.Node.ProposeAsync(group.Shard, command.WrittenMemory)
-                    .ConfigureAwait(false);
-                outcome = result.Outcome;
-                if (outcome == RequestOutcome.Done)
-                {
-                    if (!group.Take(result.Reply.Span, out bool hasRead)) { return false; }
-                    if (hasRead) { session.Tracking.NoteScriptRead(); }
-                }
+                outcome = await WriteAsync(group).ConfigureAwait(false);
             }
             else
             {
@@ -515,6 +549,29 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
         }
 
         return true;
+    }
+
+    // Proposes a group's commands until at least one of them has run, or has waited in vain for a lock.
+    private async ValueTask<RequestOutcome> WriteAsync(GroupBatch group)
+    {
+        var command = new ByteWriter();
+        group.Batch.Origin = session.Tracking.Origin;
+        group.Batch.Write(command, session.Database, session.Protocol, isTransaction: false, session.Access.Caller);
+        int count = group.Batch.Count;
+        using LockWait wait = _keyspace.NewLockWait();
+        do
+        {
+            ProposeResult result = await _keyspace.Node.ProposeAsync(group.Shard, command.WrittenMemory)
+                .ConfigureAwait(false);
+            if (result.Outcome != RequestOutcome.Done) { return result.Outcome; }
+            if (!group.Take(result.Reply.Span, out bool hasRead)) { return RequestOutcome.Unknown; }
+            if (hasRead) { session.Tracking.NoteScriptRead(); }
+            if (!group.IsLocked || group.Batch.Count < count) { return RequestOutcome.Done; }
+        }
+        while (await wait.PauseAsync(group.Shard, session.Stops).ConfigureAwait(false));
+
+        group.Refuse(Refusal = Locked);
+        return RequestOutcome.Done;
     }
 
     // The group was split. The groups that have its slots now run what it has not run.
@@ -562,6 +619,7 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
                     view, clock, now, seed, session.Access.Caller, isNew: false, KindOf(batch), batch.LastSlot);
                 var replies = new ReplyWriter(group.Replies) { Protocol = session.Protocol };
                 reader.Room = new GroupReplyRoom(session.Output.Client.Replies, group.Replies);
+                reader.IsLinearizable = true;
                 reader.Run(
                     batch, CollectionsMarshal.AsSpan(group.Specs)[^batch.Count..], session.Database, replies,
                     group.Sent + RedisSession.MostUnsent, out bool isDone);

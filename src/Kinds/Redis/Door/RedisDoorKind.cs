@@ -20,7 +20,11 @@ internal sealed class RedisDoorKind : DoorKind
 
     private readonly ShardListeners _listeners = new();
 
-    public RedisDoorKind() => Machine = RedisKind.WithListeners(_listeners.Of);
+    public RedisDoorKind()
+    {
+        Machine = RedisKind.WithListeners(_listeners.Of);
+        Planner = new RedisPartPlanner();
+    }
 
     public override MachineKind Machine { get; }
 

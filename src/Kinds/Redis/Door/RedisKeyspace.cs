@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Text;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Transactions;
 using Quorate.Node;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
@@ -161,6 +162,9 @@ internal sealed class RedisKeyspace : KeyspaceHandle, IChangeListener
 
     /// <summary>Opens an account for the memory of one answer to another member.</summary>
     public MemoryClient NewMemberClient() => new(Memory, Scheduler, "a client of another member", static () => { });
+
+    /// <summary>Begins the wait of a command that has met the lock of a transaction.</summary>
+    public LockWait NewLockWait() => new(_node, Scheduler);
 
     /// <summary>An id for a new client.</summary>
     public long NextSession() => ClientIdBase + Interlocked.Increment(ref _lastSession);

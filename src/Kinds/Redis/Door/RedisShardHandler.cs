@@ -150,8 +150,10 @@ internal static class RedisShardHandler
         words.TryRead(body, ref reader);
         var group = new StructureReader(view, clock, unixTime: 0, seed: 0, lastSlot: reader.Remaining > 0 ? reader.Count(SlotRange.Count) : null);
         if (group.IsElsewhere) { return default; }
+        bool isLocked = CommandTable.Resolve(words) is { } spec && group.IsLocked(spec, words);
         if (question == GroupQuestion.Resolve)
         {
+            if (isLocked) { return default; } // The session asks again, as after a split.
             StreamReads.Resolve(words, group, database).Write(answer);
             return answer.WrittenMemory;
         }
@@ -164,7 +166,7 @@ internal static class RedisShardHandler
             needsMarker |= level >= FeatureLevel.AtomicRedis && group.NeedsMarker(database, words.Memory(i));
         }
 
-        answer.Patch(0, 1)[0] = group.NeedsLog || needsMarker ? (byte)1 : (byte)0;
+        answer.Patch(0, 1)[0] = group.NeedsLog || needsMarker || isLocked ? (byte)1 : (byte)0;
         return answer.WrittenMemory;
     }
 }

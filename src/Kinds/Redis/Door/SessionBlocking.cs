@@ -182,6 +182,12 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
                 .ConfigureAwait(false);
             if (result.Outcome != RequestOutcome.Done) { return session.Runner.Fail(result.Outcome, replies: 1); }
             if (!session.Runner.TakeReply(result.Reply.Span, out _)) { return false; }
+            if (session.Runner.IsLocked)
+            {
+                if (await session.Runner.WaitForLockAsync(group.Shard).ConfigureAwait(false)) { continue; }
+                return Refuse(BatchRunner.Locked);
+            }
+
             if (!session.Runner.IsElsewhere) { return true; }
             if (await _keyspace.WaitForSplitAsync(believed, attempt).ConfigureAwait(false)) { continue; }
             return Refuse(CommandSlot.Elsewhere);

@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Globalization;
 using Quorate.Core;
 using Quorate.Redis.Machine;
@@ -224,6 +223,9 @@ internal sealed class GroupBatch(KeyspaceGroup group, int protocol)
     /// <summary>True if the group has other slots by now: it has done nothing of what is left.</summary>
     public bool IsElsewhere { get; set; }
 
+    /// <summary>True if the next command has met the lock of a transaction.</summary>
+    public bool IsLocked { get; private set; }
+
     /// <summary>The group's shard.</summary>
     public ShardId Shard => group.Shard;
 
@@ -263,8 +265,9 @@ internal sealed class GroupBatch(KeyspaceGroup group, int protocol)
         if ((reply[0] & CommandBatch.Cut) != 0) { return false; }
         bool isPart = (reply[0] & CommandBatch.Part) != 0;
         Replies.Raw(isPart ? reply[1..^4] : reply[1..]);
-        int part = isPart ? BinaryPrimitives.ReadInt32LittleEndian(reply[^4..]) : 0;
-        IsElsewhere = isPart && part == 0;
+        bool isLocked = false;
+        int part = isPart ? CommandBatch.CountIn(reply, out isLocked) : 0;
+        (IsLocked, IsElsewhere) = (isLocked, isPart && part == 0 && !isLocked);
         if (isPart) { Batch.Skip(part); }
         else { Batch.Clear(); }
         return true;

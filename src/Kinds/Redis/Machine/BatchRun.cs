@@ -56,6 +56,12 @@ internal sealed class BatchRun(CommandRunner runner, ReadOnlyMemory<byte> comman
             scope.Abort();
             replies.Replace(_begin, $"EXECABORT Transaction discarded because of: {limit.Message}");
         }
+        catch (KeyLockedException)
+        {
+            scope.Abort();
+            replies.Bytes.Truncate(_begin);
+            runner.IsLocked = true;
+        }
     }
 
     private bool TryRunEach()
@@ -82,6 +88,12 @@ internal sealed class BatchRun(CommandRunner runner, ReadOnlyMemory<byte> comman
                 replies.Error("ERR the transaction does more than it may; what comes before this was done");
             }
             else if (CommandTable.Find(_words, replies) is { } spec && !TryRun(spec)) { return false; }
+            if (runner.IsLocked)
+            {
+                Part = _count;
+                break;
+            }
+
             _offset = commands.Length - reader.Remaining;
             _count++;
         }

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Text;
 using Quorate.Core;
 
@@ -28,6 +29,9 @@ public sealed class CommandBatch
 
     /// <summary>The bits of the reply's first byte that are the database.</summary>
     public const int DatabaseBits = 0x0F;
+
+    /// <summary>A bit of the count that ends a <see cref="Part"/> reply: the next command has met a lock.</summary>
+    internal const uint Locked = 1U << 31;
 
     internal const int Resp3 = 1;
     internal const int Transaction = 2;
@@ -64,6 +68,16 @@ public sealed class CommandBatch
     public int Length => _commands.Length + _watched.Length;
 
     internal ReadOnlyMemory<byte> Commands => _commands.WrittenMemory;
+
+    /// <summary>Returns how many commands a reply with <see cref="Part"/> answers.</summary>
+    /// <param name="reply">The machine's reply.</param>
+    /// <param name="isLocked">True if the next command, or the transaction, must wait for a lock.</param>
+    public static int CountIn(ReadOnlySpan<byte> reply, out bool isLocked)
+    {
+        uint count = BinaryPrimitives.ReadUInt32LittleEndian(reply[^sizeof(uint)..]);
+        isLocked = (count & Locked) != 0;
+        return (int)(count & ~Locked);
+    }
 
     /// <summary>Forgets all of it.</summary>
     /// <param name="maxKeptBytes">A larger buffer is released.</param>

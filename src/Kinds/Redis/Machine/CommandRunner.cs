@@ -26,6 +26,7 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
     {
         User = user;
         Denials.Clear();
+        IsLocked = false;
         seed = newSeed;
         _random = null;
     }
@@ -41,6 +42,12 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
 
     /// <summary>The bytes of the replies for the client so far. Every replica counts the same number.</summary>
     public long ReplySize { get; private set; }
+
+    /// <summary>Limits the commands of a transaction across shards; null for all others.</summary>
+    public Confinement? Confinement { get; init; }
+
+    /// <summary>True if the last command or transaction has met a lock. It has no reply, and has changed nothing.</summary>
+    public bool IsLocked { get; set; }
 
     /// <summary>Where the commands stand.</summary>
     public CommandContext Context { get; set; }
@@ -125,6 +132,42 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
             return;
         }
 
+        Confinement?.Check(spec, words);
+        if (data.ChecksLocks) { RunAmongLocks(words, spec, reply); }
+        else { RunAdmitted(words, spec, reply); }
+    }
+
+    private void RunAmongLocks(Arguments words, CommandSpec spec, ReplyWriter reply)
+    {
+        if (KeyLocks.Blocks(data.Store, spec, words))
+        {
+            IsLocked = IsNested ? throw new KeyLockedException() : true;
+            return;
+        }
+
+        if (IsNested)
+        {
+            RunAdmitted(words, spec, reply);
+            return;
+        }
+
+        // A script may meet a lock on a key that it has not declared, and a read may find a locked key expired.
+        int begin = reply.Bytes.Length;
+        try
+        {
+            RunAdmitted(words, spec, reply);
+        }
+        catch (KeyLockedException)
+        {
+            Scope?.Abort();
+            reply.Bytes.Truncate(begin);
+            reply.Allow(long.MaxValue);
+            IsLocked = true;
+        }
+    }
+
+    private void RunAdmitted(Arguments words, CommandSpec spec, ReplyWriter reply)
+    {
         if ((spec.Flags & CommandFlags.DenyOom) != 0 && !HasRoom())
         {
             reply.Error(Errors.OutOfMemory);

@@ -48,6 +48,7 @@ public static class Eviction
             var changed = new LogIndex(reader.VarUInt());
             if (reader.Failed || database >= StateHead.Databases) { return; }
             if (!data.Head.Slots.Contains(data.Head.SlotOf(key.Span))) { continue; } // It went to another group since it was chosen.
+            if (data.IsLocked(key.Span, isWrite: true)) { continue; }
             data.Begin();
             Entry entry = data.Open(database, key);
             if (entry.IsThere && entry.Head.Changed == changed) { Remove(data, entry); }
@@ -91,7 +92,8 @@ public static class Eviction
                 using var walk = new KeyWalk(data, from);
                 for (int left = needsEnd ? MostPassed * count : count; left > 0 && found.Count < count && walk.Next(); left--)
                 {
-                    if (!needsEnd || walk.Head.Deadline != 0) { found.Add(new EvictionCandidate(data.Database, walk.Key.ToArray(), walk.Head.Changed, walk.Head.Deadline)); }
+                    if (data.IsLocked(walk.Key, isWrite: true)) { left++; }
+                    else if (!needsEnd || walk.Head.Deadline != 0) { found.Add(new EvictionCandidate(data.Database, walk.Key.ToArray(), walk.Head.Changed, walk.Head.Deadline)); }
                 }
 
                 if (found.Count > 0) { break; }
@@ -107,6 +109,7 @@ public static class Eviction
     {
         foreach ((int database, byte[] key) in data.FirstToEnd(MostPassed * count))
         {
+            if (data.IsLocked(key, isWrite: true)) { continue; }
             data.Begin();
             Entry entry = data.Open(database, key);
             if (entry.IsThere && entry.Head.Deadline != 0) { found.Add(new EvictionCandidate(database, key, entry.Head.Changed, entry.Head.Deadline)); }

@@ -3,6 +3,7 @@ using System.Text;
 using Quorate.Core;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Common;
+using Quorate.StateMachines.Transactions;
 
 namespace Quorate.Redis.Machine;
 
@@ -30,6 +31,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     private StateHead? _head;
     private SlotRange _slots;
     private Pacer? _pacer;
+    private RedisPartRunner? _parts;
     private (ByteWriter? Reply, ulong Origin) _deferred; // Of the command that runs in steps.
     private long? _due; // Of keys.
     private long? _subscribersDue;
@@ -39,6 +41,12 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
 
     /// <inheritdoc/>
     protected override DumpContent Dumps => RedisKind.Machine.Dumps;
+
+    /// <inheritdoc/>
+    protected override ITransactionParts Parts => _parts ??= new RedisPartRunner(this, listener);
+
+    /// <summary>The slots that the shard has now.</summary>
+    internal SlotRange Slots => _head?.Slots ?? _slots;
 
     private Pacer Pacer => _pacer ??= new Pacer(Pause);
 
@@ -143,10 +151,20 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     protected override bool ProtocolRequiresLogin(IStoreReader store) => AccessBook.RequiresLogin(store);
 
     /// <inheritdoc/>
-    protected override void ClusterUsersChanged(in CommittedCommand command, IStoreWriter store, bool isNewlyLocked)
+    protected override void ClusterUsersChanged(in CommittedCommand command, IStoreWriter store, bool isNewlyLocked) =>
+        AccessBook.FollowCluster(BeginWithoutSteps(command, store), isNewlyLocked);
+
+    /// <inheritdoc/>
+    protected override void TransactionApplied(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
     {
-        Pacer.Begin(steps: null);
-        AccessBook.FollowCluster(Begin(command, store), isNewlyLocked);
+        if (_head is null) { return; }
+        Dataset data = BeginWithoutSteps(command, store);
+        (bool, bool) flags = (TransactionBook.HasLocks, _parts?.TakeHasOutcomes() == true || _head.HasOutcomes);
+        data.IsHeadChanged |= flags != (_head.HasLocks, _head.HasOutcomes);
+        (_head.HasLocks, _head.HasOutcomes) = flags;
+        data.Journal?.Write(store, data.Index, data.Clock, data.UnixTime);
+        _due = data.NextDeadline;
+        data.ReleaseKeys();
     }
 
     /// <inheritdoc/>
@@ -154,6 +172,9 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     {
         ChangeJournal.ContinueInNewLog(store);
         ServingNodes.DeleteAll(store); // They lead to the source of the backup, which may be a keyspace in use.
+        if (StateHead.Read(store) is not { HasLocks: true } head) { return; }
+        head.HasLocks = false; // A backup has no locks.
+        head.Write(store);
     }
 
     /// <inheritdoc/>
@@ -256,11 +277,21 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     /// <inheritdoc/>
     public ICompactionFilter? CreateCompactionFilter(IStoreReader store) => null;
 
+    /// <summary>Begins a command that runs at once, however long it takes.</summary>
+    internal Dataset BeginWithoutSteps(in CommittedCommand command, IStoreWriter store)
+    {
+        Pacer.Begin(steps: null);
+        return Begin(command, store);
+    }
+
+    /// <summary>Returns the script host for the entry's feature level.</summary>
+    internal ScriptHost ScriptsFor(Dataset data) =>
+        _scripts?.IsLegacy == data.IsLegacy ? _scripts : _scripts = new ScriptHost(data.IsLegacy);
+
     private CommandRunner NewRunner(Dataset data, bool isTransaction, AccessUser? user, in CommittedCommand command)
     {
-        if (_scripts?.IsLegacy != data.IsLegacy) { _scripts = new ScriptHost(data.IsLegacy); }
         ulong seed = unchecked((command.Index.Value * 0x9E3779B97F4A7C15) ^ command.StampedAt.Value);
-        return new CommandRunner(data, seed, _scripts)
+        return new CommandRunner(data, seed, ScriptsFor(data))
         {
             Context = isTransaction ? CommandContext.Transaction : CommandContext.Single,
             IsAwaited = command.IsAwaited,
@@ -284,9 +315,17 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
 
         // Evictions come before the check of watched keys, since they may remove one.
         bool isFull = isTransaction && runner.IsAtomic && !runner.HasRoom();
-        if (!AreUnchanged(data, payload, ref reader, runner.IsAtomic))
+        try
         {
-            replies.NullArray();
+            if (!AreUnchanged(data, payload, ref reader, runner.IsAtomic))
+            {
+                replies.NullArray();
+                return null;
+            }
+        }
+        catch (KeyLockedException)
+        {
+            runner.IsLocked = true;
             return null;
         }
 
@@ -324,10 +363,10 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         if (runner.User == AccessUser.Nobody) { first |= CommandBatch.IsNobody; }
         if (run is { HasCut: true }) { first |= CommandBatch.Cut; }
         if (runner.HasRead) { first |= CommandBatch.HasRead; }
-        if (run is { Part: > 0 })
+        if (run is { Part: > 0 } || runner.IsLocked)
         {
             first |= CommandBatch.Part;
-            reply.U32((uint)run.Part);
+            reply.U32((uint)(run?.Part ?? 0) | (runner.IsLocked ? CommandBatch.Locked : 0));
         }
 
         data.Journal?.Write(store, data.Index, data.Clock, data.UnixTime);
@@ -354,8 +393,16 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
             return ToldUser(name, rules);
         }
 
-        if ((flags & CommandBatch.Own) != 0 || (data.Head.UsersVersion == 0 && name == AccessUser.Default)) { return null; }
-        AccessUser user = AccessBook.Renew(data.Store, data.Head, _users.GetValueOrDefault(name), name, made, (flags & CommandBatch.Newcomer) != 0);
+        return (flags & CommandBatch.Own) != 0
+            ? null
+            : StoredUser(data, name, made, isNew: (flags & CommandBatch.Newcomer) != 0);
+    }
+
+    /// <summary>Looks up a user's current rights. Returns null if the user may do everything.</summary>
+    internal AccessUser? StoredUser(Dataset data, string name, ulong made, bool isNew)
+    {
+        if (data.Head.UsersVersion == 0 && name == AccessUser.Default) { return null; }
+        AccessUser user = AccessBook.Renew(data.Store, data.Head, _users.GetValueOrDefault(name), name, made, isNew);
         if (user == AccessUser.Nobody) { return user; }
         if (_users.Count >= MostUsers) { _users.Clear(); }
         _users[name] = user;
@@ -363,7 +410,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     }
 
     // Of a spread keyspace one group knows the users: whoever sends to another one says what his user may do.
-    private AccessUser ToldUser(string name, string rules)
+    internal AccessUser ToldUser(string name, string rules)
     {
         string key = $"{name} {rules}";
         if (_told.TryGetValue(key, out AccessUser? known)) { return known; }
@@ -401,6 +448,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
             ReadOnlyMemory<byte> key = payload.Slice(reader.Offset - length, length);
             ulong watched = reader.VarUInt();
             if (reader.Failed || database >= StateHead.Databases) { return false; }
+            if (data.IsLocked(key.Span, isWrite: false)) { throw new KeyLockedException(); }
             data.Begin();
             ulong version = WatchBook.VersionOf(data.Store, data.Open(database, key));
             isUnchanged &= version == watched && (version != 0 || !hasMarkers);
@@ -420,7 +468,9 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
 
         Dataset data = DataOf(store);
         data.Index = command.Index;
-        data.Level = command.Level;
+
+        // An entry's level can fall after an election, but a command that meets a lock needs a scope to be undone.
+        data.Level = _head.HasLocks ? Math.Max(command.Level, FeatureLevel.Transactions) : command.Level;
         data.Clock = command.Clock;
         data.UnixTime = command.StampedAt.UnixMilliseconds;
         return data;

@@ -31,7 +31,7 @@ public sealed class StructureReader
     public StructureReader(IReadView view, long clock, long unixTime, ulong seed, AccessUser? user = null, bool isNew = false, GroupKind group = GroupKind.Only, int? lastSlot = null)
     {
         (_group, _lastSlot) = (group, lastSlot);
-        _data = new Dataset(view, HeadOf(view)) { Clock = clock, UnixTime = unixTime };
+        _data = new Dataset(view, HeadOf(view)) { Clock = clock, UnixTime = unixTime, IgnoresLocks = true };
         _runner = new CommandRunner(_data, seed) { MostReplyBytes = MostReplyBytes, User = UserOf(view, user, isNew) };
         _data.Memory.HoldsMuch = TakeScratch;
     }
@@ -49,8 +49,20 @@ public sealed class StructureReader
     /// <summary>
     /// True if the commands have to go through the log, and the replies are not to be used: a key was met that is past its deadline by this clock, and whether it is gone is the log's to
     /// say; or nothing was written to one of several groups yet, so that only the machine knows which keys it has.
+    /// A read that has met a lock goes there too, and waits as a write does.
     /// </summary>
-    public bool NeedsLog => _data.HasMetExpired || (_isBlank && _group != GroupKind.Only);
+    public bool NeedsLog => _data.HasMetExpired || _runner.IsLocked || (_isBlank && _group != GroupKind.Only);
+
+    /// <summary>True if reads must not see a key that a prepared transaction will write. Default: false.</summary>
+    public bool IsLinearizable
+    {
+        get => !_data.IgnoresLocks;
+        set => _data.IgnoresLocks = !value;
+    }
+
+    /// <summary>True if a command would have to wait for a lock.</summary>
+    public bool IsLocked(CommandSpec spec, Arguments words) =>
+        _data.Head.HasLocks && KeyLocks.Blocks(_data.Store, spec, words);
 
     /// <summary>The slots of which a group has the keys, by its own state; null: nothing was written to it yet.</summary>
     public static SlotRange? SlotsOf(IStoreReader group) => StateHead.Read(group)?.Slots;

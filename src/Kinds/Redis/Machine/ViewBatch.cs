@@ -76,7 +76,7 @@ public sealed class ViewBatch
 
         int count = _batch.Count;
         reply.U8(0);
-        reader.Room = Room;
+        (reader.Room, reader.IsLinearizable) = (Room, true);
         int database = reader.Run(_batch, _specs.ToArray(), _database, new ReplyWriter(reply) { Protocol = _protocol }, enough, out bool isDone);
         LacksRoom = reader.LacksRoom;
         int left = isDone ? 0 : _batch.Count;

@@ -76,7 +76,8 @@ internal static class DatabaseCommands
         call.Data.NoteHeld(call[1].Length + call[2].Length);
         if (call.Data.Listener is { IsListening: true } listener) { listener.Published(call[1], call[2], call.Spec.Name == "spublish"); }
         var subscribers = new SubscriberTable(call.Data.Store);
-        call.Reply.Integer(subscribers.CountReceivers(call[1], call.Spec.Name == "spublish"));
+        long receivers = subscribers.CountReceivers(call[1], call.Spec.Name == "spublish");
+        call.Reply.Integer(call.Runner.Confinement?.Published(receivers) ?? receivers);
         call.Data.Cost += subscribers.Cost;
     }
 

@@ -46,7 +46,8 @@ internal static class ScriptCommands
         string hash = ScriptBook.HashOf(call[1]);
         if (Compile(call, hash, call.Words.Memory(1), out LuaChunk? chunk, out ScriptFlags flags))
         {
-            ScriptBook.Keep(call.Data, hash, call[1]);
+            // Storing a script would change what another prepared part finds under its hash.
+            if (call.Runner.Confinement is null) { ScriptBook.Keep(call.Data, hash, call[1]); }
             if (isReadOnly && !MayRunReadOnly(call, call[1], flags)) { return; }
             call.Runner.Scripts.Run(call, chunk!, hash, isReadOnly || (flags & ScriptFlags.NoWrites) != 0, keys);
         }

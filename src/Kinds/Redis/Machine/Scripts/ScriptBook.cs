@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using Quorate.Core;
+using Quorate.StateMachines.Transactions;
 
 namespace Quorate.Redis.Machine;
 
@@ -41,6 +42,11 @@ internal static class ScriptBook
         byte[] row = Row(Kind, hash);
         if (!data.Store.TryGet(row, out _))
         {
+            if (data.ChecksLocks && LockTable.Blocks(data.Store, KeyLocks.Scripts, isWrite: true))
+            {
+                throw new KeyLockedException();
+            }
+
             MakeRoom(data);
             data.Writer.Put(row, script);
         }

@@ -380,7 +380,8 @@ internal sealed class ScriptHost
     // The script may allocate what its commands have left, less the buffer of the reply that it is about to copy.
     private void CheckLimits(Dataset data, CommandMemory memory)
     {
-        if (data.Counts.WrittenBytes - _before.WrittenBytes > MaxWrittenBytes)
+        if (data.Counts.WrittenBytes - _before.WrittenBytes > MaxWrittenBytes
+            && _runner!.Confinement is not { IsSettling: true })
         {
             throw new LimitReachedException("ERR script wrote more than its limit of 128 MiB");
         }

@@ -18,6 +18,7 @@ internal sealed class Dataset(IStoreReader store, StateHead head)
     private const int MostSpare = 64;
     private const int CountedAtOnce = 10_000; // Keys: some milliseconds.
     private const int BytesOfCounted = 1024; // A longer row counts as several keys: it is read as a whole.
+    private const int LockedRetryMilliseconds = 50; // Between two attempts to expire a locked key.
 
     private readonly ByteWriter _row = new();
     private readonly ByteWriter _otherRow = new();
@@ -89,6 +90,12 @@ internal sealed class Dataset(IStoreReader store, StateHead head)
     /// </summary>
     public bool HasMetExpired { get; set; }
 
+    /// <summary>True for a read that is not linearizable, and for a part whose locks have been checked.</summary>
+    public bool IgnoresLocks { get; set; }
+
+    /// <summary>True if commands must look for the locks of transactions across shards.</summary>
+    public bool ChecksLocks => head.HasLocks && !IgnoresLocks;
+
     /// <summary>Keys that were looked for and are there.</summary>
     public int Found { get; private set; }
 
@@ -99,7 +106,7 @@ internal sealed class Dataset(IStoreReader store, StateHead head)
     public long Cost { get; set; }
 
     /// <summary>Strings without an end that were written lately, so that they need not be looked up to be written again; null: none is known. It changes no answer.</summary>
-    public KeyCache? Cache { get; init; }
+    public KeyCache? Cache { get; set; }
 
     /// <summary>Hears what changes; null if nobody wants to know.</summary>
     public IChangeListener? Listener { get; set; }
@@ -121,6 +128,23 @@ internal sealed class Dataset(IStoreReader store, StateHead head)
 
     /// <summary>A Unix time that is past, by the shard's clock. One that makes no sense is now.</summary>
     public long ToClock(long unixTime) => unixTime < 0 || unixTime > UnixTime ? Clock : Clock - (UnixTime - unixTime);
+
+    /// <summary>True if a transaction's lock forbids a read or a write of a key.</summary>
+    public bool IsLocked(ReadOnlySpan<byte> key, bool isWrite) => head.HasLocks && KeyLocks.Blocks(store, key, isWrite);
+
+    /// <summary>True if a key of this name, or one of its fields, has expired in any database and is still stored.</summary>
+    public bool IsDueAnywhere(ReadOnlyMemory<byte> key)
+    {
+        for (int database = 0; database < StateHead.Databases; database++)
+        {
+            if (head[database].Keys == 0) { continue; }
+            Begin();
+            KeyHead found = Find(database, key).Head;
+            if (IsDue(found.Deadline) || IsDue(found.FieldDeadline)) { return true; }
+        }
+
+        return false;
+    }
 
     /// <summary>Goes on over another view.</summary>
     public void Reopen(IReadView view, StateHead headThen)
@@ -238,7 +262,11 @@ internal sealed class Dataset(IStoreReader store, StateHead head)
         if (entry.IsThere) { Found++; }
         else { Missed++; }
         if (!IsDue(entry.Head.Deadline) && !IsDue(entry.Head.FieldDeadline)) { return entry; }
-        if (CanWrite) { EndDue(entry, int.MaxValue); }
+        if (CanWrite)
+        {
+            if (ChecksLocks && IsLocked(key.Span, isWrite: true)) { throw new KeyLockedException(); }
+            EndDue(entry, int.MaxValue);
+        }
         else
         {
             HasMetExpired = true;
@@ -344,6 +372,7 @@ internal sealed class Dataset(IStoreReader store, StateHead head)
     {
         if (head[database].Keys > 0) { Keep(database, "flushdb"u8); }
         bool isAll = _undo is null; // A script's flush can be undone: the keys go later.
+        isAll &= !head.HasOutcomes; // They lie between the keys, and must stay.
         for (int i = 0; i < StateHead.Databases; i++) { isAll &= i == database || head[i].Keys == 0; }
         if (isAll)
         {
@@ -386,9 +415,9 @@ internal sealed class Dataset(IStoreReader store, StateHead head)
         FindNextDeadline();
     }
 
-    private void FindNextDeadline()
+    private void FindNextDeadline(long notBefore = 0)
     {
-        long first = head.Emptied.Count > 0 || head.IsCounting ? 0 : _ends.Min();
+        long first = head.Emptied.Count > 0 || head.IsCounting ? 0 : Math.Max(notBefore, _ends.Min());
         NextDeadline = first == long.MaxValue ? null : first;
     }
 
@@ -398,11 +427,12 @@ internal sealed class Dataset(IStoreReader store, StateHead head)
     {
         var due = new List<(byte[] Row, int Database, byte[] Key)>();
         var looked = new List<int>();
+        bool hasMetLock = false;
         for (int slot = head.Slots.First; slot <= head.Slots.Last && due.Count < most; slot++)
         {
             if (_ends[slot - head.Slots.First] > Clock) { continue; }
             looked.Add(slot);
-            ReadDue(slot, most, due);
+            hasMetLock |= ReadDue(slot, most, due);
         }
 
         int left = most;
@@ -426,7 +456,7 @@ internal sealed class Dataset(IStoreReader store, StateHead head)
             end = cursor.SeekFirst() ? StoreRows.ReadAgenda(cursor.Key, out _, out _) : long.MaxValue;
         }
 
-        FindNextDeadline();
+        FindNextDeadline(notBefore: hasMetLock && left > 0 ? Clock + LockedRetryMilliseconds : 0);
     }
 
     /// <summary>Begins to count the keys from a slot on, by timers: another group will get them, and each has to know how many it has.</summary>
@@ -471,16 +501,22 @@ internal sealed class Dataset(IStoreReader store, StateHead head)
     }
 
     // From the first on: those from before have ended, and would have to be stepped over as long as files have them.
-    private void ReadDue(int slot, int most, List<(byte[] Row, int Database, byte[] Key)> due)
+    // Returns true if it has left out a locked key.
+    private bool ReadDue(int slot, int most, List<(byte[] Row, int Database, byte[] Key)> due)
     {
+        bool hasMetLock = false;
         StoreRows.Agenda(_row, slot, _ends[slot - head.Slots.First], 0, 0, default);
         StoreRows.Agenda(_otherRow, slot, Clock + 1, 0, 0, default);
         using ICursor cursor = store.OpenCursor(_row.Written, _otherRow.Written);
         for (bool isValid = cursor.SeekFirst(); isValid && due.Count < most; isValid = cursor.Next())
         {
             StoreRows.ReadAgenda(cursor.Key, out uint number, out ReadOnlySpan<byte> key);
-            due.Add((cursor.Key.ToArray(), IndexOf(number), key.ToArray()));
+            (byte[] Row, int Database, byte[] Key) next = (cursor.Key.ToArray(), IndexOf(number), key.ToArray());
+            if (IsLocked(next.Key, isWrite: true)) { hasMetLock = true; }
+            else { due.Add(next); }
         }
+
+        return hasMetLock;
     }
 
     // Which of the databases that clients can choose has a number; -1: none any more.

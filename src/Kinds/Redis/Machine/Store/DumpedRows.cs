@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.StateMachines.Transactions;
 
 namespace Quorate.Redis.Machine;
 
@@ -7,6 +8,7 @@ internal static class DumpedRows
 {
     private const int MinKeyRowBytes = 13;
     private const int MinAgendaRowBytes = 21;
+    private const int OutcomeRowBytes = 4 + ClientOutcomes.IdBytes;
 
     /// <summary>Returns false, or throws as the machine would, if a row is malformed.</summary>
     public static bool IsWellFormed(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) => row switch
@@ -18,6 +20,7 @@ internal static class DumpedRows
             'k' => row.Length >= MinKeyRowBytes && KeyHead.Read(value, out _).Count >= 0,
             'r' => row.Length >= StoreRows.ElementPrefixBytes,
             'e' => row.Length >= MinAgendaRowBytes,
+            't' => row.Length == OutcomeRowBytes && ClientOutcomes.IsWellFormed(value),
             _ => false,
         },
         _ => false,

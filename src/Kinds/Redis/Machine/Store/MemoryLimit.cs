@@ -129,6 +129,7 @@ public sealed class MemoryLimit
             for (bool isValid = cursor.SeekFirst(); isValid; isValid = cursor.Next())
             {
                 if (mostRows-- == 0) { return false; }
+                if (StoreRows.IsOutcome(cursor.Key)) { continue; }
                 long size = cursor.Key.Length + cursor.Value.Length;
                 Used += size;
                 if (StoreRows.RowsIn(cursor.Key) is { } rows) { sizes[rows] = sizes.GetValueOrDefault(rows) + size; }

@@ -7,6 +7,7 @@ namespace Quorate.Redis.Machine;
 /// The group's own record: format u8 (1, or 2 with the group's slots behind all else: first varuint, last varuint) | secret, 16 bytes | next rows varuint | next database varuint | n varuint, n databases: number varuint, keys varuint, keys
 /// that expire varuint | m varuint, m databases that are being emptied: number varuint | the version of users, varuint. Format 3, of a group that is about to be split, ends with the slot
 /// varuint | the row up to which keys from there on were counted, bytes | for each database such keys varuint, and those that expire varuint.
+/// The format's two highest bits are <see cref="HasLocks"/> and <see cref="HasOutcomes"/>.
 /// </summary>
 internal sealed class StateHead
 {
@@ -16,6 +17,8 @@ internal sealed class StateHead
     private const byte Format = 1;
     private const byte SpreadFormat = 2;
     private const byte CountingFormat = 3;
+    private const int LocksBit = 0x80;
+    private const int OutcomesBit = 0x40;
     private const int SlotBits = 48; // From here on a number of rows has the slot of their key.
 
     private readonly Database[] _databases = new Database[Databases];
@@ -56,6 +59,12 @@ internal sealed class StateHead
     /// <summary>Grows with each change of a user; 0 if nobody has said anything about them.</summary>
     public ulong UsersVersion { get; set; }
 
+    /// <summary>True while a transaction across shards holds a lock. Otherwise no command looks for one.</summary>
+    public bool HasLocks { get; set; }
+
+    /// <summary>True once the slots may hold the outcomes of client ids (<see cref="StoreRows.Outcomes"/>).</summary>
+    public bool HasOutcomes { get; set; }
+
     private uint NextDatabase { get; set; } = Databases;
 
     /// <summary>One that clients can choose.</summary>
@@ -79,7 +88,8 @@ internal sealed class StateHead
     public static StateHead Read(ReadOnlySpan<byte> record)
     {
         var reader = new ByteReader(record);
-        byte format = reader.U8();
+        byte first = reader.U8();
+        int format = first & ~(LocksBit | OutcomesBit);
         Invariant.Holds(format is >= Format and <= CountingFormat && reader.Remaining > 16, $"the state's record has format {format}; this build knows {Format} to {CountingFormat}");
         var head = new StateHead(BinaryPrimitives.ReadUInt128LittleEndian(reader.Raw(16))) { NextRows = reader.VarUInt(), NextDatabase = (uint)reader.VarUInt() };
         int count = reader.Count(Databases);
@@ -90,6 +100,7 @@ internal sealed class StateHead
 
         for (int left = reader.Count(int.MaxValue); left > 0 && !reader.Failed; left--) { head.Emptied.Add((uint)reader.VarUInt()); }
         head.UsersVersion = reader.VarUInt();
+        (head.HasLocks, head.HasOutcomes) = ((first & LocksBit) != 0, (first & OutcomesBit) != 0);
         if (format != Format) { head = new(head, new(reader.Count(SlotRange.Count), reader.Count(SlotRange.Count))); }
         if (format == CountingFormat)
         {
@@ -108,7 +119,8 @@ internal sealed class StateHead
     public byte[] Encode()
     {
         var record = new ByteWriter(128);
-        record.U8(SplitAt > 0 ? CountingFormat : IsSpread ? SpreadFormat : Format);
+        byte format = SplitAt > 0 ? CountingFormat : IsSpread ? SpreadFormat : Format;
+        record.U8((byte)(format | (HasLocks ? LocksBit : 0) | (HasOutcomes ? OutcomesBit : 0)));
         BinaryPrimitives.WriteUInt128LittleEndian(record.Reserve(16), Secret);
         record.VarUInt(NextRows);
         record.VarUInt(NextDatabase);
@@ -175,6 +187,7 @@ internal sealed class StateHead
     {
         copy._databases.CopyTo(_databases, 0);
         (NextRows, NextDatabase, UsersVersion) = (copy.NextRows, copy.NextDatabase, copy.UsersVersion);
+        (HasLocks, HasOutcomes) = (copy.HasLocks, copy.HasOutcomes);
         Emptied.Clear();
         Emptied.AddRange(copy.Emptied);
     }

@@ -13,6 +13,7 @@ namespace Quorate.Redis.Machine;
 /// key      'k' database u32 | hash, 5 bytes | key       KeyHead, body
 /// element  'r' rows u64 | kind u8 | ...                 the type's own
 /// agenda   'e' time u64 | database u32 | hash | key     nothing: looked at when the time has come
+/// outcome  't' hash of a client id, 16 bytes            see ClientOutcomes
 /// </code>
 /// Keys lie in the order of a hash: a cursor of SCAN is a place in it, holds without any session, and no second index is written.
 /// Restores refuse a row that <see cref="DumpedRows"/> does not know.
@@ -40,6 +41,7 @@ internal static class StoreRows
     private const byte KeyKind = (byte)'k';
     private const byte ElementKind = (byte)'r';
     private const byte AgendaKind = (byte)'e';
+    private const byte OutcomeKind = (byte)'t';
 
     /// <summary>The place of a key or field in the order of its collection.</summary>
     public static ulong HashOf(ReadOnlySpan<byte> bytes, UInt128 secret) => unchecked((ulong)SipHash.Compute(bytes, secret)) >> (64 - HashBits);
@@ -138,6 +140,17 @@ internal static class StoreRows
         key = row[(PrefixBytes + 8 + 4 + HashBytes)..];
         return BinaryPrimitives.ReadInt64BigEndian(row[PrefixBytes..]);
     }
+
+    /// <summary>The prefix of the rows in which a slot keeps the outcomes of transactions that have a client id.</summary>
+    public static byte[] Outcomes(int slot)
+    {
+        var prefix = new ByteWriter(PrefixBytes);
+        Prefix(prefix, slot, OutcomeKind);
+        return prefix.ToArray();
+    }
+
+    /// <summary>True if a row of a slot is such an outcome.</summary>
+    public static bool IsOutcome(ReadOnlySpan<byte> row) => row[PrefixBytes - 1] == OutcomeKind;
 
     /// <summary>How much of a row goes into the filters of files: all of what is looked up, and next to nothing of what is only walked.</summary>
     public static int FilterPrefixLength(ReadOnlySpan<byte> row) => row.Length < ElementPrefixBytes || row[0] != 0x02 ? row.Length : row[PrefixBytes - 1] switch

@@ -1,0 +1,147 @@
+using System.Collections.Immutable;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Quorate.Core;
+using Quorate.FrontDoors.Transactions;
+using Quorate.Redis.Machine;
+using Quorate.StateMachines.Common;
+using Quorate.StateMachines.Transactions;
+
+namespace Quorate.Redis.Door;
+
+/// <summary>
+/// Plans the Redis parts of <c>POST /v1/transactions</c>. An operation is a command, such as
+/// <c>["HSET","cart:9","state","paid"]</c>, and a condition is <c>{"read":["HGET","cart:9","state"],"equals":"new"}</c>.
+/// </summary>
+internal sealed class RedisPartPlanner : IPartPlanner
+{
+    /// <inheritdoc/>
+    public ImmutableArray<ShardPlan> Plan(IReadView view, PartRequest request)
+    {
+        AccessUser? user = UserOf(view, request, out bool isAnonymous);
+        Keyspace keyspace = request.Keyspace;
+
+        // The first key decides where a client id is stored, so the parts keep the order of their first keys.
+        var parts = new OrderedDictionary<ShardId, (RedisPart Part, int Slot, List<int> If, List<int> Then)>();
+        for (int i = 0; i < request.Conditions.Length; i++) { Add(ConditionOf(request.Conditions[i]), i); }
+        for (int i = 0; i < request.Operations.Length; i++) { Add(new(0, WordsOf(request.Operations[i])), i); }
+        return
+        [
+            .. parts.Select(static one => new ShardPlan(
+                new PlannedPart(one.Key, one.Value.Part.Encode()) { Slot = one.Value.Slot },
+                [.. one.Value.If], [.. one.Value.Then])),
+        ];
+
+        void Add(PartStep.Command step, int position)
+        {
+            CommandSpec spec = SpecOf(step);
+            if (user?.Judge(spec, step.Words) is { } denial)
+            {
+                throw new PartRefusedException($"{denial.Sentence}.", TransactionStatus.Denied);
+            }
+
+            int slot = keyspace.IsSpread ? SlotOf(spec, step.Words) : 0;
+            KeyspaceGroup group = keyspace.IsSpread ? keyspace.GroupOf(slot) : new(keyspace.Shard, default);
+            if (!parts.TryGetValue(group.Shard, out (RedisPart Part, int Slot, List<int> If, List<int> Then) planned))
+            {
+                parts[group.Shard] = planned = (new RedisPart(group.Slots.Last), slot, [], []);
+                if (user is not null) { planned.Part.SetUser(user, group.Shard == keyspace.Shard, isAnonymous); }
+            }
+
+            planned.Part.Steps.Add(step);
+            (step.IsCondition ? planned.If : planned.Then).Add(position);
+        }
+    }
+
+    /// <inheritdoc/>
+    public IEnumerable<JsonNode?> ResultsOf(ReadOnlyMemory<byte> results)
+    {
+        for (ReadOnlyMemory<byte> rest = RedisPart.RepliesIn(results); !rest.IsEmpty;)
+        {
+            int end = RespScan.EndOfReply(rest.Span, 0);
+            yield return JsonReply.Write(rest.Span[..end]);
+            rest = rest[end..];
+        }
+    }
+
+    // Returns null for a member of the cluster, which may do everything.
+    private static AccessUser? UserOf(IReadView view, PartRequest request, out bool isAnonymous)
+    {
+        isAnonymous = false;
+        var state = new StructureReader(view, clock: 0, unixTime: 0, seed: 0);
+        if (request.ProtocolLogin is (string name, string password))
+        {
+            return state.FindUser(Latin1(name)) is { } own && own.Takes(Encoding.UTF8.GetBytes(password))
+                ? own
+                : throw Denied("The user name or the password is wrong, or the user is disabled.");
+        }
+
+        if (request.Caller is { Credential: KvCredential.Member }) { return null; }
+        if (request.Caller is { Credential: not KvCredential.None } caller && ClusterUserOf(view, caller) is { } copied
+            && state.FindUser(Latin1(copied.QualifiedName)) is { } ofCluster)
+        {
+            return ofCluster;
+        }
+
+        isAnonymous = true;
+        return state.FindUser(AccessUser.Default) is { IsOpen: true } open && !AuthQueries.State(view).IsEnabled
+            ? open
+            : throw Denied(
+                $"The keyspace '{request.Keyspace.Name}' requires the login of a cluster user or of a Redis ACL user.");
+    }
+
+    // Only users of the cluster have rights to Redis keys. A token ends when its user's password changes.
+    private static ClusterUser? ClusterUserOf(IReadView view, KvCaller caller) =>
+        caller.IsCertified ? ClusterUsers.Find(view, caller.User)
+        : ClusterUsers.FindQualified(view, caller.User) is { } user && caller.Revision >= user.PasswordRevision ? user
+        : null;
+
+    private static PartRefusedException Denied(string reason) => new(reason, TransactionStatus.Denied);
+
+    private static string Latin1(string text) => Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(text));
+
+    private static PartStep.Expected ConditionOf(JsonElement condition) =>
+        condition.ValueKind == JsonValueKind.Object && condition.GetPropertyCount() == 2
+        && condition.TryGetProperty("read", out JsonElement read)
+        && condition.TryGetProperty("equals", out JsonElement expected)
+            ? new(0, WordsOf(read), JsonReply.Read(expected))
+            : throw new PartRefusedException(
+                """A condition on a Redis keyspace has the form {"read":["GET","key"],"equals":"value"}.""");
+
+    private static Arguments WordsOf(JsonElement command)
+    {
+        if (command.ValueKind != JsonValueKind.Array || command.GetArrayLength() == 0)
+        {
+            throw new PartRefusedException("""A Redis command is an array such as ["GET","key"].""");
+        }
+
+        var words = new Arguments();
+        words.Set([.. command.EnumerateArray().Select(JsonBytes.Read)]);
+        return words;
+    }
+
+    private static CommandSpec SpecOf(PartStep.Command step)
+    {
+        var error = new ByteWriter();
+        CommandSpec spec = CommandTable.Find(step.Words, new ReplyWriter(error))
+            ?? throw new PartRefusedException($"Redis refuses the command: {Encoding.UTF8.GetString(error.Written[1..^2])}");
+        string? objection = spec.Name == "select" ? "A transaction always uses database 0."
+            : !RedisPart.Takes(spec) ? $"'{spec.Name}' cannot be part of a transaction, because it is not about keys."
+            : RedisPart.ReadsUnnamedKeys(spec, step.Words) ? "SORT cannot use a BY or GET pattern in a transaction."
+            : (spec.Flags & CommandFlags.Blocking) != 0 && (spec.Group != "stream" || WaitTime.Of(spec, step.Words) >= 0)
+                ? $"'{spec.Name}' cannot block in a transaction. Use the form that does not block."
+            : step.IsCondition && !spec.IsReadOnly ? $"'{spec.Name}' cannot be a condition, because it may write."
+            : null;
+        return objection is null ? spec : throw new PartRefusedException(objection);
+    }
+
+    // Keys that merely share a shard are refused too. After a split, the same request would otherwise be refused.
+    private static int SlotOf(CommandSpec spec, Arguments words) => CommandSlot.Of(spec, words) switch
+    {
+        CommandSlot.Several => throw new PartRefusedException(
+            $"The keys of '{spec.Name}' lie in different hash slots of a sharded keyspace. Send one command for each "
+            + "key, or give the keys one hash tag, as in {user1}:name and {user1}:age."),
+        var slot => Math.Max(0, slot),
+    };
+}

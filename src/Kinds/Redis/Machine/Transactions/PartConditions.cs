@@ -1,0 +1,46 @@
+using System.Globalization;
+using Quorate.Core;
+
+namespace Quorate.Redis.Machine;
+
+/// <summary>Checks the conditions of a <see cref="RedisPart"/>.</summary>
+internal static class PartConditions
+{
+    /// <summary>True if a condition holds.</summary>
+    public static bool Holds(PartStep condition, CommandRunner runner)
+    {
+        Dataset data = runner.Data;
+        data.Database = condition.Database;
+        data.Begin();
+        switch (condition)
+        {
+            case PartStep.Watched watched:
+                return watched.Version != 0
+                    && WatchBook.VersionOf(data.Store, data.Open(watched.Key)) == watched.Version;
+            case PartStep.Expected expected:
+                var reply = new ByteWriter();
+                runner.Run(expected.Words, new ReplyWriter(reply));
+                return Normalize(reply.Written).SequenceEqual(expected.Reply.Span);
+            default:
+                throw Invariant.Unreachable(condition);
+        }
+    }
+
+    // JSON has one kind of string and one null.
+    private static ReadOnlySpan<byte> Normalize(ReadOnlySpan<byte> reply)
+    {
+        var normal = new ReplyWriter(new ByteWriter(reply.Length + 16));
+        while (!reply.IsEmpty)
+        {
+            ReadOnlySpan<byte> line = reply[..reply.IndexOf("\r\n"u8)];
+            int length = line.Length + 2;
+            if (line is [(byte)'$', not (byte)'-', ..]) { length += int.Parse(line[1..], CultureInfo.InvariantCulture) + 2; }
+            if (line[0] == (byte)'+') { normal.Bulk(line[1..]); }
+            else if (line.SequenceEqual("*-1"u8)) { normal.Null(); }
+            else { normal.Raw(reply[..length]); }
+            reply = reply[length..];
+        }
+
+        return normal.Bytes.Written;
+    }
+}
