@@ -6,7 +6,7 @@ import signal
 import sys
 import time
 from kafka import KafkaConsumer, KafkaProducer, OffsetAndMetadata, TopicPartition
-from kafka.errors import KafkaError
+from kafka.errors import KafkaError, KafkaTimeoutError
 
 brokers, topic = sys.argv[1].split(","), sys.argv[2]
 is_over = []
@@ -35,9 +35,16 @@ def write(number, commits):
         producer.abort_transaction()
 
 
+def give_up(*_):
+    raise KafkaTimeoutError("no progress")
+
+
+# kafka-python 2.3 drops a transactional request if it cannot connect to the coordinator, and then waits for ever.
+signal.signal(signal.SIGALRM, give_up)
 producer = None
 while not is_over:
     try:
+        signal.alarm(10)
         if producer is None:
             producer = KafkaProducer(**quick, transactional_id=topic)
             producer.init_transactions()
@@ -45,9 +52,11 @@ while not is_over:
         if number % 5 == 4:
             write(number, commits=False)
         write(number, commits=True)
+        signal.alarm(0)
         print(number, flush=True)
         number += 1
     except KafkaError as e:
+        signal.alarm(0)
         print(repr(e), file=sys.stderr, flush=True)
         if producer is not None:
             producer.close(0)
