@@ -31,6 +31,12 @@ public interface IShardTransactions
     /// <summary>The current counts.</summary>
     TransactionCounts Counts { get; }
 
+    /// <summary>When the last gate that pauses writes opens, by the shard's clock; 0 if no such gate is closed.</summary>
+    long WritesPausedUntil { get; }
+
+    /// <summary>Records that an entry applies a plain write although such a gate is closed.</summary>
+    void NoteWrite(LogIndex entry, IStoreWriter store);
+
     /// <summary>The urgency of a transaction command; null for any other command. Reads no state.</summary>
     CommandUrgency? UrgencyOf(ReadOnlySpan<byte> command);
 

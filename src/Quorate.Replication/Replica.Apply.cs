@@ -153,6 +153,11 @@ internal sealed partial class Replica
     /// <inheritdoc cref="IStateMachine.ChangesAccess"/>
     public bool ChangesAccess(ReadOnlySpan<byte> command) => _machine.ChangesAccess(command);
 
+    /// <summary>True for a plain write, which a backup's gate pauses. Renewals and transaction commands go on.</summary>
+    public bool IsPausable(ReadOnlySpan<byte> command) =>
+        !HostCommand.Is(command) && _machine.Transactions?.UrgencyOf(command) is null
+        && _machine.UrgencyOf(command) != CommandUrgency.MovesDeadline;
+
     private void PublishMap()
     {
         Access = _machine.Access;
@@ -260,6 +265,11 @@ internal sealed partial class Replica
         else if (IsKeptElsewhere(command)) { _cluster!.RefuseElsewhere(_reply); }
         else
         {
+            if (_machine.Transactions is { WritesPausedUntil: > 0 } gates && IsPausable(command))
+            {
+                gates.NoteWrite(index, _engine);
+            }
+
             var committed = new CommittedCommand(index, stamp, command, _clock.Applied, Voters)
             {
                 Level = level,

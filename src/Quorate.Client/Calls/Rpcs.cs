@@ -184,6 +184,25 @@ internal static class Rpcs
     public static Rpc<KeyspaceListRequest, KeyspaceListResponse> KeyspaceList { get; } =
         new("keyspacepb.Keyspaces", "List", KeyspaceListResponse.Parser, static _ => true);
 
+    /// <summary>The prepared parts, commit records and closed gates of all shards.</summary>
+    public static Rpc<TransactionListRequest, TransactionListResponse> TransactionList { get; } =
+        new("transactionpb.Transactions", "List", TransactionListResponse.Parser, static _ => true)
+        {
+            NeedsNoQuorum = true,
+        };
+
+    /// <summary>Ends the prepared parts of an attempt without its coordinator.</summary>
+    public static Rpc<TransactionSettleRequest, TransactionSettleResponse> TransactionSettle { get; } =
+        new("transactionpb.Transactions", "Settle", TransactionSettleResponse.Parser) { NeedsNoQuorum = true };
+
+    /// <summary>Opens the gates that an unfinished deletion has left closed.</summary>
+    public static Rpc<TransactionReopenRequest, TransactionReopenResponse> TransactionReopen { get; } =
+        new("transactionpb.Transactions", "Reopen", TransactionReopenResponse.Parser);
+
+    /// <summary>Pins views of keyspaces as of one moment, for as long as the call lasts.</summary>
+    public static Rpc<PinMomentRequest, PinMomentResponse> PinMoment { get; } =
+        new("transactionpb.Transactions", "PinMoment", PinMomentResponse.Parser);
+
     /// <summary>Locks or unlocks the cluster.</summary>
     public static Rpc<LockClusterRequest, AccessResponse> SetLock { get; } =
         new("accesspb.Access", "SetLock", AccessResponse.Parser);

@@ -18,7 +18,10 @@ internal sealed class AdminService
         Members = new MemberAdmin(served, records);
         Placement = new PlacementAdmin(served, records);
         Restores = new RestoreAdmin(served, records, Placement, spreader);
-        Keyspaces = new KeyspaceAdmin(served, records, Placement, spreader, Restores);
+        Transactions = new TransactionAdmin(served);
+        Moments = new MomentAdmin(served, Transactions);
+        Keyspaces = new KeyspaceAdmin(
+            served, records, Placement, spreader, Restores, new KeyspaceDeletion(served, records, Transactions));
         Listing = new KeyspaceListing(served, records);
         Kind = new KindAdmin(served);
         Exposure = new ExposureAdmin(served);
@@ -80,6 +83,12 @@ internal sealed class AdminService
 
     /// <summary>Streams backups.</summary>
     public BackupAdmin Backups { get; }
+
+    /// <summary>Pins views for backups as of one moment.</summary>
+    public MomentAdmin Moments { get; }
+
+    /// <summary>Lists unfinished transactions, and ends them by hand.</summary>
+    public TransactionAdmin Transactions { get; }
 
     /// <summary>The chunks of backups and restores.</summary>
     public ChunkAdmin Chunks { get; }

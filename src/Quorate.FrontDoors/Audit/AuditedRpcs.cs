@@ -53,6 +53,10 @@ internal static class AuditedRpcs
         ["/etcdserverpb.Maintenance/MoveLeader"] = "leader-transfer",
         ["/etcdserverpb.Maintenance/Alarm"] = "alarm",
         [EtcdRpcs.Snapshot] = "snapshot",
+        ["/transactionpb.Transactions/List"] = "transaction-list",
+        ["/transactionpb.Transactions/Settle"] = "transaction-settle",
+        ["/transactionpb.Transactions/Reopen"] = "transaction-reopen",
+        ["/transactionpb.Transactions/PinMoment"] = "backup-together",
         ["/restorepb.Restores/ReadChunks"] = "backup-chunks",
         ["/restorepb.Restores/Begin"] = "restore-begin",
         ["/restorepb.Restores/Finish"] = "restore-finish",
@@ -62,8 +66,8 @@ internal static class AuditedRpcs
     // A text that is not listed may be a secret. The key and its range end are those of a permission.
     private static readonly FrozenSet<string> ShownTexts =
     [
-        "command", "key", "keyspace", "kind", "location", "max_memory_policy", "mode", "name", "peerURLs", "prefix",
-        "range_end", "right", "role", "user",
+        "attempt", "command", "decision", "key", "keyspace", "kind", "location", "max_memory_policy", "mode", "name",
+        "peerURLs", "prefix", "range_end", "right", "role", "user",
     ];
 
     /// <summary>Returns the name of the event for a request; null if the request only reads.</summary>

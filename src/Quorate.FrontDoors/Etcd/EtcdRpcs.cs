@@ -150,6 +150,18 @@ internal static class EtcdRpcs
             ScheduleRequest.Parser, static (s, _, c) => s.Admin.Schedule.Change(new ScheduleStep.Clear(), c)),
         Unary("/schedulepb.BackupSchedule/Run", "/v3/backup/schedule/run", EtcdAccess.Root,
             ScheduleRequest.Parser, static (s, _, c) => s.Admin.Schedule.Change(new ScheduleStep.Request(), c)),
+        Unary("/transactionpb.Transactions/List", "/v3/transaction/list", EtcdAccess.Root,
+            TransactionListRequest.Parser, static (s, _, c) => s.Admin.Transactions.List(c)) with
+        {
+            NeedsNoQuorum = true,
+        },
+        Unary("/transactionpb.Transactions/Settle", "/v3/transaction/settle", EtcdAccess.Root,
+            TransactionSettleRequest.Parser, static (s, r, c) => s.Admin.Transactions.SettleByHand(r, c)) with
+        {
+            NeedsNoQuorum = true,
+        },
+        Unary("/transactionpb.Transactions/Reopen", "/v3/transaction/reopen", EtcdAccess.Root,
+            TransactionReopenRequest.Parser, static (s, r, c) => s.Admin.Transactions.Reopen(r, c)),
         Unary("/keyspacepb.Keyspaces/Delete", "/v3/keyspace/delete", EtcdAccess.Root, KeyspaceDeleteRequest.Parser,
             static (s, r, c) => s.Admin.Keyspaces.Delete(r, c)),
         Unary("/keyspacepb.Keyspaces/List", "/v3/keyspace/list", EtcdAccess.ByRequest, KeyspaceListRequest.Parser,
@@ -244,6 +256,8 @@ internal static class EtcdRpcs
             AllowedOnLearner = true,
             NeedsNoQuorum = true,
         },
+        Stream("/transactionpb.Transactions/PinMoment", null, EtcdAccess.Root, PinMomentRequest.Parser,
+            static (s, stream, c) => s.Admin.Moments.Pin(stream, c)),
         Stream("/restorepb.Restores/ReadChunks", null, EtcdAccess.Root, ChunkReadRequest.Parser,
             static (s, stream, c) => s.Admin.Chunks.Read(stream, c)) with { AllowedOnLearner = true },
         Stream(WriteChunk, null, EtcdAccess.Root, ChunkWriteRequest.Parser,
@@ -289,7 +303,7 @@ internal static class EtcdRpcs
         "/etcdserverpb.KV/Range", "/etcdserverpb.Lease/LeaseTimeToLive", "/etcdserverpb.Lease/LeaseLeases", "/v3electionpb.Election/Leader", "/keyspacepb.Keyspaces/List",
         "/placementpb.Placements/Status", "/recoverypb.Recovery/Plan", "/schedulepb.BackupSchedule/Show",
         "/etcdserverpb.Cluster/MemberList", "/etcdserverpb.Auth/AuthStatus", "/etcdserverpb.Auth/UserGet", "/etcdserverpb.Auth/UserList", "/etcdserverpb.Auth/RoleGet",
-        "/etcdserverpb.Auth/RoleList", "/accesspb.Access/Grants", ExposureAdmin.Path,
+        "/etcdserverpb.Auth/RoleList", "/accesspb.Access/Grants", ExposureAdmin.Path, "/transactionpb.Transactions/List",
     ];
 
     /// <summary>True if whichever member shows the keyspace can serve an RPC for another one.</summary>

@@ -16,6 +16,7 @@ using Quorate.FrontDoors.Dashboard.Reports;
 using Quorate.FrontDoors.Http;
 using Quorate.FrontDoors.Routing;
 using Quorate.FrontDoors.Sockets;
+using Quorate.FrontDoors.Transactions;
 using Quorate.Node.Files;
 using Quorate.Node.Logging;
 using Quorate.Node.Peers;
@@ -39,6 +40,7 @@ public sealed class DoorHost : IAsyncDisposable
     {
         Options = options;
         Slow = new SlowRequests { Traces = options.Traces };
+        Transactions = new() { Traces = options.Traces };
         _log = log;
     }
 
@@ -50,6 +52,9 @@ public sealed class DoorHost : IAsyncDisposable
 
     /// <summary>Requests of all doors that took long or were refused.</summary>
     public SlowRequests Slow { get; }
+
+    /// <summary>Counts and traces the transactions of all doors.</summary>
+    internal TransactionMeter Transactions { get; }
 
     /// <summary>The addresses listened on, in the order of the doors and their ports, with the ports that were free where 0 was asked for.</summary>
     public ImmutableArray<IPEndPoint> Addresses { get; private set; } = [];

@@ -9,6 +9,7 @@ using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Http2;
+using Quorate.FrontDoors.Transactions;
 using Quorate.Node;
 using Quorate.Replication;
 
@@ -64,7 +65,7 @@ internal sealed class ShardRouting(CallRouter router, INodeClient node, DoorHost
 
         // A replica that waits for the cluster's lock is not shown, but it must receive that lock.
         bool isHere = shard == ShardRequest.NoShard
-            ? name == EtcdServer.DoorName
+            ? name is EtcdServer.DoorName or TransactionDoor.DoorName
             : node.Shows(shard) || node.AccessOf(shard) is not null;
         ShardAnswer answer = length == 0 || !isHere
             || host.Doors.FirstOrDefault(door => door.Name == name) is not IShardDoor door

@@ -82,6 +82,7 @@ internal static class OtlpMessage
         Time(span, 7, part.From);
         Time(span, 8, part.To);
         if (part.Node == trace.Leader) { Attribute(span, 9, "quorate.leader", true); }
+        foreach ((string name, object value) in part.Step?.Attributes ?? []) { Attribute(span, 9, name, value); }
         if (!isRequest) { return; }
         foreach ((string name, object value) in traced.Attributes) { Attribute(span, 9, name, value); }
         if (traced.Request.Times is { Entry: { Value: > 0 } entry }) { Attribute(span, 9, "quorate.log.index", (long)entry.Value); }

@@ -44,11 +44,15 @@ public sealed class RequestTraces(INodeClient node, Func<IReadOnlyList<ReportedN
     /// <param name="traceParent">The header by which its client says what it belongs to (W3C Trace Context); null: there was none.</param>
     /// <param name="times">Where its time went in the node; null: it was no matter of the log, and without a client's trace there is nothing to see.</param>
     /// <param name="parent">The client's call; default if there is none.</param>
-    public bool Wants(string? traceParent, RequestTimes? times, out ActivityContext parent)
+    public bool Wants(string? traceParent, RequestTimes? times, out ActivityContext parent) =>
+        Wants(traceParent, maySample: times is not null, out parent);
+
+    /// <summary>The same, for a request that says itself whether it is worth sampling.</summary>
+    internal bool Wants(string? traceParent, bool maySample, out ActivityContext parent)
     {
         if (traceParent is not null && ActivityContext.TryParse(traceParent, null, isRemote: true, out parent)) { return (parent.TraceFlags & ActivityTraceFlags.Recorded) != 0; }
         parent = default;
-        return times is not null && samplesPerMillion > 0 && Random.Shared.Next(Million) < samplesPerMillion;
+        return maySample && samplesPerMillion > 0 && Random.Shared.Next(Million) < samplesPerMillion;
     }
 
     /// <summary>A request that is traced has ended. Under too many some are left out.</summary>

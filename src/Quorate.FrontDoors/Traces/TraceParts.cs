@@ -33,6 +33,11 @@ internal static class TraceParts
     {
         long begun = clock.Of(request.Begun);
         yield return new(node, request.Name, begun, begun + (request.Request.Took.Ticks * 100));
+        foreach (TracedStep step in request.Steps)
+        {
+            yield return new(node, step.Name, clock.Of(step.Begun), clock.Of(step.Ended)) { Step = step };
+        }
+
         if (request.Request.Times is not { } times) { yield break; }
         TracePart[] stages =
         [

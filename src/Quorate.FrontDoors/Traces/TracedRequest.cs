@@ -16,14 +16,29 @@ public sealed record TracedRequest(string Name, SlowRequest Request, long Begun,
 {
     /// <summary>It is the server's fault that it failed; null if it did not, or by the request's own.</summary>
     public string? Error { get; init; }
+
+    /// <summary>The calls that the member made for the request. Each becomes a span.</summary>
+    public ImmutableArray<TracedStep> Steps { get; init; } = [];
 }
+
+/// <summary>A call that a member made for a request.</summary>
+/// <param name="Name">The name of its span.</param>
+/// <param name="Begun">When it began, by <see cref="Stopwatch.GetTimestamp"/>.</param>
+/// <param name="Ended">When it ended, by the same clock.</param>
+/// <param name="Attributes">As those of a request.</param>
+public sealed record TracedStep(
+    string Name, long Begun, long Ended, ImmutableArray<KeyValuePair<string, object>> Attributes);
 
 /// <summary>A part of a trace: what a node did, and when, in nanoseconds of Unix time.</summary>
 /// <param name="Node">Its name.</param>
 /// <param name="Name">What it did.</param>
 /// <param name="From">When it began.</param>
 /// <param name="To">When it had done it.</param>
-public readonly record struct TracePart(string Node, string Name, long From, long To);
+public readonly record struct TracePart(string Node, string Name, long From, long To)
+{
+    /// <summary>The call that this part shows, if it shows one.</summary>
+    public TracedStep? Step { get; init; }
+}
 
 /// <summary>Where a request's time went, on all nodes.</summary>
 /// <param name="Request">The request.</param>

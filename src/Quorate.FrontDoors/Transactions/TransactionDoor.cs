@@ -2,11 +2,13 @@ using System.Collections.Immutable;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Metrics;
 using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.Replication;
+using Quorate.StateMachines;
 using Quorate.StateMachines.Transactions;
 
 namespace Quorate.FrontDoors.Transactions;
@@ -18,7 +20,9 @@ namespace Quorate.FrontDoors.Transactions;
 /// <param name="node">This member.</param>
 /// <param name="scheduler">The clock.</param>
 /// <param name="log">The server's log.</param>
-internal sealed class TransactionDoor(INodeClient node, DoorScheduler scheduler, INodeLog log) : IShardDoor
+/// <param name="meter">That of the doors' host. Default: one of its own.</param>
+internal sealed class TransactionDoor(
+    INodeClient node, DoorScheduler scheduler, INodeLog log, TransactionMeter? meter = null) : IShardDoor
 {
     /// <summary>The name by which other members address it.</summary>
     public const string DoorName = "transactions";
@@ -28,7 +32,16 @@ internal sealed class TransactionDoor(INodeClient node, DoorScheduler scheduler,
     private Task _running = Task.CompletedTask;
 
     /// <summary>Commits the transactions that this member receives.</summary>
-    public TransactionDriver Driver { get; } = new(node, scheduler);
+    public TransactionDriver Driver { get; } = new(node, scheduler) { Meter = meter ?? new() };
+
+    /// <summary>The kinds of keyspace whose views it can pin. Default: etcd alone.</summary>
+    public Catalog Catalog { get; init; } = Catalog.Base;
+
+    /// <summary>The views that this member keeps for backups.</summary>
+    public PinnedViews Pins { get; } = new(scheduler);
+
+    /// <summary>Reads what any shard holds of transactions.</summary>
+    public ShardInspector Inspector => new(node, Catalog, Pins);
 
     /// <summary>Plans the parts of clients' requests. Default: null, it serves no requests.</summary>
     public PartPlanning? Planning { get; init; }
@@ -61,6 +74,12 @@ internal sealed class TransactionDoor(INodeClient node, DoorScheduler scheduler,
             return await Planning.AnswerAsync(shard, question, stop).ConfigureAwait(false);
         }
 
+        if (question.Span is [ShardInspector.Mark, ..])
+        {
+            ShardQuestion asked = ShardQuestion.Parser.ParseFrom(question.Span[1..]);
+            return await Inspector.AnswerAsync(asked, stop).ConfigureAwait(false);
+        }
+
         if (question.Span is not [RoutedNodeClient.Propose, .. var command] || !TransactionCommand.Is(command))
         {
             return new(RequestOutcome.NoShard, default);
@@ -71,11 +90,24 @@ internal sealed class TransactionDoor(INodeClient node, DoorScheduler scheduler,
     }
 
     /// <inheritdoc/>
+    public void WriteMetrics(MetricsText page, string? keyspace)
+    {
+        TransactionMeter.WriteShards(page, node, keyspace);
+        if (keyspace is not null) { return; }
+        Driver.Meter.Write(page);
+        page.One(
+            "quorate_transaction_recovered_parts_total", "counter",
+            "Prepared parts that this member has settled because their driver did not.", _recovery.Settled);
+        page.One("quorate_backup_pinned_views", "gauge", "Views that wait for 'backup --together'.", Pins.Count);
+    }
+
+    /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
         if (_stop.IsCancellationRequested) { return; }
         await _stop.CancelAsync().ConfigureAwait(false);
         await _running.ConfigureAwait(false);
+        Pins.Dispose();
         _stop.Dispose();
     }
 }

@@ -20,6 +20,9 @@ internal sealed record TransactionRequest(Func<ValueTask<TransactionPlan>> Plan)
     /// <summary>True to wait up to a second until the participants have settled, which gives their revisions.</summary>
     public bool AwaitsSettle { get; init; }
 
+    /// <summary>The client's <c>traceparent</c> header, if it sent one.</summary>
+    public string? TraceParent { get; init; }
+
     /// <summary>Called with each round's commands. The driver sends them once the task completes.</summary>
     public Func<ImmutableArray<ShardCommand>, ValueTask>? BeforeRound { get; init; }
 
@@ -43,9 +46,22 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
     /// <summary>The attempts that it has begun.</summary>
     public long Attempts => (long)Volatile.Read(ref _attempts);
 
+    /// <summary>Counts and traces its transactions. A server's drivers share that of their host.</summary>
+    public TransactionMeter Meter { get; init; } = new();
+
     /// <summary>Runs a transaction. The caller has checked that all members support transactions.</summary>
     /// <returns>The outcome. If it is transient, the time ran out and nothing happened.</returns>
     public async Task<TransactionOutcome> RunAsync(TransactionRequest request)
+    {
+        long began = scheduler.GetTimestamp();
+        var trace = TransactionTrace.Begin(node, Meter.Traces, request.TraceParent);
+        TransactionOutcome outcome = await RunAttemptsAsync(request, trace).ConfigureAwait(false);
+        Meter.NoteOutcome(outcome, scheduler.GetElapsedTime(began));
+        _ = trace?.EndAsync(outcome);
+        return outcome;
+    }
+
+    private async Task<TransactionOutcome> RunAttemptsAsync(TransactionRequest request, TransactionTrace? trace)
     {
         ulong age = (ulong)Math.Max(1, (scheduler.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / 10);
         using var wait = new LockWait(node, scheduler, age);
@@ -54,15 +70,17 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
         {
             plan ??= await request.Plan().ConfigureAwait(false);
             TransactionOutcome outcome =
-                plan.Refusal ?? await AttemptAsync(request, plan.Parts, age, wait).ConfigureAwait(false);
+                plan.Refusal ?? await AttemptAsync(request, plan.Parts, age, wait, trace).ConfigureAwait(false);
             if (!outcome.IsTransient || !await wait.PauseAsync(locked: null).ConfigureAwait(false)) { return outcome; }
             if (outcome.Status != TransactionStatus.Conflict || plan.Refusal is not null) { plan = null; }
         }
     }
 
     private async Task<TransactionOutcome> AttemptAsync(
-        TransactionRequest request, ImmutableArray<PlannedPart> parts, ulong age, LockWait wait)
+        TransactionRequest request, ImmutableArray<PlannedPart> parts, ulong age, LockWait wait,
+        TransactionTrace? trace)
     {
+        Meter.NoteAttempt();
         var attempt = new TransactionAttempt(
             new(_id.Value, Interlocked.Increment(ref _attempts)), age, parts, request.Client);
         while (attempt.Outcome is null)
@@ -73,13 +91,13 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
                 await wait.PauseAsync(isLocked ? shard : null).ConfigureAwait(false);
             }
 
-            attempt.Advance(await RoundAsync(request, attempt.Commands).ConfigureAwait(false), wait.HasTime);
+            attempt.Advance(await RoundAsync(request, attempt.Commands, trace).ConfigureAwait(false), wait.HasTime);
         }
 
         if (attempt.Commands.IsEmpty) { return attempt.Outcome; }
 
         // The next attempt would meet this one's locks. Recovery releases them if a Settle is lost.
-        Task<TransactionReply[]> settling = RoundAsync(request, attempt.Commands);
+        Task<TransactionReply[]> settling = RoundAsync(request, attempt.Commands, trace);
         if ((request.AwaitsSettle || attempt.Outcome.IsTransient) && await InTimeAsync(settling).ConfigureAwait(false))
         {
             attempt.Advance(await settling.ConfigureAwait(false), mayWait: false);
@@ -88,11 +106,12 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
         return attempt.Outcome;
     }
 
-    private async Task<TransactionReply[]> RoundAsync(TransactionRequest request, ImmutableArray<ShardCommand> commands)
+    private async Task<TransactionReply[]> RoundAsync(
+        TransactionRequest request, ImmutableArray<ShardCommand> commands, TransactionTrace? trace)
     {
         if (request.BeforeRound is { } before) { await before(commands).ConfigureAwait(false); }
         long began = scheduler.GetTimestamp();
-        TransactionReply[] replies = await node.SendAsync(commands).ConfigureAwait(false);
+        TransactionReply[] replies = await (trace?.SendAsync(commands) ?? node.SendAsync(commands)).ConfigureAwait(false);
         request.AfterRound?.Invoke(commands, replies, began);
         return replies;
     }

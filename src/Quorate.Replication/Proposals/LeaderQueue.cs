@@ -8,6 +8,10 @@ namespace Quorate.Replication;
 /// The commands that wait at the leader for a place in the log: its own and forwarded ones. It packs them into entries,
 /// small commands before large ones. Commands about members wait apart, until the replica has judged them.
 /// </summary>
+/// <remarks>
+/// While a backup pauses writes, they join the queue of large commands, and that queue waits. The rules that keep a
+/// connection's commands in order across the two queues then cover the pause too.
+/// </remarks>
 internal sealed class LeaderQueue(
     NodeCore node, Replica replica, RaftCore raft, IStateMachine machine, ProposalQueue proposals, OrderGate order,
     WriteThrottle throttle, ReplicaClock clock, PayloadRoom payloads)
@@ -45,6 +49,8 @@ internal sealed class LeaderQueue(
 
     /// <summary>True while a refused change of members is queued or in the log, but not applied.</summary>
     public bool IsRefusalPending => _isRefusalQueued || IsRefusalInLog;
+
+    private bool IsPaused => machine.Transactions is { WritesPausedUntil: > 0 and var until } && clock.Estimate < until;
 
     /// <summary>Forgets the refusal of an earlier term.</summary>
     public void BeginTerm() => (_isRefusalQueued, _refusedAt) = (false, LogIndex.Zero);
@@ -120,7 +126,7 @@ internal sealed class LeaderQueue(
     /// <summary>Appends as many entries to the log as Raft and the throttle allow.</summary>
     public void Propose()
     {
-        if (ProposeFrom(_small)) { ProposeFrom(_large); }
+        if (ProposeFrom(_small) && _large.Count > 0 && !IsPaused) { ProposeFrom(_large); }
     }
 
     /// <summary>Empties the queues. The members that admitted the commands send them again.</summary>
@@ -164,8 +170,9 @@ internal sealed class LeaderQueue(
     private void Enqueue(in QueuedCommand command, NodeId origin, bool isOrdinary = false)
     {
         bool isJudged = !isOrdinary && replica.IsMemberCommand(command.Command);
+        bool isHeld = !isOrdinary && IsPaused && replica.IsPausable(command.Command.Span);
         bool isLarge = !isJudged &&
-            (command.Command.Length > MaxSmallBytes || order.Follows(command, CommandPlace.LargeQueue));
+            (isHeld || command.Command.Length > MaxSmallBytes || order.Follows(command, CommandPlace.LargeQueue));
         order.Place(command, isLarge ? CommandPlace.LargeQueue : CommandPlace.SmallQueue);
         (isJudged ? _members : isLarge ? _large : _small).Enqueue(new(command, origin));
         Bytes += command.Command.Length;

@@ -64,6 +64,10 @@ internal sealed record BackupManifest(
     private const long MaxFileBytes = 1L << 45; // The lengths of all files can be added up.
     private const long MaxChunkBytes = 1L << 48;
 
+    /// <summary>True if all shards are from one moment.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Together { get; init; }
+
     /// <summary>The total length of the backup's files, without the manifest.</summary>
     [JsonIgnore]
     public long Bytes => Keyspaces.Sum(static keyspace => keyspace.Bytes);

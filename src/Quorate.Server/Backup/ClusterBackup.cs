@@ -76,7 +76,10 @@ internal sealed class ClusterBackup
 
         var manifest = new BackupManifest(
             BackupManifest.CurrentFormat, _id, contents.Cluster.ToString("x16", CultureInfo.InvariantCulture),
-            $"quorate {BuildInfo.Version}", origin, started, DateTime.UtcNow, [.. notes], [.. keyspaces]);
+            $"quorate {BuildInfo.Version}", origin, started, DateTime.UtcNow, [.. notes], [.. keyspaces])
+        {
+            Together = _source.IsOneMoment,
+        };
         await WriteFileAsync(BackupShelf.ManifestOf(_id), to => to.WriteAsync(manifest.Encode(), stop).AsTask(), stop);
         return manifest;
     }
@@ -95,7 +98,7 @@ internal sealed class ClusterBackup
                 KeyspaceBackup dump = await WriteDumpAsync(cluster, keyspace, attempt, report, stop);
                 return chunks is null ? dump : await WriteChunksAsync(dump, chunks, report, stop);
             }
-            catch (BackupInterruptedException e)
+            catch (BackupInterruptedException e) when (!_source.IsOneMoment)
             {
                 if (attempt + 1 == MaxAttempts)
                 {

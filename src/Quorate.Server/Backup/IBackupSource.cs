@@ -6,6 +6,9 @@ namespace Quorate.Backup;
 /// <summary>Supplies the content of a cluster backup.</summary>
 internal interface IBackupSource
 {
+    /// <summary>True if all dumps show one moment. A keyspace that fails then fails the whole backup.</summary>
+    bool IsOneMoment => false;
+
     /// <summary>Reads the current keyspaces. It is called again after a dump has failed.</summary>
     /// <exception cref="BackupInterruptedException">Another attempt may succeed.</exception>
     Task<ClusterContents> DescribeAsync(CancellationToken stop);

@@ -93,8 +93,9 @@ internal static class DoorTable
         EtcdServer etcd = EtcdSettings.Make(start);
         yield return etcd;
         foreach (DoorKind kind in start.Kinds.All) { yield return kind.Open(ContextOf(kind, start)); }
-        yield return new TransactionDoor(start.Node, DoorScheduler.Pool, start.Log)
+        yield return new TransactionDoor(start.Node, DoorScheduler.Pool, start.Log, start.Host.Transactions)
         {
+            Catalog = start.Kinds.Catalog,
             Planning = new(start.Node, etcd.ServiceOf),
         };
         if (DashboardSettings.Make(start) is { } dashboard) { yield return dashboard; }

@@ -29,6 +29,9 @@ public sealed class TransactionBook : IShardTransactions
     public long? NextDeadline { get; private set; }
 
     /// <inheritdoc/>
+    public long WritesPausedUntil { get; private set; }
+
+    /// <inheritdoc/>
     public TransactionCounts Counts => new(_preparedAt.Count, _locks, _head.Records)
     {
         ReviewedAt = _head.ReviewedAt,
@@ -74,7 +77,7 @@ public sealed class TransactionBook : IShardTransactions
             Settle settle when parts is not null => ApplySettle(settle, command, parts, store),
             Resolve resolve => ApplyResolve(resolve.Attempt, store),
             Forget forget => ApplyForget(forget, store),
-            CloseGate close when isSupported => ApplyCloseGate(close, command.Clock),
+            CloseGate close when isSupported => ApplyCloseGate(close, command.Clock, command.Index),
             OpenGate open => ApplyOpenGate(open.Owner),
             _ => null,
         };
@@ -97,10 +100,20 @@ public sealed class TransactionBook : IShardTransactions
         !Is(command) ? null : BeginsWork(command) ? CommandUrgency.Ordinary : CommandUrgency.MovesDeadline;
 
     /// <inheritdoc/>
+    public void NoteWrite(LogIndex entry, IStoreWriter store)
+    {
+        _head = _head with
+        {
+            Gates = [.. _head.Gates.Select(one => one.Level == GateLevel.Write ? one with { ChangedIn = entry } : one)],
+        };
+        _head.Write(store);
+    }
+
+    /// <inheritdoc/>
     public void BeginDrain(long clock, IStoreWriter store)
     {
         TransactionHead before = _head;
-        ApplyCloseGate(new(Gate.DrainOwner, GateLevel.Prepare), clock);
+        ApplyCloseGate(new(Gate.DrainOwner, GateLevel.Prepare), clock, LogIndex.Zero);
         Save(before, store);
     }
 
@@ -283,11 +296,14 @@ public sealed class TransactionBook : IShardTransactions
         return Done;
     }
 
-    private TransactionReply ApplyCloseGate(CloseGate close, long clock)
+    private TransactionReply ApplyCloseGate(CloseGate close, long clock, LogIndex entry)
     {
         var gate = new Gate(
             close.Owner, close.Level, close.Age,
-            close.IsPermanent ? long.MaxValue : clock + TransactionLimits.GateMilliseconds);
+            close.IsPermanent ? long.MaxValue : clock + TransactionLimits.GateMilliseconds)
+        {
+            ChangedIn = close.Level == GateLevel.Write ? entry : LogIndex.Zero,
+        };
         ImmutableArray<Gate> others = _head.Gates.RemoveAll(other => other.Owner == close.Owner);
         if (close.Owner == Gate.DrainOwner)
         {
@@ -328,8 +344,14 @@ public sealed class TransactionBook : IShardTransactions
         SetDeadline();
     }
 
-    private void SetDeadline() => NextDeadline =
-        _preparedAt.Count > 0 || _head.Records > 0 || _head.Gates.Any(static gate => gate.Until != long.MaxValue)
-            ? _head.ReviewedAt + ReviewMilliseconds
-            : null;
+    private void SetDeadline()
+    {
+        NextDeadline =
+            _preparedAt.Count > 0 || _head.Records > 0 || _head.Gates.Any(static gate => gate.Until != long.MaxValue)
+                ? _head.ReviewedAt + ReviewMilliseconds
+                : null;
+        WritesPausedUntil = _head.Gates.IsEmpty
+            ? 0
+            : _head.Gates.Max(static gate => gate.Level == GateLevel.Write ? gate.Until : 0);
+    }
 }

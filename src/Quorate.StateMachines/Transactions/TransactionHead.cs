@@ -11,6 +11,9 @@ public enum GateLevel : byte
 
     /// <summary>Decide too, so that the shard's commit records drain.</summary>
     Decide = 2,
+
+    /// <summary>The leader also holds plain writes back, so that a backup finds the shard at rest.</summary>
+    Write = 3,
 }
 
 /// <summary>A closed gate.</summary>
@@ -22,6 +25,9 @@ public readonly record struct Gate(ulong Owner, GateLevel Level, ulong Age, long
 {
     /// <summary>The owner of the one gate that starving requests and splits share.</summary>
     public const ulong DrainOwner = 0;
+
+    /// <summary>For <see cref="GateLevel.Write"/>: the last entry that closed the gate or had a write behind it.</summary>
+    public LogIndex ChangedIn { get; init; }
 }
 
 /// <summary>The row that summarizes a shard's transactions. A shard without any has no such row.</summary>
@@ -38,7 +44,10 @@ public sealed record TransactionHead(long Records, long ReviewedAt, ImmutableArr
         if (!store.TryGet(TransactionRows.Head, out ReadOnlySpan<byte> row)) { return Empty; }
         ByteReader reader = TransactionRows.Open(row);
         return new(reader.VarInt(), reader.VarInt(), TransactionCodec.List(
-            ref reader, static (ref from) => new Gate(from.U64(), (GateLevel)from.U8(), from.U64(), from.VarInt())));
+            ref reader, static (ref from) => new Gate(from.U64(), (GateLevel)from.U8(), from.U64(), from.VarInt())
+            {
+                ChangedIn = new(from.VarUInt()),
+            }));
     }
 
     internal void Write(IStoreWriter store)
@@ -52,6 +61,7 @@ public sealed record TransactionHead(long Records, long ReviewedAt, ImmutableArr
             to.U8((byte)gate.Level);
             to.U64(gate.Age);
             to.VarInt(gate.Until);
+            to.VarUInt(gate.ChangedIn.Value);
         });
         store.Put(TransactionRows.Head, row.Written);
     }

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Globalization;
 using System.Security.Cryptography;
 using Quorate.Core;
 
@@ -11,6 +12,14 @@ public readonly record struct AttemptId(ulong Driver, ulong Sequence)
 {
     /// <summary>The form that operators see and type.</summary>
     public override string ToString() => $"{Driver:x16}-{Sequence}";
+
+    /// <summary>Reads the form that operators type. Returns null for any other text.</summary>
+    public static AttemptId? Parse(string text) =>
+        text.Length > 17 && text[16] == '-'
+        && ulong.TryParse(text.AsSpan(0, 16), NumberStyles.AllowHexSpecifier, null, out ulong driver)
+        && ulong.TryParse(text.AsSpan(17), NumberStyles.None, null, out ulong sequence)
+            ? new(driver, sequence)
+            : null;
 
     internal static AttemptId Read(ref ByteReader reader) => new(reader.U64(), reader.VarUInt());
 

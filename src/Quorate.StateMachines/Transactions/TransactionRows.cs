@@ -129,6 +129,16 @@ public sealed record CommitRecord(AttemptId Attempt, long Clock, TransactionRepl
     public static CommitRecord? Find(IStoreReader store, AttemptId attempt) =>
         store.TryGet(TransactionRows.Record(attempt), out ReadOnlySpan<byte> row) ? Read(attempt, row) : null;
 
+    /// <summary>Lists the records of a shard, in the order of their attempts.</summary>
+    public static IEnumerable<CommitRecord> ReadAll(IStoreReader store)
+    {
+        using ICursor rows = store.OpenCursor(TransactionRows.Record(default), TransactionRows.AfterRecords);
+        for (bool isValid = rows.SeekFirst(); isValid; isValid = rows.Next())
+        {
+            yield return Read(TransactionRows.AttemptIn(rows.Key), rows.Value);
+        }
+    }
+
     internal static CommitRecord Read(AttemptId attempt, ReadOnlySpan<byte> row)
     {
         ByteReader reader = TransactionRows.Open(row);

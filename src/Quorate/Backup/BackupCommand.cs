@@ -23,6 +23,17 @@ internal static class BackupCommand
         {
             Description = "Back up the whole cluster: every keyspace with its settings and users.",
         };
+        var together = new Option<bool>("--together")
+        {
+            Description = "Like --all, but save all shards as of one moment, so that no transaction is half included. "
+                + "Writes pause briefly, and for 2 s at most.",
+        };
+        var only = new Option<string[]>("--only")
+        {
+            Description = "With --all or --together, include only this keyspace and default. Repeat the flag for each "
+                + "one.",
+            HelpName = "keyspace",
+        };
         var every = new Option<string?>("--every")
         {
             Description = "Keep running, and take a backup at this interval, such as 10m or 1h. Default: take one "
@@ -42,23 +53,33 @@ internal static class BackupCommand
             "Back up a running cluster, or one of its keyspaces. With --all, each backup is full and contains the "
             + "whole cluster. Without it, the first backup of the keyspace is full, and later ones are incremental. "
             + "Existing backups are never changed. If a run is interrupted, run it again.",
-            "quorate backup --all --to ./backups", "quorate backup --to ./backups-default --every 10m",
+            "quorate backup --all --to ./backups", "quorate backup --together --to ./backups",
+            "quorate backup --to ./backups-default --every 10m",
             "quorate backup list ./backups", "quorate backup verify ./backups")
         {
-            to, all, every, exclude, logins, endpoints, List(), Verify(), Prune(), Export(), ScheduleCommand.Create(),
+            to, all, together, every, only, exclude, logins, endpoints, List(), Verify(), Prune(), Export(),
+            ScheduleCommand.Create(),
         };
         verb.SetAction(async (parsed, stop) =>
         {
             string place = PlaceOf(parsed, to);
             TimeSpan? pause = parsed.GetValue(every) is { } text ? Pause(text) : null;
             string[] excluded = parsed.GetValue(exclude) ?? [];
-            if (excluded.Contains(KeyspaceRules.DefaultName) || (excluded.Length > 0 && !parsed.GetValue(all)))
+            string[] named = parsed.GetValue(only) ?? [];
+            bool isCluster = parsed.GetValue(all) || parsed.GetValue(together);
+            if (named.Length > 0 && (!isCluster || excluded.Length > 0))
+            {
+                throw new CliException(
+                    ExitCode.Usage, "--only needs --all or --together, and cannot be combined with --exclude.");
+            }
+
+            if (excluded.Contains(KeyspaceRules.DefaultName) || (excluded.Length > 0 && !isCluster))
             {
                 throw new CliException(
                     ExitCode.Usage, "--exclude needs --all, and cannot name default, which has the cluster's users.");
             }
 
-            if (!parsed.GetValue(all))
+            if (!isCluster)
             {
                 await DemandOneKeyspaceAsync(parsed, place, logins, stop);
                 return (int)await RepeatAsync(parsed, pause, () => KeyspaceAsync(parsed, endpoints, place, stop), stop);
@@ -66,13 +87,24 @@ internal static class BackupCommand
 
             if (endpoints.NamesKeyspace(parsed))
             {
-                throw new CliException(ExitCode.Usage, "--all backs up every keyspace. Leave out --keyspace or --all.");
+                throw new CliException(
+                    ExitCode.Usage,
+                    parsed.GetValue(together)
+                        ? "--together does not take --keyspace. Name the keyspaces with --only."
+                        : "--all backs up every keyspace. Leave out --keyspace or --all.");
             }
 
             using IBackupStore store = OpenForCluster(place);
             Func<string, EndpointAccess> access = logins.Access(parsed, endpoints);
             return await Interruptible.RunAsync(signal => RepeatAsync(
-                parsed, pause, () => ClusterAsync(parsed, endpoints, access, excluded, store, signal), signal));
+                parsed, pause, () => ClusterAsync(parsed, Source(), parsed.GetValue(together), store, signal), signal));
+
+            RpcBackupSource Source()
+            {
+                SslClientAuthenticationOptions? renewed = endpoints.Tls(parsed);
+                Uri[] members = Common.EndpointUris(parsed, endpoints);
+                return new(members, keyspace => access(keyspace) with { Tls = renewed }, excluded) { Only = named };
+            }
         });
         return verb;
     }
@@ -118,16 +150,13 @@ internal static class BackupCommand
     }
 
     private static async Task ClusterAsync(
-        ParseResult parsed, EndpointsOption endpoints, Func<string, EndpointAccess> access, string[] excluded,
-        IBackupStore store, CancellationToken stop)
+        ParseResult parsed, RpcBackupSource source, bool isTogether, IBackupStore store, CancellationToken stop)
     {
-        SslClientAuthenticationOptions? renewed = endpoints.Tls(parsed);
-        var source = new RpcBackupSource(
-            Common.EndpointUris(parsed, endpoints), keyspace => access(keyspace) with { Tls = renewed }, excluded);
         try
         {
-            await WriteAsync(
-                parsed, progress => ClusterBackup.WriteAsync(source, store, BackupManifest.Manual, progress, stop));
+            await WriteAsync(parsed, progress => isTogether
+                ? MomentSource.WriteAsync(source, store, progress, stop)
+                : ClusterBackup.WriteAsync(source, store, BackupManifest.Manual, progress, stop));
         }
         catch (BackupInterruptedException e)
         {

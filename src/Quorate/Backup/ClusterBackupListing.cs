@@ -37,7 +37,8 @@ internal static class ClusterBackupListing
     /// <summary>The size, time and cluster of a backup.</summary>
     public static string Summary(BackupManifest backup) => string.Create(
         CultureInfo.InvariantCulture,
-        $"{backup.Keyspaces.Length} keyspace{(backup.Keyspaces.Length == 1 ? "" : "s")}, {Table.Size(backup.Bytes)}, "
+        $"{backup.Keyspaces.Length} keyspace{(backup.Keyspaces.Length == 1 ? "" : "s")}"
+        + $"{(backup.Together ? " as of one moment" : "")}, {Table.Size(backup.Bytes)}, "
         + $"{backup.Started:u}, cluster {TerminalText.Clean(backup.Cluster)}");
 
     /// <summary>Prints one line for each backup. Returns false if a manifest is damaged.</summary>
@@ -140,6 +141,7 @@ internal static class ClusterBackupListing
         ["id"] = backup.Id,
         ["state"] = "complete",
         ["origin"] = backup.Origin,
+        ["together"] = backup.Together,
         ["cluster"] = backup.Cluster,
         ["started"] = backup.Started.ToString("u", CultureInfo.InvariantCulture),
         ["finished"] = backup.Finished.ToString("u", CultureInfo.InvariantCulture),

@@ -23,6 +23,9 @@ internal sealed class RpcBackupSource(Uri[] endpoints, Func<string, EndpointAcce
 
     private int _endpoint;
 
+    /// <summary>The only keyspaces to include beside the default one. Default: empty, which means all.</summary>
+    public string[] Only { get; init; } = [];
+
     /// <summary>True if a server refused a call because of who made it.</summary>
     public static bool IsDenied(RpcFailure e) =>
         FailureClassifier.ToException(e, mayHaveHappened: false) is AccessDeniedException;
@@ -49,10 +52,21 @@ internal sealed class RpcBackupSource(Uri[] endpoints, Func<string, EndpointAcce
             throw Explain(e, "The cluster refused to list its keyspaces", "Pass the cluster's root user as --user.");
         }
 
+        if (Only.Except(list.Keyspaces.Select(static one => one.Name)).FirstOrDefault() is { } missing)
+        {
+            throw new CliException(
+                ExitCode.Precondition, $"There is no keyspace '{missing}', which --only names. No backup was written.");
+        }
+
+        KeyspaceInfo[] chosen =
+        [
+            .. list.Keyspaces.Where(
+                one => Only.Length == 0 || one.Name == KeyspaceRules.DefaultName || Only.Contains(one.Name)),
+        ];
         return new(
             list.Header.ClusterId,
             [
-                .. list.Keyspaces.Where(one => !one.Restoring && !excluded.Contains(one.Name))
+                .. chosen.Where(one => !one.Restoring && !excluded.Contains(one.Name))
                     .Select(static one => new KeyspaceSettings(
                         one.Name, one.Kind.Length > 0 ? one.Kind : Catalog.KeyValue.Name, one.Shard, one.Copies,
                         one.QuotaBytes, one.Changes)),
@@ -60,7 +74,9 @@ internal sealed class RpcBackupSource(Uri[] endpoints, Func<string, EndpointAcce
         {
             Notes =
             [
-                .. list.Keyspaces.Where(static one => one.Restoring)
+                .. list.Keyspaces.Except(chosen)
+                    .Select(static one => $"Keyspace {one.Name} is not included, because --only did not name it."),
+                .. chosen.Where(static one => one.Restoring)
                     .Select(static one => ClusterContents.RestoringNote(one.Name)),
                 .. list.Keyspaces.Where(one => excluded.Contains(one.Name))
                     .Select(static one => $"Keyspace {one.Name} is not included, because --exclude named it."),
@@ -71,16 +87,16 @@ internal sealed class RpcBackupSource(Uri[] endpoints, Func<string, EndpointAcce
     /// <inheritdoc/>
     public IChunkSource? Begin(KeyspaceSettings keyspace, int attempt, CancellationToken stop)
     {
-        if (attempt > 0) { _endpoint = (_endpoint + 1) % endpoints.Length; }
+        if (attempt > 0) { UseNextEndpoint(); }
         if (LayoutOf(keyspace) is not { } layout) { return null; }
-        RpcClient client = access(keyspace.Name).Connect(endpoints[_endpoint]);
+        RpcClient client = Connect(keyspace.Name);
         return new RpcChunkSource(client, layout, failure => Explain(failure, keyspace), stop);
     }
 
     /// <inheritdoc/>
     public async Task DumpAsync(KeyspaceSettings keyspace, int attempt, Stream to, CancellationToken stop)
     {
-        using RpcClient client = access(keyspace.Name).Connect(endpoints[_endpoint]);
+        using RpcClient client = Connect(keyspace.Name);
         try
         {
             // A snapshot is a member's own state, which may lag. This linearizable read tells how far it must be.
@@ -92,6 +108,41 @@ internal sealed class RpcBackupSource(Uri[] endpoints, Func<string, EndpointAcce
         {
             throw Explain(e, keyspace);
         }
+    }
+
+    /// <summary>Sends later calls to another member.</summary>
+    public void UseNextEndpoint() => _endpoint = (_endpoint + 1) % endpoints.Length;
+
+    /// <summary>Connects to a keyspace at the current endpoint.</summary>
+    public RpcClient Connect(string keyspace) => access(keyspace).Connect(endpoints[_endpoint]);
+
+    /// <summary>Writes the dump of a keyspace's pinned views.</summary>
+    public async Task DumpAsync(KeyspaceSettings keyspace, PinnedKeyspace views, Stream to, CancellationToken stop)
+    {
+        using RpcClient client = Connect(keyspace.Name);
+        try
+        {
+            await ReceiveAsync(client, new() { Pinned = views }, minRevision: 0, to, stop);
+        }
+        catch (RpcFailure e)
+        {
+            throw Explain(e, keyspace);
+        }
+    }
+
+    /// <summary>Turns a failed call into an error for the operator, or into a reason to try again.</summary>
+    public static Exception Explain(RpcFailure e, string refusal, string remedy)
+    {
+        if (IsDenied(e))
+        {
+            return new CliException(ExitCode.Failed, $"{refusal}: {e.Message}. No backup was written. {remedy}", e);
+        }
+
+        // "Not found" means that the keyspace was deleted, which the writer finds out before its next attempt.
+        return e.Kind != FailureKind.Final || e.Status == StatusCode.NotFound
+            ? new BackupInterruptedException(e.Message, e)
+            : new CliException(
+                CommandLine.CodeOf(e, isWrite: false), $"{refusal}: {e.Message}. No backup was written.", e);
     }
 
     private static IChunkLayout? LayoutOf(KeyspaceSettings keyspace) =>
@@ -143,18 +194,4 @@ internal sealed class RpcBackupSource(Uri[] endpoints, Func<string, EndpointAcce
         $"Pass its administrator as --keyspace-user {keyspace.Name}=USER:PASSWORD. To use --user instead, let "
         + $"that administrator run 'quorate auth trust --keyspace {keyspace.Name}', and then lock the cluster "
         + $"or run 'quorate role grant-keyspace ROLE admin {keyspace.Name}'.");
-
-    private static Exception Explain(RpcFailure e, string refusal, string remedy)
-    {
-        if (IsDenied(e))
-        {
-            return new CliException(ExitCode.Failed, $"{refusal}: {e.Message}. No backup was written. {remedy}", e);
-        }
-
-        // "Not found" means that the keyspace was deleted, which the writer finds out before its next attempt.
-        return e.Kind != FailureKind.Final || e.Status == StatusCode.NotFound
-            ? new BackupInterruptedException(e.Message, e)
-            : new CliException(
-                CommandLine.CodeOf(e, isWrite: false), $"{refusal}: {e.Message}. No backup was written.", e);
-    }
 }

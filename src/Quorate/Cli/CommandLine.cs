@@ -26,6 +26,7 @@ using Quorate.Recovery;
 using Quorate.S3.Verbs;
 using Quorate.Sim;
 using Quorate.StateMachines;
+using Quorate.Transactions;
 using StatusCode = Quorate.Client.StatusCode;
 
 namespace Quorate.Cli;
@@ -57,6 +58,7 @@ internal static class CommandLine
             RecoverCommand.Create(),
             KeyspaceCommand.Create(),
             ShardCommand.Create(),
+            TransactionCommand.Create(),
             StreamCommand.Create(),
             S3Command.Create(),
             UserCommand.Create(),

@@ -264,6 +264,11 @@ internal static class KeyspaceCommand
         {
             Description = "Confirm that all keys, leases and watches of the keyspace are deleted.",
         };
+        var force = new Option<bool>("--force")
+        {
+            Description = "Do not wait until other keyspaces have applied the transactions that this one has "
+                + "committed. Those transactions may stay half applied.",
+        };
         var (endpoints, timeout, format) = (Common.ClusterEndpoints(), Common.Timeout(), Common.Format());
         var verb = new Verb(
             "delete",
@@ -271,7 +276,7 @@ internal static class KeyspaceCommand
             + "not exist, 5 if the outcome is unknown.",
             "quorate keyspace delete team-a --yes")
         {
-            name, yes, endpoints, timeout, format,
+            name, yes, force, endpoints, timeout, format,
         };
         verb.SetAction(async (parsed, cancellationToken) =>
         {
@@ -284,11 +289,22 @@ internal static class KeyspaceCommand
             }
 
             using RpcClient client = Common.Client(parsed, endpoints);
-            KeyspaceResponse response = await VerbCalls.CallAsync(
-                client, Rpcs.KeyspaceDelete, new KeyspaceDeleteRequest { Name = parsed.GetValue(name)! },
-                Common.TimeoutOf(parsed, timeout), isWrite: true, cancellationToken);
-            Tell(parsed, format, response, $"keyspace {parsed.GetValue(name)} deleted");
-            return (int)ExitCode.Ok;
+            var request = new KeyspaceDeleteRequest { Name = parsed.GetValue(name)!, Force = parsed.GetValue(force) };
+            try
+            {
+                KeyspaceResponse response = await VerbCalls.CallAsync(
+                    client, Rpcs.KeyspaceDelete, request, Common.TimeoutOf(parsed, timeout), isWrite: true,
+                    cancellationToken);
+                Tell(parsed, format, response, $"keyspace {request.Name} deleted");
+                return (int)ExitCode.Ok;
+            }
+            catch (CliException e) when (e.Code == ExitCode.OutcomeUnknown)
+            {
+                throw new CliException(
+                    e.Code,
+                    $"{e.Message}. If the keyspace still exists, it may refuse transactions until you repeat the "
+                    + $"command or run 'quorate transaction reopen {request.Name}'.", e);
+            }
         });
         return verb;
     }

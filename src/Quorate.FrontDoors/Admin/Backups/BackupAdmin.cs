@@ -5,6 +5,7 @@ using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.FrontDoors.Transactions;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines;
@@ -22,6 +23,9 @@ internal sealed class BackupAdmin(ServedKeyspace served)
     // Of the format: etcd's own version would promise a file that etcd can restore.
     private const string SnapshotVersion = "quorate-dump-1";
 
+    private static readonly EtcdError NotPinned =
+        new(GrpcStatus.Unavailable, "the pinned view of a shard is gone, or its member does not answer");
+
     private readonly EtcdServiceOptions _options = served.Options;
     private readonly INodeClient _node = served.Node;
     private readonly ShardId _shard = served.Shard;
@@ -35,6 +39,7 @@ internal sealed class BackupAdmin(ServedKeyspace served)
     {
         StreamRead read = await stream.ReadAsync(call.Stop).ConfigureAwait(false);
         if (read.Request is not SnapshotRequest request) { return read.Error ?? EtcdErrors.CutShort; }
+        if (request.Pinned is { } pinned) { return await SendPinned(stream, pinned, call).ConfigureAwait(false); }
         if (request.WithoutChunks || _options.Kinds.Find(served.Machine)?.Chunks is not { } door)
         {
             return await SendAll(stream, request, chunks: null, call).ConfigureAwait(false);
@@ -81,7 +86,46 @@ internal sealed class BackupAdmin(ServedKeyspace served)
                 stream, groups[i].Shard, new(i, groups.Length, groups[i].Slots), sha, call).ConfigureAwait(false);
         }
 
-        if (error is not null) { return error; }
+        return error ?? await SendHash(stream, sha, mayBeStale, call).ConfigureAwait(false);
+    }
+
+    // The caller administers this keyspace, and may read no other one that the same pin holds.
+    private async ValueTask<EtcdError?> SendPinned(IEtcdStream stream, PinnedKeyspace pinned, EtcdCall call)
+    {
+        (IReadView? users, EtcdError? denied) = await served.Read(
+            ReadLevel.Linearizable, call, allowedOnLearner: true, KvNeeds.Root).ConfigureAwait(false);
+        if (users is null) { return denied; }
+        users.Dispose();
+        if (_options.Doors.OfType<TransactionDoor>().FirstOrDefault() is not { } door
+            || pinned.Shards.Count == 0 || pinned.Shards.Count != pinned.Members.Count
+            || pinned.Shards.Any(one => one != _shard.Value && _node.Keyspaces.Find(new ShardId(one))?.Shard != _shard))
+        {
+            return NotPinned;
+        }
+
+        using var sha = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        for (int i = 0; i < pinned.Shards.Count; i++)
+        {
+            (var shard, var member) = (new ShardId(pinned.Shards[i]), new NodeId(pinned.Members[i]));
+            if (member != _node.Node)
+            {
+                bool isWhole = await door.Inspector.DumpAsync(
+                    member, pinned.Pin, shard, piece => Send(stream, piece, left: 0, sha, call), call.Stop)
+                    .ConfigureAwait(false);
+                if (!isWhole) { return NotPinned; }
+                continue;
+            }
+
+            if (door.Pins.Take(pinned.Pin, shard) is not { } own) { return NotPinned; }
+            using (own.View) { await Send(stream, own.View, own.Header, sha, call, chunks: null).ConfigureAwait(false); }
+        }
+
+        return await SendHash(stream, sha, mayBeStale: false, call).ConfigureAwait(false);
+    }
+
+    private static async ValueTask<EtcdError?> SendHash(
+        IEtcdStream stream, IncrementalHash sha, bool mayBeStale, EtcdCall call)
+    {
         var last = new SnapshotResponse
         {
             Blob = ByteString.CopyFrom(sha.GetHashAndReset()),
@@ -142,7 +186,13 @@ internal sealed class BackupAdmin(ServedKeyspace served)
     {
         (DumpHeader header, EtcdError? error) =
             GroupDump.Describe(_node, view, shard, served.Kinds.Find(served.Machine)!, group, since);
-        if (error is not null) { return error; }
+        if (error is null) { await Send(stream, view, header, sha, call, chunks).ConfigureAwait(false); }
+        return error;
+    }
+
+    private async ValueTask Send(
+        IEtcdStream stream, IReadView view, DumpHeader header, IncrementalHash sha, EtcdCall call, ChunkHold? chunks)
+    {
         MachineKind kind = served.Kinds.Find(served.Machine)!;
         IChunkLayout? layout = chunks is null ? null : kind.Dumps.Chunks;
         long left = await Measure(view, header, layout, call.Stop).ConfigureAwait(false);
@@ -161,8 +211,6 @@ internal sealed class BackupAdmin(ServedKeyspace served)
                 }
             }
         }
-
-        return null;
 
         async ValueTask SendFrame()
         {

@@ -62,13 +62,15 @@ internal static class GroupDump
         return new(RequestOutcome.Done, default);
     }
 
-    private static DumpGroup Read(ReadOnlySpan<byte> question)
+    /// <summary>Reads what <see cref="Ask"/> wrote.</summary>
+    public static DumpGroup Read(ReadOnlySpan<byte> question)
     {
         var reader = new ByteReader(question);
         return new(reader.Count(int.MaxValue), reader.Count(int.MaxValue), new(reader.Count(int.MaxValue), reader.Count(int.MaxValue)));
     }
 
-    private static async Task SendAsync(
+    /// <summary>Writes the dump of a view, and disposes of the view.</summary>
+    public static async Task SendAsync(
         INodeClient node, IReadView view, DumpHeader header, MachineKind kind, PipeWriter to, CancellationToken stop)
     {
         using (view)

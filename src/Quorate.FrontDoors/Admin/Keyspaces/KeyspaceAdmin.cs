@@ -20,9 +20,10 @@ namespace Quorate.FrontDoors.Admin;
 /// <param name="placement">Chooses the members for a new keyspace.</param>
 /// <param name="spreader">Copies the cluster's users to a new keyspace.</param>
 /// <param name="restores">Cancels the restore of the default keyspace.</param>
+/// <param name="deletion">Deletes any other keyspace.</param>
 internal sealed class KeyspaceAdmin(
     ServedKeyspace served, ClusterRecords records, PlacementAdmin placement, UserSpreader spreader,
-    RestoreAdmin restores)
+    RestoreAdmin restores, KeyspaceDeletion deletion)
 {
     private const string UsualPolicy = "allkeys-lru";
 
@@ -87,9 +88,7 @@ internal sealed class KeyspaceAdmin(
         records.ProposeInDefault(new KvCommand.KeyspaceUpdate(request.Name, request.QuotaBytes), call);
 
     public ValueTask<EtcdResult> Delete(KeyspaceDeleteRequest request, EtcdCall call) =>
-        request.Name == KeyspaceRules.DefaultName
-            ? restores.DeleteDefault(call)
-            : records.ProposeInDefault(new KvCommand.KeyspaceDelete(request.Name), call);
+        request.Name == KeyspaceRules.DefaultName ? restores.DeleteDefault(call) : deletion.RunAsync(request, call);
 
     public async ValueTask<EtcdResult> SetChanges(KeyspaceChangesRequest request, EtcdCall call)
     {

@@ -6,6 +6,7 @@ using Quorate.FrontDoors.Admin;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Traces;
+using Quorate.FrontDoors.Transactions;
 using Quorate.Node;
 using Quorate.Node.Peers;
 using Quorate.Replication;
@@ -49,7 +50,9 @@ public sealed class NodeReport(INodeClient node, Func<NodeCounters> counters, Ev
     /// <summary>The ports that the server listens on. Default: none.</summary>
     internal ImmutableArray<MemberPort> Ports { get; init; } = [];
 
-    private IReadOnlyList<IFrontDoor> Doors => Host?.Doors ?? [];
+    // The door of transactions has no clients of its own.
+    private IReadOnlyList<IFrontDoor> Doors =>
+        [.. Host?.Doors.Where(static door => door is not TransactionDoor) ?? []];
 
     /// <summary>Answers who asks for it over the peer port; null if that was not the question.</summary>
     public byte[]? Answer(ReadOnlySpan<byte> question)

@@ -19,11 +19,13 @@ internal sealed class RpcChunkSource(
     private readonly RpcStream<ChunkReadRequest, ChunkResponse> _stream =
         client.OpenStream(Rpcs.ReadChunks, endpoint: 0, requireLeader: false, ending);
 
+    private Task? _held;
+
     /// <inheritdoc/>
     public IChunkLayout Layout => layout;
 
     /// <inheritdoc/>
-    public Task HoldAsync(CancellationToken stop) => ReceiveAsync(stop);
+    public Task HoldAsync(CancellationToken stop) => _held ??= ReceiveAsync(stop);
 
     /// <inheritdoc/>
     public async Task<ReadOnlyMemory<byte>> ReadAsync(ExternalChunk chunk, CancellationToken stop)

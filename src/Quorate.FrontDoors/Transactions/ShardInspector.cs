@@ -1,0 +1,189 @@
+using System.Collections.Immutable;
+using Google.Protobuf;
+using Quorate.Core;
+using Quorate.FrontDoors.Admin;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.FrontDoors.Host;
+using Quorate.Node;
+using Quorate.Replication;
+using Quorate.StateMachines;
+using Quorate.StateMachines.Cluster;
+using Quorate.StateMachines.Transactions;
+
+namespace Quorate.FrontDoors.Transactions;
+
+/// <summary>Reads what any shard holds of transactions, here or on a member with a replica, and pins views.</summary>
+/// <param name="node">This member.</param>
+/// <param name="catalog">The kinds of keyspace.</param>
+/// <param name="pins">The views that this member keeps.</param>
+internal sealed class ShardInspector(INodeClient node, Catalog catalog, PinnedViews pins)
+{
+    /// <summary>The first byte of its questions. A <see cref="ShardQuestion"/> follows.</summary>
+    public const byte Mark = 2;
+
+    private const int MaxParts = 1000;
+    private const int MaxRecords = 100;
+    private const int MaxParallelCalls = 64;
+
+    /// <summary>Makes a call for each item, a limited number at a time. Returns the results in the same order.</summary>
+    public static async Task<ImmutableArray<TResult>> ForEachAsync<T, TResult>(
+        IEnumerable<T> items, Func<T, Task<TResult>> call)
+    {
+        using var turns = new SemaphoreSlim(MaxParallelCalls);
+        return [.. await Task.WhenAll(items.Select(InTurnAsync)).ConfigureAwait(false)];
+
+        async Task<TResult> InTurnAsync(T item)
+        {
+            await turns.WaitAsync().ConfigureAwait(false);
+            try { return await call(item).ConfigureAwait(false); }
+            finally { turns.Release(); }
+        }
+    }
+
+    /// <summary>The name of a shard's keyspace; empty if this member knows none.</summary>
+    public string KeyspaceOf(ShardId shard) =>
+        shard == ShardId.First ? KeyspaceRules.DefaultName : node.Keyspaces.Find(shard)?.Name ?? "";
+
+    /// <summary>Asks about a shard. The report names no member if none has answered.</summary>
+    public async Task<ShardTransactions> InspectAsync(ShardQuestion question, CancellationToken stop)
+    {
+        var shard = new ShardId(question.Shard);
+        ProposeResult? answer = node.Shows(shard) || node.ShardCalls is not { } others
+            ? null
+            : await others.AskAsync(RequestOf(shard, question), stop).ConfigureAwait(false);
+        ShardTransactions? report = answer is not { } remote ? await ReadAsync(question, stop).ConfigureAwait(false)
+            : remote.Outcome == RequestOutcome.Done ? ShardTransactions.Parser.ParseFrom(remote.Reply.Span)
+            : null;
+        return report ?? new() { Keyspace = KeyspaceOf(shard), Shard = shard.Value };
+    }
+
+    /// <summary>Renews or releases a pin on one member. The pin expires there if the member does not answer.</summary>
+    public async Task TellAsync(NodeId member, ShardQuestion question, CancellationToken stop)
+    {
+        if (member == node.Node) { await AnswerAsync(question, stop).ConfigureAwait(false); }
+        else if (node.ShardCalls is { } others)
+        {
+            await others.AskMemberAsync(member, RequestOf(ShardRequest.NoShard, question), stop).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Streams the dump of a view that another member keeps. Returns false unless all of it came.</summary>
+    public async Task<bool> DumpAsync(
+        NodeId member, ulong pin, ShardId shard, Func<ReadOnlyMemory<byte>, ValueTask> take, CancellationToken stop)
+    {
+        var question = new ShardQuestion { Action = ShardQuestion.Types.Action.Dump, Pin = pin, Shard = shard.Value };
+        ShardRequest request = RequestOf(ShardRequest.NoShard, question) with { Take = take };
+        return node.ShardCalls is { } others
+            && (await others.AskMemberAsync(member, request, stop).ConfigureAwait(false)).Outcome == RequestOutcome.Done;
+    }
+
+    /// <summary>Answers a question about a replica or a pin of this member.</summary>
+    public async ValueTask<ShardAnswer> AnswerAsync(ShardQuestion question, CancellationToken stop)
+    {
+        switch (question.Action)
+        {
+            case ShardQuestion.Types.Action.Inspect:
+                return await ReadAsync(question, stop).ConfigureAwait(false) is { } report
+                    ? new(RequestOutcome.Done, report.ToByteArray())
+                    : new(RequestOutcome.NoShard, default);
+            case ShardQuestion.Types.Action.Renew:
+                pins.Renew(question.Pin);
+                return new(RequestOutcome.Done, default);
+            case ShardQuestion.Types.Action.Release:
+                pins.Release(question.Pin);
+                return new(RequestOutcome.Done, default);
+            case ShardQuestion.Types.Action.Dump when pins.Take(question.Pin, new(question.Shard)) is { } pinned:
+                MachineKind kind = catalog.Find(pinned.Header.Machine)!;
+                return new(RequestOutcome.Done, default)
+                {
+                    Rest = to => GroupDump.SendAsync(node, pinned.View, pinned.Header, kind, to, stop),
+                };
+            default:
+                return new(RequestOutcome.NoShard, default);
+        }
+    }
+
+    // A pin must not be repeated on a second member, where nobody would release it before its lease ends.
+    private static ShardRequest RequestOf(ShardId shard, ShardQuestion question) => new(
+        TransactionDoor.DoorName, shard, (byte[])[Mark, .. question.ToByteArray()], ChangesNothing: question.Pin == 0);
+
+    private static GateInfo InfoOf(Gate gate) => new()
+    {
+        Owner = gate.Owner,
+        Level = (GateInfo.Types.Level)gate.Level,
+        Permanent = gate.Until == long.MaxValue,
+        ChangedIndex = gate.ChangedIn.Value,
+    };
+
+    private async ValueTask<ShardTransactions?> ReadAsync(ShardQuestion question, CancellationToken stop)
+    {
+        var shard = new ShardId(question.Shard);
+        ReadLevel level = question.Linearizable ? ReadLevel.Linearizable : ReadLevel.Local;
+        if ((await node.ReadAsync(shard, level, stop).ConfigureAwait(false)).View is not { } view) { return null; }
+        bool isKept = false;
+        try
+        {
+            ShardTransactions report = Describe(shard, view, question);
+            isKept = question.Pin != 0 && TryPin(shard, view, question);
+            return isKept || question.Pin == 0 ? report : null;
+        }
+        catch (CorruptFileException damage)
+        {
+            node.Damaged(shard, damage);
+            return null;
+        }
+        finally
+        {
+            if (!isKept) { view.Dispose(); }
+        }
+    }
+
+    // It fails if a split has taken slots from the shard since the backup listed the shards.
+    private bool TryPin(ShardId shard, IReadView view, ShardQuestion question)
+    {
+        int? machine = shard == ShardId.First ? Catalog.KeyValue.Id : node.Keyspaces.Find(shard)?.Machine;
+        return machine is { } id && catalog.Find(id) is { } kind
+            && GroupDump.Describe(node, view, shard, kind, GroupDump.Read(question.Group.Span), since: 0)
+                is (var header, null)
+            && pins.TryAdd(question.Pin, new(view, header));
+    }
+
+    private ShardTransactions Describe(ShardId shard, IReadView view, ShardQuestion question)
+    {
+        TransactionHead head = TransactionHead.Read(view);
+        List<PreparedPart> parts = PreparedPart.ReadAll(view);
+        string keyspace = KeyspaceOf(shard);
+        var report = new ShardTransactions
+        {
+            Keyspace = keyspace,
+            Shard = shard.Value,
+            Member = node.Node.Value,
+            Prepared = parts.Count,
+            CommitRecords = head.Records,
+            CommitsOtherKeyspaces = question.ChecksRecords && head.Records > 0 && CommitRecord.ReadAll(view)
+                .Any(record => record.Reply.Participants.Any(one => KeyspaceOf(one.Shard) != keyspace)),
+            Gates = { head.Gates.Select(InfoOf) },
+        };
+        if (!question.WithDetails || (parts.Count == 0 && head.Records == 0)) { return report; }
+        long clock = ShardClock.Read(view);
+        report.Parts.Add(parts
+            .Where(part => question.Attempt.Length == 0 || part.Attempt.ToString() == question.Attempt)
+            .OrderBy(static part => part.Clock).Take(MaxParts)
+            .Select(part => new PreparedPartInfo
+            {
+                Attempt = part.Attempt.ToString(),
+                Coordinator = part.Coordinator.Value,
+                CoordinatorKeyspace = KeyspaceOf(part.Coordinator),
+                AgeMs = Math.Max(0, clock - part.Clock),
+                Locks = part.Locks,
+                PreparedIndex = part.PreparedIn.Value,
+            }));
+        report.Records.Add(CommitRecord.ReadAll(view).Take(MaxRecords).Select(record => new CommitRecordInfo
+        {
+            Attempt = record.Attempt.ToString(),
+            AgeMs = Math.Max(0, clock - record.Clock),
+            Participants = { record.Reply.Participants.Select(static one => one.Shard.Value) },
+        }));
+        return report;
+    }
+}
