@@ -66,8 +66,8 @@ internal static class AuditedRpcs
     // A text that is not listed may be a secret. The key and its range end are those of a permission.
     private static readonly FrozenSet<string> ShownTexts =
     [
-        "attempt", "command", "decision", "key", "keyspace", "kind", "location", "max_memory_policy", "mode", "name",
-        "peerURLs", "prefix", "range_end", "right", "role", "user",
+        "attempt", "command", "decision", "key", "keyspace", "keyspaces", "kind", "location", "max_memory_policy",
+        "mode", "name", "peerURLs", "prefix", "range_end", "right", "role", "user",
     ];
 
     /// <summary>Returns the name of the event for a request; null if the request only reads.</summary>

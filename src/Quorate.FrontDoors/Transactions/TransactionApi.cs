@@ -12,6 +12,9 @@ internal sealed record TransactionCall(PartCredentials Credentials = default)
     /// <summary>The client's address, for the audit log.</summary>
     public string From { get; init; } = "";
 
+    /// <summary>Its <c>traceparent</c> header, if it has one.</summary>
+    public string? TraceParent { get; init; }
+
     /// <summary>The only keyspace that its port or its URL reaches. Default: null, all of them.</summary>
     public string? OnlyKeyspace { get; init; }
 
@@ -83,8 +86,9 @@ internal sealed class TransactionApi(
     {
         ulong seed = id is { } known ? (ulong)(known.Id >> 64) : scheduler.NextRandom();
         TransactionError? error = null;
-        TransactionOutcome outcome =
-            await driver.RunAsync(new(PlanAsync) { Client = id, AwaitsSettle = true }).ConfigureAwait(false);
+        TransactionOutcome outcome = await driver
+            .RunAsync(new(PlanAsync) { Client = id, AwaitsSettle = true, TraceParent = call.TraceParent })
+            .ConfigureAwait(false);
         return (outcome, error);
 
         async ValueTask<TransactionPlan> PlanAsync()

@@ -113,6 +113,7 @@ internal sealed class TransactionRoute(ServedKeyspace served)
         return await api.RunAsync(body, new(new(TokenHeader.Of(request.Headers, TokenHeader.Json), certified))
         {
             From = context.Connection.RemoteIpAddress?.ToString() ?? "",
+            TraceParent = request.Headers.TraceParent,
             OnlyKeyspace = context.Features.Get<SoughtKeyspace>()?.Name,
             AdmitsResults = bytes => bytes <= RequestMemory.SmallBytes
                 || (bytes <= TransactionLimits.MaxResultBytes && memory.Replies.TryOverdraw(ResultCopies * bytes)),

@@ -115,6 +115,9 @@ internal sealed class KeyValueHarness
         return decoded;
     }
 
+    /// <summary>The entry of the last command or timer.</summary>
+    public LogIndex Index => _index;
+
     public byte[] Apply(ReadOnlySpan<byte> payload)
     {
         _index = _index.Next;

@@ -30,6 +30,7 @@ internal sealed class MomentAdmin(ServedKeyspace served, TransactionAdmin transa
     {
         StreamRead read = await stream.ReadAsync(call.Stop).ConfigureAwait(false);
         if (read.Request is not PinMomentRequest request) { return read.Error ?? EtcdErrors.CutShort; }
+        if (request.Keyspaces.Count == 0) { return new(GrpcStatus.InvalidArgument, "the request names no keyspace"); }
         EtcdError? error = await transactions.ObjectionAsync("backups as of one moment", call).ConfigureAwait(false)
             ?? await transactions.CatchUpAsync(call).ConfigureAwait(false);
         if (error is not null) { return error; }

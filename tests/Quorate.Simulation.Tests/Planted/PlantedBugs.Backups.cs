@@ -1,0 +1,21 @@
+using System.Collections.Immutable;
+
+namespace Quorate.Simulation.Tests.Planted;
+
+internal static partial class PlantedBugs
+{
+    private static OtherTest OneMoment => new(
+        UnitTests,
+        "Quorate.Tests.Transactions.BackupMomentTests.Pinned_views_show_one_moment_however_commands_interleave",
+        "the simulator takes no backups as of one moment");
+
+    private static ImmutableArray<PlantedBug> InBackups =>
+    [
+        new("backup-opens-a-view-before-all-gates-are-closed", 0, "BackupMoment.Saw",
+            "view is not { Level: GateLevel.Write }", "view is null") { Test = OneMoment },
+        new("backup-misses-a-write-behind-its-gate", 0, "BackupMoment.Saw",
+            " && views.SequenceEqual(_previous)", " && !_previous.IsEmpty") { Test = OneMoment },
+        new("backup-pins-a-view-with-a-prepared-part", 0, "BackupMoment.Saw",
+            "view is { Prepared: 0 }", "view is not null") { Test = OneMoment },
+    ];
+}
