@@ -201,3 +201,33 @@ tests:
             exp_annotations:
               summary: 2 chunks of the keyspace s3 cannot be read
               description: Start the unreachable members. quorate s3 check lists the affected objects.
+  - interval: 1m
+    input_series:
+      - {series: 'quorate_transaction_overdue_parts{job="quorate", instance="a", keyspace="bank"}', values: '0 2 0 2x20'}
+      - {series: 'quorate_transaction_closed_gates{job="quorate", instance="a", keyspace="bank"}', values: '1x20'}
+      - {series: 'quorate_transaction_mismatches_total{job="quorate", instance="a"}', values: '0x10 1x10'}
+    alert_rule_test:
+      - {eval_time: 3m, alertname: QuorateTransactionLocksOld}
+      - {eval_time: 10m, alertname: QuorateTransactionGateClosed}
+      - {eval_time: 10m, alertname: QuorateTransactionResultsDiffer}
+      - eval_time: 5m
+        alertname: QuorateTransactionLocksOld
+        exp_alerts:
+          - exp_labels: {severity: critical, job: quorate, keyspace: bank}
+            exp_annotations:
+              summary: 2 transactions have locked keys of the keyspace bank for more than 10 s
+              description: quorate transaction list shows their coordinators. Restore their quorum, or settle by hand.
+      - eval_time: 16m
+        alertname: QuorateTransactionGateClosed
+        exp_alerts:
+          - exp_labels: {severity: warning, job: quorate, keyspace: bank}
+            exp_annotations:
+              summary: the keyspace bank refuses transactions
+              description: quorate transaction list shows why. After an interrupted deletion, run quorate transaction reopen.
+      - eval_time: 16m
+        alertname: QuorateTransactionResultsDiffer
+        exp_alerts:
+          - exp_labels: {severity: critical, job: quorate, instance: a}
+            exp_annotations:
+              summary: a transaction on a had other results than its client received
+              description: This is a bug. Report it with the log line transaction-results-differ.

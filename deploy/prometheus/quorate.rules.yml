@@ -124,6 +124,26 @@ groups:
         annotations:
           summary: "{{ $value }} chunks of the keyspace {{ $labels.keyspace }} cannot be read"
           description: Start the unreachable members. quorate s3 check lists the affected objects.
+      - alert: QuorateTransactionLocksOld
+        expr: sum by (job, keyspace) (quorate_transaction_overdue_parts) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} transactions have locked keys of the keyspace {{ $labels.keyspace }} for more than 10 s"
+          description: quorate transaction list shows their coordinators. Restore their quorum, or settle by hand.
+      - alert: QuorateTransactionGateClosed
+        expr: sum by (job, keyspace) (quorate_transaction_closed_gates) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "the keyspace {{ $labels.keyspace }} refuses transactions"
+          description: quorate transaction list shows why. After an interrupted deletion, run quorate transaction reopen.
+      - alert: QuorateTransactionResultsDiffer
+        expr: increase(quorate_transaction_mismatches_total[1h]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "a transaction on {{ $labels.instance }} had other results than its client received"
+          description: This is a bug. Report it with the log line transaction-results-differ.
       - alert: QuorateCertificateExpiresSoon
         expr: (quorate_certificate_expiry_timestamp_seconds - time() > 0 < 14 * 86400) < (quorate_certificate_expiry_timestamp_seconds - quorate_certificate_start_timestamp_seconds) / 5
         labels: {severity: warning}
