@@ -31,7 +31,7 @@ public interface IShardTransactions
     /// <summary>The current counts.</summary>
     TransactionCounts Counts { get; }
 
-    /// <summary>When the last gate that pauses writes opens, by the shard's clock; 0 if no such gate is closed.</summary>
+    /// <summary>When the last gate that pauses writes opens, by the shard's clock; 0 if there is none.</summary>
     long WritesPausedUntil { get; }
 
     /// <summary>Records that an entry applies a plain write although such a gate is closed.</summary>

@@ -153,7 +153,7 @@ internal sealed partial class Replica
     /// <inheritdoc cref="IStateMachine.ChangesAccess"/>
     public bool ChangesAccess(ReadOnlySpan<byte> command) => _machine.ChangesAccess(command);
 
-    /// <summary>True for a plain write, which a backup's gate pauses. Renewals and transaction commands go on.</summary>
+    /// <summary>True for a plain write, which a backup's gate pauses. Renewals go on.</summary>
     public bool IsPausable(ReadOnlySpan<byte> command) =>
         !HostCommand.Is(command) && _machine.Transactions?.UrgencyOf(command) is null
         && _machine.UrgencyOf(command) != CommandUrgency.MovesDeadline;

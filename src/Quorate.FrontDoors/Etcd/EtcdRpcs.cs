@@ -303,7 +303,8 @@ internal static class EtcdRpcs
         "/etcdserverpb.KV/Range", "/etcdserverpb.Lease/LeaseTimeToLive", "/etcdserverpb.Lease/LeaseLeases", "/v3electionpb.Election/Leader", "/keyspacepb.Keyspaces/List",
         "/placementpb.Placements/Status", "/recoverypb.Recovery/Plan", "/schedulepb.BackupSchedule/Show",
         "/etcdserverpb.Cluster/MemberList", "/etcdserverpb.Auth/AuthStatus", "/etcdserverpb.Auth/UserGet", "/etcdserverpb.Auth/UserList", "/etcdserverpb.Auth/RoleGet",
-        "/etcdserverpb.Auth/RoleList", "/accesspb.Access/Grants", ExposureAdmin.Path, "/transactionpb.Transactions/List",
+        "/etcdserverpb.Auth/RoleList", "/accesspb.Access/Grants", ExposureAdmin.Path,
+        "/transactionpb.Transactions/List",
     ];
 
     /// <summary>True if whichever member shows the keyspace can serve an RPC for another one.</summary>

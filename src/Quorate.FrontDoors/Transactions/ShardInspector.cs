@@ -25,7 +25,7 @@ internal sealed class ShardInspector(INodeClient node, Catalog catalog, PinnedVi
     private const int MaxRecords = 100;
     private const int MaxParallelCalls = 64;
 
-    /// <summary>Makes a call for each item, a limited number at a time. Returns the results in the same order.</summary>
+    /// <summary>Makes a call for each item, a limited number at a time. The results keep the order.</summary>
     public static async Task<ImmutableArray<TResult>> ForEachAsync<T, TResult>(
         IEnumerable<T> items, Func<T, Task<TResult>> call)
     {
@@ -73,8 +73,9 @@ internal sealed class ShardInspector(INodeClient node, Catalog catalog, PinnedVi
     {
         var question = new ShardQuestion { Action = ShardQuestion.Types.Action.Dump, Pin = pin, Shard = shard.Value };
         ShardRequest request = RequestOf(ShardRequest.NoShard, question) with { Take = take };
-        return node.ShardCalls is { } others
-            && (await others.AskMemberAsync(member, request, stop).ConfigureAwait(false)).Outcome == RequestOutcome.Done;
+        if (node.ShardCalls is not { } others) { return false; }
+        ProposeResult answer = await others.AskMemberAsync(member, request, stop).ConfigureAwait(false);
+        return answer.Outcome == RequestOutcome.Done;
     }
 
     /// <summary>Answers a question about a replica or a pin of this member.</summary>

@@ -111,7 +111,8 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
     {
         if (request.BeforeRound is { } before) { await before(commands).ConfigureAwait(false); }
         long began = scheduler.GetTimestamp();
-        TransactionReply[] replies = await (trace?.SendAsync(commands) ?? node.SendAsync(commands)).ConfigureAwait(false);
+        TransactionReply[] replies =
+            await (trace?.SendAsync(commands) ?? node.SendAsync(commands)).ConfigureAwait(false);
         request.AfterRound?.Invoke(commands, replies, began);
         return replies;
     }

@@ -3,6 +3,7 @@ using Quorate.FrontDoors.Metrics;
 using Quorate.FrontDoors.Traces;
 using Quorate.Node;
 using Quorate.Raft;
+using Quorate.Replication;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.Transactions;
 
@@ -22,7 +23,7 @@ internal sealed class TransactionMeter() : CallMeter("transaction", measures: tr
     /// <summary>The word by which metrics and traces name an outcome.</summary>
     public static string WordOf(TransactionOutcome outcome) => Endings[EndingOf(outcome)];
 
-    /// <summary>Writes what the shards hold. Each shard is reported by its leader, so that sums count it once.</summary>
+    /// <summary>Writes what the shards hold. Only leaders report, so that sums count a shard once.</summary>
     /// <param name="page">The page.</param>
     /// <param name="node">This member.</param>
     /// <param name="only">The only keyspace that the reader may know of; null for all.</param>
@@ -34,7 +35,7 @@ internal sealed class TransactionMeter() : CallMeter("transaction", measures: tr
             .. list.All.Select(static keyspace => (keyspace.Name, keyspace.Shards))
                 .Prepend((Name: KeyspaceRules.DefaultName, Shards: [ShardId.First]))
                 .Where(keyspace => only is null || keyspace.Name == only)
-                .Select(keyspace => (keyspace.Name, keyspace.Shards.Select(node.StatusOf).OfType<Replication.ShardStatus>()
+                .Select(keyspace => (keyspace.Name, keyspace.Shards.Select(node.StatusOf).OfType<ShardStatus>()
                     .Select(static status => (status.Role == Role.Leader, status.Transactions)).ToArray())),
         ];
         Write("quorate_transaction_prepared_parts", "Parts that wait for a decision.", static one => one.Prepared);

@@ -26,7 +26,7 @@ public readonly record struct Gate(ulong Owner, GateLevel Level, ulong Age, long
     /// <summary>The owner of the one gate that starving requests and splits share.</summary>
     public const ulong DrainOwner = 0;
 
-    /// <summary>For <see cref="GateLevel.Write"/>: the last entry that closed the gate or had a write behind it.</summary>
+    /// <summary>For <see cref="GateLevel.Write"/>: the last entry that closed the gate or passed it.</summary>
     public LogIndex ChangedIn { get; init; }
 }
 

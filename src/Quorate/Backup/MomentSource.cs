@@ -6,7 +6,7 @@ using StatusCode = Quorate.Client.StatusCode;
 
 namespace Quorate.Backup;
 
-/// <summary>Supplies a cluster backup from views of one moment, which the cluster keeps while this object lives.</summary>
+/// <summary>Supplies a cluster backup from views of one moment, which stay pinned while it lives.</summary>
 internal sealed class MomentSource : IBackupSource, IAsyncDisposable
 {
     private const int MaxAttempts = 5;
@@ -40,7 +40,8 @@ internal sealed class MomentSource : IBackupSource, IAsyncDisposable
             {
                 if (attempt == MaxAttempts)
                 {
-                    throw new BackupInterruptedException($"The backup failed in {MaxAttempts} attempts: {e.Message}", e);
+                    throw new BackupInterruptedException(
+                        $"The backup failed in {MaxAttempts} attempts: {e.Message}", e);
                 }
             }
 
@@ -78,7 +79,8 @@ internal sealed class MomentSource : IBackupSource, IAsyncDisposable
         }
         catch (RpcFailure e)
         {
-            throw RpcBackupSource.Explain(e, "The cluster refused --together", "Pass the cluster's root user as --user.");
+            throw RpcBackupSource.Explain(
+                e, "The cluster refused --together", "Pass the cluster's root user as --user.");
         }
         catch (TimeoutException e)
         {

@@ -81,7 +81,7 @@ internal static class TransactionAdminCommands
             }
 
             console.Error.WriteLine(
-                "Warning: The coordinator was not asked. If it decided otherwise, the transaction is now half applied.");
+                "Warning: If the coordinator has decided otherwise, the transaction is now half applied.");
             return response.Unavailable.Count == 0 ? (int)ExitCode.Ok : throw new CliException(
                 ExitCode.OutcomeUnknown,
                 $"There was no answer from {Shards(response.Unavailable)}, where a part of the attempt may remain. "
@@ -110,7 +110,7 @@ internal static class TransactionAdminCommands
                 client, Rpcs.TransactionReopen, request, Common.TimeoutOf(parsed, timeout), isWrite: true, stop);
             TextWriter output = parsed.InvocationConfiguration.Output;
             if (Common.IsJson(parsed, format)) { KvOutput.Json(output, response); }
-            else { output.WriteLine($"keyspace {request.Keyspace} accepts transactions; gates opened: {response.Opened}"); }
+            else { output.WriteLine($"keyspace {request.Keyspace} accepts transactions"); }
             return (int)ExitCode.Ok;
         });
         return verb;

@@ -67,7 +67,7 @@ internal sealed class KindCluster(IReadOnlyList<KindSample> kinds, params string
                 (SettingKeys.BcryptCost, "4"), .. Settings,
             ];
             _running[name] = _servers.Start(
-                name, hasKindPorts ? [.. settings, (SettingKeys.KeyspaceListen, ports)] : settings);
+                name, hasKindPorts && kinds.Count > 0 ? [.. settings, (SettingKeys.KeyspaceListen, ports)] : settings);
         }
 
         await Task.WhenAll(names.Select(name => _running[name].ReadyAsync()));

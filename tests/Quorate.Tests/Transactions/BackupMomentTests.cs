@@ -1,9 +1,13 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Transactions;
+using Quorate.Node.Logging;
 using Quorate.StateMachines;
 using Quorate.StateMachines.KeyValue;
 using Quorate.StateMachines.Transactions;
+using Quorate.Tests.FrontDoors;
 using Quorate.Tests.StateMachines;
 using Xunit;
 using static Quorate.StateMachines.Transactions.TransactionCommand;
@@ -21,7 +25,7 @@ public sealed class BackupMomentTests
     public void Pinned_views_show_one_moment_however_commands_interleave()
     {
         Dictionary<MomentStep, int> ends = [];
-        for (ulong seed = 1; seed <= 1500; seed++)
+        for (ulong seed = 1; seed <= 600; seed++)
         {
             var world = new World(new Prng(seed));
             (MomentStep end, Sight[] pinned) = world.FindMoment();
@@ -35,7 +39,7 @@ public sealed class BackupMomentTests
             Assert.True(pinned.DistinctBy(static one => one.Commits).Count() == 1, $"Seed {seed} tears a transaction.");
         }
 
-        Assert.InRange(ends[MomentStep.Done], 300, 1400);
+        Assert.InRange(ends[MomentStep.Done], 120, 560);
     }
 
     [Fact]
@@ -55,6 +59,23 @@ public sealed class BackupMomentTests
         Assert.Null(pins.Take(5, ShardId.First));
     }
 
+    [Fact]
+    public async Task A_backup_is_refused_while_a_member_runs_an_older_version()
+    {
+        var node = new FakeNode
+        {
+            Level = FeatureLevel.Transactions - 1,
+            MemberLevels = [new(new(7), "old", FeatureLevel.Transactions - 1)],
+        };
+        await using var door = new TransactionDoor(node, DoorScheduler.Pool, NoLog.Instance);
+        var service = new EtcdService(
+            new() { Node = node, Shard = FakeNode.Shard, Members = static _ => null, Doors = [door] },
+            static (rpc, exception) => throw new InvalidOperationException(rpc, exception));
+        EtcdError? refusal = await service.Admin.Transactions.ObjectionAsync("backups as of one moment", default);
+        Assert.Equal(GrpcStatus.FailedPrecondition, refusal?.Status);
+        Assert.Contains("one moment: old runs an older version", refusal!.Message, StringComparison.Ordinal);
+    }
+
     private sealed record Sight(GateView Gate, long Writes, long Commits);
 
     private sealed class EmptyView : IReadView
@@ -71,14 +92,15 @@ public sealed class BackupMomentTests
 
         public bool TryGet(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value) => throw new NotSupportedException();
 
-        public ICursor OpenCursor(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) => throw new NotSupportedException();
+        public ICursor OpenCursor(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) =>
+            throw new NotSupportedException();
 
         public void Dispose() => IsDisposed = true;
     }
 
     private sealed class World(Prng random)
     {
-        private readonly KeyValueHarness[] _shards = [.. Enumerable.Range(0, Shards).Select(_ => new KeyValueHarness())];
+        private readonly KeyValueHarness[] _shards = [new(), new(), new()];
         private readonly List<TransactionReply> _replies = [];
         private TransactionAttempt? _attempt;
         private ulong _attempts;

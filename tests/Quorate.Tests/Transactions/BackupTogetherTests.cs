@@ -3,7 +3,10 @@ using System.Net;
 using Quorate.Backup;
 using Quorate.Client.Calls;
 using Quorate.Core;
+using Quorate.Doors;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Node;
+using Quorate.Replication;
 using Quorate.StateMachines.Transactions;
 using Quorate.Tests.Kinds;
 using Xunit;
@@ -21,16 +24,22 @@ public sealed class BackupTogetherTests
     private static readonly KindSample[] Kinds = [.. KindSample.All];
     private static readonly string[] Three = ["a", "b", "c"];
 
-    // Every keyspace has one replica, so most shards are on other members than the one that is called.
-    [Fact]
-    public async Task Restored_backups_have_a_constant_sum_and_no_gap()
+    // Keyspaces have one replica, so most shards are on other members than the one that is called.
+    [Theory]
+    [InlineData(0)]
+    [InlineData(3)]
+    public async Task Restored_backups_have_a_constant_sum_and_no_gap(int shards)
     {
-        await using var cluster = new KindCluster(Kinds, Three);
-        await cluster.CreateAsync(replicas: 1);
+        KindSample[] kinds =
+            [.. Kinds.Where(kind => shards == 0 || DoorTable.Kinds.Catalog.Find(kind.Name)!.Slots is not null)];
+        await using var cluster = new KindCluster(kinds, Three) { Shards = shards };
+
+        // The clients of a sharded keyspace may have to find the member that holds their shard, and these do not.
+        await cluster.CreateAsync(replicas: shards == 0 ? 1 : 0);
         await Task.WhenAll(
             cluster.AddAsync("bank", "--replicas 1"), cluster.AddAsync("wide", "--kind redis --shards 4 --replicas 1"));
-        KindConnection[] writers = [.. Kinds.Select(kind => cluster.Connect(kind, "b"))];
-        await Task.WhenAll(Kinds.Zip(writers, static (kind, writer) => new Ledger(kind).BeginAsync(writer)));
+        KindConnection[] writers = [.. kinds.Select(kind => cluster.Connect(kind, "b"))];
+        await Task.WhenAll(kinds.Zip(writers, static (kind, writer) => new Ledger(kind).BeginAsync(writer)));
         using var stop = new CancellationTokenSource();
         (int rounds, int transfers) = (0, 0);
         Task load = Task.WhenAll(WriteInTurnAsync(), TransferAsync());
@@ -48,18 +57,19 @@ public sealed class BackupTogetherTests
         await load;
         foreach (KindConnection writer in writers) { writer.Dispose(); }
         foreach (string member in Three) { await cluster.AwaitMetricAsync(member, "quorate_backup_pinned_views 0"); }
-        for (int i = 0; i < Backups; i++) { await CheckAsync(cluster.PathOf($"backup{i}")); }
+        for (int i = 0; i < Backups; i++) { await CheckAsync(kinds, cluster.PathOf($"backup{i}")); }
 
         // Each write is sent after the previous one was acknowledged. S3's objects are large enough to be chunks.
         async Task WriteInTurnAsync()
         {
             for (; rounds < MaxRounds && !stop.IsCancellationRequested; rounds++)
             {
-                foreach ((KindSample kind, KindConnection writer) in Kinds.Zip(writers))
+                foreach ((KindSample kind, KindConnection writer) in kinds.Zip(writers))
                 {
                     string value = $"round{rounds}".PadRight(kind.HasVolumes ? 40_000 : 0);
                     await Eventually.TrueAsync(
-                        async () => await Ledger.SendAsync(kind, writer, value) is [Answer.Done], $"a {kind.Name} write");
+                        async () => await Ledger.SendAsync(kind, writer, value) is [Answer.Done],
+                        $"a {kind.Name} write");
                 }
             }
         }
@@ -137,16 +147,15 @@ public sealed class BackupTogetherTests
 
     private static async Task<(long GateOpens, long Now)> ClocksAsync(KindCluster cluster, ShardId shard)
     {
-        Quorate.Node.ReadResult read = default;
+        ReadResult read = default;
         await Eventually.TrueAsync(
-            async () => (read = await cluster.NodeOf("a").ReadAsync(shard, Quorate.Replication.ReadLevel.Linearizable))
-                .View is not null,
+            async () => (read = await cluster.NodeOf("a").ReadAsync(shard, ReadLevel.Linearizable)).View is not null,
             "a view");
         using IReadView view = read.View!;
-        return (TransactionHead.Read(view).Gates.FirstOrDefault().Until, Quorate.Replication.ShardClock.Read(view));
+        return (TransactionHead.Read(view).Gates.FirstOrDefault().Until, ShardClock.Read(view));
     }
 
-    private static async Task CheckAsync(string place)
+    private static async Task CheckAsync(KindSample[] kinds, string place)
     {
         foreach (string file in Directory.GetFiles(place, "*.dump", SearchOption.AllDirectories))
         {
@@ -157,19 +166,19 @@ public sealed class BackupTogetherTests
             }
         }
 
-        await using var cluster = new KindCluster(Kinds, "r");
+        await using var cluster = new KindCluster(kinds, "r");
         await cluster.StartAsync(["r"]);
         await cluster.RunAsync($"restore {place} --replicas 1");
         Assert.Equal(Total, await MoneyAsync("default") + await MoneyAsync("bank"));
         Assert.StartsWith("No shard has", await cluster.RunAsync("transaction list"), StringComparison.Ordinal);
         var counts = new List<int>();
-        foreach (KindSample kind in Kinds)
+        foreach (KindSample kind in kinds)
         {
             using KindConnection reader = cluster.Connect(kind, "r");
             string[]? values = null;
             await Eventually.TrueAsync(
                 async () => (values = await reader.TryAsync(kind.ReadAsync, null)) is not null, $"a {kind.Name} read");
-            counts.Add(values!.Where(static one => one.StartsWith("round", StringComparison.Ordinal)).Distinct().Count());
+            counts.Add(values!.Distinct().Count(static one => one.StartsWith("round", StringComparison.Ordinal)));
         }
 
         Assert.True(
@@ -177,6 +186,7 @@ public sealed class BackupTogetherTests
             $"The keyspaces have {string.Join(", ", counts)} rounds.");
 
         async Task<int> MoneyAsync(string keyspace) => int.Parse(
-            (await cluster.RunAsync($"kv get money --keyspace {keyspace}")).Split('\n')[1], CultureInfo.InvariantCulture);
+            (await cluster.RunAsync($"kv get money --keyspace {keyspace}")).Split('\n')[1],
+            CultureInfo.InvariantCulture);
     }
 }

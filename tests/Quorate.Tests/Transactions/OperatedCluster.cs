@@ -45,7 +45,8 @@ internal static class OperatedCluster
     public static ReadOnlyMemory<byte> Put(string key) => KvPart.Encode([], [KeyValueHarness.Put(key, "yes")], null);
 
     /// <summary>Sends a command as a driver would, until the shard has applied it.</summary>
-    public static async Task<TransactionReply> ApplyAsync(this KindCluster cluster, ShardId shard, TransactionCommand command)
+    public static async Task<TransactionReply> ApplyAsync(
+        this KindCluster cluster, ShardId shard, TransactionCommand command)
     {
         TransactionReply reply = new(TransactionStatus.Unknown);
         await Eventually.TrueAsync(

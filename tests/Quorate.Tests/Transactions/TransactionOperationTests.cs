@@ -48,7 +48,8 @@ public sealed class TransactionOperationTests
 
         // A member that dies after it has closed the gate.
         await cluster.ApplyAsync(cluster.ShardOf("second"), new CloseGate(5, GateLevel.Decide) { IsPermanent = true });
-        Assert.Contains("transaction reopen second", await cluster.RunAsync("transaction list"), StringComparison.Ordinal);
+        Assert.Contains(
+            "transaction reopen second", await cluster.RunAsync("transaction list"), StringComparison.Ordinal);
         await cluster.RunAsync("kv put plain 1 --keyspace second");
         await Eventually.HoldsAsync(() => cluster.RunAsync("transaction reopen second"));
         using var http = new HttpClient();
@@ -84,7 +85,8 @@ public sealed class TransactionOperationTests
         Assert.Equal($"{First}", (string?)json["shards"]![0]!["parts"]![0]!["attempt"]);
 
         Assert.Equal(2, (await cluster.TryRunAsync($"transaction settle {First}")).Code);
-        Assert.Contains("Warning", await cluster.RunAsync($"transaction settle {First} --commit"), StringComparison.Ordinal);
+        Assert.Contains(
+            "Warning", await cluster.RunAsync($"transaction settle {First} --commit"), StringComparison.Ordinal);
         await cluster.RunAsync($"transaction settle {Second} --abort");
         Assert.Equal(3, (await cluster.TryRunAsync($"transaction settle {Second} --abort")).Code);
         Assert.Equal("committed\nyes\n", await cluster.RunAsync("kv get committed"));
@@ -134,19 +136,21 @@ public sealed class TransactionOperationTests
         Assert.DoesNotContain("\"transactions\"", metrics, StringComparison.Ordinal); // The door has no clients.
 
         // No member knows this coordinator, so the part stays.
-        await cluster.ApplyAsync(cluster.ShardOf("team"), new Prepare(First, 1, new(999), OperatedCluster.Put("stuck")));
+        await cluster.ApplyAsync(cluster.ShardOf("team"), new Prepare(First, 1, new(999), OperatedCluster.Put("s")));
         await cluster.AwaitMetricAsync("a", "quorate_transaction_locks{keyspace=\"team\"} 1");
 
         var exported = new ConcurrentQueue<RequestTrace>();
         await using var traces = new RequestTraces(
-            cluster.NodeOf("a"), static () => [new ReportedNode("a", null) { IsSelf = true }], static (_, _) => default, 0,
+            cluster.NodeOf("a"), static () => [new ReportedNode("a", null) { IsSelf = true }],
+            static (_, _) => default, samplesPerMillion: 0,
             some =>
             {
                 foreach (RequestTrace one in some) { exported.Enqueue(one); }
                 return Task.CompletedTask;
             });
         traces.Start();
-        var driver = new TransactionDriver(cluster.NodeOf("a"), DoorScheduler.Pool) { Meter = new() { Traces = traces } };
+        var meter = new TransactionMeter { Traces = traces };
+        var driver = new TransactionDriver(cluster.NodeOf("a"), DoorScheduler.Pool) { Meter = meter };
         var request = new TransactionRequest(() => new(new TransactionPlan(
             [new(ShardId.First, OperatedCluster.Put("t")), new(cluster.ShardOf("team"), OperatedCluster.Put("t"))])));
         await driver.RunAsync(request with { AwaitsSettle = true });

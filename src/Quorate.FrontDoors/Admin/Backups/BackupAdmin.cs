@@ -117,7 +117,8 @@ internal sealed class BackupAdmin(ServedKeyspace served)
             }
 
             if (door.Pins.Take(pinned.Pin, shard) is not { } own) { return NotPinned; }
-            using (own.View) { await Send(stream, own.View, own.Header, sha, call, chunks: null).ConfigureAwait(false); }
+            using IReadView view = own.View;
+            await Send(stream, view, own.Header, sha, call, chunks: null).ConfigureAwait(false);
         }
 
         return await SendHash(stream, sha, mayBeStale: false, call).ConfigureAwait(false);

@@ -104,7 +104,7 @@ internal sealed class KeyspaceDeletion(ServedKeyspace served, ClusterRecords rec
                     GrpcStatus.FailedPrecondition,
                     $"keyspace {name} was not deleted, because its shard {busy.Shard} has committed transactions that "
                     + "other keyspaces have not confirmed; 'quorate transaction list' shows them; try again when "
-                    + "all their shards have a quorum, or use --force, which can leave those transactions half applied");
+                    + "all their shards have a quorum, or use --force, which can leave them half applied");
             }
 
             if (stop.IsCancellationRequested) { break; }

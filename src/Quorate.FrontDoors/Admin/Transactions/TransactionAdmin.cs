@@ -74,7 +74,8 @@ internal sealed class TransactionAdmin(ServedKeyspace served)
         });
 
     /// <summary>Sends commands, each with a time limit.</summary>
-    public Task<ImmutableArray<TransactionReply>> SendAsync(IEnumerable<ShardCommand> commands, CancellationToken stop) =>
+    public Task<ImmutableArray<TransactionReply>> SendAsync(
+        IEnumerable<ShardCommand> commands, CancellationToken stop) =>
         ShardInspector.ForEachAsync(commands, async one =>
         {
             using CancellationTokenSource limit = Limit(stop);
@@ -152,7 +153,8 @@ internal sealed class TransactionAdmin(ServedKeyspace served)
                 static report => report.Gates.Where(static gate => gate.Permanent),
                 static (report, gate) => new ShardCommand(new(report.Shard), new OpenGate(gate.Owner))),
             call.Stop).ConfigureAwait(false);
-        return reports.Any(static one => one.Member == 0) || replies.Any(static one => one.Status != TransactionStatus.Done)
+        return reports.Any(static one => one.Member == 0)
+            || replies.Any(static one => one.Status != TransactionStatus.Done)
             ? new EtcdError(
                 GrpcStatus.FailedPrecondition,
                 $"a shard of keyspace {request.Keyspace} did not answer, and its gate may still be closed; repeat the "
@@ -174,7 +176,7 @@ internal sealed class TransactionAdmin(ServedKeyspace served)
             await InspectAsync([coordinator], new() { Linearizable = true }, call.Stop).ConfigureAwait(false);
         return reports[0].Member == 0 ? null : new(
             GrpcStatus.FailedPrecondition,
-            $"the coordinator of attempt {attempt}, shard {coordinator.Value}, can still answer, so the cluster settles "
-            + "the attempt by itself; nothing was changed; --force overrides the coordinator");
+            $"the coordinator of attempt {attempt}, shard {coordinator.Value}, can still answer, so the cluster "
+            + "settles the attempt by itself; nothing was changed; --force overrides the coordinator");
     }
 }
