@@ -4,6 +4,8 @@ namespace Quorate.Simulation.Tests.Planted;
 
 internal static partial class PlantedBugs
 {
+    private const string RedisTests = "Quorate.Redis.Tests";
+
     private static ImmutableArray<PlantedBug> InRedis =>
     [
         new("a-pop-is-answered-twice", 0, "ListCommands.WaitAndPop",
@@ -54,6 +56,37 @@ internal static partial class PlantedBugs
             new("CommandRunner.SlotObjection", "slot == CommandSlot.None || data.Head.Slots.Contains(slot) ? null : CommandSlot.Elsewhere;", "null;"),
             new("RedisMachine.ApplyOwn", "if (last != data.Head.Slots.Last)", "if (last < 0)"),
         ]) { Scenario = "slots" },
+        new("a-script-ignores-a-lock", 0, "CommandRunner.Run",
+            "if (data.ChecksLocks) {", "if (data.ChecksLocks && Context != CommandContext.Script) {")
+        {
+            Test = new(
+                RedisTests, "Quorate.Redis.Tests.KeyLockTests.A_script_or_a_transaction_that_meets_a_lock_is_undone",
+                "no simulated script uses a key that it has not declared"),
+        },
+        new("an-expiry-ignores-a-lock", 0, "Dataset.ReadDue",
+            "if (IsLocked(next.Key, isWrite: true)) {", "if (next.Database >= StateHead.Databases) {")
+        {
+            Test = new(
+                RedisTests, "Quorate.Redis.Tests.KeyLockTests.A_locked_key_expires_only_after_its_transaction",
+                "no simulated transaction reads a key that has a TTL"),
+        },
+        new("a-split-leaves-a-client-id-behind", 0, "RedisPartRunner.OutcomePrefix",
+            "Math.Clamp(slot, machine.Slots.First, machine.Slots.Last)", "machine.Slots.First")
+        {
+            Test = new(
+                RedisTests,
+                "Quorate.Redis.Tests.PartTests.A_client_id_outlives_a_flush_and_follows_its_slot_through_a_split_and_a_backup",
+                "the Redis protocol has no client ids"),
+        },
+        new("a-redis-read-ignores-a-lock", 0, "BatchRunner.TryReadView",
+            "_reader.IsLinearizable = _isLinearizable;", "_reader.IsLinearizable = _isLinearizable && clock < 0;")
+        {
+            Test = new(
+                UnitTests, "Quorate.Tests.Redis.CrossSlotTests.Commands_wait_for_a_prepared_transaction_on_any_member",
+                "simulated clients read after WATCH, which has waited for the lock"),
+        },
+        new("a-value-is-carried-although-it-has-changed", 0, "PartConditions.Holds",
+            "== unchanged.Fingerprint;", "== unchanged.Fingerprint || budget >= 0;") { Scenario = "slots" },
         new("nobody-calls-who-waits-for-a-key", 0, "RedisKeyspace.Changed",
             "if (Blocked.HasAny) { Blocked.Wake(database, Encoding.Latin1.GetString(key)); }", "") { Scenario = "redis" },
     ];

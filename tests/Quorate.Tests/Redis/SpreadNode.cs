@@ -50,6 +50,8 @@ internal sealed class SpreadNode : INodeClient
 
     public ClusterId Cluster => _groups[0].Cluster;
 
+    public int Level { get; set; } = FeatureLevel.Newest;
+
     public NodeId Node => _groups[0].Node;
 
     /// <summary>A group by its place.</summary>

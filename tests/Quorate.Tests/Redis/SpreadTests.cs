@@ -33,10 +33,11 @@ public sealed class SpreadTests
             ("UNLINK a c", ":1"),
             ("KEYS *", "*1 $1 d"),
             ("RANDOMKEY", "$1 d"),
-            ("MSETNX a 1 b 2", Crossed),
-            ("RENAME d a", Crossed),
+            ("MSETNX a 1 d 2", ":0"),
+            ("RENAME d a", "+OK"),
+            ("RENAME a d", "+OK"),
             ("RENAME d {d}2", "+OK"),
-            ("SINTERSTORE a b c", Crossed),
+            ("SINTERSTORE a b c", ":0"),
             ("BLPOP a b 0", Crossed),
             ("SWAPDB 0 1", "-ERR 'swapdb' is not supported in a sharded keyspace, because it cannot run atomically "
                 + "across shards; use a keyspace without --shards"),
@@ -125,7 +126,7 @@ public sealed class SpreadTests
     [Fact]
     public async Task Transactions_and_scripts_keep_to_one_slot()
     {
-        var client = new DoorClient(_keyspace);
+        var client = new DoorClient(_keyspace, isCluster: true);
         (string Line, string Reply)[] steps =
         [
             ("MULTI", "+OK"),
@@ -152,6 +153,8 @@ public sealed class SpreadTests
             ("INCR {a}1", "+QUEUED"),
             ("EXEC", "*-1"),
             ("EVAL return(KEYS[1]) 2 a b", Crossed),
+            ("MSETNX a 1 b 2", Crossed),
+            ("RENAME d a", Crossed),
             ("SCRIPT LOAD return(redis.call('incr',KEYS[1]))", "$40 5b27b2bb5ca4a8ee1fb0a5a3b9f5a2c4a6a0c8b5"),
         ];
         foreach ((string line, string reply) in steps[..^1]) { Assert.Equal((line, reply), (line, await client.Do(line))); }

@@ -38,6 +38,7 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
     private readonly ProposalBuffers _buffers = new() { AdmitsReply = bytes => Admits(session, bytes) };
     private readonly ReplyRoom _room = new(session.Output.Client.Replies, reply.Bytes);
     private StructureReader? _reader;
+    private CrossSlotRunner? _crossSlot;
     private LockWait? _lockWait; // Of the command that has met a lock.
     private int _riding; // Reads among the batch's writes.
     private bool _isBrief = true; // Whether a view answers the batch so quickly that any thread may do it.
@@ -140,6 +141,7 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
     {
         _bytes.Clear();
         (Times, Refusal) = (null, null);
+        if (_crossSlot is not null) { await _crossSlot.WaitForSettleAsync().ConfigureAwait(false); }
         for (int attempt = 0; ; attempt++)
         {
             if (!_keyspace.TryFind(out ShardId shard, out string objection))
@@ -248,6 +250,24 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
             if (await _keyspace.WaitForSplitAsync(believed, attempt).ConfigureAwait(false)) { continue; }
             reply.Error(CommandSlot.Elsewhere);
             return;
+        }
+    }
+
+    /// <summary>Runs a transaction whose keys lie in several slots, and writes its reply.</summary>
+    public async ValueTask RunAcrossSlotsAsync(CommandBatch transaction, IReadOnlyList<PartStep.Watched> watched)
+    {
+        if (!_keyspace.TryFind(out ShardId first, out string objection))
+        {
+            reply.Error(objection);
+        }
+        else if (await session.Access.ObjectionToUserAsync(first).ConfigureAwait(false) is { } refused)
+        {
+            reply.Error(refused);
+        }
+        else
+        {
+            await (_crossSlot ??= new(session, reply)).RunAsync(transaction, watched).ConfigureAwait(false);
+            HasWritten = true;
         }
     }
 
@@ -481,6 +501,11 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
 
         Keyspace keyspace = _keyspace.Spread!;
         KeyspaceGroup? only = KeyRouting.FindOnlyGroup(keyspace, Batch);
+        if (only is null && Batch.Count == 1 && CrossesSlots())
+        {
+            return (await (_crossSlot ??= new(session, reply)).RunAsync(Batch, watched: null).ConfigureAwait(false), first);
+        }
+
         bool isElsewhere = session.FollowsMap && !(session.ReadsHere && !IsWriting) &&
             (only is null || _keyspace.Node.StatusOf(only.Value.Shard)?.Role != Role.Leader);
         if (only is { } group && !isElsewhere)
@@ -499,6 +524,13 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
         Batch.ForEach(spread.Add);
         if (spread.Denials.Count > 0) { _keyspace.Access.Log.Hold(session.UserName, spread.Denials); }
         return (await RunSpreadAsync(spread).ConfigureAwait(false), first);
+    }
+
+    private bool CrossesSlots()
+    {
+        bool crosses = false;
+        Batch.ForEach(words => crosses = CrossSlotRunner.Takes(session, CommandTable.Resolve(words)!, words));
+        return crosses;
     }
 
     private async ValueTask<bool> RunSpreadAsync(SpreadBatch spread)

@@ -49,6 +49,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle, IChangeListener
         _node = node;
         _groups = new RedisNodeClient(node);
         _listeners = listeners;
+        Driver = new TransactionDriver(node, Scheduler);
         Blocked = new BlockedClients(Scheduler);
         Tracking = new KeyTracking(Sessions);
         Evictor = new CacheEvictor(this);
@@ -65,6 +66,9 @@ internal sealed class RedisKeyspace : KeyspaceHandle, IChangeListener
 
     /// <summary>Clients that are connected, by their ids.</summary>
     public ConcurrentDictionary<long, RedisSession> Sessions { get; } = new();
+
+    /// <summary>Commits the transactions across slots.</summary>
+    public TransactionDriver Driver { get; }
 
     /// <summary>Who waits for a key.</summary>
     public BlockedClients Blocked { get; }

@@ -29,6 +29,9 @@ internal enum GroupQuestion : byte
 
     /// <summary><see cref="Wait"/> for a client that CLIENT UNBLOCK can find: client id u64 | the same body.</summary>
     WaitAsClient = 6,
+
+    /// <summary>The values of keys; see <see cref="KeyExport"/>.</summary>
+    Export = 7,
 }
 
 /// <summary>Answers questions about groups that this node has: to its own sessions, and to the doors of members that lack them.</summary>
@@ -56,7 +59,13 @@ internal static class RedisShardHandler
 
             ReadResult read = await node.ReadAsync(group, ReadLevel.Linearizable, CancellationToken.None).ConfigureAwait(false);
             if (read.View is not { } view) { return new(read.Outcome, default); }
-            using (view) { return new(RequestOutcome.Done, Look(question, body, view, read.Clock, node.Level)); }
+            using (view)
+            {
+                long now = keyspace.Scheduler.GetUtcNow().ToUnixTimeMilliseconds();
+                return new(RequestOutcome.Done, question == GroupQuestion.Export
+                    ? KeyExport.Answer(body.Span, view, read.Clock, now)
+                    : Look(question, body, view, read.Clock, node.Level));
+            }
         }
         catch (CorruptFileException damage)
         {

@@ -120,59 +120,12 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
             return;
         }
 
-        for (int attempt = 0; ; attempt++)
+        foreach (Arguments keys in BySlot(words))
         {
-            if (!KeyRouting.TryFindGroup(
-                _keyspace, words, out KeyspaceGroup group, out Keyspace? believed, out string objection))
-            {
-                if (objection != CommandSlot.Crossed) { FailWatch(words); }
-                reply.Error(objection);
-                return;
-            }
-
-            ProposeResult found = await KeyRouting.AskAboutAsync(session, GroupQuestion.Watch, group, words)
-                .ConfigureAwait(false);
-            if (found.Outcome != RequestOutcome.Done)
-            {
-                _bytes.Clear();
-                if (found.Outcome != RequestOutcome.NoShard || !session.TryLeave())
-                {
-                    FailWatch(words);
-                    session.Runner.Fail(found.Outcome, replies: 1);
-                }
-
-                session.Handover.HasEnded(words);
-                return;
-            }
-
-            if (found.Reply.IsEmpty)
-            {
-                if (await _keyspace.WaitForSplitAsync(believed, attempt).ConfigureAwait(false)) { continue; }
-                FailWatch(words);
-                reply.Error(CommandSlot.Elsewhere);
-                return;
-            }
-
-            bool needsLog = found.Reply.Span[0] != 0;
-            if (!needsLog || attempt >= MaxAttempts)
-            {
-                AddWatched(words, found.Reply.Span[1..]);
-                reply.Ok();
-                return;
-            }
-
-            // The log removes keys past their deadline, so that this is not taken for a change, and marks absent keys.
-            byte[] name = (_keyspace.Node.Level >= FeatureLevel.AtomicRedis ? "watch"u8 : "exists"u8).ToArray();
-            var look = new Arguments();
-            look.Set([.. Enumerable.Range(0, words.Count).Select(i => i == 0 ? name : words[i].ToArray())]);
-            await session.Runner.RunOwnAsync(look).ConfigureAwait(false);
-            if (session.IsClosing)
-            {
-                session.Handover.ForgetKept(); // The next member gets WATCH itself, not the door's own command.
-                session.Handover.HasEnded(words);
-                return;
-            }
+            if (!await TryWatchAsync(words, keys).ConfigureAwait(false)) { return; }
         }
+
+        reply.Ok();
     }
 
     /// <summary>Queues a command in the open transaction, and writes the reply. False: it was refused.</summary>
@@ -198,7 +151,7 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
             int slot = CommandSlot.Of(spec, words);
             int all = CommandSlot.Join(transaction.Slot, slot);
             bool isAboutAll = slot == CommandSlot.None && spec.Spread != SpreadForm.Whole;
-            if (isAboutAll || all == CommandSlot.Several)
+            if (isAboutAll || (all == CommandSlot.Several && !CrossSlotRunner.IsAllowed(session)))
             {
                 reply.Error(isAboutAll ? CommandSlot.AboutAll(spec) : CommandSlot.Crossed);
                 return false;
@@ -245,8 +198,11 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
         foreach ((int database, byte[] key, LogIndex changed) in _watched) { batch.Watch(database, key, changed); }
         int slot = transaction.Slot;
         foreach ((_, byte[] key, _) in _watched) { slot = CommandSlot.Join(slot, KeySlot.Of(key)); }
+        PartStep.Watched[]? across = _keyspace.Spread is null || slot != CommandSlot.Several
+            ? null
+            : [.. _watched.Select(static one => new PartStep.Watched(one.Database, one.Key, one.Changed.Value))];
         Unwatch();
-        if (_keyspace.Spread is not null && slot == CommandSlot.Several)
+        if (across is not null && !CrossSlotRunner.IsAllowed(session))
         {
             reply.Error(CommandSlot.Crossed);
             return;
@@ -273,13 +229,87 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
 
         int count = transaction.Count; // The runner empties the batch.
         session.Tracking.Begin(batch, isTransaction: true);
-        await session.Runner.RunTransactionAsync(batch, slot).ConfigureAwait(false);
+        if (across is null) { await session.Runner.RunTransactionAsync(batch, slot).ConfigureAwait(false); }
+        else { await session.Runner.RunAcrossSlotsAsync(batch, across).ConfigureAwait(false); }
         if (transaction.Audited is { } audited) { AuditedCommands.RecordTransaction(session, audited, _bytes.Written); }
         if (transaction.ChangesSettings) { await _keyspace.RefreshEverywhereAsync().ConfigureAwait(false); }
         if (transaction.Verbs.Count > 0 && !session.IsClosing &&
             _bytes.Written[0] == (byte)'*' && !_bytes.Written.StartsWith("*-1"u8))
         {
             await InsertVerbsAsync(transaction, count).ConfigureAwait(false);
+        }
+    }
+
+    // A WATCH for each slot, if the session may use several.
+    private IEnumerable<Arguments> BySlot(Arguments words)
+    {
+        if (!_keyspace.TryFind(out _, out _) || _keyspace.Spread is null || !CrossSlotRunner.IsAllowed(session))
+        {
+            return [words];
+        }
+
+        return Enumerable.Range(1, words.Count - 1).GroupBy(i => KeySlot.Of(words[i])).Select(places =>
+        {
+            var keys = new Arguments();
+            keys.Set([words[0].ToArray(), .. places.Select(i => words[i].ToArray())]);
+            return keys;
+        });
+    }
+
+    // Watches those keys of a command that lie in one slot. False: the command has its error, or the connection ends.
+    private async ValueTask<bool> TryWatchAsync(Arguments words, Arguments keys)
+    {
+        for (int attempt = 0; ; attempt++)
+        {
+            if (!KeyRouting.TryFindGroup(
+                _keyspace, keys, out KeyspaceGroup group, out Keyspace? believed, out string objection))
+            {
+                if (objection != CommandSlot.Crossed) { FailWatch(words); }
+                reply.Error(objection);
+                return false;
+            }
+
+            ProposeResult found = await KeyRouting.AskAboutAsync(session, GroupQuestion.Watch, group, keys)
+                .ConfigureAwait(false);
+            if (found.Outcome != RequestOutcome.Done)
+            {
+                _bytes.Clear();
+                if (found.Outcome != RequestOutcome.NoShard || !session.TryLeave())
+                {
+                    FailWatch(words);
+                    session.Runner.Fail(found.Outcome, replies: 1);
+                }
+
+                session.Handover.HasEnded(words);
+                return false;
+            }
+
+            if (found.Reply.IsEmpty)
+            {
+                if (await _keyspace.WaitForSplitAsync(believed, attempt).ConfigureAwait(false)) { continue; }
+                FailWatch(words);
+                reply.Error(CommandSlot.Elsewhere);
+                return false;
+            }
+
+            bool needsLog = found.Reply.Span[0] != 0;
+            if (!needsLog || attempt >= MaxAttempts)
+            {
+                AddWatched(keys, found.Reply.Span[1..]);
+                return true;
+            }
+
+            // The log removes keys past their deadline, so that this is not taken for a change, and marks absent keys.
+            byte[] name = (_keyspace.Node.Level >= FeatureLevel.AtomicRedis ? "watch"u8 : "exists"u8).ToArray();
+            var look = new Arguments();
+            look.Set([.. Enumerable.Range(0, keys.Count).Select(i => i == 0 ? name : keys[i].ToArray())]);
+            await session.Runner.RunOwnAsync(look).ConfigureAwait(false);
+            if (session.IsClosing)
+            {
+                session.Handover.ForgetKept(); // The next member gets WATCH itself, not the door's own command.
+                session.Handover.HasEnded(words);
+                return false;
+            }
         }
     }
 

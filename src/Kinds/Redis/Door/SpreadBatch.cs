@@ -30,6 +30,9 @@ internal sealed class SpreadBatch(Keyspace keyspace, bool isWriting, int protoco
     /// <summary>Whether groups are told which slots they are believed to have.</summary>
     public bool TellsSlots { get; init; }
 
+    /// <summary>If set, it gets each group's commands in place of <see cref="GroupBatch.Batch"/>.</summary>
+    public Action<KeyspaceGroup, Arguments>? Added { get; init; }
+
     /// <summary>What the user was refused here.</summary>
     public List<AccessDenial> Denials { get; } = [];
 
@@ -199,7 +202,8 @@ internal sealed class SpreadBatch(Keyspace keyspace, bool isWriting, int protoco
             _groups[of.Shard] = group = new GroupBatch(of, protocol) { Batch = { TellsUser = of.Shard != keyspace.Shard, LastSlot = TellsSlots ? of.Slots.Last : null } };
         }
 
-        group.Batch.Add(words);
+        if (Added is { } added) { added(of, words); }
+        else { group.Batch.Add(words); }
         group.Specs.Add(spec);
 
         // Reads that ride along with writes of other groups take a view.

@@ -11,6 +11,7 @@ namespace Quorate.Redis.Simulation;
 internal static class RedisScenario
 {
     private const int Kinds = 6;
+    private const int Transactions = 1;
 
     public static SimPlan Plan(ulong seed)
     {
@@ -31,7 +32,37 @@ internal static class RedisScenario
     /// The same clients in a keyspace with several groups, now and then through a door with an old idea of who has which slots. With one seed in three the cluster places the groups, each
     /// on a few nodes: any node is asked for any key, while copies move.
     /// </summary>
-    public static SimPlan Spread(ulong seed) => seed % 3 == 2 ? Placed(seed) : SpreadEverywhere(seed);
+    public static SimPlan Spread(ulong seed)
+    {
+        SimPlan plan = seed % 3 == 2 ? Placed(seed) : SpreadEverywhere(seed);
+        return seed % 2 == 1 ? AcrossSlots(plan, new Prng(seed ^ 0xC2055)) : plan;
+    }
+
+    // Adds transactions whose lists have no hash tag, with the faults that aim at two-phase commit.
+    private static SimPlan AcrossSlots(SimPlan plan, Prng random)
+    {
+        var others = (RedisWorkload)plan.Workloads[0];
+        SimFault[] aimed =
+        [
+            new CrashInTransactions { Interval = TimeSpan.FromSeconds(3), Down = TimeSpan.FromSeconds(1) },
+            new TransactionMessages { PerMille = 5 + random.Below(30), RepeatPerMille = 10 + random.Below(40) },
+        ];
+        return plan with
+        {
+            Options = plan.Options with { Transactions = true },
+            Workloads =
+            [
+                .. plan.Workloads.Where(static workload => workload is not RedisTransactionWorkload),
+                Create(Transactions, random) with
+                {
+                    Shard = others.Shard,
+                    FastestPercent = others.FastestPercent,
+                    Keys = 2 + random.Below(5),
+                },
+            ],
+            Faults = [.. plan.Faults, .. aimed.Where(_ => random.Chance(1, 2))],
+        };
+    }
 
     private static SimPlan Placed(ulong seed)
     {
@@ -89,7 +120,7 @@ internal static class RedisScenario
         RedisWorkload workload = kind switch
         {
             0 => new RedisQueueWorkload(),
-            1 => new RedisTransactionWorkload { ListSize = 20 + random.Below(40) },
+            Transactions => new RedisTransactionWorkload { ListSize = 20 + random.Below(40) },
             2 => new RedisLockWorkload(),
             3 => new RedisPipelineWorkload { ListSize = 40 + random.Below(100) },
             4 => new RedisExpiryWorkload(),

@@ -74,7 +74,11 @@ internal sealed class RedisPartPlanner : IPartPlanner
         {
             return state.FindUser(Latin1(name)) is { } own && own.Takes(Encoding.UTF8.GetBytes(password))
                 ? own
-                : throw Denied("The user name or the password is wrong, or the user is disabled.");
+                : throw new PartRefusedException(
+                    "The user name or the password is wrong, or the user is disabled.", TransactionStatus.Denied)
+                {
+                    IsLoginFailure = true,
+                };
         }
 
         if (request.Caller is { Credential: KvCredential.Member }) { return null; }
@@ -87,8 +91,9 @@ internal sealed class RedisPartPlanner : IPartPlanner
         isAnonymous = true;
         return state.FindUser(AccessUser.Default) is { IsOpen: true } open && !AuthQueries.State(view).IsEnabled
             ? open
-            : throw Denied(
-                $"The keyspace '{request.Keyspace.Name}' requires the login of a cluster user or of a Redis ACL user.");
+            : throw new PartRefusedException(
+                $"The keyspace '{request.Keyspace.Name}' requires the login of a cluster user or of a Redis ACL user.",
+                TransactionStatus.Denied);
     }
 
     // Only users of the cluster have rights to Redis keys. A token ends when its user's password changes.
@@ -96,8 +101,6 @@ internal sealed class RedisPartPlanner : IPartPlanner
         caller.IsCertified ? ClusterUsers.Find(view, caller.User)
         : ClusterUsers.FindQualified(view, caller.User) is { } user && caller.Revision >= user.PasswordRevision ? user
         : null;
-
-    private static PartRefusedException Denied(string reason) => new(reason, TransactionStatus.Denied);
 
     private static string Latin1(string text) => Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(text));
 

@@ -93,6 +93,7 @@ public sealed class CommandSpec
         int[] legacy = [.. legacyKeys.Split(',').Select(static part => int.Parse(part, System.Globalization.CultureInfo.InvariantCulture))];
         (FirstKey, LastKey, KeyStep) = (legacy[0], legacy[1], legacy[2]);
         Keys = KeyPlaces.Parse(keys);
+        MayCrossSlots = Keys is not ([] or [{ Keyword: null, IsCounted: false, Last: 0 }]);
         Since = since;
         Categories = [.. categories.Split(' ')];
         Handler = handler;
@@ -126,6 +127,9 @@ public sealed class CommandSpec
 
     /// <summary>Where its keys are.</summary>
     public ImmutableArray<KeyPlaces> Keys { get; }
+
+    /// <summary>True if it can have more than one key.</summary>
+    public bool MayCrossSlots { get; }
 
     /// <summary>The version of Redis that had it first.</summary>
     public string Since { get; }

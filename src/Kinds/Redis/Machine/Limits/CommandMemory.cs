@@ -64,8 +64,8 @@ internal sealed class CommandMemory(Dataset data)
     /// <summary>Reads the setting again when it is needed next.</summary>
     public void ForgetLimit() => _limit = 0;
 
-    /// <summary>Ignores the setting until <see cref="ForgetLimit"/>.</summary>
-    public void LiftLimit() => _limit = 2 * MaxLimit;
+    /// <summary>Uses another limit than the setting, until <see cref="ForgetLimit"/>.</summary>
+    public void OverrideLimit(long bytes) => _limit = bytes;
 
     /// <summary>Counts bytes until the current command ends. Outside a scope, it must not have written yet.</summary>
     public void Take(long bytes)

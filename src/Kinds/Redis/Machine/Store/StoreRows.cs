@@ -72,6 +72,9 @@ internal static class StoreRows
     /// <summary>...and where they end.</summary>
     public static void KeysEnd(ByteWriter to, int slot) => Prefix(to, slot, KeyKind + 1);
 
+    /// <summary>True if a row of a slot is the record of a key.</summary>
+    public static bool IsKey(ReadOnlySpan<byte> row) => row[PrefixBytes - 1] == KeyKind;
+
     /// <summary>The database in a key's row.</summary>
     public static uint DatabaseIn(ReadOnlySpan<byte> row) => BinaryPrimitives.ReadUInt32BigEndian(row[PrefixBytes..]);
 

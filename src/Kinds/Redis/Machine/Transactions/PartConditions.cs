@@ -17,6 +17,9 @@ internal static class PartConditions
             case PartStep.Watched watched:
                 return watched.Version != 0
                     && WatchBook.VersionOf(data.Store, data.Open(watched.Key)) == watched.Version;
+            case PartStep.Unchanged unchanged:
+                long budget = KeyCopy.MaxReadBytes;
+                return KeyCopy.Fingerprint(data, data.Open(unchanged.Key), ref budget) == unchanged.Fingerprint;
             case PartStep.Expected expected:
                 var reply = new ByteWriter();
                 runner.Run(expected.Words, new ReplyWriter(reply));

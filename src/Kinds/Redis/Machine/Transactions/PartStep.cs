@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Quorate.Core;
 
 namespace Quorate.Redis.Machine;
@@ -11,6 +12,8 @@ public abstract record PartStep(int Database)
         Command = 1,
         Expected = 2,
         Watched = 3,
+        Unchanged = 4,
+        Replace = 5,
     }
 
     /// <summary>True if it decides whether the transaction commits, and changes nothing.</summary>
@@ -26,6 +29,8 @@ public abstract record PartStep(int Database)
             Kind.Expected when words.TryRead(bytes, ref reader) =>
                 new Expected(database, words, reader.Bytes().ToArray()),
             Kind.Watched => new Watched(database, reader.Bytes().ToArray(), reader.VarUInt()),
+            Kind.Unchanged => new Unchanged(database, reader.Bytes().ToArray(), reader.U64()),
+            Kind.Replace => new Replace(database, reader.Bytes().ToArray(), KeyCopy.Read(ref reader), ReadEvents(ref reader)),
             _ => null,
         };
         return reader.Failed || database >= StateHead.Databases ? null : step;
@@ -38,6 +43,17 @@ public abstract record PartStep(int Database)
     }
 
     private protected abstract void WriteRest(ByteWriter to);
+
+    private static ImmutableArray<(EventKind Kind, byte[] Name)> ReadEvents(ref ByteReader reader)
+    {
+        var events = new List<(EventKind, byte[])>();
+        for (int left = reader.Count(reader.Remaining); left > 0 && !reader.Failed; left--)
+        {
+            events.Add(((EventKind)reader.Count(int.MaxValue), reader.Bytes().ToArray()));
+        }
+
+        return [.. events];
+    }
 
     /// <summary>Runs a command. Its reply is a result of the part, even if it is an error.</summary>
     /// <param name="Database">The database.</param>
@@ -87,6 +103,54 @@ public abstract record PartStep(int Database)
             to.U8((byte)Kind.Watched);
             to.Bytes(Key.Span);
             to.VarUInt(Version);
+        }
+    }
+
+    /// <summary>Holds if a key is as a <see cref="KeyExport"/> has read it.</summary>
+    /// <param name="Database">The database.</param>
+    /// <param name="Key">The key.</param>
+    /// <param name="Fingerprint">See <see cref="KeyCopy.Fingerprint"/>.</param>
+    public sealed record Unchanged(int Database, ReadOnlyMemory<byte> Key, ulong Fingerprint) : OfKey(Database, Key)
+    {
+        /// <inheritdoc/>
+        public override bool IsCondition => true;
+
+        private protected override void WriteRest(ByteWriter to)
+        {
+            to.U8((byte)Kind.Unchanged);
+            to.Bytes(Key.Span);
+            to.U64(Fingerprint);
+        }
+    }
+
+    /// <summary>Stores what a <see cref="ScratchMachine"/> has made of a key. It has no reply.</summary>
+    /// <param name="Database">The database.</param>
+    /// <param name="Key">The key.</param>
+    /// <param name="Value">The new value.</param>
+    /// <param name="Events">The keyspace events of the commands that made it.</param>
+    public sealed record Replace(
+        int Database, ReadOnlyMemory<byte> Key, KeyCopy Value, ImmutableArray<(EventKind Kind, byte[] Name)> Events)
+        : OfKey(Database, Key)
+    {
+        internal void Apply(Dataset data)
+        {
+            data.Begin();
+            Entry entry = data.Open(Database, Key);
+            Value.Store(data, entry);
+            foreach ((EventKind kind, byte[] name) in Events) { data.Notify(kind, name, entry); }
+        }
+
+        private protected override void WriteRest(ByteWriter to)
+        {
+            to.U8((byte)Kind.Replace);
+            to.Bytes(Key.Span);
+            Value.Write(to);
+            to.VarUInt((ulong)Events.Length);
+            foreach ((EventKind kind, byte[] name) in Events)
+            {
+                to.VarUInt((ulong)kind);
+                to.Bytes(name);
+            }
         }
     }
 }

@@ -41,6 +41,13 @@ public sealed class RedisPart(int lastSlot)
     /// <summary>True if a part cannot lock the keys of a command, because a pattern finds them.</summary>
     public static bool ReadsUnnamedKeys(CommandSpec spec, Arguments words) => KeyLocks.HasPatterns(spec, words);
 
+    /// <summary>The database that is selected after a command.</summary>
+    public static int DatabaseAfter(Arguments words, int database) =>
+        words.Count == 2 && Ascii.EqualsIgnoreCase(words[0], "SELECT"u8)
+        && Numbers.TryInteger(words[1], out long selected) && selected is >= 0 and < StateHead.Databases
+            ? (int)selected
+            : database;
+
     /// <summary>The replies of a part's commands, one after the other.</summary>
     public static ReadOnlyMemory<byte> RepliesIn(ReadOnlyMemory<byte> results)
     {

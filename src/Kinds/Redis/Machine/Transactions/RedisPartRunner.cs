@@ -95,7 +95,7 @@ internal sealed class RedisPartRunner(RedisMachine machine, IChangeListener? lis
                 Receivers = isSettling ? RedisPart.ReadReceivers(run.TrialResults.Span, out _) : [],
             },
         };
-        if (isSettling) { data.Memory.LiftLimit(); }
+        if (isSettling) { data.Memory.OverrideLimit(2 * CommandMemory.MaxLimit); }
         else { (runner.MostReplyBytes, runner.ScriptSteps) = (MaxReplyBytes, ScriptHost.MostSteps / 2); }
 
         // A trial bypasses the key cache. Undoing it would otherwise empty the cache.
@@ -147,7 +147,8 @@ internal sealed class RedisPartRunner(RedisMachine machine, IChangeListener? lis
         {
             CheckCost();
             data.Database = operation.Database;
-            runner.Run(((PartStep.Command)operation).Words, replies);
+            if (operation is PartStep.Replace replace) { replace.Apply(data); }
+            else { runner.Run(((PartStep.Command)operation).Words, replies); }
         }
 
         RedisPart.WriteResults(results, runner.Confinement!.Receivers, replies.Bytes.Written);
@@ -164,6 +165,7 @@ internal sealed class RedisPartRunner(RedisMachine machine, IChangeListener? lis
 
     private static string? ProblemOf(PartStep step)
     {
+        if (step is PartStep.Replace { Value.IsWellFormed: false }) { return "ERR the part has a malformed value"; }
         if (step is not PartStep.Command command) { return null; }
         return CommandTable.Resolve(command.Words) is not { } spec || !spec.Takes(command.Words.Count)
                 ? "ERR the part has an unknown command, or one with a wrong number of arguments"
@@ -176,8 +178,9 @@ internal sealed class RedisPartRunner(RedisMachine machine, IChangeListener? lis
         part.Steps.OfType<PartStep.Command>().Select(static one => (CommandTable.Resolve(one.Words)!, one.Words));
 
     private static bool TakesSpace(PartStep step) =>
-        step is PartStep.Command command && CommandTable.Resolve(command.Words) is { IsReadOnly: false } spec
-        && ((spec.Flags & CommandFlags.DenyOom) != 0 || spec.HasAny(CommandTraits.Scripting));
+        step is PartStep.Replace { Value.Dump.IsEmpty: false }
+        || (step is PartStep.Command command && CommandTable.Resolve(command.Words) is { IsReadOnly: false } spec
+            && ((spec.Flags & CommandFlags.DenyOom) != 0 || spec.HasAny(CommandTraits.Scripting)));
 
     // The keys, with a character for each byte, and whether the part may write each.
     private static SortedDictionary<string, bool> KeysOf(RedisPart part)
@@ -219,7 +222,7 @@ internal sealed class RedisPartRunner(RedisMachine machine, IChangeListener? lis
 
         // The commands will run under the rules in the part. If those are out of date, the driver must plan again.
         return part.IsUserLookedUp && RedisPart.RulesOf(user) != part.User.Rules
-            ? TransactionStatus.Moved
+            ? TransactionStatus.Aborted
             : TransactionStatus.Done;
     }
 }

@@ -1,0 +1,157 @@
+using System.Text;
+using Quorate.Core;
+using Quorate.FrontDoors.Sockets;
+using Quorate.FrontDoors.Transactions;
+using Quorate.Node;
+using Quorate.Redis.Machine;
+using Quorate.Replication;
+using Quorate.StateMachines.Transactions;
+
+namespace Quorate.Redis.Door;
+
+/// <summary>
+/// Runs commands that carry values between slots. It reads their keys, runs them on a <see cref="ScratchMachine"/>, and
+/// commits the new values on the condition that no key has changed. If one has, it begins again.
+/// </summary>
+/// <param name="session">The session.</param>
+/// <param name="committer">Commits the values.</param>
+/// <param name="commands">The commands.</param>
+internal sealed class OptimisticRun(RedisSession session, PartCommitter committer, List<PartStep.Command> commands)
+{
+    // SORT and scripts find some of their keys only while they run, and one key may lead to the next.
+    private const int MaxReads = 8;
+
+    private readonly RedisKeyspace _keyspace = session.Keyspace;
+    private readonly List<ExportedKey> _keys = [];
+    private ShardId? _locked;
+    private long _budget;
+    private int _moves;
+
+    /// <summary>Runs the commands. If the result is Done, their replies have been written.</summary>
+    public async ValueTask<CommitResult> RunAsync(IReadOnlyList<PartStep.Watched> watched, ReplyWriter replies)
+    {
+        using LockWait wait = _keyspace.NewLockWait();
+        do
+        {
+            (_locked, _budget) = (null, KeyCopy.MaxReadBytes);
+            _keys.Clear();
+            CommitResult result = await AttemptAsync(watched, replies).ConfigureAwait(false);
+            if (result is not { Status: TransactionStatus.ConditionFailed, IsWatchBroken: false }) { return result; }
+        }
+        while (await wait.PauseAsync(_locked, session.Stops).ConfigureAwait(false));
+
+        return CommitResult.GivenUp(TransactionStatus.Conflict);
+    }
+
+    private static CommitResult Failure(RequestOutcome outcome) =>
+        new(TransactionStatus.Unavailable, BatchRunner.ErrorOf(outcome) ?? BatchRunner.ErrorOf(RequestOutcome.NoLeader)!);
+
+    private static int SlotOf(PartStep step) => step switch
+    {
+        PartStep.OfKey one => KeySlot.Of(one.Key.Span),
+        PartStep.Command one => SpreadBatch.SlotOf(CommandTable.Resolve(one.Words)!, one.Words),
+        _ => throw Invariant.Unreachable(step),
+    };
+
+    // ConditionFailed without a broken watch asks for another attempt.
+    private async ValueTask<CommitResult> AttemptAsync(IReadOnlyList<PartStep.Watched> watched, ReplyWriter replies)
+    {
+        List<(int Database, byte[] Key)> wanted = DeclaredKeys();
+        for (int reads = 0; reads < MaxReads && _keys.Count + wanted.Count <= TransactionLimits.MaxLocks; reads++)
+        {
+            if (await ReadAsync(wanted).ConfigureAwait(false) is { } refusal) { return refusal; }
+            replies.Bytes.Clear();
+            (ScratchMachine? machine, CommitResult? failure) = await ComputeAsync(replies).ConfigureAwait(false);
+            if (machine is { Missing.Count: > 0 })
+            {
+                wanted = machine.Missing;
+                continue;
+            }
+
+            if (failure is not null) { return failure; }
+            CommitResult result = await committer.CommitAsync((keyspace, add) =>
+            {
+                foreach (PartStep step in watched.Concat(machine!.Steps)) { add(keyspace.GroupOf(SlotOf(step)), step); }
+            }).ConfigureAwait(false);
+            if (result.Status != TransactionStatus.Done) { return result; }
+            if (machine!.HasRead) { session.Tracking.NoteScriptRead(); }
+            foreach (AccessDenial denial in machine.Denials) { _keyspace.Access.Log.Add(session.UserName, denial, session); }
+            return result;
+        }
+
+        return new(
+            TransactionStatus.Invalid,
+            $"CROSSSLOT Keys in request don't hash to the same slot. Across slots, a command can use {TransactionLimits.MaxLocks} "
+            + "keys, and a script should declare all of them");
+    }
+
+    private List<(int Database, byte[] Key)> DeclaredKeys() =>
+    [
+        .. commands
+            .SelectMany(static one => CommandKeys.Of(CommandTable.Resolve(one.Words)!, one.Words)
+                .Select(key => (one.Database, Key: one.Words[key.Place].ToArray())))
+            .DistinctBy(static one => (one.Database, Encoding.Latin1.GetString(one.Key))),
+    ];
+
+    // The shards are read at different moments. The commit shows that there was one at which all values held.
+    private async ValueTask<CommitResult?> ReadAsync(List<(int Database, byte[] Key)> wanted)
+    {
+        if (!_keyspace.TryFind(out _, out _) || _keyspace.Spread is not { } keyspace) { return Failure(RequestOutcome.NoShard); }
+        IGrouping<KeyspaceGroup, (int Database, byte[] Key)>[] shards =
+            [.. wanted.GroupBy(one => keyspace.GroupOf(KeySlot.Of(one.Key)))];
+        Task<ProposeResult>[] asked =
+        [
+            .. shards.Select(keys => _keyspace
+                .AskAsync(GroupQuestion.Export, keys.Key.Shard, KeyExport.Ask(keys.Key.Slots.Last, _budget, keys)).AsTask()),
+        ];
+        var answers = new ProposeResult[asked.Length];
+        for (int i = 0; i < asked.Length; i++) { answers[i] = await asked[i].ConfigureAwait(false); }
+        for (int i = 0; i < answers.Length; i++)
+        {
+            if (answers[i].Outcome != RequestOutcome.Done) { return Failure(answers[i].Outcome); }
+            switch (KeyExport.Read(answers[i].Reply.Span, shards[i], _keys, ref _budget))
+            {
+                case ExportStatus.Done:
+                    break;
+                case ExportStatus.Locked:
+                    _locked = shards[i].Key.Shard;
+                    return new(TransactionStatus.ConditionFailed);
+                case ExportStatus.Moved:
+                    return await _keyspace.WaitForSplitAsync(keyspace, _moves++).ConfigureAwait(false)
+                        ? new(TransactionStatus.ConditionFailed)
+                        : CommitResult.GivenUp(TransactionStatus.Moved);
+                default:
+                    return new(TransactionStatus.Invalid, ScratchMachine.TooLarge);
+            }
+        }
+
+        return null;
+    }
+
+    private async ValueTask<(ScratchMachine? Machine, CommitResult? Failure)> ComputeAsync(ReplyWriter replies)
+    {
+        ReadResult read = default;
+        ShardId first = default;
+        if (commands.Exists(static one => ScratchMachine.NeedsFirstShard(CommandTable.Resolve(one.Words)!)))
+        {
+            if (!_keyspace.TryFind(out first, out _) || _keyspace.IsAway(first)) { return (null, Failure(RequestOutcome.NoShard)); }
+            read = await _keyspace.Node.ReadAsync(first, ReadLevel.Linearizable).ConfigureAwait(false);
+            if (read.View is null) { return (null, Failure(read.Outcome)); }
+        }
+
+        using IReadView? shared = read.View;
+        if (_keyspace.Scheduler.HasThreads) { await default(PoolThread); }
+        try
+        {
+            var machine = new ScratchMachine(
+                shared, _keyspace.Scheduler.GetUtcNow().ToUnixTimeMilliseconds(), _keyspace.Scheduler.NextRandom());
+            string? error = machine.Run(_keys, commands, session.Access.Caller, replies);
+            return (machine, error is null ? null : new(TransactionStatus.Invalid, error));
+        }
+        catch (CorruptFileException damage)
+        {
+            _keyspace.Node.Damaged(first, damage);
+            return (null, Failure(RequestOutcome.NoShard));
+        }
+    }
+}
