@@ -125,6 +125,29 @@ public sealed class QuorateClient : IDisposable
         string prefix = "quorate/sessions/", TimeSpan? timeToLive = null, CancellationToken cancellationToken = default) =>
         WriteSession.OpenAsync(this, prefix, timeToLive ?? TimeSpan.FromSeconds(60), cancellationToken);
 
+    /// <summary>
+    /// Runs an atomic, strictly serializable transaction across etcd, Redis and Kafka keyspaces. etcd does not support
+    /// this method.
+    /// </summary>
+    /// <remarks>
+    /// The callback reads, computes, and adds writes. The transaction commits only if nothing that it has read has
+    /// changed. Otherwise the callback runs again, so it must have no other side effects. A commit with an unknown
+    /// outcome is sent again under the same id, to any endpoint, and takes effect at most once.
+    /// </remarks>
+    /// <param name="body">The callback. If it throws, nothing is written.</param>
+    /// <param name="cancellationToken">Cancels the reads and the wait for the outcome.</param>
+    /// <exception cref="OutcomeUnknownException">The outcome was still unknown after the call timeout.</exception>
+    /// <exception cref="UnavailableException">
+    /// The cluster was unavailable, or conflicts lasted, for the call timeout. Nothing was written.
+    /// </exception>
+    /// <exception cref="RefusedException">The cluster rejected the transaction. Nothing was written.</exception>
+    public Task<TransactionResult> RunTransactionAsync(
+        Func<QuorateTransaction, Task> body, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(body);
+        return new TransactionRunner(Calls).RunAsync(body, cancellationToken);
+    }
+
     /// <summary>Closes all connections. Calls in progress fail.</summary>
     public void Dispose()
     {

@@ -48,16 +48,18 @@ internal sealed class CallPipeline(
     /// <param name="most">How long to wait for an endpoint that has yet to say its cluster.</param>
     /// <param name="tokenAge">How old the token may be.</param>
     /// <param name="needsNoQuorum">The request is one that a member serves without a quorum.</param>
+    /// <param name="spansKeyspaces">It carries the password, because a token is valid in only one keyspace.</param>
     /// <exception cref="RpcFailure">The request must not be sent there.</exception>
     public async ValueTask<string?> PrepareAsync(
         int endpoint, CancellationToken stop, TimeSpan? most = null, TimeSpan? tokenAge = null,
-        bool needsNoQuorum = false)
+        bool needsNoQuorum = false, bool spansKeyspaces = false)
     {
         if (guard is not null)
         {
             await guard.AdmitAsync(endpoint, most ?? TimeSpan.MaxValue, stop).ConfigureAwait(false);
         }
 
+        if (spansKeyspaces) { return tokens.Login; }
         return needsNoQuorum
             ? await tokens.GetOrPasswordAsync(_addresses[endpoint], tokenAge, stop).ConfigureAwait(false)
             : await tokens.GetAsync(_addresses[endpoint], stop, tokenAge).ConfigureAwait(false);
@@ -96,7 +98,7 @@ internal sealed class CallPipeline(
         where TRequest : IMessage<TRequest>
         where TResponse : class, IMessage<TResponse>
     {
-        using var record = new CallRecord(rpc.Service, rpc.Method);
+        using var record = new CallRecord(rpc.Service, rpc.Method, rpc.IsJson ? "http" : "grpc");
         using var deadline = new CancellationTokenSource(timeout, options.Time);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
         TimeSpan start = Now;
@@ -113,7 +115,7 @@ internal sealed class CallPipeline(
                 string? token = null;
                 try
                 {
-                    token = await PrepareAsync(judge.Endpoint, stop.Token, most, needsNoQuorum: rpc.NeedsNoQuorum)
+                    token = await PrepareAsync(judge.Endpoint, stop.Token, most, null, rpc.NeedsNoQuorum, rpc.IsJson)
                         .ConfigureAwait(false);
                     TResponse answer = await AttemptAsync(judge.Endpoint, rpc, request, new(token, most == TimeSpan.MaxValue ? null : most, Read: read), most, most < Left(), stop.Token).ConfigureAwait(false);
                     guard?.Check(judge.Endpoint, answer);

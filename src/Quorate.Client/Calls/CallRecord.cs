@@ -12,11 +12,11 @@ internal sealed class CallRecord : IDisposable
     private string _result = "failed";
     private int _attempts;
 
-    public CallRecord(string service, string method)
+    public CallRecord(string service, string method, string system = "grpc")
     {
         (_service, _method) = (service, method);
         _activity = QuorateTelemetry.Activities.StartActivity($"{service}/{method}", ActivityKind.Client);
-        _activity?.SetTag("rpc.system", "grpc").SetTag("rpc.service", service).SetTag("rpc.method", method);
+        _activity?.SetTag("rpc.system", system).SetTag("rpc.service", service).SetTag("rpc.method", method);
     }
 
     public void Attempt(Uri endpoint)

@@ -17,6 +17,11 @@ internal sealed class TokenKeeper(ITransport transport, QuorateClientOptions opt
     /// <summary>False: there is no user, and so never a token.</summary>
     public bool HasUser => _who is not null;
 
+    /// <summary>The name and the password in HTTP's Basic scheme; null without a user.</summary>
+    public string? Login => _who is null
+        ? null
+        : "Basic " + Convert.ToBase64String(Encoding.UTF8.GetBytes($"{_who.Name}:{_who.Password}"));
+
     /// <summary>The token to send; null: none.</summary>
     /// <param name="endpoint">Where to log in, if need be: where the request goes too.</param>
     /// <param name="cancellationToken">Stops it.</param>
@@ -58,8 +63,7 @@ internal sealed class TokenKeeper(ITransport transport, QuorateClientOptions opt
         }
         catch (RpcFailure e) when (e.Kind == FailureKind.NotNow || e.InnerException is OperationCanceledException)
         {
-            return _password =
-                "Basic " + Convert.ToBase64String(Encoding.UTF8.GetBytes($"{options.User}:{options.Password}"));
+            return _password = Login;
         }
     }
 

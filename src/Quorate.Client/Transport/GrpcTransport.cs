@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Google.Protobuf;
+using Google.Protobuf.WellKnownTypes;
 
 namespace Quorate.Client.Calls;
 
@@ -38,11 +39,20 @@ internal sealed class GrpcTransport : ITransport
         where TRequest : IMessage<TRequest>
         where TResponse : class, IMessage<TResponse>
     {
-        using var content = new MessageContent(request, staysOpen: false);
-        using HttpRequestMessage message = NewMessage(endpoint, rpc.Path, content, headers);
+        using MessageContent content = rpc.IsJson && request is BytesValue json
+            ? new(json.Value.ToByteArray())
+            : new(request, staysOpen: false);
+        using HttpRequestMessage message = NewMessage(endpoint, rpc.Path, content, headers, rpc.IsJson);
         try
         {
             using HttpResponseMessage response = await _http.SendAsync(message, cancellationToken).ConfigureAwait(false);
+            if (rpc.IsJson)
+            {
+                await response.Content.LoadIntoBufferAsync(_mostAnswerBytes, cancellationToken).ConfigureAwait(false);
+                byte[] bytes = await response.Content.ReadAsByteArrayAsync(cancellationToken).ConfigureAwait(false);
+                return (TResponse)(object)TransactionCall.AnswerOf((int)response.StatusCode, bytes);
+            }
+
             Stream body = await response.Content.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false);
             await using (body.ConfigureAwait(false))
             {
@@ -95,7 +105,8 @@ internal sealed class GrpcTransport : ITransport
             cause);
     }
 
-    private HttpRequestMessage NewMessage(Uri endpoint, string path, MessageContent content, CallHeaders headers)
+    private HttpRequestMessage NewMessage(
+        Uri endpoint, string path, MessageContent content, CallHeaders headers, bool isJson = false)
     {
         var message = new HttpRequestMessage(HttpMethod.Post, new Uri(endpoint, path))
         {
@@ -104,8 +115,15 @@ internal sealed class GrpcTransport : ITransport
             Content = content,
         };
         message.Headers.TryAddWithoutValidation("te", "trailers");
-        if (headers.Token is { } token) { message.Headers.TryAddWithoutValidation("token", token); }
-        if (_keyspace is not null) { message.Headers.TryAddWithoutValidation(RpcClient.KeyspaceHeader, _keyspace); }
+        if (headers.Token is { } token)
+        {
+            message.Headers.TryAddWithoutValidation(isJson ? "authorization" : "token", token);
+        }
+
+        if (_keyspace is not null && !isJson)
+        {
+            message.Headers.TryAddWithoutValidation(RpcClient.KeyspaceHeader, _keyspace);
+        }
 
         // A server that traces goes on with this trace (W3C Trace Context). Of one that is not recorded it need not know.
         if (Activity.Current is { Recorded: true, IdFormat: ActivityIdFormat.W3C, Id: { } id }) { message.Headers.TryAddWithoutValidation("traceparent", id); }

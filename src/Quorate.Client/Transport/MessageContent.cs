@@ -25,6 +25,13 @@ internal sealed class MessageContent : HttpContent
         Headers.ContentType = new MediaTypeHeaderValue("application/grpc");
     }
 
+    /// <summary>Creates the body of a request that is not gRPC.</summary>
+    public MessageContent(byte[] json)
+    {
+        _bytes = json;
+        Headers.ContentType = new MediaTypeHeaderValue("application/json");
+    }
+
     /// <summary>False: not a byte of the message has left this process, so no server can have acted on it.</summary>
     public bool WasAskedFor => _wasAskedFor;
 

@@ -8,8 +8,12 @@ internal static class TransactionCommand
 {
     /// <summary>Creates the command.</summary>
     public static Command Create() => new Verb(
-        "transaction", "Work with transactions that span shards and keyspaces.", "quorate transaction list")
+        "transaction", "Run and inspect transactions that span shards and keyspaces.",
+        "quorate transaction run order.json", "quorate transaction list")
     {
-        TransactionAdminCommands.List(), TransactionAdminCommands.Settle(), TransactionAdminCommands.Reopen(),
+        TransactionRunCommand.Create(),
+        TransactionAdminCommands.List(),
+        TransactionAdminCommands.Settle(),
+        TransactionAdminCommands.Reopen(),
     };
 }

@@ -59,6 +59,16 @@ internal sealed partial class HttpProbes(bool readsOnly) : IDisposable
             }
         }
 
+        if (!readsOnly)
+        {
+            using var request = new HttpRequestMessage(HttpMethod.Post, $"{url}/keyspaces/{keyspace}/v1/transactions");
+            request.Content = new StringContent(
+                $$"""{"parts":[{"keyspace":"{{keyspace}}","then":[["get","{{MarkedCluster.KnownKey}}"]]}]}""");
+            (HttpStatusCode status, string text) = await SendAsync(request);
+            bool isRefused = status == HttpStatusCode.Unauthorized || Refusal().IsMatch(text);
+            probes.Add(new("json", $"{url} {keyspace} /v1/transactions", text, !isRefused));
+        }
+
         foreach (string page in Surface.Pages)
         {
             using var request = new HttpRequestMessage(HttpMethod.Get, $"{url}/keyspaces/{keyspace}{page}?verbose");

@@ -37,6 +37,12 @@ internal static class Surface
             if (answer.IsSuccessStatusCode) { lines.Add($"route POST {path}"); }
         }
 
+        using (HttpResponseMessage answer = await http.PostAsync(
+            "/v1/transactions", new StringContent("""{"parts":[{"keyspace":"default","then":[["get","a"]]}]}""")))
+        {
+            if (answer.IsSuccessStatusCode) { lines.Add("route POST /v1/transactions"); }
+        }
+
         foreach (string page in Pages)
         {
             using HttpResponseMessage answer = await http.GetAsync(page);

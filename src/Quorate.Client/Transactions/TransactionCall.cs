@@ -1,0 +1,79 @@
+using System.Text.Json;
+using Google.Protobuf;
+using Google.Protobuf.WellKnownTypes;
+
+namespace Quorate.Client.Calls;
+
+/// <summary><c>POST /v1/transactions</c> as a call of the <see cref="CallPipeline"/>.</summary>
+internal static class TransactionCall
+{
+    /// <summary>The route. Its answer is the body of a commit or of a failed condition.</summary>
+    public static Rpc<BytesValue, BytesValue> Route { get; } = new("v1", "transactions", BytesValue.Parser) { IsJson = true };
+
+    /// <summary>For answers, in which the replies of scripts may be nested deeply.</summary>
+    public static JsonDocumentOptions Limits { get; } = new() { MaxDepth = 1000 };
+
+    /// <summary>Sends a request, on any endpoint, until its outcome is known or the time is up.</summary>
+    /// <param name="calls">The client.</param>
+    /// <param name="body">The JSON. It has an id, unless it only reads.</param>
+    /// <param name="onlyReads">True if it cannot change anything.</param>
+    /// <param name="timeout">For all attempts.</param>
+    /// <param name="stop">Gives up.</param>
+    public static Task<CallEnd<BytesValue>> SendAsync(
+        CallPipeline calls, ReadOnlyMemory<byte> body, bool onlyReads, TimeSpan timeout, CancellationToken stop) =>
+        calls.RunAsync(
+            Route, new BytesValue { Value = UnsafeByteOperations.UnsafeWrap(body) },
+            onlyReads ? Repeat.Freely : Repeat.Idempotently, timeout, stop);
+
+    /// <summary>Classifies an HTTP response.</summary>
+    /// <exception cref="RpcFailure">It reports neither a commit nor a failed condition.</exception>
+    public static BytesValue AnswerOf(int status, byte[] body)
+    {
+        JsonElement root = default;
+        try
+        {
+            root = JsonElement.Parse(body, Limits);
+        }
+        catch (JsonException)
+        {
+            // A proxy or another program has answered.
+        }
+
+        if ((status == 200 && Field(root, "committed").ValueKind == JsonValueKind.True)
+            || (status == 409 && Field(root, "failed").ValueKind == JsonValueKind.Array))
+        {
+            return new() { Value = UnsafeByteOperations.UnsafeWrap(body) };
+        }
+
+        (StatusCode code, FailureKind kind) = status switch
+        {
+            401 => (StatusCode.Unauthenticated, FailureKind.Final),
+            403 => (StatusCode.PermissionDenied, FailureKind.Final),
+            404 => (StatusCode.NotFound, FailureKind.Final),
+            422 => (StatusCode.AlreadyExists, FailureKind.Final),
+            429 => (StatusCode.Unavailable, FailureKind.NotNow),
+            507 => (StatusCode.ResourceExhausted, FailureKind.Final),
+            >= 400 and < 500 => (StatusCode.InvalidArgument, FailureKind.Final),
+            _ => (StatusCode.Unavailable, FailureKind.Unknown),
+        };
+        JsonElement error = Field(root, "error");
+        string message = $"The server answered with the HTTP status {status}.";
+        if (Field(error, "message") is { ValueKind: JsonValueKind.String } text)
+        {
+            message = text.GetString()!;
+            if (Field(error, "code").ToString() == "not-supported") { code = StatusCode.FailedPrecondition; }
+        }
+        else if (status == 404)
+        {
+            code = StatusCode.Unimplemented;
+            message = "The endpoint does not serve transactions across keyspaces. It is etcd, an older version of "
+                + "Quorate, or a port that serves only gRPC.";
+        }
+
+        throw new RpcFailure(code, message, wasSent: true) { Kind = kind };
+    }
+
+    /// <summary>A field of an object; undefined if there is no such field or no object.</summary>
+    public static JsonElement Field(JsonElement element, string name) =>
+        element.ValueKind == JsonValueKind.Object && element.TryGetProperty(name, out JsonElement value) ? value : default;
+}

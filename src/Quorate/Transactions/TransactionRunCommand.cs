@@ -1,0 +1,100 @@
+using System.CommandLine;
+using System.Text;
+using System.Text.Json;
+using Google.Protobuf.WellKnownTypes;
+using Quorate.Cli;
+using Quorate.Client.Calls;
+using Quorate.FrontDoors.Transactions;
+
+namespace Quorate.Transactions;
+
+/// <summary><c>quorate transaction run</c>.</summary>
+internal static class TransactionRunCommand
+{
+    /// <summary>Creates the command.</summary>
+    public static Command Create()
+    {
+        var (endpoints, timeout) = (Common.ClusterEndpoints(), Common.Timeout(30, "for the outcome, with all retries"));
+        var file = new Argument<string>("file")
+        {
+            Description = "The request as JSON. If it is omitted or '-', it is read from standard input.",
+            DefaultValueFactory = static _ => "-",
+        };
+        var id = new Option<string?>("--id")
+        {
+            Description = "The id for a request that has none. Repeat it to learn an unknown outcome. Default: a random id.",
+            HelpName = "text",
+        };
+        var verb = new Verb(
+            "run",
+            "Commit conditions and operations in several keyspaces atomically. The command sends a request of POST "
+            + "/v1/transactions, repeats it until its outcome is known, and prints the answer as JSON. Exit code 3 if a "
+            + "condition is false, 5 if the outcome is unknown.",
+            "quorate transaction run order.json", "quorate transaction run order.json --id order-4711")
+        {
+            file, id, endpoints, timeout,
+        };
+        verb.SetAction(async (parsed, stop) =>
+        {
+            TimeSpan wait = Common.TimeoutOf(parsed, timeout);
+            using RpcClient client = Common.Client(parsed, endpoints);
+            (byte[] request, string usedId) = WithId(await ReadAsync(parsed.GetValue(file)!, stop), parsed.GetValue(id));
+            CallEnd<BytesValue> end =
+                await TransactionCall.SendAsync(client.Typed.Calls, request, onlyReads: false, wait, stop);
+            BytesValue answer = end.Answer ?? throw Explain(end, usedId);
+            parsed.InvocationConfiguration.Output.Write(answer.Value.ToStringUtf8());
+            return JsonElement.Parse(answer.Value.Span, TransactionCall.Limits).TryGetProperty("committed", out _)
+                ? (int)ExitCode.Ok
+                : (int)ExitCode.Precondition;
+        });
+        return verb;
+    }
+
+    private static CliException Explain(CallEnd<BytesValue> end, string id)
+    {
+        RpcFailure failure = end.Failure!;
+        return end.MayHaveHappened
+            ? new(
+                ExitCode.OutcomeUnknown,
+                "The transaction may have committed, or may still commit. To learn the outcome, run the same request "
+                + $"with --id '{id}' within 10 minutes. Last error: {failure.Message}")
+            : new(CommandLine.CodeOf(failure, isWrite: false), failure.Message, failure);
+    }
+
+    private static async Task<byte[]> ReadAsync(string path, CancellationToken stop)
+    {
+        if (path != "-" && !File.Exists(path)) { throw new CliException(ExitCode.Usage, $"The file '{path}' does not exist."); }
+        await using Stream input = path == "-" ? Console.OpenStandardInput() : File.OpenRead(path);
+        byte[] bytes = new byte[RequestedTransaction.MaxBodyBytes + 1];
+        int length = await input.ReadAtLeastAsync(bytes, bytes.Length, throwOnEndOfStream: false, stop);
+        ReadOnlySpan<byte> mark = Encoding.UTF8.Preamble;
+        return length < bytes.Length
+            ? bytes[(bytes.AsSpan().StartsWith(mark) ? mark.Length : 0)..length]
+            : throw new CliException(ExitCode.Usage, RequestedTransaction.BodyTooLarge.Message);
+    }
+
+    // The rest of the text stays as it is.
+    private static (byte[] Request, string Id) WithId(byte[] request, string? wanted)
+    {
+        string? own;
+        try
+        {
+            own = RequestedTransaction.Parse(request, credentials: default).Id;
+        }
+        catch (TransactionRefusedException refusal)
+        {
+            throw new CliException(ExitCode.Usage, refusal.Message, refusal);
+        }
+
+        if (own is not null)
+        {
+            return wanted is null || wanted == own
+                ? (request, own)
+                : throw new CliException(ExitCode.Usage, "The request has another id than --id. Omit one of them.");
+        }
+
+        string id = wanted ?? Guid.NewGuid().ToString();
+        JsonElement parts = JsonElement.Parse(request).GetProperty("parts");
+        return (Encoding.UTF8.GetBytes($"{{\"id\":\"{JsonEncodedText.Encode(id)}\",\"parts\":{parts.GetRawText()}}}"), id);
+    }
+}

@@ -1,0 +1,139 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using Google.Protobuf.WellKnownTypes;
+using Quorate.Client.Calls;
+using Xunit;
+
+namespace Quorate.Client.Tests;
+
+/// <summary>What a transaction across keyspaces sends, and what it makes of the answers.</summary>
+public sealed class TransactionTests
+{
+    private const string Committed = "200 {'committed':true,'parts':[{'results':[null],'session':'1:9'}]}";
+    private const string FirstFailed = "409 {'failed':[{'part':0,'condition':0}]}";
+
+    private readonly ScriptedTransport _servers = new();
+
+    [Fact]
+    public async Task Reads_become_conditions_and_the_callback_runs_again_under_a_new_id()
+    {
+        using QuorateClient client = Client(Found(5), FirstFailed, Found(7), Committed);
+
+        TransactionResult result = await client.RunTransactionAsync(async transaction =>
+            transaction.Etcd("a").Put("k", $"after {(await transaction.Etcd("a").GetAsync("k"))!.ModRevision}"));
+
+        Assert.Equal((true, 2, "1:9"), (result.Committed, result.Runs, result.SessionToken));
+        Assert.Equal("[{'keyspace':'a','then':[['get','k']]}]", Parts(0));
+        Assert.Equal("[{'keyspace':'a','if':[{'key':'k','modRevision':7}],'then':[['put','k','after 7']]}]", Parts(3));
+        Assert.NotEqual((string?)Request(1)["id"], (string?)Request(3)["id"]);
+
+        static string Found(int revision) => "200 {'committed':true,'parts':[{'results':[{'value':'v','createRevision':1,"
+            + $"'modRevision':{revision},'version':1,'lease':'0'}}]}}]}}";
+    }
+
+    [Fact]
+    public async Task A_false_requirement_ends_the_transaction()
+    {
+        using QuorateClient client = Client(FirstFailed);
+        PendingResult<bool>? deleted = null;
+
+        TransactionResult result = await client.RunTransactionAsync(transaction =>
+        {
+            Assert.Throws<ArgumentException>(() => transaction.Etcd("a").Require(Compare.Exists("k")));
+            transaction.Etcd("a").Require(Compare.Missing("k"));
+            deleted = transaction.Etcd("a").Delete("other");
+            return Task.CompletedTask;
+        });
+
+        Assert.Equal((false, 1, false), (result.Committed, result.Runs, deleted!.HasValue));
+        Assert.Equal("[{'keyspace':'a','if':[{'key':'k','createRevision':0}],'then':[['delete','other']]}]", Parts(0));
+    }
+
+    [Fact]
+    public async Task An_unknown_outcome_is_sent_again_unchanged_to_another_endpoint()
+    {
+        using QuorateClient client = Client(Error(503), Error(429), "502 <html>", "200 {'committed':true,'resultsOmitted':true}");
+
+        TransactionResult result = await client.RunTransactionAsync(Put);
+
+        Assert.Equal((true, 1, "*"), (result.Committed, result.Runs, result.SessionToken));
+        Assert.NotNull(Request(0)["id"]);
+        Assert.Equal(4, _servers.All.Count);
+        Assert.Single(_servers.All.Select(static asked => asked.Request).Distinct());
+        Assert.NotEqual(_servers.All[0].Endpoint, _servers.All[1].Endpoint);
+    }
+
+    [Theory]
+    [InlineData(429, typeof(UnavailableException))]
+    [InlineData(507, typeof(RefusedException))]
+    [InlineData(400, typeof(RefusedException))]
+    [InlineData(401, typeof(AccessDeniedException))]
+    public async Task A_refusal_means_that_nothing_happened_unless_an_unknown_outcome_came_before(int status, System.Type type)
+    {
+        using (QuorateClient client = Client(Error(status)))
+        {
+            var refusal = (QuorateException)await Assert.ThrowsAsync(type, () => client.RunTransactionAsync(Put));
+            Assert.Equal((Outcome.NothingHappened, "Because."), (refusal.Outcome, refusal.Message));
+        }
+
+        using QuorateClient doubting = Client(Error(503), Error(status));
+        await Assert.ThrowsAsync<OutcomeUnknownException>(() => doubting.RunTransactionAsync(Put));
+    }
+
+    [Fact]
+    public async Task Redis_and_Kafka_parts_have_the_documented_form()
+    {
+        using QuorateClient client = Client(
+            "200 {'committed':true,'parts':[{'results':[['a',{'base64':'/w=='}]]}]}",
+            "200 {'committed':true,'parts':[{'results':[{'error':'WRONGTYPE'}]},"
+            + "{'results':[{'topic':'t','partition':2,'offset':8},null]}]}");
+        (PendingResult<RedisReply>? reply, PendingResult<RecordPosition>? record) = (null, null);
+        QuorateTransaction? ended = null;
+
+        await client.RunTransactionAsync(async transaction =>
+        {
+            RedisPart redis = (ended = transaction).Redis("r");
+            await Assert.ThrowsAsync<ArgumentException>(() => redis.ReadAsync("DEL", "k"));
+            reply = redis.Execute("INCR", (await redis.ReadAsync("LRANGE", "l", "0", "-1")).AsList()[1].AsBlob());
+            KafkaPart kafka = transaction.Kafka("k");
+            kafka.LogIn("u", "p");
+            kafka.RequireOffset("g", "in", 0, null);
+            record = kafka.Produce("t", null, "v", 2, new Dictionary<string, Blob> { ["h"] = "x" });
+            kafka.CommitOffset("g", "in", 0, 1);
+        });
+
+        Assert.Equal(
+            "[{'keyspace':'r','if':[{'read':['LRANGE','l','0','-1'],'equals':['a',{'base64':'/w=='}]}],"
+            + "'then':[['INCR',{'base64':'/w=='}]]},{'keyspace':'k','user':'u','password':'p',"
+            + "'if':[{'group':'g','topic':'in','partition':0,'offset':null}],"
+            + "'then':[['produce','t',null,'v',{'partition':2,'headers':{'h':'x'}}],['commit','g','in',0,1]]}]",
+            Parts(1));
+        Assert.Equal(("WRONGTYPE", new RecordPosition("t", 2, 8)), (reply!.Value.Error, record!.Value));
+        Assert.Throws<InvalidOperationException>(() => ended!.Redis("r").Execute("DEL", "k"));
+    }
+
+    private static string Error(int status) => $"{status} {{'error':{{'code':'any','message':'Because.'}}}}";
+
+    private static Task Put(QuorateTransaction transaction)
+    {
+        transaction.Etcd("a").Put("k", "v");
+        return Task.CompletedTask;
+    }
+
+    // Each answer is a status and a body, with single quotes for double ones. The last one stays.
+    private QuorateClient Client(params string[] answers)
+    {
+        int before = _servers.All.Count;
+        _servers.OnCall = (_, number) =>
+        {
+            string answer = answers[Math.Min(number - before, answers.Length - 1)].Replace('\'', '"');
+            int status = int.Parse(answer[..3], provider: null);
+            return Task.FromResult<object>(TransactionCall.AnswerOf(status, Encoding.UTF8.GetBytes(answer[4..])));
+        };
+        return _servers.Client(static options => options.Rules = new RetryRules { MostPauses = 3 });
+    }
+
+    private JsonNode Request(int number) => JsonNode.Parse(((BytesValue)_servers.All[number].Request).Value.Span)!;
+
+    private string Parts(int number) => Request(number)["parts"]!.ToJsonString().Replace('"', '\'');
+}
