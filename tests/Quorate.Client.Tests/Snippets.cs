@@ -38,6 +38,29 @@ internal static class Snippets
         Console.WriteLine($"{greeting} {done}");
     }
 
+    public static async Task AcrossKeyspaces(QuorateClient client, int partition, long offset, string amount)
+    {
+        PendingResult<RedisReply>? balance = null;
+        TransactionResult result = await client.RunTransactionAsync(async transaction =>
+        {
+            EtcdPart settings = transaction.Etcd("default");
+            settings.Require(Compare.Missing("bonus/ann"));
+            KeyValue? bonus = await settings.GetAsync("bonus-amount");
+            settings.Put("bonus/ann", "paid");
+            balance = transaction.Redis("redis").Execute("INCRBY", "balance:ann", bonus?.Value ?? "0");
+        });
+        Console.WriteLine(result.Committed ? $"New balance: {balance!.Value}" : "The bonus was paid before.");
+
+        await client.RunTransactionAsync(async transaction =>
+        {
+            KafkaPart kafka = transaction.Kafka("kafka");
+            if (await kafka.GetOffsetAsync("billing", "orders", partition) > offset) { return; } // Already done.
+
+            transaction.Redis("redis").Execute("INCRBY", "revenue", amount);
+            kafka.CommitOffset("billing", "orders", partition, offset + 1);
+        });
+    }
+
     public static async Task Keys(QuorateClient client)
     {
         CancellationToken stop = CancellationToken.None;

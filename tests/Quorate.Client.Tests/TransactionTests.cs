@@ -27,7 +27,8 @@ public sealed class TransactionTests
         Assert.Equal("[{'keyspace':'a','if':[{'key':'k','modRevision':7}],'then':[['put','k','after 7']]}]", Parts(3));
         Assert.NotEqual((string?)Request(1)["id"], (string?)Request(3)["id"]);
 
-        static string Found(int revision) => "200 {'committed':true,'parts':[{'results':[{'value':'v','createRevision':1,"
+        static string Found(int revision) =>
+            "200 {'committed':true,'parts':[{'results':[{'value':'v','createRevision':1,"
             + $"'modRevision':{revision},'version':1,'lease':'0'}}]}}]}}";
     }
 
@@ -52,7 +53,8 @@ public sealed class TransactionTests
     [Fact]
     public async Task An_unknown_outcome_is_sent_again_unchanged_to_another_endpoint()
     {
-        using QuorateClient client = Client(Error(503), Error(429), "502 <html>", "200 {'committed':true,'resultsOmitted':true}");
+        using QuorateClient client =
+            Client(Error(503), Error(429), "502 <html>", "200 {'committed':true,'resultsOmitted':true}");
 
         TransactionResult result = await client.RunTransactionAsync(Put);
 
@@ -68,7 +70,8 @@ public sealed class TransactionTests
     [InlineData(507, typeof(RefusedException))]
     [InlineData(400, typeof(RefusedException))]
     [InlineData(401, typeof(AccessDeniedException))]
-    public async Task A_refusal_means_that_nothing_happened_unless_an_unknown_outcome_came_before(int status, System.Type type)
+    public async Task A_refusal_means_that_nothing_happened_unless_an_unknown_outcome_came_before(
+        int status, System.Type type)
     {
         using (QuorateClient client = Client(Error(status)))
         {

@@ -23,10 +23,13 @@ public sealed class EtcdPart : TransactionPart
             .ConfigureAwait(false);
         return found.ValueKind == JsonValueKind.Null ? null : new(
             key, ToBlob(found.GetProperty("value")), NumberOf(found, "createRevision"), NumberOf(found, "modRevision"),
-            NumberOf(found, "version"), long.Parse(found.GetProperty("lease").GetString()!, CultureInfo.InvariantCulture));
+            NumberOf(found, "version"),
+            long.Parse(found.GetProperty("lease").GetString()!, CultureInfo.InvariantCulture));
     }
 
-    /// <summary>Requires a condition, such as <see cref="Compare.Missing"/> or <see cref="LockHandle.StillHeld"/>.</summary>
+    /// <summary>
+    /// Requires a condition, such as <see cref="Compare.Missing"/> or <see cref="LockHandle.StillHeld"/>.
+    /// </summary>
     /// <exception cref="ArgumentException">It does not compare one key with <see cref="Relation.Equal"/>.</exception>
     public void Require(Compare condition)
     {
@@ -34,8 +37,8 @@ public sealed class EtcdPart : TransactionPart
         if (!condition.Message.RangeEnd.IsEmpty || (Relation)condition.Message.Result != Relation.Equal)
         {
             throw new ArgumentException(
-                "A transaction across keyspaces can only compare single keys with Relation.Equal. For other conditions, "
-                + "read the key with GetAsync.",
+                "A transaction across keyspaces can only compare single keys with Relation.Equal. For other "
+                + "conditions, read the key with GetAsync.",
                 nameof(condition));
         }
 

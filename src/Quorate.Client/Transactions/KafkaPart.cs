@@ -34,7 +34,8 @@ public sealed class KafkaPart : TransactionPart
         if (headers is not null)
         {
             options["headers"] = new JsonObject(
-                headers.Select(static header => KeyValuePair.Create<string, JsonNode?>(header.Key, ToJson(header.Value))));
+                headers.Select(
+                    static header => KeyValuePair.Create<string, JsonNode?>(header.Key, ToJson(header.Value))));
         }
 
         return AddOperation(
@@ -64,7 +65,8 @@ public sealed class KafkaPart : TransactionPart
     public void RequireOffset(string group, string topic, int partition, long? offset) =>
         AddCondition(ConditionOf(group, topic, partition, offset));
 
-    private static long? OffsetOf(JsonElement result) => result.ValueKind == JsonValueKind.Null ? null : result.GetInt64();
+    private static long? OffsetOf(JsonElement result) =>
+        result.ValueKind == JsonValueKind.Null ? null : result.GetInt64();
 
     private static JsonObject ConditionOf(string group, string topic, int partition, long? offset) =>
         new() { ["group"] = group, ["topic"] = topic, ["partition"] = partition, ["offset"] = offset };

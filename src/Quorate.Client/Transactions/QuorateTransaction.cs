@@ -46,7 +46,10 @@ public sealed class QuorateTransaction
 
     internal void ThrowIfClosed()
     {
-        if (_isClosed) { throw new InvalidOperationException("A transaction cannot be used after its callback has returned."); }
+        if (_isClosed)
+        {
+            throw new InvalidOperationException("A transaction cannot be used after its callback has returned.");
+        }
     }
 
     private T PartOf<T>(string keyspace, Func<T> create)
@@ -58,7 +61,8 @@ public sealed class QuorateTransaction
             TransactionPart? part = _parts.Find(part => part.Keyspace == keyspace);
             if (part is null) { _parts.Add(part = create()); }
             return part as T
-                ?? throw new ArgumentException($"The transaction uses '{keyspace}' with another protocol.", nameof(keyspace));
+                ?? throw new ArgumentException(
+                    $"The transaction uses '{keyspace}' with another protocol.", nameof(keyspace));
         }
     }
 }
@@ -69,7 +73,9 @@ public sealed class TransactionResult
     internal TransactionResult(bool committed, int runs, string sessionToken) =>
         (Committed, Runs, SessionToken) = (committed, runs, sessionToken);
 
-    /// <summary>False if a condition that the callback required was false. The transaction then changed nothing.</summary>
+    /// <summary>
+    /// False if a condition that the callback required was false. The transaction then changed nothing.
+    /// </summary>
     public bool Committed { get; }
 
     /// <summary>How often the callback ran.</summary>

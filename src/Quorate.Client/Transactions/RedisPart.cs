@@ -13,8 +13,9 @@ public sealed class RedisPart : TransactionPart
     private static readonly FrozenSet<string> Reads = FrozenSet.Create(
         StringComparer.OrdinalIgnoreCase,
         "BITCOUNT", "EXISTS", "GET", "GETBIT", "GETRANGE", "HEXISTS", "HGET", "HGETALL", "HKEYS", "HLEN", "HMGET",
-        "HSTRLEN", "HVALS", "LINDEX", "LLEN", "LPOS", "LRANGE", "SCARD", "SISMEMBER", "SMEMBERS", "SMISMEMBER", "STRLEN",
-        "TYPE", "XLEN", "XRANGE", "XREVRANGE", "ZCARD", "ZCOUNT", "ZMSCORE", "ZRANGE", "ZRANK", "ZREVRANK", "ZSCORE");
+        "HSTRLEN", "HVALS", "LINDEX", "LLEN", "LPOS", "LRANGE", "SCARD", "SISMEMBER", "SMEMBERS", "SMISMEMBER",
+        "STRLEN", "TYPE", "XLEN", "XRANGE", "XREVRANGE", "ZCARD", "ZCOUNT", "ZMSCORE", "ZRANGE", "ZRANK", "ZREVRANK",
+        "ZSCORE");
 
     internal RedisPart(QuorateTransaction transaction, string keyspace)
         : base(transaction, keyspace)
@@ -25,7 +26,9 @@ public sealed class RedisPart : TransactionPart
     /// Runs a read command now, such as <c>HGET</c>. The transaction commits only if the command still has the same
     /// reply then.
     /// </summary>
-    /// <exception cref="ArgumentException">The command is not one of the supported reads, which the message lists.</exception>
+    /// <exception cref="ArgumentException">
+    /// The command is not one of the supported reads, which the message lists.
+    /// </exception>
     public async Task<RedisReply> ReadAsync(string command, params Blob[] arguments)
     {
         if (!Reads.Contains(command))
@@ -37,7 +40,8 @@ public sealed class RedisPart : TransactionPart
 
         return new(await ReadAsync(
             CommandOf(command, arguments),
-            reply => new() { ["read"] = CommandOf(command, arguments), ["equals"] = JsonNode.Parse(reply.GetRawText()) })
+            reply =>
+                new() { ["read"] = CommandOf(command, arguments), ["equals"] = JsonNode.Parse(reply.GetRawText()) })
             .ConfigureAwait(false));
     }
 
@@ -68,12 +72,15 @@ public sealed class RedisReply
 
     /// <summary>The text of an error reply, or null if the command succeeded.</summary>
     public string? Error =>
-        TransactionCall.Field(_json, "error") is { ValueKind: not JsonValueKind.Undefined } error ? error.ToString() : null;
+        TransactionCall.Field(_json, "error") is { ValueKind: not JsonValueKind.Undefined } error
+            ? error.ToString()
+            : null;
 
     /// <summary>Returns a string reply, or the digits of an integer reply.</summary>
     /// <exception cref="InvalidOperationException">The reply is null, an array or an error.</exception>
     public Blob AsBlob() => _json.ValueKind == JsonValueKind.Number ? _json.GetRawText()
-        : _json.ValueKind is JsonValueKind.String or JsonValueKind.Object && Error is null ? TransactionPart.ToBlob(_json)
+        : _json.ValueKind is JsonValueKind.String or JsonValueKind.Object && Error is null
+            ? TransactionPart.ToBlob(_json)
         : throw Mismatch("a string");
 
     /// <summary>Returns an integer reply, or the number in a string reply.</summary>
@@ -90,7 +97,8 @@ public sealed class RedisReply
         : throw Mismatch("an array");
 
     /// <summary>Returns the text of a string reply, and the JSON of any other.</summary>
-    public override string ToString() => _json.ValueKind == JsonValueKind.String ? _json.GetString()! : _json.GetRawText();
+    public override string ToString() =>
+        _json.ValueKind == JsonValueKind.String ? _json.GetString()! : _json.GetRawText();
 
     private InvalidOperationException Mismatch(string wanted) =>
         new(Error is { } error ? $"The command failed: {error}" : $"The reply is not {wanted}.");

@@ -8,7 +8,8 @@ namespace Quorate.Client.Calls;
 internal static class TransactionCall
 {
     /// <summary>The route. Its answer is the body of a commit or of a failed condition.</summary>
-    public static Rpc<BytesValue, BytesValue> Route { get; } = new("v1", "transactions", BytesValue.Parser) { IsJson = true };
+    public static Rpc<BytesValue, BytesValue> Route { get; } =
+        new("v1", "transactions", BytesValue.Parser) { IsJson = true };
 
     /// <summary>For answers, in which the replies of scripts may be nested deeply.</summary>
     public static JsonDocumentOptions Limits { get; } = new() { MaxDepth = 1000 };
@@ -75,5 +76,7 @@ internal static class TransactionCall
 
     /// <summary>A field of an object; undefined if there is no such field or no object.</summary>
     public static JsonElement Field(JsonElement element, string name) =>
-        element.ValueKind == JsonValueKind.Object && element.TryGetProperty(name, out JsonElement value) ? value : default;
+        element.ValueKind == JsonValueKind.Object && element.TryGetProperty(name, out JsonElement value)
+            ? value
+            : default;
 }

@@ -6,13 +6,16 @@ using Google.Protobuf.WellKnownTypes;
 
 namespace Quorate.Client.Calls;
 
-/// <summary>Sends the requests of a <see cref="QuorateTransaction"/>, and repeats it while its reads are outdated.</summary>
+/// <summary>
+/// Sends the requests of a <see cref="QuorateTransaction"/>, and repeats it while its reads are outdated.
+/// </summary>
 internal sealed class TransactionRunner(CallPipeline calls)
 {
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <inheritdoc cref="QuorateClient.RunTransactionAsync"/>
-    public async Task<TransactionResult> RunAsync(Func<QuorateTransaction, Task> body, CancellationToken cancellationToken)
+    public async Task<TransactionResult> RunAsync(
+        Func<QuorateTransaction, Task> body, CancellationToken cancellationToken)
     {
         Backoff backoff = default;
         TimeSpan? firstConflict = null;
@@ -42,7 +45,8 @@ internal sealed class TransactionRunner(CallPipeline calls)
             {
                 throw new UnavailableException(
                     StatusCode.Aborted,
-                    $"Other clients changed what the transaction had read in each of its {runs} runs. It changed nothing.");
+                    $"Other clients changed what the transaction had read in each of its {runs} runs. It changed "
+                    + "nothing.");
             }
 
             await PauseAsync(runs == 1 ? default : backoff.Next(Random.Shared.NextDouble()), cancellationToken)
@@ -98,7 +102,8 @@ internal sealed class TransactionRunner(CallPipeline calls)
         RpcFailure failure = end.Failure!;
         throw end.MayHaveHappened
             ? new OutcomeUnknownException(
-                failure.Status, $"The transaction may have committed, or may still commit. Last error: {failure.Message}",
+                failure.Status,
+                $"The transaction may have committed, or may still commit. Last error: {failure.Message}",
                 failure)
             : FailureClassifier.ToException(failure, mayHaveHappened: false);
     }

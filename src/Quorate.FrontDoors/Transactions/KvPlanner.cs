@@ -35,7 +35,9 @@ internal sealed class KvPlanner(Func<string, EtcdService?> serviceOf) : IPartPla
     }
 
     /// <inheritdoc/>
-    /// <remarks>A put, and a get or a delete that finds no key, give null. A delete that finds its key gives true.</remarks>
+    /// <remarks>
+    /// A put, and a get or a delete that finds no key, give null. A delete that finds its key gives true.
+    /// </remarks>
     public IEnumerable<JsonNode?> ResultsOf(ReadOnlyMemory<byte> results) =>
         KvPart.ReadResults(results.Span).Select(static JsonNode? (result) => result.Record is { } record
             ? new JsonObject
@@ -81,7 +83,8 @@ internal sealed class KvPlanner(Func<string, EtcdService?> serviceOf) : IPartPla
             };
             if (target is { } known)
             {
-                var compare = new KvCompare { Target = known, Result = KvCompareResult.Equal, Key = JsonBytes.Read(key) };
+                var compare =
+                    new KvCompare { Target = known, Result = KvCompareResult.Equal, Key = JsonBytes.Read(key) };
                 return known == KvCompareTarget.Value
                     ? compare with { Value = JsonBytes.Read(field.Value) }
                     : compare with { Number = NumberOf(field.Value, field.Name) };
@@ -114,7 +117,8 @@ internal sealed class KvPlanner(Func<string, EtcdService?> serviceOf) : IPartPla
     private static long NumberOf(JsonElement value, string field) =>
         (value.ValueKind == JsonValueKind.Number && value.TryGetInt64(out long number))
         || (value.ValueKind == JsonValueKind.String
-            && long.TryParse(value.GetString(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out number))
+            && long.TryParse(
+                value.GetString(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out number))
             ? number
             : throw new PartRefusedException($"The field \"{field}\" must be a 64-bit integer.");
 }

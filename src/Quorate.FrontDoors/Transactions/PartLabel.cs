@@ -3,7 +3,9 @@ using Quorate.Core;
 
 namespace Quorate.FrontDoors.Transactions;
 
-/// <summary>Says where the results of one shard belong in a request. Coordinators store it with a client's id.</summary>
+/// <summary>
+/// Says where the results of one shard belong in a request. Coordinators store it with a client's id.
+/// </summary>
 /// <param name="Part">The position in "parts".</param>
 /// <param name="Machine">The kind of keyspace that wrote the results.</param>
 /// <param name="Shard">The shard.</param>

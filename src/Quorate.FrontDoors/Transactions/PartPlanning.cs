@@ -38,7 +38,8 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
         if (Find(name) is null)
         {
             // The keyspace may be newer than this member's state.
-            ReadResult read = await node.ReadAsync(node.ClusterShard, ReadLevel.Linearizable, stop).ConfigureAwait(false);
+            ReadResult read =
+                await node.ReadAsync(node.ClusterShard, ReadLevel.Linearizable, stop).ConfigureAwait(false);
             if (read.View is null) { return Unavailable(name); }
             read.View.Dispose();
         }
@@ -64,7 +65,8 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
     }
 
     /// <summary>Answers another member.</summary>
-    public async ValueTask<ShardAnswer> AnswerAsync(ShardId shard, ReadOnlyMemory<byte> bytes, CancellationToken stop) =>
+    public async ValueTask<ShardAnswer> AnswerAsync(
+        ShardId shard, ReadOnlyMemory<byte> bytes, CancellationToken stop) =>
         PlanQuestion.Decode(bytes.Span) is { } question && Find(question.Part.Keyspace) is { } keyspace
         && keyspace.Shard == shard && node.Shows(shard)
             ? new(RequestOutcome.Done, (await PlanHereAsync(keyspace, question, stop).ConfigureAwait(false)).Encode())
@@ -72,6 +74,13 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
 
     private static PlanAnswer Unavailable(string keyspace) => new([], TransactionError.Unavailable(
         $"The keyspace {TransactionError.Quote(keyspace)} has no leader, or no member that holds it answers."));
+
+    private static void Audit(EtcdService service, string user, string from, TransactionError? denial)
+    {
+        AuditOutcome outcome = denial is null ? AuditOutcome.Ok : AuditOutcome.Denied;
+        var login = new AuditEvent(AuditEvent.Login, TransactionDoor.DoorName, service.Keyspace, user, from, outcome);
+        service.Served.Options.Audit.Write(login with { Reason = denial?.Message });
+    }
 
     private Keyspace? Find(string name) => name == Default.Name ? Default : node.Keyspaces.Find(name);
 
@@ -82,7 +91,8 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
         return TransactionError.Unauthenticated(
             question.Part.Credentials.IsAnonymous ? $"The keyspace {name} requires a login. {TransactionApi.HowToLogIn}"
             : node.Keyspaces.IsLocked ? $"The keyspace {name} does not exist, or it did not accept the credentials."
-            : $"The keyspace {name} did not accept the credentials. Check the user and the password, or get a new token.");
+            : $"The keyspace {name} did not accept the credentials. Check the user and the password, or get a new "
+                + "token.");
     }
 
     private async ValueTask<PlanAnswer> PlanHereAsync(Keyspace keyspace, PlanQuestion question, CancellationToken stop)
@@ -92,35 +102,47 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
             return Unavailable(keyspace.Name);
         }
 
-        PlanAnswer? answer = null;
-        (long Revision, PartLogin? Login)? known = null;
-        bool hasPassword = ProtocolLogin.NameOf(question.Part.Credentials.Token) is not null;
-        ReadLevel[] levels = question.IsLinearizable ? [ReadLevel.Linearizable] : [ReadLevel.Local, ReadLevel.Linearizable];
-        foreach (ReadLevel level in levels)
+        PartCredentials credentials = question.Part.Credentials;
+        string? user = ProtocolLogin.NameOf(credentials.Token);
+        long? refusedAt = null;
+        for (bool isLast = question.IsLinearizable; ; isLast = true)
         {
+            ReadLevel level = isLast ? ReadLevel.Linearizable : ReadLevel.Local;
             using IReadView? view = (await node.ReadAsync(keyspace.Shard, level, stop).ConfigureAwait(false)).View;
             if (view is null) { return Unavailable(keyspace.Name); }
 
             // A wrong password is slow to compare, and stays wrong until the users change.
             long revision = service.Served.Access.Gate.StateOf(view).Revision;
-            PartLogin? login = hasPassword && known == (revision, null)
+            PartLogin? login = user is not null && refusedAt == revision
                 ? null
-                : await PartLogin.CheckAsync(service, view, question.Part.Credentials, stop).ConfigureAwait(false);
-            known = (revision, login);
-            answer = login is null ? new([], NotAccepted(question)) : Plan(service, view, keyspace, question, login);
-            if (answer.Error is null) { return answer; }
-            if (answer.Error.Status == 401 && level.Kind == ReadKind.Linearizable && login?.OfProtocol is var (user, password))
-            {
-                LoginCandidates found = AuthQueries.Candidates(view, user);
-                await Passwords.HideAbsenceAsync(found.OfCluster, found.AnyPassword, password, stop).ConfigureAwait(false);
-            }
-        }
+                : await PartLogin.CheckAsync(service, view, credentials, stop).ConfigureAwait(false);
+            if (login is null) { refusedAt = revision; }
+            PlanAnswer answer =
+                login is null ? new([], NotAccepted(question)) : Plan(service, view, keyspace, question, login);
+            if (answer.Error is not null && !isLast) { continue; }
 
-        await NoteRefusalAsync(service, question, answer!.Error!, stop).ConfigureAwait(false);
-        return answer;
+            TransactionError? denial = answer.Error is { Status: 401 } ? answer.Error : null;
+            if (user is not null && login is not { Caller: null, OfProtocol: null })
+            {
+                Audit(service, user, question.From, denial);
+            }
+
+            if (denial is not null && login?.OfProtocol is var (name, password))
+            {
+                (ClusterUser? copied, _, ReadOnlyMemory<byte> anyPassword) = AuthQueries.Candidates(view, name);
+                await Passwords.HideAbsenceAsync(copied, anyPassword, password, stop).ConfigureAwait(false);
+            }
+            else if (answer.Error is { Status: 507 } && service.Served.IsEtcd)
+            {
+                await service.RaiseNoSpaceAlarm(stop).ConfigureAwait(false);
+            }
+
+            return answer;
+        }
     }
 
-    private PlanAnswer Plan(EtcdService service, IReadView view, Keyspace keyspace, PlanQuestion question, PartLogin login)
+    private PlanAnswer Plan(
+        EtcdService service, IReadView view, Keyspace keyspace, PlanQuestion question, PartLogin login)
     {
         RequestedPart part = question.Part;
         if (PlannerOf(keyspace.Machine) is not { } planner)
@@ -152,33 +174,18 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
         if (service.Served.IsEtcd && plans[0].Part.Payload.Length > maxBytes)
         {
             return new([], TransactionError.TooLarge(
-                $"The part of the keyspace '{keyspace.Name}' is larger than --max-request-bytes, which is {maxBytes}."));
+                $"The part of the keyspace '{keyspace.Name}' is larger than --max-request-bytes, which is "
+                + $"{maxBytes}."));
         }
 
         return new(
         [
             .. plans.Select(plan => plan.Part with
             {
-                Label = new PartLabel(question.Position, keyspace.Machine, plan.Part.Shard, plan.Conditions, plan.Operations)
+                Label = new PartLabel(
+                    question.Position, keyspace.Machine, plan.Part.Shard, plan.Conditions, plan.Operations)
                     .Encode(),
             }),
         ]);
-    }
-
-    private static async ValueTask NoteRefusalAsync(
-        EtcdService service, PlanQuestion question, TransactionError error, CancellationToken stop)
-    {
-        if (error.Status == 401 && ProtocolLogin.NameOf(question.Part.Credentials.Token) is { } user)
-        {
-            service.Served.Options.Audit.Write(
-                new(AuditEvent.Login, TransactionDoor.DoorName, service.Keyspace, user, question.From, AuditOutcome.Denied)
-                {
-                    Reason = error.Message,
-                });
-        }
-        else if (error.Status == 507 && service.Served.IsEtcd)
-        {
-            await service.RaiseNoSpaceAlarm(stop).ConfigureAwait(false);
-        }
     }
 }

@@ -11,7 +11,9 @@ using Quorate.StateMachines.Transactions;
 namespace Quorate.FrontDoors.Transactions;
 
 /// <summary>How the sender of a part identifies itself.</summary>
-/// <param name="Token">A token of the keyspace, or a name and a password in the form of <see cref="ProtocolLogin"/>.</param>
+/// <param name="Token">
+/// A token of the keyspace, or a name and a password in the form of <see cref="ProtocolLogin"/>.
+/// </param>
 /// <param name="CertificateUser">The name in the client's certificate. A token takes precedence.</param>
 internal readonly record struct PartCredentials(string? Token, string? CertificateUser = null)
 {
@@ -69,7 +71,11 @@ internal sealed record RequestedTransaction(string? Id, ImmutableArray<Requested
             .. ListOf(root, "parts", "The request", TransactionLimits.MaxShards)
                 .Select((part, place) => ReadPart(part, $"Part {place}", credentials)),
         ];
-        if (parts.IsEmpty) { throw Invalid("The request needs \"parts\", an array with one object for each keyspace."); }
+        if (parts.IsEmpty)
+        {
+            throw Invalid("The request needs \"parts\", an array with one object for each keyspace.");
+        }
+
         if (parts.CountBy(static part => part.Keyspace).FirstOrDefault(static one => one.Value > 1).Key is { } twice)
         {
             throw Invalid($"The keyspace {TransactionError.Quote(twice)} has two parts. Combine them into one.");

@@ -59,17 +59,20 @@ internal sealed record TransactionAnswer(int Status, ReadOnlyMemory<byte> Body)
             TransactionStatus.Done => null,
             TransactionStatus.ConditionFailed =>
                 new(409, "condition-failed", "A condition is false, so the transaction changed nothing."),
-            TransactionStatus.Invalid or TransactionStatus.Denied or TransactionStatus.NoSpace => results is [var first, ..]
+            TransactionStatus.Invalid or TransactionStatus.Denied or TransactionStatus.NoSpace =>
+                results is [var first, ..]
                 ? TransactionError.Of(
                     status, request.Parts[first.Label.Part], Encoding.UTF8.GetString(first.Result.Bytes.Span))
                 : TransactionError.Of(status, part: null, reason: ""),
             TransactionStatus.IdReused => new(
-                422, "id-reused", "An earlier request with other content had this id. Give each transaction its own id."),
+                422, "id-reused",
+                "An earlier request with other content had this id. Give each transaction its own id."),
             TransactionStatus.Wait or TransactionStatus.Conflict => new(
                 429, "conflict",
                 "Other transactions kept the keys locked for too long. This request changed nothing. Send it again."),
             TransactionStatus.Moved or TransactionStatus.Aborted or TransactionStatus.Unavailable =>
-                TransactionError.Unavailable("A shard of the transaction has no leader, is overloaded, or is being split."),
+                TransactionError.Unavailable(
+                    "A shard of the transaction has no leader, is overloaded, or is being split."),
             _ => TransactionError.Unknown(hasId: request.Id is not null),
         };
 

@@ -53,7 +53,8 @@ internal sealed class TransactionApi(
         ClientId? id = request.Identify();
         (TransactionOutcome outcome, TransactionError? error) =
             await CommitAsync(request, id, call, isLinearizable: false).ConfigureAwait(false);
-        if (outcome.Status == TransactionStatus.Denied && request.Parts.Any(static part => !part.Credentials.IsAnonymous))
+        if (outcome.Status == TransactionStatus.Denied
+            && request.Parts.Any(static part => !part.Credentials.IsAnonymous))
         {
             // The shard may know of a change to its users that the planner's local view lacked.
             (outcome, error) = await CommitAsync(request, id, call, isLinearizable: true).ConfigureAwait(false);
@@ -98,7 +99,8 @@ internal sealed class TransactionApi(
             for (int i = 0; i < request.Parts.Length && error is null; i++)
             {
                 PlanAnswer answer = await planning
-                    .PlanAsync(new(i, request.Parts[i], seed, call.From, isLinearizable), call.Stop).ConfigureAwait(false);
+                    .PlanAsync(new(i, request.Parts[i], seed, call.From, isLinearizable), call.Stop)
+                    .ConfigureAwait(false);
                 parts.AddRange(answer.Parts);
                 error = answer.Error ?? ProblemOf(parts);
             }

@@ -56,7 +56,8 @@ internal sealed class TransactionRoute(ServedKeyspace served)
     }
 
     // Returns null if the body is too large.
-    private static async ValueTask<byte[]?> ReadBodyAsync(HttpRequest request, MemoryShare memory, CancellationToken stop)
+    private static async ValueTask<byte[]?> ReadBodyAsync(
+        HttpRequest request, MemoryShare memory, CancellationToken stop)
     {
         if (request.ContentLength > RequestedTransaction.MaxBodyBytes) { return null; }
         PipeReader body = request.BodyReader;
@@ -95,7 +96,8 @@ internal sealed class TransactionRoute(ServedKeyspace served)
         if (request.Method != HttpMethods.Post)
         {
             context.Response.Headers.Allow = HttpMethods.Post;
-            return TransactionAnswer.Of(new TransactionError(405, "method-not-allowed", "Send a transaction with POST."));
+            return TransactionAnswer.Of(
+                new TransactionError(405, "method-not-allowed", "Send a transaction with POST."));
         }
 
         if (served.Options.Doors.OfType<TransactionDoor>().FirstOrDefault()?.Api is not { } api)

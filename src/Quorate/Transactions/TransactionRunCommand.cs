@@ -22,14 +22,15 @@ internal static class TransactionRunCommand
         };
         var id = new Option<string?>("--id")
         {
-            Description = "The id for a request that has none. Repeat it to learn an unknown outcome. Default: a random id.",
+            Description =
+                "The id for a request that has none. Repeat it to learn an unknown outcome. Default: a random id.",
             HelpName = "text",
         };
         var verb = new Verb(
             "run",
             "Commit conditions and operations in several keyspaces atomically. The command sends a request of POST "
-            + "/v1/transactions, repeats it until its outcome is known, and prints the answer as JSON. Exit code 3 if a "
-            + "condition is false, 5 if the outcome is unknown.",
+            + "/v1/transactions, repeats it until its outcome is known, and prints the answer as JSON. Exit code 3 if "
+            + "a condition is false, 5 if the outcome is unknown.",
             "quorate transaction run order.json", "quorate transaction run order.json --id order-4711")
         {
             file, id, endpoints, timeout,
@@ -38,7 +39,8 @@ internal static class TransactionRunCommand
         {
             TimeSpan wait = Common.TimeoutOf(parsed, timeout);
             using RpcClient client = Common.Client(parsed, endpoints);
-            (byte[] request, string usedId) = WithId(await ReadAsync(parsed.GetValue(file)!, stop), parsed.GetValue(id));
+            (byte[] request, string usedId) =
+                WithId(await ReadAsync(parsed.GetValue(file)!, stop), parsed.GetValue(id));
             CallEnd<BytesValue> end =
                 await TransactionCall.SendAsync(client.Typed.Calls, request, onlyReads: false, wait, stop);
             BytesValue answer = end.Answer ?? throw Explain(end, usedId);
@@ -63,7 +65,11 @@ internal static class TransactionRunCommand
 
     private static async Task<byte[]> ReadAsync(string path, CancellationToken stop)
     {
-        if (path != "-" && !File.Exists(path)) { throw new CliException(ExitCode.Usage, $"The file '{path}' does not exist."); }
+        if (path != "-" && !File.Exists(path))
+        {
+            throw new CliException(ExitCode.Usage, $"The file '{path}' does not exist.");
+        }
+
         await using Stream input = path == "-" ? Console.OpenStandardInput() : File.OpenRead(path);
         byte[] bytes = new byte[RequestedTransaction.MaxBodyBytes + 1];
         int length = await input.ReadAtLeastAsync(bytes, bytes.Length, throwOnEndOfStream: false, stop);
@@ -95,6 +101,7 @@ internal static class TransactionRunCommand
 
         string id = wanted ?? Guid.NewGuid().ToString();
         JsonElement parts = JsonElement.Parse(request).GetProperty("parts");
-        return (Encoding.UTF8.GetBytes($"{{\"id\":\"{JsonEncodedText.Encode(id)}\",\"parts\":{parts.GetRawText()}}}"), id);
+        string text = $$"""{"id":"{{JsonEncodedText.Encode(id)}}","parts":{{parts.GetRawText()}}}""";
+        return (Encoding.UTF8.GetBytes(text), id);
     }
 }

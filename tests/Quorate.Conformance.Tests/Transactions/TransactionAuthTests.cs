@@ -71,8 +71,10 @@ public sealed class TransactionAuthTests : IDisposable
         // Under the lock, a user without a password cannot log in.
         Assert.Equal("OK", redis.Do("ACL SETUSER eve on nopass ~* +@all"));
         Lock();
-        Assert.Equal("401 unauthenticated", await WriteAsync("redis", "k", "'user':'eve','password':'',", Basic("root:r")));
-        Assert.Equal("[null] ['OK']", await WriteAsync("redis", "k", "'user':'default','password':'secret',", Basic("root:r")));
+        Assert.Equal(
+            "401 unauthenticated", await WriteAsync("redis", "k", "'user':'eve','password':'',", Basic("root:r")));
+        Assert.Equal(
+            "[null] ['OK']", await WriteAsync("redis", "k", "'user':'default','password':'secret',", Basic("root:r")));
 
         async Task<string> Open()
         {
@@ -90,24 +92,29 @@ public sealed class TransactionAuthTests : IDisposable
         string[] steps =
         [
             "user add alice:secret", "role add shop", "role grant-permission shop readwrite open",
-            "role grant-keyspace shop readwrite team --prefix app/", "role grant-keyspace shop readwrite redis --prefix app/",
+            "role grant-keyspace shop readwrite team --prefix app/",
+            "role grant-keyspace shop readwrite redis --prefix app/",
             "user grant-role alice shop",
         ];
         foreach (string step in steps) { Cluster.Run($"{step} --user root:r"); }
 
-        foreach ((string, string)[] headers in new (string, string)[][] { [], [Basic("alice:guess")], [("Authorization", "x")] })
+        (string, string)[][] strangers = [[], [Basic("alice:guess")], [("Authorization", "x")]];
+        foreach ((string, string)[] headers in strangers)
         {
             Answered known = await ReadAsync("team");
             Answered unknown = await ReadAsync("none");
-            Assert.Equal((401, known.Text), (unknown.Status, unknown.Text.Replace("none", "team", StringComparison.Ordinal)));
+            Assert.Equal(
+                (401, known.Text), (unknown.Status, unknown.Text.Replace("none", "team", StringComparison.Ordinal)));
 
             Task<Answered> ReadAsync(string keyspace) => PostAsync(
-                Cluster.Servers[0].Endpoint, $"{{'parts':[{{'keyspace':'{keyspace}','then':[['get','k']]}}]}}", headers);
+                Cluster.Servers[0].Endpoint, $"{{'parts':[{{'keyspace':'{keyspace}','then':[['get','k']]}}]}}",
+                headers);
         }
 
         foreach (string keyspace in new[] { "team", "redis" })
         {
-            Assert.StartsWith("[null] ", await WriteAsync(keyspace, "app/k", "", Basic("alice:secret")), StringComparison.Ordinal);
+            Assert.StartsWith(
+                "[null] ", await WriteAsync(keyspace, "app/k", "", Basic("alice:secret")), StringComparison.Ordinal);
             Assert.Equal("403 permission-denied", await WriteAsync(keyspace, "other", "", Basic("alice:secret")));
         }
 
@@ -115,7 +122,8 @@ public sealed class TransactionAuthTests : IDisposable
         options.Endpoints.Add(Cluster.Servers[0].Endpoint);
         using var client = new QuorateClient(options);
         await client.RunTransactionAsync(async transaction =>
-            transaction.Etcd("team").Put("app/copy", (await transaction.Redis("redis").ReadAsync("GET", "app/k")).AsBlob()));
+            transaction.Etcd("team").Put(
+                "app/copy", (await transaction.Redis("redis").ReadAsync("GET", "app/k")).AsBlob()));
         Assert.Equal("v", (await client.Kv.GetAsync("app/copy"))!.Value.ToString());
         await Assert.ThrowsAsync<AccessDeniedException>(
             () => client.RunTransactionAsync(transaction => transaction.Etcd("team").GetAsync("other")));
@@ -153,7 +161,10 @@ public sealed class TransactionAuthTests : IDisposable
 
     private void Lock()
     {
-        foreach (string step in new[] { "user add root:r", "user grant-role root root", "auth lock" }) { Cluster.Run(step); }
+        foreach (string step in new[] { "user add root:r", "user grant-role root root", "auth lock" })
+        {
+            Cluster.Run(step);
+        }
     }
 
     private Task FailedLoginAsync(string keyspace, string user) => Eventually.HoldsAsync(() =>
@@ -165,10 +176,12 @@ public sealed class TransactionAuthTests : IDisposable
     });
 
     // Writes the key "open" of the keyspace default, and a key of another keyspace.
-    private async Task<string> WriteAsync(string keyspace, string key, string credentials, params (string, string)[] headers) =>
+    private async Task<string> WriteAsync(
+        string keyspace, string key, string credentials, params (string, string)[] headers) =>
         (await PostAsync(
             Cluster.Servers[0].Endpoint,
             "{'parts':[{'keyspace':'default','then':[['put','open','v']]},"
-            + $"{{'keyspace':'{keyspace}',{credentials}'then':[['{(keyspace == "redis" ? "SET" : "put")}','{key}','v']]}}]}}",
+            + $"{{'keyspace':'{keyspace}',{credentials}"
+            + $"'then':[['{(keyspace == "redis" ? "SET" : "put")}','{key}','v']]}}]}}",
             headers)).Summary;
 }

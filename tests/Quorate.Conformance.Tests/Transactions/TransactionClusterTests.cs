@@ -25,11 +25,13 @@ public sealed class TransactionClusterTests : IDisposable
             """);
 
         Assert.Equal("[null] [null]", answer.Summary);
-        Assert.Equal(("2:2", 2), ((string?)answer.Json["parts"]![0]!["session"], (int)answer.Json["parts"]![0]!["revision"]!));
+        Assert.Equal(
+            ("2:2", 2), ((string?)answer.Json["parts"]![0]!["session"], (int)answer.Json["parts"]![0]!["revision"]!));
         Assert.Equal("k\none\n", _cluster.Run("kv get k --keyspace a"));
         Assert.Equal("k\ntwo\n", _cluster.Run("kv get k --keyspace b"));
         Assert.Equal(
-            "400 invalid", (await PostAsync(stranger.Endpoint, "{'parts':[{'keyspace':'a','then':[['hop']]}]}")).Summary);
+            "400 invalid",
+            (await PostAsync(stranger.Endpoint, "{'parts':[{'keyspace':'a','then':[['hop']]}]}")).Summary);
     }
 
     // Each transfer must take effect exactly once in both keyspaces, whatever the kill interrupts.

@@ -7,7 +7,8 @@ using static Quorate.Conformance.Tests.Transactions.TransactionHttp;
 namespace Quorate.Conformance.Tests.Transactions;
 
 /// <summary><c>POST /v1/transactions</c> and its clients, on one member without authentication.</summary>
-public sealed class TransactionRouteTests(TransactionRouteTests.Server server) : IClassFixture<TransactionRouteTests.Server>
+public sealed class TransactionRouteTests(TransactionRouteTests.Server server)
+    : IClassFixture<TransactionRouteTests.Server>
 {
     private readonly ClusterProcesses _cluster = server.Cluster;
 
@@ -18,13 +19,15 @@ public sealed class TransactionRouteTests(TransactionRouteTests.Server server) :
     {
         const string Request = """
             {'parts':[{'keyspace':'default','if':[{'key':'c','version':FIRST}],'then':[['put','c','1']]},
-              {'keyspace':'a','if':[{'key':'c','modRevision':0},{'key':'c','version':SECOND}],'then':[['put','c','1']]}]}
+              {'keyspace':'a','if':[{'key':'c','modRevision':0},{'key':'c','version':SECOND}],
+               'then':[['put','c','1']]}]}
             """;
         Assert.Equal("""[{"part":0,"keyspace":"default","condition":0}]""", await FailuresAsync("7", "0"));
         Assert.Equal("""[{"part":1,"keyspace":"a","condition":1}]""", await FailuresAsync("0", "7"));
         Assert.Equal("[null] [null]", (await PostAsync(Endpoint, Filled("0", "0"))).Summary);
         Assert.Equal("[true,null] [true]", await SummaryAsync(
-            "{'parts':[{'keyspace':'a','then':[['delete','c'],['delete','d']]},{'keyspace':'default','then':[['delete','c']]}]}"));
+            "{'parts':[{'keyspace':'a','then':[['delete','c'],['delete','d']]},"
+            + "{'keyspace':'default','then':[['delete','c']]}]}"));
 
         static string Filled(string first, string second) => Request
             .Replace("FIRST", first, StringComparison.Ordinal).Replace("SECOND", second, StringComparison.Ordinal);
@@ -61,7 +64,8 @@ public sealed class TransactionRouteTests(TransactionRouteTests.Server server) :
         Assert.Equal("409 condition-failed", await SummaryAsync(Early));
         _cluster.Run("kv put e x --keyspace a");
         Answered late = await PostAsync(Endpoint, Early);
-        Assert.Equal((409, true, 1), (late.Status, (bool?)late.Json["repeated"], (int)late.Json["failed"]![0]!["part"]!));
+        Assert.Equal(
+            (409, true, 1), (late.Status, (bool?)late.Json["repeated"], (int)late.Json["failed"]![0]!["part"]!));
         Assert.Null(await GetAsync("default", "e"));
     }
 
@@ -71,10 +75,12 @@ public sealed class TransactionRouteTests(TransactionRouteTests.Server server) :
         string value = new('v', 100_000);
         await SummaryAsync($"{{'parts':[{{'keyspace':'a','then':[['put','large','{value}']]}}]}}");
         const string Request =
-            "{'id':'large','parts':[{'keyspace':'default','then':[['put','l','1']]},{'keyspace':'a','then':[['get','large']]}]}";
+            "{'id':'large','parts':[{'keyspace':'default','then':[['put','l','1']]},"
+            + "{'keyspace':'a','then':[['get','large']]}]}";
         Assert.Contains(value, await SummaryAsync(Request), StringComparison.Ordinal);
         Assert.Equal(
-            """{"committed":true,"repeated":true,"resultsOmitted":true}""", (await PostAsync(Endpoint, Request)).Text.Trim());
+            """{"committed":true,"repeated":true,"resultsOmitted":true}""",
+            (await PostAsync(Endpoint, Request)).Text.Trim());
     }
 
     [Theory]
@@ -84,12 +90,13 @@ public sealed class TransactionRouteTests(TransactionRouteTests.Server server) :
     [InlineData("400 invalid", "{'keyspace':'default','then':[['get','k']]}")]
     [InlineData("400 invalid", "{'keyspace':'objects','then':[['put','k','v']]}")]
     [InlineData("404 keyspace-not-found", "{'keyspace':'nowhere','then':[['get','k']]}")]
-    [InlineData("413 too-large", "{'keyspace':'a','then':[['put','k','MEGABYTEMEGABYTE']]}")]
-    [InlineData("413 too-large", "{'keyspace':'a','then':[['put','k','MEGABYTEMEGABYTEMEGABYTEMEGABYTEMEGABYTEMEGABYTEMEGABYTEMEGABYTE']]}")]
+    [InlineData("413 too-large", "{'keyspace':'a','then':[['put','k','##']]}")]
+    [InlineData("413 too-large", "{'keyspace':'a','then':[['put','k','########']]}")]
     public async Task A_refused_part_changes_nothing(string expected, string part)
     {
-        part = part.Replace("MEGABYTE", new string('v', 1 << 20), StringComparison.Ordinal);
-        Assert.Equal(expected, await SummaryAsync($"{{'parts':[{{'keyspace':'default','then':[['put','r','1']]}},{part}]}}"));
+        part = part.Replace("#", new string('v', 1 << 20), StringComparison.Ordinal); // Each stands for 1 MiB.
+        Assert.Equal(
+            expected, await SummaryAsync($"{{'parts':[{{'keyspace':'default','then':[['put','r','1']]}},{part}]}}"));
         Assert.Null(await GetAsync("default", "r"));
     }
 
@@ -99,7 +106,8 @@ public sealed class TransactionRouteTests(TransactionRouteTests.Server server) :
         _cluster.Run("keyspace create small --quota-bytes 1MB");
         string value = new('v', 1_200_000);
         Assert.Equal("507 no-space", await SummaryAsync(
-            $"{{'parts':[{{'keyspace':'a','then':[['put','q','1']]}},{{'keyspace':'small','then':[['put','q','{value}']]}}]}}"));
+            $"{{'parts':[{{'keyspace':'a','then':[['put','q','1']]}},"
+            + $"{{'keyspace':'small','then':[['put','q','{value}']]}}]}}"));
         Assert.Contains("NOSPACE", _cluster.Run("alarm list --keyspace small"), StringComparison.Ordinal);
         Assert.Equal("507 no-space", await SummaryAsync(
             "{'parts':[{'keyspace':'a','then':[['put','q','1']]},{'keyspace':'small','then':[['put','q','1']]}]}"));
@@ -125,11 +133,13 @@ public sealed class TransactionRouteTests(TransactionRouteTests.Server server) :
     [Fact]
     public void The_command_reports_each_outcome_by_its_exit_code()
     {
-        const string Create = """{"parts":[{"keyspace":"a","if":[{"key":"cli","version":0}],"then":[["put","cli","é"]]}]}""";
+        const string Create =
+            """{"parts":[{"keyspace":"a","if":[{"key":"cli","version":0}],"then":[["put","cli","é"]]}]}""";
         Assert.Contains("\"committed\":true", Run(Create, "--id", "cli").Succeeded(), StringComparison.Ordinal);
         Assert.Contains("\"repeated\":true", Run(Create, "--id", "cli").Succeeded(), StringComparison.Ordinal);
         Tool.Result failed = Run(Create);
-        Assert.Equal((3, "condition-failed"), (failed.ExitCode, (string?)JsonNode.Parse(failed.Output)!["error"]!["code"]));
+        Assert.Equal(
+            (3, "condition-failed"), (failed.ExitCode, (string?)JsonNode.Parse(failed.Output)!["error"]!["code"]));
         Assert.Equal(2, Run("{").ExitCode);
         Assert.Equal(2, Run("""{"parts":[{"keyspace":"a","then":[["hop"]]}]}""").ExitCode);
         Assert.Equal(3, Run("""{"parts":[{"keyspace":"nowhere","then":[["get","k"]]}]}""").ExitCode);
@@ -141,7 +151,8 @@ public sealed class TransactionRouteTests(TransactionRouteTests.Server server) :
     [Fact]
     public async Task The_client_commits_to_etcd_Redis_and_Kafka_at_once()
     {
-        Tool.Quorate("stream", "create", "orders", "--partitions", "1", "--endpoints", $"kafka://127.0.0.1:{server.Ports[2]}")
+        Tool.Quorate(
+            "stream", "create", "orders", "--partitions", "1", "--endpoints", $"kafka://127.0.0.1:{server.Ports[2]}")
             .Succeeded();
         using var redis = new RedisClient(server.Ports[1]);
         using var client = new QuorateClient(Endpoint.OriginalString);
@@ -152,18 +163,21 @@ public sealed class TransactionRouteTests(TransactionRouteTests.Server server) :
         {
             RedisReply state = await transaction.Redis("redis").ReadAsync("HGET", "cart", "state");
             long? offset = await transaction.Kafka("kafka").GetOffsetAsync("billing", "orders", 0);
-            if (state.IsNull) { redis.Do("HSET cart state new"); } // Another client comes between the read and the commit.
+            if (state.IsNull) { redis.Do("HSET cart state new"); } // This comes between the read and the commit.
             transaction.Etcd("default").Put("order", binary);
             added = transaction.Redis("redis").Execute("HSET", "cart", "state", $"{state} paid", "at", "noon");
-            record = transaction.Kafka("kafka").Produce("orders", null, "paid", 0, new Dictionary<string, Blob> { ["h"] = "1" });
+            record = transaction.Kafka("kafka").Produce(
+                "orders", null, "paid", 0, new Dictionary<string, Blob> { ["h"] = "1" });
             transaction.Kafka("kafka").CommitOffset("billing", "orders", 0, (offset ?? 0) + 1);
         });
 
         Assert.Equal((true, 2, 1), (result.Committed, result.Runs, added!.Value.AsInt64()));
         Assert.Equal(new("orders", 0, 0), record!.Value);
         Assert.Equal("new paid", redis.Do("HGET cart state"));
-        Assert.Equal(binary, (await client.Kv.WithSession(new(result.SessionToken)).GetAsync("order"))!.Value.Memory.ToArray());
-        Assert.Equal("[1]", await SummaryAsync("{'parts':[{'keyspace':'kafka','then':[['offset','billing','orders',0]]}]}"));
+        Assert.Equal(
+            binary, (await client.Kv.WithSession(new(result.SessionToken)).GetAsync("order"))!.Value.Memory.ToArray());
+        Assert.Equal(
+            "[1]", await SummaryAsync("{'parts':[{'keyspace':'kafka','then':[['offset','billing','orders',0]]}]}"));
     }
 
     private async Task<string> SummaryAsync(string request) => (await PostAsync(Endpoint, request)).Summary;
@@ -178,7 +192,8 @@ public sealed class TransactionRouteTests(TransactionRouteTests.Server server) :
         {
             Cluster = Start(
                 1, "--keyspace-listen", $"a=http://127.0.0.1:{Ports[0]}", "--redis-listen", $"127.0.0.1:{Ports[1]}",
-                "--kafka-listen", $"127.0.0.1:{Ports[2]}", "--host-whitelist", "127.0.0.1", "--cors", "http://shop.example");
+                "--kafka-listen", $"127.0.0.1:{Ports[2]}", "--host-whitelist", "127.0.0.1", "--cors",
+                "http://shop.example");
             Cluster.Run("keyspace create a");
             Cluster.Run("keyspace create objects --kind s3");
         }

@@ -1,5 +1,7 @@
+using System.Text.Json;
 using Quorate.Core;
 using Quorate.Doors;
+using Quorate.FrontDoors.Transactions;
 using Quorate.Replication;
 using Quorate.Simulation;
 using Quorate.Tests.House;
@@ -105,6 +107,55 @@ public sealed class KindContractTests
         Assert.Equal([Answer.Done], await ledger.AppendAsync(client, 10));
         await ledger.CheckAsync(client);
         Assert.DoesNotContain(door.Log, static line => line.StartsWith("Error", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public async Task Malformed_parts_of_transactions_are_refused_or_the_manual_excludes_the_kind(string name)
+    {
+        await using KindDoor door = await KindDoor.OpenAsync(Sample(name));
+        IPartPlanner? planner = door.Kind is { } kind ? kind.Planner : new KvPlanner(static _ => null);
+        string manual = await File.ReadAllTextAsync(Repository.Path("docs", "transactions.md"));
+        string exclusion = $"{door.Kind?.Title ?? name} keyspaces cannot take part in a transaction.";
+        Assert.Equal(planner is null, manual.Contains(exclusion, StringComparison.Ordinal));
+        if (planner is null) { return; }
+
+        using IReadView view = (await door.Node.ReadAsync(FrontDoors.FakeNode.Shard, ReadLevel.Local)).View!;
+        var keyspace = new Keyspace(name, FrontDoors.FakeNode.Shard, door.Kind?.Machine.Id ?? 0, [], QuotaBytes: 0);
+        string[] verbs = ["put", "get", "delete", "SET", "EVAL", "produce", "commit", "offset", ""];
+        string[] fields =
+            ["key", "value", "lease", "read", "equals", "group", "topic", "partition", "offset", "headers"];
+        var random = new Prng(3);
+        int refused = 0;
+        for (int i = 0; i < 4000; i++)
+        {
+            PartRequest request = i % 2 == 0
+                ? new(keyspace, [JsonElement.Parse(Fields(1))], [])
+                : new(keyspace, [], [JsonElement.Parse($"[{string.Join(',', Values(1).Prepend(Quoted(verbs)))}]")]);
+            Exception? failure = Record.Exception(() => planner.Plan(view, request));
+            JsonElement asked = request.Conditions.Concat(request.Operations).Single();
+            Assert.True(failure is null or PartRefusedException, $"{asked}: {failure}");
+            if (failure is not null) { refused++; }
+        }
+
+        Assert.InRange(refused, 2000, 4000);
+
+        string Quoted(string[] words) => $"\"{words[random.Below(words.Length)]}\"";
+
+        string[] Values(int depth) => [.. Enumerable.Range(0, random.Below(5)).Select(_ => Value(depth))];
+
+        string Fields(int depth) =>
+            $"{{{string.Join(',', Values(depth).Select(value => $"{Quoted(fields)}:{value}"))}}}";
+
+        string Value(int depth) => random.Below(depth < 3 ? 8 : 6) switch
+        {
+            0 => "null",
+            1 => $"{random.Between(-2, 2)}",
+            2 => random.Chance(1, 2) ? "1e99" : "true",
+            < 6 => Quoted(verbs),
+            6 => Fields(depth + 1),
+            _ => $"[{string.Join(',', Values(depth + 1))}]",
+        };
     }
 
     // A write follows each step: it exposes what a machine keeps in memory and does not read back from its store.

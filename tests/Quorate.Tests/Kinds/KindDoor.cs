@@ -12,6 +12,9 @@ internal sealed class KindDoor(FakeNode node, DoorHost host, EtcdDoor.Lines log)
 {
     public FakeNode Node => node;
 
+    /// <summary>Null for etcd, whose door has no descriptor.</summary>
+    public DoorKind? Kind { get; private init; }
+
     public IEnumerable<string> Log => log.All;
 
     public static async Task<KindDoor> OpenAsync(KindSample sample, RequestMemory? memory = null)
@@ -26,7 +29,7 @@ internal sealed class KindDoor(FakeNode node, DoorHost host, EtcdDoor.Lines log)
         {
             Keyspace = node.Keyspaces.Find(FakeNode.Shard)?.Name,
         };
-        return new KindDoor(node, await DoorHost.StartAsync(new(), host => [Open(host)], log), log);
+        return new KindDoor(node, await DoorHost.StartAsync(new(), host => [Open(host)], log), log) { Kind = kind };
 
         IFrontDoor Open(DoorHost host) => kind is null
             ? new EtcdServer(

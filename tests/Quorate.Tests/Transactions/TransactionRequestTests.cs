@@ -50,7 +50,8 @@ public sealed class TransactionRequestTests
 
         byte[] wide = Encoding.UTF8.GetBytes($"[{string.Join(',', Enumerable.Repeat('1', 2_000_000))}]");
         long before = GC.GetAllocatedBytesForCurrentThread();
-        Assert.Equal(413, Assert.Throws<TransactionRefusedException>(() => RequestedTransaction.Parse(wide, default)).Error.Status);
+        Assert.Equal(413,
+            Assert.Throws<TransactionRefusedException>(() => RequestedTransaction.Parse(wide, default)).Error.Status);
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 100_000);
 
         static string Gets(params int[] counts) => "{'parts':[" + string.Join(',', counts.Select(static (count, i) =>
@@ -78,7 +79,8 @@ public sealed class TransactionRequestTests
             {
                 int at = random.Below(bytes.Count);
                 bytes.RemoveRange(at, Math.Min(random.Below(4), bytes.Count - at));
-                bytes.InsertRange(at, random.Chance(1, 3) ? [(byte)random.Below(256)] : Bytes(Pieces[random.Below(Pieces.Length)]));
+                bytes.InsertRange(
+                    at, random.Chance(1, 3) ? [(byte)random.Below(256)] : Bytes(Pieces[random.Below(Pieces.Length)]));
             }
 
             try
