@@ -131,7 +131,7 @@ public sealed class TransactionTests
         {
             string answer = answers[Math.Min(number - before, answers.Length - 1)].Replace('\'', '"');
             int status = int.Parse(answer[..3], provider: null);
-            return Task.FromResult<object>(TransactionCall.AnswerOf(status, Encoding.UTF8.GetBytes(answer[4..])));
+            return Task.FromResult<object>(TransactionRpc.AnswerOf(status, Encoding.UTF8.GetBytes(answer[4..])));
         };
         return _servers.Client(static options => options.Rules = new RetryRules { MostPauses = 3 });
     }

@@ -24,7 +24,7 @@ internal sealed class Rpc<TRequest, TResponse>(
     /// <summary>True if a member serves it without a quorum; see <see cref="TokenKeeper"/>.</summary>
     public bool NeedsNoQuorum { get; init; }
 
-    /// <summary>True for <see cref="TransactionCall"/>, which is plain HTTP. Both of its messages wrap JSON.</summary>
+    /// <summary>True for <see cref="TransactionRpc"/>, which is plain HTTP. Both of its messages wrap JSON.</summary>
     public bool IsJson { get; init; }
 
     /// <summary>Whether a request may be sent again after any failure that may pass.</summary>

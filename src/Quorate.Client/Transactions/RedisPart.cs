@@ -72,7 +72,7 @@ public sealed class RedisReply
 
     /// <summary>The text of an error reply, or null if the command succeeded.</summary>
     public string? Error =>
-        TransactionCall.Field(_json, "error") is { ValueKind: not JsonValueKind.Undefined } error
+        TransactionRpc.Field(_json, "error") is { ValueKind: not JsonValueKind.Undefined } error
             ? error.ToString()
             : null;
 

@@ -72,8 +72,8 @@ internal sealed class TransactionRunner(CallPipeline calls)
         for (int i = 0; i < parts.Length; i++)
         {
             JsonElement part = answer.TryGetProperty("parts", out JsonElement all) ? all[i] : default;
-            parts[i].Complete(TransactionCall.Field(part, "results"));
-            if (TransactionCall.Field(part, "session") is { ValueKind: JsonValueKind.String } token)
+            parts[i].Complete(TransactionRpc.Field(part, "results"));
+            if (TransactionRpc.Field(part, "session") is { ValueKind: JsonValueKind.String } token)
             {
                 tokens.Add(token.GetString()!);
             }
@@ -94,9 +94,9 @@ internal sealed class TransactionRunner(CallPipeline calls)
     {
         var body = new ArrayBufferWriter<byte>();
         using (var writer = new Utf8JsonWriter(body, Options)) { request.WriteTo(writer); }
-        CallEnd<BytesValue> end = await TransactionCall
+        CallEnd<BytesValue> end = await TransactionRpc
             .SendAsync(calls, body.WrittenMemory, onlyReads, calls.Options.CallTimeout, stop).ConfigureAwait(false);
-        if (end.Answer is { } answer) { return JsonElement.Parse(answer.Value.Span, TransactionCall.Limits); }
+        if (end.Answer is { } answer) { return JsonElement.Parse(answer.Value.Span, TransactionRpc.Limits); }
 
         // A refusal says nothing about an earlier attempt, which may still commit.
         RpcFailure failure = end.Failure!;

@@ -50,7 +50,7 @@ internal sealed class GrpcTransport : ITransport
             {
                 await response.Content.LoadIntoBufferAsync(_mostAnswerBytes, cancellationToken).ConfigureAwait(false);
                 byte[] bytes = await response.Content.ReadAsByteArrayAsync(cancellationToken).ConfigureAwait(false);
-                return (TResponse)(object)TransactionCall.AnswerOf((int)response.StatusCode, bytes);
+                return (TResponse)(object)TransactionRpc.AnswerOf((int)response.StatusCode, bytes);
             }
 
             Stream body = await response.Content.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false);

@@ -42,10 +42,10 @@ internal static class TransactionRunCommand
             (byte[] request, string usedId) =
                 WithId(await ReadAsync(parsed.GetValue(file)!, stop), parsed.GetValue(id));
             CallEnd<BytesValue> end =
-                await TransactionCall.SendAsync(client.Typed.Calls, request, onlyReads: false, wait, stop);
+                await TransactionRpc.SendAsync(client.Typed.Calls, request, onlyReads: false, wait, stop);
             BytesValue answer = end.Answer ?? throw Explain(end, usedId);
             parsed.InvocationConfiguration.Output.Write(answer.Value.ToStringUtf8());
-            return JsonElement.Parse(answer.Value.Span, TransactionCall.Limits).TryGetProperty("committed", out _)
+            return JsonElement.Parse(answer.Value.Span, TransactionRpc.Limits).TryGetProperty("committed", out _)
                 ? (int)ExitCode.Ok
                 : (int)ExitCode.Precondition;
         });

@@ -5,7 +5,7 @@ using Google.Protobuf.WellKnownTypes;
 namespace Quorate.Client.Calls;
 
 /// <summary><c>POST /v1/transactions</c> as a call of the <see cref="CallPipeline"/>.</summary>
-internal static class TransactionCall
+internal static class TransactionRpc
 {
     /// <summary>The route. Its answer is the body of a commit or of a failed condition.</summary>
     public static Rpc<BytesValue, BytesValue> Route { get; } =
