@@ -96,11 +96,13 @@ internal static class KeyspaceCommand
                 },
                 wait, isWrite: true, cancellationToken);
 
+            // An endpoint that has not yet heard of the keyspace would answer the call below with "not found".
+            EndpointAccess access = endpoints.Access(parsed);
+            await Task.WhenAll(Common.EndpointUris(parsed, endpoints).Select(endpoint => WaitFor(created, access, endpoint, wait, cancellationToken)));
+
             // Members make their replicas when they hear of it; the client asks again as long as the one it asks has none.
             using RpcClient inside = Common.Client(parsed, endpoints, created);
             await VerbCalls.CallAsync(inside, Rpcs.AuthStatus, new AuthStatusRequest(), wait, isWrite: false, cancellationToken);
-            EndpointAccess access = endpoints.Access(parsed);
-            await Task.WhenAll(Common.EndpointUris(parsed, endpoints).Select(endpoint => WaitFor(created, access, endpoint, wait, cancellationToken)));
             Tell(
                 parsed, format, response,
                 $"keyspace {created} created, shard {response.Shard}{(given is null ? $" (first of {count})" : "")}");

@@ -69,7 +69,7 @@ public sealed class TransactionAuthTests : IDisposable
         Assert.Equal("[null] ['OK']", await WriteAsync("redis", "k", "'user':'default','password':'secret',"));
 
         // Under the lock, a user without a password cannot log in.
-        Assert.Equal("OK", redis.Do("ACL SETUSER eve on nopass ~* +@all"));
+        Assert.Equal(("OK", "OK"), (redis.Do("AUTH secret"), redis.Do("ACL SETUSER eve on nopass ~* +@all")));
         Lock();
         Assert.Equal(
             "401 unauthenticated", await WriteAsync("redis", "k", "'user':'eve','password':'',", Basic("root:r")));

@@ -36,6 +36,7 @@ public sealed class TransactionClusterTests : IDisposable
 
     // Each transfer must take effect exactly once in both keyspaces, whatever the kill interrupts.
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Transfers_happen_exactly_once_while_the_leader_of_the_coordinator_is_killed()
     {
         const int Workers = 3;

@@ -10,6 +10,9 @@ public sealed partial class KindNameTests
 {
     private static readonly string[] Allowed =
     [
+        "src/Quorate.Client/Transactions/KafkaPart.cs", // These three are the client's public API for each kind.
+        "src/Quorate.Client/Transactions/QuorateTransaction.cs",
+        "src/Quorate.Client/Transactions/RedisPart.cs",
         "src/Quorate.Core/FeatureLevel.cs", // The levels of all kinds form one sequence.
         "src/Quorate.Server/Doors/DoorTable.cs",
         "src/Quorate.Simulation/Runs/SimKinds.cs",

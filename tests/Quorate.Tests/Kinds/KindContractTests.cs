@@ -144,8 +144,10 @@ public sealed class KindContractTests
 
         string[] Values(int depth) => [.. Enumerable.Range(0, random.Below(5)).Select(_ => Value(depth))];
 
-        string Fields(int depth) =>
-            $"{{{string.Join(',', Values(depth).Select(value => $"{Quoted(fields)}:{value}"))}}}";
+        // The route refuses an object that has a field twice.
+        string Fields(int depth) => "{" + string.Join(
+            ',', Values(depth).Select(value => (Name: Quoted(fields), Value: value))
+                .DistinctBy(static field => field.Name).Select(static field => $"{field.Name}:{field.Value}")) + "}";
 
         string Value(int depth) => random.Below(depth < 3 ? 8 : 6) switch
         {
