@@ -80,7 +80,29 @@ public sealed partial class SimCluster
                 && Nodes.Take(Options.Nodes).All(node => node.Core?.Keyspaces.Find(shard) is not null)),
             within);
         Created = Nodes[0].Core!.Keyspaces;
+        foreach (Keyspace keyspace in Created.All)
+        {
+            if (SimKinds.Of(keyspace.Machine).Parts is not ISimEvents events) { continue; }
+            bool isDone = false;
+            AskUntil(_ => isDone, within, _ => After(0, () => ProposeAtLeader(
+                keyspace.Shard, events.SetUp, outcome => isDone |= outcome == RequestOutcome.Done)));
+        }
     }
+
+    /// <summary>Proposes a command on its shard's leader. If there is none, or it dies, no outcome follows.</summary>
+    internal void ProposeAtLeader(ShardId shard, ReadOnlyMemory<byte> command, Action<RequestOutcome>? ended = null) =>
+        LeaderOf(shard)?.Do(core => core.Propose(
+            new KeyspaceRequest { Shard = shard, Command = command.ToArray(), Ended = ended ?? (static _ => { }) }));
+
+    /// <summary>Opens the leader's state of the shard that has a slot. Call it only when all replicas agree.</summary>
+    internal IReadView FinalView(string keyspace, int slot)
+    {
+        ShardId shard = LeaderOf(Keeper)!.Core!.Keyspaces.Find(keyspace)!.ShardOf(slot);
+        return LeaderOf(shard)!.Core!.OpenLocalView(shard)!;
+    }
+
+    /// <summary>Stops expecting a shard to serve, because its keyspace is about to be deleted.</summary>
+    internal void Abandon(ShardId shard) => _served.Remove(shard);
 
     /// <summary>True if a shard is a volume of some keyspace.</summary>
     internal bool IsVolume(ShardId shard) => _volumes.Contains(shard);

@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+using Quorate.StateMachines;
 using Xunit;
 
 namespace Quorate.Simulation.Tests;
@@ -5,6 +7,8 @@ namespace Quorate.Simulation.Tests;
 /// <summary>Transactions across shards, in the simulator.</summary>
 public sealed class TransactionTests
 {
+    private static readonly ImmutableArray<string> Keyspaces = ["red", "green"];
+
     [Fact]
     public void A_seed_gives_the_same_run_twice()
     {
@@ -23,13 +27,17 @@ public sealed class TransactionTests
         Assert.Equal(SimCheck.Histories, SimRun.Execute(Lists(isAtomic: false)).Failure?.Net);
     }
 
-    private static SimPlan Lists(bool isAtomic) => TransactionScenario.Plan(1) with
+    private static SimPlan Lists(bool isAtomic) => new()
     {
-        Workloads =
-        [
-            new ListTransactionWorkload { Keyspaces = ["red", "green"], Keys = 4, ThinkMillis = 20, IsAtomic = isAtomic },
-        ],
+        Seed = 1,
+        Options = new()
+        {
+            ClusterGroup = true,
+            Transactions = true,
+            Layout = [.. Keyspaces.Select(static name => new SimKeyspace(name, Catalog.KeyValue) { Replicas = 1 })],
+        },
+        Workloads = [new ListTransactionWorkload { Keyspaces = Keyspaces, ThinkMillis = 20, IsAtomic = isAtomic }],
         Faults = [],
-        Span = TimeSpan.FromSeconds(5),
+        Span = TimeSpan.FromSeconds(3),
     };
 }

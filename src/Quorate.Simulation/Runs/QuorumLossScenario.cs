@@ -25,11 +25,11 @@ internal static class QuorumLossScenario
     }
 
     /// <summary>The same for one given scenario.</summary>
-    public static SimPlan Plan(ulong seed, Func<ulong, SimPlan> scenario)
+    public static SimPlan Plan(ulong seed, Func<ulong, SimPlan> scenario, bool mayLoseWrites = true)
     {
         var random = new Prng(seed ^ 0x9105E);
         SimPlan plan = scenario(random.Next() >> 32);
-        bool losesWrites = random.Chance(1, 2);
+        bool losesWrites = random.Chance(1, 2) && mayLoseWrites;
 
         // These changes bypass the records of members, which a recovery relies on.
         ImmutableArray<SimFault> before = [.. plan.Faults.Where(static fault => fault is not MembershipChanges)];

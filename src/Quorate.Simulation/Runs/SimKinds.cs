@@ -24,6 +24,9 @@ internal sealed record SimKind(MachineKind Kind, ReadOnlyMemory<byte> Idle, Func
     /// <summary>A command that changes nothing in a volume, if the kind has volumes.</summary>
     public ReadOnlyMemory<byte> VolumeIdle { get; init; }
 
+    /// <summary>How clients use it in transactions across keyspaces. Default: null, they do not, or it is etcd.</summary>
+    public ISimParts? Parts { get; init; }
+
     /// <summary>Makes its own invariant check for a cluster. Default: null, it has none.</summary>
     public Func<SimCluster, IKindInvariant>? Invariant { get; init; }
 

@@ -1,14 +1,21 @@
+using System.Collections.Immutable;
 using Quorate.Simulation.Checkers;
 
 namespace Quorate.Simulation;
 
 /// <summary>
-/// Transfers between accounts in several keyspaces, whose sum is always 0. A transfer also writes two receipts without
-/// a condition, so the final state shows how often each of those parts was executed.
+/// Transfers between accounts in several keyspaces, whose sum is always 0. A transfer also writes receipts and an event
+/// without a condition, so the final state shows how often each of those parts was executed.
 /// </summary>
 internal sealed record BankWorkload : TransactionWorkload
 {
     private readonly List<Transfer> _transfers = [];
+
+    /// <summary>The keyspace that gets an event for each transfer. Default: null, there is none.</summary>
+    public string? Events { get; init; }
+
+    /// <summary>An etcd keyspace that some transfers write to, and that may be deleted. Default: null.</summary>
+    public string? Scratch { get; init; }
 
     /// <inheritdoc/>
     public override string Name => "bank";
@@ -17,9 +24,11 @@ internal sealed record BankWorkload : TransactionWorkload
     public override void Finish(SimCluster cluster)
     {
         long[] balances = new long[Keys];
+        ILookup<string, string>? events = EventsOf(cluster)?.FinalEvents(cluster, Events!).ToLookup(static text => text);
         foreach (Transfer transfer in _transfers)
         {
-            long[] times = [.. transfer.Receipts.Select(name => FinalValue(cluster, name, transfer.Name).Version)];
+            List<long> times = [.. transfer.Receipts.Select(receipt => TimesWritten(cluster, receipt))];
+            if (events is not null) { times.Add(events[transfer.Name].Count()); }
             bool isRight = times.Distinct().ToArray() is [var all] && transfer.Fate switch
             {
                 CommitFate.Committed => all == 1,
@@ -28,13 +37,16 @@ internal sealed record BankWorkload : TransactionWorkload
             };
             cluster.Demand(
                 isRight, SimCheck.Histories,
-                $"{transfer.Name} is {transfer.Fate}, and its receipts were written {string.Join(" and ", times)} times");
+                $"{transfer.Name} is {transfer.Fate}, and its parts were executed {string.Join(", ", times)} times");
             foreach ((int account, long amount) in transfer.Changes) { balances[account] += times[0] * amount; }
         }
 
         for (int account = 0; account < Keys; account++)
         {
-            long balance = Number(FinalValue(cluster, KeyspaceOf(account), KeyOf(account)).Value);
+            (string keyspace, string key) = PlaceOf(account);
+            long balance = Number(ValuesOf(cluster, keyspace) is { } values
+                ? values.FinalValue(cluster, keyspace, values.ReadNumber(key))
+                : FinalValue(cluster, keyspace, key).Value);
             cluster.Demand(
                 balance == balances[account], SimCheck.Histories,
                 $"account {account} has {balance}, but the committed transfers give {balances[account]}");
@@ -44,21 +56,31 @@ internal sealed record BankWorkload : TransactionWorkload
     /// <inheritdoc/>
     protected override void Ask(Session session)
     {
-        if (session.Random.Chance(1, 5)) { Audit(session); }
+        if (session.Random.Chance(1, 6)) { Audit(session); }
         else { Move(session); }
     }
 
-    private static string KeyOf(int account) => $"account/{Text(account)}";
+    private static long TimesWritten(SimCluster cluster, (string Keyspace, string Key) receipt) =>
+        ValuesOf(cluster, receipt.Keyspace) is { } values
+            ? Number(values.FinalValue(cluster, receipt.Keyspace, values.ReadNumber(receipt.Key)))
+            : FinalValue(cluster, receipt.Keyspace, receipt.Key).Version;
 
-    private string KeyspaceOf(int account) => Keyspaces[account % Keyspaces.Length];
+    private ISimEvents? EventsOf(SimCluster cluster) =>
+        Events is null ? null : (ISimEvents?)SimKinds.Of(cluster.Created.Find(Events)!.Machine).Parts;
+
+    private (string Keyspace, string Key) PlaceOf(int account) =>
+        (Keyspaces[account % Keyspaces.Length], $"account/{Text(account)}");
+
+    private IEnumerable<int> ShuffledAccounts(Session session) =>
+        Enumerable.Range(0, Keys).OrderBy(_ => session.Random.Next());
 
     private void Audit(Session session)
     {
         HistoryOperation operation = Invoke(session.Cluster, "audit");
         var request = new SimTransaction();
-        foreach (int account in Enumerable.Range(0, Keys).OrderBy(_ => session.Random.Next()))
+        foreach ((string keyspace, string key) in ShuffledAccounts(session).Select(PlaceOf))
         {
-            request.Add(KeyspaceOf(account), "get", KeyOf(account));
+            request.Add(keyspace, ValuesOf(session.Cluster, keyspace)?.ReadNumber(key) ?? ["get", key]);
         }
 
         session.Commit(request, answer =>
@@ -72,16 +94,16 @@ internal sealed record BankWorkload : TransactionWorkload
     private void Move(Session session)
     {
         // A transfer without accounts has no condition that would stop a second execution.
+        int accounts = Keys < 2 || session.Random.Chance(1, 4) ? 0 : 2;
         long amount = 1 + session.Random.Below(100);
-        int accounts = session.Random.Chance(1, 4) ? 0 : 2;
+        string name = $"transfer/{Text(_transfers.Count)}";
         var transfer = new Transfer(
-            $"transfer/{Text(_transfers.Count)}",
-            [.. Enumerable.Range(0, Keys).OrderBy(_ => session.Random.Next()).Take(Keys < 2 ? 0 : accounts)
-                .Zip([amount, -amount])],
-            [.. Keyspaces.OrderBy(_ => session.Random.Next()).Take(2)]);
+            name, [.. ShuffledAccounts(session).Take(accounts).Zip([amount, -amount])],
+            [.. "ab".Select(suffix => (Keyspaces[session.Random.Below(Keyspaces.Length)], $"{name}/{suffix}"))]);
         _transfers.Add(transfer);
-        HistoryOperation operation = Invoke(session.Cluster, "transfer", transfer.Name);
-        session.Read([.. transfer.Changes.Select(one => (KeyspaceOf(one.Account), KeyOf(one.Account)))], seen =>
+        HistoryOperation operation = Invoke(session.Cluster, "transfer", name);
+        IEnumerable<(string Keyspace, string Key)> places = transfer.Changes.Select(change => PlaceOf(change.Account));
+        session.Read([.. places.Where(place => ValuesOf(session.Cluster, place.Keyspace) is null)], seen =>
         {
             if (seen is null)
             {
@@ -89,19 +111,45 @@ internal sealed record BankWorkload : TransactionWorkload
                 return;
             }
 
-            var request = new SimTransaction { Id = session.Random.Chance(2, 3) ? transfer.Name : null };
-            foreach (string keyspace in transfer.Receipts) { request.Add(keyspace, "put", transfer.Name, "paid"); }
-            foreach ((Seen account, (_, long change)) in seen.Zip(transfer.Changes))
+            session.Commit(RequestOf(session, transfer, seen), answer =>
             {
-                request.In(account.Keyspace).Unchanged.Add((account.Key, account.ModRevision));
-                request.Add(account.Keyspace, "put", account.Key, Text(Number(account.Value) + change));
-            }
-
-            session.Commit(request, answer => session.End(operation, transfer.Fate = answer.Fate));
+                transfer.Fate = answer.Fate;
+                session.End(operation, answer.Fate);
+            });
         });
     }
 
-    private sealed record Transfer(string Name, (int Account, long Amount)[] Changes, string[] Receipts)
+    private SimTransaction RequestOf(Session session, Transfer transfer, List<Seen> seen)
+    {
+        var request = new SimTransaction { Id = session.Random.Chance(2, 3) ? transfer.Name : null };
+        if (Scratch is not null && session.Random.Chance(1, 3)) { request.Add(Scratch, ["put", "last", transfer.Name]); }
+        if (EventsOf(session.Cluster) is { } events) { request.Add(Events!, events.Publish(transfer.Name)); }
+        foreach ((string keyspace, string key) in transfer.Receipts)
+        {
+            request.Add(keyspace, ValuesOf(session.Cluster, keyspace)?.Add(key, 1) ?? ["put", key, "paid"]);
+        }
+
+        foreach ((int account, long amount) in transfer.Changes)
+        {
+            (string keyspace, string key) = PlaceOf(account);
+            if (seen.Find(one => one.Key == key) is { } old)
+            {
+                request.In(keyspace).Unchanged.Add((key, old.ModRevision));
+                request.Add(keyspace, ["put", key, Text(Number(old.Value) + amount)]);
+            }
+            else
+            {
+                request.Add(keyspace, ValuesOf(session.Cluster, keyspace)!.Add(key, amount));
+            }
+        }
+
+        // The order of the parts chooses the coordinator.
+        return new() { Id = request.Id, Parts = [.. request.Parts.OrderBy(_ => session.Random.Next())] };
+    }
+
+    private sealed record Transfer(
+        string Name, ImmutableArray<(int Account, long Amount)> Changes,
+        ImmutableArray<(string Keyspace, string Key)> Receipts)
     {
         public CommitFate Fate { get; set; } = CommitFate.Refused;
     }

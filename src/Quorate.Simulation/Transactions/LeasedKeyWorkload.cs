@@ -49,7 +49,7 @@ internal sealed record LeasedKeyWorkload : TransactionWorkload
     {
         string[] keyspaces = [.. Keyspaces.OrderBy(_ => session.Random.Next())];
         long oldest = session.Cluster.Now - (Seconds * 1_000_000);
-        if (keyspaces.FirstOrDefault(one => _leases.GetValueOrDefault(one, (0, long.MinValue)).Item2 < oldest) is { } bare)
+        if (Array.Find(keyspaces, one => !_leases.ContainsKey(one) || _leases[one].GrantedAt < oldest) is { } bare)
         {
             Grant(session, bare);
         }
@@ -93,9 +93,9 @@ internal sealed record LeasedKeyWorkload : TransactionWorkload
             string key = KeyOf(session.Random.Below(Keys));
             _ = session.Random.Below(5) switch
             {
-                0 => request.Add(keyspace, "delete", key),
-                1 or 2 => request.Add(keyspace, "get", key),
-                _ => request.Add(keyspace, "put", key, "held", new JsonObject { ["lease"] = _leases[keyspace].Id }),
+                0 => request.Add(keyspace, ["delete", key]),
+                1 or 2 => request.Add(keyspace, ["get", key]),
+                _ => request.Add(keyspace, ["put", key, "held", new JsonObject { ["lease"] = _leases[keyspace].Id }]),
             };
         }
 

@@ -9,7 +9,7 @@ using CompareTarget = Quorate.FrontDoors.Etcd.Protos.Compare.Types.CompareTarget
 namespace Quorate.Simulation;
 
 /// <summary>
-/// Transactions read and append to lists in several etcd keyspaces, beside plain reads and writes of single lists. The
+/// Transactions read and append to lists in several keyspaces, beside plain reads and writes of single lists. The
 /// model <c>append</c> must find all of them strictly serializable.
 /// </summary>
 internal sealed record ListTransactionWorkload : TransactionWorkload
@@ -36,7 +36,10 @@ internal sealed record ListTransactionWorkload : TransactionWorkload
             for (int generation = 0; generation <= appends / ListSize; generation++)
             {
                 Step[] read = [StepOf(slot, generation, value: 0)];
-                string? list = FinalValue(cluster, read[0].Keyspace, read[0].List).Value;
+                (string keyspace, string name, _) = read[0];
+                string? list = ValuesOf(cluster, keyspace) is { } values
+                    ? values.FinalValue(cluster, keyspace, values.ReadList(name))
+                    : FinalValue(cluster, keyspace, name).Value;
                 HistoryOperation operation = Invoke(cluster, "txn", Json(read, lists: null));
                 History.Complete(operation, HistoryEventType.Ok, cluster.Now, Json(read, _ => list));
             }
@@ -50,9 +53,16 @@ internal sealed record ListTransactionWorkload : TransactionWorkload
         IEnumerable<int> slots = Enumerable.Range(0, Keys).OrderBy(_ => session.Random.Next());
         Step[] steps = [.. slots.Take(isPlain ? 1 : 2 + session.Random.Below(3)).Select(slot => NewStep(slot, session))];
         HistoryOperation operation = Invoke(session.Cluster, "txn", Json(steps, lists: null));
+        if (isPlain && OperationOf(session, steps[0]) is { } command)
+        {
+            session.Send(steps[0].Keyspace, command, answer => session.End(
+                operation, answer.Fate, answer.Results is [[var list]] ? Json(steps, _ => list) : null));
+            return;
+        }
 
-        // A transaction reads a list either with a get, or beforehand with a condition.
-        Step[] early = [.. steps.Where(step => isPlain || step.IsAppend || session.Random.Chance(1, 4))];
+        // A transaction reads an etcd list either with a get, or beforehand with a condition.
+        IEnumerable<Step> early = steps.Where(step => OperationOf(session, step) is null
+            && (isPlain || step.IsAppend || session.Random.Chance(1, 4)));
         session.Read([.. early.Select(static step => (step.Keyspace, step.List))], seen =>
         {
             if (seen is null) { session.End(operation, CommitFate.Refused); }
@@ -61,6 +71,12 @@ internal sealed record ListTransactionWorkload : TransactionWorkload
             else { session.End(operation, CommitFate.Committed, Json(steps, _ => seen[0].Value)); }
         });
     }
+
+    // Returns null for a list in an etcd keyspace.
+    private static JsonArray? OperationOf(Session session, Step step) =>
+        ValuesOf(session.Cluster, step.Keyspace) is not { } values ? null
+        : step.IsAppend ? values.Append(step.List, step.Value)
+        : values.ReadList(step.List);
 
     private static string Appended(Seen list, Step step) =>
         list.Value is null ? Text(step.Value) : $"{list.Value},{Text(step.Value)}";
@@ -107,17 +123,17 @@ internal sealed record ListTransactionWorkload : TransactionWorkload
     private void Commit(Session session, HistoryOperation operation, Step[] steps, List<Seen> seen)
     {
         var request = new SimTransaction { Id = session.Random.Chance(1, 2) ? $"lists-{Text(++_ids)}" : null };
-        var gets = new Dictionary<Step, (int, int)>();
+        var positions = new Dictionary<Step, (int, int)>();
         foreach (Step step in steps)
         {
             if (SeenOf(step) is not { } list)
             {
-                gets[step] = request.Add(step.Keyspace, "get", step.List);
+                positions[step] = request.Add(step.Keyspace, OperationOf(session, step) ?? ["get", step.List]);
                 continue;
             }
 
             request.In(step.Keyspace).Unchanged.Add((step.List, list.ModRevision));
-            if (step.IsAppend) { request.Add(step.Keyspace, "put", step.List, Appended(list, step)); }
+            if (step.IsAppend) { request.Add(step.Keyspace, ["put", step.List, Appended(list, step)]); }
         }
 
         if (IsAtomic) { session.Commit(request, End); }
@@ -127,7 +143,7 @@ internal sealed record ListTransactionWorkload : TransactionWorkload
 
         void End(SimCommit answer) => session.End(operation, answer.Fate, answer.Fate != CommitFate.Committed
             ? null
-            : Json(steps, step => SeenOf(step) is { } list ? list.Value : answer[gets[step]]));
+            : Json(steps, step => SeenOf(step) is { } list ? list.Value : answer[positions[step]]));
     }
 
     private Step NewStep(int slot, Session session)

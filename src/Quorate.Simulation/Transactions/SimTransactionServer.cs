@@ -1,25 +1,26 @@
-using System.Collections.Immutable;
 using System.Text;
-using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Etcd;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Transactions;
 using Quorate.Node;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
-using Quorate.StateMachines.KeyValue;
-using Quorate.StateMachines.Transactions;
 
 namespace Quorate.Simulation;
 
-/// <summary>The production door of transactions on one simulated node, with its driver and its recovery.</summary>
+/// <summary>The production door of transactions on one simulated node, with its handler, driver and recovery.</summary>
 internal sealed class SimTransactionServer : SimDoorServer
 {
     private const long StartMicros = 100_000;
 
     private static readonly Keyspace First =
         new(KeyspaceRules.DefaultName, ShardId.First, Catalog.KeyValue.Id, [], QuotaBytes: 0);
+
+    private static readonly DoorKinds Kinds =
+        new([.. SimKinds.All.Select(static kind => kind.Parts?.Door).OfType<DoorKind>()]);
 
     private readonly SimCluster _cluster;
     private readonly Prng _random;
@@ -54,22 +55,12 @@ internal sealed class SimTransactionServer : SimDoorServer
 
         async Task CommitAsync()
         {
-            ImmutableArray<PlannedPart> parts = [.. request.Parts.Select(Plan)];
-            TransactionOutcome outcome = await _open!.Value.Door.Driver.RunAsync(new(() => new(new TransactionPlan(parts)))
-            {
-                Client = request.Id is { } id ? ClientId.Of(Encoding.UTF8.GetBytes(id), []) : null,
-                AwaitsSettle = true,
-            }).ConfigureAwait(false);
-            result = outcome.Status switch
-            {
-                TransactionStatus.Done => new(CommitFate.Committed)
-                {
-                    Results = [.. outcome.Results.OrderBy(static part => part.Label.Span[0]).Select(ResultsOf)],
-                },
-                TransactionStatus.ConditionFailed => new(CommitFate.ConditionFailed),
-                TransactionStatus.Unknown => result,
-                _ => new(CommitFate.Refused),
-            };
+            TransactionAnswer response = await _open!.Value.Door.Api!
+                .RunAsync(Encoding.UTF8.GetBytes(request.ToJson()), new()).ConfigureAwait(false);
+            string body = Encoding.UTF8.GetString(response.Body.Span);
+            _cluster.Note(Node.Index, $"answers {request.ToJson()} with {body.TrimEnd()}");
+            result = SimCommit.Read(response.Status, body)
+                ?? throw new InvalidOperationException($"{request.ToJson()} is answered with {body}");
         }
     }
 
@@ -82,9 +73,26 @@ internal sealed class SimTransactionServer : SimDoorServer
         var log = new SimDoorLog(_cluster, Node, door);
         door.Supervisor = new(log, door);
         door.ShardCalls = new SimShardCalls(_cluster, Node, door, doors: [], life.Split(1));
-        (_open, _requests) = ((Node.Lives, new(door, door, log)), 0);
+        var services = new Dictionary<string, EtcdService>();
+        (_open, _requests) = ((Node.Lives, new(door, door, log) { Planning = new(door, ServiceOf) }), 0);
         door.Begin(_open.Value.Door.Start);
         return door;
+
+        EtcdService? ServiceOf(string name)
+        {
+            if (services.TryGetValue(name, out EtcdService? known)) { return known; }
+            if ((name == First.Name ? First : door.Keyspaces.Find(name)) is not { } served) { return null; }
+            var options = new EtcdServiceOptions
+            {
+                Node = door,
+                Scheduler = door,
+                Kinds = Kinds,
+                Keyspace = name,
+                Shard = served.Shard,
+                Members = static _ => null,
+            };
+            return services[name] = new(options, (_, failure) => door.Fail(failure));
+        }
     }
 
     protected override Task ServeAsync(ConnectionContext connection) =>
@@ -96,39 +104,6 @@ internal sealed class SimTransactionServer : SimDoorServer
             await _open!.Value.Door.AnswerAsync(question.Shard, question.Body, stop).ConfigureAwait(false);
         return new(answer.Outcome, answer.Reply);
     }
-
-    private static ImmutableArray<string?> ResultsOf(PartResult part) =>
-    [
-        .. KvPart.ReadResults(part.Bytes.Span)
-            .Select(static one => one.Record is { } record ? Encoding.UTF8.GetString(record.Value.Span) : null),
-    ];
-
-    private PlannedPart Plan(SimPart part, int position) => new(
-        _cluster.Created.Find(part.Keyspace)!.Shard,
-        KvPart.Encode(
-            [.. part.Unchanged.Select(static one => new KvCompare
-            {
-                Key = Encoding.UTF8.GetBytes(one.Key),
-                Target = KvCompareTarget.Mod,
-                Number = one.ModRevision,
-            })],
-            [.. part.Operations.Select(static KvCommand.Op (one) =>
-            {
-                byte[] key = Encoding.UTF8.GetBytes((string)one[1]!);
-                return (string)one[0]! switch
-                {
-                    "put" => new KvCommand.Put(key, Encoding.UTF8.GetBytes((string)one[2]!))
-                    {
-                        Lease = one is [_, _, _, JsonObject options] ? (long)options["lease"]! : 0,
-                    },
-                    "get" => new KvCommand.Range(new() { Key = key }),
-                    _ => new KvCommand.DeleteRange(key, default),
-                };
-            })],
-            caller: null))
-    {
-        Label = new[] { (byte)position },
-    };
 
     // Recovery runs even if no request reaches the node.
     private void KeepOpen()

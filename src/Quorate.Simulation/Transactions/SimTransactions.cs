@@ -51,12 +51,12 @@ internal sealed class SimTransactions
     /// <summary>Waits until the healed cluster has no driver at work, and no part, lock, commit record or gate.</summary>
     public void Drain(TimeSpan within)
     {
-        _cluster.RunUntil(_ => Servers.All(static server => server.IsIdle) && IsDrained(), within);
+        _cluster.RunUntil(_ => IsDrained(), within);
         if (Carrier is { } carrier)
         {
             // Only fences protect the shards from these duplicates, because all commit records are gone.
             carrier.RepeatOldCommands();
-            _cluster.RunUntil(_ => carrier.IsIdle && IsDrained(), within);
+            _cluster.RunUntil(_ => IsDrained(), within);
         }
 
         foreach (ShardId shard in _cluster.Shards)
@@ -67,8 +67,11 @@ internal sealed class SimTransactions
         }
     }
 
-    private bool IsDrained() => _cluster.Shards.All(shard => _cluster.LeaderOf(shard)?.Core!.StatusOf(shard) is
-    {
-        Transactions: { Prepared: 0, Locks: 0, Records: 0, ClosedGates: 0 },
-    } status && status.Applied == status.LastIndex);
+    private bool IsDrained() =>
+        Carrier is not { IsIdle: false } && Servers.All(static server => server.IsIdle) && _cluster.Shards.All(IsDrained);
+
+    private bool IsDrained(ShardId shard) =>
+        _cluster.LeaderOf(shard)?.Core!.StatusOf(shard) is
+        { Transactions: { Prepared: 0, Locks: 0, Records: 0, ClosedGates: 0 } } status
+        && status.Applied == status.LastIndex;
 }

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.StateMachines.KeyValue;
 using Quorate.StateMachines.Transactions;
 
 namespace Quorate.Simulation;
@@ -130,17 +131,76 @@ public sealed record TransactionMessages : SimFault
             _late++;
             cluster.After(micros, () =>
             {
-                cluster.LeaderOf(shard)?.Do(core => core.Propose(new LateCommand { Shard = shard, Command = command }));
+                cluster.ProposeAtLeader(shard, command);
                 cluster.After(200_000, () => _late--);
             });
         }
+    }
+}
 
-        private sealed class LateCommand : ProposeRequest
+/// <summary>A random keyspace reaches its quota and stays there. Its prepared parts must be settled anyway.</summary>
+public sealed record QuotaReached : SimFault
+{
+    /// <inheritdoc/>
+    public override ImmutableArray<string> Rows => [];
+
+    internal override void Start(SimCluster cluster, Prng random, long end) =>
+        cluster.After((end - cluster.Now) * random.Between(40, 90) / 100, () =>
         {
-            public override void Complete(RequestOutcome outcome, ReadOnlySpan<byte> reply)
-            {
-                // Its sender no longer waits for the reply.
-            }
+            var update = new KvCommand.KeyspaceUpdate(cluster.Created.All.MinBy(_ => random.Next())!.Name, 1);
+            cluster.LeaderOf(cluster.Keeper)?.Do(core => SimCluster.Propose(core, update, static _ => { }));
+        });
+}
+
+/// <summary>
+/// An operator deletes a keyspace that transactions use. As the server does, the operator closes a permanent gate, and
+/// waits until the keyspace has no commit record.
+/// </summary>
+public sealed record KeyspaceDeleted : SimFault
+{
+    /// <summary>The name of the keyspace, which must have one shard.</summary>
+    internal const string Keyspace = "doomed";
+
+    private const long RetryMicros = 200_000;
+
+    private bool _isDone;
+
+    /// <inheritdoc/>
+    public override ImmutableArray<string> Rows => [];
+
+    internal override void Start(SimCluster cluster, Prng random, long end) =>
+        cluster.After((end - cluster.Now) * random.Between(30, 90) / 100, () => Continue(cluster));
+
+    internal override void Mend(SimCluster cluster, TimeSpan within) => cluster.RunUntil(_ => _isDone, within);
+
+    private static bool IsDrained(SimCluster cluster, ShardId shard)
+    {
+        if (cluster.LeaderOf(shard) is not { } leader) { return false; }
+        using (leader.Disk.Aside())
+        {
+            using IReadView? view = leader.Core!.OpenLocalView(shard);
+            return view is not null && TransactionHead.Read(view) is { Records: 0 } head
+                && head.Gates.Any(static gate => gate.Until == long.MaxValue);
         }
+    }
+
+    private void Continue(SimCluster cluster)
+    {
+        ShardId shard = cluster.Created.Find(Keyspace)!.Shard;
+        SimNode? keeper = cluster.LeaderOf(cluster.Keeper);
+        _isDone = keeper?.Core!.Keyspaces.IsDeleted(shard) == true;
+        if (_isDone) { return; }
+        if (!cluster.Shards.Contains(shard) || IsDrained(cluster, shard))
+        {
+            cluster.Abandon(shard);
+            keeper?.Do(core => SimCluster.Propose(core, new KvCommand.KeyspaceDelete(Keyspace), static _ => { }));
+        }
+        else
+        {
+            var close = new TransactionCommand.CloseGate(Owner: 1, GateLevel.Decide) { IsPermanent = true };
+            cluster.ProposeAtLeader(shard, close.Encode());
+        }
+
+        cluster.After(RetryMicros, () => Continue(cluster));
     }
 }

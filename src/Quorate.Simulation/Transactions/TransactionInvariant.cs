@@ -93,7 +93,8 @@ internal sealed class TransactionInvariant(SimCluster cluster)
         _closed.Add(attempt);
         foreach (Participant part in _committed.GetValueOrDefault(attempt, []))
         {
-            Demand(!IsPrepared(attempt, part), shard, $"it forgets {attempt} before {part.Shard} has settled");
+            bool isDeleted = cluster.Created.Find(part.Shard) is not null && !cluster.Shards.Contains(part.Shard);
+            Demand(isDeleted || !IsPrepared(attempt, part), shard, $"it forgets {attempt} before {part.Shard} settles");
         }
     }
 

@@ -10,66 +10,103 @@ namespace Quorate.Simulation;
 /// </summary>
 internal static class TransactionScenario
 {
-    private static readonly ImmutableArray<string> Etcd = ["red", "green", "blue"];
+    private static readonly ImmutableArray<string> Etcd = ["red", "green"];
 
-    public static SimPlan Plan(ulong seed)
+    /// <summary>Every tenth run ends with a quorum loss, whose survivors hold every committed entry.</summary>
+    public static SimPlan Plan(ulong seed) => seed % 10 == 0
+        ? QuorumLossScenario.Plan(seed, static drawn => Plan(drawn, losesQuorum: true), mayLoseWrites: false)
+        : Plan(seed, losesQuorum: false);
+
+    private static SimPlan Plan(ulong seed, bool losesQuorum)
     {
         SimPlan sweep = SwarmScenario.Registers(seed);
         var random = new Prng(seed ^ 0x2FC0);
-        ImmutableArray<string> etcd = [.. Etcd.Take(2 + random.Below(2))];
+
+        // Half of the runs have a sharded keyspace. It coordinates only transactions that use no other keyspace.
+        SimKeyspace? values = random.Chance(1, 2) ? KeyspaceOf<ISimValues>() with { Shards = 2 } : null;
+        ImmutableArray<string> etcd = [.. Etcd.Take(values is null ? 2 : random.Below(3))];
+        SimKeyspace? events = random.Chance(1, 3) ? KeyspaceOf<ISimEvents>() with { Replicas = Replicas() } : null;
+        string? scratch = !losesQuorum && random.Chance(1, 5) ? KeyspaceDeleted.Keyspace : null;
+        ImmutableArray<string> all = values is null ? etcd : [values.Name, .. etcd];
         TransactionWorkload[] workloads =
         [
-            new ListTransactionWorkload { Keyspaces = etcd, Clients = 3 + random.Below(3), Keys = 2 + random.Below(6) },
-            new BankWorkload { Keyspaces = etcd, Clients = 2 + random.Below(3), Keys = 3 + random.Below(6) },
-            new LeasedKeyWorkload { Keyspaces = etcd, Clients = 1 + random.Below(2), Keys = 1 + random.Below(3) },
+            new BankWorkload { Keyspaces = all, Keys = 3 + random.Below(8), Events = events?.Name, Scratch = scratch },
+            new ListTransactionWorkload { Keyspaces = all, Keys = 2 + random.Below(8) },
+            new LeasedKeyWorkload { Keyspaces = etcd, Keys = 1 + random.Below(3) },
         ];
-        int first = random.Below(2);
-        SimFault[] aimed =
+        int first = events is null && scratch is null && random.Chance(3, 4) ? 1 : 0;
+        SimFault?[] aimed =
         [
-            new CrashInTransactions { Interval = Millis(1_000, 4_000), Down = Millis(100, 3_000) },
-            new PlacementChanges { Interval = Millis(300, 2_000) },
-            new BrokenConnections { RequestPercent = random.Below(4), AnswerPercent = random.Below(12) },
+            Maybe(1, 2, new CrashInTransactions { Interval = Millis(1_000, 4_000), Down = Millis(100, 3_000) }),
+            Maybe(1, 3, new PlacementChanges { Interval = Millis(300, 2_000) }),
+            Maybe(1, 2, new BrokenConnections { RequestPercent = random.Below(4), AnswerPercent = random.Below(15) }),
+            Maybe(1, 6, new QuotaReached()),
+            Maybe(4, 5, new TransactionMessages
+            {
+                PerMille = 2 + random.Below(30),
+                RepeatPerMille = 2 + random.Below(30),
+                Longest = TimeSpan.FromSeconds(random.Chance(1, 5) ? 14 : 4),
+            }),
+            values is null ? null : Maybe(2, 3, new GroupSplits { Interval = Millis(800, 2_500) }),
+            scratch is null ? null : new KeyspaceDeleted(),
         ];
-        var messages = new TransactionMessages
-        {
-            PerMille = 5 + random.Below(50),
-            RepeatPerMille = 10 + random.Below(60),
-            Longest = TimeSpan.FromSeconds(random.Chance(1, 5) ? 14 : 4),
-        };
+        IEnumerable<SimKeyspace?> layout = etcd.Append(scratch).OfType<string>()
+            .Select(name => new SimKeyspace(name, Catalog.KeyValue) { Replicas = Replicas() });
         return sweep with
         {
-            Options = sweep.Options with
+            Options = OptionsOf(sweep.Options, random) with
             {
-                Nodes = 3 + random.Below(3),
-                Spares = 0,
-                Shards = 1,
-                ClusterGroup = true,
-                Transactions = true,
-                TickMilliseconds = 20,
-                Raft = sweep.Options.Raft with { ElectionTicks = 40 },
-                Layout = [.. etcd.Select(name => new SimKeyspace(name, Catalog.KeyValue) { Replicas = Replicas() })],
+                Layout = [.. layout.Append(values).Append(events).OfType<SimKeyspace>()],
             },
             Workloads =
             [
-                .. workloads.Where((_, i) => i == first || random.Chance(1, 3)).Select(workload => workload with
-                {
-                    ThinkMillis = 30 + random.Below(150),
-                    Timeout = Millis(500, 6_000),
-                }),
+                .. workloads.Where((one, i) => i == first || (!one.Keyspaces.IsEmpty && random.Chance(1, 3)))
+                    .Select(workload => workload with
+                    {
+                        Clients = workload is LeasedKeyWorkload ? 2 : 2 + random.Below(3),
+                        ThinkMillis = 30 + random.Below(120),
+                        Timeout = Millis(500, 6_000),
+                    }),
             ],
             Faults =
             [
                 // With all of the sweep's faults, few transactions would find a quorum in each of their shards.
                 .. sweep.Faults.Where(fault => fault is not MembershipChanges && random.Chance(1, 2)),
-                .. aimed.Where(_ => random.Chance(1, 2)),
-                .. random.Chance(4, 5) ? [messages] : ImmutableArray<SimFault>.Empty,
+                .. aimed.OfType<SimFault>(),
             ],
-            Span = Millis(5_000, 10_000),
+            Span = Millis(4_000, 9_000),
             EndsAsleep = true,
         };
 
-        int Replicas() => new[] { 1, 2, 3, 3 }[random.Below(4)];
+        int Replicas() => losesQuorum ? 0 : new[] { 1, 2, 3, 3 }[random.Below(4)];
 
         TimeSpan Millis(long low, long high) => TimeSpan.FromMilliseconds(random.Between(low, high));
+
+        SimFault? Maybe(int times, int of, SimFault fault) => random.Chance(times, of) ? fault : null;
+    }
+
+    // A transaction takes a dozen hops, so the links and disks of most runs are faster than the sweep's.
+    private static SimOptions OptionsOf(SimOptions sweep, Prng random)
+    {
+        int speed = random.Chance(1, 5) ? 1 : 5;
+        return sweep with
+        {
+            Nodes = new[] { 3, 3, 4, 4, 5 }[random.Below(5)],
+            Spares = 0,
+            Shards = 1,
+            ClusterGroup = true,
+            DoorsAsk = true,
+            Transactions = true,
+            TickMilliseconds = 20,
+            Raft = sweep.Raft with { ElectionTicks = 40 },
+            MaxDelayMicros = Math.Max(200, sweep.MaxDelayMicros / speed),
+            MaxSyncMicros = Math.Max(200, sweep.MaxSyncMicros / speed),
+        };
+    }
+
+    private static SimKeyspace KeyspaceOf<TParts>()
+    {
+        MachineKind kind = SimKinds.All.First(static known => known.Parts is TParts).Kind;
+        return new(kind.Name, kind);
     }
 }

@@ -54,17 +54,14 @@ internal abstract record TransactionWorkload : SimWorkload
         if (!verdict.IsLegal) { throw new SimulationException(SimCheck.Histories, $"{Name}: {verdict.Explanation}"); }
     }
 
-    /// <summary>Reads the state of a keyspace's first shard on its leader, when all replicas agree.</summary>
-    protected static IReadView FinalView(SimCluster cluster, string keyspace)
-    {
-        ShardId shard = cluster.Created.Find(keyspace)!.Shard;
-        return cluster.LeaderOf(shard)!.Core!.OpenLocalView(shard)!;
-    }
+    /// <summary>The operations of a keyspace that needs no conditions to change a value; null for etcd.</summary>
+    protected static ISimValues? ValuesOf(SimCluster cluster, string keyspace) =>
+        SimKinds.Of(cluster.Created.Find(keyspace)!.Machine).Parts as ISimValues;
 
     /// <summary>Reads a key of an etcd keyspace when all replicas agree. An absent key has version 0.</summary>
     protected static (string? Value, long Version) FinalValue(SimCluster cluster, string keyspace, string key)
     {
-        using IReadView view = FinalView(cluster, keyspace);
+        using IReadView view = cluster.FinalView(keyspace, slot: 0);
         return KvQueries.Range(view, new() { Key = Encoding.UTF8.GetBytes(key) }).Records is [var record]
             ? (Encoding.UTF8.GetString(record.Value.Span), record.Version)
             : (null, 0);
@@ -91,6 +88,7 @@ internal abstract record TransactionWorkload : SimWorkload
             new(cluster, random.Split(1), (long)workload.Timeout.TotalMicroseconds);
 
         private readonly Dictionary<string, SimEtcdClient> _etcd = [];
+        private readonly Dictionary<string, SimCommandSender> _senders = [];
 
         public SimCluster Cluster => cluster;
 
@@ -133,8 +131,19 @@ internal abstract record TransactionWorkload : SimWorkload
                 _etcd.Add(keyspace, client);
             }
 
-            long longest = (long)workload.Timeout.TotalMicroseconds;
-            client.Call(method, request, random.Between(longest / 10, longest), done);
+            client.Call(method, request, NextTimeout(), done);
+        }
+
+        /// <summary>Sends one operation through the door of a keyspace that has <see cref="ISimValues"/>.</summary>
+        public void Send(string keyspace, JsonArray operation, Action<SimCommit> done)
+        {
+            if (!_senders.TryGetValue(keyspace, out SimCommandSender? send))
+            {
+                send = ValuesOf(cluster, keyspace)!.Connect(cluster, keyspace, new(random.Next()));
+                _senders.Add(keyspace, send);
+            }
+
+            send(operation, NextTimeout(), done);
         }
 
         /// <summary>Reads etcd keys one after another, linearizably. The result is null if a read fails.</summary>
@@ -167,5 +176,8 @@ internal abstract record TransactionWorkload : SimWorkload
                 });
             }
         }
+
+        private long NextTimeout() =>
+            random.Between((long)workload.Timeout.TotalMicroseconds / 10, (long)workload.Timeout.TotalMicroseconds);
     }
 }

@@ -10,6 +10,7 @@ internal static class KafkaSimKind
 {
     public static SimKind Kind { get; } = new(KafkaKind.Machine, Idle(), Workload)
     {
+        Parts = new SimKafkaParts(),
         Scenarios =
         [
             new(

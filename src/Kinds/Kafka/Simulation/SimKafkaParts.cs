@@ -1,0 +1,45 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using Quorate.Core;
+using Quorate.FrontDoors.Common;
+using Quorate.Kafka.Door;
+using Quorate.Kafka.Machine;
+using Quorate.Kafka.Machine.Topics;
+using Quorate.Simulation;
+
+namespace Quorate.Kafka.Simulation;
+
+/// <summary>The topic to which transactions across keyspaces produce. Its keyspace has one shard.</summary>
+internal sealed class SimKafkaParts : ISimEvents
+{
+    private const string Topic = "events";
+
+    /// <inheritdoc/>
+    public DoorKind Door { get; } = new KafkaDoorKind();
+
+    /// <inheritdoc/>
+    public ReadOnlyMemory<byte> SetUp
+    {
+        get
+        {
+            var command = new ByteWriter();
+            CreateTopic.Write(command, Topic, partitions: 2, new Dictionary<string, string>());
+            return command.WrittenMemory;
+        }
+    }
+
+    /// <inheritdoc/>
+    public JsonArray Publish(string text) => ["produce", Topic, text, text];
+
+    /// <inheritdoc/>
+    public IEnumerable<string> FinalEvents(SimCluster cluster, string keyspace)
+    {
+        using IReadView view = cluster.FinalView(keyspace, slot: 0);
+        return
+        [
+            .. StreamQueries.FindTopic(view, Topic)!.Partitions
+                .SelectMany(partition => SimConsumer.ReadAll(view, partition).Records)
+                .Select(static record => Encoding.UTF8.GetString(record.Value!.Value.Span)),
+        ];
+    }
+}

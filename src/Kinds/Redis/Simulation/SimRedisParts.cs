@@ -1,0 +1,61 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using Quorate.Core;
+using Quorate.FrontDoors.Common;
+using Quorate.Redis.Door;
+using Quorate.Redis.Machine;
+using Quorate.Simulation;
+
+namespace Quorate.Redis.Simulation;
+
+/// <summary>The numbers and lists that transactions across keyspaces keep in a Redis keyspace.</summary>
+internal sealed class SimRedisParts : ISimValues
+{
+    /// <inheritdoc/>
+    public DoorKind Door { get; } = new RedisDoorKind();
+
+    /// <inheritdoc/>
+    public JsonArray Add(string key, long amount) => ["INCRBY", key, amount];
+
+    /// <inheritdoc/>
+    public JsonArray ReadNumber(string key) => ["GET", key];
+
+    /// <inheritdoc/>
+    public JsonArray Append(string key, long value) => ["RPUSH", key, value];
+
+    /// <inheritdoc/>
+    public JsonArray ReadList(string key) => ["LRANGE", key, 0, -1];
+
+    /// <inheritdoc/>
+    public string? FinalValue(SimCluster cluster, string keyspace, JsonArray read)
+    {
+        byte[][] command = [.. WordsOf(read).Select(Encoding.Latin1.GetBytes)];
+        using IReadView view = cluster.FinalView(keyspace, KeySlot.Of(command[1]));
+        var words = new Arguments();
+        words.Set([.. command]);
+        var bytes = new ByteWriter();
+        new StructureReader(view, clock: 0, unixTime: 0, seed: 0).Run(database: 0, words, new ReplyWriter(bytes));
+        int at = 0;
+        bool isWhole = SimReply.TryRead(bytes.Written, ref at, out object? reply);
+        Invariant.Holds(isWhole, $"{read[0]} has no whole reply");
+        return TextOf(reply);
+    }
+
+    /// <inheritdoc/>
+    public SimCommandSender Connect(SimCluster cluster, string keyspace, Prng random)
+    {
+        var client = new SimRedisClient(cluster.RedisOf(cluster.Created.Find(keyspace)!.Shard), random);
+        return (operation, timeoutMicros, done) => client.Send([WordsOf(operation)], timeoutMicros, replies =>
+            done(replies switch
+            {
+                null or [SimRedisError { IsRefusal: true }] => new(CommitFate.Refused),
+                [SimRedisError error] => throw new InvalidOperationException($"{operation[0]} gives {error.Text}"),
+                [var reply] => new(CommitFate.Committed) { Results = [[TextOf(reply)]] },
+                _ => new(CommitFate.Unknown),
+            }));
+    }
+
+    private static string[] WordsOf(JsonArray operation) => [.. operation.Select(static word => word!.ToString())];
+
+    private static string? TextOf(object? reply) => reply is object?[] list ? string.Join(',', list) : reply as string;
+}

@@ -1,0 +1,53 @@
+using System.Text.Json.Nodes;
+using Quorate.Core;
+using Quorate.FrontDoors.Common;
+
+namespace Quorate.Simulation;
+
+/// <summary>Sends one operation through a kind's own door, outside any transaction.</summary>
+/// <param name="operation">The operation.</param>
+/// <param name="timeoutMicros">How long the client waits.</param>
+/// <param name="done">Takes the answer, as if the operation were a transaction.</param>
+internal delegate void SimCommandSender(JsonArray operation, long timeoutMicros, Action<SimCommit> done);
+
+/// <summary>How the workloads of transactions use a kind of keyspace.</summary>
+internal interface ISimParts
+{
+    /// <summary>The production description of the kind's door, which has its planner.</summary>
+    DoorKind Door { get; }
+}
+
+/// <summary>A kind whose keyspaces can be sharded, and have numbers and lists that change without a condition.</summary>
+internal interface ISimValues : ISimParts
+{
+    /// <summary>The operation that adds to a number.</summary>
+    JsonArray Add(string key, long amount);
+
+    /// <summary>The operation that reads a number.</summary>
+    JsonArray ReadNumber(string key);
+
+    /// <summary>The operation that appends to a list.</summary>
+    JsonArray Append(string key, long value);
+
+    /// <summary>The operation that reads a list.</summary>
+    JsonArray ReadList(string key);
+
+    /// <summary>Runs a read when all replicas agree.</summary>
+    string? FinalValue(SimCluster cluster, string keyspace, JsonArray read);
+
+    /// <summary>Creates a client of the keyspace's door.</summary>
+    SimCommandSender Connect(SimCluster cluster, string keyspace, Prng random);
+}
+
+/// <summary>A kind whose keyspaces have a log of events.</summary>
+internal interface ISimEvents : ISimParts
+{
+    /// <summary>The command that creates the log. It may be repeated.</summary>
+    ReadOnlyMemory<byte> SetUp { get; }
+
+    /// <summary>The operation that appends an event.</summary>
+    JsonArray Publish(string text);
+
+    /// <summary>Reads all events when all replicas agree.</summary>
+    IEnumerable<string> FinalEvents(SimCluster cluster, string keyspace);
+}
