@@ -47,6 +47,9 @@ public sealed record TransactionMessages : SimFault
     /// <summary>The longest delay. Above 10 s, it can outlast a commit record.</summary>
     public TimeSpan Longest { get; init; } = TimeSpan.FromSeconds(4);
 
+    /// <summary>True if one shard gets no command for longer than a commit record lasts. Default: false.</summary>
+    public bool HasOutage { get; init; }
+
     /// <inheritdoc/>
     public override ImmutableArray<string> Rows => ["N6", "N7", "N8"];
 
@@ -59,11 +62,13 @@ public sealed record TransactionMessages : SimFault
     internal sealed class Carrier(TransactionMessages fault, SimCluster cluster, Prng random, long end)
     {
         private const int OldCommands = 12;
+        private const long OutageMicros = 13_000_000;
 
         private static readonly ProposeResult Unknown = new(RequestOutcome.Unknown, default);
 
         private readonly List<(ShardId Shard, byte[] Command)> _sent = [];
         private int _late;
+        private (ShardId Shard, long Until)? _outage;
 
         /// <summary>True if no late command is still on its way.</summary>
         public bool IsIdle => _late == 0;
@@ -72,6 +77,7 @@ public sealed record TransactionMessages : SimFault
         public async ValueTask<ProposeResult> CarryAsync(
             SimDoorNode door, ShardId shard, ReadOnlyMemory<byte> command, Func<ValueTask<ProposeResult>> send)
         {
+            if (IsCutOff(shard, command.Span)) { return Unknown; }
             if (cluster.Now >= end) { return await send().ConfigureAwait(false); }
             if (Strikes("N7", "command-lost")) { return Unknown; }
             if (Strikes("N8", "command-overtaken"))
@@ -111,6 +117,19 @@ public sealed record TransactionMessages : SimFault
             || result.Outcome == RequestOutcome.Unknown
             || (result.Outcome == RequestOutcome.Done
                 && TransactionReply.Decode(result.Reply.Span) is { Status: TransactionStatus.Done, IsRepeated: false });
+
+        // The outage begins with a Settle in the last seconds of the faults, and outlasts them.
+        private bool IsCutOff(ShardId shard, ReadOnlySpan<byte> command)
+        {
+            if (fault.HasOutage && _outage is null && cluster.Now < end && cluster.Now > end - 2_000_000
+                && TransactionCommand.Decode(command) is TransactionCommand.Settle)
+            {
+                cluster.Strike("N7", "shard-cut-off");
+                _outage = (shard, cluster.Now + OutageMicros);
+            }
+
+            return _outage is { } outage && outage.Shard == shard && cluster.Now < outage.Until;
+        }
 
         private bool Strikes(string row, string what)
         {

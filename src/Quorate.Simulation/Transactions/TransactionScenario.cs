@@ -46,6 +46,7 @@ internal static class TransactionScenario
                 PerMille = 2 + random.Below(30),
                 RepeatPerMille = 2 + random.Below(30),
                 Longest = TimeSpan.FromSeconds(random.Chance(1, 5) ? 14 : 4),
+                HasOutage = random.Chance(1, 8),
             }),
             values is null ? null : Maybe(2, 3, new GroupSplits { Interval = Millis(800, 2_500) }),
             scratch is null ? null : new KeyspaceDeleted(),
