@@ -3,7 +3,7 @@ using Quorate.FrontDoors.Common;
 
 namespace Quorate.Simulation.Etcd;
 
-/// <summary>The clock of a simulated etcd service. A timer continues the call that started it, and fires once.</summary>
+/// <summary>The clock of a simulated etcd service. A timer fires once, within the call that started it.</summary>
 internal sealed class SimCallScheduler(SimCluster cluster, SimNode node, SimNodeClient client, Prng random)
     : DoorScheduler
 {

@@ -24,7 +24,8 @@ internal sealed record BankWorkload : TransactionWorkload
     public override void Finish(SimCluster cluster)
     {
         long[] balances = new long[Keys];
-        ILookup<string, string>? events = EventsOf(cluster)?.FinalEvents(cluster, Events!).ToLookup(static text => text);
+        ILookup<string, string>? events =
+            EventsOf(cluster)?.FinalEvents(cluster, Events!).ToLookup(static text => text);
         foreach (Transfer transfer in _transfers)
         {
             List<long> times = [.. transfer.Receipts.Select(receipt => TimesWritten(cluster, receipt))];
@@ -122,7 +123,7 @@ internal sealed record BankWorkload : TransactionWorkload
     private SimTransaction RequestOf(Session session, Transfer transfer, List<Seen> seen)
     {
         var request = new SimTransaction { Id = session.Random.Chance(2, 3) ? transfer.Name : null };
-        if (Scratch is not null && session.Random.Chance(1, 3)) { request.Add(Scratch, ["put", "last", transfer.Name]); }
+        if (Scratch is not null && session.Random.Chance(1, 3)) { request.Add(Scratch, ["put", "k", transfer.Name]); }
         if (EventsOf(session.Cluster) is { } events) { request.Add(Events!, events.Publish(transfer.Name)); }
         foreach ((string keyspace, string key) in transfer.Receipts)
         {

@@ -17,7 +17,7 @@ internal interface ISimParts
     DoorKind Door { get; }
 }
 
-/// <summary>A kind whose keyspaces can be sharded, and have numbers and lists that change without a condition.</summary>
+/// <summary>A kind that can be sharded, and has numbers and lists that change without a condition.</summary>
 internal interface ISimValues : ISimParts
 {
     /// <summary>The operation that adds to a number.</summary>

@@ -51,7 +51,8 @@ internal sealed record ListTransactionWorkload : TransactionWorkload
     {
         bool isPlain = session.Random.Chance(1, 2);
         IEnumerable<int> slots = Enumerable.Range(0, Keys).OrderBy(_ => session.Random.Next());
-        Step[] steps = [.. slots.Take(isPlain ? 1 : 2 + session.Random.Below(3)).Select(slot => NewStep(slot, session))];
+        Step[] steps =
+            [.. slots.Take(isPlain ? 1 : 2 + session.Random.Below(3)).Select(slot => NewStep(slot, session))];
         HistoryOperation operation = Invoke(session.Cluster, "txn", Json(steps, lists: null));
         if (isPlain && OperationOf(session, steps[0]) is { } command)
         {
@@ -115,7 +116,8 @@ internal sealed record ListTransactionWorkload : TransactionWorkload
         session.Commit(new() { Parts = [parts[before.Results.Length]] }, answer =>
         {
             SimCommit all = answer with { Results = before.Results.AddRange(answer.Results) };
-            if (answer.Fate != CommitFate.Committed) { done(before.Results.IsEmpty ? answer : new(CommitFate.Unknown)); }
+            SimCommit failed = before.Results.IsEmpty ? answer : new(CommitFate.Unknown);
+            if (answer.Fate != CommitFate.Committed) { done(failed); }
             else if (all.Results.Length == parts.Count) { done(all); }
             else { CommitApart(session, parts, all, done); }
         });

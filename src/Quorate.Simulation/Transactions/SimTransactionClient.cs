@@ -2,7 +2,7 @@ using Quorate.Core;
 
 namespace Quorate.Simulation;
 
-/// <summary>Sends transactions to random nodes, and repeats those that have an id until it knows their outcome.</summary>
+/// <summary>Sends transactions to random nodes, and repeats those with an id until it knows their outcome.</summary>
 /// <param name="cluster">The cluster.</param>
 /// <param name="random">Chooses nodes, delays and timeouts.</param>
 /// <param name="timeoutMicros">The longest time that it waits for an answer; the shortest is a tenth.</param>

@@ -32,7 +32,7 @@ internal sealed class SimTransactions
     /// <summary>Loses, delays and repeats commands; null if the run has no such fault.</summary>
     public TransactionMessages.Carrier? Carrier { get; set; }
 
-    /// <summary>Sends a transaction command on one hop: to another node, or from a door to the node's replica.</summary>
+    /// <summary>Sends a transaction command on one hop: to another node, or to the node's own replica.</summary>
     /// <param name="door">The sender, which may be the door of any kind.</param>
     /// <param name="shard">The receiver.</param>
     /// <param name="command">The command.</param>
@@ -48,7 +48,7 @@ internal sealed class SimTransactions
         return result;
     }
 
-    /// <summary>Waits until the healed cluster has no driver at work, and no part, lock, commit record or gate.</summary>
+    /// <summary>Waits until the healed cluster has no busy driver, and no part, lock, commit record or gate.</summary>
     public void Drain(TimeSpan within)
     {
         _cluster.RunUntil(_ => IsDrained(), within);
@@ -68,7 +68,8 @@ internal sealed class SimTransactions
     }
 
     private bool IsDrained() =>
-        Carrier is not { IsIdle: false } && Servers.All(static server => server.IsIdle) && _cluster.Shards.All(IsDrained);
+        Carrier is not { IsIdle: false } && Servers.All(static server => server.IsIdle)
+        && _cluster.Shards.All(IsDrained);
 
     private bool IsDrained(ShardId shard) =>
         _cluster.LeaderOf(shard)?.Core!.StatusOf(shard) is

@@ -14,7 +14,7 @@ internal static partial class PlantedBugs
         new("2pc-settle-ignores-the-prepare-index", 0, "TransactionBook.ApplySettle",
             "part.Header.PreparedIn == preparedIn", "preparedIn != LogIndex.Zero"),
         new("2pc-a-false-condition-is-not-recorded", 0, "TransactionAttempt.CountVotes",
-            "isRefusal && _client is not null", "isRefusal && vote == TransactionStatus.Invalid && _client is not null"),
+            "(isRefusal && _client", "(isRefusal && vote == TransactionStatus.Invalid && _client"),
         new("2pc-the-driver-aborts-after-an-unknown-decide", 0, "TransactionAttempt.Decided",
             "Commands = [new(_coordinator.Shard, new Resolve(_id))];", "Abort(new(TransactionStatus.Unknown, []));"),
         new("2pc-a-participant-aborts-on-its-own-timeout", 0, "TransactionRecovery.SettlementOf",
