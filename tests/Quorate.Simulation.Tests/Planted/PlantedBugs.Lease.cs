@@ -25,7 +25,7 @@ internal static partial class PlantedBugs
             "foreach (LeaseRecord lease in LeaseStore.ReadAll((IStoreReader)store)) { LeaseStore.Write((IStoreWriter)store, lease with { Deadline = lease.Deadline + (1000 * lease.Seconds) }); }\nLookAhead(store, time: 0, id: 0);") { Scenario = "leases" },
         new("expiry-leaves-a-key", 0, "VersionWriter.DeleteKeysOf",
             "using (var keys = new LeaseKeys.Scan(Store, lease, next))\n{", "using (var keys = new LeaseKeys.Scan(Store, lease, next))\n{\nkeys.MoveNext();") { Scenario = "leases" },
-        new("renewal-does-not-count", 0, "LeaseBook.EndDue", "if (lease.Deadline <= due)", "if (lease.LookAt <= due)") { Scenario = "leases" },
-        new("agenda-is-not-moved", 0, "LeaseBook.EndDue", "LeaseStore.AddToAgenda(store, lease.Deadline, id);", "") { Scenario = "leases" },
+        new("renewal-does-not-count", 0, "LeaseBook.EndDue", "if (lease.Deadline <= due &&", "if (lease.LookAt <= due &&") { Scenario = "leases" },
+        new("agenda-is-not-moved", 0, "LeaseBook.EndDue", "LeaseStore.AddToAgenda(store, next, id);", "") { Scenario = "leases" },
     ];
 }

@@ -22,8 +22,10 @@ internal sealed class SimKafkaParts : ISimEvents
     {
         get
         {
+            // A retention time is a deadline, which would keep the shard awake.
+            var settings = new Dictionary<string, string> { ["retention.ms"] = "-1" };
             var command = new ByteWriter();
-            CreateTopic.Write(command, Topic, partitions: 2, new Dictionary<string, string>());
+            CreateTopic.Write(command, Topic, partitions: 2, settings);
             return command.WrittenMemory;
         }
     }
