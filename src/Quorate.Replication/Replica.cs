@@ -243,6 +243,9 @@ internal sealed partial class Replica
 
     public void Run(CoreJob job) => _node.Run(job);
 
+    /// <summary>The running jobs that store a received snapshot. They may create this replica's directory.</summary>
+    public int ReceivingJobs { get; set; }
+
     /// <inheritdoc cref="CommandAdmission.Propose"/>
     public void Propose(ProposeRequest request) => _admission.Propose(request);
 

@@ -17,6 +17,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
     private readonly SortedDictionary<ShardId, UsedNumbers> _used = []; // By replicas of this run that have left.
     private readonly SortedSet<ShardId> _noted = [];
     private readonly SortedSet<ShardId> _working = []; // A job is about to change their files, or does.
+    private readonly List<Replica> _receiving = []; // Discarded, but a job would create the directory again.
     private Keyspace? _cluster; // The cluster's own group, as its first voters know it.
     private ShardMap? _seen;
     private long _retryTick;
@@ -241,6 +242,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
         ShardId shard = replica.Shard;
         bool isDeleted = node.Keyspaces.IsDeleted(shard);
         node.RemoveReplica(shard);
+        if (replica.ReceivingJobs > 0) { _receiving.Add(replica); }
         _gone[shard] = (node.Map.Keeper, node.Map.AsOf);
         if (!isDeleted) { _used[shard] = replica.Used; }
         if (Find(shard)?.Splitting is { } split && split.Parent == shard) { Note(split.Child.Shard); } // It has nothing more to wait for.
@@ -252,7 +254,10 @@ internal sealed class ReplicaReconciler(NodeCore node)
     // Those that the map on disk is done with; for the others it is asked to be written.
     private void ForgetGone()
     {
-        foreach ((ShardId shard, (ShardId, LogIndex) goneAt) in _gone.Where(gone => IsOnDisk(gone.Value)).Take(MostJobs - _working.Count).ToArray())
+        _receiving.RemoveAll(static replica => replica.ReceivingJobs == 0);
+        foreach ((ShardId shard, (ShardId, LogIndex) goneAt) in _gone
+            .Where(gone => IsOnDisk(gone.Value) && !_receiving.Exists(replica => replica.Shard == gone.Key))
+            .Take(MostJobs - _working.Count).ToArray())
         {
             _gone.Remove(shard);
             _working.Add(shard);

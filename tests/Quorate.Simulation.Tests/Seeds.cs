@@ -27,6 +27,7 @@ internal static class Seeds
         ("scale", 1140), // A lock of Redis ended a part of a tick early.
         ("scale", 1208), // A change of votes was asked for again and again within one flush.
         ("scale", 1988), // A learner never found its leader again, which had stood still in its sleep.
+        ("transactions", 89), // A job that received a snapshot created the directory of a deleted shard again.
         ("salvage", 10004), // A replica that was leaving a volume took needed fragments with it.
         ("salvage", 10021), // The same, for a chunk that had too few fragments anyway.
         ("salvage", 10058), // Such a replica could never leave, because no member could take its fragments.

@@ -101,9 +101,11 @@ internal sealed class SnapshotReceiver
     private void Work(string name, Action run, Action done)
     {
         _isWorking = true;
+        _replica.ReceivingJobs++;
         _replica.Run(new FileJob($"{Offer.Shard} snapshot {name}", run, failure =>
         {
             _isWorking = false;
+            _replica.ReceivingJobs--;
             if (_isAbandoned)
             {
                 DeleteIncoming();
