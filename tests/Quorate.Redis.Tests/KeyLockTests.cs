@@ -89,7 +89,8 @@ public sealed class KeyLockTests
     public void Only_a_linearizable_read_of_a_written_key_leaves_its_view()
     {
         _driver.Prepare("GET read", "SET written 1");
-        Assert.Equal((true, false, false), (NeedsLog("written", true), NeedsLog("written", false), NeedsLog("read", true)));
+        Assert.Equal(
+            (true, false, false), (NeedsLog("written", true), NeedsLog("written", false), NeedsLog("read", true)));
 
         bool NeedsLog(string key, bool isLinearizable)
         {

@@ -6,7 +6,7 @@ using static Quorate.StateMachines.Transactions.TransactionCommand;
 
 namespace Quorate.Redis.Tests;
 
-/// <summary>Sends the commands of two-phase commit to one machine. Each attempt is younger than those before it.</summary>
+/// <summary>Sends the commands of two-phase commit to one machine. Each attempt is the youngest so far.</summary>
 internal sealed class PartDriver(StructuresHarness redis, int lastSlot = 0)
 {
     private const ulong Driver = 7;

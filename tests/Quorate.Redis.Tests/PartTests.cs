@@ -80,8 +80,8 @@ public sealed class PartTests
         RedisPart part = _driver.Part(
         [
             ["EVAL", "return redis.call('set', KEYS[1], string.rep('x', 2000000))", "1", "big"],
-            ["EVAL", "redis.pcall('del', KEYS[1]); return redis.call('incrby', KEYS[2], 1 + redis.call('publish', 'a', ''))",
-                "2", "big", "n"],
+            ["EVAL", "redis.pcall('del', KEYS[1]); return redis.call('incrby', KEYS[2], "
+                + "1 + redis.call('publish', 'a', ''))", "2", "big", "n"],
         ]);
         part.SetUser(_redis.User, isLookedUp: true, isNew: false);
         TransactionReply vote = _driver.Prepare(part);
@@ -117,7 +117,8 @@ public sealed class PartTests
         ];
         foreach (string line in unlocked)
         {
-            Assert.Equal((line, TransactionStatus.Invalid), (line, _driver.Decide(_driver.Part("SET a 1", line)).Status));
+            Assert.Equal(
+                (line, TransactionStatus.Invalid), (line, _driver.Decide(_driver.Part("SET a 1", line)).Status));
         }
 
         Assert.Equal("$-1", _redis.Do("GET a"));
@@ -128,7 +129,8 @@ public sealed class PartTests
     {
         _redis.Do("SET a 1");
         RedisPart part = _driver.Part("SET b 1");
-        part.Steps.Add(new PartStep.Expected(0, StructuresHarness.Words(["TYPE", "a"]), "$6\r\nstring\r\n"u8.ToArray()));
+        part.Steps.Add(
+            new PartStep.Expected(0, StructuresHarness.Words(["TYPE", "a"]), "$6\r\nstring\r\n"u8.ToArray()));
         part.Steps.Add(new PartStep.Expected(0, StructuresHarness.Words(["GET", "a"]), "$1\r\n1\r\n"u8.ToArray()));
         part.Steps.Add(new PartStep.Watched(0, "a"u8.ToArray(), _redis.ChangeOf("a").Value));
         Assert.Equal("+OK", PartDriver.Replies(_driver.Decide(part)));
@@ -160,7 +162,7 @@ public sealed class PartTests
     }
 
     [Fact]
-    public void A_client_id_outlives_a_flush_and_follows_its_slot_through_a_split_and_a_backup()
+    public void A_client_id_outlives_a_flush_a_split_and_a_backup()
     {
         var whole = new StructuresHarness(new SlotRange(0, SlotRange.Count - 1));
         var driver = new PartDriver(whole, SlotRange.Count - 1);

@@ -58,7 +58,8 @@ public sealed partial class CrossSlotTests
             bool isUnordered = lines.Any(static line => line.Split(' ')[0] is "SUNION" or "SDIFF");
             foreach (string line in lines)
             {
-                Assert.Equal((line, Shown(expected.Do(line), isUnordered)), (line, Shown(actual.Do(line), isUnordered)));
+                Assert.Equal(
+                    (line, Shown(expected.Do(line), isUnordered)), (line, Shown(actual.Do(line), isUnordered)));
             }
         }
     }
@@ -71,7 +72,8 @@ public sealed partial class CrossSlotTests
         string[] lists = ["a", "b", "c", "d"];
         using (RedisClient first = redis.Connect(0)) { first.Do("RPUSH a 1 2 3 4 5 6"); }
         await Task.WhenAll(Enumerable.Range(0, 4).Select(number => Task.Factory.StartNew(
-            () => Move(number), TestContext.Current.CancellationToken, TaskCreationOptions.LongRunning, TaskScheduler.Default)));
+            () => Move(number), TestContext.Current.CancellationToken, TaskCreationOptions.LongRunning,
+            TaskScheduler.Default)));
 
         void Move(int number)
         {
@@ -91,12 +93,14 @@ public sealed partial class CrossSlotTests
     private static IEnumerable<string> StateReads()
     {
         yield return "DBSIZE";
-        foreach (string key in "SLEZHPX".SelectMany(static type => Enumerable.Range(0, KeysPerType).Select(i => $"{type}{i}")))
+        foreach (string key in "SLEZHPX".SelectMany(
+            static type => Enumerable.Range(0, KeysPerType).Select(i => $"{type}{i}")))
         {
             string[] reads =
             [
-                $"GET {key}", $"LRANGE {key} 0 -1", $"SORT {key} ALPHA", $"ZRANGE {key} 0 -1 WITHSCORES", $"XRANGE {key} - +",
-                $"XPENDING {key} g", $"HMGET {key} f0 f1 f2 f3", $"HPERSIST {key} FIELDS 4 f0 f1 f2 f3", $"PERSIST {key}",
+                $"GET {key}", $"LRANGE {key} 0 -1", $"SORT {key} ALPHA", $"ZRANGE {key} 0 -1 WITHSCORES",
+                $"XRANGE {key} - +", $"XPENDING {key} g", $"HMGET {key} f0 f1 f2 f3",
+                $"HPERSIST {key} FIELDS 4 f0 f1 f2 f3", $"PERSIST {key}",
             ];
             foreach (string read in reads) { yield return read; }
         }
@@ -112,7 +116,8 @@ public sealed partial class CrossSlotTests
     });
 
     private static string Shown(string reply, bool isUnordered) => !isUnordered ? reply
-        : string.Join(' ', reply.Split([' ', '[', ']'], StringSplitOptions.RemoveEmptyEntries).Order(StringComparer.Ordinal));
+        : string.Join(
+            ' ', reply.Split([' ', '[', ']'], StringSplitOptions.RemoveEmptyEntries).Order(StringComparer.Ordinal));
 
     [GeneratedRegex("%[A-Zn]")]
     private static partial Regex Placeholder();

@@ -75,7 +75,7 @@ internal static partial class PlantedBugs
         {
             Test = new(
                 RedisTests,
-                "Quorate.Redis.Tests.PartTests.A_client_id_outlives_a_flush_and_follows_its_slot_through_a_split_and_a_backup",
+                "Quorate.Redis.Tests.PartTests.A_client_id_outlives_a_flush_a_split_and_a_backup",
                 "the Redis protocol has no client ids"),
         },
         new("a-redis-read-ignores-a-lock", 0, "BatchRunner.TryReadView",

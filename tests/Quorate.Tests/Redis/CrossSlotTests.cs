@@ -13,7 +13,7 @@ using Xunit;
 
 namespace Quorate.Tests.Redis;
 
-/// <summary>Transactions and commands across slots. The keys b, c, d and a lie in the four shards, in this order.</summary>
+/// <summary>Commands across slots. The keys b, c, d and a lie in the four shards, in this order.</summary>
 public sealed class CrossSlotTests
 {
     private const string Crossed = "-" + CommandSlot.Crossed;
@@ -80,7 +80,8 @@ public sealed class CrossSlotTests
             pushed = other.Do("LPUSH a 0");
         };
         Assert.Equal("$1 0", await _client.Do("LMOVE a b LEFT LEFT"));
-        Assert.Equal((":2", "*1 $1 1 *1 $1 0"), (await pushed!, await _client.DoTogether("LRANGE a 0 9", "LRANGE b 0 9")));
+        Assert.Equal(
+            (":2", "*1 $1 1 *1 $1 0"), (await pushed!, await _client.DoTogether("LRANGE a 0 9", "LRANGE b 0 9")));
     }
 
     [Fact]
@@ -90,11 +91,14 @@ public sealed class CrossSlotTests
         string hash = (await _client.Do($"SCRIPT LOAD {Move}")).Split(' ')[1];
         await _client.Session.TakeAsync(Words(
             "FUNCTION", "LOAD", $"#!lua name=l\nredis.register_function('move', function(KEYS) {Move} end)"));
-        Assert.Equal("$1 l :1 :2 :3", await _client.DoTogether($"EVAL {Move} 2 a b", $"EVALSHA {hash} 2 a b", "FCALL move 2 a b"));
+        Assert.Equal(
+            "$1 l :1 :2 :3",
+            await _client.DoTogether($"EVAL {Move} 2 a b", $"EVALSHA {hash} 2 a b", "FCALL move 2 a b"));
         await _client.DoTogether("ACL SETUSER app on >secret ~a ~b +@all -incr", "AUTH app secret");
         Assert.StartsWith("-NOPERM", await _client.Do("COPY c a"), StringComparison.Ordinal);
         Assert.Contains("can't run this command", await _client.Do($"EVAL {Move} 2 a b"), StringComparison.Ordinal);
-        Assert.Contains("can't access", await _client.Do("EVAL return(redis.call('get','c')) 2 a b"), StringComparison.Ordinal);
+        Assert.Contains(
+            "can't access", await _client.Do("EVAL return(redis.call('get','c')) 2 a b"), StringComparison.Ordinal);
         Assert.Equal("*2 $2 -4 $1 3", await _client.Do("MGET a b"));
     }
 
@@ -105,9 +109,13 @@ public sealed class CrossSlotTests
         await _client.DoTogether($"SET a {half}", $"SET b {half}", "RPUSH c 1");
         Assert.Equal("-" + ScratchMachine.TooLarge, await _client.Do("BITOP OR d a b"));
         Assert.Equal(Crossed, await _client.Do("BLMOVE c d LEFT LEFT 0"));
-        Assert.Contains("limited to 4 MiB", await Exec([.. Enumerable.Range(0, 8).Select(i => $"SET k{i} {half}")]), StringComparison.Ordinal);
+        Assert.Contains(
+            "limited to 4 MiB", await Exec([.. Enumerable.Range(0, 8).Select(i => $"SET k{i} {half}")]),
+            StringComparison.Ordinal);
         Assert.Equal(":3 :1", await _client.DoTogether("DBSIZE", "COPY a d"));
-        Assert.StartsWith("*1000 :1 ", await Exec([.. Enumerable.Range(0, 1000).Select(static i => $"INCR k{i}")]), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "*1000 :1 ", await Exec([.. Enumerable.Range(0, 1000).Select(static i => $"INCR k{i}")]),
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -153,7 +161,8 @@ public sealed class CrossSlotTests
             part.Steps.Add(new PartStep.Command(0, DoorClient.Words("RPUSH {a}list x")));
             (AttemptId attempt, ShardId shard) = (new(1, 1), new(5));
             CancellationToken stop = TestContext.Current.CancellationToken;
-            TransactionReply vote = await _node.SendAsync(shard, new TransactionCommand.Prepare(attempt, 1, default, part.Encode()), stop);
+            TransactionReply vote = await _node.SendAsync(
+                shard, new TransactionCommand.Prepare(attempt, 1, default, part.Encode()), stop);
             Task<string> answered = client.DoTogether(lines.Split('|'));
             await _node.SendAsync(shard, new TransactionCommand.Settle([new(attempt, vote.PreparedIn)]), stop);
             Assert.Equal(replies, await answered);
@@ -164,8 +173,10 @@ public sealed class CrossSlotTests
     public async Task The_planner_commits_commands_and_conditions_in_JSON()
     {
         await _client.DoTogether("HSET a state new", "SET c text");
-        const string Condition = """[{"read":["HMGET","a","state","x"],"equals":["new",null]},{"read":["TYPE","c"],"equals":"string"}]""";
-        const string Operations = """[["HSET","a","state","paid"],["SET","b",{"base64":"/w=="}],["MGET","b","{b}2"],["INCR","c"]]""";
+        const string Condition =
+            """[{"read":["HMGET","a","state","x"],"equals":["new",null]},{"read":["TYPE","c"],"equals":"string"}]""";
+        const string Operations =
+            """[["HSET","a","state","paid"],["SET","b",{"base64":"/w=="}],["MGET","b","{b}2"],["INCR","c"]]""";
         Assert.Equal(
             """[0,"OK",[{"base64":"/w=="},null],{"error":"ERR value is not an integer or out of range"}]""",
             await Commit(Condition, Operations));
@@ -191,10 +202,12 @@ public sealed class CrossSlotTests
         await _client.DoTogether("ACL SETUSER app on >secret ~a +@all", "CONFIG SET requirepass other");
         const string Set = """[["SET","a",1]]""";
         Assert.Equal("""["OK"]""", await Commit("[]", Set, ("app", "secret")));
-        (string, (string, string)?)[] refused = [(Set, null), (Set, ("app", "wrong")), ("""[["GET","d"]]""", ("app", "secret"))];
+        (string, (string, string)?)[] refused =
+            [(Set, null), (Set, ("app", "wrong")), ("""[["GET","d"]]""", ("app", "secret"))];
         foreach ((string operations, (string, string)? login) in refused)
         {
-            PartRefusedException refusal = await Assert.ThrowsAsync<PartRefusedException>(() => Commit("[]", operations, login));
+            PartRefusedException refusal =
+                await Assert.ThrowsAsync<PartRefusedException>(() => Commit("[]", operations, login));
             Assert.Equal(TransactionStatus.Denied, refusal.Status);
         }
     }
@@ -223,10 +236,12 @@ public sealed class CrossSlotTests
         var request = new PartRequest(keyspace, Items(conditions), Items(operations)) { ProtocolLogin = login };
         ImmutableArray<ShardPlan> plans = planner.Plan(view, request);
         TransactionOutcome outcome =
-            await _keyspace.Driver.RunAsync(new(() => new(new TransactionPlan([.. plans.Select(static one => one.Part)]))));
+            await _keyspace.Driver.RunAsync(
+                new(() => new(new TransactionPlan([.. plans.Select(static one => one.Part)]))));
         return outcome.Status != TransactionStatus.Done ? outcome.Status.ToString() : new JsonArray(
         [
-            .. plans.Zip(outcome.Results).SelectMany(one => one.First.Operations.Zip(planner.ResultsOf(one.Second.Bytes)))
+            .. plans.Zip(outcome.Results)
+                .SelectMany(one => one.First.Operations.Zip(planner.ResultsOf(one.Second.Bytes)))
                 .OrderBy(static one => one.First).Select(static one => one.Second),
         ]).ToJsonString();
     }

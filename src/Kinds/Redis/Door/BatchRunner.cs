@@ -70,6 +70,8 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
     /// <summary>What the client got in place of the last batch's replies.</summary>
     public string? Refusal { get; private set; }
 
+    private CrossSlotRunner CrossSlot => _crossSlot ??= new(session, reply);
+
     /// <summary>The error for an outcome; null if the outcome is unknown.</summary>
     public static string? ErrorOf(RequestOutcome outcome) => outcome switch
     {
@@ -266,7 +268,7 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
         }
         else
         {
-            await (_crossSlot ??= new(session, reply)).RunAsync(transaction, watched).ConfigureAwait(false);
+            await CrossSlot.RunAsync(transaction, watched).ConfigureAwait(false);
             HasWritten = true;
         }
     }
@@ -503,7 +505,7 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
         KeyspaceGroup? only = KeyRouting.FindOnlyGroup(keyspace, Batch);
         if (only is null && Batch.Count == 1 && CrossesSlots())
         {
-            return (await (_crossSlot ??= new(session, reply)).RunAsync(Batch, watched: null).ConfigureAwait(false), first);
+            return (await CrossSlot.RunAsync(Batch, watched: null).ConfigureAwait(false), first);
         }
 
         bool isElsewhere = session.FollowsMap && !(session.ReadsHere && !IsWriting) &&

@@ -310,6 +310,11 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
                 session.Handover.HasEnded(words);
                 return false;
             }
+
+            if (session.Runner.Refusal != BatchRunner.Locked) { continue; }
+            FailWatch(words);
+            reply.Error(BatchRunner.Locked);
+            return false;
         }
     }
 

@@ -46,7 +46,7 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
     /// <summary>Limits the commands of a transaction across shards; null for all others.</summary>
     public Confinement? Confinement { get; init; }
 
-    /// <summary>True if the last command or transaction has met a lock. It has no reply, and has changed nothing.</summary>
+    /// <summary>True if the last command or transaction has met a lock. It has no reply and no effect.</summary>
     public bool IsLocked { get; set; }
 
     /// <summary>Where the commands stand.</summary>

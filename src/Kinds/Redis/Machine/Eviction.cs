@@ -92,8 +92,13 @@ public static class Eviction
                 using var walk = new KeyWalk(data, from);
                 for (int left = needsEnd ? MostPassed * count : count; left > 0 && found.Count < count && walk.Next(); left--)
                 {
-                    if (data.IsLocked(walk.Key, isWrite: true)) { left++; }
-                    else if (!needsEnd || walk.Head.Deadline != 0) { found.Add(new EvictionCandidate(data.Database, walk.Key.ToArray(), walk.Head.Changed, walk.Head.Deadline)); }
+                    if (data.IsLocked(walk.Key, isWrite: true))
+                    {
+                        left++;
+                        continue;
+                    }
+
+                    if (!needsEnd || walk.Head.Deadline != 0) { found.Add(new EvictionCandidate(data.Database, walk.Key.ToArray(), walk.Head.Changed, walk.Head.Deadline)); }
                 }
 
                 if (found.Count > 0) { break; }

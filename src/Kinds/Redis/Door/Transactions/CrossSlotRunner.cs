@@ -29,7 +29,7 @@ internal sealed class CrossSlotRunner(RedisSession session, ReplyWriter reply)
     /// <inheritdoc cref="PartCommitter.WaitForSettleAsync"/>
     public ValueTask WaitForSettleAsync() => _committer.WaitForSettleAsync();
 
-    /// <summary>Runs commands atomically, and writes the reply. False: the outcome is unknown, so the connection ends.</summary>
+    /// <summary>Runs commands atomically, and writes the reply. False: the connection ends without one.</summary>
     /// <param name="batch">The commands.</param>
     /// <param name="watched">The conditions of a transaction; null for a single command.</param>
     public async ValueTask<bool> RunAsync(CommandBatch batch, IReadOnlyList<PartStep.Watched>? watched)
@@ -39,7 +39,8 @@ internal sealed class CrossSlotRunner(RedisSession session, ReplyWriter reply)
         var replies = new ReplyWriter(new ByteWriter()) { Protocol = session.Protocol };
         CommitResult result = ObjectionTo(commands) is { } objection ? new(TransactionStatus.Denied, objection)
             : commands.Exists(CarriesValues)
-                ? await new OptimisticRun(session, _committer, commands).RunAsync(watched ?? [], replies).ConfigureAwait(false)
+                ? await new OptimisticRun(session, _committer, commands)
+                    .RunAsync(watched ?? [], replies).ConfigureAwait(false)
             : await RunInShardsAsync(commands, watched ?? [], replies).ConfigureAwait(false);
         switch (result.Status)
         {
@@ -53,7 +54,8 @@ internal sealed class CrossSlotRunner(RedisSession session, ReplyWriter reply)
                 reply.NullArray();
                 return true;
             case TransactionStatus.Invalid or TransactionStatus.Denied:
-                reply.Error(watched is null ? result.Error : $"EXECABORT Transaction discarded because of: {result.Error}");
+                reply.Error(
+                    watched is null ? result.Error : $"EXECABORT Transaction discarded because of: {result.Error}");
                 return true;
             case TransactionStatus.Unknown:
                 return session.Runner.Fail(RequestOutcome.Unknown, replies: 0);
@@ -107,7 +109,11 @@ internal sealed class CrossSlotRunner(RedisSession session, ReplyWriter reply)
         SpreadBatch? spread = null;
         CommitResult result = await _committer.CommitAsync((keyspace, add) =>
         {
-            foreach (PartStep.Watched condition in watched) { add(keyspace.GroupOf(KeySlot.Of(condition.Key.Span)), condition); }
+            foreach (PartStep.Watched condition in watched)
+            {
+                add(keyspace.GroupOf(KeySlot.Of(condition.Key.Span)), condition);
+            }
+
             int database = 0;
             spread = new SpreadBatch(keyspace, isWriting: true, session.Protocol, seed: 0)
             {

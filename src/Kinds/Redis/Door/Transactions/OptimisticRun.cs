@@ -43,8 +43,9 @@ internal sealed class OptimisticRun(RedisSession session, PartCommitter committe
         return CommitResult.GivenUp(TransactionStatus.Conflict);
     }
 
-    private static CommitResult Failure(RequestOutcome outcome) =>
-        new(TransactionStatus.Unavailable, BatchRunner.ErrorOf(outcome) ?? BatchRunner.ErrorOf(RequestOutcome.NoLeader)!);
+    private static CommitResult Failure(RequestOutcome outcome) => BatchRunner.ErrorOf(outcome) is { } error
+        ? new(TransactionStatus.Unavailable, error)
+        : CommitResult.GivenUp(TransactionStatus.Unavailable);
 
     private static int SlotOf(PartStep step) => step switch
     {
@@ -75,14 +76,18 @@ internal sealed class OptimisticRun(RedisSession session, PartCommitter committe
             }).ConfigureAwait(false);
             if (result.Status != TransactionStatus.Done) { return result; }
             if (machine!.HasRead) { session.Tracking.NoteScriptRead(); }
-            foreach (AccessDenial denial in machine.Denials) { _keyspace.Access.Log.Add(session.UserName, denial, session); }
+            foreach (AccessDenial denial in machine.Denials)
+            {
+                _keyspace.Access.Log.Add(session.UserName, denial, session);
+            }
+
             return result;
         }
 
         return new(
             TransactionStatus.Invalid,
-            $"CROSSSLOT Keys in request don't hash to the same slot. Across slots, a command can use {TransactionLimits.MaxLocks} "
-            + "keys, and a script should declare all of them");
+            "CROSSSLOT Keys in request don't hash to the same slot. Across slots, a command can use "
+            + $"{TransactionLimits.MaxLocks} keys, and a script should declare all of them");
     }
 
     private List<(int Database, byte[] Key)> DeclaredKeys() =>
@@ -96,13 +101,18 @@ internal sealed class OptimisticRun(RedisSession session, PartCommitter committe
     // The shards are read at different moments. The commit shows that there was one at which all values held.
     private async ValueTask<CommitResult?> ReadAsync(List<(int Database, byte[] Key)> wanted)
     {
-        if (!_keyspace.TryFind(out _, out _) || _keyspace.Spread is not { } keyspace) { return Failure(RequestOutcome.NoShard); }
+        if (!_keyspace.TryFind(out _, out _) || _keyspace.Spread is not { } keyspace)
+        {
+            return Failure(RequestOutcome.NoShard);
+        }
+
         IGrouping<KeyspaceGroup, (int Database, byte[] Key)>[] shards =
             [.. wanted.GroupBy(one => keyspace.GroupOf(KeySlot.Of(one.Key)))];
         Task<ProposeResult>[] asked =
         [
             .. shards.Select(keys => _keyspace
-                .AskAsync(GroupQuestion.Export, keys.Key.Shard, KeyExport.Ask(keys.Key.Slots.Last, _budget, keys)).AsTask()),
+                .AskAsync(GroupQuestion.Export, keys.Key.Shard, KeyExport.Ask(keys.Key.Slots.Last, _budget, keys))
+                    .AsTask()),
         ];
         var answers = new ProposeResult[asked.Length];
         for (int i = 0; i < asked.Length; i++) { answers[i] = await asked[i].ConfigureAwait(false); }
@@ -134,7 +144,11 @@ internal sealed class OptimisticRun(RedisSession session, PartCommitter committe
         ShardId first = default;
         if (commands.Exists(static one => ScratchMachine.NeedsFirstShard(CommandTable.Resolve(one.Words)!)))
         {
-            if (!_keyspace.TryFind(out first, out _) || _keyspace.IsAway(first)) { return (null, Failure(RequestOutcome.NoShard)); }
+            if (!_keyspace.TryFind(out first, out _) || _keyspace.IsAway(first))
+            {
+                return (null, Failure(RequestOutcome.NoShard));
+            }
+
             read = await _keyspace.Node.ReadAsync(first, ReadLevel.Linearizable).ConfigureAwait(false);
             if (read.View is null) { return (null, Failure(read.Outcome)); }
         }

@@ -49,7 +49,8 @@ internal sealed class PartCommitter(RedisSession session)
     {
         (Task? settling, _settling) = (_settling?.Task, null);
         if (settling is not { IsCompleted: false }) { return; }
-        await settling.WaitAsync(MaxSettleWait, _keyspace.Scheduler).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await settling.WaitAsync(MaxSettleWait, _keyspace.Scheduler)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <summary>Commits a transaction.</summary>
@@ -81,7 +82,10 @@ internal sealed class PartCommitter(RedisSession session)
             divide(keyspace, (group, step) => PartOf(parts, keyspace, group).Steps.Add(step));
             if (parts.Count == 0) { return Refuse(new(TransactionStatus.Done) { Replies = [] }); }
             ImmutableArray<PlannedPart> planned =
-                [.. parts.Select(static (one, place) => new PlannedPart(one.Key, one.Value.Encode()) { Label = new[] { (byte)place } })];
+            [
+                .. parts.Select(static (one, place) =>
+                    new PlannedPart(one.Key, one.Value.Encode()) { Label = new[] { (byte)place } }),
+            ];
             return planned.Length <= TransactionLimits.MaxShards
                 && planned.Sum(static part => (long)part.Payload.Length) <= TransactionLimits.MaxBytes
                     ? new(planned)

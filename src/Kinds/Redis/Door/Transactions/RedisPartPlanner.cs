@@ -12,7 +12,8 @@ namespace Quorate.Redis.Door;
 
 /// <summary>
 /// Plans the Redis parts of <c>POST /v1/transactions</c>. An operation is a command, such as
-/// <c>["HSET","cart:9","state","paid"]</c>, and a condition is <c>{"read":["HGET","cart:9","state"],"equals":"new"}</c>.
+/// <c>["HSET","cart:9","state","paid"]</c>, and a condition is
+/// <c>{"read":["HGET","cart:9","state"],"equals":"new"}</c>.
 /// </summary>
 internal sealed class RedisPartPlanner : IPartPlanner
 {
@@ -128,11 +129,13 @@ internal sealed class RedisPartPlanner : IPartPlanner
     {
         var error = new ByteWriter();
         CommandSpec spec = CommandTable.Find(step.Words, new ReplyWriter(error))
-            ?? throw new PartRefusedException($"Redis refuses the command: {Encoding.UTF8.GetString(error.Written[1..^2])}");
+            ?? throw new PartRefusedException(
+                $"Redis refuses the command: {Encoding.UTF8.GetString(error.Written[1..^2])}");
         string? objection = spec.Name == "select" ? "A transaction always uses database 0."
             : !RedisPart.Takes(spec) ? $"'{spec.Name}' cannot be part of a transaction, because it is not about keys."
             : RedisPart.ReadsUnnamedKeys(spec, step.Words) ? "SORT cannot use a BY or GET pattern in a transaction."
-            : (spec.Flags & CommandFlags.Blocking) != 0 && (spec.Group != "stream" || WaitTime.Of(spec, step.Words) >= 0)
+            : (spec.Flags & CommandFlags.Blocking) != 0
+                && (spec.Group != "stream" || WaitTime.Of(spec, step.Words) >= 0)
                 ? $"'{spec.Name}' cannot block in a transaction. Use the form that does not block."
             : step.IsCondition && !spec.IsReadOnly ? $"'{spec.Name}' cannot be a condition, because it may write."
             : null;

@@ -132,7 +132,7 @@ internal sealed class Dataset(IStoreReader store, StateHead head)
     /// <summary>True if a transaction's lock forbids a read or a write of a key.</summary>
     public bool IsLocked(ReadOnlySpan<byte> key, bool isWrite) => head.HasLocks && KeyLocks.Blocks(store, key, isWrite);
 
-    /// <summary>True if a key of this name, or one of its fields, has expired in any database and is still stored.</summary>
+    /// <summary>True if any database still stores an expired key of this name, or an expired field of it.</summary>
     public bool IsDueAnywhere(ReadOnlyMemory<byte> key)
     {
         for (int database = 0; database < StateHead.Databases; database++)

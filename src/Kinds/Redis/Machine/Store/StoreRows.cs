@@ -144,7 +144,7 @@ internal static class StoreRows
         return BinaryPrimitives.ReadInt64BigEndian(row[PrefixBytes..]);
     }
 
-    /// <summary>The prefix of the rows in which a slot keeps the outcomes of transactions that have a client id.</summary>
+    /// <summary>The prefix of the rows in which a slot keeps the outcomes of client ids.</summary>
     public static byte[] Outcomes(int slot)
     {
         var prefix = new ByteWriter(PrefixBytes);

@@ -6,7 +6,7 @@ namespace Quorate.Redis.Machine;
 /// Keeps the commands of a transaction across shards, and those of its scripts, to what its locks protect. Their
 /// results then stay the same between the trial and Settle.
 /// </summary>
-/// <param name="keys">The locked keys, with true for a written one. Null on a scratch machine, which has any key.</param>
+/// <param name="keys">The locked keys, with true for a written one. Null on a scratch machine.</param>
 internal sealed class Confinement(IReadOnlyDictionary<string, bool>? keys)
 {
     private int _published;
@@ -24,7 +24,7 @@ internal sealed class Confinement(IReadOnlyDictionary<string, bool>? keys)
             ? null
             : $"'{spec.Name}' cannot run in a transaction across shards; send it alone";
 
-    /// <summary>Throws <see cref="LimitReachedException"/> if a command depends on anything that is not locked.</summary>
+    /// <summary>Throws <see cref="LimitReachedException"/> if a command needs what is not locked.</summary>
     public void Check(CommandSpec spec, Arguments words)
     {
         if (ObjectionTo(spec) is { } objection) { throw new LimitReachedException($"ERR {objection}"); }

@@ -49,7 +49,7 @@ public sealed record KeyCopy(ReadOnlyMemory<byte> Dump, long Left, long ExpiresA
     /// </summary>
     /// <param name="data">Has the key.</param>
     /// <param name="entry">The key.</param>
-    /// <param name="budget">Is reduced by the key's stored size. If it becomes negative, the hash is incomplete.</param>
+    /// <param name="budget">Is reduced by the key's stored size. Below 0, the hash is incomplete.</param>
     /// <returns>0 for an absent key, and only then.</returns>
     internal static ulong Fingerprint(Dataset data, Entry entry, ref long budget)
     {
@@ -88,6 +88,7 @@ public sealed record KeyCopy(ReadOnlyMemory<byte> Dump, long Left, long ExpiresA
         }
 
         long deadline = Left == SameDeadline ? entry.Head.Deadline : Left == 0 ? 0 : data.Clock + Left;
-        RdbRestore.Open(Dump)!.Store(data, entry, deadline == 0 ? null : new Expiry(deadline, ExpiresAt, IsPast: false));
+        Expiry? end = deadline == 0 ? null : new(deadline, ExpiresAt, IsPast: false);
+        RdbRestore.Open(Dump)!.Store(data, entry, end);
     }
 }

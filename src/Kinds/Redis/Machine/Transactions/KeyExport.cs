@@ -79,7 +79,8 @@ public static class KeyExport
     /// <param name="found">Gets them.</param>
     /// <param name="budget">Is reduced by their stored size.</param>
     public static ExportStatus Read(
-        ReadOnlySpan<byte> answer, IEnumerable<(int Database, byte[] Key)> keys, List<ExportedKey> found, ref long budget)
+        ReadOnlySpan<byte> answer, IEnumerable<(int Database, byte[] Key)> keys, List<ExportedKey> found,
+        ref long budget)
     {
         var reader = new ByteReader(answer);
         var status = (ExportStatus)reader.U8();

@@ -37,7 +37,11 @@ internal static class PartConditions
         {
             ReadOnlySpan<byte> line = reply[..reply.IndexOf("\r\n"u8)];
             int length = line.Length + 2;
-            if (line is [(byte)'$', not (byte)'-', ..]) { length += int.Parse(line[1..], CultureInfo.InvariantCulture) + 2; }
+            if (line is [(byte)'$', not (byte)'-', ..])
+            {
+                length += int.Parse(line[1..], CultureInfo.InvariantCulture) + 2;
+            }
+
             if (line[0] == (byte)'+') { normal.Bulk(line[1..]); }
             else if (line.SequenceEqual("*-1"u8)) { normal.Null(); }
             else { normal.Raw(reply[..length]); }

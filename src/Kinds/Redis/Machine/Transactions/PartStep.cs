@@ -30,7 +30,8 @@ public abstract record PartStep(int Database)
                 new Expected(database, words, reader.Bytes().ToArray()),
             Kind.Watched => new Watched(database, reader.Bytes().ToArray(), reader.VarUInt()),
             Kind.Unchanged => new Unchanged(database, reader.Bytes().ToArray(), reader.U64()),
-            Kind.Replace => new Replace(database, reader.Bytes().ToArray(), KeyCopy.Read(ref reader), ReadEvents(ref reader)),
+            Kind.Replace =>
+                new Replace(database, reader.Bytes().ToArray(), KeyCopy.Read(ref reader), ReadEvents(ref reader)),
             _ => null,
         };
         return reader.Failed || database >= StateHead.Databases ? null : step;

@@ -26,7 +26,7 @@ public sealed class RedisPart(int lastSlot)
     /// <summary>See <see cref="CommandBatch.Origin"/>.</summary>
     public ulong Origin { get; init; }
 
-    /// <summary>The conditions and the operations. All conditions are checked before the first operation runs.</summary>
+    /// <summary>The conditions and the operations. All conditions are checked first.</summary>
     public List<PartStep> Steps { get; } = [];
 
     internal (string Name, ulong Made, string Rules) User { get; private set; } = ("", 0, "");

@@ -82,7 +82,8 @@ internal sealed class RedisPartRunner(RedisMachine machine, IChangeListener? lis
     {
         RedisPart decoded = RedisPart.Decode(part)!;
         Dataset data = machine.BeginWithoutSteps(command, store);
-        (data.Clock, data.UnixTime, data.Level) = (run.Clock, run.StampedAt.UnixMilliseconds, FeatureLevel.Transactions);
+        (data.Clock, data.UnixTime, data.Level) =
+            (run.Clock, run.StampedAt.UnixMilliseconds, FeatureLevel.Transactions);
         bool isSettling = run.Mode == PartMode.Settle;
         var runner = new CommandRunner(data, run.Seed, machine.ScriptsFor(data))
         {
@@ -109,7 +110,8 @@ internal sealed class RedisPartRunner(RedisMachine machine, IChangeListener? lis
         return status;
     }
 
-    private static TransactionStatus RunInScope(RedisPart part, CommandRunner runner, in PartRun run, ByteWriter results)
+    private static TransactionStatus RunInScope(
+        RedisPart part, CommandRunner runner, in PartRun run, ByteWriter results)
     {
         var scope = new AtomicScope(runner, isFull: false);
         TransactionStatus status;
@@ -131,9 +133,10 @@ internal sealed class RedisPartRunner(RedisMachine machine, IChangeListener? lis
     private static TransactionStatus RunSteps(RedisPart part, CommandRunner runner, in PartRun run, ByteWriter results)
     {
         Dataset data = runner.Data;
-        long maxCost = run.Mode == PartMode.Settle ? long.MaxValue : data.Cost + MaxCost;
+        bool isSettling = run.Mode == PartMode.Settle;
+        long maxCost = isSettling ? long.MaxValue : data.Cost + MaxCost;
         int position = 0;
-        foreach (PartStep condition in run.Mode == PartMode.Settle ? [] : part.Steps.Where(static one => one.IsCondition))
+        foreach (PartStep condition in part.Steps.Where(one => one.IsCondition && !isSettling))
         {
             CheckCost();
             if (!PartConditions.Holds(condition, runner)) { FailedConditions.Add(results, position); }
@@ -217,7 +220,8 @@ internal sealed class RedisPartRunner(RedisMachine machine, IChangeListener? lis
             ? machine.StoredUser(data, part.User.Name, part.User.Made, part.IsUserNew)
             : ToldUser(part);
         AccessDenial? denial = user == AccessUser.Nobody ? new(AccessReason.User, "")
-            : CommandsOf(part).Select(one => user?.Judge(one.Spec, one.Words)).FirstOrDefault(static one => one is not null);
+            : CommandsOf(part).Select(one => user?.Judge(one.Spec, one.Words))
+                .FirstOrDefault(static one => one is not null);
         if (denial is not null) { return Refuse(TransactionStatus.Denied, results, denial.Error); }
 
         // The commands will run under the rules in the part. If those are out of date, the driver must plan again.

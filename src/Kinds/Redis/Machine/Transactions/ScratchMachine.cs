@@ -47,7 +47,8 @@ public sealed class ScratchMachine
     public IReadOnlyList<AccessDenial> Denials { get; private set; } = [];
 
     /// <summary>True if a command reads scripts, functions or the counts of subscribers.</summary>
-    public static bool NeedsFirstShard(CommandSpec spec) => spec.HasAny(CommandTraits.Scripting | CommandTraits.Publishes);
+    public static bool NeedsFirstShard(CommandSpec spec) =>
+        spec.HasAny(CommandTraits.Scripting | CommandTraits.Publishes);
 
     /// <summary>Runs commands as one transaction.</summary>
     /// <param name="keys">The keys as they were read.</param>
@@ -88,11 +89,13 @@ public sealed class ScratchMachine
         key.Value.Store(_data, entry);
 
         // The dump may differ from the shard's, whose elements have another order.
-        _keys[NameOf(condition.Database, condition.Key.Span)] = new(condition, entry.Head, KeyCopy.Of(_data, entry).Dump);
+        _keys[NameOf(condition.Database, condition.Key.Span)] =
+            new(condition, entry.Head, KeyCopy.Of(_data, entry).Dump);
         Steps.Add(condition);
     }
 
-    private void RunCommands(IReadOnlyList<PartStep.Command> commands, AccessUser user, Events events, ReplyWriter replies)
+    private void RunCommands(
+        IReadOnlyList<PartStep.Command> commands, AccessUser user, Events events, ReplyWriter replies)
     {
         bool hasScripts = commands.Any(static one => CommandTable.Resolve(one.Words)!.HasAny(CommandTraits.Scripting));
         var runner = new CommandRunner(_data, _seed, hasScripts ? new ScriptHost(isLegacy: false) : null)
@@ -135,7 +138,11 @@ public sealed class ScratchMachine
             if (left < 0) { throw new CommandLimitException(TooLarge); }
             KeyCopy value = KeyCopy.Of(_data, entry);
             if (isSame && value.Dump.Span.SequenceEqual(key.Dump.Span)) { continue; }
-            if (value.Left != 0 && entry.Head.Deadline == key.Head.Deadline) { value = value with { Left = KeyCopy.SameDeadline }; }
+            if (value.Left != 0 && entry.Head.Deadline == key.Head.Deadline)
+            {
+                value = value with { Left = KeyCopy.SameDeadline };
+            }
+
             Steps.Add(new PartStep.Replace(key.Condition.Database, key.Condition.Key, value, [.. key.Events]));
             budget = left;
         }

@@ -21,7 +21,7 @@ public sealed record RedisTransactionWorkload() : RedisWorkload("append")
     /// <summary>Appends after which a list is left alone and a new one begins. Default: 40.</summary>
     public int ListSize { get; init; } = 40;
 
-    /// <summary>What the names of lists begin with. A hash tag keeps all transactions in one slot. Default: t.</summary>
+    /// <summary>The prefix of the lists. A hash tag keeps all transactions in one slot. Default: t.</summary>
     public string Prefix { get; init; } = "t";
 
     /// <inheritdoc/>
