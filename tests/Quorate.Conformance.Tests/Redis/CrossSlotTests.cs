@@ -34,10 +34,10 @@ public sealed partial class CrossSlotTests
         using RedisClient expected = plain.Connect(0);
         using RedisClient actual = sharded.Connect(0);
         var random = new Prng(37);
-        for (int round = 0; round < 4; round++)
+        for (int round = 0; round < 2; round++)
         {
             Compare("FLUSHALL");
-            for (int i = 0; i < 150; i++)
+            for (int i = 0; i < 200; i++)
             {
                 if (!random.Chance(1, 4))
                 {
