@@ -15,7 +15,7 @@ internal static partial class PlantedBugs
             "if (!IsDue(entry.Head.Deadline) && !IsDue(entry.Head.FieldDeadline)) { return entry; }",
             "if (CanWrite && entry.Head.ExpiresAt != 0 && entry.Head.ExpiresAt <= UnixTime) { entry.Head.Deadline = Clock; }\nif (!IsDue(entry.Head.Deadline) && !IsDue(entry.Head.FieldDeadline)) { return entry; }") { Scenario = "redis" },
         new("watch-forgets-a-change-of-leader", 0,
-            new Edit("SessionTransaction.WatchAsync", "AddWatched(words, ", "session.LibraryVersion = $\"{_keyspace.Node.StatusOf(group.Shard)?.Term}\"; // Any place of the connection's will do.\nAddWatched(words, "),
+            new Edit("SessionTransaction.TryWatchAsync", "AddWatched(keys, ", "session.LibraryVersion = $\"{_keyspace.Node.StatusOf(group.Shard)?.Term}\"; // Any place of the connection's will do.\nAddWatched(keys, "),
             new Edit("SessionTransaction.ExecAsync",
                 "foreach ((int database, byte[] key, LogIndex changed) in _watched) { batch.Watch(database, key, changed); }",
                 "if (_keyspace.TryFind(out ShardId led, out _) && session.LibraryVersion != $\"{_keyspace.Node.StatusOf(led)?.Term}\") { _watched.Clear(); }\nforeach ((int database, byte[] key, LogIndex changed) in _watched) { batch.Watch(database, key, changed); }")) { Scenario = "redis" },
