@@ -161,8 +161,10 @@ public sealed class BackupMomentTests
             int choice = random.Below(40);
             if (choice == 0)
             {
-                KeyValueHarness shard = _shards[random.Below(Shards)];
-                shard.Timer(shard.Clock += TransactionLimits.GateMilliseconds);
+                foreach (KeyValueHarness shard in _shards.Where(_ => random.Chance(3, 4)))
+                {
+                    shard.Timer(shard.Clock += TransactionLimits.GateMilliseconds);
+                }
             }
             else if (choice < 16)
             {
