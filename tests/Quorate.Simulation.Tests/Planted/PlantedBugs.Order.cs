@@ -6,7 +6,7 @@ internal static partial class PlantedBugs
 {
     private static ImmutableArray<PlantedBug> InOrder =>
     [
-        new("order-produce-requests-have-none", 0, "KafkaSession.ProposeAsync",
+        new("order-produce-requests-have-none", 0, "KafkaSession.ProposeToFirstAsync",
             "ProposalOrder order = _order;", "ProposalOrder order = _order = new();") { Scenario = "order" },
         new("order-a-small-command-overtakes-a-large-one", 0, "LeaderQueue.Enqueue",
             " || order.Follows(command, CommandPlace.LargeQueue));", ");") { Scenario = "order" },

@@ -3,6 +3,7 @@ using System.Text;
 using Quorate.Client.Calls;
 using Quorate.Core;
 using Quorate.Kafka.Door;
+using Quorate.Kafka.Door.Apis;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Partitions;
@@ -162,7 +163,7 @@ internal sealed class KafkaSample : KindSample
         request.Int16(api.Key);
         request.Int16(api.Least);
         request.Int32(1);
-        request.String("test");
+        request.String(Listings.CommandLineClientId); // It stays with one member, whichever holds the partition.
         request.IsFlexible = api.Least >= api.Flexible;
         request.Tags();
         write(request);

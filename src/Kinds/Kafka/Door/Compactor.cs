@@ -10,7 +10,7 @@ using Quorate.Replication;
 namespace Quorate.Kafka.Door;
 
 /// <summary>
-/// Compacts topics, on one member for each shard: its leader, if that serves the keyspace. Two at once would do no harm,
+/// Compacts topics, on one member for each shard: its leader if that serves it. Two at once would do no harm,
 /// since each command names what it replaces. One pass runs at a time, so memory does not grow with the partitions.
 /// </summary>
 internal sealed class Compactor

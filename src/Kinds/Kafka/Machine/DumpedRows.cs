@@ -24,7 +24,8 @@ internal static class DumpedRows
         [0x03, (byte)'r'] => value.Length == 4,
         [0x03, _, ..] => true,
         [0x02, _, _, (byte)'j', .. var id] => id.Length == ClientOutcomes.IdBytes && ClientOutcomes.IsWellFormed(value),
-        [0x02, var high, var low, var kind, .. var rest] when IsInSlot((high << 8) | low, kind, rest) => (char)kind switch
+        [0x02, var high, var low, var kind, .. var rest]
+            when IsInSlot((high << 8) | low, kind, rest) => (char)kind switch
         {
             'b' => rest.Length == 12 && BatchHeader.TryRead(value, out BatchHeader batch)
                 && batch.Length == value.Length,

@@ -48,7 +48,8 @@ internal sealed record StreamFigures(ImmutableArray<TopicFigures> Topics, Immuta
         using var changes = new ChangesTopics(node, catalog);
         ImmutableArray<TopicFigures> topics =
         [
-            .. StreamQueries.AllTopics(view).Where(static topic => PartitionSlots.SlotOf(topic.Topic.Partitions[0]) == 0)
+            .. StreamQueries.AllTopics(view)
+                .Where(static topic => PartitionSlots.SlotOf(topic.Topic.Partitions[0]) == 0)
                 .Select(topic => new TopicFigures(
                     topic.Name, [.. topic.Topic.Partitions.Select(number => StreamQueries.Extent(view, number))])),
             .. changes.All.Select(name => new TopicFigures(name, [changes.Find(name)?.Look() ?? default])),
