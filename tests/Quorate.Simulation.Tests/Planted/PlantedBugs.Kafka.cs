@@ -45,7 +45,7 @@ internal static partial class PlantedBugs
         new("kafka-a-node-that-lags-denies-an-offset", 0,
             new Edit("FetchApi.Write", "level == ReadLevel.Linearizable && (wanted.Offset < extent.Start", "(wanted.Offset < extent.Start"),
             new Edit("FetchApi.ServeAsync", "if (isBehind && level == ReadLevel.Local)", "if (isBehind && level != ReadLevel.Local)")) { Scenario = "kafka" },
-        new("kafka-a-group-is-where-the-node-thinks", 0, "OffsetFetchApi.ServeAsync", "ReadAsync(ReadLevel.Linearizable,", "ReadAsync(ReadLevel.Local,") { Scenario = "late-requests" },
+        new("kafka-a-group-is-where-the-node-thinks", 0, "OffsetFetchApi.ReadUnlockedAsync", "ReadAsync(ReadLevel.Linearizable,", "ReadAsync(ReadLevel.Local,") { Scenario = "late-requests" },
     ];
 
     private static ImmutableArray<PlantedBug> InKafkaGroups =>

@@ -31,6 +31,9 @@ internal sealed class KafkaSample : KindSample
 
     public override ReadOnlySpan<byte> AddressRows => StreamRows.Brokers;
 
+    // The counters, the position in the topic log, that log, and its timers. See ResyncShards.
+    public override string[] ResyncedRows => ["01 ", "036D ", "036F", Convert.ToHexString(StreamRows.Agenda)];
+
     public override async Task<bool> PrepareAsync(KindConnection connection)
     {
         await connection.SendAsync(Request("CreateTopics", static to =>

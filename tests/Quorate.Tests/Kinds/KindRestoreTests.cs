@@ -58,7 +58,11 @@ public sealed class KindRestoreTests
             {
                 // The source's addresses and volumes would lead the clients of the copy to the source.
                 await cluster.RunAsync($"snapshot save {cluster.PathOf(copy)}.db --keyspace {copy}");
-                Assert.Equal(RowsOf(file).Where(row => !IsAddress(row)), RowsOf($"{cluster.PathOf(copy)}.db"));
+                bool IsKept(string row) =>
+                    shards == 0 || !kind.ResyncedRows.Any(start => row.StartsWith(start, StringComparison.Ordinal));
+                Assert.Equal(
+                    RowsOf(file).Where(row => !IsAddress(row)).Where(IsKept),
+                    RowsOf($"{cluster.PathOf(copy)}.db").Where(IsKept));
             }
 
             KeyspaceInfo listed = (await ListAsync(cluster, copy))!;

@@ -51,6 +51,9 @@ internal abstract class KindSample
     /// <summary>How the rows begin in which members advertise their addresses; empty if there are none.</summary>
     public virtual ReadOnlySpan<byte> AddressRows => [];
 
+    /// <summary>How the rows begin, in hex, that a sharded keyspace rewrites to agree after a restore.</summary>
+    public virtual string[] ResyncedRows => [];
+
     /// <summary>Creates the list if it must exist before the first write. False: the caller tries again.</summary>
     public virtual Task<bool> PrepareAsync(KindConnection connection) => Task.FromResult(true);
 
