@@ -47,7 +47,7 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
     public long Attempts => (long)Volatile.Read(ref _attempts);
 
     /// <summary>Counts and traces its transactions. A server's drivers share that of their host.</summary>
-    public TransactionMeter Meter { get; init; } = new();
+    public TransactionMeter Meter { get; set; } = new();
 
     /// <summary>Runs a transaction. The caller has checked that all members support transactions.</summary>
     /// <returns>The outcome. If it is transient, the time ran out and nothing happened.</returns>

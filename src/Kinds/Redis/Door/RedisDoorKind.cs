@@ -37,6 +37,7 @@ internal sealed class RedisDoorKind : DoorKind
         Node = context.Node,
         Listeners = _listeners,
         Slow = context.Host.Slow,
+        Transactions = context.Host.Transactions,
         Audit = context.Host.Options.Audit,
         Memory = context.Memory,
         Ports = context.Ports,

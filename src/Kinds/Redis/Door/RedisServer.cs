@@ -3,6 +3,7 @@ using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Metrics;
+using Quorate.FrontDoors.Transactions;
 using Quorate.Node;
 using Quorate.Node.Health;
 using Quorate.Redis.Machine;
@@ -24,6 +25,9 @@ public sealed record RedisServerOptions : ConnectionDoorOptions
 
     /// <summary>Most arguments of a command. Default: 1,048,576, as of Redis' inline limit; its own count is 2^31.</summary>
     public int MaxArguments { get; init; } = 1024 * 1024;
+
+    /// <summary>Counts and traces the transactions across slots. Default: a meter of its own.</summary>
+    internal TransactionMeter Transactions { get; init; } = new();
 }
 
 /// <summary>The Redis door: RESP2 and RESP3, for unchanged clients of one Redis server.</summary>
@@ -83,6 +87,7 @@ internal sealed class RedisServer(RedisServerOptions options) : ConnectionDoor<R
         _options.Node, _options.Listeners, name, RedisKind.Machine.Id)
     {
         SlowRequests = _options.Slow,
+        Driver = { Meter = _options.Transactions },
         Audit = _options.Audit,
         Memory = _options.Memory,
 
