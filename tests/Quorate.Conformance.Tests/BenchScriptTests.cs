@@ -13,6 +13,7 @@ public sealed class BenchScriptTests
     [InlineData("bench-size.sh", "3000 512 0.3 1 quorate", "## quorate: 3000 of 3000 keys", "Restart after kill -9")]
     [InlineData("bench-groups.sh", "2", "| 1 |", "| 3 |")] // Its second load begins cold: on a busy machine 0.3 s were over before it was connected.
     [InlineData("bench-nodes.sh", "2 1 4 2", "| members |", "| 4 | 2 |")]
+    [InlineData("bench-transactions.sh", "0.2 1", "| plain put |", "| two etcd keyspaces |")]
     [InlineData("bench-s3.sh", "0.2 1 ", "| GET 4KiB |", "| PUT 16MiB | 4 | coded |")] // The list of peers is empty.
     public void A_script_prints_its_table(string script, string arguments, string first, string last)
     {

@@ -11,7 +11,7 @@ namespace Quorate.Conformance.Tests;
 public sealed class LessonTests(DevPage page) : IClassFixture<DevPage>
 {
     // Nothing that the machine does may break these. The others hold seconds, or that something was seen.
-    private static readonly string[] Promises = ["verdict", "missedWithRevision", "counterWithCompare", "lateWithToken", "short", "sum", "sumAfterSaga", "wrongBytes", "repaired"];
+    private static readonly string[] Promises = ["verdict", "missedWithRevision", "counterWithCompare", "lateWithToken", "moved", "movedAfterDecision", "sum", "sumAfterDecision", "sumAfterSaga", "wrongBytes", "repaired"];
 
     public static TheoryData<int> OnProcesses => [.. Lesson.All.Where(static lesson => lesson.Place == "processes").Select(static lesson => lesson.Number)];
 

@@ -208,6 +208,14 @@ internal static class ServerHost
         {
             doors = await DoorTable.OpenAsync(settings, start, node, kinds, source, traces, tls, log, locations);
             source.Report.Host = doors;
+            if (surroundings.BeforeRound is { } observe)
+            {
+                doors.Doors.OfType<TransactionDoor>().Single().Driver.BeforeRound = commands =>
+                {
+                    observe(commands[0].Command);
+                    return default;
+                };
+            }
         }
         catch (Exception e) when (CodeOf(e) is not null)
         {

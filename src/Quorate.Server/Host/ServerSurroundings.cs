@@ -2,6 +2,7 @@ using Quorate.Backup;
 using Quorate.FrontDoors.Admin;
 using Quorate.Node;
 using Quorate.Node.Peers;
+using Quorate.StateMachines.Transactions;
 
 namespace Quorate.Host;
 
@@ -10,6 +11,9 @@ internal sealed record ServerSurroundings
 {
     /// <summary>In place of the machine's disk and clock; null: those.</summary>
     public NodeSurroundings? Machine { get; init; }
+
+    /// <summary>Called before each round of a transaction that the client port has taken. The lab kills there.</summary>
+    public Action<TransactionCommand>? BeforeRound { get; init; }
 
     /// <summary>Changes the links to other members.</summary>
     public Func<PeerOptions, PeerOptions> Links { get; init; } = static links => links;

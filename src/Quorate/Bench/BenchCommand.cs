@@ -20,6 +20,7 @@ internal static class BenchCommand
             "quorate bench put --clients 64 --endpoints http://127.0.0.1:2379 --compare http://127.0.0.1:12379 --rounds 5");
         foreach (BenchWorkload workload in BenchWorkload.All.Except(BenchWorkload.Ycsb)) { verb.Add(Load(workload)); }
         verb.Add(Ycsb());
+        verb.Add(TransactionBench.Create());
         verb.Add(Engine.EngineBenchCommand.Create());
         return verb;
     }

@@ -197,6 +197,20 @@ internal sealed partial class DevNode : IDisposable
         Say("sync-delay", milliseconds);
     }
 
+    /// <summary>It kills itself before a round of its next transaction. Returns once it has logged that order.</summary>
+    public async Task DieBeforeAsync(int round, CancellationToken stop)
+    {
+        using var log = new FileStream(_logPath, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
+        log.Seek(0, SeekOrigin.End);
+        using var reader = new StreamReader(log);
+        Say("die-before", round);
+        string since = "";
+        while (!(since += await reader.ReadToEndAsync(stop)).Contains("die-before", StringComparison.Ordinal))
+        {
+            await Task.Delay(20, stop);
+        }
+    }
+
     /// <summary>Its wall clock is so far ahead from now on.</summary>
     public void TurnClock(long milliseconds)
     {

@@ -108,7 +108,12 @@ internal static class StartCommand
         }
 
         if (lab is not null) { lab.Log = log; }
-        var surroundings = new ServerSurroundings { Machine = lab?.Node, OpenBackupStore = S3BackupStore.Open };
+        var surroundings = new ServerSurroundings
+        {
+            Machine = lab?.Node,
+            BeforeRound = lab is null ? null : lab.BeforeRound,
+            OpenBackupStore = S3BackupStore.Open,
+        };
         return await ServerHost.RunAsync(settings, log, signals.Token, surroundings);
     }
 

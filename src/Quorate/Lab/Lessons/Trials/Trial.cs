@@ -23,7 +23,9 @@ internal sealed record Trial(
         new("own-writes", ["as-it-is", "with-revision"], OwnWrites.RunAsync),
         new("count", ["again", "compare"], Counting.RunAsync),
         new("fence", ["without-token", "with-token"], Fencing.RunAsync),
-        new("transfer", ["two-phase", "saga"], Transfer.RunAsync),
+        new("two-phase", ["before-decision", "after-decision"], TwoPhaseTransfer.RunAsync),
+        new("saga", ["refund"], static (TrialLab lab, string _, CancellationToken stop) =>
+            SagaTransfer.RunAsync(lab, stop)),
         new("lose-disk", ["upload", "destroy", "repair"], LostDisk.RunAsync),
     ];
 

@@ -1,0 +1,40 @@
+#!/usr/bin/env bash
+# Measures transactions across keyspaces on three members beside plain puts, in turns, with the same HTTP client.
+# Prints the table of docs/transactions.md. Needs curl and python3. Let nothing else run meanwhile.
+#   eng/bench-transactions.sh [seconds a round: 2] [rounds: 5]
+set -euo pipefail
+cd "$(dirname "$0")/.."
+seconds=${1:-2} rounds=${2:-5}
+. eng/bench-lib.sh
+server_command=start start_cluster quorate "$port" $((port + 10)) 3
+for url in ${urls//,/ }; do wait_ready "$url" 60 >/dev/null; done
+quorate keyspace create other --endpoints "$urls" --timeout 60 >/dev/null
+quorate keyspace create redis --kind redis --endpoints "$urls" --timeout 60 >/dev/null
+
+loads=("plain put|--put" "one etcd keyspace|" "etcd and Redis|--redis redis" "two etcd keyspaces|--etcd default,other")
+measure() { quorate bench transactions --endpoints "$urls" --duration "${seconds}s" --format json "$@"; }
+measure --etcd default,other --redis redis >/dev/null
+for ((round = 0; round < rounds; round++)); do
+  for load in "${loads[@]}"; do
+    for options in "--clients 1" "--clients 64" "--clients 64 --keys 10"; do
+      echo "${load%%|*}|$options|$(measure ${load#*|} $options)"
+    done
+  done
+done >"$work/results"
+
+python3 - "$work/results" <<'PYTHON'
+import collections, json, statistics, sys
+results = collections.defaultdict(lambda: collections.defaultdict(list))
+for line in open(sys.argv[1]):
+    load, options, result = line.split("|")
+    results[load][options].append(json.loads(result))
+puts = results["plain put"]["--clients 1"]
+print("| Request | p50, 1 client | Compared with a put | Per second, 64 clients | Per second, 64 clients, 10 hot keys |")
+print("| --- | --- | --- | --- | --- |")
+for load, runs in results.items():
+    alone, spread, hot = runs.values()
+    median = lambda rounds, figure: statistics.median(one[figure] for one in rounds)
+    ratio = statistics.median(one["p50_ms"] / put["p50_ms"] for one, put in zip(alone, puts))
+    print(f"| {load} | {median(alone, 'p50_ms'):.2f} ms | {ratio:.1f}× | {median(spread, 'per_second'):,.0f} "
+          f"| {median(hot, 'per_second'):,.0f} |")
+PYTHON
