@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.Node;
@@ -36,6 +37,9 @@ internal sealed class TransactionApi(
     /// <summary>Advice for an anonymous client.</summary>
     public const string HowToLogIn =
         "Send an Authorization header, or give the part a \"token\", or a \"user\" and a \"password\".";
+
+    /// <inheritdoc cref="TransactionRequest.BeforeRound"/>
+    public Func<ImmutableArray<ShardCommand>, ValueTask>? BeforeRound { get; set; }
 
     /// <summary>Serves one request, whatever is wrong with it.</summary>
     public async Task<TransactionAnswer> RunAsync(ReadOnlyMemory<byte> body, TransactionCall call)
@@ -87,9 +91,13 @@ internal sealed class TransactionApi(
     {
         ulong seed = id is { } known ? (ulong)(known.Id >> 64) : scheduler.NextRandom();
         TransactionError? error = null;
-        TransactionOutcome outcome = await driver
-            .RunAsync(new(PlanAsync) { Client = id, AwaitsSettle = true, TraceParent = call.TraceParent })
-            .ConfigureAwait(false);
+        TransactionOutcome outcome = await driver.RunAsync(new(PlanAsync)
+        {
+            Client = id,
+            AwaitsRevisions = true,
+            TraceParent = call.TraceParent,
+            BeforeRound = BeforeRound,
+        }).ConfigureAwait(false);
         return (outcome, error);
 
         async ValueTask<TransactionPlan> PlanAsync()

@@ -17,8 +17,8 @@ internal sealed record TransactionRequest(Func<ValueTask<TransactionPlan>> Plan)
     /// <summary>The client's id for it.</summary>
     public ClientId? Client { get; init; }
 
-    /// <summary>True to wait up to a second until the participants have settled, which gives their revisions.</summary>
-    public bool AwaitsSettle { get; init; }
+    /// <summary>True to wait up to a second for the participants of etcd keyspaces, which then have revisions.</summary>
+    public bool AwaitsRevisions { get; init; }
 
     /// <summary>The client's <c>traceparent</c> header, if it sent one.</summary>
     public string? TraceParent { get; init; }
@@ -98,7 +98,9 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
 
         // The next attempt would meet this one's locks. Recovery releases them if a Settle is lost.
         Task<TransactionReply[]> settling = RoundAsync(request, attempt.Commands, trace);
-        if ((request.AwaitsSettle || attempt.Outcome.IsTransient) && await InTimeAsync(settling).ConfigureAwait(false))
+        bool lacksRevision = request.AwaitsRevisions && attempt.Commands.Any(settle =>
+            parts.Any(part => part.Shard == settle.Shard && part.Rank == PartRank.Preferred));
+        if ((lacksRevision || attempt.Outcome.IsTransient) && await InTimeAsync(settling).ConfigureAwait(false))
         {
             attempt.Advance(await settling.ConfigureAwait(false), mayWait: false);
         }

@@ -114,7 +114,9 @@ internal sealed class TransactionRoute(ServedKeyspace served)
         string? certified = request.Headers.Origin.Count == 0 ? context.Features.Get<CertificateUser>()?.Name : null;
         return await api.RunAsync(body, new(new(TokenHeader.Of(request.Headers, TokenHeader.Json), certified))
         {
-            From = context.Connection.RemoteIpAddress?.ToString() ?? "",
+            From = context.Connection.RemoteIpAddress is { } address
+                ? $"{(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address)}"
+                : "",
             TraceParent = request.Headers.TraceParent,
             OnlyKeyspace = context.Features.Get<SoughtKeyspace>()?.Name,
             AdmitsResults = bytes => bytes <= RequestMemory.SmallBytes

@@ -6,6 +6,7 @@ using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Dashboard.Reports;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Traces;
+using Quorate.FrontDoors.Transactions;
 using Quorate.Node;
 using Quorate.Node.Files;
 using Quorate.Node.Logging;
@@ -210,7 +211,7 @@ internal static class ServerHost
             source.Report.Host = doors;
             if (surroundings.BeforeRound is { } observe)
             {
-                doors.Doors.OfType<TransactionDoor>().Single().Driver.BeforeRound = commands =>
+                doors.Doors.OfType<TransactionDoor>().Single().Api!.BeforeRound = commands =>
                 {
                     observe(commands[0].Command);
                     return default;

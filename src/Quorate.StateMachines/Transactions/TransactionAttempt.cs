@@ -10,7 +10,7 @@ public enum PartRank
     /// <summary>Any other part.</summary>
     Ordinary,
 
-    /// <summary>The part of a keyspace that is never split, so its client ids never move.</summary>
+    /// <summary>The part of an etcd keyspace. Unless it is the coordinator's, only Settle gives it a revision.</summary>
     Preferred,
 
     /// <summary>The part appends to a log, which only the coordinator may do.</summary>

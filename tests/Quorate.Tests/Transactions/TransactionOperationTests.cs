@@ -152,8 +152,9 @@ public sealed class TransactionOperationTests
         var meter = new TransactionMeter { Traces = traces };
         var driver = new TransactionDriver(cluster.NodeOf("a"), DoorScheduler.Pool) { Meter = meter };
         var request = new TransactionRequest(() => new(new TransactionPlan(
-            [new(ShardId.First, OperatedCluster.Put("t")), new(cluster.ShardOf("team"), OperatedCluster.Put("t"))])));
-        await driver.RunAsync(request with { AwaitsSettle = true });
+            [.. ((ShardId[])[ShardId.First, cluster.ShardOf("team")]).Select(static shard =>
+                new PlannedPart(shard, OperatedCluster.Put("t")) { Rank = PartRank.Preferred })])));
+        await driver.RunAsync(request with { AwaitsRevisions = true });
         await driver.RunAsync(request with { TraceParent = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01" });
         await Eventually.HoldsAsync(() => Assert.Single(exported));
         RequestTrace trace = exported.Single();
