@@ -7,12 +7,14 @@ using Xunit;
 namespace Quorate.Client.Tests;
 
 /// <summary>What a transaction across keyspaces sends, and what it makes of the answers.</summary>
-public sealed class TransactionTests
+public sealed class TransactionTests : IDisposable
 {
     private const string Committed = "200 {'committed':true,'parts':[{'results':[null],'session':'1:9'}]}";
     private const string FirstFailed = "409 {'failed':[{'part':0,'condition':0}]}";
 
     private readonly ScriptedTransport _servers = new();
+
+    public void Dispose() => _servers.Dispose();
 
     [Fact]
     public async Task Reads_become_conditions_and_the_callback_runs_again_under_a_new_id()

@@ -16,12 +16,15 @@ internal interface IPartPlanner
     /// Divides what a request asks of one keyspace among the keyspace's shards. It runs on a member that holds the
     /// first shard, which need not have a port for the keyspace.
     /// </summary>
-    /// <param name="view">The first shard. If a local view leads to a refusal, the caller tries a linearizable one.</param>
+    /// <param name="view">The first shard. If a local view leads to a refusal, the caller tries a linearizable
+    /// one.</param>
     /// <param name="request">What is asked.</param>
     /// <exception cref="PartRefusedException">The request is malformed, or its sender may not make it.</exception>
     ImmutableArray<ShardPlan> Plan(IReadView view, PartRequest request);
 
-    /// <summary>Translates the results of a part: one value for each of its <see cref="ShardPlan.Operations"/>.</summary>
+    /// <summary>
+    /// Translates the results of a part: one value for each of its <see cref="ShardPlan.Operations"/>.
+    /// </summary>
     IEnumerable<JsonNode?> ResultsOf(ReadOnlyMemory<byte> results);
 }
 
@@ -76,7 +79,8 @@ internal static class JsonBytes
             {
                 JsonValueKind.String => Encoding.UTF8.GetBytes(value.GetString()!),
                 JsonValueKind.Number => Encoding.UTF8.GetBytes(value.GetRawText()),
-                JsonValueKind.Object when value.GetPropertyCount() == 1 && value.TryGetProperty("base64", out JsonElement text)
+                JsonValueKind.Object when value.GetPropertyCount() == 1
+                    && value.TryGetProperty("base64", out JsonElement text)
                     && text.ValueKind == JsonValueKind.String && text.TryGetBytesFromBase64(out byte[]? bytes) => bytes,
                 _ => throw NoValue(),
             };

@@ -18,7 +18,9 @@ namespace Quorate.FrontDoors.Transactions;
 /// <param name="age">The age of a transaction that waits, which the gate lets pass; 0 for any other request.</param>
 internal sealed class LockWait(INodeClient node, DoorScheduler scheduler, ulong age = 0) : IDisposable
 {
-    /// <summary>How long a request waits. Recovery needs about 3 s to release the locks of a driver that died.</summary>
+    /// <summary>
+    /// How long a request waits. Recovery needs about 3 s to release the locks of a driver that died.
+    /// </summary>
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(7);
 
     private const int MaxDoublings = 5;
@@ -40,7 +42,8 @@ internal sealed class LockWait(INodeClient node, DoorScheduler scheduler, ulong 
     public async ValueTask<bool> PauseAsync(ShardId? locked, CancellationToken stop = default)
     {
         if (!HasTime || stop.IsCancellationRequested) { return false; }
-        if (locked is { } shard && _pauses >= MinPausesBeforeGate && scheduler.GetElapsedTime(_began) >= MinWaitBeforeGate
+        if (locked is { } shard && _pauses >= MinPausesBeforeGate
+            && scheduler.GetElapsedTime(_began) >= MinWaitBeforeGate
             && !(_closed ??= []).Exists(gate => gate.Shard == shard))
         {
             var close = new TransactionCommand.CloseGate(Gate.DrainOwner, GateLevel.Prepare) { Age = age };

@@ -9,7 +9,6 @@ using Quorate.Replication;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.Common;
-using Quorate.StateMachines.Transactions;
 
 namespace Quorate.FrontDoors.Transactions;
 

@@ -34,12 +34,12 @@ internal sealed class PinnedViews(TimeProvider time) : IDisposable
         lock (_gate)
         {
             if (_isDisposed) { return false; }
-            if (!_pins.ContainsKey(pin))
+            if (!_pins.TryGetValue(pin, out var held))
             {
-                _pins[pin] = (time.CreateTimer(_ => Release(pin), null, Lease, Timeout.InfiniteTimeSpan), []);
+                _pins[pin] = held = (time.CreateTimer(_ => Release(pin), null, Lease, Timeout.InfiniteTimeSpan), []);
             }
 
-            return _pins[pin].Views.TryAdd(view.Header.Shard, view);
+            return held.Views.TryAdd(view.Header.Shard, view);
         }
     }
 

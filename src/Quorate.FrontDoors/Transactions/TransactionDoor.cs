@@ -67,7 +67,8 @@ internal sealed class TransactionDoor(
         throw new NotSupportedException("The door of transactions has no port.");
 
     /// <inheritdoc/>
-    public async ValueTask<ShardAnswer> AnswerAsync(ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop)
+    public async ValueTask<ShardAnswer> AnswerAsync(
+        ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop)
     {
         if (question.Span is [PlanQuestion.Mark, ..] && Planning is not null)
         {

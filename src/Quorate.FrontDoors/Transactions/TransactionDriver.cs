@@ -17,7 +17,9 @@ internal sealed record TransactionRequest(Func<ValueTask<TransactionPlan>> Plan)
     /// <summary>The client's id for it.</summary>
     public ClientId? Client { get; init; }
 
-    /// <summary>True to wait up to a second for the participants of etcd keyspaces, which then have revisions.</summary>
+    /// <summary>
+    /// True to wait up to a second for the participants of etcd keyspaces, which then have revisions.
+    /// </summary>
     public bool AwaitsRevisions { get; init; }
 
     /// <summary>The client's <c>traceparent</c> header, if it sent one.</summary>

@@ -11,8 +11,8 @@ using Quorate.StateMachines.Transactions;
 namespace Quorate.FrontDoors.Transactions;
 
 /// <summary>
-/// Carries the messages of <see cref="TransactionRecovery"/> for the shards that this member leads: it settles the parts
-/// that their drivers have left behind, and removes old commit records.
+/// Carries the messages of <see cref="TransactionRecovery"/> for the shards that this member leads: it settles the
+/// parts that their drivers have left behind, and removes old commit records.
 /// </summary>
 /// <param name="node">This member.</param>
 /// <param name="scheduler">The clock.</param>
@@ -56,7 +56,8 @@ internal sealed class TransactionReconciler(INodeClient node, DoorScheduler sche
     {
         if (_mismatches.GetValueOrDefault(shard) == mismatches) { return; }
         _mismatches[shard] = mismatches;
-        log.Write(LogSeverity.Error, "transaction-results-differ", new("shard", (long)shard.Value), new("count", mismatches));
+        log.Write(
+            LogSeverity.Error, "transaction-results-differ", new("shard", (long)shard.Value), new("count", mismatches));
     }
 
     private void Begin((ShardId Shard, ShardId Peer) name, Func<Task> job)
@@ -95,7 +96,8 @@ internal sealed class TransactionReconciler(INodeClient node, DoorScheduler sche
         List<PreparedPart> parts = await ReadAsync(shard, TransactionRecovery.StaleParts, stop).ConfigureAwait(false);
         foreach (IGrouping<ShardId, PreparedPart> same in parts.GroupBy(static part => part.Coordinator))
         {
-            Begin((shard, same.Key), () => ResolveAsync(shard, same.Key, [.. same.Select(static one => one.Attempt)], stop));
+            Begin((shard, same.Key), () =>
+                ResolveAsync(shard, same.Key, [.. same.Select(static one => one.Attempt)], stop));
         }
     }
 

@@ -12,7 +12,9 @@ internal sealed record ServerSurroundings
     /// <summary>In place of the machine's disk and clock; null: those.</summary>
     public NodeSurroundings? Machine { get; init; }
 
-    /// <summary>Called before each round of a transaction that the client port has taken. The lab kills there.</summary>
+    /// <summary>
+    /// Called before each round of a transaction that the client port has taken. The lab kills there.
+    /// </summary>
     public Action<TransactionCommand>? BeforeRound { get; init; }
 
     /// <summary>Changes the links to other members.</summary>

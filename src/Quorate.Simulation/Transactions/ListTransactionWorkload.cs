@@ -3,7 +3,6 @@ using Google.Protobuf;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Simulation.Checkers;
-using Quorate.Simulation.Etcd;
 using CompareTarget = Quorate.FrontDoors.Etcd.Protos.Compare.Types.CompareTarget;
 
 namespace Quorate.Simulation;

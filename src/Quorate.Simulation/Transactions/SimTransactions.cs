@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.Node;
-using Quorate.Replication;
 using Quorate.StateMachines.Transactions;
 
 namespace Quorate.Simulation;
@@ -43,7 +42,9 @@ internal sealed class SimTransactions
         SimNode node = _cluster.Nodes[(int)door.Node.Value - 1];
         _cluster.Note(node.Index, $"sends to {shard}: {TransactionCommand.Decode(command.Span)}");
         Stepped?.Invoke(node, shard);
-        ProposeResult result = await (Carrier?.CarryAsync(door, shard, command, send) ?? send()).ConfigureAwait(false);
+        ProposeResult result = Carrier is { } carrier
+            ? await carrier.CarryAsync(door, shard, command, send).ConfigureAwait(false)
+            : await send().ConfigureAwait(false);
         Stepped?.Invoke(node, shard);
         return result;
     }

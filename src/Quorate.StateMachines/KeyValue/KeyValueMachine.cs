@@ -99,7 +99,7 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
         foreach (KvCommand.Op operation in operations)
         {
             if (operation is KvCommand.Put put) { _writer.TryPut(new KvCommand.PutFields(put), unused); }
-            else if (operation is KvCommand.DeleteRange delete) { _writer.DeleteRange(delete, unused, isAwaited: false); }
+            else if (operation is KvCommand.DeleteRange delete) { _writer.DeleteRange(delete, unused, false); }
         }
 
         if (_writer.HasChanged) { SetMeta(Meta with { Current = _writer.Revision }); }

@@ -5,8 +5,9 @@ namespace Quorate.StateMachines.Transactions;
 
 /// <summary>The outcomes that a coordinator keeps under the ids of clients.</summary>
 /// <remarks>
-/// They have no deadline, so that an idle shard can sleep. Instead, each new row examines its next neighbors and deletes
-/// the expired ones. Ids are hashed, so the neighbors are a random sample, and about a third of the rows are expired.
+/// They have no deadline, so that an idle shard can sleep. Instead, each new row examines its next neighbors and
+/// deletes the expired ones. Ids are hashed, so the neighbors are a random sample, and about a third of the rows are
+/// expired.
 /// </remarks>
 public static class ClientOutcomes
 {

@@ -15,7 +15,9 @@ public enum PartMode
     Settle,
 }
 
-/// <summary>What the results of a part may depend on, besides its locked keys. Settle gets the trial's values.</summary>
+/// <summary>
+/// What the results of a part may depend on, besides its locked keys. Settle gets the trial's values.
+/// </summary>
 /// <param name="Mode">Why the part runs.</param>
 /// <param name="Clock">The shard's clock.</param>
 /// <param name="StampedAt">The leader's wall clock.</param>

@@ -10,7 +10,9 @@ public enum PartRank
     /// <summary>Any other part.</summary>
     Ordinary,
 
-    /// <summary>The part of an etcd keyspace. Unless it is the coordinator's, only Settle gives it a revision.</summary>
+    /// <summary>
+    /// The part of an etcd keyspace. Unless it is the coordinator's, only Settle gives it a revision.
+    /// </summary>
     Preferred,
 
     /// <summary>The part appends to a log, which only the coordinator may do.</summary>
@@ -241,7 +243,11 @@ public sealed class TransactionAttempt
     private void Settled(IReadOnlyList<TransactionReply> replies)
     {
         Commands = [];
-        if (Outcome is not { Status: TransactionStatus.Done, IsRepeated: false, Results.IsEmpty: false } done) { return; }
+        if (Outcome is not { Status: TransactionStatus.Done, IsRepeated: false, Results.IsEmpty: false } done)
+        {
+            return;
+        }
+
         Outcome = done with
         {
             Results = [.. done.Results.Select((result, place) =>

@@ -121,7 +121,9 @@ public sealed record TransactionReply(TransactionStatus Status)
     }
 }
 
-/// <summary>The results of a part whose conditions failed: the position of each false condition, as a varuint.</summary>
+/// <summary>
+/// The results of a part whose conditions failed: the position of each false condition, as a varuint.
+/// </summary>
 public static class FailedConditions
 {
     /// <summary>Adds a position.</summary>

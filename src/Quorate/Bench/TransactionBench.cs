@@ -108,7 +108,8 @@ internal sealed class TransactionBench
             int key = Random.Shared.Next(keys);
             if (isPut)
             {
-                return $$"""{"key":"{{Convert.ToBase64String(Encoding.UTF8.GetBytes($"bench/{key}"))}}","value":"dg=="}""";
+                string name = Convert.ToBase64String(Encoding.UTF8.GetBytes($"bench/{key}"));
+                return $$"""{"key":"{{name}}","value":"dg=="}""";
             }
 
             string all = string.Join(',', parts.Select(part => $"{part}{key}\",\"v\"]]}}"));

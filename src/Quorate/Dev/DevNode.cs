@@ -197,7 +197,9 @@ internal sealed partial class DevNode : IDisposable
         Say("sync-delay", milliseconds);
     }
 
-    /// <summary>It kills itself before a round of its next transaction. Returns once it has logged that order.</summary>
+    /// <summary>
+    /// It kills itself before a round of its next transaction. Returns once it has logged that order.
+    /// </summary>
     public async Task DieBeforeAsync(int round, CancellationToken stop)
     {
         using var log = new FileStream(_logPath, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);

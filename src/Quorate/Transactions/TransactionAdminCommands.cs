@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using Google.Protobuf.Collections;
 using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
@@ -116,7 +117,7 @@ internal static class TransactionAdminCommands
         return verb;
     }
 
-    private static void Write(TextWriter output, IList<ShardTransactions> shards)
+    private static void Write(TextWriter output, RepeatedField<ShardTransactions> shards)
     {
         if (shards.Count == 0) { output.WriteLine("No shard has a prepared part, a commit record or a closed gate."); }
         WriteTable(output, "Prepared parts:", ["KEYSPACE", "SHARD", "ATTEMPT", "COORDINATOR", "AGE", "LOCKS"],
@@ -171,7 +172,7 @@ internal static class TransactionAdminCommands
         _ => "writes",
     };
 
-    private static string Shards(IList<ulong> shards) =>
+    private static string Shards(RepeatedField<ulong> shards) =>
         $"shard{(shards.Count == 1 ? "" : "s")} {string.Join(", ", shards)}";
 
     private static string Age(long milliseconds) =>

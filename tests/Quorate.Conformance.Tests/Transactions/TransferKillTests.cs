@@ -7,8 +7,8 @@ using Xunit;
 namespace Quorate.Conformance.Tests.Transactions;
 
 /// <summary>
-/// Transfers between an etcd keyspace and a sharded Redis keyspace on five members, each with a Kafka event, while members
-/// are killed for QUORATE_FAULT_MINUTES (default: half a minute).
+/// Transfers between an etcd keyspace and a sharded Redis keyspace on five members, each with a Kafka event, while
+/// members are killed for QUORATE_FAULT_MINUTES (default: half a minute).
 /// </summary>
 [Trait("Category", "Long")]
 public sealed class TransferKillTests(ITestOutputHelper output)
@@ -63,7 +63,8 @@ public sealed class TransferKillTests(ITestOutputHelper output)
         Assert.DoesNotContain(_transfers, one => one.Value is { } known && known != published.Contains(one.Key));
         Assert.True(committed > kills && _audits > 0, "too few transactions have committed");
         Assert.DoesNotContain(
-            cluster.Servers, static server => server.Log.Contains("transaction-results-differ", StringComparison.Ordinal));
+            cluster.Servers,
+            static server => server.Log.Contains("transaction-results-differ", StringComparison.Ordinal));
     }
 
     private static int Number(string text) => int.Parse(text, CultureInfo.InvariantCulture);
@@ -76,7 +77,8 @@ public sealed class TransferKillTests(ITestOutputHelper output)
         while (!end.IsCancellationRequested)
         {
             await RealTime.PassAsync(random.Next(2000, 5000), CancellationToken.None);
-            ServerProcess[] victims = [.. cluster.Servers.OrderBy(_ => random.Next()).Take(random.Next(4) == 0 ? 2 : 1)];
+            ServerProcess[] victims =
+                [.. cluster.Servers.OrderBy(_ => random.Next()).Take(random.Next(4) == 0 ? 2 : 1)];
             foreach (ServerProcess victim in victims) { victim.Kill(); }
             kills += victims.Length;
             await RealTime.PassAsync(random.Next(4000), CancellationToken.None);
@@ -109,7 +111,8 @@ public sealed class TransferKillTests(ITestOutputHelper output)
             await client.RunTransactionAsync(async transaction =>
             {
                 inEtcd = await Task.WhenAll(pairs.Select(pair => BalanceAsync(transaction, 2 * pair)));
-                inRedis = [.. pairs.Select(pair => transaction.Redis("wallets").Execute("GET", $"account{(2 * pair) + 1}"))];
+                inRedis = [.. pairs.Select(pair =>
+                    transaction.Redis("wallets").Execute("GET", $"account{(2 * pair) + 1}"))];
             });
         }
         catch (QuorateException e) when (e is UnavailableException or OutcomeUnknownException)

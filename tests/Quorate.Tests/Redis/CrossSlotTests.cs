@@ -8,7 +8,6 @@ using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
 using Quorate.StateMachines.Transactions;
-using Quorate.Tests.FrontDoors;
 using Xunit;
 
 namespace Quorate.Tests.Redis;

@@ -23,7 +23,8 @@ public sealed class TransactionBookTests
         _shard.Do(Put("a", "old"));
         TransactionReply vote = Prepare(1, Get("a"), Put("a", "new"), Delete("b"));
         Assert.Equal("1@2 a=old(2,2,1)", _shard.Ask("a"));
-        Assert.Equal("old", Encoding.UTF8.GetString(KvPart.ReadResults(vote.Results[0].Bytes.Span)[0].Record!.Value.Value.Span));
+        Assert.Equal(
+            "old", Encoding.UTF8.GetString(KvPart.ReadResults(vote.Results[0].Bytes.Span)[0].Record!.Value.Value.Span));
         Assert.Equal(vote.PreparedIn, Prepare(1, Put("a", "new")).PreparedIn);
 
         Assert.Equal(3, Settle(1, vote.PreparedIn).Results[0].Revision);
@@ -159,7 +160,8 @@ public sealed class TransactionBookTests
     [Fact]
     public void Damaged_commands_never_throw_or_leave_a_lock_without_its_part()
     {
-        var client = new ClientRequest(default, 3, Bytes("label"), TransactionStatus.Done, [new(Bytes("l"), Bytes("r"))]);
+        var client = new ClientRequest(
+            default, 3, Bytes("label"), TransactionStatus.Done, [new(Bytes("l"), Bytes("r"))]);
         TransactionCommand[] commands =
         [
             new Prepare(Id(1), 1, new(2), Part(Get("a"), Put("b", "value"), Delete("c"))),
@@ -171,20 +173,28 @@ public sealed class TransactionBookTests
         for (int round = 0; round < 5000; round++)
         {
             byte[] bytes = commands[random.Below(commands.Length)].Encode().ToArray();
-            for (int left = random.Below(3); left > 0; left--) { bytes[random.Between(2, bytes.Length - 1)] ^= (byte)random.Next(); }
-            Assert.NotEmpty(_shard.Apply(bytes.AsSpan(0, random.Chance(1, 4) ? random.Below(bytes.Length) : bytes.Length)));
+            for (int left = random.Below(3); left > 0; left--)
+            {
+                bytes[random.Between(2, bytes.Length - 1)] ^= (byte)random.Next();
+            }
+
+            Assert.NotEmpty(
+                _shard.Apply(bytes.AsSpan(0, random.Chance(1, 4) ? random.Below(bytes.Length) : bytes.Length)));
         }
 
-        Send(new Settle([.. PreparedPart.ReadAll(_shard.Writer).Select(static part => new Settlement(part.Attempt, part.PreparedIn))]));
+        Send(new Settle([.. PreparedPart.ReadAll(_shard.Writer)
+            .Select(static part => new Settlement(part.Attempt, part.PreparedIn))]));
         Assert.False(LockTable.Blocks(_shard.Writer, [], [], isWrite: true));
         Assert.Equal((0, 0, 0), (Counts.Prepared, Counts.Locks, Counts.Mismatches));
     }
 
     private static AttemptId Id(ulong sequence) => new(Driver: 1, sequence);
 
-    private static ReadOnlyMemory<byte> Part(params KvCommand.Op[] operations) => KvPart.Encode([], [.. operations], null);
+    private static ReadOnlyMemory<byte> Part(params KvCommand.Op[] operations) =>
+        KvPart.Encode([], [.. operations], null);
 
-    private TransactionReply Send(TransactionCommand command) => TransactionReply.Decode(_shard.Apply(command.Encode().Span));
+    private TransactionReply Send(TransactionCommand command) =>
+        TransactionReply.Decode(_shard.Apply(command.Encode().Span));
 
     // An attempt's number is also its age.
     private TransactionReply Prepare(ulong attempt, params KvCommand.Op[] operations) =>
@@ -193,5 +203,6 @@ public sealed class TransactionBookTests
     private TransactionReply Decide(ulong attempt, params KvCommand.Op[] operations) =>
         Send(new Decide(Id(attempt), attempt, Part(operations)));
 
-    private TransactionReply Settle(ulong attempt, LogIndex preparedIn) => Send(new Settle([new(Id(attempt), preparedIn)]));
+    private TransactionReply Settle(ulong attempt, LogIndex preparedIn) =>
+        Send(new Settle([new(Id(attempt), preparedIn)]));
 }

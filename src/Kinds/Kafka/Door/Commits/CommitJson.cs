@@ -50,7 +50,8 @@ internal static class CommitJson
         }
 
         return name.ValueEquals("commit") && length == 5
-            ? OfOffset(CommitAction.Commit, operation[1], operation[2], operation[3]) with { Offset = Offset(operation[4]) }
+            ? OfOffset(CommitAction.Commit, operation[1], operation[2], operation[3])
+                with { Offset = Offset(operation[4]) }
             : name.ValueEquals("offset") && length == 4
             ? OfOffset(CommitAction.Read, operation[1], operation[2], operation[3])
             : throw new PartRefusedException(
@@ -66,12 +67,15 @@ internal static class CommitJson
         {
             step = option.NameEquals("partition") ? step with { Partition = Partition(option.Value) }
                 : option.NameEquals("headers") && option.Value.ValueKind == JsonValueKind.Object
-                ? step with { Record = step.Record! with { Headers = [.. option.Value.EnumerateObject().Select(Header)] } }
+                ? WithHeaders(step, option.Value)
                 : throw unknown;
         }
 
         return step;
     }
+
+    private static CommitStep WithHeaders(CommitStep step, JsonElement headers) =>
+        step with { Record = step.Record! with { Headers = [.. headers.EnumerateObject().Select(Header)] } };
 
     private static (string, ReadOnlyMemory<byte>?) Header(JsonProperty header)
     {

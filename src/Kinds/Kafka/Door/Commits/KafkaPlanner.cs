@@ -23,7 +23,10 @@ internal sealed class KafkaPlanner : IPartPlanner
     public ImmutableArray<ShardPlan> Plan(IReadView view, PartRequest request)
     {
         CommitStep[] asked =
-            [.. request.Conditions.Select(CommitJson.ReadCondition), .. request.Operations.Select(CommitJson.ReadOperation)];
+        [
+            .. request.Conditions.Select(CommitJson.ReadCondition),
+            .. request.Operations.Select(CommitJson.ReadOperation),
+        ];
         StreamCaller caller = Authorize(view, request, asked);
         var topics = new Dictionary<string, Topic?>(StringComparer.Ordinal);
         PlacedStep[] steps = [.. asked.Select((step, position) =>

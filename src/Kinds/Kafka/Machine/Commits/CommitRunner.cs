@@ -29,13 +29,17 @@ internal sealed class CommitRunner(StreamState state, Func<bool> isFull) : ITran
         Begin(command, store);
         if (!decoded.Steps.All(IsHere)) { return TransactionStatus.Moved; }
         state.Access.Be(store, decoded.Caller);
-        if (decoded.Steps.Select(step => CommitRights.DenialOf(step, Allows)).FirstOrDefault(static one => one is not null)
+        if (decoded.Steps.Select(step => CommitRights.DenialOf(step, Allows)).OfType<string>().FirstOrDefault()
             is { } denial)
         {
             return Refuse(results, TransactionStatus.Denied, denial);
         }
 
-        if (state.IsFull && decoded.Steps.Any(static step => step.Record is not null)) { return TransactionStatus.NoSpace; }
+        if (state.IsFull && decoded.Steps.Any(static step => step.Record is not null))
+        {
+            return TransactionStatus.NoSpace;
+        }
+
         foreach (CommitStep step in decoded.Steps.Where(static step => step.Record is null))
         {
             // An open transaction of Kafka's own will change the offset when it ends, and its end cannot wait.
@@ -65,7 +69,8 @@ internal sealed class CommitRunner(StreamState state, Func<bool> isFull) : ITran
         {
             var batch = new ByteWriter();
             RecordBatch.Write(batch, [step.Record! with { Time = state.Time }]);
-            string? problem = run.Mode == PartMode.Decide ? ProblemOf(step, batch.Length) : "Only a coordinator appends.";
+            string? problem =
+                run.Mode == PartMode.Decide ? ProblemOf(step, batch.Length) : "Only a coordinator appends.";
             if (problem is not null) { return Refuse(results, TransactionStatus.Invalid, problem); }
             batches.Enqueue(batch);
         }
@@ -150,7 +155,9 @@ internal sealed class CommitRunner(StreamState state, Func<bool> isFull) : ITran
     }
 }
 
-/// <summary>The permissions that the steps of a <see cref="CommitPart"/> need: the same as Kafka's own requests.</summary>
+/// <summary>
+/// The permissions that the steps of a <see cref="CommitPart"/> need: the same as Kafka's own requests.
+/// </summary>
 public static class CommitRights
 {
     /// <summary>Says which permission the sender lacks for a step; null if it has all.</summary>

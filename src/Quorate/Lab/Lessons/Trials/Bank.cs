@@ -21,7 +21,8 @@ internal static class Bank
     public static async Task<RpcClient> OpenAsync(ImmutableArray<Uri> nodes, string name, CancellationToken stop)
     {
         using var cluster = new RpcClient(nodes);
-        KeyspaceListResponse all = await cluster.CallAsync(Rpcs.KeyspaceList, new KeyspaceListRequest(), Patience, stop);
+        KeyspaceListResponse all =
+            await cluster.CallAsync(Rpcs.KeyspaceList, new KeyspaceListRequest(), Patience, stop);
         if (all.Keyspaces.All(one => one.Name != name))
         {
             await cluster.CallAsync(Rpcs.KeyspaceCreate, new KeyspaceCreateRequest { Name = name }, Patience, stop);

@@ -29,7 +29,8 @@ internal static class SagaTransfer
         double blocked = Stopwatch.GetElapsedTime(began).TotalSeconds;
         long underWay = (2 * Each) - 1 - await SumAsync(from, to, stop);
         await back;
-        await AddAsync(from, Trial.NumberOf(await from.GetAsync(Saga, cancellationToken: stop)), [Op.Delete(Saga)], stop);
+        await AddAsync(
+            from, Trial.NumberOf(await from.GetAsync(Saga, cancellationToken: stop)), [Op.Delete(Saga)], stop);
         return new()
         {
             ["blockedBySaga"] = Math.Round(blocked, 1),

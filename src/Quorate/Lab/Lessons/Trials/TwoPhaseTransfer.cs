@@ -10,8 +10,8 @@ using Quorate.Lab.Processes;
 namespace Quorate.Lab.Lessons.Trials;
 
 /// <summary>
-/// Transfers money between two keyspaces with <c>POST /v1/transactions</c>. The member that takes the request also leads
-/// the coordinator's shard, and is killed between two phases. Meanwhile a client pays from the locked account.
+/// Transfers money between two keyspaces with <c>POST /v1/transactions</c>. The member that takes the request also
+/// leads the coordinator's shard, and is killed between two phases. Meanwhile a client pays from the locked account.
 /// </summary>
 internal static class TwoPhaseTransfer
 {
@@ -42,7 +42,8 @@ internal static class TwoPhaseTransfer
         double blocked = Math.Round(Stopwatch.GetElapsedTime(began).TotalSeconds, 1);
         (long first, long second) = (0, 0);
         await survivors.Typed.RunTransactionAsync(
-            async both => (first, second) = (await BalanceAsync(both, Bank.From), await BalanceAsync(both, Bank.To)), stop);
+            async both => (first, second) = (await BalanceAsync(both, Bank.From), await BalanceAsync(both, Bank.To)),
+            stop);
         string suffix = isDecided ? "AfterDecision" : "";
         return new()
         {
