@@ -136,8 +136,8 @@ internal sealed partial class EtcdService
     public async ValueTask<EtcdResult> LeaseTimeToLive(LeaseTimeToLiveRequest request, EtcdCall call)
     {
         if (Served.Refusal(call, allowedOnLearner: false) is { } refusal) { return refusal; }
-        (ReadResult read, EtcdError? error) = await Served.Access.Open(
-            ReadLevel.Linearizable, call, request.Keys ? KvNeeds.LeaseKeys(request.ID) : KvNeeds.User).ConfigureAwait(false);
+        (ReadResult read, EtcdError? error) = await Served.OpenUnlocked(
+            call, request.Keys ? KvNeeds.LeaseKeys(request.ID) : KvNeeds.User).ConfigureAwait(false);
         if (read.View is not { } view) { return error!; }
         using (view)
         {

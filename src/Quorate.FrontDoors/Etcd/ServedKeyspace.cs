@@ -146,16 +146,17 @@ internal sealed class ServedKeyspace
         }
     }
 
-    private async ValueTask<(ReadResult Read, EtcdError? Error)> OpenUnlocked(EtcdCall call, KvNeeds needs)
+    /// <summary>Opens a linearizable view in which no transaction is about to change what the caller reads.</summary>
+    public async ValueTask<(ReadResult Read, EtcdError? Error)> OpenUnlocked(EtcdCall call, KvNeeds needs)
     {
         using var wait = new LockWait(Node, Options.Scheduler);
-        while (await wait.PauseAsync(Shard, call.Stop).ConfigureAwait(false))
+        do
         {
             (ReadResult read, EtcdError? error) =
                 await Access.Open(ReadLevel.Linearizable, call, needs).ConfigureAwait(false);
             if (!IsLocked(read.View, needs)) { return (read, error); }
         }
-
+        while (await wait.PauseAsync(Shard, call.Stop).ConfigureAwait(false));
         return (default, EtcdErrors.Of(KvRefusal.Locked));
     }
 

@@ -13,9 +13,9 @@ public static class KvLocks
 {
     /// <summary>True if a linearizable read must wait for a transaction, and then take a new view.</summary>
     public static bool BlocksRead(IStoreReader view, in KvNeeds read) =>
-        read.What is KvNeeds.Kind.Range or KvNeeds.Kind.Txn && KvMeta.Read(view).HasLocks
-        && (read.Transaction is { } txn
-            ? Blocks(view, txn)
+        read.What is KvNeeds.Kind.Range or KvNeeds.Kind.Txn or KvNeeds.Kind.LeaseKeys && KvMeta.Read(view).HasLocks
+        && (read.Transaction is { } txn ? Blocks(view, txn)
+            : read.What == KvNeeds.Kind.LeaseKeys ? HoldsLease(view, read.Lease)
             : Blocks(view, read.Key.Span, read.RangeEnd.Span, isWrite: false));
 
     /// <summary>True if a command would read or change what is locked. Both branches of a Txn count.</summary>

@@ -84,6 +84,7 @@ public sealed class TransactionBookTests
         _shard.Do(Put("b") with { Lease = 7 });
         Prepare(1, Get("a"));
         Assert.Equal("Locked@3", _shard.Do(new KvCommand.LeaseRevoke(7)));
+        Assert.True(KvLocks.BlocksRead(_shard.Writer, KvNeeds.LeaseKeys(7)));
         _shard.Timer(_shard.Clock = 1500);
         Assert.StartsWith("2@3", _shard.Ask("a", "z"), StringComparison.Ordinal);
         Assert.Equal(TransactionStatus.Conflict, Prepare(2, Get("b")).Status);

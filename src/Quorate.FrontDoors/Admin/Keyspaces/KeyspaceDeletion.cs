@@ -66,8 +66,8 @@ internal sealed class KeyspaceDeletion(ServedKeyspace served, ClusterRecords rec
         }
     }
 
-    // A shard without a quorum confirms no gate, but commits nothing either. What a replica shows of it must do, so
-    // that such a keyspace can be deleted.
+    // A shard that confirms no gate for longer than an election takes has no quorum, and commits nothing either. What a
+    // replica shows of it must do, so that such a keyspace can be deleted.
     private async Task<EtcdError?> DrainAsync(
         string name, ulong owner, Dictionary<ShardId, bool> closed, CancellationToken stop)
     {
@@ -75,7 +75,7 @@ internal sealed class KeyspaceDeletion(ServedKeyspace served, ClusterRecords rec
         var close = new CloseGate(owner, GateLevel.Decide) { IsPermanent = true };
         while (_node.Keyspaces.Find(name) is { } keyspace)
         {
-            ShardId[] open = [.. keyspace.Shards.Where(shard => closed.TryAdd(shard, false))];
+            ShardId[] open = [.. keyspace.Shards.Where(shard => closed.TryAdd(shard, false) || !closed[shard])];
             using (var limit = CancellationTokenSource.CreateLinkedTokenSource(stop))
             {
                 limit.CancelAfter(MaxWait / 2);
@@ -97,8 +97,9 @@ internal sealed class KeyspaceDeletion(ServedKeyspace served, ClusterRecords rec
             foreach (ShardId shard in lost) { closed[shard] = false; }
             ShardTransactions? busy = all.FirstOrDefault(static one => one.CommitsOtherKeyspaces);
             bool isSplit = _node.Keyspaces.Find(name)?.Shards.All(closed.ContainsKey) == false;
-            if (busy is null && lost.Length == 0 && !isSplit) { break; }
-            if (busy is not null && Stopwatch.GetElapsedTime(began) > MaxWait)
+            bool isLate = Stopwatch.GetElapsedTime(began) > MaxWait;
+            if (busy is null && lost.Length == 0 && !isSplit && (isLate || !closed.ContainsValue(false))) { break; }
+            if (busy is not null && isLate)
             {
                 return new(
                     GrpcStatus.FailedPrecondition,
