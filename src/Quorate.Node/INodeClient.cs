@@ -115,6 +115,9 @@ public interface INodeClient
     /// <summary>True while a server that has added itself to the cluster is a learner on the way to its vote.</summary>
     bool IsJoining => false;
 
+    /// <inheritdoc cref="NodeCore.GivenUpMembers"/>
+    ImmutableSortedSet<NodeId> GivenUpMembers => [];
+
     /// <summary>The peers to which a link stands now.</summary>
     HashSet<NodeId> ConnectedPeers() => [];
 

@@ -22,6 +22,7 @@ namespace Quorate.Kafka.Machine;
 /// slots      03 'r'                             the slots of a shard that was split: first u16, last u16
 /// slot count 03 'q' slot u16                    how many partitions a slot has ever had, varuint
 /// sync       03 'm'                             TopicSync
+/// recovery   03 'g'                             the number of given-up members at the last resynchronization, varuint
 /// topic log  03 'o' sequence u64                TopicChange
 /// partition  02 0 0 'p' partition u32           Partition
 /// batch      02 0 0 'b' partition last u64      the batch as it is sent to consumers; last: its last offset
@@ -61,6 +62,9 @@ internal static class StreamRows
     private const byte TransactionKind = (byte)'y';
     private const byte StagedKind = (byte)'z';
     private const byte PendingKind = (byte)'u';
+
+    /// <summary>The row that records the last recovery from quorum loss.</summary>
+    public static ReadOnlySpan<byte> Recovery => [0x03, (byte)'g'];
 
     /// <summary>Where the outcomes of a slot's client ids begin.</summary>
     public static byte[] Outcomes(int slot) => [.. Slot(slot), (byte)'j'];

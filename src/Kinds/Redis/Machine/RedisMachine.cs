@@ -297,7 +297,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
             IsAwaited = command.IsAwaited,
             Monitor = command.IsAwaited && listener is { IsMonitoring: true } ? listener : null,
             User = user,
-            IsAtomic = command.Level >= FeatureLevel.AtomicRedis,
+            IsAtomic = data.Level >= FeatureLevel.AtomicRedis,
         };
     }
 

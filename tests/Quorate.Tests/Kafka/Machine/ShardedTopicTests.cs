@@ -152,6 +152,20 @@ public sealed class ShardedTopicTests
         Assert.Equal(StreamError.None, _shards.Append("lost", 0, Batch).Error);
     }
 
+    [Fact]
+    public void Each_recovery_leads_to_one_resynchronization_that_skips_the_lost_producer_ids()
+    {
+        _shards.Create("t", 2);
+        long NewId() => NewProducer.ReadReply(_shards.First.Do(NewProducer.Write));
+        long before = NewId();
+        Assert.False(ResyncShards.IsDueAfterRecovery(_shards.First.Store, givenUp: 0));
+        Assert.True(ResyncShards.IsDueAfterRecovery(_shards.First.Store, givenUp: 2));
+        _shards.First.Do(to => ResyncShards.Write(to, _shards.Sequence, highest: 0, givenUp: 2));
+        Assert.False(ResyncShards.IsDueAfterRecovery(_shards.First.Store, givenUp: 2));
+        Assert.True(ResyncShards.IsDueAfterRecovery(_shards.First.Store, givenUp: 3));
+        Assert.InRange(NewId() - before, uint.MaxValue, long.MaxValue);
+    }
+
     // Every byte of every command between shards is cut off or changed in turn.
     [Fact]
     public void Damaged_commands_between_shards_are_answered()

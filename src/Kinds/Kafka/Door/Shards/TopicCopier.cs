@@ -18,24 +18,28 @@ internal static class TopicCopier
         TopicSync sync;
         List<TopicChange> changes;
         int nextSlot;
+        int givenUp = keyspace.Node.GivenUpMembers.Count;
+        bool isStale;
         using (IReadView? view = keyspace.ReadNow(sharded.Shard))
         {
             if (view is null) { return false; }
             (sync, changes) = (TopicSync.Read(view), TopicLog.Read(view));
+            isStale = sync.IsStale || ResyncShards.IsDueAfterRecovery(view, givenUp);
             nextSlot = (ShardSlots.Read(view) ?? sharded.FirstSlotsOf(sharded.Shard)).Last + 1;
         }
 
-        if (changes.Count == 0 && !checksShards && !sync.IsStale) { return true; }
+        if (changes.Count == 0 && !checksShards && !isStale) { return true; }
         (SlotRange Slots, TopicSync Sync)?[] answers = await Task.WhenAll(
             sharded.Shards.Skip(1).Select(shard => SendAsync(keyspace, shard, changes, stop))).ConfigureAwait(false);
         (SlotRange Slots, TopicSync Sync)[] reached = [.. answers.OfType<(SlotRange, TopicSync)>()];
-        if (sync.IsStale || reached.Any(shard => shard.Sync != sync))
+        if (isStale || reached.Any(shard => shard.Sync != sync))
         {
             // Usually a shard is only ahead of the view that was read, and the first shard then ignores this.
             ulong highest = reached.Select(static shard => shard.Sync.Sequence).DefaultIfEmpty().Max();
-            await keyspace.Shards.TellFirstAsync(sharded, to => ResyncShards.Write(to, sync.Sequence, highest), stop)
+            await keyspace.Shards
+                .TellFirstAsync(sharded, to => ResyncShards.Write(to, sync.Sequence, highest, givenUp), stop)
                 .ConfigureAwait(false);
-            if (sync.IsStale) { return false; }
+            if (isStale) { return false; }
         }
 
         // The answers must cover all slots, because this member may not know the latest split yet.

@@ -69,14 +69,20 @@ public static class CopyTopics
         (string from, string name, long lastProducer) = (change.Text(), change.Text(), change.VarInt());
         Topic? topic = change.Remaining > 0 ? Topic.Read(name, ref change) : null;
         if (!change.AtEnd || !Ascii.IsValid(from + name) || string.CompareOrdinal(from, name) > 0) { return; }
+
+        // A shard that was split from the first one lacks the older topics, but must learn of their deletion.
+        bool isAnyDeleted = topic is null;
         foreach (Topic old in TopicsBetween(state.Store, from, name))
         {
             IEnumerable<uint> kept = old.Name == name && old.Id == topic?.Id ? topic.Partitions : [];
             uint[] gone = [.. old.Partitions.Except(kept).Where(state.Holds).Order()];
             state.Partitions.RemoveUsed(state.Store, gone);
             state.Topics.Remove(state.Store, old.Name);
-            if (old.Id == topic?.Id) { continue; }
+            isAnyDeleted |= old.Id != topic?.Id;
+        }
 
+        if (isAnyDeleted)
+        {
             // A producer that goes on writing when the topic is created again does not begin with sequence number 0.
             state.Head.LastForgottenProducer = Math.Max(state.Head.LastForgottenProducer, lastProducer);
             state.IsHeadChanged = true;

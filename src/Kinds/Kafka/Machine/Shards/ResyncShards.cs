@@ -7,7 +7,8 @@ namespace Quorate.Kafka.Machine.Shards;
 
 /// <summary>
 /// Makes all shards agree with the first after a restore or a recovery has left them at different moments. The fields
-/// are the first shard's sequence as the sender saw it, and the highest one of another shard. Reply: error u16.
+/// are the first shard's sequence as the sender saw it, the highest one of another shard, and the number of members that
+/// recoveries have given up. Reply: error u16.
 /// </summary>
 public static class ResyncShards
 {
@@ -18,18 +19,34 @@ public static class ResyncShards
     private const string BehindAllNames = "~";
 
     /// <summary>Writes the command. It has no effect if the first shard has changed a topic since.</summary>
-    public static void Write(ByteWriter to, ulong seen, ulong highest)
+    public static void Write(ByteWriter to, ulong seen, ulong highest, int givenUp = 0)
     {
         to.U8(Number);
         to.VarUInt(seen);
         to.VarUInt(highest);
+        to.VarUInt((ulong)givenUp);
     }
+
+    /// <summary>
+    /// True if a recovery has happened since the last resynchronization. The first shard may then have lost producer
+    /// ids and epochs that the partitions know, although no topic has changed.
+    /// </summary>
+    public static bool IsDueAfterRecovery(IStoreReader firstShard, int givenUp) => givenUp >
+        (firstShard.TryGet(StreamRows.Recovery, out ReadOnlySpan<byte> row) ? new ByteReader(row).VarInt() : 0);
 
     internal static void Apply(ref ByteReader command, StreamState state, ByteWriter reply)
     {
         (ulong seen, ulong highest) = (command.VarUInt(), command.VarUInt());
+        int givenUp = command.Count(int.MaxValue);
         bool isValid = state.IsFirstOfSeveral && command.AtEnd && highest < long.MaxValue;
-        if (isValid && seen == state.Sync.Sequence) { Begin(state, highest); }
+        if (isValid && seen == state.Sync.Sequence)
+        {
+            Begin(state, highest);
+            var count = new ByteWriter(8);
+            count.VarInt(givenUp);
+            if (IsDueAfterRecovery(state.Store, givenUp)) { state.Store.Put(StreamRows.Recovery, count.Written); }
+        }
+
         reply.U16((ushort)(isValid ? StreamError.None : StreamError.UnsupportedVersion));
     }
 

@@ -37,7 +37,11 @@ public sealed class ShardSlots : ISlotLayout
 
         // The first shard has no partitions, so its new shard needs no topic that exists already.
         TopicSync sync = TopicSync.Read(store);
-        if (slots.First == 0) { return [(StreamRows.TopicSync.ToArray(), (sync with { IsStale = false }).Encode())]; }
+        if (slots.First == 0)
+        {
+            byte[] current = (sync with { IsStale = false }).Encode();
+            return [(StreamRows.TopicSync.ToArray(), current), .. RowsWith(store, StreamRows.Head)];
+        }
 
         // Both shards get all timers. Each drops those of the other's partitions when they are due.
         return

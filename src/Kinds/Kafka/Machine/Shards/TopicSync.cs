@@ -20,6 +20,7 @@ public readonly record struct TopicSync(ulong Sequence, bool IsStale)
     {
         if (!store.TryGet(StreamRows.TopicSync, out _)) { return; }
         store.Put(StreamRows.TopicSync, new TopicSync(0, IsStale: true).Encode());
+        store.Delete(StreamRows.Recovery);
         store.DeleteRange(StreamRows.TopicChange(0), StreamRows.TopicChange(ulong.MaxValue));
     }
 

@@ -41,7 +41,10 @@ public static class WriteMarkers
             Partition partition = state.Partitions.Of(state.Store, each.Number);
             ProducerState producer = ProducerState.FindOrAdd(state, partition, turn.Producer);
             if (turn.Turn <= producer.EndedTurn) { continue; }
-            TransactionEnd.EndIn(state, topic, partition, turn.Producer, turn.Commits, turn.Epoch, turn.Time);
+
+            // After a restore or a recovery, the open records may belong to another turn, which has aborted.
+            bool commits = turn.Commits && producer.OpenedTurn == turn.Turn;
+            TransactionEnd.EndIn(state, topic, partition, turn.Producer, commits, turn.Epoch, turn.Time);
 
             // The turn ends even if it was never opened here, because that command may still arrive.
             producer.EndTurn(turn.Turn, turn.Epoch, state.Clock);

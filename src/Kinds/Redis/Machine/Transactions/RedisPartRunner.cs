@@ -154,6 +154,7 @@ internal sealed class RedisPartRunner(RedisMachine machine, IChangeListener? lis
             else { runner.Run(((PartStep.Command)operation).Words, replies); }
         }
 
+        CheckCost();
         RedisPart.WriteResults(results, runner.Confinement!.Receivers, replies.Bytes.Written);
         return TransactionStatus.Done;
 
