@@ -101,6 +101,12 @@ public static class FeatureLevel
     /// <summary>A Kafka keyspace may spread its partitions over several shards.</summary>
     public const int ShardedKafka = 15;
 
+    /// <summary>Keyspaces may be of the kind dynamodb.</summary>
+    public const int TableKeyspaces = 16;
+
+    /// <summary>A keyspace may have sites, which accept writes independently.</summary>
+    public const int AvailableKeyspaces = 16;
+
     /// <summary>This build's.</summary>
-    public const int Newest = Transactions;
+    public const int Newest = TableKeyspaces;
 }
