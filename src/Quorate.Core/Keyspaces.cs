@@ -36,6 +36,24 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
     /// <summary>The code of the volumes for its large values. Default: all volumes are replicated.</summary>
     public ErasureScheme Erasure { get; init; }
 
+    /// <summary>
+    /// Its sites, if it is an available keyspace. They have the data, and <see cref="Shard"/> has only what must stay
+    /// consistent, such as users. A replacement takes the position of the site that it replaces. Default: none.
+    /// </summary>
+    public ImmutableArray<KeyspaceSite> Sites { get; init; } = [];
+
+    /// <summary>Starts at 1, and rises with every change of <see cref="Sites"/> or <see cref="Quorums"/>.</summary>
+    public ulong SitesVersion { get; init; }
+
+    /// <summary>The default W and R, if it has sites.</summary>
+    public SiteQuorums Quorums { get; init; }
+
+    /// <summary>True if it is an available keyspace.</summary>
+    public bool HasSites => !Sites.IsEmpty;
+
+    /// <summary>True if it has one site in each of several regions.</summary>
+    public bool HasRegions => Sites is [{ Region.Length: > 0 }, ..];
+
     /// <summary>The restore that created it; null if it was created empty.</summary>
     public KeyspaceRestore? Restore { get; init; }
 
@@ -54,7 +72,7 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
     /// <summary>All of its shards that have slots, in their order.</summary>
     public IEnumerable<ShardId> Shards => IsSpread ? Groups.Select(static group => group.Shard) : [Shard];
 
-    /// <summary>The same, the one that a split is about to make, and its volumes.</summary>
+    /// <summary>The same, the one that a split is about to make, its sites and its volumes.</summary>
     public IEnumerable<ShardId> AllShards =>
         Volumes.IsEmpty ? KeyShards : KeyShards.Concat(Volumes.Select(static volume => volume.Shard));
 
@@ -62,10 +80,23 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
     /// Those of which a few members may have copies, if an operator wants that. Of several groups the first is not among them: it has what is not about single keys, such as users, and
     /// whoever serves the keyspace needs it.
     /// </summary>
-    public IEnumerable<ShardId> PlacedShards => IsSpread ? KeyShards.Where(shard => shard != Shard) : [Shard];
+    public IEnumerable<ShardId> PlacedShards =>
+        IsSpread || HasSites ? KeyShards.Where(shard => shard != Shard) : [Shard];
 
     private IEnumerable<ShardId> KeyShards =>
-        Splits is [.., { Stage: SplitStage.Begun } begun] ? Shards.Append(begun.Child.Shard) : Shards;
+        HasSites ? Shards.Concat(Sites.Select(static site => site.Shard))
+        : Splits is [.., { Stage: SplitStage.Begun } begun] ? Shards.Append(begun.Child.Shard) : Shards;
+
+    /// <summary>The site that a shard is; null if it is none of this keyspace's sites.</summary>
+    public KeyspaceSite? SiteOf(ShardId shard)
+    {
+        foreach (KeyspaceSite site in Sites)
+        {
+            if (site.Shard == shard) { return site; }
+        }
+
+        return null;
+    }
 
     /// <summary>The volume that a shard is; null if it is none of this keyspace's volumes.</summary>
     public KeyspaceVolume? VolumeOf(ShardId shard)
@@ -88,7 +119,7 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
 
     /// <summary>A shard's first voters, the same for everybody who creates it.</summary>
     public ImmutableArray<ReplicaPlace> VotersOf(ShardId shard) =>
-        VolumeOf(shard)?.Voters ?? SplitInto(shard)?.Voters ?? Voters;
+        VolumeOf(shard)?.Voters ?? SiteOf(shard)?.Voters ?? SplitInto(shard)?.Voters ?? Voters;
 
     /// <summary>The slots that a shard had when it was made: its log begins with those.</summary>
     public SlotRange FirstSlotsOf(ShardId shard)
@@ -198,6 +229,9 @@ public sealed class KeyspaceList
     /// <summary>The volume that a shard is, or null.</summary>
     public KeyspaceVolume? VolumeOf(ShardId shard) => Find(shard)?.VolumeOf(shard);
 
+    /// <summary>The site that a shard is, or null.</summary>
+    public KeyspaceSite? SiteOf(ShardId shard) => Find(shard)?.SiteOf(shard);
+
     /// <summary>The list with a new keyspace, or with other options of one that it has.</summary>
     public KeyspaceList With(Keyspace keyspace)
     {
@@ -205,7 +239,7 @@ public sealed class KeyspaceList
         var next = new ShardId(Math.Max(Next.Value, keyspace.AllShards.Max().Value + 1));
         IEnumerable<KeyValuePair<ShardId, Keyspace>> shards = keyspace.AllShards.Select(shard => KeyValuePair.Create(shard, keyspace));
 
-        // The shard of a split that was refused.
+        // The shard of a split that was refused, or a site that was removed.
         ShardId[] gone = [.. FindAny(keyspace.Name)?.AllShards.Except(keyspace.AllShards) ?? []];
         return new(
             next, _byName.SetItem(keyspace.Name, keyspace), _byShard.RemoveRange(gone).SetItems(shards),

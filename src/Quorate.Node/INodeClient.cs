@@ -162,6 +162,12 @@ public interface INodeClient
     /// <summary>Adds a volume to a keyspace; see <see cref="NodeCore.AddVolume"/>.</summary>
     ValueTask<RequestOutcome> AddVolumeAsync(Keyspace seen, bool isCoded) => new(RequestOutcome.NoShard);
 
+    /// <summary>
+    /// Drops a site with its data, and puts an empty one with a new id on the same members. This needs the cluster's
+    /// quorum. It may be repeated, and <see cref="Keyspaces"/> shows whether it has happened.
+    /// </summary>
+    ValueTask<RequestOutcome> ReplaceSiteAsync(ShardId site) => new(RequestOutcome.NoShard);
+
     /// <summary>How other members are asked for what this one does not show. Null: they cannot be.</summary>
     ICallConnections? Calls => null;
 

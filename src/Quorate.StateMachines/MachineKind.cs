@@ -43,6 +43,9 @@ public sealed record MachineKind(int Id, string Name, int Level, Func<ShardId, M
     /// <summary>The kind of its volumes, an <see cref="IVolumeMachine"/>. Default: null, it has no volumes.</summary>
     public MachineKind? Volumes { get; init; }
 
+    /// <summary>True if a keyspace of this kind may have sites. They run the same machine as its first shard.</summary>
+    public bool AllowsSites { get; init; }
+
     /// <summary>The users that its own protocol manages. Default: null, it has only those of every kind.</summary>
     public IProtocolUsers? ProtocolUsers { get; init; }
 

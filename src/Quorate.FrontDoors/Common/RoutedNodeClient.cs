@@ -56,6 +56,9 @@ internal class RoutedNodeClient(INodeClient node, string door) : INodeClient
     public ValueTask<RequestOutcome> AddVolumeAsync(Keyspace seen, bool isCoded) => node.AddVolumeAsync(seen, isCoded);
 
     /// <inheritdoc/>
+    public ValueTask<RequestOutcome> ReplaceSiteAsync(ShardId site) => node.ReplaceSiteAsync(site);
+
+    /// <inheritdoc/>
     public bool IsConnectedTo(NodeId member) => node.IsConnectedTo(member);
 
     /// <summary>True of a group that others hold, and this node does not, or not yet.</summary>
