@@ -3,9 +3,9 @@ using System.Text;
 using Google.Protobuf;
 using Quorate.Client.Calls;
 using Quorate.Core;
+using Quorate.FrontDoors.AccessKeys;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.S3.Door.Api;
-using Quorate.S3.Door.Keys;
 using Quorate.Tests.Kinds;
 using Xunit;
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using Quorate.FrontDoors.Http1;
 
 namespace Quorate.S3.Door;
 
@@ -8,17 +9,15 @@ internal static class Addressing
 {
     private const int MaxKeyBytes = 1024;
 
-    private static readonly S3Error Misdirected =
-        new("MisdirectedRequest", 421, "This host name is not allowed. Use TLS, or add the name to --host-whitelist.");
+    private static readonly S3Error Misdirected = new("MisdirectedRequest", 421, HostNames.Refusal);
 
     /// <summary>Sets the bucket and the key.</summary>
     public static void Resolve(S3Exchange exchange)
     {
-        ReadOnlySpan<char> host = exchange.Header("host");
-        if (host.LastIndexOf(':') is var colon && colon > host.LastIndexOf(']')) { host = host[..colon]; }
+        ReadOnlySpan<char> host = HostNames.Of(exchange.Request);
         int bucketLength = exchange.IsDashboard ? -1 : BucketLength(host, exchange.Keyspace.Domains);
         if (!exchange.IsTls && !exchange.IsDashboard
-            && !IsAllowed(host[(bucketLength + 1)..], exchange.Keyspace.AllowedHosts))
+            && !HostNames.IsAllowed(host[(bucketLength + 1)..], exchange.Keyspace.AllowedHosts))
         {
             throw new S3Exception(Misdirected);
         }
@@ -58,16 +57,5 @@ internal static class Addressing
         }
 
         return shortest == int.MaxValue ? -1 : shortest;
-    }
-
-    private static bool IsAllowed(ReadOnlySpan<char> host, ImmutableArray<string> allowed)
-    {
-        foreach (string name in allowed)
-        {
-            ReadOnlySpan<char> bare = name.AsSpan().Trim("[]");
-            if (name == "*" || host.Trim("[]").Equals(bare, StringComparison.OrdinalIgnoreCase)) { return true; }
-        }
-
-        return allowed.IsEmpty;
     }
 }

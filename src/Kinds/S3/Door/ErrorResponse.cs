@@ -1,9 +1,9 @@
 using System.Security;
 using System.Text;
 using Quorate.Core;
+using Quorate.FrontDoors.Http1;
 using Quorate.Replication;
 using Quorate.S3.Door.Chunks;
-using Quorate.S3.Door.Http;
 
 namespace Quorate.S3.Door;
 

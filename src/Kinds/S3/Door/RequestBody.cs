@@ -1,12 +1,12 @@
 using System.Buffers;
 using System.Security.Cryptography;
 using Quorate.Core;
+using Quorate.FrontDoors.AccessKeys;
 using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Http1;
 using Quorate.FrontDoors.Sockets;
 using Quorate.S3.Door.Checksums;
-using Quorate.S3.Door.Http;
 using Quorate.S3.Door.Payloads;
-using Quorate.S3.Door.Signatures;
 
 namespace Quorate.S3.Door;
 

@@ -1,17 +1,15 @@
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
+using Quorate.FrontDoors.Http1;
 using Quorate.FrontDoors.Metrics;
 using Quorate.S3.Door.Api;
 using Quorate.S3.Door.Cors;
-using Quorate.S3.Door.Http;
 
 namespace Quorate.S3.Door;
 
 /// <summary>Serves the requests of a connection, one after another.</summary>
 internal static class S3Connection
 {
-    private const byte Format = 1; // Of what members tell each other. The unserved bytes follow it.
-
     /// <summary>Serves a connection until it ends, or must continue on another member.</summary>
     /// <param name="connection">The connection, decrypted if it was TLS.</param>
     /// <param name="keyspace">Its port's keyspace.</param>
@@ -21,43 +19,10 @@ internal static class S3Connection
     public static async Task<ReadOnlyMemory<byte>?> ServeAsync(
         ConnectionContext connection, S3Keyspace keyspace, ReadOnlyMemory<byte> known, CancellationToken stops)
     {
-        if (known.Span is [not Format, ..]) { return null; }
-        using var session = new S3Session(connection, keyspace, known.IsEmpty ? known : known[1..], stops);
-        var pool = new ThreadChange(keyspace.Scheduler.HasThreads);
-        try
-        {
-            for (bool isFirst = true; ; isFirst = false)
-            {
-                ValueTask<bool> waiting = session.Transport.WaitForRequestAsync(isFirst);
-                bool isPipelined = waiting.IsCompleted;
-                if (!await waiting.ConfigureAwait(false)) { return null; }
-                if (keyspace.IsElsewhere) { return (byte[])[Format, .. session.Transport.HandOver()]; }
-
-                // A client that never pauses must not keep the thread that has answered it.
-                if (isPipelined) { await pool; }
-                ByteSource? unread = await ServeRequestAsync(session).ConfigureAwait(false);
-                if (unread is not null) { await session.Transport.DiscardAsync(unread).ConfigureAwait(false); }
-                if (session.Response.Closes) { return null; }
-            }
-        }
-        catch (Exception e) when (e is HttpException || IsDisconnect(e))
-        {
-            // An orderly close would wait until the client has read what is left.
-            bool hasTimedOut = session.Transport.Gone.IsCancellationRequested && !stops.IsCancellationRequested;
-            if (hasTimedOut || session.Memory.IsBlocked) { connection.Abort(); }
-            return null;
-        }
-        finally
-        {
-            await pool;
-        }
+        using var session = new S3Session(connection, keyspace, known, stops);
+        return await session.ServeAsync(() => ServeRequestAsync(session)).ConfigureAwait(false);
     }
 
-    private static bool IsDisconnect(Exception failure) => failure
-        is OperationCanceledException or ObjectDisposedException
-        or (IOException and not (DiskException or CorruptFileException));
-
-    // Returns the input that must be discarded after the response, if there is any.
     private static async ValueTask<ByteSource?> ServeRequestAsync(S3Session session)
     {
         using var exchange = new S3Exchange(session);
@@ -93,7 +58,7 @@ internal static class S3Connection
 
             await ErrorResponse.SendAsync(exchange, refusal).ConfigureAwait(false);
         }
-        catch (Exception e) when (IsDisconnect(e))
+        catch (Exception e) when (HttpSession.IsDisconnect(e))
         {
             outcome = CallOutcome.Canceled;
             throw;

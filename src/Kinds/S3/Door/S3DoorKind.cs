@@ -40,7 +40,7 @@ internal sealed class S3DoorKind : DoorKind
 
     public override ImmutableArray<KindCommand> Commands =>
     [
-        .. KeyAdmin.Commands,
+        .. new IndexKeyAdmin().Commands,
         .. StorageAdmin.Commands,
     ];
 

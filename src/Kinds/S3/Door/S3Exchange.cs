@@ -1,10 +1,11 @@
 using System.Net;
 using Quorate.Core;
+using Quorate.FrontDoors.AccessKeys;
 using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Http1;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.S3.Door.Chunks;
-using Quorate.S3.Door.Http;
 using Quorate.S3.Door.Payloads;
 using Quorate.S3.Machine.Bodies;
 
@@ -50,16 +51,16 @@ internal sealed class S3Exchange(S3Session session) : IDisposable
     public int Operation { get; set; } = -1;
 
     /// <summary>The sender.</summary>
-    public S3Caller Caller { get; set; } = S3Caller.Anonymous;
+    public KeyCaller Caller { get; set; } = KeyCaller.Anonymous;
 
     /// <summary>The client's address.</summary>
     public IPAddress RemoteAddress => session.RemoteAddress;
 
     /// <summary>True if the client's connection is encrypted.</summary>
-    public bool IsTls => session.Scheme == "s3s";
+    public bool IsTls => session.Port?.Scheme == "s3s";
 
     /// <summary>True if the console of a member has sent the request.</summary>
-    public bool IsDashboard => session.Scheme == Dashboard.ObjectRoutes.Scheme;
+    public bool IsDashboard => session.Port?.Scheme == Dashboard.ObjectRoutes.Scheme;
 
     /// <summary>The connection's memory.</summary>
     public MemoryClient Memory => session.Memory;

@@ -1,63 +1,25 @@
-using System.Net;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
-using Quorate.FrontDoors.Host;
+using Quorate.FrontDoors.Http1;
 using Quorate.Node;
-using Quorate.S3.Door.Http;
 using Quorate.S3.Door.Keys;
 
 namespace Quorate.S3.Door;
 
 /// <summary>What the requests of one connection share.</summary>
-internal sealed class S3Session : IInlineCaller, IDisposable
+internal sealed class S3Session : HttpSession, IInlineCaller
 {
-    /// <param name="connection">The connection.</param>
-    /// <param name="keyspace">Its port's keyspace.</param>
-    /// <param name="adopted">Bytes that another member has received.</param>
-    /// <param name="stops">Cancelled when the server stops.</param>
+    /// <inheritdoc/>
     public S3Session(
-        ConnectionContext connection, S3Keyspace keyspace, ReadOnlyMemory<byte> adopted, CancellationToken stops)
-    {
-        (Connection, Keyspace) = (connection, keyspace);
-        Address = connection.RemoteEndPoint?.ToString() ?? "?:0";
-        IPAddress remote = (connection.RemoteEndPoint as IPEndPoint)?.Address ?? IPAddress.None;
-        RemoteAddress = remote.IsIPv4MappedToIPv6 ? remote.MapToIPv4() : remote;
-        Scheme = connection.Features.Get<DoorPort>()?.Scheme;
-        Memory = new(keyspace.Memory, keyspace.Scheduler, Address, connection.Abort)
-        {
-            SmallBytes = ConnectionAllowance.Of(connection),
-        };
-        Transport = new HttpTransport(connection, Memory, adopted, stops);
-        Response = new HttpResponse(Transport, ReleaseView);
-    }
-
-    /// <summary>The connection.</summary>
-    public ConnectionContext Connection { get; }
+        ConnectionContext connection, S3Keyspace keyspace, ReadOnlyMemory<byte> known, CancellationToken stops)
+        : base(connection, keyspace, known, stops) =>
+        (Keyspace, Authenticator) = (keyspace, new(keyspace, RemoteAddress));
 
     /// <summary>Its port's keyspace.</summary>
     public S3Keyspace Keyspace { get; }
 
-    /// <summary>The client's address and port.</summary>
-    public string Address { get; }
-
-    /// <summary>The client's address.</summary>
-    public IPAddress RemoteAddress { get; }
-
-    /// <summary>The scheme of the port that the client has connected to, here or on another member.</summary>
-    public string? Scheme { get; }
-
-    /// <summary>The connection's memory.</summary>
-    public MemoryClient Memory { get; }
-
-    /// <summary>The connection's bytes.</summary>
-    public HttpTransport Transport { get; }
-
-    /// <summary>Writes the responses.</summary>
-    public HttpResponse Response { get; }
-
     /// <summary>Identifies the senders of requests.</summary>
-    public Authenticator Authenticator { get; } = new();
+    public Authenticator Authenticator { get; }
 
     /// <summary>The view that the current request holds.</summary>
     public IReadView? View { get; set; }
@@ -76,10 +38,12 @@ internal sealed class S3Session : IInlineCaller, IDisposable
     }
 
     /// <inheritdoc/>
-    public void Dispose()
+    public override void Dispose()
     {
-        Memory.Dispose();
         Authenticator.Dispose();
-        Transport.Dispose();
+        base.Dispose();
     }
+
+    /// <inheritdoc/>
+    protected override void BeforeSending() => ReleaseView();
 }

@@ -12,7 +12,7 @@ internal static class S3Command
         "s3", "Administer an S3 keyspace. Without --keyspace, the commands use the keyspace s3.",
         "quorate s3 key create alice", "quorate s3 key list")
     {
-        AccessKeyCommands.Create(),
+        AccessKeyCommands.Create("s3", "S3"),
         StorageCommands.Status(),
         StorageCommands.Check(),
         StorageCommands.GiveUp(),

@@ -4,6 +4,7 @@ using Google.Protobuf;
 using Quorate.Cli;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.S3.Door.Upkeep;
+using Quorate.S3.Machine;
 
 namespace Quorate.S3.Verbs;
 
@@ -21,7 +22,7 @@ internal static class StorageCommands
             "Show the volumes with their sizes and replicas, and count the chunks that lack redundancy. Exit code 10 "
             + "if a chunk is unavailable or lost, or a volume does not answer.",
             "quorate s3 status", "quorate s3 status --keyspace media --format json");
-        var calls = new S3Calls(verb);
+        var calls = new KindCalls(verb, S3Kind.Machine.Name);
         verb.SetAction(async (parsed, stop) =>
         {
             List<JsonNode> volumes = [];
@@ -52,7 +53,7 @@ internal static class StorageCommands
         {
             degraded,
         };
-        var calls = new S3Calls(verb);
+        var calls = new KindCalls(verb, S3Kind.Machine.Name);
         verb.SetAction(async (parsed, stop) =>
         {
             JsonObject report = await CheckAsync(calls, parsed, parsed.GetValue(degraded), stop);
@@ -73,7 +74,7 @@ internal static class StorageCommands
         {
             yes,
         };
-        var calls = new S3Calls(verb);
+        var calls = new KindCalls(verb, S3Kind.Machine.Name);
         verb.SetAction(async (parsed, stop) =>
         {
             JsonObject report = await CheckAsync(calls, parsed, listsDegraded: false, stop);
@@ -93,7 +94,7 @@ internal static class StorageCommands
 
     // Text is printed as it arrives. The returned report has the objects only if the user wants JSON.
     private static async Task<JsonObject> CheckAsync(
-        S3Calls calls, ParseResult parsed, bool listsDegraded, CancellationToken stop)
+        KindCalls calls, ParseResult parsed, bool listsDegraded, CancellationToken stop)
     {
         TextWriter output = calls.IsJson(parsed) ? TextWriter.Null : parsed.InvocationConfiguration.Output;
         var objects = new JsonArray();
@@ -151,7 +152,7 @@ internal static class StorageCommands
 
     // Returns the sum of the pages' counts.
     private static async Task<long> ReadPagesAsync(
-        S3Calls calls, ParseResult parsed, string command, Action<JsonNode>? take, CancellationToken stop)
+        KindCalls calls, ParseResult parsed, string command, Action<JsonNode>? take, CancellationToken stop)
     {
         long count = 0;
         for (string? next = ""; next is not null;)

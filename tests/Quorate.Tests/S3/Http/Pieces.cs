@@ -1,6 +1,6 @@
 using System.Text;
 using Quorate.Core;
-using Quorate.S3.Door.Http;
+using Quorate.FrontDoors.Http1;
 
 namespace Quorate.Tests.S3.Http;
 

@@ -1,9 +1,9 @@
 using Quorate.Core;
+using Quorate.FrontDoors.AccessKeys;
 using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Http1;
 using Quorate.S3.Door;
-using Quorate.S3.Door.Http;
 using Quorate.S3.Door.Payloads;
-using Quorate.S3.Door.Signatures;
 using Xunit;
 using static Quorate.Tests.S3.Http.PipedDoor;
 

@@ -1,5 +1,5 @@
 using System.Text;
-using Quorate.S3.Door.Signatures;
+using Quorate.FrontDoors.AccessKeys;
 using Quorate.S3.Machine.Index;
 using Xunit;
 using static Quorate.Tests.S3.Http.PipedDoor;

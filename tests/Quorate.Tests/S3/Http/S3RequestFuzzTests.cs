@@ -1,7 +1,7 @@
 using System.Text;
 using Quorate.Core;
+using Quorate.FrontDoors.Http1;
 using Quorate.S3.Door.Forms;
-using Quorate.S3.Door.Http;
 using Xunit;
 
 namespace Quorate.Tests.S3.Http;

@@ -1,7 +1,7 @@
+using Quorate.FrontDoors.AccessKeys;
 using Quorate.FrontDoors.Common;
 using Quorate.S3.Door.Api;
 using Quorate.S3.Door.Keys;
-using Quorate.S3.Door.Signatures;
 using Quorate.S3.Machine.Index;
 using Xunit;
 using static Quorate.Tests.S3.Http.PipedDoor;

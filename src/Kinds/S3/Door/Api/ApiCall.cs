@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.FrontDoors.Http1;
 using Quorate.S3.Door.Api.Access;
 using Quorate.S3.Door.Api.Objects;
 using Quorate.S3.Door.Api.Xml;
-using Quorate.S3.Door.Http;
 using Quorate.S3.Door.Lifecycle;
 using Quorate.S3.Machine.Bodies;
 using Quorate.S3.Machine.Index;

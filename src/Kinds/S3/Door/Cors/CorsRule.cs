@@ -1,5 +1,5 @@
+using Quorate.FrontDoors.Http1;
 using Quorate.S3.Door.Api.Xml;
-using Quorate.S3.Door.Http;
 
 namespace Quorate.S3.Door.Cors;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Quorate.FrontDoors.Dashboard;
-using Quorate.S3.Door.Http;
+using Quorate.FrontDoors.Http1;
 
 namespace Quorate.S3.Door.Dashboard;
 

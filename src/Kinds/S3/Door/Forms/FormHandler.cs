@@ -1,11 +1,11 @@
 using System.Text;
+using Quorate.FrontDoors.AccessKeys;
+using Quorate.FrontDoors.Http1;
 using Quorate.S3.Door.Api;
 using Quorate.S3.Door.Api.Handlers;
 using Quorate.S3.Door.Api.Objects;
 using Quorate.S3.Door.Api.Xml;
-using Quorate.S3.Door.Http;
 using Quorate.S3.Door.Keys;
-using Quorate.S3.Door.Signatures;
 using Quorate.S3.Machine.Index;
 
 namespace Quorate.S3.Door.Forms;

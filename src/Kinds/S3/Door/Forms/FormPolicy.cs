@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
-using Quorate.S3.Door.Http;
+using Quorate.FrontDoors.Http1;
 
 namespace Quorate.S3.Door.Forms;
 

@@ -1,5 +1,5 @@
 using System.Text;
-using Quorate.S3.Door.Http;
+using Quorate.FrontDoors.Http1;
 
 namespace Quorate.S3.Door.Forms;
 

@@ -1,10 +1,6 @@
-using System.Buffers.Text;
-using System.Text;
-using Quorate.Core;
-using Quorate.FrontDoors.Audit;
-using Quorate.FrontDoors.Etcd;
-using Quorate.S3.Door.Http;
-using Quorate.S3.Door.Signatures;
+using System.Net;
+using Quorate.FrontDoors.AccessKeys;
+using Quorate.FrontDoors.Http1;
 using Quorate.S3.Machine;
 using Quorate.S3.Machine.Index;
 using Quorate.StateMachines.Common;
@@ -13,18 +9,11 @@ namespace Quorate.S3.Door.Keys;
 
 /// <summary>
 /// Identifies the senders of one connection's requests. Each request is checked against its own linearizable view, so a
-/// deleted key stops working at once. Only derived values are cached.
+/// deleted key stops working at once.
 /// </summary>
-internal sealed class Authenticator : IDisposable
+internal sealed class Authenticator(S3Keyspace keyspace, IPAddress client)
+    : KeyAuthenticator(S3Kind.Machine.Name, keyspace, client)
 {
-    private const string Basic = "Basic ";
-
-    private static readonly int PasswordCost = new EtcdAuthOptions().PasswordCost;
-
-    private SigningKey? _signingKey;
-    private (ShardId Shard, KvAuthState State, string User) _ownerOf;
-    private KeyOwner? _owner;
-    private string? _auditedKey;
     private AccessKey? _key; // Of the current request.
     private ReadOnlyMemory<byte> _binding;
 
@@ -39,7 +28,7 @@ internal sealed class Authenticator : IDisposable
         HttpRequest request = exchange.Request;
         RequestSignature? signature = RequestSignature.OfUrl(request, exchange.Now);
         KvAuthState state = AuthQueries.State(exchange.View);
-        exchange.Caller = WithoutUser(exchange, state);
+        exchange.Caller = WithoutUser(state);
         if (!exchange.Caller.IsOpen && request.Header("authorization") is { } header)
         {
             if (signature is not null)
@@ -48,7 +37,7 @@ internal sealed class Authenticator : IDisposable
             }
 
             bool isLogin = exchange.IsDashboard && header.StartsWith(Basic, StringComparison.Ordinal);
-            if (isLogin) { return LogInAsync(exchange, header[Basic.Length..]); }
+            if (isLogin) { return LogInAsync(exchange, header); }
             signature = RequestSignature.OfHeader(request, header, exchange.Now);
         }
 
@@ -61,7 +50,7 @@ internal sealed class Authenticator : IDisposable
     public void IdentifyForm(S3Exchange exchange, RequestSignature? signature, string policy)
     {
         KvAuthState state = AuthQueries.State(exchange.View);
-        (Chain, _key, exchange.Caller) = (null, null, WithoutUser(exchange, state));
+        (Chain, _key, exchange.Caller) = (null, null, WithoutUser(state));
         if (!exchange.Caller.IsOpen && signature is not null) { Verify(exchange, state, signature, policy); }
     }
 
@@ -69,7 +58,7 @@ internal sealed class Authenticator : IDisposable
     public void Renew(S3Exchange exchange)
     {
         KvAuthState state = AuthQueries.State(exchange.View);
-        (S3Caller before, S3Caller nobody) = (exchange.Caller, WithoutUser(exchange, state));
+        (KeyCaller before, KeyCaller nobody) = (exchange.Caller, WithoutUser(state));
         if (before.IsOpen && !nobody.IsOpen)
         {
             throw new S3Exception(S3Error.ServiceUnavailable, "Authentication was enabled meanwhile. Try again.");
@@ -82,47 +71,31 @@ internal sealed class Authenticator : IDisposable
         }
 
         bool hasKey = _key is null || AccessKeyQueries.Find(exchange.View, _key.Id)?.Secret == _key.Secret;
-        exchange.Caller = (hasKey ? CallerOf(exchange, state, before.User, _binding) : null)
-            ?? throw Refuse(exchange, S3Error.InvalidAccessKeyId, before.User, _key?.Id);
+        exchange.Caller = (hasKey ? CallerOf(exchange.View, exchange.Shard, state, before.User, _binding) : null)
+            ?? throw Refuse(S3Error.InvalidAccessKeyId, before.User, _key?.Id);
     }
 
-    /// <inheritdoc/>
-    public void Dispose() => _signingKey?.Dispose();
-
-    private static S3Caller WithoutUser(S3Exchange exchange, KvAuthState state) =>
-        state.IsEnabled || exchange.Keyspace.Node.Keyspaces.IsLocked ? S3Caller.Anonymous : S3Caller.Open;
-
-    private static S3Exception Refuse(S3Exchange exchange, S3Error error, string user, string? keyId)
+    private S3Exception Refuse(S3Error error, string user, string? keyId)
     {
-        Audit(exchange, error, user, keyId);
+        Audit(error.Code, user, keyId);
         return new S3Exception(error);
     }
 
-    private static void Audit(S3Exchange exchange, S3Error? error, string user, string? keyId) =>
-        exchange.Keyspace.Audit.Write(new(
-            AuditEvent.Login, S3Kind.Machine.Name, exchange.Keyspace.Name, ClusterUser.Shown(user),
-            exchange.RemoteAddress.ToString(), error is null ? AuditOutcome.Ok : AuditOutcome.Denied)
-        {
-            Reason = error?.Code,
-            Details = keyId is null ? [] : [new("key", keyId)],
-        });
-
     private void Verify(S3Exchange exchange, KvAuthState state, RequestSignature signature, string? policy)
     {
-        // An unknown id stays out of the audit log, because it may be a secret in the wrong place.
         AccessKey? key = KeyFormat.IsId(signature.KeyId) ? AccessKeyQueries.Find(exchange.View, signature.KeyId) : null;
-        if (key is null || CallerOf(exchange, state, key.User, key.Binding) is not { } caller)
+        if (key is null || CallerOf(exchange.View, exchange.Shard, state, key.User, key.Binding) is not { } caller)
         {
-            throw Refuse(exchange, S3Error.InvalidAccessKeyId, key?.User ?? "", key?.Id);
+            throw Refuse(S3Error.InvalidAccessKeyId, key?.User ?? "", key?.Id);
         }
 
         if (!Matches(exchange, signature, key.Secret, policy))
         {
-            throw Refuse(exchange, S3Error.SignatureDoesNotMatch, key.User, key.Id);
+            throw Refuse(S3Error.SignatureDoesNotMatch, key.User, key.Id);
         }
 
-        if (_auditedKey != key.Id) { Audit(exchange, error: null, key.User, key.Id); }
-        (exchange.Caller, _key, _binding, _auditedKey) = (caller, key, key.Binding, key.Id);
+        AuditUse(key);
+        (exchange.Caller, _key, _binding) = (caller, key, key.Binding);
     }
 
     private bool Matches(S3Exchange exchange, RequestSignature signature, string secret, string? policy)
@@ -134,42 +107,21 @@ internal sealed class Authenticator : IDisposable
                 : SignatureV2.Matches(signature.V2!, secret, policy);
         }
 
-        if (_signingKey?.IsFor(secret, v4.Scope) != true)
-        {
-            _signingKey?.Dispose();
-            _signingKey = new SigningKey(secret, v4.Scope);
-        }
-
-        if (policy is not null) { return SigningKey.AreEqual(_signingKey.Sign(policy), v4.Value); }
-        Chain = new SignatureChain(v4, _signingKey);
-        return signature.MatchesV4(exchange.Request, _signingKey);
+        SigningKey key = SigningKeyOf(secret, v4.Scope);
+        if (policy is not null) { return SigningKey.AreEqual(key.Sign(policy), v4.Value); }
+        Chain = new SignatureChain(v4, key);
+        return signature.MatchesV4(exchange.Request, key);
     }
 
-    private S3Caller? CallerOf(S3Exchange exchange, KvAuthState state, string user, ReadOnlyMemory<byte> binding)
+    private async ValueTask LogInAsync(S3Exchange exchange, string header)
     {
-        if (_ownerOf != (exchange.Shard, state, user))
-        {
-            _owner = KeyOwner.Find(exchange.View, user);
-            _ownerOf = (exchange.Shard, state, user);
-        }
-
-        return _owner?.Has(binding) == true ? _owner.Caller : null;
-    }
-
-    private async ValueTask LogInAsync(S3Exchange exchange, string encoded)
-    {
-        string text = Base64.IsValid(encoded) ? Encoding.UTF8.GetString(Convert.FromBase64String(encoded)) : "";
-        if (text.Split(':', 2) is not [var name, var password])
-        {
-            throw new S3Exception(S3Error.AuthorizationHeaderMalformed);
-        }
-
+        (string name, string password) = LoginOf(header) ?? throw new S3Exception(S3Error.AuthorizationHeaderMalformed);
         LoginCandidates users = AuthQueries.Candidates(exchange.View, name);
         exchange.ReleaseView();
         KvUser user = await exchange.Keyspace.Passwords.Recognize(users, password, PasswordCost, exchange.Gone)
-            .ConfigureAwait(false) ?? throw Refuse(exchange, S3Error.InvalidAccessKeyId, name, keyId: null);
-        (exchange.Caller, _binding) = (new S3Caller(user.Name, null), KeyOwner.BindingOf(user));
+            .ConfigureAwait(false) ?? throw Refuse(S3Error.InvalidAccessKeyId, name, keyId: null);
+        (exchange.Caller, _binding) = (new KeyCaller(user.Name, null), KeyOwner.BindingOf(user));
         await exchange.ReauthenticateAsync().ConfigureAwait(false);
-        Audit(exchange, error: null, name, keyId: null);
+        Audit(refusal: null, name, keyId: null);
     }
 }

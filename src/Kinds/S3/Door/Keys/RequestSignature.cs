@@ -1,9 +1,9 @@
 using System.Globalization;
 using System.Text;
+using Quorate.FrontDoors.AccessKeys;
+using Quorate.FrontDoors.Http1;
 using Quorate.S3.Door.Checksums;
-using Quorate.S3.Door.Http;
 using Quorate.S3.Door.Payloads;
-using Quorate.S3.Door.Signatures;
 
 namespace Quorate.S3.Door.Keys;
 
@@ -20,8 +20,6 @@ internal sealed record RequestSignature(string KeyId, SignatureV4? V4, string? V
     private const string Prefix = "x-amz-";
     private const long MaxPresignedSeconds = 7 * 24 * 60 * 60;
 
-    private static readonly TimeSpan MaxSkew = TimeSpan.FromMinutes(15);
-
     /// <summary>Reads an Authorization header, and checks the time of the request.</summary>
     public static RequestSignature OfHeader(HttpRequest request, string header, DateTimeOffset now)
     {
@@ -33,7 +31,7 @@ internal sealed record RequestSignature(string KeyId, SignatureV4? V4, string? V
 
         DateTimeOffset time = SignatureV4.ParseTime(request.Header("x-amz-date") ?? request.Header("date"))
             ?? throw new S3Exception(S3Error.AccessDenied, "A signed request needs a valid Date or x-amz-date header.");
-        if ((time - now).Duration() > MaxSkew) { throw new S3Exception(S3Error.RequestTimeTooSkewed); }
+        if ((time - now).Duration() > SignatureV4.MaxSkew) { throw new S3Exception(S3Error.RequestTimeTooSkewed); }
         if (!isV4)
         {
             string[] parts = header["AWS ".Length..].Split(':', 2);
@@ -61,7 +59,7 @@ internal sealed record RequestSignature(string KeyId, SignatureV4? V4, string? V
                 throw new S3Exception(S3Error.AuthorizationQueryParametersError, "X-Amz-Expires exceeds seven days.");
             }
 
-            if (signature.Time - now > MaxSkew) { throw Denied("Request is not valid yet"); }
+            if (signature.Time - now > SignatureV4.MaxSkew) { throw Denied("Request is not valid yet"); }
             if ((now - signature.Time).TotalSeconds >= seconds) { throw Denied("Request has expired"); }
             return new(signature.KeyId, signature, null, IsPresigned: true);
         }

@@ -2,8 +2,8 @@ using System.Collections.Frozen;
 using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 using System.Text;
-using Quorate.S3.Door.Http;
-using Quorate.S3.Door.Signatures;
+using Quorate.FrontDoors.AccessKeys;
+using Quorate.FrontDoors.Http1;
 
 namespace Quorate.S3.Door.Keys;
 

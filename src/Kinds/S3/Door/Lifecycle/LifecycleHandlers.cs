@@ -1,6 +1,6 @@
+using Quorate.FrontDoors.Http1;
 using Quorate.S3.Door.Api;
 using Quorate.S3.Door.Api.Xml;
-using Quorate.S3.Door.Http;
 using Quorate.S3.Machine.Index;
 
 namespace Quorate.S3.Door.Lifecycle;

@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
+using Quorate.FrontDoors.AccessKeys;
+using Quorate.FrontDoors.Http1;
 using Quorate.S3.Door.Checksums;
-using Quorate.S3.Door.Http;
-using Quorate.S3.Door.Signatures;
 
 namespace Quorate.S3.Door.Payloads;
 

@@ -1,31 +1,7 @@
 using Quorate.Core;
+using Quorate.StateMachines.Common;
 
 namespace Quorate.S3.Machine.Index;
-
-/// <summary>An access key. Only doors interpret its fields.</summary>
-/// <param name="Id">The access key id.</param>
-/// <param name="Secret">The secret itself, which is needed to check signatures.</param>
-/// <param name="User">The user that it stands for.</param>
-/// <param name="Binding">Distinguishes that user from a later one with the same name.</param>
-/// <param name="Created">Its creation time in Unix milliseconds. The machine sets it.</param>
-public sealed record AccessKey(
-    string Id, string Secret, string User, ReadOnlyMemory<byte> Binding = default, long Created = 0)
-{
-    /// <summary>Returns the id, so that the secret never reaches a log.</summary>
-    public override string ToString() => Id;
-
-    internal static AccessKey Read(ref ByteReader from) =>
-        new(from.Name(), from.Name(), from.Utf8(), from.Raw(from.Count(IndexLimits.NameBytes)).ToArray(), from.Time());
-
-    internal void Write(ByteWriter to)
-    {
-        to.Text(Id);
-        to.Text(Secret);
-        to.Text(User);
-        to.Bytes(Binding.Span);
-        to.Number(Created);
-    }
-}
 
 /// <summary>Reads access keys.</summary>
 public static class AccessKeyQueries
@@ -70,7 +46,7 @@ public sealed record PutAccessKey(AccessKey Key, bool Replaces = false) : IndexC
         bool exists = state.Store.TryGet(row, out _);
         if (exists && !Replaces) { return new(IndexStatus.AlreadyExists); }
         IndexHead head = state.Head;
-        if (!exists && head.Keys >= IndexLimits.AccessKeys) { return new(IndexStatus.TooMany); }
+        if (!exists && head.Keys >= AccessKey.MaxCount) { return new(IndexStatus.TooMany); }
         state.Put(row, Key with { Created = state.Now.Wall }, static (key, to) => key.Write(to));
         state.Head = head with { Keys = head.Keys + (exists ? 0 : 1), KeyRevision = head.KeyRevision + 1 };
         return new(IndexStatus.Ok) { Time = state.Now };

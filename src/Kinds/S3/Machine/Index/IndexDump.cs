@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using Quorate.Core;
 using Quorate.S3.Machine.Bodies;
+using Quorate.StateMachines.Common;
 
 namespace Quorate.S3.Machine.Index;
 

@@ -30,9 +30,6 @@ public static class IndexLimits
     /// <summary>The maximum number of buckets in a keyspace.</summary>
     public const int Buckets = 10_000;
 
-    /// <summary>The maximum number of access keys in a keyspace.</summary>
-    public const int AccessKeys = 10_000;
-
     /// <summary>The latest time and the longest period: the end of the year 9999 in Unix milliseconds.</summary>
     public const long Milliseconds = 253_402_300_799_999;
 }

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Net.Sockets;
 using System.Text;
-using Quorate.S3.Door.Signatures;
+using Quorate.FrontDoors.AccessKeys;
 
 namespace Quorate.S3.Verbs.Bench;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
-using Quorate.S3.Door.Http;
+using Quorate.FrontDoors.Http1;
 using Quorate.S3.Machine.Index;
 
 namespace Quorate.S3.Door.Api.Access;

@@ -1,5 +1,6 @@
 using System.Text;
 using Quorate.Core;
+using Quorate.FrontDoors.AccessKeys;
 using Quorate.S3.Machine.Index;
 using Quorate.StateMachines.Common;
 
@@ -9,13 +10,13 @@ namespace Quorate.S3.Door.Api.Access;
 internal sealed class BucketAccess
 {
     private readonly string _name;
-    private readonly S3Caller _caller;
+    private readonly KeyCaller _caller;
     private readonly RequestFacts _request;
     private readonly bool _isLockedOut;
 
     /// <summary>Reads the rules of a bucket, which need not exist.</summary>
     public BucketAccess(
-        IStoreReader view, ShardId index, PolicyCache policies, string name, S3Caller caller, RequestFacts request)
+        IStoreReader view, ShardId index, PolicyCache policies, string name, KeyCaller caller, RequestFacts request)
     {
         (_name, _caller, _request) = (name, caller, request);
         Bucket = name.Length == 0 ? null : BucketQueries.Find(view, name);
@@ -36,7 +37,7 @@ internal sealed class BucketAccess
     public bool MayAllowSomething => !_isLockedOut && (Rules.Policy is not null || Has(_caller, Right.SomeKey, _name));
 
     /// <summary>True if the caller's roles give a right for a key or a prefix.</summary>
-    public static bool Has(S3Caller caller, Right right, string bucket, string key = "")
+    public static bool Has(KeyCaller caller, Right right, string bucket, string key = "")
     {
         if (caller.Access is not { } user) { return caller.IsOpen; }
         if (user.IsRoot || right == Right.User) { return true; }

@@ -1,9 +1,9 @@
 using System.Buffers.Text;
 using System.Text;
+using Quorate.FrontDoors.Http1;
 using Quorate.S3.Door.Api.Access;
 using Quorate.S3.Door.Api.Objects;
 using Quorate.S3.Door.Api.Xml;
-using Quorate.S3.Door.Http;
 using Quorate.S3.Machine.Index;
 
 namespace Quorate.S3.Door.Api.Handlers;

@@ -1,7 +1,7 @@
+using Quorate.FrontDoors.Http1;
 using Quorate.S3.Door.Api.Access;
 using Quorate.S3.Door.Api.Objects;
 using Quorate.S3.Door.Api.Xml;
-using Quorate.S3.Door.Http;
 using Quorate.S3.Machine.Index;
 
 namespace Quorate.S3.Door.Api.Handlers;

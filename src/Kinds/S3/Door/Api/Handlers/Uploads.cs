@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
+using Quorate.FrontDoors.Http1;
 using Quorate.S3.Door.Api.Access;
 using Quorate.S3.Door.Api.Objects;
 using Quorate.S3.Door.Api.Xml;
-using Quorate.S3.Door.Http;
 using Quorate.S3.Door.Lifecycle;
 using Quorate.S3.Machine.Index;
 

@@ -1,5 +1,5 @@
 using System.Text;
-using Quorate.S3.Door.Http;
+using Quorate.FrontDoors.Http1;
 using Quorate.S3.Machine.Index;
 
 namespace Quorate.S3.Door.Api.Objects;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
+using Quorate.FrontDoors.Http1;
 using Quorate.S3.Door.Api.Access;
-using Quorate.S3.Door.Http;
 using Quorate.S3.Door.Lifecycle;
 using Quorate.S3.Door.Locks;
 using Quorate.S3.Machine.Index;

@@ -1,4 +1,4 @@
-namespace Quorate.S3.Door.Http;
+namespace Quorate.FrontDoors.Http1;
 
 /// <summary>Why a request cannot be read.</summary>
 internal enum HttpFault

@@ -1,25 +1,25 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using Google.Protobuf;
-using Quorate.Cli;
+using Quorate.FrontDoors.AccessKeys;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.S3.Door.Keys;
 using Quorate.StateMachines.Common;
 
-namespace Quorate.S3.Verbs;
+namespace Quorate.Cli;
 
-/// <summary><c>quorate s3 key create|list|delete</c>.</summary>
+/// <summary><c>quorate KIND key create|list|delete</c>.</summary>
 internal static class AccessKeyCommands
 {
-    /// <summary>Creates the command.</summary>
-    public static Command Create() => new Verb(
-        "key", "Manage the access keys with which S3 clients sign requests. A key has the permissions of its user.",
-        "quorate s3 key create alice", "quorate s3 key list")
+    /// <summary>Creates the command for a kind, whose protocol has this title.</summary>
+    public static Command Create(string kind, string title) => new Verb(
+        "key",
+        $"Manage the access keys with which {title} clients sign requests. A key has the permissions of its user.",
+        $"quorate {kind} key create alice", $"quorate {kind} key list")
     {
-        CreateKey(), List(), Delete(),
+        CreateKey(kind), List(kind), Delete(kind),
     };
 
-    private static Verb CreateKey()
+    private static Verb CreateKey(string kind)
     {
         var user = new Argument<string?>("user")
         {
@@ -35,11 +35,11 @@ internal static class AccessKeyCommands
             "create",
             "Create an access key and print its secret, which is shown only once. The key stops working when its user "
             + "is deleted or gets a new password. Exit code 3 if the user does not exist or the ID is in use.",
-            "quorate s3 key create alice", "quorate s3 key create alice --id backup-agent --user root")
+            $"quorate {kind} key create alice", $"quorate {kind} key create alice --id backup-agent --user root")
         {
             user, id,
         };
-        var calls = new S3Calls(verb);
+        var calls = new KindCalls(verb, kind);
         verb.SetAction(async (parsed, stop) =>
         {
             string? imported = parsed.GetValue(id);
@@ -62,12 +62,12 @@ internal static class AccessKeyCommands
         return verb;
     }
 
-    private static Verb List()
+    private static Verb List(string kind)
     {
         var verb = new Verb(
             "list", "List access keys without their secrets. Administrators see all keys, and other users their own.",
-            "quorate s3 key list", "quorate s3 key list --user root --format json");
-        var calls = new S3Calls(verb);
+            $"quorate {kind} key list", $"quorate {kind} key list --user root --format json");
+        var calls = new KindCalls(verb, kind);
         verb.SetAction(async (parsed, stop) =>
         {
             var request = new KindCommandRequest { Command = KeyAdmin.List };
@@ -82,18 +82,17 @@ internal static class AccessKeyCommands
         return verb;
     }
 
-    private static Verb Delete()
+    private static Verb Delete(string kind)
     {
         var id = new Argument<string>("id") { Description = "The access key ID." };
         var verb = new Verb(
             "delete",
-            "Delete an access key. The key and its presigned URLs stop working at once. Exit code 3 if it does not "
-            + "exist.",
-            "quorate s3 key delete backup-agent", "quorate s3 key delete backup-agent --keyspace media")
+            "Delete an access key. Everything that was signed with it stops working. Exit code 3 if it does not exist.",
+            $"quorate {kind} key delete backup-agent", $"quorate {kind} key delete backup-agent --keyspace media")
         {
             id,
         };
-        var calls = new S3Calls(verb);
+        var calls = new KindCalls(verb, kind);
         verb.SetAction(async (parsed, stop) =>
         {
             var request = new KindCommandRequest { Command = KeyAdmin.Delete, Key = parsed.GetValue(id) };

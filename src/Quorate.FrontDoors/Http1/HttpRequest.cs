@@ -1,4 +1,4 @@
-namespace Quorate.S3.Door.Http;
+namespace Quorate.FrontDoors.Http1;
 
 /// <summary>The head of a request.</summary>
 internal sealed class HttpRequest

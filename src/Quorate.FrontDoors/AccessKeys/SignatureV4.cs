@@ -1,10 +1,10 @@
 using System.Globalization;
 using System.Text;
-using Quorate.S3.Door.Http;
+using Quorate.FrontDoors.Http1;
 
-namespace Quorate.S3.Door.Signatures;
+namespace Quorate.FrontDoors.AccessKeys;
 
-/// <summary>A signature of AWS Signature Version 4, as a client has sent it. Nothing here is specific to S3.</summary>
+/// <summary>A signature of AWS Signature Version 4, as a client has sent it.</summary>
 /// <param name="KeyId">The access key id.</param>
 /// <param name="Scope"><c>DATE/REGION/SERVICE/aws4_request</c>.</param>
 /// <param name="SignedHeaders">The names of the signed headers, separated by semicolons.</param>
@@ -20,6 +20,9 @@ internal sealed record SignatureV4(string KeyId, string Scope, string SignedHead
 
     private const string StampFormat = "yyyyMMdd'T'HHmmss'Z'";
     private const int DateLength = 8;
+
+    /// <summary>How far the clocks of a client and a server may differ.</summary>
+    public static readonly TimeSpan MaxSkew = TimeSpan.FromMinutes(15);
 
     private static readonly string[] TimeFormats =
         [StampFormat, "r", "ddd, d MMM yyyy HH:mm:ss zzz", "ddd, d MMM yyyy HH:mm:ss 'UTC'"];

@@ -3,7 +3,7 @@ using System.Text;
 using Quorate.Core;
 using Quorate.StateMachines.Common;
 
-namespace Quorate.S3.Door.Keys;
+namespace Quorate.FrontDoors.AccessKeys;
 
 /// <summary>A user who can have access keys, as of one view.</summary>
 /// <param name="Caller">The user and its rights.</param>
@@ -11,7 +11,7 @@ namespace Quorate.S3.Door.Keys;
 /// Identifies the user's password. A key is valid only while it has the same binding. Stored passwords are salted, so
 /// a user who is created again never gets the binding back, whereas a restore keeps it.
 /// </param>
-internal sealed record KeyOwner(S3Caller Caller, byte[] Binding)
+internal sealed record KeyOwner(KeyCaller Caller, byte[] Binding)
 {
     /// <summary>Returns the user with this qualified name, or null if no such user can have keys.</summary>
     public static KeyOwner? Find(IStoreReader view, string name)
@@ -22,7 +22,7 @@ internal sealed record KeyOwner(S3Caller Caller, byte[] Binding)
         KvUser? user = ClusterUser.IsQualified(name) ? access.OfCluster?.AsUser : AuthQueries.User(view, name);
         return user is null || access.OfCluster is { Password.IsEmpty: true }
             ? null
-            : new(new S3Caller(name, access), BindingOf(user));
+            : new(new KeyCaller(name, access), BindingOf(user));
     }
 
     /// <summary>Returns the binding of a user. Without a password, it is the revision that created the user.</summary>

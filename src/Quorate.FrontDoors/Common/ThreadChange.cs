@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using Quorate.FrontDoors.Sockets;
 
-namespace Quorate.S3.Door;
+namespace Quorate.FrontDoors.Common;
 
 /// <summary>A <see cref="PoolThread"/> that does nothing in a simulation.</summary>
 internal readonly struct ThreadChange(bool hasThreads) : INotifyCompletion

@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Connections;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Sockets;
 
-namespace Quorate.S3.Door.Http;
+namespace Quorate.FrontDoors.Http1;
 
 /// <summary>
 /// The bytes of a connection in both directions, with their timeouts. Input is parsed where the socket has put it, so

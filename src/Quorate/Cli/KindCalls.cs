@@ -1,22 +1,22 @@
 using System.CommandLine;
-using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Kv;
-using Quorate.S3.Machine;
 
-namespace Quorate.S3.Verbs;
+namespace Quorate.Cli;
 
-/// <summary>The connection options of one command, and its calls to the commands of the S3 door.</summary>
-internal sealed class S3Calls
+/// <summary>The connection options of one command, and its calls to the commands of a kind's door.</summary>
+internal sealed class KindCalls
 {
-    private readonly EndpointsOption _endpoints = new(defaultKeyspace: S3Kind.Machine.Name);
+    private readonly string _kind;
+    private readonly EndpointsOption _endpoints;
     private readonly Option<double> _timeout = Common.Timeout();
     private readonly Option<string> _format = Common.Format();
 
     /// <summary>Adds the options to a command.</summary>
-    public S3Calls(Verb verb)
+    public KindCalls(Verb verb, string kind)
     {
+        (_kind, _endpoints) = (kind, new(defaultKeyspace: kind));
         verb.Add(_endpoints);
         verb.Add(_timeout);
         verb.Add(_format);
@@ -29,7 +29,7 @@ internal sealed class S3Calls
     public async Task<ReadOnlyMemory<byte>> CallAsync(
         ParseResult parsed, KindCommandRequest request, bool isWrite, CancellationToken stop)
     {
-        request.Kind = S3Kind.Machine.Name;
+        request.Kind = _kind;
         using RpcClient client = Common.Client(parsed, _endpoints);
         TimeSpan timeout = Common.TimeoutOf(parsed, _timeout);
         return (await VerbCalls.CallAsync(client, Rpcs.KindCommand, request, timeout, isWrite, stop)).Payload.Memory;

@@ -1,0 +1,83 @@
+using System.Buffers.Text;
+using System.Net;
+using System.Text;
+using Quorate.Core;
+using Quorate.FrontDoors.Audit;
+using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Etcd;
+using Quorate.StateMachines.Common;
+
+namespace Quorate.FrontDoors.AccessKeys;
+
+/// <summary>
+/// The base of what identifies the senders of one connection's requests. It caches only derived values, so each request
+/// still reads its key.
+/// </summary>
+/// <param name="door">The door's name in the audit log.</param>
+/// <param name="keyspace">The connection's keyspace.</param>
+/// <param name="client">The client's address.</param>
+internal abstract class KeyAuthenticator(string door, KeyspaceHandle keyspace, IPAddress client) : IDisposable
+{
+    /// <summary>How the Authorization header begins with which the console sends a password.</summary>
+    protected const string Basic = "Basic ";
+
+    /// <summary>The cost of the hash that is computed for an unknown user.</summary>
+    protected static readonly int PasswordCost = new EtcdAuthOptions().PasswordCost;
+
+    private SigningKey? _signingKey;
+    private (ShardId Shard, KvAuthState State, string User) _ownerOf;
+    private KeyOwner? _owner;
+    private string? _auditedKey;
+
+    /// <inheritdoc/>
+    public void Dispose() => _signingKey?.Dispose();
+
+    /// <summary>Decodes a header that begins with <see cref="Basic"/>. Returns null if it is malformed.</summary>
+    protected static (string Name, string Password)? LoginOf(string header)
+    {
+        string encoded = header[Basic.Length..];
+        string text = Base64.IsValid(encoded) ? Encoding.UTF8.GetString(Convert.FromBase64String(encoded)) : "";
+        return text.Split(':', 2) is [var name, var password] ? (name, password) : null;
+    }
+
+    /// <summary>Returns the sender of a request without credentials.</summary>
+    protected KeyCaller WithoutUser(KvAuthState state) =>
+        state.IsEnabled || keyspace.Node.Keyspaces.IsLocked ? KeyCaller.Anonymous : KeyCaller.Open;
+
+    /// <summary>Returns a user with its rights, or null if it no longer has this binding.</summary>
+    protected KeyCaller? CallerOf(
+        IStoreReader view, ShardId shard, KvAuthState state, string user, ReadOnlyMemory<byte> binding)
+    {
+        if (_ownerOf != (shard, state, user))
+        {
+            _owner = KeyOwner.Find(view, user);
+            _ownerOf = (shard, state, user);
+        }
+
+        return _owner?.Has(binding) == true ? _owner.Caller : null;
+    }
+
+    /// <summary>Returns a signing key, which is valid until the next call.</summary>
+    protected SigningKey SigningKeyOf(string secret, string scope)
+    {
+        if (_signingKey?.IsFor(secret, scope) == true) { return _signingKey; }
+        _signingKey?.Dispose();
+        return _signingKey = new SigningKey(secret, scope);
+    }
+
+    /// <summary>Records a login, unless the connection's previous one has used the same key.</summary>
+    protected void AuditUse(AccessKey key)
+    {
+        if (_auditedKey != key.Id) { Audit(refusal: null, key.User, key.Id); }
+        _auditedKey = key.Id;
+    }
+
+    /// <summary>Records a login. Leave out an unknown id, because it may be a secret in the wrong place.</summary>
+    protected void Audit(string? refusal, string user, string? keyId) => keyspace.Audit.Write(new(
+        AuditEvent.Login, door, keyspace.Name, ClusterUser.Shown(user), client.ToString(),
+        refusal is null ? AuditOutcome.Ok : AuditOutcome.Denied)
+    {
+        Reason = refusal,
+        Details = keyId is null ? [] : [new("key", keyId)],
+    });
+}

@@ -1,0 +1,110 @@
+using System.Net;
+using Microsoft.AspNetCore.Connections;
+using Quorate.Core;
+using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Host;
+
+namespace Quorate.FrontDoors.Http1;
+
+/// <summary>One connection to a keyspace. Between two requests it can move to another member.</summary>
+internal class HttpSession : IDisposable
+{
+    private const byte Format = 1; // Of what members tell each other. The unserved bytes follow it.
+
+    private readonly KeyspaceHandle _keyspace;
+    private readonly bool _hasUnknownFormat;
+
+    /// <param name="connection">The connection, decrypted if it was TLS.</param>
+    /// <param name="keyspace">Its port's keyspace.</param>
+    /// <param name="known">What the door of another member has handed over. It is empty for a new client.</param>
+    /// <param name="stops">Cancelled when the server stops.</param>
+    public HttpSession(
+        ConnectionContext connection, KeyspaceHandle keyspace, ReadOnlyMemory<byte> known, CancellationToken stops)
+    {
+        (Connection, _keyspace, _hasUnknownFormat) = (connection, keyspace, known.Span is [not Format, ..]);
+        Address = connection.RemoteEndPoint?.ToString() ?? "?:0";
+        IPAddress remote = (connection.RemoteEndPoint as IPEndPoint)?.Address ?? IPAddress.None;
+        RemoteAddress = remote.IsIPv4MappedToIPv6 ? remote.MapToIPv4() : remote;
+        Port = connection.Features.Get<DoorPort>();
+        Memory = new(keyspace.Memory, keyspace.Scheduler, Address, connection.Abort)
+        {
+            SmallBytes = ConnectionAllowance.Of(connection),
+        };
+        Transport = new HttpTransport(connection, Memory, known.IsEmpty ? known : known[1..], stops);
+        Response = new HttpResponse(Transport, BeforeSending);
+    }
+
+    /// <summary>The connection.</summary>
+    public ConnectionContext Connection { get; }
+
+    /// <summary>The client's address and port.</summary>
+    public string Address { get; }
+
+    /// <summary>The client's address.</summary>
+    public IPAddress RemoteAddress { get; }
+
+    /// <summary>The port that the client has connected to, here or on another member.</summary>
+    public DoorPort? Port { get; }
+
+    /// <summary>The connection's memory.</summary>
+    public MemoryClient Memory { get; }
+
+    /// <summary>The connection's bytes.</summary>
+    public HttpTransport Transport { get; }
+
+    /// <summary>Writes the responses.</summary>
+    public HttpResponse Response { get; }
+
+    /// <summary>True if an exception only means that the connection has ended.</summary>
+    public static bool IsDisconnect(Exception failure) => failure
+        is OperationCanceledException or ObjectDisposedException
+        or (IOException and not (DiskException or CorruptFileException));
+
+    /// <summary>Serves requests, one after another, until the connection ends or must continue elsewhere.</summary>
+    /// <param name="serve">Serves a request, and returns the input that must be discarded, if there is any.</param>
+    /// <returns>What the next door must know, or null if the connection has ended.</returns>
+    public async Task<ReadOnlyMemory<byte>?> ServeAsync(Func<ValueTask<ByteSource?>> serve)
+    {
+        if (_hasUnknownFormat) { return null; }
+        var pool = new ThreadChange(_keyspace.Scheduler.HasThreads);
+        try
+        {
+            for (bool isFirst = true; ; isFirst = false)
+            {
+                ValueTask<bool> waiting = Transport.WaitForRequestAsync(isFirst);
+                bool isPipelined = waiting.IsCompleted;
+                if (!await waiting.ConfigureAwait(false)) { return null; }
+                if (_keyspace.IsElsewhere) { return (byte[])[Format, .. Transport.HandOver()]; }
+
+                // A client that never pauses must not keep the thread that has answered it.
+                if (isPipelined) { await pool; }
+                ByteSource? unread = await serve().ConfigureAwait(false);
+                if (unread is not null) { await Transport.DiscardAsync(unread).ConfigureAwait(false); }
+                if (Response.Closes) { return null; }
+            }
+        }
+        catch (Exception e) when (e is HttpException || IsDisconnect(e))
+        {
+            // An orderly close would wait until the client has read what is left.
+            bool hasTimedOut = Transport.Gone.IsCancellationRequested && !Transport.IsStopping;
+            if (hasTimedOut || Memory.IsBlocked) { Connection.Abort(); }
+            return null;
+        }
+        finally
+        {
+            await pool;
+        }
+    }
+
+    /// <inheritdoc/>
+    public virtual void Dispose()
+    {
+        Memory.Dispose();
+        Transport.Dispose();
+    }
+
+    /// <summary>Called before the first byte of each response is sent.</summary>
+    protected virtual void BeforeSending()
+    {
+    }
+}
