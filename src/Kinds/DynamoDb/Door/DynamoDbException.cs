@@ -1,0 +1,62 @@
+using System.Text.Json;
+using Quorate.Replication;
+
+namespace Quorate.DynamoDb.Door;
+
+/// <summary>Ends a request with an error response.</summary>
+/// <param name="code">The protocol's name of the error, such as <c>ResourceInUseException</c>.</param>
+/// <param name="message">The text for the client.</param>
+internal sealed class DynamoDbException(string code, string message) : Exception(message)
+{
+    /// <summary>The protocol's name of the error.</summary>
+    public string Code => code;
+
+    /// <summary>The value of <c>__type</c>.</summary>
+    public string Type => code switch
+    {
+        "ValidationException" => $"com.amazon.coral.validate#{code}",
+        "SerializationException" or "UnknownOperationException" or "AccessDeniedException"
+            or "MissingAuthenticationTokenException" or "IncompleteSignatureException" or "InvalidSignatureException"
+            or "UnrecognizedClientException" => $"com.amazon.coral.service#{code}",
+        _ => $"com.amazonaws.dynamodb.v20120810#{code}",
+    };
+
+    /// <summary>The HTTP status.</summary>
+    public int Status { get; init; } = 400;
+
+    /// <summary>The node's outcome, if that is the cause. Only Unknown can have changed anything.</summary>
+    public RequestOutcome? Outcome { get; init; }
+
+    /// <summary>Writes further properties of the error's object.</summary>
+    public Action<Utf8JsonWriter>? Details { get; init; }
+
+    /// <summary>Returns the error for a request that breaks a rule of the API.</summary>
+    public static DynamoDbException Validation(string message) => new("ValidationException", message);
+
+    /// <summary>Returns the error for JSON that is malformed or has the wrong type.</summary>
+    public static DynamoDbException Serialization(string message) => new("SerializationException", message);
+
+    /// <summary>Returns the error for a missing table, index or stream.</summary>
+    public static DynamoDbException NotFound(string message = "Requested resource not found") =>
+        new("ResourceNotFoundException", message);
+
+    /// <summary>Returns the error for a command that the node could not serve.</summary>
+    public static DynamoDbException Of(RequestOutcome outcome, string? message = null)
+    {
+        (string name, string text) = outcome switch
+        {
+            RequestOutcome.Unknown =>
+                ("InternalServerError", "The outcome of the request is unknown. It may still take effect."),
+            RequestOutcome.NoSpace => ("LimitExceededException", "The cluster has no disk space left."),
+            RequestOutcome.OverQuota =>
+                ("LimitExceededException", "The keyspace has reached its quota. Delete items or raise the quota."),
+            RequestOutcome.TooBusy => ("ThrottlingException", "The server is too busy. Try again."),
+            _ => ("ThrottlingException", "This member cannot reach a quorum. Try again, or try another member."),
+        };
+        return new(name, message ?? text) { Outcome = outcome, Status = outcome == RequestOutcome.Unknown ? 500 : 400 };
+    }
+
+    /// <summary>Returns the error for a read that the node could not serve. A read has no unknown outcome.</summary>
+    public static DynamoDbException OfRead(RequestOutcome outcome) =>
+        Of(outcome == RequestOutcome.Unknown ? RequestOutcome.NoLeader : outcome);
+}

@@ -1,0 +1,40 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.FrontDoors.Common;
+using Quorate.Node;
+using Quorate.Replication;
+
+namespace Quorate.DynamoDb.Door;
+
+/// <summary>What the clients of one keyspace share on this member. Thread-safe.</summary>
+/// <param name="node">The node.</param>
+/// <param name="name">The keyspace's name. It need not exist yet.</param>
+/// <param name="scheduler">The threads and the clock. Null means those of a real node.</param>
+internal sealed class TableKeyspace(INodeClient node, string name, DoorScheduler? scheduler = null)
+    : KeyspaceHandle(node, name, 7, scheduler)
+{
+    private ulong _requests = (scheduler ?? DoorScheduler.Pool).NextRandom();
+
+    /// <summary>The host names that unencrypted requests may use. Empty, or with <c>*</c>, it allows all.</summary>
+    public ImmutableArray<string> AllowedHosts { get; init; } = [];
+
+    /// <summary>Keeps long reads from using all processors.</summary>
+    public ScanScheduler Scans { get; } = new();
+
+    /// <summary>The keyspace in the cluster's map, or null if it does not exist or is of another kind.</summary>
+    public Keyspace? Current => Lookup(out _);
+
+    /// <inheritdoc/>
+    public override ShardId? Find() => Current?.Shard;
+
+    /// <summary>Returns <see cref="Current"/>, or throws an error that tells the operator what to do.</summary>
+    public Keyspace Require() => Lookup(out bool exists) ?? throw DynamoDbException.Of(
+        RequestOutcome.NoShard,
+        IsRestoring ? $"The keyspace {Name} is being restored."
+        : exists ? $"The keyspace {Name} is not a DynamoDB keyspace. Assign another one with --keyspace-listen."
+        : Node.IsCatchingUp || Node.IsJoining ? "This member is still starting. Try again, or try another member."
+        : $"The keyspace {Name} does not exist yet. Create it with: quorate keyspace create {Name} --kind dynamodb");
+
+    /// <summary>Returns the id of the next request.</summary>
+    public string NewRequestId() => $"{Interlocked.Increment(ref _requests):X16}";
+}
