@@ -37,14 +37,21 @@ public static class LockTable
     /// <param name="lower">The first name.</param>
     /// <param name="upper">Empty for all names from the first one on.</param>
     /// <param name="isWrite">False for a read.</param>
-    public static bool Blocks(IStoreReader store, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, bool isWrite)
+    public static bool Blocks(IStoreReader store, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, bool isWrite) =>
+        Blocks(store, lower, upper, isWrite, static _ => true);
+
+    /// <summary>True if a lock forbids a read or a write of those names in [lower, upper) that match.</summary>
+    public static bool Blocks(
+        IStoreReader store, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, bool isWrite,
+        Func<ReadOnlySpan<byte>, bool> matches)
     {
         if (!upper.IsEmpty && lower.SequenceCompareTo(upper) >= 0) { return false; }
         using ICursor locks = store.OpenCursor(
             TransactionRows.Lock(lower), upper.IsEmpty ? TransactionRows.AfterLocks : TransactionRows.Lock(upper));
+        int prefixBytes = TransactionRows.Lock([]).Length;
         for (bool isValid = locks.SeekFirst(); isValid; isValid = locks.Next())
         {
-            if (isWrite || locks.Value[0] != 0) { return true; }
+            if ((isWrite || locks.Value[0] != 0) && matches(locks.Key[prefixBytes..])) { return true; }
         }
 
         return false;

@@ -1,0 +1,61 @@
+using Quorate.Core;
+using Quorate.DynamoDb.Machine.Items;
+using Quorate.DynamoDb.Machine.Tables;
+
+namespace Quorate.DynamoDb.Machine;
+
+/// <summary>The first byte of a command. The numbers are stored in logs, so they are never reused.</summary>
+internal enum CommandCode : byte
+{
+    CreateTable = 0x10,
+    UpdateTable = 0x11,
+    DeleteTable = 0x12,
+    ActivateTable = 0x13,
+
+    // A write that only deletes has a code of its own, so that the host can admit it without decoding it.
+    WriteItem = 0x18,
+    DeleteItem = 0x19,
+    WriteBatch = 0x1A,
+    DeleteBatch = 0x1B,
+
+    // 20 to 2F: shards and transactions.
+
+    // 30 to 3F: streams and expiry.
+
+    // 40 to 4F: sites.
+
+    // 50 to 5F: access keys.
+}
+
+/// <summary>Decodes and classifies commands by their code.</summary>
+internal static class CommandTable
+{
+    /// <summary>Reads a command's own fields. Returns null for an unknown code.</summary>
+    public static TableCommand? Read(CommandCode code, ref ByteReader from) => code switch
+    {
+        CommandCode.CreateTable => new CreateTable(TableDefinition.Read(ref from), from.Bool()),
+        CommandCode.UpdateTable => new UpdateTable(TableDefinition.Read(ref from), from.Bool()),
+        CommandCode.DeleteTable => new DeleteTable(from.Natural()),
+        CommandCode.ActivateTable => new ActivateTable(from.Natural(), from.Natural(), from.Bool()),
+        CommandCode.WriteItem or CommandCode.DeleteItem => WriteItem.Read(ref from),
+        CommandCode.WriteBatch or CommandCode.DeleteBatch => WriteBatch.Read(ref from),
+        _ => null,
+    };
+
+    /// <summary>True for commands that are admitted while the disk is nearly full.</summary>
+    public static bool FreesSpace(ReadOnlySpan<byte> command) => CodeOf(command) switch
+    {
+        CommandCode.DeleteTable or CommandCode.ActivateTable => true,
+        CommandCode.DeleteItem or CommandCode.DeleteBatch => true,
+        _ => false,
+    };
+
+    /// <summary>True for commands that are refused over the quota. UpdateTable may delete an index.</summary>
+    public static bool NeedsQuota(ReadOnlySpan<byte> command) => CodeOf(command) switch
+    {
+        CommandCode.CreateTable or CommandCode.WriteItem or CommandCode.WriteBatch => true,
+        _ => false,
+    };
+
+    private static CommandCode CodeOf(ReadOnlySpan<byte> command) => command.IsEmpty ? 0 : (CommandCode)command[0];
+}

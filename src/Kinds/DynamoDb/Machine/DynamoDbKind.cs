@@ -1,0 +1,30 @@
+using Quorate.Core;
+using Quorate.StateMachines;
+
+namespace Quorate.DynamoDb.Machine;
+
+/// <summary>Describes DynamoDB keyspaces to shared code.</summary>
+public static class DynamoDbKind
+{
+    /// <summary>The kind.</summary>
+    public static MachineKind Machine { get; } =
+        new(7, "dynamodb", FeatureLevel.TableKeyspaces, static (_, _) => new TableMachine())
+        {
+            Dumps = new TableDumps(new SlotLayout()),
+            Slots = new SlotLayout(),
+            AllowsSites = true,
+        };
+
+    private sealed class SlotLayout : ISlotLayout
+    {
+        public ReadOnlySpan<byte> EndOfSlots => [TableRows.OfSlot + 1];
+
+        public int? SlotOf(ReadOnlySpan<byte> row) =>
+            row is [TableRows.OfSlot, _, _, ..] ? TableRows.SlotIn(row) : null;
+
+        public SlotRange? SlotsOf(IStoreReader shard) =>
+            TableHead.Read(shard) is { IsSharded: true } head ? head.Slots : null;
+
+        public bool MaySplit(IStoreReader shard) => true;
+    }
+}

@@ -1,0 +1,64 @@
+using System.Buffers.Binary;
+using Quorate.Core;
+
+namespace Quorate.DynamoDb.Machine.Items;
+
+/// <summary>Keeps replies for repeated calls: expiry varuint | hash of the request u64 | reply.</summary>
+/// <remarks>Compactions drop the expired rows, so they need neither a timer nor a deletion.</remarks>
+internal sealed class InvocationBook(TableState state)
+{
+    private const long KeptMilliseconds = 10 * 60 * 1000;
+    private const long HeadClockStepMilliseconds = 10_000;
+    private const int MaxReplyBytes = 16 * 1024;
+
+    private readonly ByteWriter _value = new();
+
+    public static bool HasExpired(ReadOnlySpan<byte> value, TableHead head) =>
+        new ByteReader(value).VarUInt() < (ulong)head.Clock;
+
+    public static bool IsWellFormed(ReadOnlySpan<byte> value) => Fields.TryWhole(value, Read, out _);
+
+    /// <summary>Returns the reply to an earlier attempt, InvocationMismatch, or null if the id is new.</summary>
+    public TableReply? Find(int slot, Invocation? invocation)
+    {
+        if (invocation is null || !state.Store.TryGet(Row(slot, invocation), out ReadOnlySpan<byte> value))
+        {
+            return null;
+        }
+
+        (long expiry, ulong request, TableReply reply) = Fields.Whole(value, Read);
+        if (expiry < Now) { return null; }
+        return request == invocation.Request ? reply with { IsRepeated = true } : new(ReplyStatus.InvocationMismatch);
+    }
+
+    public void Record(int slot, Invocation? invocation, TableReply reply)
+    {
+        if (Now - state.Head.Clock >= HeadClockStepMilliseconds) { state.Head = state.Head with { Clock = Now }; }
+        if (invocation is null) { return; }
+        _value.Natural(Now + KeptMilliseconds);
+        _value.U64(invocation.Request);
+        int start = _value.Length;
+        reply.Write(_value);
+        if (_value.Length - start > MaxReplyBytes)
+        {
+            _value.Truncate(start);
+            new TableReply(ReplyStatus.ReplyLost).Write(_value);
+        }
+
+        state.Store.Put(Row(slot, invocation), _value.Written);
+        _value.Clear(MaxReplyBytes);
+    }
+
+    // A row that a compaction may have dropped must count as expired on every replica, also after a restore.
+    private long Now => Math.Max(state.Clock, state.Head.Clock);
+
+    private static (long Expiry, ulong Request, TableReply Reply) Read(ref ByteReader from) =>
+        (from.Natural(long.MaxValue), from.U64(), TableReply.Read(ref from));
+
+    private static byte[] Row(int slot, Invocation invocation)
+    {
+        Span<byte> id = stackalloc byte[16];
+        BinaryPrimitives.WriteUInt128BigEndian(id, invocation.Id);
+        return TableRows.InSlot(slot, RowKind.Invocation, owner: 0, id);
+    }
+}

@@ -1,0 +1,22 @@
+using Quorate.Core;
+using Quorate.DynamoDb.Machine.Items;
+using Quorate.DynamoDb.Machine.Tables;
+
+namespace Quorate.DynamoDb.Machine;
+
+/// <summary>Drops expired invocations and the rows of deleted owners from compactions, hashes and dumps.</summary>
+internal sealed class LiveRows(IStoreReader store) : ICompactionFilter
+{
+    private readonly TableHead _head = TableHead.Read(store);
+    private readonly HashSet<long> _owners = [.. TableQueries.All(store).SelectMany(static table => table.Owners)];
+
+    /// <inheritdoc/>
+    public bool Keep(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isBottommost)
+    {
+        if (TableRows.KindOf(key) == RowKind.Invocation) { return !InvocationBook.HasExpired(value, _head); }
+
+        // The rows of a new index can arrive from another shard before its definition does.
+        long owner = TableRows.OwnerOf(key);
+        return owner <= TableDefinition.BuiltInId || owner > _head.Revision || _owners.Contains(owner);
+    }
+}

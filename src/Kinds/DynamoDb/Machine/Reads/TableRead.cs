@@ -1,0 +1,56 @@
+using Quorate.Core;
+
+namespace Quorate.DynamoDb.Machine.Reads;
+
+/// <summary>The first byte of a read. Members exchange these numbers, so they are never reused.</summary>
+internal enum ReadCode : byte
+{
+    GetItems = 0x10,
+    QueryPage = 0x11,
+    ScanPage = 0x12,
+    MeasureTable = 0x13,
+
+    // 20 to 2F: shards and transactions.
+
+    // 30 to 3F: streams and expiry.
+
+    // 40 to 4F: sites.
+}
+
+/// <summary>A function of one shard's view. It can be sent to a member that has the shard.</summary>
+public abstract record TableRead
+{
+    internal abstract ReadCode Code { get; }
+
+    /// <summary>Decodes a read. Returns null if it is malformed.</summary>
+    public static TableRead? Decode(ReadOnlySpan<byte> bytes)
+    {
+        var from = new ByteReader(bytes);
+        TableRead? read = (ReadCode)from.U8() switch
+        {
+            ReadCode.GetItems => GetItems.Read(ref from),
+            ReadCode.QueryPage => QueryPage.Read(ref from),
+            ReadCode.ScanPage => ScanPage.Read(ref from),
+            ReadCode.MeasureTable => new MeasureTable(from.Natural(), from.Natural()),
+            _ => null,
+        };
+        return from.AtEnd ? read : null;
+    }
+
+    /// <summary>Runs the read.</summary>
+    /// <param name="view">The shard's state.</param>
+    /// <param name="respectsLocks">True for a linearizable read, which is Locked while a transaction writes.</param>
+    public abstract ReadResult Run(IStoreReader view, bool respectsLocks = true);
+
+    /// <summary>Appends the encoded read.</summary>
+    public void Write(ByteWriter to)
+    {
+        to.U8((byte)Code);
+        WriteFields(to);
+    }
+
+    /// <summary>Returns the encoded read.</summary>
+    public byte[] ToBytes() => Fields.Encode(Write);
+
+    internal abstract void WriteFields(ByteWriter to);
+}

@@ -1,0 +1,62 @@
+using Quorate.Core;
+using Quorate.DynamoDb.Machine.Indexes;
+using Quorate.DynamoDb.Machine.Items;
+using Quorate.DynamoDb.Machine.Tables;
+using Quorate.DynamoDb.Machine.Values;
+using Quorate.StateMachines;
+using Quorate.StateMachines.KeyValue;
+
+namespace Quorate.DynamoDb.Machine;
+
+/// <summary>A dump has the live rows of a shard. A restore checks each row that the machine would decode.</summary>
+internal sealed class TableDumps(ISlotLayout slots) : DumpContent
+{
+    private readonly RecordDumpContent _rows = new(slots, IsOwnRow);
+
+    /// <inheritdoc/>
+    public override KvRefusal Describe(IReadView view, ref DumpHeader header) => _rows.Describe(view, ref header);
+
+    /// <inheritdoc/>
+    public override IDumpRecords Records(IReadView view, DumpHeader header) =>
+        new Filtered(_rows.Records(view, header), new LiveRows(view));
+
+    /// <inheritdoc/>
+    public override KeyspaceImport Import(IStoreWriter store, long last) => _rows.Import(store, last);
+
+    /// <inheritdoc/>
+    public override bool IsWellFormed(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
+        _rows.IsWellFormed(key, value);
+
+    private static bool IsOwnRow(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) => TableRows.KindOf(row) switch
+    {
+        RowKind.Head => Fields.TryWhole(value, TableHead.ReadFields, out _),
+        RowKind.Table => Fields.TryWhole(value, TableDefinition.Read, out TableDefinition table)
+            && row.SequenceEqual(TableQueries.Row(table.Id)),
+        RowKind.TableName => Fields.TryWhole(value, static (ref from) => from.Natural(), out _),
+        RowKind.Backfill => Fields.TryWhole(value, Backfill.Progress.Read, out _),
+        RowKind.Item or RowKind.Index => row is [TableRows.OfSlot, ..]
+            && row.Length is > TableRows.HashedPrefixBytes and <= TableRows.MaxBytes
+            && Item.Decode(value.ToArray()) is not null,
+        RowKind.Invocation => InvocationBook.IsWellFormed(value),
+        var kind => Enum.IsDefined(kind),
+    };
+
+    private sealed class Filtered(IDumpRecords rows, LiveRows live) : IDumpRecords
+    {
+        public ReadOnlySpan<byte> Key => rows.Key;
+
+        public ReadOnlySpan<byte> Value => rows.Value;
+
+        public bool MoveNext()
+        {
+            while (rows.MoveNext())
+            {
+                if (live.Keep(Key, Value, isBottommost: true)) { return true; }
+            }
+
+            return false;
+        }
+
+        public void Dispose() => rows.Dispose();
+    }
+}

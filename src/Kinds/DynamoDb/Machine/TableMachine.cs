@@ -1,0 +1,79 @@
+using Quorate.Core;
+using Quorate.DynamoDb.Machine.Tables;
+using Quorate.StateMachines;
+using Quorate.StateMachines.Common;
+
+namespace Quorate.DynamoDb.Machine;
+
+/// <summary>One shard or site of a DynamoDB keyspace: a catalogue of tables, with their items and indexes.</summary>
+public sealed partial class TableMachine : KindMachine, IStateMachine
+{
+    private readonly TableState _state;
+    private SlotRange _slots;
+
+    /// <summary>Creates the machine of one replica.</summary>
+    public TableMachine() => _state = new(TransactionBook);
+
+    /// <inheritdoc/>
+    public long Forgotten => _state.Head.Removals;
+
+    /// <inheritdoc/>
+    protected override long? OwnDeadline => _state.Backfill.Next;
+
+    /// <inheritdoc/>
+    protected override DumpContent Dumps => DynamoDbKind.Machine.Dumps;
+
+    /// <inheritdoc/>
+    public void Hold(SlotRange slots) => _slots = slots;
+
+    /// <inheritdoc/>
+    public CommandUrgency UrgencyOf(ReadOnlySpan<byte> command) =>
+        IsAboutUsers(command) || CommandTable.FreesSpace(command) ? CommandUrgency.FreesSpace : CommandUrgency.Ordinary;
+
+    /// <inheritdoc/>
+    public bool NeedsQuota(ReadOnlySpan<byte> command) => CommandTable.NeedsQuota(command);
+
+    /// <inheritdoc/>
+    public void Finish(IStoreWriter store) => _state.Finish(store);
+
+    /// <inheritdoc/>
+    public int FilterPrefixLength(ReadOnlySpan<byte> key) => key.Length;
+
+    /// <inheritdoc/>
+    public ICompactionFilter? CreateCompactionFilter(IStoreReader store) => new LiveRows(store);
+
+    /// <inheritdoc/>
+    protected override void OpenOwn(IStoreReader store) => _state.Open(store, _slots);
+
+    /// <inheritdoc/>
+    protected override bool IsHousekeeping(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) =>
+        TableRows.KindOf(row) switch
+        {
+            RowKind.Head => Fields.Whole(value, TableHead.ReadFields).Revision <= TableDefinition.BuiltInId,
+            _ => false,
+        };
+
+    /// <inheritdoc/>
+    protected override void ApplyOwn(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
+    {
+        _state.Begin(store, command.Clock, command.StampedAt);
+        Run(command.Payload).Write(reply);
+
+        // A small update can rewrite a large item, and that memory is held as long as the reply's.
+        ReplyBytes = reply.Length + Math.Max(0, _state.WrittenBytes - command.Payload.Length);
+        if (!command.IsAwaited && reply.Length > CommittedCommand.ShortReplyBytes) { reply.Clear(); }
+    }
+
+    /// <inheritdoc/>
+    protected override void ApplyOwnTimer(LogIndex index, long due, IStoreWriter store)
+    {
+        _state.Begin(store, due, stamp: default);
+        _state.Backfill.Step();
+    }
+
+    private TableReply Run(ReadOnlySpan<byte> payload)
+    {
+        if (TableCommand.Decode(payload) is not { } command) { return new(ReplyStatus.Malformed); }
+        return RefusesWrites && NeedsQuota(payload) ? new(ReplyStatus.NoSpace) : command.Apply(_state);
+    }
+}

@@ -1,0 +1,143 @@
+using System.Buffers.Binary;
+using Quorate.Core;
+
+namespace Quorate.DynamoDb.Machine;
+
+/// <summary>What a row holds. The numbers are stored, so they are never reused.</summary>
+public enum RowKind : byte
+{
+    /// <summary>Of the shard: its <see cref="TableHead"/>.</summary>
+    Head = 0x01,
+
+    /// <summary>Of the shard: a table's definition, by its id.</summary>
+    Table = 0x02,
+
+    /// <summary>Of the shard: a table's id, by its name.</summary>
+    TableName = 0x03,
+
+    /// <summary>Of the shard: how far a new index has been filled.</summary>
+    Backfill = 0x04,
+
+    /// <summary>Of a slot: an item.</summary>
+    Item = 0x08,
+
+    /// <summary>Of a slot: the attributes that an index projects from an item.</summary>
+    Index = 0x09,
+
+    /// <summary>Of a slot: the reply to a call that an SDK may repeat.</summary>
+    Invocation = 0x0A,
+
+    // 10 to 1F: access keys.
+
+    // 20 to 2F: shards and transactions.
+
+    // 30 to 3F: streams and expiry.
+
+    // 40 to 4F: sites.
+}
+
+/// <summary>Builds and parses the keys of rows. Numbers in them are big-endian.</summary>
+/// <remarks>
+/// A row of the shard is <c>02 | kind | owner u64 | rest</c>, and a row of a slot is
+/// <c>10 | slot u16 | kind | owner u64 | rest</c>. The owner is the id of a table, an index, a stream or a TTL setting,
+/// or 0. Compactions drop the rows of an owner that has been deleted, so the machine must never read those.
+/// </remarks>
+public static class TableRows
+{
+    /// <summary>The first byte of rows that stay with their shard in a split.</summary>
+    public const byte OfShard = 0x02;
+
+    /// <summary>The first byte of rows that follow their slot in a split.</summary>
+    public const byte OfSlot = 0x10;
+
+    /// <summary>The bytes before the rest of a shard's row.</summary>
+    public const int ShardPrefixBytes = 10;
+
+    /// <summary>The bytes before the rest of a slot's row.</summary>
+    public const int SlotPrefixBytes = 12;
+
+    /// <summary>The bytes before the partition key in the row of an item or an index: the prefix and a hash.</summary>
+    public const int HashedPrefixBytes = SlotPrefixBytes + 8;
+
+    /// <summary>The longest row. An index row has two keys, and their encoding can double their size.</summary>
+    public const int MaxBytes = 64 + (4 * (TableLimits.MaxPartitionKeyBytes + TableLimits.MaxSortKeyBytes));
+
+    /// <summary>Builds a row of the shard.</summary>
+    public static byte[] InShard(RowKind kind, long owner = 0, ReadOnlySpan<byte> rest = default) =>
+        Join([OfShard, (byte)kind], owner, rest);
+
+    /// <summary>Builds a row of a slot.</summary>
+    public static byte[] InSlot(int slot, RowKind kind, long owner = 0, ReadOnlySpan<byte> rest = default) =>
+        Join([OfSlot, (byte)(slot >> 8), (byte)(slot & 0xFF), (byte)kind], owner, rest);
+
+    /// <summary>Builds a row in the slot of a hash. Its rest is the hash and the keys.</summary>
+    public static byte[] Hashed(RowKind kind, long owner, ulong hash, ReadOnlySpan<byte> keys = default)
+    {
+        byte[] row = new byte[HashedPrefixBytes + keys.Length];
+        row[0] = OfSlot;
+        BinaryPrimitives.WriteUInt16BigEndian(row.AsSpan(1), (ushort)SlotOf(hash));
+        row[3] = (byte)kind;
+        BinaryPrimitives.WriteInt64BigEndian(row.AsSpan(4), owner);
+        BinaryPrimitives.WriteUInt64BigEndian(row.AsSpan(SlotPrefixBytes), hash);
+        keys.CopyTo(row.AsSpan(HashedPrefixBytes));
+        return row;
+    }
+
+    /// <summary>Returns the key at which the rows of a slot begin.</summary>
+    public static byte[] SlotStart(int slot) => [OfSlot, (byte)(slot >> 8), (byte)(slot & 0xFF)];
+
+    /// <summary>Scales a hash to the slots from 1 on. Slot 0 stands for the catalogue.</summary>
+    public static int SlotOf(ulong hash) => 1 + (int)Math.BigMul(hash, SlotRange.Count - 1UL, out _);
+
+    /// <summary>Returns the slot of a slot's row.</summary>
+    public static int SlotIn(ReadOnlySpan<byte> row) => BinaryPrimitives.ReadUInt16BigEndian(row[1..]);
+
+    /// <summary>Returns the kind of a row, or 0 for a row of shared code.</summary>
+    public static RowKind KindOf(ReadOnlySpan<byte> row) => KindOffset(row) is > 0 and var at ? (RowKind)row[at] : 0;
+
+    /// <summary>Returns the owner of a row, or 0.</summary>
+    public static long OwnerOf(ReadOnlySpan<byte> row) =>
+        KindOffset(row) is > 0 and var at ? BinaryPrimitives.ReadInt64BigEndian(row[(at + 1)..]) : 0;
+
+    /// <summary>Returns a slot's row with another kind.</summary>
+    public static byte[] WithKind(ReadOnlySpan<byte> row, RowKind kind) => [.. row[..3], (byte)kind, .. row[4..]];
+
+    /// <summary>Returns the first key after all rows that begin with a prefix.</summary>
+    public static byte[] End(ReadOnlySpan<byte> prefix)
+    {
+        byte[] end = prefix.TrimEnd((byte)0xFF).ToArray();
+        end[^1]++;
+        return end;
+    }
+
+    /// <summary>Opens a cursor over the rows that begin with a prefix.</summary>
+    public static ICursor OpenPrefix(this IStoreReader store, ReadOnlySpan<byte> prefix) =>
+        store.OpenCursor(prefix, End(prefix));
+
+    /// <summary>Copies the shard's rows of one kind, which must be few.</summary>
+    public static List<(byte[] Key, byte[] Value)> All(IStoreReader store, RowKind kind)
+    {
+        var all = new List<(byte[], byte[])>();
+        using ICursor rows = store.OpenPrefix([OfShard, (byte)kind]);
+        for (bool has = rows.SeekFirst(); has; has = rows.Next())
+        {
+            all.Add((rows.Key.ToArray(), rows.Value.ToArray()));
+        }
+
+        return all;
+    }
+
+    private static int KindOffset(ReadOnlySpan<byte> row) => row switch
+    {
+        [OfShard, ..] when row.Length >= ShardPrefixBytes => 1,
+        [OfSlot, ..] when row.Length >= SlotPrefixBytes => 3,
+        _ => 0,
+    };
+
+    private static byte[] Join(ReadOnlySpan<byte> start, long owner, ReadOnlySpan<byte> rest)
+    {
+        Span<byte> id = stackalloc byte[8];
+        BinaryPrimitives.WriteInt64BigEndian(id, owner);
+        return [.. start, .. id, .. rest];
+    }
+}

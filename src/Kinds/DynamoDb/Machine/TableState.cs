@@ -1,0 +1,72 @@
+using Quorate.Core;
+using Quorate.DynamoDb.Machine.Indexes;
+using Quorate.DynamoDb.Machine.Items;
+using Quorate.DynamoDb.Machine.Tables;
+using Quorate.StateMachines.Transactions;
+
+namespace Quorate.DynamoDb.Machine;
+
+/// <summary>What a command works on: the store, the entry's time, and the parts of the machine.</summary>
+internal sealed class TableState
+{
+    // The last millisecond of the year 9999, beyond which a door cannot format a date.
+    public const long MaxWall = 253_402_300_799_999;
+
+    private TableHead _storedHead;
+
+    public TableState(TransactionBook transactions)
+    {
+        Transactions = transactions;
+        Catalogue = new(this);
+        Items = new(this);
+        Invocations = new(this);
+        Indexes = new(this);
+        Backfill = new(this);
+    }
+
+    public TransactionBook Transactions { get; }
+
+    public Catalogue Catalogue { get; }
+
+    public ItemBook Items { get; }
+
+    public InvocationBook Invocations { get; }
+
+    public IndexBook Indexes { get; }
+
+    public Backfill Backfill { get; }
+
+    public IStoreWriter Store { get; private set; } = null!;
+
+    /// <summary>It is written once for all commands that are published together.</summary>
+    public TableHead Head { get; set; }
+
+    /// <summary>The shard's clock.</summary>
+    public long Clock { get; private set; }
+
+    /// <summary>The entry's stamp. A timer has none.</summary>
+    public HybridTime Stamp { get; private set; }
+
+    /// <summary>The stamp in Unix milliseconds.</summary>
+    public long Wall => Math.Min(Stamp.UnixMilliseconds, MaxWall);
+
+    /// <summary>The bytes of items and index rows that the current command has written.</summary>
+    public long WrittenBytes { get; set; }
+
+    public void Open(IStoreReader store, SlotRange slots)
+    {
+        TableHead head = TableHead.Read(store);
+        Head = _storedHead = head.IsSharded ? head : head with { Slots = slots };
+        Catalogue.Open();
+        Backfill.Open(store);
+    }
+
+    public void Begin(IStoreWriter store, long clock, HybridTime stamp) =>
+        (Store, Clock, Stamp, WrittenBytes) = (store, clock, stamp, 0);
+
+    public void Finish(IStoreWriter store)
+    {
+        if (Head != _storedHead) { store.Put(TableHead.Row, Fields.Encode(Head.Write)); }
+        _storedHead = Head;
+    }
+}

@@ -1,0 +1,108 @@
+namespace Quorate.DynamoDb.Machine.Tables;
+
+/// <summary>Changes the catalogue, or a shard's copy of it. One counter supplies all ids and versions.</summary>
+internal sealed class Catalogue(TableState state)
+{
+    private const int MaxCached = 256;
+
+    private readonly Dictionary<long, TableDefinition> _cache = [];
+
+    public void Open() => _cache.Clear();
+
+    public TableDefinition? Find(long id)
+    {
+        if (_cache.TryGetValue(id, out TableDefinition? table)) { return table; }
+        if (_cache.Count >= MaxCached) { _cache.Clear(); }
+        return TableQueries.Find(state.Store, id) is { } stored ? _cache[id] = stored : null;
+    }
+
+    public long NextRevision()
+    {
+        state.Head = state.Head with { Revision = state.Head.Revision + 1 };
+        return state.Head.Revision;
+    }
+
+    /// <summary>Stores the next version of a table in the catalogue itself, and gives ids to its new parts.</summary>
+    /// <param name="table">The definition.</param>
+    /// <param name="isCopied">True if the items are in other shards.</param>
+    public TableReply Publish(TableDefinition table, bool isCopied)
+    {
+        TableDefinition? old = Find(table.Id);
+
+        // Two streams of a table must differ in their labels.
+        long label = Math.Min(Math.Max(state.Wall, (old?.Stream?.Created ?? 0) + 1), TableState.MaxWall);
+        table = table with
+        {
+            Indexes =
+            [
+                .. table.Indexes.Select(index =>
+                    index.Id == 0 ? index with { Id = NextRevision(), IsBackfilling = old is not null } : index),
+            ],
+            Stream = table.Stream is { Id: 0 } stream
+                ? stream with { Id = NextRevision(), Created = label }
+                : table.Stream,
+            Expiry = table.Expiry is { Id: 0 } ? table.Expiry with { Id = NextRevision() } : table.Expiry,
+            Version = NextRevision(),
+        };
+        Save(old, table);
+        if (old is not null && !isCopied) { state.Backfill.Start(old, table, activates: true); }
+        return new(ReplyStatus.Ok) { Table = table };
+    }
+
+    /// <summary>Copies a definition from the catalogue. A late or repeated copy changes nothing.</summary>
+    public void Install(TableDefinition table)
+    {
+        TableDefinition? old = Find(table.Id);
+        if (table.Version <= Math.Max(state.Head.Revision, old?.Version ?? 0)) { return; }
+        Save(old, table);
+        if (old is not null) { state.Backfill.Start(old, table, activates: false); }
+    }
+
+    /// <summary>Ends a copy. Every table that existed at the revision must have been installed.</summary>
+    /// <param name="revision">The catalogue's revision.</param>
+    /// <param name="tables">The ids of all its tables at that revision.</param>
+    public void Complete(long revision, IEnumerable<long> tables)
+    {
+        if (revision <= state.Head.Revision) { return; }
+        HashSet<long> live = [.. tables];
+        foreach (TableDefinition table in TableQueries.All(state.Store))
+        {
+            if (table.Id <= revision && !live.Contains(table.Id)) { Remove(table); }
+        }
+
+        state.Head = state.Head with { Revision = revision };
+    }
+
+    public void Remove(TableDefinition table)
+    {
+        // In a copy, a newer table may have taken the name already.
+        if (IdOf(table.Name) == table.Id) { state.Store.Delete(TableQueries.NameRow(table.Name)); }
+        state.Store.Delete(TableQueries.Row(table.Id));
+        _cache.Remove(table.Id);
+        Abandon(table.Owners);
+    }
+
+    private long IdOf(string name) => TableQueries.Find(state.Store, name)?.Id ?? 0;
+
+    private void Save(TableDefinition? old, TableDefinition table)
+    {
+        if (IdOf(table.Name) < table.Id)
+        {
+            state.Store.Put(TableQueries.NameRow(table.Name), Fields.Encode(to => to.Natural(table.Id)));
+        }
+
+        state.Store.Put(TableQueries.Row(table.Id), Fields.Encode(table.Write));
+        _cache.Remove(table.Id);
+        if (old is not null) { Abandon(old.Owners.Except(table.Owners)); }
+    }
+
+    // Their rows lie in every slot, so they are left to compactions.
+    private void Abandon(IEnumerable<long> owners)
+    {
+        foreach (long owner in owners)
+        {
+            state.Backfill.Stop(owner);
+            state.Head = state.Head with { Removals = state.Head.Removals + 1 };
+        }
+    }
+}

@@ -1,0 +1,36 @@
+using System.Text;
+using Quorate.Core;
+
+namespace Quorate.DynamoDb.Machine.Tables;
+
+/// <summary>Reads the catalogue, or a shard's copy of it.</summary>
+public static class TableQueries
+{
+    /// <summary>Returns the table with an id, or null.</summary>
+    public static TableDefinition? Find(IStoreReader view, long id) =>
+        view.TryGet(Row(id), out ReadOnlySpan<byte> value) ? Fields.Whole(value, TableDefinition.Read) : null;
+
+    /// <summary>Returns the table with a name, or null.</summary>
+    public static TableDefinition? Find(IStoreReader view, string name) =>
+        view.TryGet(NameRow(name), out ReadOnlySpan<byte> id) ? Find(view, (long)new ByteReader(id).VarUInt()) : null;
+
+    /// <summary>True if the table exists.</summary>
+    public static bool Exists(IStoreReader view, long id) => view.TryGet(Row(id), out _);
+
+    /// <summary>Returns all tables in the order of their ids.</summary>
+    public static List<TableDefinition> All(IStoreReader view) =>
+        TableRows.All(view, RowKind.Table).ConvertAll(static row => Fields.Whole(row.Value, TableDefinition.Read));
+
+    /// <summary>Returns the names of all tables in order.</summary>
+    public static List<string> Names(IStoreReader view) => TableRows.All(view, RowKind.TableName)
+        .ConvertAll(static row => Encoding.UTF8.GetString(row.Key.AsSpan(TableRows.ShardPrefixBytes)));
+
+    /// <summary>True while this shard has items that a new index of the table does not cover yet.</summary>
+    public static bool IsBackfilling(IStoreReader view, TableDefinition table) =>
+        table.Indexes.Any(index => view.TryGet(TableRows.InShard(RowKind.Backfill, index.Id), out _));
+
+    internal static byte[] Row(long id) => TableRows.InShard(RowKind.Table, id);
+
+    internal static byte[] NameRow(string name) =>
+        TableRows.InShard(RowKind.TableName, owner: 0, Encoding.UTF8.GetBytes(name));
+}
