@@ -42,7 +42,7 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
     /// </summary>
     public ImmutableArray<KeyspaceSite> Sites { get; init; } = [];
 
-    /// <summary>Starts at 1, and rises with every change of <see cref="Sites"/> or <see cref="Quorums"/>.</summary>
+    /// <summary>Starts at 1, and rises whenever a site comes or goes, or <see cref="Quorums"/> change.</summary>
     public ulong SitesVersion { get; init; }
 
     /// <summary>The default W and R, if it has sites.</summary>

@@ -73,6 +73,9 @@ public sealed record MemberTraits(NodeId Node, string Zone, long Weight)
     /// <summary>When its maintenance ends, by the clock of the cluster's own group, in milliseconds.</summary>
     public long Until { get; init; }
 
+    /// <summary>True if the first level of its zone is this region. Every member is in the empty region.</summary>
+    public bool IsIn(string region) => string.IsNullOrEmpty(region) || Zone.Split('/')[0] == region;
+
     /// <summary>What it is to do as of a time of that clock.</summary>
     public MemberMode ModeAt(long clock) => Mode == MemberMode.Maintenance && clock >= Until ? MemberMode.Full : Mode;
 }
@@ -150,6 +153,26 @@ public sealed class PlacementTable
         return Find(keyspace.PlacedShards.First()) is { Copies: > 0 and var own } ? own : Math.Clamp(members, 1, 3);
     }
 
+    /// <summary>The members that hold or are to hold a keyspace's sites, except for one site.</summary>
+    public IEnumerable<NodeId> OtherSites(Keyspace keyspace, ShardId except)
+    {
+        ArgumentNullException.ThrowIfNull(keyspace);
+        return keyspace.Sites.Where(site => site.Shard != except).SelectMany(site => Find(site.Shard)?.Wanted ?? [])
+            .Select(static placement => placement.Node);
+    }
+
+    /// <summary>False if the shard is a site, and the member is not in its region or is another site's.</summary>
+    public bool SiteFits(KeyspaceList keyspaces, ShardId shard, NodeId member)
+    {
+        ArgumentNullException.ThrowIfNull(keyspaces);
+        if (keyspaces.SiteOf(shard) is not { } site || Find(shard) is not { Copies: > 0 }) { return true; }
+
+        // A site of another region must not keep this one from a member, or two misplaced sites could never swap.
+        return site.Region.Length > 0
+            ? TraitsOf(member).IsIn(site.Region)
+            : !OtherSites(keyspaces.Find(shard)!, shard).Contains(member);
+    }
+
     /// <summary>As <see cref="KeyspaceList.ChangedSince"/>.</summary>
     public IReadOnlyCollection<ShardId>? ChangedSince(PlacementTable earlier)
     {
@@ -215,6 +238,11 @@ public abstract record PlacementChange
     /// <param name="Places">The members of its initial voters.</param>
     public sealed record AddVolume(ShardId Keyspace, int Expected, bool IsCoded, ImmutableArray<NodeId> Places)
         : PlacementChange;
+
+    /// <summary>A member reports the state of a site.</summary>
+    /// <param name="Shard">The site.</param>
+    /// <param name="IsFilled">True if it has caught up. False if it is unusable, and must be replaced.</param>
+    public sealed record Site(ShardId Shard, bool IsFilled) : PlacementChange;
 
     /// <summary>The map may have lost its newest entries, so it skips the replica ids that they assigned.</summary>
     public sealed record SkipIds : PlacementChange;

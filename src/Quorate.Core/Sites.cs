@@ -8,7 +8,7 @@ namespace Quorate.Core;
 /// <param name="Voters">Its initial voters.</param>
 public sealed record KeyspaceSite(ShardId Shard, string Region, ImmutableArray<ReplicaPlace> Voters)
 {
-    /// <summary>The minimum number of sites of a keyspace.</summary>
+    /// <summary>The minimum number of sites of a new keyspace. An operator can remove all but one.</summary>
     public const int MinCount = 2;
 
     /// <summary>The maximum number of sites of a keyspace.</summary>
@@ -16,6 +16,9 @@ public sealed record KeyspaceSite(ShardId Shard, string Region, ImmutableArray<R
 
     /// <summary>True if it was added to an existing keyspace, so that it lacks data until it has caught up.</summary>
     public bool IsAdded { get; init; }
+
+    /// <summary>True until the leader of an added site has reported <see cref="ISiteMachine.IsFilled"/>.</summary>
+    public bool IsFilling { get; init; }
 }
 
 /// <summary>How many sites take part in a request that does not ask for another number.</summary>
@@ -25,4 +28,20 @@ public readonly record struct SiteQuorums(int Write, int Read)
 {
     /// <summary>True if a keyspace with so many sites can reach both numbers.</summary>
     public bool Fit(int sites) => Write >= 1 && Write <= sites && Read >= 1 && Read <= sites;
+}
+
+/// <summary>Where a new site begins.</summary>
+/// <param name="Region">See <see cref="KeyspaceSite.Region"/>.</param>
+/// <param name="Members">The members of its initial voters.</param>
+public sealed record SitePlace(string Region, ImmutableArray<NodeId> Members)
+{
+    /// <summary>See <see cref="KeyspaceSite.IsAdded"/>. A restore sets it for the sites that get no dump.</summary>
+    public bool IsAdded { get; init; }
+}
+
+/// <summary>The state machine of a <see cref="KeyspaceSite"/>. The host calls it on the node's loop.</summary>
+public interface ISiteMachine : IStateMachine
+{
+    /// <summary>False until a site that was added has caught up with the others.</summary>
+    bool IsFilled { get; }
 }

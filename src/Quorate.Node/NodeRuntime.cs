@@ -294,6 +294,10 @@ public sealed class NodeRuntime : INodeClient, IRecoverableNode, IReaderThread, 
     public ValueTask<RequestOutcome> MoveAsync(PlacementChange.Move move) =>
         ChangeMapAsync((core, completed) => core.Move(move, completed));
 
+    /// <inheritdoc/>
+    public ValueTask<RequestOutcome> ReplaceSiteAsync(ShardId site) =>
+        ChangeMapAsync((core, completed) => core.ReplaceSite(site, completed));
+
     private async ValueTask<RequestOutcome> ChangeMapAsync(Action<NodeCore, Action<RequestOutcome>> change)
     {
         var done = new TaskCompletionSource<RequestOutcome>(TaskCreationOptions.RunContinuationsAsynchronously);

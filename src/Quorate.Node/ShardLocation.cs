@@ -20,6 +20,14 @@ public static class ShardLocation
         return node.HoldersOf(shard) is { Count: > 0 } holders && !holders.Contains(node.Node);
     }
 
+    /// <summary>True if this member has links to a quorum of the members that hold the shard.</summary>
+    public static bool ReachesQuorumOf(this INodeClient node, ShardId shard)
+    {
+        ArgumentNullException.ThrowIfNull(node);
+        IReadOnlyList<NodeId> holders = node.HoldersOf(shard);
+        return 2 * holders.Count(node.IsConnectedTo) > holders.Count;
+    }
+
     /// <summary>True if it seems elsewhere, and the map that this member has now does not place it here.</summary>
     public static bool BelongsElsewhere(this INodeClient node, ShardId shard) =>
         node.SeemsElsewhere(shard) && !node.IsToHold(shard);

@@ -33,10 +33,14 @@ public sealed partial class RaftCore
         }
     }
 
+    /// <summary>True if each new commit index is saved, so that a restart without a quorum applies as much.</summary>
+    public bool SavesCommit { get; set; }
+
     private HardState CurrentHardState => new(_term, _vote, _commit);
 
-    /// <summary>The commit index alone is not worth a sync: see <see cref="TakeHardState"/>.</summary>
-    private bool IsHardStateDue => _term != _savedHardState.Term || _vote != _savedHardState.Vote;
+    /// <summary>The commit index alone is usually not worth a sync: see <see cref="TakeHardState"/>.</summary>
+    private bool IsHardStateDue => _term != _savedHardState.Term || _vote != _savedHardState.Vote
+        || (SavesCommit && _commit != _savedHardState.Commit);
 
     /// <summary>Takes all output queued so far.</summary>
     public Ready TakeReady()

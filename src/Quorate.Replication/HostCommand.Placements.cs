@@ -20,6 +20,9 @@ internal static partial class HostCommand
     // From FeatureLevel.ObjectKeyspaces on.
     private const byte AddVolumeKind = 17;
 
+    // From FeatureLevel.AvailableKeyspaces on.
+    private const byte SiteKind = 18;
+
     /// <summary>From here on the map says where replicas are. No body.</summary>
     public static readonly ReadOnlyMemory<byte> BeginPlacements = Begin(BeginPlacementsKind).WrittenMemory;
 
@@ -35,7 +38,7 @@ internal static partial class HostCommand
 
     /// <summary>True if nothing may change the members of the cluster between this command and its entry: they are judged by where replicas are to be.</summary>
     public static bool IsPlacement(ReadOnlySpan<byte> command) =>
-        command is [0, PlaceKind or MoveKind or AddVolumeKind, ..];
+        command is [0, PlaceKind or MoveKind or AddVolumeKind or SiteKind, ..];
 
     /// <summary>Body: shard varuint | what was known to be wanted varuint | entry varuint | members, as placements.</summary>
     public static ReadOnlyMemory<byte> ReportMembers(PlacementChange.Report report)
@@ -89,6 +92,15 @@ internal static partial class HostCommand
         return command.WrittenMemory;
     }
 
+    /// <summary>Body: shard varuint | filled u8.</summary>
+    public static ReadOnlyMemory<byte> Site(PlacementChange.Site change)
+    {
+        ByteWriter command = Begin(SiteKind);
+        command.VarUInt(change.Shard.Value);
+        command.Bool(change.IsFilled);
+        return command.WrittenMemory;
+    }
+
     /// <summary>What the command asks for; null if it is none of these, or cannot be read: a peer may send anything.</summary>
     /// <param name="command">The command.</param>
     /// <param name="cluster">The members of the cluster's own group, as of its entry.</param>
@@ -99,6 +111,7 @@ internal static partial class HostCommand
         if (command is [0, DescribeKind or MoveKind, ..] && level >= FeatureLevel.Copies) { return ReadMove(command); }
         if (command is [0, TellSplitKind, ..] && level >= FeatureLevel.Splits) { return ReadTold(command); }
         if (command is [0, AddVolumeKind, ..] && level >= FeatureLevel.ObjectKeyspaces) { return ReadVolume(command); }
+        if (command is [0, SiteKind, ..] && level >= FeatureLevel.AvailableKeyspaces) { return ReadSite(command); }
         if (command is [0, ReinstateKind, ..]) { return ReadReinstate(command); }
         if (command is not [0, PlaceKind or ReportMembersKind, ..]) { return null; }
         var reader = new ByteReader(command[2..]);
@@ -108,6 +121,13 @@ internal static partial class HostCommand
             : new PlacementChange.Report(shard, WantedAt: new(reader.VarUInt()), At: new(reader.VarUInt()), Members: Placement.ReadAll(ref reader));
         bool isKnown = change is PlacementChange.Place { Part: <= ReplicaPart.Voter } || (change is PlacementChange.Report report && report.Members.All(static member => member.Part <= ReplicaPart.Voter));
         return reader.AtEnd && isKnown ? change : null;
+    }
+
+    private static PlacementChange.Site? ReadSite(ReadOnlySpan<byte> command)
+    {
+        var reader = new ByteReader(command[2..]);
+        var change = new PlacementChange.Site(new(reader.VarUInt()), reader.Bool());
+        return reader.AtEnd ? change : null;
     }
 
     private static PlacementChange.AddVolume? ReadVolume(ReadOnlySpan<byte> command)

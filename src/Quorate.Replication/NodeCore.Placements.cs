@@ -33,11 +33,21 @@ public sealed partial class NodeCore
         FindReplica(Map.Keeper)?.Propose(new HostRequest(static _ => { }) { Shard = Map.Keeper, Command = HostCommand.Place(change) });
 
     /// <summary>Asks that a copy moves, as the planner does. Once that is done, <see cref="Map"/> shows whether it has begun.</summary>
-    public void Move(PlacementChange.Move move, Action<RequestOutcome> completed)
+    public void Move(PlacementChange.Move move, Action<RequestOutcome> completed) =>
+        ChangeMap(HostCommand.Move(move), completed);
+
+    /// <summary>Replaces a site by an empty one on the same members, unless no other site is filled.</summary>
+    public void ReplaceSite(ShardId site, Action<RequestOutcome> completed) =>
+        ChangeMap(HostCommand.Site(new(site, IsFilled: false)), completed);
+
+    internal void ChangeMap(ReadOnlyMemory<byte> command, Action<RequestOutcome> completed)
     {
         ArgumentNullException.ThrowIfNull(completed);
         if (_isStopping) { completed(RequestOutcome.Stopping); }
-        else if (FindReplica(Map.Keeper) is { } keeper) { keeper.Propose(new HostRequest(completed) { Shard = keeper.Shard, Command = HostCommand.Move(move) }); }
+        else if (FindReplica(Map.Keeper) is { } keeper)
+        {
+            keeper.Propose(new HostRequest(completed) { Shard = keeper.Shard, Command = command });
+        }
         else { completed(RequestOutcome.NoShard); }
     }
 
@@ -59,6 +69,7 @@ public sealed partial class NodeCore
         if (_runner is null || Level < FeatureLevel.Copies || Map.Placements is not { } table) { return null; }
         return new(table, _runner.Facts(table))
         {
+            Keyspaces = Keyspaces,
             Resting = _runner.Resting,
             Leader = FindReplica(Map.Keeper) is { } keeper ? keeper.PlaceOf(keeper.Leader) : NodeId.None,
             Voters = [.. FindAny(Map.Keeper)?.NodesOfVoters ?? []],

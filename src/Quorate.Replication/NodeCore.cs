@@ -39,6 +39,7 @@ public sealed partial class NodeCore : IDisposable
     private readonly ClusterMove _move;
     private readonly PlacementRunner? _runner;
     private readonly StallWatch _stalls;
+    private readonly SiteWatch _sites;
     private readonly MemberRecovery _recovery;
     private readonly StartWait _startWait;
 
@@ -58,6 +59,7 @@ public sealed partial class NodeCore : IDisposable
         _move = new(this, _keeper);
         _runner = config.Placement is { } placement ? new(this, placement) : null;
         _stalls = new(this, _runner);
+        _sites = new(this, _runner);
         _recovery = new(this);
         _startWait = new(this);
         Quotas = new(this, _runner);
@@ -253,6 +255,7 @@ public sealed partial class NodeCore : IDisposable
         _splits.Tick();
         _move.Tick();
         _stalls.Tick(_inFlight.Count);
+        _sites.Tick();
         Quotas.Tick();
         WriteMemory.Tick();
         _runner?.Tick();

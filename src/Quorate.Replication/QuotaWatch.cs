@@ -79,7 +79,7 @@ internal sealed class QuotaWatch(NodeCore node, PlacementRunner? placement)
         if (node.Find(keyspace.Shard) is { } first ? !IsEnforced(first) : keyspace.Volumes.IsEmpty) { return false; }
         bool isReached = TotalOf(keyspace) >= keyspace.QuotaBytes;
         long share = keyspace.QuotaBytes / Math.Max(1, keyspace.Groups.Length);
-        foreach (ShardId shard in keyspace.Shards)
+        foreach (ShardId shard in keyspace.HasSites ? keyspace.PlacedShards : keyspace.Shards)
         {
             // A memtable keeps every overwritten value, and may be larger than a small quota.
             if (node.Find(shard) is { } replica && (isReached || replica.Engine.UnflushedBytes > share / 4))
@@ -108,7 +108,8 @@ internal sealed class QuotaWatch(NodeCore node, PlacementRunner? placement)
             return known.Bytes;
         }
 
-        long total = keyspace.IsSpread ? 0 : SizeOf(keyspace.Shard);
+        long total = keyspace.HasSites ? keyspace.Sites.Max(site => SizeOf(site.Shard))
+            : keyspace.IsSpread ? 0 : SizeOf(keyspace.Shard);
         foreach (KeyspaceGroup group in keyspace.Groups) { total += SizeOf(group.Shard); }
         foreach (KeyspaceVolume volume in keyspace.Volumes) { total += node.Volumes.SizeOf(volume.Shard).ContentBytes; }
         _totals[keyspace.Shard] = (node.Now, total);

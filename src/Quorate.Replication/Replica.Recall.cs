@@ -13,6 +13,14 @@ internal sealed partial class Replica
         MarkDirty();
     }
 
+    /// <summary>Turns <see cref="Raft.RaftCore.SavesCommit"/> on for the rest of this run.</summary>
+    public void SaveCommits()
+    {
+        if (_raft.SavesCommit) { return; }
+        _raft.SavesCommit = true;
+        MarkDirty();
+    }
+
     // A sole voter need not wait for an election timeout.
     private void CampaignIfAlone()
     {

@@ -71,7 +71,7 @@ public sealed partial class SimCluster
             };
             AskUntil(
                 map => map.Keyspaces.Find(keyspace.Name) is not null, within,
-                core => Propose(core, create, static _ => { }));
+                core => Propose(core, keyspace.Sites == 0 ? create : WithSites(create, keyspace, core), static _ => { }));
         }
 
         _served.AddRange(LeaderOf(ShardId.Cluster)!.Core!.Keyspaces.Shards.Except(_served).ToArray());
@@ -120,6 +120,28 @@ public sealed partial class SimCluster
         Groups = Options.KeyspaceGroups,
         Erasure = Options.Erasure,
     };
+
+    // The map refuses the command until it exists and all zones are known.
+    private KvCommand.KeyspaceCreate WithSites(KvCommand.KeyspaceCreate create, SimKeyspace keyspace, NodeCore core)
+    {
+        int replicas = Math.Max(1, keyspace.Replicas);
+        IEnumerable<string> regions =
+            Nodes.Take(keyspace.Sites).Select(node => keyspace.HasRegions ? Options.ZoneOf(node.Id) : "");
+        PlacementReport report = core.Placements() ?? new(PlacementTable.Empty, []);
+        IEnumerable<SitePlace> sites = SitePlaces.Choose(report, regions, replicas, taken: [])
+            .Select(site => site.Members.Length < replicas ? site with { Members = [] } : site);
+        return create with { Copies = 0, Places = [], Sites = [.. sites], Quorums = keyspace.Quorums };
+    }
+
+    // Sites come and go at any time.
+    private void NoteSites()
+    {
+        if (LeaderOf(Keeper)?.Core?.Keyspaces is not { } list) { return; }
+        ShardId[] sites = [.. list.All.SelectMany(static one => one.Sites).Select(static site => site.Shard)];
+        if (sites.Length == 0) { return; }
+        _served.RemoveAll(list.IsDeleted);
+        _served.AddRange(sites.Except(_served).ToArray());
+    }
 
     // Doors add volumes at any time, and a recovery from quorum loss can lose the newest.
     private void NoteVolumes()

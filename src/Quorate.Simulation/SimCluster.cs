@@ -299,6 +299,7 @@ public sealed partial class SimCluster : IDisposable
     {
         if (Options.ClusterGroup && !HasMoved()) { return false; }
         NoteSplits();
+        NoteSites();
         NoteVolumes();
         foreach (ShardId shard in Groups)
         {

@@ -18,6 +18,15 @@ public sealed record SimKeyspace(string Name, MachineKind Kind)
 
     /// <summary>The number of nodes on which a keyspace with one shard begins. Default: 0, all.</summary>
     public int Replicas { get; init; }
+
+    /// <summary>The number of its sites, each with <see cref="Replicas"/> replicas or with one. Default: 0.</summary>
+    public int Sites { get; init; }
+
+    /// <summary>True if each site has one of the cluster's zones as its region.</summary>
+    public bool HasRegions { get; init; }
+
+    /// <summary>W and R, if it has sites. Default: 1 and 1.</summary>
+    public SiteQuorums Quorums { get; init; } = new(1, 1);
 }
 
 /// <summary>What a simulated cluster is made of. Sizes are small on purpose, so that flushes, compactions and snapshots are frequent.</summary>

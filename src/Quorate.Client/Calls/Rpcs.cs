@@ -120,6 +120,10 @@ internal static class Rpcs
     public static Rpc<KeyspaceCopiesRequest, KeyspaceResponse> KeyspaceCopies { get; } =
         new("keyspacepb.Keyspaces", "Copies", KeyspaceResponse.Parser);
 
+    /// <summary>Changes the sites of an available keyspace.</summary>
+    public static Rpc<KeyspaceSitesRequest, KeyspaceResponse> KeyspaceSites { get; } =
+        new("keyspacepb.Keyspaces", "Sites", KeyspaceResponse.Parser);
+
     /// <summary>Runs a command that the kind of the client's keyspace defines.</summary>
     public static Rpc<KindCommandRequest, KindCommandResponse> KindCommand { get; } =
         new("keyspacepb.Keyspaces", "Command", KindCommandResponse.Parser);

@@ -17,11 +17,12 @@ internal sealed class AdminService
         var spreader = new UserSpreader(served.Node);
         Members = new MemberAdmin(served, records);
         Placement = new PlacementAdmin(served, records);
-        Restores = new RestoreAdmin(served, records, Placement, spreader);
+        Sites = new SiteAdmin(served, records);
+        Restores = new RestoreAdmin(served, records, Placement, Sites, spreader);
         Transactions = new TransactionAdmin(served);
         Moments = new MomentAdmin(served, Transactions);
         Keyspaces = new KeyspaceAdmin(
-            served, records, Placement, spreader, Restores, new KeyspaceDeletion(served, records, Transactions));
+            served, records, Placement, Sites, spreader, Restores, new KeyspaceDeletion(served, records, Transactions));
         Listing = new KeyspaceListing(served, records);
         Kind = new KindAdmin(served);
         Exposure = new ExposureAdmin(served);
@@ -47,6 +48,9 @@ internal sealed class AdminService
 
     /// <summary>Creates, changes and deletes keyspaces.</summary>
     public KeyspaceAdmin Keyspaces { get; }
+
+    /// <summary>Changes the sites of available keyspaces.</summary>
+    public SiteAdmin Sites { get; }
 
     /// <summary>Restores keyspaces into the running cluster.</summary>
     public RestoreAdmin Restores { get; }

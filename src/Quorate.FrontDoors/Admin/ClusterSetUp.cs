@@ -54,6 +54,20 @@ internal static class ClusterSetUp
             || report.PlacesFor(node.Keyspaces.Next, copies).Length >= copies;
     }
 
+    /// <summary>The same, once the members that are connected have recorded their zones.</summary>
+    public static async ValueTask<PlacementReport?> ZonesAsync(INodeClient node, CancellationToken stop)
+    {
+        long start = Stopwatch.GetTimestamp();
+        while (true)
+        {
+            PlacementReport? report = await node.PlacementsAsync().ConfigureAwait(false);
+            bool areKnown = report is not null && report.Nodes.All(
+                member => report.Table.Traits.ContainsKey(member.Node) || !node.IsConnectedTo(member.Node));
+            if (areKnown || !MayWait(start, stop)) { return report; }
+            await Task.Delay(Pause, CancellationToken.None).ConfigureAwait(false);
+        }
+    }
+
     private static NodeFacts WithLoad(NodeFacts member, HashSet<NodeId> present) =>
         member.Load is null && present.Contains(member.Node) ? member with { Load = new(0, 0, 0, []) } : member;
 

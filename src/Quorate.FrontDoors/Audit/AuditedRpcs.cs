@@ -46,6 +46,7 @@ internal static class AuditedRpcs
         ["/keyspacepb.Keyspaces/Changes"] = "keyspace-changes",
         ["/keyspacepb.Keyspaces/Command"] = "keyspace-command",
         ["/keyspacepb.Keyspaces/Copies"] = "keyspace-replicas",
+        ["/keyspacepb.Keyspaces/Sites"] = "keyspace-sites",
         ["/keyspacepb.Keyspaces/Delete"] = "keyspace-delete",
         ["/schedulepb.BackupSchedule/Set"] = "backup-schedule-set",
         ["/schedulepb.BackupSchedule/Clear"] = "backup-schedule-clear",
@@ -67,7 +68,7 @@ internal static class AuditedRpcs
     private static readonly FrozenSet<string> ShownTexts =
     [
         "attempt", "command", "decision", "key", "keyspace", "keyspaces", "kind", "location", "max_memory_policy",
-        "mode", "name", "peerURLs", "prefix", "range_end", "right", "role", "user",
+        "mode", "name", "peerURLs", "prefix", "range_end", "region", "regions", "right", "role", "user",
     ];
 
     /// <summary>Returns the name of the event for a request; null if the request only reads.</summary>

@@ -297,6 +297,22 @@ internal static class EtcdErrors
     /// <summary>An erasure code that a keyspace cannot have.</summary>
     public static EtcdError InvalidErasure(string reason) => Invalid(reason);
 
+    /// <summary>See <see cref="KvRefusal.HoldsSite"/>.</summary>
+    public static readonly EtcdError HoldsSite = Of(
+        GrpcStatus.FailedPrecondition,
+        "this member has the only replica of a site, which 'quorate site list' shows; drain the member first, or, if "
+        + "it is lost, run 'quorate site replace' or 'quorate site remove'");
+
+    /// <summary>See <see cref="KvRefusal.SitesChanged"/>.</summary>
+    public static readonly EtcdError SitesChanged = Of(
+        GrpcStatus.FailedPrecondition,
+        "the keyspace's sites changed during the request, which did nothing; check 'quorate site list', and try again");
+
+    /// <summary>See <see cref="KvRefusal.LastFilledSite"/>.</summary>
+    public static readonly EtcdError LastFilledSite = Of(
+        GrpcStatus.FailedPrecondition,
+        "no other site has all the keyspace's data; wait until 'quorate site list' shows another site as ready");
+
     /// <summary>An erasure code for which the cluster has too few members or zones.</summary>
     public static EtcdError NoPlacesForErasure(string reason) => Of(GrpcStatus.FailedPrecondition, reason);
 
@@ -429,6 +445,9 @@ internal static class EtcdErrors
         KvRefusal.ShardBusy => ShardBusy,
         KvRefusal.HoldsVolumes => HoldsVolumes,
         KvRefusal.HoldsLastFragments => HoldsLastFragments,
+        KvRefusal.HoldsSite => HoldsSite,
+        KvRefusal.SitesChanged => SitesChanged,
+        KvRefusal.LastFilledSite => LastFilledSite,
         KvRefusal.KeptElsewhere => ClusterRecordsMove,
         KvRefusal.UserNameEmpty => UserNameEmpty,
         KvRefusal.InvalidAuthToken => InvalidAuthToken,

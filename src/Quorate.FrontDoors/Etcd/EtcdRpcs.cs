@@ -120,6 +120,8 @@ internal static class EtcdRpcs
             static (s, r, c) => s.Admin.Kind.Run(r, c)),
         Unary("/keyspacepb.Keyspaces/Copies", "/v3/keyspace/copies", EtcdAccess.Root, KeyspaceCopiesRequest.Parser,
             static (s, r, c) => s.Admin.Placement.SetCopies(r, c)),
+        Unary("/keyspacepb.Keyspaces/Sites", "/v3/keyspace/sites", EtcdAccess.Root, KeyspaceSitesRequest.Parser,
+            static (s, r, c) => s.Admin.Sites.Change(r, c)),
         Unary("/keyspacepb.Keyspaces/Split", "/v3/keyspace/split", EtcdAccess.Root, ShardSplitRequest.Parser,
             static (s, r, c) => s.Admin.Shards.Split(r, c)),
         Unary("/restorepb.Restores/Begin", "/v3/restore/begin", EtcdAccess.Root, RestoreBeginRequest.Parser,

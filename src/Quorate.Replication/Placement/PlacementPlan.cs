@@ -21,14 +21,19 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
     /// <param name="nodes">All members of the cluster, in order of id.</param>
     /// <param name="limits">What it keeps to.</param>
     /// <param name="resting">Shards whose leader has changed a moment ago.</param>
-    public static PlacementPlan Make(PlacementTable table, ImmutableArray<NodeFacts> nodes, PlacementLimits limits, IReadOnlySet<ShardId> resting)
+    /// <param name="keyspaces">Shows which shards are sites. Default: none is.</param>
+    public static PlacementPlan Make(
+        PlacementTable table, ImmutableArray<NodeFacts> nodes, PlacementLimits limits, IReadOnlySet<ShardId> resting,
+        KeyspaceList? keyspaces = null)
     {
         ArgumentNullException.ThrowIfNull(table);
         bool isOutage = IsOutageOf(table, nodes);
-        var draft = new PlanDraft(table, isOutage ? [.. nodes.Select(static node => node with { IsLost = false })] : nodes, limits);
+        var draft = new PlanDraft(
+            table, isOutage ? [.. nodes.Select(static node => node with { IsLost = false })] : nodes, limits, keyspaces);
         Repair(draft);
         Empty(draft);
         DropSurplus(draft);
+        ReturnSites(draft);
         SpreadOverZones(draft);
         RelieveDisks(draft, limits);
         Balance(draft, limits);
@@ -106,10 +111,24 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
             if (holders.Length - drained <= shard.Copies) { continue; }
             NodeId dropped = holders.OrderBy(holder => shard.On(holder)!.Value.Part == ReplicaPart.Voter)
                 .ThenBy(holder => draft.Find(holder) is { IsHeard: true })
+                .ThenByDescending(holder => draft.Sites.IsMisplaced(holder, shard))
                 .ThenBy(holder => draft.Zones.Excess([.. holders.Where(other => other != holder)], shard.Copies))
                 .ThenByDescending(holder => shares.GetValueOrDefault(holder).Above)
                 .ThenBy(holder => PlanDraft.Chance(shard.Shard, holder)).First();
             if (draft.TryAdd(PlacementReason.Surplus, shard, NodeId.None, dropped)) { shares = draft.Shares(); }
+        }
+    }
+
+    // A site is misplaced after an offline restore, or when its member starts in another region.
+    private static void ReturnSites(PlanDraft draft)
+    {
+        foreach (ShardPlacements shard in draft.Shards.Where(draft.Sites.IsSite).Where(draft.IsSettled))
+        {
+            NodeId stray = PlanDraft.HoldersOf(shard).FirstOrDefault(holder => draft.Sites.IsMisplaced(holder, shard));
+            if (stray != NodeId.None && draft.Receiver(shard, stray) is { Value: > 0 } receiver)
+            {
+                draft.TryAdd(PlacementReason.Zones, shard, receiver, stray);
+            }
         }
     }
 
@@ -152,6 +171,9 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
         // First it is seen who holds what in the end, or copies would go back and forth.
         if (!draft.Steps.IsEmpty || draft.Shards.Any(static shard => shard.Copies > 0 && PlanDraft.HoldersOf(shard).Length > shard.Copies)) { return; }
         ShardPlacements[] movable = [.. draft.Shards.Where(shard => shard.Copies > 0 && draft.IsSettled(shard))];
+
+        // A site of one replica needs two members while it moves, and its clients may rely on where it is.
+        movable = [.. movable.Where(shard => shard.Copies > 1 || !draft.Sites.IsSite(shard))];
         while (!draft.IsFull && movable.Length > 0 && TryBalance(draft, movable, limits)) { movable = [.. movable.Where(draft.IsSettled)]; }
     }
 

@@ -25,7 +25,10 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
     /// What is to be done next. Who leads the cluster's group does it; the others know the loads of all, too, and come to the same. Made by whoever asks for it, not by the node's loop: it
     /// is dear with thousands of groups.
     /// </summary>
-    public PlacementPlan Plan => field ??= PlacementPlan.Make(Table, Nodes, Limits, Resting);
+    public PlacementPlan Plan => field ??= PlacementPlan.Make(Table, Nodes, Limits, Resting, Keyspaces);
+
+    /// <summary>The keyspaces, which show what shards are sites.</summary>
+    public KeyspaceList Keyspaces { get; init; } = KeyspaceList.Empty;
 
     /// <summary>Shards whose leader has changed a moment ago.</summary>
     public IReadOnlySet<ShardId> Resting { get; init; } = ImmutableSortedSet<ShardId>.Empty;

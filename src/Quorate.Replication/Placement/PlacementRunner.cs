@@ -232,7 +232,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         ulong state = StateOf(facts);
         if (_underWay > 0 || _quiet == (table, state) || facts.Any(static member => member is { IsHeard: true, Load: null })) { return; }
         foreach (ShardId rested in _resting.Where(shard => shard.Value <= node.Now).Select(static shard => shard.Key).ToArray()) { _resting.Remove(rested); }
-        PlacementPlan plan = PlacementPlan.Make(table, facts, config.Limits, Resting);
+        PlacementPlan plan = PlacementPlan.Make(table, facts, config.Limits, Resting, node.Keyspaces);
         if (plan.IsOutage && !_isOutage)
         {
             node.ReportAlarming(

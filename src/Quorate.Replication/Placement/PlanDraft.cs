@@ -14,7 +14,8 @@ internal sealed class PlanDraft
     private readonly HashSet<ShardId> _volumes = [];
     private readonly ImmutableArray<PlacementStep>.Builder _steps = ImmutableArray.CreateBuilder<PlacementStep>();
 
-    public PlanDraft(PlacementTable table, ImmutableArray<NodeFacts> nodes, PlacementLimits limits)
+    public PlanDraft(
+        PlacementTable table, ImmutableArray<NodeFacts> nodes, PlacementLimits limits, KeyspaceList? keyspaces = null)
     {
         _limits = limits;
         foreach (NodeFacts node in nodes) { _nodes.Add(node.Node, new(node)); }
@@ -38,6 +39,7 @@ internal sealed class PlanDraft
         }
 
         Zones = ZoneRules.Of(nodes);
+        Sites = new(keyspaces ?? KeyspaceList.Empty, table, _steps);
     }
 
     /// <summary>All shards that have places.</summary>
@@ -48,6 +50,9 @@ internal sealed class PlanDraft
 
     /// <summary>Where copies may stand.</summary>
     public ZoneRules Zones { get; }
+
+    /// <summary>Where the replicas of sites may be.</summary>
+    public SiteRules Sites { get; }
 
     /// <summary>All members, in order of id.</summary>
     public IEnumerable<NodeFacts> Nodes => _nodes.Values.Select(static node => node.Facts);
@@ -77,6 +82,7 @@ internal sealed class PlanDraft
     public bool IsMendable(ShardPlacements shard)
     {
         if (_touched.Contains(shard.Shard) || shard.Members.IsEmpty) { return false; }
+        if (Sites.IsSite(shard) && !shard.Members.Any(member => IsThere(member.Node))) { return false; }
         if (shard.Wanted.All(static placement => placement.Part == ReplicaPart.None)) { return true; } // Who was to get the only copy has left the cluster.
         Placement[] coming = [.. shard.Wanted.Where(placement => placement.Part != ReplicaPart.None && !shard.Members.Contains(placement))];
         return coming.Length > 0
@@ -113,10 +119,11 @@ internal sealed class PlanDraft
     public NodeId Receiver(ShardPlacements shard, NodeId without, bool isRepair = false)
     {
         int percent = isRepair ? RepairPercent(shard) : _limits.ReceivePercent;
-        NodeId[] holders = [.. HoldersOf(shard).Where(holder => holder != without)];
+        NodeId[] neighbors = Sites.Neighbors(shard);
+        NodeId[] holders = [.. HoldersOf(shard).Where(holder => holder != without), .. neighbors];
         long units = UnitsOf(shard);
         return _nodes.Values.Where(node => MayGet(node, shard, percent))
-            .OrderBy(node => Zones.Excess([.. holders, node.Facts.Node], shard.Copies))
+            .OrderBy(node => Zones.Excess([.. holders, node.Facts.Node], shard.Copies + neighbors.Length))
             .ThenBy(node => LoadWith(node.Facts.Node, units))
             .ThenByDescending(node => Chance(shard.Shard, node.Facts.Node))
             .Select(static node => node.Facts.Node).FirstOrDefault(NodeId.None);
@@ -175,7 +182,7 @@ internal sealed class PlanDraft
 
     private bool MayGet(NodeDraft node, ShardPlacements shard, int percent) =>
         node.Facts is { IsVoter: true, IsHeard: true, IsLost: false, Mode: MemberMode.Full, Load: { } load } && load.Pressure <= _limits.MostPressure &&
-        shard.Wanted.All(placement => placement.Node != node.Facts.Node) &&
+        shard.Wanted.All(placement => placement.Node != node.Facts.Node) && Sites.Allow(node.Facts.Node, shard) &&
         IsFree(node.In, node.BytesIn, SizeOf(shard)) && node.PercentWith(SizeOf(shard)) <= percent;
 
     // That may take long, and must not hold up the repair of another replica.

@@ -12,6 +12,7 @@ internal static class RecoveryCodec
 {
     private const byte SplitShard = 1;
     private const byte VolumeShard = 2; // Only a cluster whose members all know volumes has one.
+    private const byte SiteShard = 3; // The same holds for sites.
 
     private const byte Format = 1;
     private const int MaxItems = 100_000; // A cluster has at most 10,000 shards.
@@ -122,7 +123,8 @@ internal static class RecoveryCodec
         writer.Text(shard.Keyspace);
         HostRecords.WritePlaces(writer, shard.InitialVoters);
         writer.VarUInt(shard.Parent.Value);
-        writer.U8(shard.IsVolume ? VolumeShard : shard.DependsOnSplit ? SplitShard : (byte)0);
+        writer.U8(
+            shard.IsSite ? SiteShard : shard.IsVolume ? VolumeShard : shard.DependsOnSplit ? SplitShard : (byte)0);
         Placement.WriteAll(writer, shard.Wanted);
         writer.VarUInt(shard.WantedAt.Value);
         writer.VarUInt(shard.MembersAt.Value);
@@ -135,11 +137,12 @@ internal static class RecoveryCodec
             InitialVoters = ReadPlaces(ref reader),
             Parent = new(reader.VarUInt()),
         };
-        int sort = reader.Count(VolumeShard);
+        int sort = reader.Count(SiteShard);
         return shard with
         {
             DependsOnSplit = sort == SplitShard,
             IsVolume = sort == VolumeShard,
+            IsSite = sort == SiteShard,
             Wanted = Placement.ReadAll(ref reader),
             WantedAt = new(reader.VarUInt()),
             MembersAt = new(reader.VarUInt()),

@@ -40,6 +40,15 @@ internal sealed class RecoveryPlanner
         _members = [.. _keeper.Nodes];
         foreach (SurvivingShard shard in _shards.Values) { shard.IsBeingCreated = IsBeingCreated(shard); }
 
+        // A lost site must not start empty under its old id. Its keyspace lives on, and an operator replaces the site.
+        SurvivingShard[] lostSites =
+        [
+            .. _shards.Values.Where(static shard => shard.Mapped.IsSite).GroupBy(static site => site.Mapped.Keyspace)
+                .Where(static sites => sites.Any(static site => site.Best is not null))
+                .SelectMany(static sites => sites.Where(static site => site.Best is null && !site.IsBeingCreated)),
+        ];
+        foreach (SurvivingShard site in lostSites) { _shards.Remove(site.Shard); }
+
         // Its member deletes it as soon as it has read this map.
         bool IsDropped(MappedShard shard, ReplicaSurvey replica) =>
             !shard.Wanted.IsEmpty && shard.Wanted.All(wanted => wanted.Replica != replica.Id) &&

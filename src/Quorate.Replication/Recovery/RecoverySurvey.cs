@@ -76,6 +76,9 @@ internal sealed record MappedShard(ShardId Shard, string Keyspace)
     /// <summary>True if its replicas keep files that its log cannot restore.</summary>
     public bool IsVolume { get; init; }
 
+    /// <summary>True if it is a site of an available keyspace.</summary>
+    public bool IsSite { get; init; }
+
     /// <summary>See <see cref="ShardPlacements.Wanted"/>; empty if the placement map does not list the shard.</summary>
     public ImmutableArray<Placement> Wanted { get; init; } = [];
 
@@ -97,6 +100,7 @@ internal sealed record MappedShard(ShardId Shard, string Keyspace)
             DependsOnSplit = origin is { Stage: SplitStage.Begun } ||
                 keyspace?.Splits.Any(split => split.Parent == shard) == true,
             IsVolume = keyspace?.VolumeOf(shard) is not null,
+            IsSite = keyspace?.SiteOf(shard) is not null,
             Wanted = placed?.Wanted ?? [],
             WantedAt = placed?.WantedAt ?? LogIndex.Zero,
             MembersAt = placed?.MembersAt ?? LogIndex.Zero,

@@ -82,7 +82,8 @@ public sealed record RestoreState(RestoreStage Stage, ulong Id, ulong Source)
 
     /// <summary>True if a shard gets its first state from a restore, and not from a split or as an empty one.</summary>
     internal static bool Fills(Keyspace keyspace, ShardId shard) =>
-        keyspace.Restore is not null && keyspace.SplitInto(shard) is null && keyspace.VolumeOf(shard) is null;
+        keyspace.Restore is not null && keyspace.SplitInto(shard) is null && keyspace.VolumeOf(shard) is null
+        && keyspace.SiteOf(shard) is not { IsAdded: true };
 
     internal void Write(IStoreWriter store)
     {

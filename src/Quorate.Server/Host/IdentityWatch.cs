@@ -117,7 +117,9 @@ internal sealed class IdentityWatch(
             ? KeyspaceRules.DefaultName
             : node.Keyspaces.All.FirstOrDefault(keyspace => keyspace.AllShards.Any(IsOnlyThere))?.Name ?? "";
 
-        bool IsOnlyThere(ShardId shard) => node.HoldersOf(shard) is [var only] && only == member;
+        // The other sites notice that a site's disk has gone back, and repair it.
+        bool IsOnlyThere(ShardId shard) => node.HoldersOf(shard) is [var only] && only == member
+            && node.Keyspaces.Find(shard) is not { Sites.Length: > 1 };
     }
 
     private async Task RunAsync(NodeRuntime node)

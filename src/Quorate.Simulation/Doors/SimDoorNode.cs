@@ -93,6 +93,14 @@ internal sealed class SimDoorNode(SimCluster cluster, SimNode node, Prng random)
     }
 
     /// <inheritdoc/>
+    public ValueTask<RequestOutcome> ReplaceSiteAsync(ShardId site)
+    {
+        var answer = new TaskCompletionSource<RequestOutcome>();
+        Ask(core => core.ReplaceSite(site, outcome => Soon(() => answer.SetResult(outcome))));
+        return new(answer.Task);
+    }
+
+    /// <inheritdoc/>
     public override bool HasThreads => false;
 
     /// <inheritdoc/>

@@ -15,6 +15,9 @@ internal sealed class ClusterBooks(Catalog catalog)
     /// <summary>As <see cref="IClusterMachine.ClusterRecords"/>.</summary>
     public static (ReadOnlyMemory<byte> Lower, ReadOnlyMemory<byte> Upper) Records => (MemberStore.Lower.ToArray(), KeyspaceBook.Upper.ToArray());
 
+    /// <summary>True for the cluster's own machine, which alone can place sites.</summary>
+    public bool PlacesSites { get; init; }
+
     /// <summary>Reads what it keeps in memory.</summary>
     public void Open(IStoreReader store) => _keyspaces.Open(store);
 
@@ -22,7 +25,7 @@ internal sealed class ClusterBooks(Catalog catalog)
     public static bool IsAbout(ReadOnlySpan<byte> command) => KvCommand.KindOf(command)
         is (>= KvCommand.Kind.MemberAdd and < (KvCommand.Kind)100) or KvCommand.Kind.KeyspacesLock
         or KvCommand.Kind.KeyspaceRestoreBegin or KvCommand.Kind.KeyspaceRestoreEnd
-        or KvCommand.Kind.KeyspaceCreateCoded;
+        or KvCommand.Kind.KeyspaceCreateCoded or KvCommand.Kind.KeyspaceCreateSites or KvCommand.Kind.KeyspaceSites;
 
     /// <summary>As <see cref="IClusterMachine.ChangesMembers"/>.</summary>
     public static bool ChangesMembers(ReadOnlySpan<byte> command) =>
@@ -38,6 +41,9 @@ internal sealed class ClusterBooks(Catalog catalog)
         Keyspace keyspace, ErasureScheme code, ImmutableArray<ReplicaPlace> voters, IStoreWriter store) =>
         _keyspaces.AddVolume(keyspace, code, voters, store);
 
+    /// <inheritdoc cref="KeyspaceBook.SetSites"/>
+    public void SetSites(Keyspace keyspace, IStoreWriter store) => _keyspaces.SetSites(keyspace, store);
+
     /// <summary>A group tells how far its split has come.</summary>
     public void HeardOfSplit(PlacementChange.Split told, IStoreWriter store) => _keyspaces.HeardOfSplit(told, store);
 
@@ -48,7 +54,7 @@ internal sealed class ClusterBooks(Catalog catalog)
         Keyspace? keyspace;
         switch (decoded)
         {
-            case KvCommand.KeyspaceCreate create:
+            case KvCommand.KeyspaceCreate create when create.Sites.IsEmpty || PlacesSites:
                 refusal = _keyspaces.Create(create, command, store, out keyspace);
                 break;
             case KvCommand.KeyspaceRestoreEnd end:
@@ -74,7 +80,8 @@ internal sealed class ClusterBooks(Catalog catalog)
                 if (refusal == KvRefusal.None) { new KvReply.Member(revision, member).Encode(reply); }
                 else { KvReply.EncodeRefused(reply, revision, refusal); }
                 return true;
-            case KvCommand.KeyspaceCopies or KvCommand.ShardSplit or KvCommand.MemberSetMode:
+            case KvCommand.KeyspaceCopies or KvCommand.ShardSplit or KvCommand.MemberSetMode
+                or KvCommand.KeyspaceCreate or KvCommand.KeyspaceSites:
                 // There is no map yet; the cluster's own group will have one.
                 KvReply.EncodeRefused(reply, revision, KvRefusal.KeptElsewhere);
                 return true;

@@ -12,7 +12,7 @@ namespace Quorate.StateMachines.Cluster;
 /// <param name="catalog">The kinds of keyspace that can be created. Default: etcd alone.</param>
 public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, IClusterMachine
 {
-    private readonly ClusterBooks _books = new(catalog ?? Catalog.Base);
+    private readonly ClusterBooks _books = new(catalog ?? Catalog.Base) { PlacesSites = true };
     private readonly PlacementBook _placements = new();
 
     /// <inheritdoc/>
@@ -21,12 +21,20 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
     /// <inheritdoc/>
     public PlacementTable? Placements => _placements.Table;
 
+    private SiteBook Sites => field ??= new(_books, _placements);
+
     /// <inheritdoc/>
     public void ChangePlacements(PlacementChange change, LogIndex at, IStoreWriter store)
     {
         if (change is PlacementChange.AddVolume volume)
         {
             AddVolume(volume, at, store);
+            return;
+        }
+
+        if (change is PlacementChange.Site site)
+        {
+            Sites.Change(site, at, store);
             return;
         }
 
@@ -62,6 +70,16 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
             return;
         }
 
+        if (decoded is KvCommand.KeyspaceSites or KvCommand.KeyspaceCreate { Sites.IsEmpty: false })
+        {
+            KvRefusal unfit = command.Level < FeatureLevel.AvailableKeyspaces ? KvRefusal.Malformed
+                : Placements is null ? KvRefusal.KeptElsewhere
+                : decoded is KvCommand.KeyspaceSites change ? ChangeSites(change, command.Index, store, reply)
+                : CreateWithSites((KvCommand.KeyspaceCreate)decoded, command, store, reply);
+            if (unfit != KvRefusal.None) { KvReply.EncodeRefused(reply, revision: 0, unfit); }
+            return;
+        }
+
         var create = decoded as KvCommand.KeyspaceCreate;
         bool isPlacing = decoded is KvCommand.KeyspaceCopies or KvCommand.ShardSplit or KvCommand.MemberSetMode or KvCommand.KeyspaceCreate { Copies: > 0 };
         KvRefusal refusal = !isPlacing ? KvRefusal.None
@@ -75,6 +93,28 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
         }
 
         if (!ReferenceEquals(before, Keyspaces)) { _placements.Follow(before, Keyspaces, CopiesOf(decoded), command.Index, store); }
+    }
+
+    // This and the next method have replied if they return None.
+    private KvRefusal CreateWithSites(
+        KvCommand.KeyspaceCreate create, in CommittedCommand command, IStoreWriter store, ByteWriter reply)
+    {
+        if (Sites.Against(create) is not KvRefusal.None and var refusal) { return refusal; }
+        KeyspaceList before = Keyspaces;
+        _books.TryApply(create, WithVoters(command, create, store), store, revision: 0, reply);
+        if (ReferenceEquals(before, Keyspaces)) { return KvRefusal.None; }
+        _placements.Follow(before, Keyspaces, copies: 0, command.Index, store);
+        Sites.Create(create, command.Index, store);
+        return KvRefusal.None;
+    }
+
+    private KvRefusal ChangeSites(KvCommand.KeyspaceSites change, LogIndex at, IStoreWriter store, ByteWriter reply)
+    {
+        ShardId shard = change.Added is null ? change.Keyspace : Keyspaces.Next;
+        long quota = Keyspaces.Find(change.Keyspace)?.QuotaBytes ?? 0;
+        KvRefusal refusal = Sites.Change(change, at, store);
+        if (refusal == KvRefusal.None) { new KvReply.Keyspace(0, shard.Value, quota).Encode(reply); }
+        return refusal;
     }
 
     private void AddVolume(PlacementChange.AddVolume add, LogIndex at, IStoreWriter store)
@@ -121,6 +161,12 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
 
         var copies = (KvCommand.KeyspaceCopies)command;
         Keyspace? keyspace = copies.Name == KeyspaceRules.DefaultName ? new(copies.Name, ShardId.First, Catalog.KeyValue.Id, [], QuotaBytes: 0) : Keyspaces.Find(copies.Name);
+        if (keyspace is { HasSites: true } && (keyspace.HasRegions ? copies.Copies == 0 : copies.Copies != 1))
+        {
+            KvReply.EncodeRefused(reply, revision: 0, KvRefusal.KeyspacePlaces);
+            return;
+        }
+
         foreach (ShardId shard in keyspace?.PlacedShards ?? []) { ChangePlacements(new PlacementChange.Copies(shard, copies.Copies), at.Index, store); }
         if (keyspace is not null) { new KvReply.Keyspace(0, keyspace.Shard.Value, keyspace.QuotaBytes).Encode(reply); }
         else { KvReply.EncodeRefused(reply, revision: 0, KvRefusal.KeyspaceNotFound); }
@@ -137,7 +183,7 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
         KvCommand.Kind.KeyspaceDelete or KvCommand.Kind.KeyspaceCopies => CommandUrgency.FreesSpace,
         KvCommand.Kind.KeyspaceUpdate or KvCommand.Kind.KeyspacesLock => CommandUrgency.FreesSpace,
         KvCommand.Kind.BackupSchedule => CommandUrgency.FreesSpace, // A full disk must not stop the backups.
-        KvCommand.Kind.KeyspaceRestoreEnd => CommandUrgency.FreesSpace,
+        KvCommand.Kind.KeyspaceRestoreEnd or KvCommand.Kind.KeyspaceSites => CommandUrgency.FreesSpace,
         >= KvCommand.Kind.MemberAdd and <= KvCommand.Kind.MemberSetMode => CommandUrgency.FreesSpace,
         _ => CommandUrgency.Ordinary,
     };
@@ -154,7 +200,7 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
         var node = new NodeId(remove.Id);
         KvRefusal refusal =
             RemovalRules.IsNeeded(node, Placements, members) || RemovalRules.IsNeededToSplit(node, Keyspaces, members)
-                ? KvRefusal.Unhealthy
+                ? RemovalRules.HoldsSite(node, Keyspaces, Placements) ? KvRefusal.HoldsSite : KvRefusal.Unhealthy
                 : RemovalRules.ForVolumes(node, Keyspaces, Placements, members);
         return refusal == KvRefusal.None ? verdict : MemberJudge.Judge(decoded, refusal, members, fresh, store);
     }

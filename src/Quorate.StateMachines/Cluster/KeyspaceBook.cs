@@ -11,7 +11,7 @@ namespace Quorate.StateMachines.Cluster;
 /// format is 2, and behind that: n varuint, n groups: shard varuint, first slot varuint, last slot varuint. Of one whose groups were split the format is 3, and behind that: n varuint,
 /// n splits: parent varuint, child varuint, its first and last slot varuint, stage u8, n varuint, n voters.
 /// Of a restored one the format is 4: as format 3, then id u64 | source u64 | has replaced u8 | done u8.
-/// With volumes or an erasure code the format is 5; Formats.md has it.
+/// With volumes or an erasure code the format is 5; Formats.md has it. Format 6 appends the sites to that.
 /// Told, of a keyspace whose changes are: kind u8 (0F) | name; format u8 (1).
 /// </summary>
 /// <remarks>Only the machine that keeps the cluster's records is ever asked for any of this.</remarks>
@@ -24,6 +24,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
     private const byte SplitFormat = 3;
     private const byte RestoredFormat = 4;
     private const byte VolumesFormat = 5;
+    private const byte SitesFormat = 6;
 
     /// <summary>All records about keyspaces lie from here...</summary>
     public static ReadOnlySpan<byte> Lower => [CounterKind];
@@ -108,10 +109,11 @@ internal sealed class KeyspaceBook(Catalog catalog)
         if (create.Name == KeyspaceRules.DefaultName || isTaken) { return KvRefusal.KeyspaceExists; }
         int most = command.Level >= FeatureLevel.ManyKeyspaces ? KeyspaceRules.MaxKeyspaces : KeyspaceRules.MaxKeyspacesBefore;
         int others = List.ShardCount - (holder?.AllShards.Count() ?? 0);
-        if (others + Math.Max(1L, create.Groups) > most) { return KvRefusal.TooManyKeyspaces; }
+        if (others + Math.Max(1L, create.Groups) + create.Sites.Length > most) { return KvRefusal.TooManyKeyspaces; }
         if (catalog.Find(create.Machine) is not { } kind || command.Level < kind.Level) { return KvRefusal.KeyspaceKind; }
         if (create.Groups > 1 && (kind.Slots is null || command.Level < kind.ShardedLevel)) { return KvRefusal.KeyspaceKind; }
         if (!create.Erasure.IsNone && kind.Volumes is null) { return KvRefusal.KeyspaceKind; }
+        if (!create.Sites.IsEmpty && !kind.AllowsSites) { return KvRefusal.KeyspaceKind; }
         if (holder is not null) { Remove(holder, store); }
         bool hasReplaced = holder is { IsRestoring: false } or { Restore.HasReplaced: true };
         created = new Keyspace(create.Name, List.Next, kind.Id, command.Voters, create.QuotaBytes)
@@ -226,6 +228,13 @@ internal sealed class KeyspaceBook(Catalog catalog)
         WriteCounter(store, List.Next);
     }
 
+    /// <summary>Stores a keyspace whose sites have changed.</summary>
+    public void SetSites(Keyspace keyspace, IStoreWriter store)
+    {
+        Change(keyspace, store);
+        WriteCounter(store, List.Next);
+    }
+
     private void Change(Keyspace keyspace, IStoreWriter store)
     {
         List = List.With(keyspace);
@@ -289,7 +298,8 @@ internal sealed class KeyspaceBook(Catalog catalog)
     private static void Write(IStoreWriter store, Keyspace keyspace)
     {
         var value = new ByteWriter(64);
-        byte format = !keyspace.Volumes.IsEmpty || !keyspace.Erasure.IsNone ? VolumesFormat
+        byte format = keyspace.HasSites ? SitesFormat
+            : !keyspace.Volumes.IsEmpty || !keyspace.Erasure.IsNone ? VolumesFormat
             : keyspace.Restore is not null ? RestoredFormat
             : !keyspace.Splits.IsEmpty ? SplitFormat
             : keyspace.IsSpread ? SpreadFormat : Format;
@@ -317,7 +327,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
             WriteVoters(value, split.Voters);
         }
 
-        if (format == VolumesFormat) { value.Bool(keyspace.Restore is not null); }
+        if (format >= VolumesFormat) { value.Bool(keyspace.Restore is not null); }
         if (keyspace.Restore is { } restore)
         {
             value.U64(restore.Id);
@@ -326,7 +336,8 @@ internal sealed class KeyspaceBook(Catalog catalog)
             value.Bool(restore.IsDone);
         }
 
-        if (format == VolumesFormat) { VolumeCodec.Write(value, keyspace); }
+        if (format >= VolumesFormat) { VolumeCodec.Write(value, keyspace); }
+        if (format == SitesFormat) { SiteCodec.Write(value, keyspace); }
         store.Put(KeyOf(keyspace.Name), value.Written);
     }
 
@@ -368,7 +379,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
             splits.Add(new(parent, child, ReadVoters(ref reader)) { Stage = stage });
         }
 
-        KeyspaceRestore? restore = format == RestoredFormat || (format == VolumesFormat && reader.Bool())
+        KeyspaceRestore? restore = format == RestoredFormat || (format >= VolumesFormat && reader.Bool())
             ? new(reader.U64(), reader.U64()) { HasReplaced = reader.Bool(), IsDone = reader.Bool() }
             : null;
         var keyspace = new Keyspace(Encoding.ASCII.GetString(key[1..]), shard, machine, voters, quota)
@@ -377,9 +388,10 @@ internal sealed class KeyspaceBook(Catalog catalog)
             Splits = splits.MoveToImmutable(),
             Restore = restore,
         };
-        if (format == VolumesFormat) { keyspace = VolumeCodec.Read(ref reader, keyspace); }
+        if (format >= VolumesFormat) { keyspace = VolumeCodec.Read(ref reader, keyspace); }
+        if (format == SitesFormat) { keyspace = SiteCodec.Read(ref reader, keyspace); }
         Invariant.Holds(
-            reader.AtEnd && format is >= Format and <= VolumesFormat,
+            reader.AtEnd && format is >= Format and <= SitesFormat,
             $"a keyspace of {value.Length} bytes, format {format}");
         return keyspace;
     }

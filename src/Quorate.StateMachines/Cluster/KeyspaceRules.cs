@@ -53,5 +53,16 @@ public static class KeyspaceRules
         return ranges.Count > 1 && next == SlotRange.Count;
     }
 
+    /// <summary>True for the regions of 1 to 7 sites: either all are empty, or all are different names.</summary>
+    public static bool AreSiteRegions(IReadOnlyList<string> regions)
+    {
+        ArgumentNullException.ThrowIfNull(regions);
+        return regions.Count is >= 1 and <= KeyspaceSite.MaxCount
+            && (regions.All(string.IsNullOrEmpty) || regions.Where(IsRegion).Distinct().Count() == regions.Count);
+
+        static bool IsRegion(string name) => name.Length is > 0 and <= MaxNameLength
+            && name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_');
+    }
+
     private static bool IsLetterOrDigit(char c) => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c);
 }

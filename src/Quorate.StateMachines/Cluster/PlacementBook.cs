@@ -69,6 +69,7 @@ internal sealed class PlacementBook
                 WriteCluster(store);
                 break;
             case PlacementChange.Move move when Table?.Find(move.Shard) is { } shard && MayMove(shard, move):
+                if (move.To != NodeId.None && !Table.SiteFits(keyspaces, move.Shard, move.To)) { break; }
                 ImmutableArray<Placement> left = move.From == NodeId.None ? shard.Wanted : With(shard.Wanted, move.From, ReplicaPart.None, store);
                 ImmutableArray<Placement> moved = move.To == NodeId.None ? left : With(left, move.To, ReplicaPart.Voter, store);
                 if (moved.Any(static placement => placement.Part == ReplicaPart.Voter)) { Want(shard, moved, at, store); }
@@ -177,10 +178,16 @@ internal sealed class PlacementBook
     /// <param name="store">The state.</param>
     public ImmutableArray<ReplicaPlace> VotersOn(ImmutableArray<NodeId> places, IStoreReader store)
     {
-        ulong next = _next;
         NodeId[] full = [.. _cluster.Where(static member => member.Part == ReplicaPart.Voter && member.Node != NodeId.None).Select(static member => member.Node)];
         NodeId[] staying = [.. full.Where(node => places.IsEmpty ? MayGet(node) : places.Contains(node))];
-        ImmutableArray<ReplicaPlace> voters = [.. (staying.Length > 0 ? staying : full).Select(node => new ReplicaPlace(Fresh(store), node))];
+        return VotersAt(staying.Length > 0 ? staying : full, store);
+    }
+
+    /// <summary>The same on exactly these members.</summary>
+    public ImmutableArray<ReplicaPlace> VotersAt(IEnumerable<NodeId> members, IStoreReader store)
+    {
+        ulong next = _next;
+        ImmutableArray<ReplicaPlace> voters = [.. members.Select(node => new ReplicaPlace(Fresh(store), node))];
         _next = next;
         return voters;
     }

@@ -37,6 +37,11 @@ internal static class RemovalRules
         return KvRefusal.None;
     }
 
+    /// <summary>True if the member has the only replica of a site.</summary>
+    public static bool HoldsSite(NodeId node, KeyspaceList keyspaces, PlacementTable? table) =>
+        keyspaces.All.SelectMany(static keyspace => keyspace.Sites).Any(site =>
+            table?.Find(site.Shard) is { Copies: 1 } placed && placed.Wanted.Any(replica => replica.Node == node));
+
     /// <summary>True if a shard would lose its majority, or its last copy, with the member.</summary>
     /// <param name="node">The member.</param>
     /// <param name="table">Where replicas are; null as long as all members have one of each shard.</param>

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Globalization;
 using Quorate.Core;
 using Quorate.StateMachines.Cluster;
@@ -13,7 +14,12 @@ public readonly record struct DumpGroup(int Number, int Count, SlotRange Slots)
     /// <summary>True if another one follows.</summary>
     public bool HasNext => Number + 1 < Count;
 
-    internal bool IsSound => this == default || (Count > 1 && Number < Count && Slots.First <= Slots.Last && Slots.Last < SlotRange.Count && HasNext != (Slots.Last == SlotRange.Count - 1));
+    /// <summary>True in an available keyspace, where the first shard and each site claim all slots.</summary>
+    public bool IsWhole => Slots == SlotRange.Part(0, 1);
+
+    internal bool IsSound => this == default
+        || (Count > 1 && Number < Count && Slots.First <= Slots.Last && Slots.Last < SlotRange.Count
+            && (IsWhole || HasNext != (Slots.Last == SlotRange.Count - 1)));
 }
 
 /// <summary>What a dump says of itself, first.</summary>
@@ -29,6 +35,10 @@ public sealed record DumpHeader(ulong Cluster, long Since, long Revision, long C
     private const string QuotaMark = ", quota ";
     private const string DataMark = ", data fragments ";
     private const string ParityMark = ", parity fragments ";
+    private const string SitesMark = ", sites ";
+    private const string RegionsMark = ", regions ";
+    private const string WriteMark = ", write ";
+    private const string ReadMark = ", read ";
 
     /// <summary>The name of the keyspace; null if an earlier release did not record it.</summary>
     public string? Keyspace => Program.IndexOf(KeyspaceMark, StringComparison.Ordinal) is >= 0 and int at
@@ -45,6 +55,15 @@ public sealed record DumpHeader(ulong Cluster, long Since, long Revision, long C
     public ErasureScheme Erasure =>
         new ErasureScheme(byte.CreateSaturating(NumberAfter(DataMark)), byte.CreateSaturating(NumberAfter(ParityMark)))
             is { IsValid: true } scheme ? scheme : default;
+
+    /// <summary>The <see cref="KeyspaceSite.Region"/> of each of the keyspace's sites, dumped or not.</summary>
+    public ImmutableArray<string> Sites => Program.Split(RegionsMark) is [_, var rest, ..]
+        ? [.. rest.Split(',')[0].Replace('~', '_').Split('+')]
+        : [.. Enumerable.Repeat("", byte.CreateSaturating(NumberAfter(SitesMark)))];
+
+    /// <summary>The keyspace's W and R, if it has sites.</summary>
+    public SiteQuorums Quorums =>
+        new(byte.CreateSaturating(NumberAfter(WriteMark)), byte.CreateSaturating(NumberAfter(ReadMark)));
 
     /// <summary>Id of the keyspace's kind.</summary>
     public int Machine { get; init; } = Catalog.KeyValue.Id;
@@ -77,6 +96,22 @@ public sealed record DumpHeader(ulong Cluster, long Since, long Revision, long C
         Program = Program + Marked(ReplicasMark, replicas) + Marked(QuotaMark, quotaBytes)
             + Marked(DataMark, erasure.Data) + Marked(ParityMark, erasure.Parity),
     };
+
+    /// <summary>Records the keyspace's sites, if it has any. Call it before <see cref="Named"/>.</summary>
+    public DumpHeader WithSites(Keyspace keyspace)
+    {
+        ArgumentNullException.ThrowIfNull(keyspace);
+        string sites = keyspace.HasRegions
+            ? RegionsMark + string.Join('+', keyspace.Sites.Select(static site => site.Region)).Replace('_', '~')
+            : Marked(SitesMark, keyspace.Sites.Length);
+        (int write, int read) = keyspace.Quorums;
+        return this with { Program = Program + sites + Marked(WriteMark, write) + Marked(ReadMark, read) };
+    }
+
+    // Only the first header counts, because the sites can change while a dump is written.
+    private bool HasSoundSites() => Group.Number > 0 || (Group.IsWhole
+        ? KeyspaceRules.AreSiteRegions(Sites) && Quorums.Fit(Sites.Length) && Group.Count <= Sites.Length + 1
+        : Sites.IsEmpty);
 
     private static string Marked(string mark, long number) =>
         number == 0 ? "" : mark + number.ToString(CultureInfo.InvariantCulture);
@@ -118,6 +153,7 @@ public sealed record DumpHeader(ulong Cluster, long Since, long Revision, long C
             header = header with { Group = new(reader.Count(int.MaxValue), reader.Count(int.MaxValue), new(reader.Count(int.MaxValue), reader.Count(int.MaxValue))) };
         }
 
+        if (!header.HasSoundSites()) { return null; }
         return reader.AtEnd && header.Group.IsSound && header is { Since: >= 0, Revision: >= 1, Compacted: >= -1 } && header.Since <= header.Revision ? header : null;
     }
 }

@@ -141,6 +141,7 @@ public sealed class DumpReader
         (_number, _hasEnded, _recordsBefore) = (0, false, _records);
         Header = ReadHeader();
         DumpGroup next = last.Group with { Number = last.Group.Number + 1, Slots = new(last.Group.Slots.Last + 1, Header.Group.Slots.Last) };
+        if (last.Group.IsWhole) { next = next with { Slots = last.Group.Slots }; }
         if (Header.Group != next || (Header.Cluster, Header.Machine) != (last.Cluster, last.Machine))
         {
             throw Damaged($"the next part is not shard {next.Number}");

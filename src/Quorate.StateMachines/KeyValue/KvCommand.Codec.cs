@@ -63,6 +63,8 @@ public abstract partial record KvCommand
         KeyspaceRestoreBegin = 105,
         KeyspaceRestoreEnd = 106,
         KeyspaceCreateCoded = 107,
+        KeyspaceCreateSites = 108,
+        KeyspaceSites = 109,
 
         // 80 to 89: members.
         MemberAdd = 80,
@@ -246,7 +248,18 @@ public abstract partial record KvCommand
                 writer.Bool(end.IsComplete);
                 writer.Bool(end.IsTold);
                 break;
-            case KeyspaceCreate placed when placed.Copies > 0 || placed.Restore is not null || !placed.Erasure.IsNone:
+            case KeyspaceSites sites:
+                writer.U8((byte)Kind.KeyspaceSites);
+                SiteCodec.WriteChange(writer, sites);
+                break;
+            case KeyspaceCreate placed when placed.Copies > 0 || placed.Restore is not null || !placed.Erasure.IsNone
+                || !placed.Sites.IsEmpty:
+                if (!placed.Sites.IsEmpty)
+                {
+                    writer.U8((byte)Kind.KeyspaceCreateSites);
+                    SiteCodec.WriteCreation(writer, placed);
+                }
+
                 if (!placed.Erasure.IsNone)
                 {
                     writer.U8((byte)Kind.KeyspaceCreateCoded);
@@ -406,6 +419,10 @@ public abstract partial record KvCommand
                 return depth == 1 ? RestoreCodec.ReadBegin(ReadPlacedCreation(ref reader), ref reader) : null;
             case Kind.KeyspaceCreateCoded:
                 return depth == 1 ? ReadCodedCreation(ref reader) : null;
+            case Kind.KeyspaceCreateSites:
+                return depth == 1 ? ReadSitesCreation(ref reader) : null;
+            case Kind.KeyspaceSites:
+                return depth == 1 ? SiteCodec.ReadChange(ref reader) : null;
             case Kind.KeyspaceRestoreEnd:
                 return depth == 1 ? RestoreCodec.ReadEnd(ref reader) : null;
             case Kind.KeyspaceCopies:
@@ -430,9 +447,22 @@ public abstract partial record KvCommand
     private static KeyspaceCreate? ReadCodedCreation(ref ByteReader reader)
     {
         ErasureScheme erasure = VolumeCodec.ReadErasure(ref reader);
+        return erasure.IsValid && ReadInnerCreation(ref reader) is { } inner ? inner with { Erasure = erasure } : null;
+    }
+
+    private static KeyspaceCreate? ReadSitesCreation(ref ByteReader reader)
+    {
+        (SiteQuorums quorums, ImmutableArray<SitePlace> sites) = SiteCodec.ReadCreation(ref reader);
+        return !sites.IsEmpty && ReadInnerCreation(ref reader) is { } inner
+            ? inner with { Sites = sites, Quorums = quorums }
+            : null;
+    }
+
+    private static KeyspaceCreate? ReadInnerCreation(ref ByteReader reader)
+    {
         var kind = (Kind)reader.U8();
-        if (!erasure.IsValid || kind is not (Kind.KeyspaceCreatePlaced or Kind.KeyspaceRestoreBegin)) { return null; }
-        KeyspaceCreate create = ReadPlacedCreation(ref reader) with { Erasure = erasure };
+        if (kind is not (Kind.KeyspaceCreatePlaced or Kind.KeyspaceRestoreBegin)) { return null; }
+        KeyspaceCreate create = ReadPlacedCreation(ref reader);
         return kind == Kind.KeyspaceRestoreBegin ? RestoreCodec.ReadBegin(create, ref reader) : create;
     }
 

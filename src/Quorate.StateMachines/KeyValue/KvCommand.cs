@@ -150,6 +150,12 @@ public abstract partial record KvCommand
         /// <summary>See <see cref="Keyspace.Erasure"/>.</summary>
         public ErasureScheme Erasure { get; init; }
 
+        /// <summary>Its sites. With sites, it has one group and no number of copies. Default: none.</summary>
+        public ImmutableArray<SitePlace> Sites { get; init; } = [];
+
+        /// <summary>See <see cref="Keyspace.Quorums"/>.</summary>
+        public SiteQuorums Quorums { get; init; }
+
         /// <summary>The restore that is to fill it. It takes the name over from an unfinished one.</summary>
         public KeyspaceRestore? Restore { get; init; }
 
@@ -174,6 +180,19 @@ public abstract partial record KvCommand
     /// <param name="Name">Which.</param>
     /// <param name="Copies">As <see cref="KeyspaceCreate.Copies"/>.</param>
     public sealed record KeyspaceCopies(string Name, int Copies) : KvCommand;
+
+    /// <summary>Removes a site, adds one, or does both or neither. The reply names the added site.</summary>
+    /// <param name="Keyspace">The keyspace's first shard.</param>
+    /// <param name="Version">The version that its sites must have.</param>
+    /// <param name="Quorums">W and R from now on.</param>
+    public sealed record KeyspaceSites(ShardId Keyspace, ulong Version, SiteQuorums Quorums) : KvCommand
+    {
+        /// <summary>The site that is deleted. Default: none.</summary>
+        public ShardId Removed { get; init; }
+
+        /// <summary>The new site. Default: none.</summary>
+        public SitePlace? Added { get; init; }
+    }
 
     /// <summary>A group of a spread keyspace is to give the upper part of its slots to a new one.</summary>
     /// <param name="Shard">The group's shard.</param>

@@ -185,6 +185,15 @@ public enum KvRefusal : byte
     /// <summary>Without the member, an erasure-coded volume would have too few fragments to be read.</summary>
     HoldsLastFragments = 104,
 
+    /// <summary>The member has the only replica of a site.</summary>
+    HoldsSite = 105,
+
+    /// <summary>The keyspace's sites are no longer those that the command expects.</summary>
+    SitesChanged = 106,
+
+    /// <summary>No other site of the keyspace has all its data.</summary>
+    LastFilledSite = 107,
+
     /// <summary>A restore is filling the keyspace.</summary>
     Restoring = 115,
 

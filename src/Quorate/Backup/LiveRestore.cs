@@ -152,13 +152,24 @@ internal sealed class LiveRestore
             Id = _id,
             Kind = _plan.Kind.Name,
             QuotaBytes = _target.QuotaBytes,
-            Copies = _target.Replicas,
-            LastSlots = { _plan.Groups.Select(static shard => shard.Group.Slots.Last) },
+            Copies = _plan.Sites is ["", ..] ? 1 : _target.Replicas,
+            LastSlots = { _plan.Sites.IsEmpty ? _plan.Groups.Select(static shard => shard.Group.Slots.Last) : [] },
+            Sites = _plan.Sites.IsEmpty ? null : Sites(_plan.Newest!),
+            DumpedSites = _plan.Sites.IsEmpty ? 0 : _plan.Groups.Length - 1,
             Source = _target.Source,
             DataFragments = _plan.Erasure.Data,
             ParityFragments = _plan.Erasure.Parity,
             CheckOnly = checkOnly,
         });
+
+    private static SiteSettings Sites(DumpHeader header) => new()
+    {
+        Count = header.Sites.Length,
+        Regions = { header.Sites.Where(static region => region.Length > 0) },
+        Write = header.Quorums.Write,
+        Read = header.Quorums.Read,
+        AcceptWriteLoss = true,
+    };
 
     private void Fill(int batchBytes)
     {

@@ -109,7 +109,9 @@ internal sealed class OnlineRestore(RpcClient client, TextWriter output, TextWri
         Say(
             output,
             $"Restored the {plan.Kind.Name} keyspace {target.Name}: {Count(result.Records, "record")}, "
-            + $"{Count(Math.Max(1, plan.Groups.Length), "shard")}, {replicas}.");
+            + (plan.Sites.IsEmpty
+                ? $"{Count(Math.Max(1, plan.Groups.Length), "shard")}, {replicas}."
+                : $"{Count(plan.Sites.Length, "site")}."));
         if (result.KeptUsers)
         {
             Say(error, "Note: Authentication was off in the backup, so the cluster keeps its current users.");

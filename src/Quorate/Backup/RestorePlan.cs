@@ -83,6 +83,9 @@ internal abstract record RestorePlan(long Revision, long Compacted)
     /// <summary>The erasure code of the keyspace's volumes.</summary>
     public ErasureScheme Erasure => Newest?.Erasure ?? default;
 
+    /// <inheritdoc cref="DumpHeader.Sites"/>
+    public ImmutableArray<string> Sites => Newest?.Sites ?? [];
+
     /// <summary>True if the source records that the keyspace had a change topic.</summary>
     public bool Changes { get; init; }
 

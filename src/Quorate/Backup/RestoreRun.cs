@@ -51,7 +51,9 @@ internal sealed class RestoreRun(ServerSettings settings, Catalog catalog, long 
                 $"Restored {versions} versions as of revision {main.Revision} to {settings.DataDir}: "
                 + $"member {settings.Self.Id.Value:x16} of cluster {cluster.Value:x16}.");
         });
-        IEnumerable<ShardSeed> seeds = keyspaces.Zip(others).SelectMany(pair => pair.First.IsSpread ? SeedGroups(pair.First, pair.Second.Plan, lines) : [Seed(pair.First, pair.Second.Plan, lines)]);
+        IEnumerable<ShardSeed> seeds = keyspaces.Zip(others).SelectMany(pair => pair.Second.Plan.Groups.IsEmpty
+            ? [Seed(pair.First, pair.Second.Plan, lines)]
+            : SeedGroups(pair.First, pair.Second.Plan, lines));
         var random = new Prng(BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8)));
         var files = new RealFileSystem(directory);
         seeds = seeds.Concat(
@@ -92,11 +94,31 @@ internal sealed class RestoreRun(ServerSettings settings, Catalog catalog, long 
         {
             ImmutableArray<KeyspaceGroup> groups = [.. plan.Groups.Select((group, i) => new KeyspaceGroup(new(all.Next.Value + (ulong)i), group.Group.Slots))];
             var keyspace = new Keyspace(name, all.Next, plan.Kind.Id, voters, plan.QuotaBytes) { Groups = groups };
+            if (!plan.Sites.IsEmpty) { keyspace = WithSites(keyspace, plan); }
             keyspaces.Add(keyspace with { Volumes = VolumeSeeds.Plan(keyspace, plan), Erasure = plan.Erasure });
             all = all.With(keyspaces[^1]);
         }
 
         return keyspaces.DrainToImmutable();
+    }
+
+    // Sites for which the backup has no dump are created empty when the cluster starts.
+    private static Keyspace WithSites(Keyspace keyspace, RestorePlan plan)
+    {
+        return keyspace with
+        {
+            Groups = [],
+            Sites = [.. plan.Sites.Select((region, i) => Site(region, i + 1))],
+            SitesVersion = 1,
+            Quorums = plan.Newest!.Quorums,
+        };
+
+        KeyspaceSite Site(string region, int dump) =>
+            new(new(keyspace.Shard.Value + (ulong)dump), region, keyspace.Voters)
+            {
+                IsAdded = dump >= plan.Groups.Length,
+                IsFilling = dump >= plan.Groups.Length,
+            };
     }
 
     private ShardSeed Seed(Keyspace keyspace, RestorePlan plan, List<string> lines) => new(new(keyspace.Shard, keyspace.Machine, keyspace.Voters), plan.Clock, (store, pause) =>
@@ -113,9 +135,10 @@ internal sealed class RestoreRun(ServerSettings settings, Catalog catalog, long 
     {
         using DumpFile source = plan.OpenGroups();
         long records = 0;
-        foreach (KeyspaceGroup group in keyspace.Groups)
+        foreach (ShardId shard in keyspace.AllShards.Take(plan.Groups.Length))
         {
-            yield return new(new(group.Shard, keyspace.Machine, keyspace.Voters) { Slots = group.Slots }, source.Dump.Header.Clock, (store, pause) =>
+            ShardDescriptor made = new(shard, keyspace.Machine, keyspace.Voters) { Slots = keyspace.SlotsOf(shard) };
+            yield return new(made, source.Dump.Header.Clock, (store, pause) =>
             {
                 KeyspaceImport import = plan.Kind.Dumps.Import(store, source.Dump.Header.Revision);
                 import.AddDump(source.Dump, withState: true, pause);
@@ -128,7 +151,7 @@ internal sealed class RestoreRun(ServerSettings settings, Catalog catalog, long 
         lines.Add(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"Restored {records} records in {keyspace.Groups.Length} shards as the {plan.Kind.Name} keyspace "
+                $"Restored {records} records in {plan.Groups.Length} shards as the {plan.Kind.Name} keyspace "
                 + $"{keyspace.Name}."));
     }
 

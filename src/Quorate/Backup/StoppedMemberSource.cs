@@ -83,6 +83,12 @@ internal sealed class StoppedMemberSource : IBackupSource
                 continue;
             }
 
+            if (keyspace.HasSites && PartsOf(keyspace).Length == 1)
+            {
+                notes.Add($"Keyspace {keyspace.Name} is missing: the member has no usable replica of a filled site.");
+                continue;
+            }
+
             if (!HasChunks(keyspace, stop))
             {
                 notes.Add(
@@ -144,8 +150,8 @@ internal sealed class StoppedMemberSource : IBackupSource
                 Machine = kind.Id,
                 Shard = part.Shard,
                 Clock = view is null || kind.Id == Catalog.KeyValue.Id ? 0 : ShardClock.Read(view),
-                Group = found.IsSpread ? new(number, parts.Length, part.Slots) : default,
-            }.WithSettings(keyspace.Replicas, keyspace.QuotaBytes, found.Erasure);
+                Group = found.IsSpread || found.HasSites ? new(number, parts.Length, part.Slots) : default,
+            }.WithSettings(keyspace.Replicas, keyspace.QuotaBytes, found.Erasure).WithSites(found);
             if (part.Shard != ShardId.First) { header = header.Named(keyspace.Name); }
             KvRefusal refusal = view is null ? KvRefusal.None : kind.Dumps.Describe(view, ref header);
             Invariant.Holds(refusal == KvRefusal.None, $"a full dump was refused: {refusal}");
@@ -186,6 +192,16 @@ internal sealed class StoppedMemberSource : IBackupSource
     // decides, because only that matches its data.
     private ImmutableArray<Part> PartsOf(Keyspace keyspace)
     {
+        if (keyspace.HasSites)
+        {
+            return
+            [
+                .. keyspace.AllShards
+                    .Where(shard => keyspace.SiteOf(shard) is not { IsFilling: true } && Holds(keyspace, shard))
+                    .Select(static shard => new Part(shard, SlotRange.Part(0, 1), IsHeld: true)),
+            ];
+        }
+
         if (!keyspace.IsSpread) { return [new(keyspace.Shard, default, IsHeld: true)]; }
         List<Part> held = [];
         foreach (ShardId shard in keyspace.AllShards.Where(shard => Holds(keyspace, shard)))

@@ -58,6 +58,7 @@ internal static class CommandLine
             RecoverCommand.Create(),
             KeyspaceCommand.Create(),
             ShardCommand.Create(),
+            SiteCommand.Create(),
             TransactionCommand.Create(),
             StreamCommand.Create(),
             S3Command.Create(),

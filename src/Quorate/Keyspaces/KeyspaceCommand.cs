@@ -58,6 +58,7 @@ internal static class KeyspaceCommand
             DefaultValueFactory = static _ => "1",
         };
         Option<string> erasure = ErasureOption.Create();
+        var sites = new SiteOptions();
         Option<string> copies = Copies();
         var (endpoints, timeout, format) = (Common.ClusterEndpoints(), Common.Timeout(), Common.Format());
         var verb = new Verb(
@@ -68,12 +69,14 @@ internal static class KeyspaceCommand
             "quorate keyspace create cache --kind redis --maxmemory 1gb",
             "quorate keyspace create big --kind redis --shards 16", "quorate keyspace create large --replicas 3")
         {
-            name, quota, kind, limit, policy, groups, copies, erasure, endpoints, timeout, format,
+            name, quota, kind, limit, policy, groups, copies, erasure, sites.Sites, sites.Regions, sites.Write,
+            sites.Read, sites.AcceptLoss, endpoints, timeout, format,
         };
         verb.SetAction(async (parsed, cancellationToken) =>
         {
             string created = parsed.GetValue(name)!;
             (int data, int parity) = ErasureOption.Parse(parsed.GetValue(erasure), parsed.GetValue(kind)!);
+            SiteSettings? asked = sites.Parse(parsed, parsed.GetValue(kind)!);
             TimeSpan wait = Common.TimeoutOf(parsed, timeout);
             using RpcClient client = Common.Client(parsed, endpoints);
             int? given = GroupCount.Parse(Common.TypedName(parsed, groups), parsed.GetValue(groups)!);
@@ -93,8 +96,14 @@ internal static class KeyspaceCommand
                     Copies = wanted,
                     ErasureData = data,
                     ErasureParity = parity,
+                    Sites = asked,
                 },
                 wait, isWrite: true, cancellationToken);
+
+            foreach (string line in response.Sites is { } made ? SiteOptions.Warning(created, made) : [])
+            {
+                parsed.InvocationConfiguration.Error.WriteLine(line);
+            }
 
             // An endpoint that has not yet heard of the keyspace would answer the call below with "not found".
             EndpointAccess access = endpoints.Access(parsed);
@@ -175,6 +184,7 @@ internal static class KeyspaceCommand
             HelpName = "on|off",
         };
         changes.AcceptOnlyFromAmong("on", "off");
+        var sites = new SiteOptions();
         var administrator = new Option<string>("--keyspace-user")
         {
             Description = "Login for --changes on, if the keyspace requires authentication: its root user, or a Redis "
@@ -185,12 +195,13 @@ internal static class KeyspaceCommand
         var (endpoints, timeout, format) = (Common.ClusterEndpoints(), Common.Timeout(), Common.Format());
         var verb = new Verb(
             "update",
-            "Change a keyspace's quota, replication factor or change data capture. Settings that you omit stay "
+            "Change a keyspace's quota, replication factor, W, R or change data capture. Settings that you omit stay "
             + "unchanged. Exit code 3 if the keyspace does not exist, 5 if the outcome is unknown.",
             "quorate keyspace update team-a --quota-bytes 2GB", "quorate keyspace update default --replicas 3",
             "quorate keyspace update default --changes on")
         {
-            name, quota, copies, changes, administrator, endpoints, timeout, format,
+            name, quota, copies, changes, administrator, sites.Write, sites.Read, sites.AcceptLoss, endpoints, timeout,
+            format,
         };
         verb.SetAction(async (parsed, cancellationToken) =>
         {
@@ -199,11 +210,13 @@ internal static class KeyspaceCommand
             string? told = parsed.GetValue(changes);
             string? number = parsed.GetValue(copies);
             int wanted = CopiesOf(parsed, copies);
-            if (!hasQuota && told is null && number is null)
+            KeyspaceSitesRequest quorums = sites.Change(parsed, updated);
+            bool hasQuorums = quorums is not { Write: 0, Read: 0 };
+            if (!hasQuota && !hasQuorums && told is null && number is null)
             {
                 throw new CliException(
                     ExitCode.Usage,
-                    "Give at least one of --quota-bytes, --replicas and --changes. Nothing was changed.");
+                    "Give at least one of --quota-bytes, --replicas, --write, --read and --changes. Nothing was changed.");
             }
 
             string? login = parsed.GetValue(administrator);
@@ -227,6 +240,12 @@ internal static class KeyspaceCommand
             {
                 response = await VerbCalls.CallAsync(
                     client, Rpcs.KeyspaceCopies, new KeyspaceCopiesRequest { Name = updated, Copies = wanted }, wait, isWrite: true, cancellationToken);
+            }
+
+            if (hasQuorums)
+            {
+                response = await VerbCalls.CallAsync(
+                    client, Rpcs.KeyspaceSites, quorums, wait, isWrite: true, cancellationToken);
             }
 
             if (told is not null)
@@ -403,7 +422,8 @@ internal static class KeyspaceCommand
         CustomParser = Quantity.Bytes,
     };
 
-    private static void Tell(ParseResult parsed, Option<string> format, KeyspaceResponse response, string text)
+    /// <summary>Prints the response as JSON, or else the text.</summary>
+    public static void Tell(ParseResult parsed, Option<string> format, KeyspaceResponse response, string text)
     {
         TextWriter output = parsed.InvocationConfiguration.Output;
         if (Common.IsJson(parsed, format)) { KvOutput.Json(output, response); }

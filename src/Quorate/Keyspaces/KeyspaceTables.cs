@@ -20,7 +20,8 @@ internal static class KeyspaceTables
             .. response.Keyspaces.Select(k => (string[])
             [
                 k.Name, Number(k.Shard), k.QuotaBytes == 0 ? "-" : Table.Size(k.QuotaBytes), Table.Size(k.DbSize),
-                Revision(k), Kind(k), k.Changes ? "on" : "-", Number(Groups(k)),
+                Revision(k), Kind(k), k.Changes ? "on" : "-",
+                k.Sites.Count switch { 0 => Number(Groups(k)), 1 => "1 site", int count => $"{count} sites" },
                 k.Copies == 0 ? "all" : Number((ulong)k.Copies), Number((ulong)k.Volumes.Count), Erasure(k) ?? "-",
             ]),
         ];
@@ -64,6 +65,7 @@ internal static class KeyspaceTables
         ["copies"] = k.Copies,
         ["restoring"] = k.Restoring,
         ["volumes"] = k.Volumes.Count,
+        ["sites"] = k.Sites.Count,
         ["erasure"] = Erasure(k),
         ["members"] = new JsonArray([.. k.Members.Select(id => (JsonNode)Table.Hex(id))]),
     };

@@ -184,7 +184,8 @@ internal static class ShardCommand
     // A keyspace with one group tells of it in its own line.
     private static IEnumerable<(string Keyspace, GroupInfo Shard)> ShardsOf(KeyspaceListResponse seen) =>
         seen.Keyspaces.SelectMany(
-            static keyspace => keyspace.Parts.DefaultIfEmpty(OnlyShardOf(keyspace)).Concat(keyspace.Volumes),
+            static keyspace => keyspace.Parts.DefaultIfEmpty(OnlyShardOf(keyspace)).Concat(keyspace.Volumes)
+                .Concat(keyspace.Sites),
             static (keyspace, shard) => (keyspace.Name, shard));
 
     private static GroupInfo OnlyShardOf(KeyspaceInfo keyspace) => new()
@@ -192,13 +193,14 @@ internal static class ShardCommand
         Shard = keyspace.Shard,
         Leader = keyspace.Leader,
         Members = { keyspace.Members },
-        DbSize = keyspace.DbSize - keyspace.Volumes.Sum(static volume => volume.ContentBytes),
+        DbSize = keyspace.DbSize - keyspace.Volumes.Sum(static volume => volume.ContentBytes)
+            - keyspace.Sites.Select(static site => site.DbSize).DefaultIfEmpty().Max(),
         RaftTerm = keyspace.RaftTerm,
         RaftAppliedIndex = keyspace.RaftAppliedIndex,
     };
 
-    // The names are a convenience: without them, the table shows IDs.
-    private static async Task<Dictionary<ulong, string>> NamesAsync(
+    /// <summary>The members' names. They are a convenience: without them, a table shows IDs.</summary>
+    public static async Task<Dictionary<ulong, string>> NamesAsync(
         RpcClient client, TimeSpan wait, CancellationToken stop)
     {
         try
@@ -212,7 +214,8 @@ internal static class ShardCommand
         }
     }
 
-    private static string Holders(GroupInfo shard, Dictionary<ulong, string> names) => shard.Members.Count == 0
+    /// <summary>The members that hold a shard, for a table.</summary>
+    public static string Holders(GroupInfo shard, Dictionary<ulong, string> names) => shard.Members.Count == 0
         ? "-"
         : string.Join(
             ',', shard.Members.Select(id => names.GetValueOrDefault(id, Table.Hex(id))).Order(StringComparer.Ordinal));
@@ -227,6 +230,7 @@ internal static class ShardCommand
             [
                 Text(one.Shard.Shard), one.Keyspace,
                 one.Shard.IsVolume ? $"volume {one.Shard.Erasure}".TrimEnd()
+                    : one.Shard.IsSite ? $"site {one.Shard.Region}".TrimEnd()
                     : one.Shard.LastSlot == 0 ? "all"
                     : $"{one.Shard.FirstSlot}-{one.Shard.LastSlot}{(one.Shard.IsBegun ? " (pending)" : "")}",
                 one.Shard.Leader == 0 ? "none" : Table.Hex(one.Shard.Leader), Known(one.Shard.RaftTerm), Known(one.Shard.RaftAppliedIndex), Table.Size(one.Shard.DbSize),

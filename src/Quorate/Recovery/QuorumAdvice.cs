@@ -32,14 +32,22 @@ internal static class QuorumAdvice
         bool hasMore = keyspaces.Length > MaxNamed || status.WithoutMajority > Lost(status).Count();
         string names = string.Join(", ", keyspaces.Take(MaxNamed)) + (hasMore ? " and others" : "");
         string shards = $"{status.WithoutMajority} {(status.WithoutMajority == 1 ? "shard" : "shards")} ({names})";
-        return (IsMetadataLost(status), status.WithoutMajority > 0) switch
+        string? loss = (IsMetadataLost(status), status.WithoutMajority > 0) switch
         {
             (true, true) => $"There is no quorum for the cluster's metadata and for {shards}.",
             (true, false) => "There is no quorum for the cluster's metadata, so members and keyspaces cannot change.",
             (false, true) => $"There is no quorum for {shards}.",
             _ => null,
         };
+        return Lost(status).FirstOrDefault(static shard => shard.IsSite) is not { } site ? loss
+            : $"{loss} Shard {site.Shard} is a site, and the other sites of {site.Keyspace} work without it. If all "
+                + "its members are lost, use 'quorate site replace' or 'quorate site remove'.";
     }
+
+    /// <summary>Asks the cluster for sites without a quorum, which a recovery leaves to the operator.</summary>
+    public static async Task<string?> FindLostSitesAsync(RpcClient client, CancellationToken stop) =>
+        await FindLossAsync(client, static status => Lost(status).Any(static shard => shard.IsSite), stop)
+            is not NoDefault and var loss ? loss : null;
 
     /// <summary>Asks the cluster what has no quorum; null if everything has one or the cluster does not say.</summary>
     public static Task<string?> FindLossAsync(RpcClient client, CancellationToken stop) =>

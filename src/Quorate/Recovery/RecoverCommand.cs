@@ -163,7 +163,8 @@ internal sealed class RecoverCommand
         {
             output.WriteLine(isJson
                 ? plan.ToJson("healthy").ToJsonString()
-                : "Every shard has a quorum. There is nothing to recover.");
+                : await QuorumAdvice.FindLostSitesAsync(client, stop)
+                    ?? "Every shard has a quorum. There is nothing to recover.");
             return ExitCode.Ok;
         }
 
@@ -193,7 +194,8 @@ internal sealed class RecoverCommand
 
         await CarryOutAsync(client, plan, timeout, error, stop);
         int unavailable = plan.StartsEmpty ? 0 : plan.Lost.Length;
-        text.WriteLine(unavailable == 0
+        string? sites = await QuorumAdvice.FindLostSitesAsync(client, stop);
+        text.WriteLine(sites is not null ? $"The recovery is complete. {sites}" : unavailable == 0
             ? "The recovery is complete, and all shards serve again. Add members to restore fault tolerance."
             : $"The recovery is complete, but shards without a replica stay unavailable: {unavailable}");
         if (isJson) { output.WriteLine(plan.ToJson("recovered").ToJsonString()); }

@@ -60,6 +60,7 @@ public class EtcdAuthTests
         ["Keyspaces/Changes"] = "denied",
         ["Keyspaces/Command"] = "denied",
         ["Keyspaces/Copies"] = "denied",
+        ["Keyspaces/Sites"] = "denied",
         ["Keyspaces/Delete"] = "denied",
         ["Keyspaces/List"] = "denied",
         ["BackupSchedule/Set"] = "denied",

@@ -64,7 +64,7 @@ internal sealed class BackupAdmin(ServedKeyspace served)
     private async ValueTask<EtcdError?> SendAll(
         IEtcdStream stream, SnapshotRequest request, ChunkHold? chunks, EtcdCall call)
     {
-        ImmutableArray<KeyspaceGroup> groups = _node.Keyspaces.Find(_shard)?.Groups ?? [];
+        ImmutableArray<KeyspaceGroup> groups = GroupDump.GroupsOf(_node, _node.Keyspaces.Find(_shard));
 
         // The other groups are read as they are now, so the users that protect them must not come from an older state.
         (IReadView? view, EtcdError? error) = await served.Read(

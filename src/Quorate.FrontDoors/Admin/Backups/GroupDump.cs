@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Collections.Immutable;
 using System.IO.Pipelines;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd;
@@ -14,6 +15,21 @@ namespace Quorate.FrontDoors.Admin;
 /// <summary>Dumps of a keyspace, or of one of its groups. Who sends a snapshot and lacks a group gets its dump from a member that holds it, and passes it on as it comes.</summary>
 internal static class GroupDump
 {
+    /// <summary>The groups whose dumps make up that of a keyspace; none if it is a single shard.</summary>
+    /// <remarks>Unreachable sites are left out if they are fewer than W, because the rest has their writes.</remarks>
+    public static ImmutableArray<KeyspaceGroup> GroupsOf(INodeClient node, Keyspace? keyspace)
+    {
+        if (keyspace is not { HasSites: true }) { return keyspace?.Groups ?? []; }
+        KeyspaceSite[] ready = [.. keyspace.Sites.Where(site => !site.IsFilling && node.ReachesQuorumOf(site.Shard))];
+        IEnumerable<KeyspaceSite> dumped =
+            keyspace.Sites.Length - ready.Length < keyspace.Quorums.Write ? ready : keyspace.Sites;
+        return
+        [
+            .. dumped.Select(static site => site.Shard).Prepend(keyspace.Shard)
+                .Select(static shard => new KeyspaceGroup(shard, SlotRange.Part(0, 1))),
+        ];
+    }
+
     /// <summary>Says what a dump of a view will have; or why there is none.</summary>
     /// <param name="node">The node.</param>
     /// <param name="view">The state.</param>
@@ -33,10 +49,13 @@ internal static class GroupDump
         Keyspace? own = shard == ShardId.First ? null : node.Keyspaces.Find(shard);
         header = header.WithSettings(
             node.CopiesOf(own?.PlacedShards.First() ?? shard), own?.QuotaBytes ?? 0, own?.Erasure ?? default);
-        if (own is not null) { header = header.Named(own.Name); }
+        if (own is not null) { header = header.WithSites(own).Named(own.Name); }
 
         // Keys that went to another group meanwhile would be in neither.
-        if (group != default && kind.Slots?.SlotsOf(view) is { } slots && slots != group.Slots) { return (header, EtcdErrors.KeyspaceGroupsChange); }
+        bool hasChanged = group.IsWhole
+            ? own is null || group.Count > own.Sites.Length + 1
+            : group != default && kind.Slots?.SlotsOf(view) is { } slots && slots != group.Slots;
+        if (hasChanged) { return (header, EtcdErrors.KeyspaceGroupsChange); }
         KvRefusal refusal = kind.Dumps.Describe(view, ref header);
         return (header, refusal == KvRefusal.None ? null : EtcdErrors.Of(refusal));
     }

@@ -83,7 +83,7 @@ internal sealed class MomentAdmin(ServedKeyspace served, TransactionAdmin transa
         {
             Keyspace? keyspace = _node.Keyspaces.Find(name);
             if (keyspace is null && name != KeyspaceRules.DefaultName) { return null; }
-            sources.AddRange(keyspace is { IsSpread: true, Groups: var groups }
+            sources.AddRange(GroupDump.GroupsOf(_node, keyspace) is { IsEmpty: false } groups
                 ? groups.Select((group, place) => new Source(name, group.Shard, new(place, groups.Length, group.Slots)))
                 : [new Source(name, keyspace?.Shard ?? ShardId.First, default)]);
         }

@@ -18,11 +18,12 @@ namespace Quorate.FrontDoors.Admin;
 /// <param name="served">The keyspace that is called.</param>
 /// <param name="records">The cluster's records.</param>
 /// <param name="placement">Chooses the members for a new keyspace.</param>
+/// <param name="sites">Places the sites of a new keyspace.</param>
 /// <param name="spreader">Copies the cluster's users to a new keyspace.</param>
 /// <param name="restores">Cancels the restore of the default keyspace.</param>
 /// <param name="deletion">Deletes any other keyspace.</param>
 internal sealed class KeyspaceAdmin(
-    ServedKeyspace served, ClusterRecords records, PlacementAdmin placement, UserSpreader spreader,
+    ServedKeyspace served, ClusterRecords records, PlacementAdmin placement, SiteAdmin sites, UserSpreader spreader,
     RestoreAdmin restores, KeyspaceDeletion deletion)
 {
     private const string UsualPolicy = "allkeys-lru";
@@ -62,8 +63,9 @@ internal sealed class KeyspaceAdmin(
         var erasure = new ErasureScheme(request.ErasureData, request.ErasureParity);
         EtcdError? unfit = await ErasureRules.ObjectionAsync(_node, kind, erasure, call.Stop).ConfigureAwait(false);
         if (unfit is not null) { return unfit; }
+        int copies = request.Sites is null ? request.Copies : 0;
         (ImmutableArray<NodeId> places, EtcdError? error) = await placement.PlacesFor(
-            request.Copies, isNew: request.Groups <= 1 || request.Copies == 0, call.Stop).ConfigureAwait(false);
+            copies, isNew: request.Groups <= 1 || copies == 0, call.Stop).ConfigureAwait(false);
         if (error is not null) { return error; }
         var create = new KvCommand.KeyspaceCreate(request.Name, request.QuotaBytes)
         {
@@ -73,8 +75,20 @@ internal sealed class KeyspaceAdmin(
             Places = places,
             Erasure = erasure,
         };
+        if (request.Sites is { } asked)
+        {
+            (create, error) = await sites.PlanAsync(create, kind, asked, call.Stop).ConfigureAwait(false);
+            if (error is not null) { return error; }
+        }
+
         EtcdResult result = await records.ProposeInDefault(create, call).ConfigureAwait(false);
         if (result.Error is not null) { return result; }
+        if (request.Sites is not null && result.Response is KeyspaceResponse response)
+        {
+            response.Sites =
+                new() { Count = create.Sites.Length, Write = create.Quorums.Write, Read = create.Quorums.Read };
+        }
+
         if (await spreader.SpreadAsync(call.Stop, request.Name).ConfigureAwait(false) is { } late) { return late; }
         if (limit is null) { return result; }
 

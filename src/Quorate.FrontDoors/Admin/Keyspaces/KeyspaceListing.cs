@@ -50,7 +50,8 @@ internal sealed class KeyspaceListing(ServedKeyspace served, ClusterRecords reco
             [.. list.All.Concat(list.Restoring).OrderBy(static keyspace => keyspace.Name, StringComparer.Ordinal)
                 .Prepend(own)
                 .Where(keyspace => request.Name.Length == 0 || request.Name == keyspace.Name)];
-        bool needsReport = asked.Any(one => one.IsSpread || !one.Volumes.IsEmpty || served.IsWithOthers(one.Shard));
+        bool needsReport = asked.Any(
+            one => one.IsSpread || one.HasSites || !one.Volumes.IsEmpty || served.IsWithOthers(one.Shard));
         PlacementReport? report = needsReport ? await _node.PlacementsAsync().ConfigureAwait(false) : null;
         Dictionary<ShardId, (NodeId Leader, long Bytes)> held = report?.Held() ?? [];
         foreach (Keyspace keyspace in asked)
@@ -61,6 +62,8 @@ internal sealed class KeyspaceListing(ServedKeyspace served, ClusterRecords reco
             info.Parts.AddRange(PartsOf(keyspace, held));
             info.Volumes.AddRange(keyspace.Volumes.Select(volume => WithState(Describe(volume), held)));
             info.DbSize += info.Volumes.Sum(static volume => volume.ContentBytes);
+            info.Sites.AddRange(keyspace.Sites.Select(site => WithState(Describe(site), held)));
+            info.DbSize += info.Sites.Select(static site => site.DbSize).DefaultIfEmpty().Max();
             response.Keyspaces.Add(info);
         }
 
@@ -79,6 +82,8 @@ internal sealed class KeyspaceListing(ServedKeyspace served, ClusterRecords reco
             RestoredFrom = keyspace.Restore?.Source ?? 0,
             ErasureData = keyspace.Erasure.Data,
             ErasureParity = keyspace.Erasure.Parity,
+            Write = keyspace.Quorums.Write,
+            Read = keyspace.Quorums.Read,
         };
         if (_node.StatusOf(keyspace.Shard) is { } status)
         {
@@ -116,6 +121,15 @@ internal sealed class KeyspaceListing(ServedKeyspace served, ClusterRecords reco
 
         return info;
     }
+
+    private GroupInfo Describe(KeyspaceSite site) => new()
+    {
+        Shard = site.Shard.Value,
+        IsSite = true,
+        Region = site.Region,
+        IsFilling = site.IsFilling,
+        IsUnreachable = !_node.ReachesQuorumOf(site.Shard),
+    };
 
     private GroupInfo Describe(KeyspaceVolume volume) => new()
     {

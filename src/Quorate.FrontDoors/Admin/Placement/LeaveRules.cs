@@ -26,6 +26,14 @@ internal static class LeaveRules
         ShardPlacements[] shards = [.. report.Table.All.Where(shard => shard.On(node) is not null).Select(AfterDrain)];
         foreach (ShardPlacements shard in shards)
         {
+            if (keyspaces?.SiteOf(shard.Shard) is { } site
+                && others.Count(member => report.Table.SiteFits(keyspaces, site.Shard, member.Node)) < shard.Copies)
+            {
+                return $"no other member can take over site {site.Shard.Value} of {nameOf(site.Shard)}; add a member"
+                    + (site.Region.Length > 0 ? $" in region {site.Region}" : "")
+                    + $" first, or remove the site: quorate site remove {nameOf(site.Shard)} {site.Shard.Value}";
+            }
+
             if (shard.Copies > others.Length && keyspaces?.VolumeOf(shard.Shard)?.Erasure is { IsNone: false } code)
             {
                 return $"{nameOf(shard.Shard)} needs {shard.Copies} members for its erasure code {code}, but only "

@@ -60,6 +60,13 @@ internal static class MoveRules
         }
 
         if (AgainstReceiver(report, shard, to, Name(to)) is { } objection) { return objection; }
+        if (!report.Table.SiteFits(report.Keyspaces, shard, to))
+        {
+            return report.Keyspaces.SiteOf(shard)!.Region is { Length: > 0 } region
+                ? $"shard {shard.Value} is the site of region {region}; choose a member in that region"
+                : $"{Name(to)} holds another site of the same keyspace; choose a member without one";
+        }
+
         return report.IsAsSpread(placed, from, to) ? null
             : $"the zone of {Name(to)} would hold too many replicas of shard {shard.Value}, and one would be moved "
                 + $"away again; choose a member in the zone of {Name(from)}, or in a zone without a replica";

@@ -34,6 +34,13 @@ internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords recor
     public async ValueTask<EtcdResult> SetCopies(KeyspaceCopiesRequest request, EtcdCall call)
     {
         (_, EtcdError? error) = await PlacesFor(request.Copies, isNew: false, call.Stop).ConfigureAwait(false);
+        if (error is null && _node.Keyspaces.Find(request.Name) is { HasSites: true } keyspace)
+        {
+            error = await ClusterSetUp.ZonesAsync(_node, call.Stop).ConfigureAwait(false) is { } report
+                ? SiteAdmin.AgainstReplicas(keyspace, request.Copies, report)
+                : EtcdErrors.ClusterRecordsMove;
+        }
+
         return error is not null ? error : await records.ProposeInDefault(
             new KvCommand.KeyspaceCopies(request.Name, request.Copies), call).ConfigureAwait(false);
     }

@@ -85,6 +85,7 @@ internal static class PlacementAnswer
     {
         ShardPlacements shard = group.Shard;
         var about = new GroupPlacement { Keyspace = keyspaceName(shard.Shard), Shard = shard.Shard.Value, Copies = shard.Copies, HasMajority = group.HasMajority, IsShort = group.IsShort };
+        about.IsSite = report.Keyspaces.SiteOf(shard.Shard) is not null;
         about.Members.AddRange(group.Voters.Select(static node => node.Value));
         about.Coming.AddRange(group.Coming.Select(static node => node.Value));
         about.Going.AddRange(group.Going.Select(static node => node.Value));

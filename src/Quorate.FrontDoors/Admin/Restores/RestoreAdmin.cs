@@ -19,9 +19,10 @@ namespace Quorate.FrontDoors.Admin;
 /// <param name="served">The keyspace that is called.</param>
 /// <param name="records">The cluster's records.</param>
 /// <param name="placement">Chooses the members for a new keyspace.</param>
+/// <param name="sites">Places the sites of a new keyspace.</param>
 /// <param name="spreader">Copies the cluster's users to a restored keyspace.</param>
 internal sealed class RestoreAdmin(
-    ServedKeyspace served, ClusterRecords records, PlacementAdmin placement, UserSpreader spreader)
+    ServedKeyspace served, ClusterRecords records, PlacementAdmin placement, SiteAdmin sites, UserSpreader spreader)
 {
     private const int MaxBatchBytes = 256 * 1024; // A few milliseconds of the node's loop.
     private const int ShardsAtOnce = 16;
@@ -155,6 +156,9 @@ internal sealed class RestoreAdmin(
             new SlotRange(i == 0 ? 0 : Math.Min(request.LastSlots[i - 1], SlotRange.Count) + 1, last)),
     ];
 
+    private static IEnumerable<ShardId> FilledShards(Keyspace keyspace) =>
+        keyspace.Shards.Concat(keyspace.Sites.Where(static site => !site.IsAdded).Select(static site => site.Shard));
+
     private static ErasureScheme ErasureOf(RestoreBeginRequest request) =>
         new(request.DataFragments, request.ParityFragments);
 
@@ -165,6 +169,7 @@ internal sealed class RestoreAdmin(
         : request.Name == Default && kind.Id != Catalog.KeyValue.Id ? RestoreErrors.DefaultIsEtcd(kind.Name)
         : _node.Level < kind.Level ? EtcdErrors.NotEverywhere($"{kind.Name} keyspaces", kind.Level, _node.MemberLevels)
         : ErasureOf(request) != default && (kind.Volumes is null || !ErasureOf(request).IsValid) ? RestoreErrors.Erasure
+        : request.Sites is not null && (request.Name == Default || request.DumpedSites < 1) ? RestoreErrors.NoSuchShard
         : slots.IsEmpty ? null
         : kind.Slots is null ? EtcdErrors.OneGroup(kind, served.Kinds)
         : _node.Level < kind.ShardedLevel
@@ -189,24 +194,18 @@ internal sealed class RestoreAdmin(
     {
         if (Find(request.Name, request.Id) is not null) { return null; }
         Keyspace? present = _node.Keyspaces.Find(request.Name);
-        if (present is not null && (present.IsSpread || served.Kinds.NameOf(present.Machine) != present.Name))
+        if (present is not null && (present.IsSpread || present.HasSites
+            || served.Kinds.NameOf(present.Machine) != present.Name))
         {
             return RestoreErrors.Taken(request.Name);
         }
 
+        long shards = Math.Max(1L, slots.Length) + (request.Sites?.Count ?? 0);
         int others = _node.Keyspaces.ShardCount - (_node.Keyspaces.FindAny(request.Name)?.AllShards.Count() ?? 0);
-        if (others + Math.Max(1, slots.Length) > KeyspaceRules.MaxKeyspaces) { return EtcdErrors.TooManyKeyspaces; }
+        if (others + shards > KeyspaceRules.MaxKeyspaces) { return EtcdErrors.TooManyKeyspaces; }
+        int copies = request.Sites is null ? request.Copies : 0;
         (ImmutableArray<NodeId> places, EtcdError? error) = await placement.PlacesFor(
-            request.Copies, isNew: slots.IsEmpty || request.Copies == 0, call.Stop).ConfigureAwait(false);
-
-        // Servers create the keyspaces that are named after kinds. Such a one gives way if it has accepted no write.
-        if (error is null && present is not null)
-        {
-            var step = new RestoreStep(request.CheckOnly ? RestoreAction.Check : RestoreAction.Close, request.Id);
-            error = await Step(request.Name, present.Shard, step, call).ConfigureAwait(false);
-        }
-
-        if (error is not null || request.CheckOnly) { return error; }
+            copies, isNew: slots.IsEmpty || copies == 0, call.Stop).ConfigureAwait(false);
         var create = new KvCommand.KeyspaceCreate(request.Name, request.QuotaBytes)
         {
             Machine = kind.Id,
@@ -218,6 +217,23 @@ internal sealed class RestoreAdmin(
             Slots = slots,
             Replaces = present?.Shard.Value ?? 0,
         };
+        if (error is null && request.Sites is { } asked)
+        {
+            (create, error) = await sites.PlanAsync(create, kind, asked, call.Stop).ConfigureAwait(false);
+            create = create with
+            {
+                Sites = [.. create.Sites.Select((site, i) => site with { IsAdded = i >= request.DumpedSites })],
+            };
+        }
+
+        // Servers create the keyspaces that are named after kinds. Such a one gives way if it has accepted no write.
+        if (error is null && present is not null)
+        {
+            var step = new RestoreStep(request.CheckOnly ? RestoreAction.Check : RestoreAction.Close, request.Id);
+            error = await Step(request.Name, present.Shard, step, call).ConfigureAwait(false);
+        }
+
+        if (error is not null || request.CheckOnly) { return error; }
 
         // A keyspace may be closed by now, so this goes on without the client.
         return await ChangeMap(create, call with { Stop = CancellationToken.None }).ConfigureAwait(false);
@@ -227,7 +243,7 @@ internal sealed class RestoreAdmin(
     private async ValueTask<EtcdError?> Publish(
         Keyspace keyspace, ReadOnlyMemory<byte> open, RestoreFinishRequest request, EtcdCall call)
     {
-        foreach (ShardId[] shards in keyspace.Shards.Chunk(ShardsAtOnce))
+        foreach (ShardId[] shards in FilledShards(keyspace).Chunk(ShardsAtOnce))
         {
             (RestoreReply Reply, EtcdError? Error)[] replies = await Task.WhenAll(
                 shards.Select(shard => _sender.StepAsync(keyspace.Name, shard, open, call.Stop))).ConfigureAwait(false);
@@ -268,7 +284,7 @@ internal sealed class RestoreAdmin(
     {
         if (await Admit(call).ConfigureAwait(false) is { } denied) { return (default, denied); }
         IEnumerable<ShardId>? shards = name == Default ? [served.Shard]
-            : Find(name, id) is { IsRestoring: true } keyspace ? keyspace.Shards
+            : Find(name, id) is { IsRestoring: true } keyspace ? FilledShards(keyspace)
             : null;
         if (shards is null) { return (default, RestoreErrors.NotRunning); }
         ShardId shard = shards.ElementAtOrDefault(position);

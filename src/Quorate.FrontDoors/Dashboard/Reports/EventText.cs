@@ -21,6 +21,7 @@ internal static class EventText
             : shard == ShardId.First ? $"keyspace {KeyspaceRules.DefaultName}"
             : keyspace is null ? shard.ToString()
             : keyspace.VolumeOf(shard) is not null ? $"keyspace {keyspace.Name} (volume {shard.Value})"
+            : keyspace.SiteOf(shard) is not null ? $"keyspace {keyspace.Name} (site {shard.Value})"
             : keyspace.IsSpread ? $"keyspace {keyspace.Name} ({shard})"
             : $"keyspace {keyspace.Name}";
         var members = new Dictionary<string, string>(StringComparer.Ordinal);

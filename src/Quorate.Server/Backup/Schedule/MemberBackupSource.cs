@@ -50,8 +50,9 @@ internal sealed class MemberBackupSource(INodeClient node, DoorKinds kinds) : IB
     public async Task DumpAsync(KeyspaceSettings keyspace, int attempt, Stream to, CancellationToken stop)
     {
         var first = new ShardId(keyspace.Shard);
-        ImmutableArray<KeyspaceGroup> groups = (first == ShardId.First ? Default : node.Keyspaces.Find(first))?.Groups
+        Keyspace found = (first == ShardId.First ? Default : node.Keyspaces.Find(first))
             ?? throw new BackupInterruptedException("the keyspace was deleted");
+        ImmutableArray<KeyspaceGroup> groups = GroupDump.GroupsOf(node, found);
         if (groups.IsEmpty) { await CopyAsync(first, default, to, stop); }
         foreach ((int index, KeyspaceGroup group) in groups.Index())
         {

@@ -1,0 +1,152 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.FrontDoors.Etcd;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Node;
+using Quorate.Replication;
+using Quorate.StateMachines;
+using Quorate.StateMachines.Cluster;
+using Quorate.StateMachines.Common;
+using Quorate.StateMachines.KeyValue;
+
+namespace Quorate.FrontDoors.Admin;
+
+/// <summary>Places the sites of a new available keyspace, and changes them (keyspacepb.Keyspaces/Sites).</summary>
+/// <param name="served">The keyspace that is called.</param>
+/// <param name="records">The cluster's records.</param>
+internal sealed class SiteAdmin(ServedKeyspace served, ClusterRecords records)
+{
+    private const int RegionReplicas = 3;
+
+    private static readonly EtcdError OneReplica = Invalid(
+        "a site without a region has exactly one replica; use --regions for sites with several replicas");
+
+    private static readonly EtcdError BadRegions = Invalid(
+        $"a keyspace has at most {KeyspaceSite.MaxCount} sites, and one in each region; a region's name has 1 to "
+        + $"{KeyspaceRules.MaxNameLength} letters, digits, dots, dashes and underscores");
+
+    private readonly INodeClient _node = served.Node;
+
+    /// <summary>Why the sites of a keyspace cannot have this replication factor; null if they can.</summary>
+    public static EtcdError? AgainstReplicas(Keyspace keyspace, int replicas, PlacementReport report) =>
+        !keyspace.HasRegions ? (replicas == 1 ? null : OneReplica)
+        : replicas == 0 ? Invalid("a site stays in its region, so --replicas must be 1, 3, 5 or 7")
+        : SitePlaces.Choose(report, keyspace.Sites.Select(static site => site.Region), replicas, taken: [])
+            .FirstOrDefault(place => place.Members.Length < replicas) is { } small ? TooFewMembers(small, replicas)
+        : null;
+
+    /// <summary>Adds the sites to the command that creates a keyspace.</summary>
+    /// <param name="create">The command. Its replication factor is meant for each site.</param>
+    /// <param name="kind">The keyspace's kind.</param>
+    /// <param name="asked">The sites that the operator asks for, or that a backup had.</param>
+    /// <param name="stop">Gives up.</param>
+    public async ValueTask<(KvCommand.KeyspaceCreate Create, EtcdError? Error)> PlanAsync(
+        KvCommand.KeyspaceCreate create, MachineKind kind, SiteSettings asked, CancellationToken stop)
+    {
+        bool hasRegions = asked.Regions.Count > 0;
+        int count = hasRegions ? asked.Regions.Count : asked.Count;
+        int replicas = create.Copies != 0 ? create.Copies : hasRegions ? RegionReplicas : 1;
+        SiteQuorums quorums = With(new(hasRegions ? 1 : (count / 2) + 1, Read: 1), asked.Write, asked.Read);
+        EtcdError? error =
+            !kind.AllowsSites ? Invalid($"{kind.Name} keyspaces cannot have sites; omit --sites and --regions")
+            : _node.Level < FeatureLevel.AvailableKeyspaces
+                ? EtcdErrors.NotEverywhere("available keyspaces", FeatureLevel.AvailableKeyspaces, _node.MemberLevels)
+            : create.Groups > 1 ? Invalid("a keyspace with sites cannot be sharded; omit --shards")
+            : asked.Count != 0 && asked.Count != count ? Invalid("each region has one site; omit --sites")
+            : count < (create.Restore is null ? KeyspaceSite.MinCount : 1) || count > KeyspaceSite.MaxCount
+                ? Invalid($"a keyspace needs {KeyspaceSite.MinCount} to {KeyspaceSite.MaxCount} sites, not {count}")
+            : hasRegions && (asked.Regions[0].Length == 0 || !KeyspaceRules.AreSiteRegions(asked.Regions)) ? BadRegions
+            : !KeyspaceRules.IsNumberOfCopies(replicas) ? EtcdErrors.KeyspaceCopies
+            : !hasRegions && replicas != 1 ? OneReplica
+            : AgainstQuorums(quorums, count, acceptsLoss: hasRegions || asked.AcceptWriteLoss);
+        if (error is not null) { return (create, error); }
+        IEnumerable<string> regions = hasRegions ? asked.Regions : Enumerable.Repeat("", count);
+        (ImmutableArray<SitePlace> places, error) =
+            await PlaceAsync(regions, replicas, keyspace: null, removed: default, stop).ConfigureAwait(false);
+        return (create with { Copies = 0, Sites = places, Quorums = quorums }, error);
+    }
+
+    /// <summary>Adds, removes or replaces a site, and changes W and R.</summary>
+    public async ValueTask<EtcdResult> Change(KeyspaceSitesRequest request, EtcdCall call)
+    {
+        if (!served.IsDefault) { return EtcdErrors.OnlyInDefaultKeyspace; }
+        (IReadView? users, EtcdError? error) = await served.Read(
+            ReadLevel.Linearizable, call, allowedOnLearner: false, KvNeeds.Root).ConfigureAwait(false);
+        if (users is null) { return error!; }
+        users.Dispose();
+        ReadResult map = await _node.ReadAsync(records.Shard, ReadLevel.Linearizable, call.Stop).ConfigureAwait(false);
+        if (map.View is null) { return EtcdErrors.Of(map.Outcome); }
+        map.View.Dispose();
+        if (_node.Keyspaces.Find(request.Name) is not { HasSites: true } keyspace)
+        {
+            return Unfit($"there is no keyspace {request.Name} with sites; 'quorate site list' shows all sites");
+        }
+
+        var change = new KvCommand.KeyspaceSites(
+            keyspace.Shard, keyspace.SitesVersion, With(keyspace.Quorums, request.Write, request.Read))
+        {
+            Removed = new(request.Remove),
+        };
+        KeyspaceSite? removed = keyspace.SiteOf(change.Removed);
+        string region = request.Region.Length > 0 ? request.Region : removed?.Region ?? "";
+        List<string> after = [.. keyspace.Sites.Where(site => site != removed).Select(static site => site.Region)];
+        if (request.Add) { after.Add(region); }
+        bool acceptsLoss = keyspace.HasRegions || keyspace.Quorums.Write == 1 || request.AcceptWriteLoss;
+        error = request.Remove != 0 && removed is null
+                ? Unfit($"keyspace {keyspace.Name} has no site {request.Remove}; 'quorate site list' shows its sites")
+            : after.Count == 0 ? EtcdErrors.LastFilledSite
+            : request.Add && keyspace.HasRegions != (region.Length > 0) ? Invalid(keyspace.HasRegions
+                ? $"keyspace {keyspace.Name} has a site in each of its regions; name the new one with --region"
+                : $"keyspace {keyspace.Name} has no regions; omit --region")
+            : !KeyspaceRules.AreSiteRegions(after) ? BadRegions
+            : AgainstQuorums(change.Quorums, after.Count, acceptsLoss);
+        if (error is null && request.Add)
+        {
+            int replicas = Math.Max(1, _node.CopiesOf(keyspace.Sites[0].Shard));
+            (ImmutableArray<SitePlace> places, error) =
+                await PlaceAsync([region], replicas, keyspace, change.Removed, call.Stop).ConfigureAwait(false);
+            change = change with { Added = places.FirstOrDefault() };
+        }
+
+        return error is not null ? error : await records.Propose(change, call).ConfigureAwait(false);
+    }
+
+    private static SiteQuorums With(SiteQuorums usual, int write, int read) =>
+        new(write == 0 ? usual.Write : write, read == 0 ? usual.Read : read);
+
+    private static EtcdError? AgainstQuorums(SiteQuorums quorums, int sites, bool acceptsLoss) =>
+        !quorums.Fit(sites) ? Invalid(
+            $"--write would be {quorums.Write} and --read {quorums.Read}, but both must be from 1 to {sites}, the "
+            + "number of sites; give other values")
+        : quorums.Write == 1 && !acceptsLoss ? Invalid(
+            "with --write 1, the loss of one disk can lose acknowledged writes; add --accept-write-loss to allow that")
+        : null;
+
+    private static EtcdError TooFewMembers(SitePlace place, int replicas) => Unfit(place.Region.Length == 0
+        ? "each site needs a reachable member of its own, and there are too few; start or add members first"
+        : $"the site in region {place.Region} needs {replicas} reachable members whose --zone is {place.Region} or "
+            + $"starts with {place.Region}/, but there are {place.Members.Length}; start or add members there, or "
+            + "lower --replicas");
+
+    private static EtcdError Invalid(string reason) => new(GrpcStatus.InvalidArgument, reason);
+
+    private static EtcdError Unfit(string reason) => new(GrpcStatus.FailedPrecondition, reason);
+
+    private async ValueTask<(ImmutableArray<SitePlace> Places, EtcdError? Error)> PlaceAsync(
+        IEnumerable<string> regions, int replicas, Keyspace? keyspace, ShardId removed, CancellationToken stop)
+    {
+        if (await ClusterSetUp.ZonesAsync(_node, stop).ConfigureAwait(false) is not { } report)
+        {
+            return ([], EtcdErrors.ClusterRecordsMove);
+        }
+
+        report = report with
+        {
+            Nodes = [.. report.Nodes.Select(one => one with { Silence = _node.IsConnectedTo(one.Node) ? 0 : 1 })],
+        };
+        ImmutableArray<SitePlace> places = SitePlaces.Choose(
+            report, regions, replicas, keyspace is null ? [] : report.Table.OtherSites(keyspace, removed));
+        SitePlace? small = places.FirstOrDefault(place => place.Members.Length < replicas);
+        return (places, small is null ? null : TooFewMembers(small, replicas));
+    }
+}

@@ -1,0 +1,88 @@
+using Quorate.Core;
+using Quorate.Raft;
+
+namespace Quorate.Replication;
+
+/// <summary>
+/// A node's duties for available keyspaces. It keeps on disk what it needs to restart alone, reports sites that have
+/// caught up, and replaces a damaged site that has no other replica. See Sites.md.
+/// </summary>
+/// <param name="node">The node.</param>
+/// <param name="placement">Knows which members are heard; null if the node takes no part in that.</param>
+internal sealed class SiteWatch(NodeCore node, PlacementRunner? placement)
+{
+    // For so many election timeouts, the other sites can fetch what is still readable in a damaged one.
+    private const int GraceElections = 10;
+
+    private readonly SortedDictionary<ShardId, long> _replaceAt = [];
+    private readonly SortedSet<ShardId> _asking = [];
+    private KeyspaceList _list = KeyspaceList.Empty;
+    private Keyspace[] _available = [];
+
+    /// <summary>A tick has passed.</summary>
+    public void Tick()
+    {
+        if (node.Now % node.Config.Raft.HeartbeatTicks != 0 || node.IsStopping) { return; }
+        if (_list != node.Keyspaces)
+        {
+            _list = node.Keyspaces;
+            _available = [.. _list.All.Where(static keyspace => keyspace.HasSites)];
+            foreach (ShardId gone in _replaceAt.Keys.Where(_list.IsDeleted).ToArray()) { _replaceAt.Remove(gone); }
+        }
+
+        if (_available.Length > 0) { node.Find(node.Map.Keeper)?.SaveCommits(); }
+        foreach (Keyspace keyspace in _available)
+        {
+            node.Find(keyspace.Shard)?.SaveCommits();
+            foreach (KeyspaceSite site in keyspace.Sites)
+            {
+                if (node.Find(site.Shard) is { } replica) { Check(keyspace, site, replica); }
+            }
+        }
+    }
+
+    private void Check(Keyspace keyspace, KeyspaceSite site, Replica replica)
+    {
+        if (site.IsFilling
+            && replica is { Role: Role.Leader, Damage: null, Machine: not ISiteMachine { IsFilled: false } })
+        {
+            Ask(new(site.Shard, IsFilled: true));
+        }
+
+        if (!IsBeyondRepair(replica) || !HearsFilledSite(keyspace, site))
+        {
+            _replaceAt.Remove(site.Shard);
+        }
+        else if (_replaceAt.TryAdd(site.Shard, node.Now + (GraceElections * node.Config.Raft.ElectionTicks)))
+        {
+            node.ReportAlarming(
+                site.Shard, "site-damaged",
+                $"keyspace={keyspace.Name} next=\"the site is replaced by a new one, which the other sites fill; "
+                + "writes that it has not sent by then are lost\"");
+        }
+        else if (node.Now >= _replaceAt[site.Shard]) { Ask(new(site.Shard, IsFilled: false)); }
+    }
+
+    // A replica that could not be opened has lost its membership too, so the map must say that it was the only voter.
+    private bool IsBeyondRepair(Replica replica)
+    {
+        if (!replica.IsBlank)
+        {
+            return replica is { Damage: not null, IsVoter: true, Membership: { Voters.Length: 1, IsJoint: false } };
+        }
+
+        return replica.Leader.IsNone && node.Map.Placements?.Find(replica.Shard) is { } placed
+            && (placed.Members.IsEmpty ? placed.Wanted : placed.Members)
+                .Where(static one => one.Part == ReplicaPart.Voter).Select(static one => one.Replica)
+                .SequenceEqual([replica.Id]);
+    }
+
+    private bool HearsFilledSite(Keyspace keyspace, KeyspaceSite damaged) => placement is not null
+        && keyspace.Sites.Any(other =>
+            other != damaged && !other.IsFilling && node.Map.HoldersOf(other.Shard).Any(placement.HasHeardLately));
+
+    private void Ask(PlacementChange.Site change)
+    {
+        if (_asking.Add(change.Shard)) { node.ChangeMap(HostCommand.Site(change), _ => _asking.Remove(change.Shard)); }
+    }
+}
