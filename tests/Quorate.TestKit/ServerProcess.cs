@@ -110,8 +110,8 @@ public sealed class ServerProcess : IDisposable
     /// </summary>
     public static void ChooseDevPorts(string directory, int nodes = 3) => File.WriteAllText(
         Path.Combine(directory, "dev.json"),
-        JsonSerializer.Serialize(FreePorts(5 * nodes).Chunk(5).Select(static ports =>
-            new { client = ports[0], peer = ports[1], redis = ports[2], kafka = ports[3], s3 = ports[4] })));
+        JsonSerializer.Serialize(FreePorts(6 * nodes).Chunk(6).Select(static six =>
+            new { client = six[0], peer = six[1], redis = six[2], kafka = six[3], s3 = six[4], dynamodb = six[5] })));
 
     /// <summary>The end of the log of every server that a test is using, for the message of a failure.</summary>
     public static string RecentLogs() => string.Concat(

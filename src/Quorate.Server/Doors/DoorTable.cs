@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Backup;
+using Quorate.DynamoDb.Door;
 using Quorate.FrontDoors.Audit;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Dashboard.Reports;
@@ -48,7 +49,8 @@ internal static class DoorTable
         [UrlScheme.Http, .. Kinds.All.SelectMany(static kind => kind.Schemes)];
 
     /// <summary>Makes the kinds of one server.</summary>
-    public static DoorKinds NewKinds() => new(new RedisDoorKind(), new KafkaDoorKind(), new S3DoorKind());
+    public static DoorKinds NewKinds() =>
+        new(new RedisDoorKind(), new KafkaDoorKind(), new S3DoorKind(), new DynamoDbDoorKind());
 
     /// <summary>Opens the doors that the settings want.</summary>
     /// <exception cref="IOException">An address cannot be listened on.</exception>

@@ -16,6 +16,9 @@ namespace Quorate.DynamoDb.Door;
 /// <param name="memory">The connection's memory.</param>
 internal sealed class TableCall(TableKeyspace keyspace, Utf8JsonWriter json, MemoryClient memory)
 {
+    /// <summary>The code of the error for a missing right.</summary>
+    public const string AccessDenied = "AccessDeniedException";
+
     private const int MaxRegionLength = 64;
 
     /// <summary>The keyspace.</summary>
@@ -78,7 +81,7 @@ internal sealed class TableCall(TableKeyspace keyspace, Utf8JsonWriter json, Mem
     /// <param name="isConsistent">The parameter <c>ConsistentRead</c>.</param>
     public ReadLevel LevelOf(bool isConsistent) =>
         isConsistent ? ReadLevel.Linearizable
-        : Header("quorate-read") is not { } text ? Port?.ReadLevel ?? ReadLevel.Linearizable
+        : Header("quorate-read") is not { } text ? ReadLevel.Linearizable
         : ReadLevelText.TryParse(text, out ReadLevel level) ? level
         : throw DynamoDbException.Validation($"The header quorate-read must be {ReadLevelText.Forms}.");
 
@@ -113,7 +116,6 @@ internal sealed class TableCall(TableKeyspace keyspace, Utf8JsonWriter json, Mem
     {
         Table = table;
         if (isAllowed) { return; }
-        throw new DynamoDbException(
-            "AccessDeniedException", $"User: {Caller.Name} is not authorized to {verb} the table {table}");
+        throw new DynamoDbException(AccessDenied, $"User: {Caller.Name} is not authorized to {verb} the table {table}");
     }
 }

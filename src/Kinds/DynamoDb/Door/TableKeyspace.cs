@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.DynamoDb.Door.Connections;
+using Quorate.DynamoDb.Machine;
 using Quorate.FrontDoors.Common;
 using Quorate.Node;
 using Quorate.Replication;
@@ -11,12 +13,21 @@ namespace Quorate.DynamoDb.Door;
 /// <param name="name">The keyspace's name. It need not exist yet.</param>
 /// <param name="scheduler">The threads and the clock. Null means those of a real node.</param>
 internal sealed class TableKeyspace(INodeClient node, string name, DoorScheduler? scheduler = null)
-    : KeyspaceHandle(node, name, 7, scheduler)
+    : KeyspaceHandle(node, name, DynamoDbKind.Machine.Id, scheduler)
 {
     private ulong _requests = (scheduler ?? DoorScheduler.Pool).NextRandom();
 
     /// <summary>The host names that unencrypted requests may use. Empty, or with <c>*</c>, it allows all.</summary>
     public ImmutableArray<string> AllowedHosts { get; init; } = [];
+
+    /// <summary>The consistency of single ports.</summary>
+    public ImmutableArray<PortDefault> PortDefaults { get; init; } = [];
+
+    /// <summary>Counts the requests.</summary>
+    public CallMeters Meters { get; } = new();
+
+    /// <summary>Compares the passwords that the console sends.</summary>
+    public Passwords Passwords => field ??= new(PasswordForm.Hash);
 
     /// <summary>Keeps long reads from using all processors.</summary>
     public ScanScheduler Scans { get; } = new();

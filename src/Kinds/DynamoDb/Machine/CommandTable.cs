@@ -1,5 +1,6 @@
 using Quorate.Core;
 using Quorate.DynamoDb.Machine.Items;
+using Quorate.DynamoDb.Machine.Keys;
 using Quorate.DynamoDb.Machine.Tables;
 
 namespace Quorate.DynamoDb.Machine;
@@ -24,7 +25,7 @@ internal enum CommandCode : byte
 
     // 40 to 4F: sites.
 
-    // 50 to 5F: access keys.
+    ChangeAccessKey = 0x50,
 }
 
 /// <summary>Decodes and classifies commands by their code.</summary>
@@ -33,6 +34,7 @@ internal static class CommandTable
     /// <summary>Reads a command's own fields. Returns null for an unknown code.</summary>
     public static TableCommand? Read(CommandCode code, ref ByteReader from) => code switch
     {
+        CommandCode.ChangeAccessKey => ChangeAccessKey.Read(ref from),
         CommandCode.CreateTable => new CreateTable(TableDefinition.Read(ref from), from.Bool()),
         CommandCode.UpdateTable => new UpdateTable(TableDefinition.Read(ref from), from.Bool()),
         CommandCode.DeleteTable => new DeleteTable(from.Natural()),
@@ -45,6 +47,7 @@ internal static class CommandTable
     /// <summary>True for commands that are admitted while the disk is nearly full.</summary>
     public static bool FreesSpace(ReadOnlySpan<byte> command) => CodeOf(command) switch
     {
+        CommandCode.ChangeAccessKey => true,
         CommandCode.DeleteTable or CommandCode.ActivateTable => true,
         CommandCode.DeleteItem or CommandCode.DeleteBatch => true,
         _ => false,

@@ -1,6 +1,7 @@
 using Quorate.Core;
 using Quorate.DynamoDb.Machine.Indexes;
 using Quorate.DynamoDb.Machine.Items;
+using Quorate.DynamoDb.Machine.Keys;
 using Quorate.DynamoDb.Machine.Tables;
 using Quorate.DynamoDb.Machine.Values;
 using Quorate.StateMachines;
@@ -33,6 +34,7 @@ internal sealed class TableDumps(ISlotLayout slots) : DumpContent
         RowKind.Table => Fields.TryWhole(value, TableDefinition.Read, out TableDefinition table)
             && row.SequenceEqual(TableQueries.Row(table.Id)),
         RowKind.TableName => Fields.TryWhole(value, static (ref from) => from.Natural(), out _),
+        RowKind.AccessKey => AccessKeyRows.IsWellFormed(row, value),
         RowKind.Backfill => Fields.TryWhole(value, Backfill.Progress.Read, out _),
         RowKind.Item or RowKind.Index => row is [TableRows.OfSlot, ..]
             && row.Length is > TableRows.HashedPrefixBytes and <= TableRows.MaxBytes

@@ -27,7 +27,8 @@ public enum RowKind : byte
     /// <summary>Of a slot: the reply to a call that an SDK may repeat.</summary>
     Invocation = 0x0A,
 
-    // 10 to 1F: access keys.
+    /// <summary>Of the first shard: an access key, by its id.</summary>
+    AccessKey = 0x10,
 
     // 20 to 2F: shards and transactions.
 

@@ -1,0 +1,32 @@
+using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Host;
+using Quorate.FrontDoors.Http1;
+
+namespace Quorate.DynamoDb.Door.Connections;
+
+/// <summary>A header that the requests to one port get unless they have it.</summary>
+/// <param name="Port">The number of the port.</param>
+/// <param name="Header"><c>quorate-read</c> or <c>quorate-write</c>.</param>
+/// <param name="Value">Its value.</param>
+internal sealed record PortDefault(int Port, string Header, string Value)
+{
+    /// <summary>The server's setting.</summary>
+    public static readonly KindSetting Setting = new(
+        "dynamodb-consistency", "rules", "none",
+        "The consistency of DynamoDB ports, for clients that cannot send the headers `quorate-read` and "
+        + "`quorate-write`. Each rule is `PORT:read=VALUE` or `PORT:write=VALUE`, for example `8001:read=any`.",
+        static text => text == "none" || Parse(text) is not null
+            ? null
+            : "which is not PORT:read=VALUE or PORT:write=VALUE. A value is a number of sites, majority or all. For "
+                + $"the reads of a consistent keyspace it is {ReadLevelText.Forms}.");
+
+    /// <summary>Parses an entry of the setting. Returns null if it is not a rule.</summary>
+    public static PortDefault? Parse(string text) =>
+        text.Split(':') is [var number, var rule]
+        && HttpSyntax.Number(number) is > 0 and <= ushort.MaxValue and var port
+        && rule.Split('=', 2) is [("read" or "write") and var name, var value]
+        && (value is "majority" or "all" or [>= '1' and <= '7']
+            || (name == "read" && ReadLevelText.TryParse(value, out _)))
+            ? new((int)port, $"quorate-{name}", value)
+            : null;
+}

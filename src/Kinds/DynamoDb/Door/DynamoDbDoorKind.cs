@@ -1,0 +1,42 @@
+using System.Collections.Immutable;
+using Quorate.DynamoDb.Door.Connections;
+using Quorate.DynamoDb.Door.Keys;
+using Quorate.DynamoDb.Machine;
+using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Host;
+using Quorate.StateMachines;
+
+namespace Quorate.DynamoDb.Door;
+
+/// <summary>Describes the DynamoDB API to a server.</summary>
+internal sealed class DynamoDbDoorKind : DoorKind
+{
+    /// <summary>The scheme of its ports.</summary>
+    public static readonly UrlScheme Scheme = new("dynamodb", "dynamodbs", 8000);
+
+    public override MachineKind Machine => DynamoDbKind.Machine;
+
+    public override string Title => "DynamoDB";
+
+    public override ImmutableArray<UrlScheme> Schemes => [Scheme];
+
+    public override ImmutableArray<KindSetting> Settings => [PortDefault.Setting];
+
+    public override ImmutableArray<KindCommand> Commands => new TableKeyAdmin().Commands;
+
+    public override IFrontDoor Open(DoorContext context) => new DynamoDbServer(new TableOptions
+    {
+        Node = context.Node,
+        Ports = context.Ports,
+        Log = context.Log,
+        Slow = context.Host.Slow,
+        Audit = context.Host.Options.Audit,
+        Memory = context.Memory,
+        MakeKeyspaces = context.MakeKeyspaces,
+        AllowedHosts = context.AllowedHosts,
+        PortDefaults = [.. context.ValuesOf(PortDefault.Setting).Select(PortDefault.Parse).OfType<PortDefault>()],
+    });
+
+    public override string Example(int port) =>
+        $"aws dynamodb list-tables --endpoint-url http://127.0.0.1:{port} --region local --no-sign-request";
+}

@@ -1,0 +1,46 @@
+using Microsoft.AspNetCore.Connections;
+using Quorate.Core;
+using Quorate.DynamoDb.Door.Connections;
+using Quorate.DynamoDb.Machine;
+using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Host;
+using Quorate.FrontDoors.Metrics;
+using Quorate.Replication;
+
+namespace Quorate.DynamoDb.Door;
+
+/// <summary>The DynamoDB door. Every member has one, even without a port, because any can lead a shard.</summary>
+internal sealed class DynamoDbServer(TableOptions options) : ConnectionDoor<TableKeyspace>(options), IShardDoor
+{
+    private readonly TableService _service = new(options);
+
+    /// <inheritdoc/>
+    public override string Name => DynamoDbKind.Machine.Name;
+
+    /// <inheritdoc/>
+    public override ReadOnlyMemory<byte> FullAnswer { get; } = ResponseDocument.Refusal(RequestOutcome.TooBusy);
+
+    /// <inheritdoc/>
+    public override ReadOnlyMemory<byte> AwayAnswer { get; } = ResponseDocument.Refusal(RequestOutcome.NoShard);
+
+    /// <inheritdoc/>
+    public override Task<ReadOnlyMemory<byte>?> ServeAsync(
+        ConnectionContext connection, DoorPort port, ReadOnlyMemory<byte> known)
+    {
+        connection.Features.Set(port);
+        return TableConnection.ServeAsync(connection, KeyspaceOf(port.Keyspace!), known, Stops);
+    }
+
+    /// <inheritdoc/>
+    public ValueTask<ShardAnswer> AnswerAsync(ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop) =>
+        _service.AnswerAsync(shard, question, stop);
+
+    /// <inheritdoc/>
+    protected override TableKeyspace Open(string name) => _service.KeyspaceOf(name);
+
+    /// <inheritdoc/>
+    protected override IEnumerable<CallMeter> MetersOf(TableKeyspace keyspace) => keyspace.Meters.All;
+
+    /// <inheritdoc/>
+    protected override IEnumerable<(string Name, Func<Task> Run)> Tasks() => _service.Tasks(Stops);
+}

@@ -1,0 +1,169 @@
+using System.Runtime.CompilerServices;
+using Microsoft.AspNetCore.Connections;
+using Quorate.Core;
+using Quorate.DynamoDb.Door.Connections;
+using Quorate.DynamoDb.Door.Keys;
+using Quorate.DynamoDb.Machine;
+using Quorate.FrontDoors.Http1;
+using Quorate.FrontDoors.Metrics;
+using Quorate.Node;
+using Quorate.Replication;
+
+namespace Quorate.DynamoDb.Door;
+
+/// <summary>Serves the requests of a connection, one after another.</summary>
+internal sealed class TableConnection : HttpSession, IInlineCaller
+{
+    /// <summary>The scheme of the port through which a member's console sends requests.</summary>
+    public const string DashboardScheme = "dashboard";
+
+    private const int MaxBriefBytes = 16 * 1024; // Parsing more takes longer than a change of threads.
+
+    private readonly TableKeyspace _keyspace;
+    private readonly TableAuthenticator _authenticator;
+    private readonly RequestDocument _request;
+    private readonly ResponseDocument _response;
+
+    private TableConnection(
+        ConnectionContext connection, TableKeyspace keyspace, ReadOnlyMemory<byte> known, CancellationToken stops)
+        : base(connection, keyspace, known, stops)
+    {
+        (_keyspace, _authenticator) = (keyspace, new(keyspace, RemoteAddress));
+        (_request, _response) = (new(Memory, Transport.Gone), new(Memory));
+    }
+
+    /// <summary>Serves a connection. Returns what the next door must know if it continues on another member.</summary>
+    public static async Task<ReadOnlyMemory<byte>?> ServeAsync(
+        ConnectionContext connection, TableKeyspace keyspace, ReadOnlyMemory<byte> known, CancellationToken stops)
+    {
+        using var served = new TableConnection(connection, keyspace, known, stops);
+        return await served.ServeAsync(served.ServeRequestAsync).ConfigureAwait(false);
+    }
+
+    /// <inheritdoc/>
+    public void PrefetchFor(IReadView view)
+    {
+        // Only the store knows the row of an item.
+    }
+
+    /// <inheritdoc/>
+    public override void Dispose()
+    {
+        _authenticator.Dispose();
+        _response.Dispose();
+        base.Dispose();
+    }
+
+    // Returns null for a bug, and for a connection that has ended.
+    private static DynamoDbException? Translate(Exception failure, bool writes) => failure switch
+    {
+        DynamoDbException own => own,
+        ValidationException => DynamoDbException.Validation(failure.Message),
+        CorruptFileException => DynamoDbException.Of(
+            writes ? RequestOutcome.Unknown : RequestOutcome.NoShard, "This member is repairing a damaged file."),
+        HttpException { Fault: HttpFault.Busy } => DynamoDbException.Of(RequestOutcome.TooBusy, failure.Message),
+        HttpException => DynamoDbException.Serialization(failure.Message),
+        _ => null,
+    };
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    private async ValueTask<ByteSource?> ServeRequestAsync()
+    {
+        var call = new TableCall(_keyspace, _response.Json, Memory) { Port = Port, Gone = Transport.Gone };
+        (OperationMeter meter, long begun) = (_keyspace.Meters.Other, CallMeter.Begin());
+        var outcome = CallOutcome.Failed;
+        DynamoDbException? error = null;
+        HttpBody? body = null;
+        try
+        {
+            try
+            {
+                await Transport.ReadHeadAsync(call.Head).ConfigureAwait(false);
+                (body, meter) = (new(Transport, call.Head), _keyspace.Meters.Find(call.Head));
+                await RunAsync(call, Admit(call.Head, meter.Operation), body).ConfigureAwait(false);
+            }
+            catch (Exception e) when ((error = Translate(e, meter.Writes)) is not null)
+            {
+                if (e is CorruptFileException damage) { _keyspace.ReportDamage(damage); }
+                _response.Fail(error);
+            }
+
+            await SendAsync(call, body, error?.Status ?? 200).ConfigureAwait(false);
+            outcome = error is null ? CallOutcome.Ok
+                : error is { Outcome: null, Status: < 500 } ? CallOutcome.Refused
+                : CallOutcome.Unavailable;
+            return body is null ? Transport : body.TakeRest();
+        }
+        catch (Exception e) when (IsDisconnect(e))
+        {
+            outcome = CallOutcome.Canceled;
+            throw;
+        }
+        finally
+        {
+            _request.Release();
+            _response.Release();
+            meter.Note(call, this, outcome, error?.Code, begun);
+        }
+    }
+
+    // A web page can set X-Amz-Target only after a CORS preflight request, which is refused here.
+    private TableOperation Admit(HttpRequest head, TableOperation? operation)
+    {
+        if (!HostNames.IsAllowed(HostNames.Of(head), _keyspace.AllowedHosts)
+            && Port?.Scheme != DashboardScheme && Port?.Scheme != DynamoDbDoorKind.Scheme.Tls)
+        {
+            throw new DynamoDbException("MisdirectedRequest", HostNames.Refusal) { Status = 421 };
+        }
+
+        foreach ((int port, string header, string value) in _keyspace.PortDefaults)
+        {
+            if (port == Port?.Address.Port && head.Header(header) is null) { head.AddHeader(header, value); }
+        }
+
+        return operation ?? throw new DynamoDbException(
+            "UnknownOperationException", "The request is not a POST whose X-Amz-Target names a supported operation.");
+    }
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
+    private async ValueTask RunAsync(TableCall call, TableOperation operation, HttpBody body)
+    {
+        // The signature covers the body. A client without a known key must not get the memory for a large one.
+        if (call.Head.ContentLength is not { } length || length > Memory.SmallBytes)
+        {
+            await _authenticator.IdentifyAsync(call, operation, hasBody: false).ConfigureAwait(false);
+        }
+
+        call.Body = await _request.ReceiveAsync(body, call.Head.ContentLength).ConfigureAwait(false);
+        if (operation.IsBrief && call.Body.Length <= MaxBriefBytes) { call.Inline = this; }
+        else { await call.LeaveThread(); }
+
+        await _authenticator.IdentifyAsync(call, operation, hasBody: true).ConfigureAwait(false);
+        call.Request = await _request.ParseAsync(call.Body).ConfigureAwait(false);
+        try
+        {
+            _response.Begin();
+            await operation.Serve(call).ConfigureAwait(false);
+        }
+        catch (DynamoDbException e) when (e.Code == TableCall.AccessDenied)
+        {
+            // The right may just have been granted. A handler checks all rights before it changes anything.
+            if (!await _authenticator.TryRenewAsync(call, hasBody: true).ConfigureAwait(false)) { throw; }
+            _response.Begin();
+            await operation.Serve(call).ConfigureAwait(false);
+        }
+
+        _response.End();
+    }
+
+    private ValueTask SendAsync(TableCall call, HttpBody? body, int status)
+    {
+        // A client that does not read must not hold the memory of its request.
+        (call.Body, call.Request) = (default, default);
+        _request.Release();
+        Response.Reset(call.Head, body);
+        Response.Header("Date", call.Now);
+        Response.Header("x-amzn-RequestId", call.Id);
+        return _response.SendAsync(Response, status);
+    }
+}

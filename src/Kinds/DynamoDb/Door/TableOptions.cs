@@ -1,0 +1,22 @@
+using System.Collections.Immutable;
+using Quorate.DynamoDb.Door.Connections;
+using Quorate.FrontDoors.Common;
+using Quorate.Node.Logging;
+
+namespace Quorate.DynamoDb.Door;
+
+/// <summary>What the DynamoDB door needs.</summary>
+internal sealed record TableOptions : ConnectionDoorOptions
+{
+    /// <summary>The server's log.</summary>
+    public required INodeLog Log { get; init; }
+
+    /// <summary>The threads and the clock.</summary>
+    public DoorScheduler Scheduler { get; init; } = DoorScheduler.Pool;
+
+    /// <inheritdoc cref="TableKeyspace.AllowedHosts"/>
+    public ImmutableArray<string> AllowedHosts { get; init; } = [];
+
+    /// <inheritdoc cref="TableKeyspace.PortDefaults"/>
+    public ImmutableArray<PortDefault> PortDefaults { get; init; } = [];
+}
