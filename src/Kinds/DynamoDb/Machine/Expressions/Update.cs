@@ -5,7 +5,9 @@ using Quorate.DynamoDb.Machine.Values;
 namespace Quorate.DynamoDb.Machine.Expressions;
 
 /// <summary>Changes of an item that happen at once: every operand and list index refers to the old item.</summary>
-public sealed record Update(ImmutableArray<UpdateAction> Actions)
+/// <param name="Actions">The changes, whose paths do not overlap.</param>
+/// <param name="IsLegacy">Whether they come from AttributeUpdates, which has its own error for a wrong type.</param>
+public sealed record Update(ImmutableArray<UpdateAction> Actions, bool IsLegacy = false)
 {
     /// <summary>The update that changes nothing.</summary>
     public static Update Empty { get; } = new([]);
@@ -18,7 +20,7 @@ public sealed record Update(ImmutableArray<UpdateAction> Actions)
 
     /// <summary>Reads an update. Malformed bytes make the reader fail.</summary>
     public static Update Read(ref ByteReader from) =>
-        new(ExpressionFormat.Begin(ref from).ReadList(ref from, UpdateAction.Read));
+        new(ExpressionFormat.Begin(ref from).ReadList(ref from, UpdateAction.Read), from.Bool());
 
     /// <summary>Reads what <see cref="WriteOptional"/> wrote.</summary>
     public static Update? ReadOptional(ref ByteReader from) => from.Bool() ? Read(ref from) : null;
@@ -35,6 +37,7 @@ public sealed record Update(ImmutableArray<UpdateAction> Actions)
     {
         to.U8(ExpressionFormat.Version);
         ExpressionFormat.WriteList(to, Actions, static (action, writer) => action.Write(writer));
+        to.Bool(IsLegacy);
     }
 
     /// <summary>Returns the updated item.</summary>
@@ -46,7 +49,7 @@ public sealed record Update(ImmutableArray<UpdateAction> Actions)
         int assignedBytes = 0;
         foreach (UpdateAction action in Actions)
         {
-            AttributeValue? value = action.Evaluate(old);
+            AttributeValue? value = action.Evaluate(old, IsLegacy);
 
             // A short expression can copy a large attribute many times, so check before building the item.
             assignedBytes += value?.Size ?? 0;

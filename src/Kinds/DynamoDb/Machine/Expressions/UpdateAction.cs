@@ -52,14 +52,14 @@ public sealed record UpdateAction(UpdateKind Kind, DocumentPath Path, Operand? O
     }
 
     /// <summary>Returns the path's new value, or null if it has none.</summary>
-    internal AttributeValue? Evaluate(Item old)
+    internal AttributeValue? Evaluate(Item old, bool isLegacy)
     {
         AttributeValue? operand = Operand?.Demand(old);
         if (operand is null || Kind == UpdateKind.Set) { return operand; }
         if (Path.Find(old) is not { } current) { return Kind == UpdateKind.Add ? operand : null; }
         return (Kind, current) switch
         {
-            _ when current.Type != operand.Type => throw UpdateErrors.WrongType(),
+            _ when current.Type != operand.Type => throw (isLegacy ? UpdateErrors.Mismatch() : UpdateErrors.WrongType()),
             (UpdateKind.Add, { Type: AttributeType.N }) => AttributeValue.From(current.AsNumber() + operand.AsNumber()),
             (UpdateKind.Add, { Type: AttributeType.L }) => current.Append(operand),
             (UpdateKind.Add, { IsSet: true }) =>

@@ -9,6 +9,8 @@ internal static class UpdateErrors
     public static ValidationException WrongType() =>
         new("An operand in the update expression has an incorrect data type");
 
+    public static ValidationException Mismatch() => new("Type mismatch for attribute to update");
+
     public static ValidationException InvalidPath() =>
         new("The document path provided in the update expression is invalid for update");
 

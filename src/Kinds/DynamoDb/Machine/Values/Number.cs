@@ -8,6 +8,8 @@ public readonly partial record struct Number : IComparable<Number>
     private const int MaxDigits = 38;
     private const int MinMagnitude = -130;
     private const int MaxMagnitude = 125;
+    private const string Overflow =
+        "Number overflow. Attempting to store a number with magnitude larger than supported range";
 
     // The value is _coefficient * 10^_exponent. The coefficient has no trailing zero, so each value has one form.
     private readonly Int128 _coefficient;
@@ -64,14 +66,16 @@ public readonly partial record struct Number : IComparable<Number>
 
         int digits = 0;
         for (BigInteger rest = total; !rest.IsZero; rest /= 10) { digits++; }
-        string? problem = RangeProblem(digits, exponent);
+
+        // DynamoDB also calls a sum with too many digits an overflow.
+        string? problem = digits > MaxDigits ? Overflow : RangeProblem(digits, exponent);
         if (problem is null) { sum = new((Int128)total, exponent); }
         return problem;
     }
 
     private static string? RangeProblem(int digits, long exponent) => (exponent + digits - 1) switch
     {
-        > MaxMagnitude => "Number overflow. Attempting to store a number with magnitude larger than supported range",
+        > MaxMagnitude => Overflow,
         < MinMagnitude => "Number underflow. Attempting to store a number with magnitude smaller than supported range",
         _ => digits > MaxDigits ? "Attempting to store more than 38 significant digits in a Number" : null,
     };
