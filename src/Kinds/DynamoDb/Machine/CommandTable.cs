@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.DynamoDb.Machine.Expiry;
 using Quorate.DynamoDb.Machine.Items;
 using Quorate.DynamoDb.Machine.Keys;
 using Quorate.DynamoDb.Machine.Tables;
@@ -21,7 +22,7 @@ internal enum CommandCode : byte
 
     // 20 to 2F: shards and transactions.
 
-    // 30 to 3F: streams and expiry.
+    ExpireItems = 0x30,
 
     // 40 to 4F: sites.
 
@@ -37,6 +38,7 @@ internal static class CommandTable
         CommandCode.ChangeAccessKey => ChangeAccessKey.Read(ref from),
         CommandCode.CreateTable => new CreateTable(TableDefinition.Read(ref from), from.Bool()),
         CommandCode.UpdateTable => new UpdateTable(TableDefinition.Read(ref from), from.Bool()),
+        CommandCode.ExpireItems => ExpireItems.Read(ref from),
         CommandCode.DeleteTable => new DeleteTable(from.Natural()),
         CommandCode.ActivateTable => new ActivateTable(from.Natural(), from.Natural(), from.Bool()),
         CommandCode.WriteItem or CommandCode.DeleteItem => WriteItem.Read(ref from),
@@ -49,7 +51,7 @@ internal static class CommandTable
     {
         CommandCode.ChangeAccessKey => true,
         CommandCode.DeleteTable or CommandCode.ActivateTable => true,
-        CommandCode.DeleteItem or CommandCode.DeleteBatch => true,
+        CommandCode.DeleteItem or CommandCode.DeleteBatch or CommandCode.ExpireItems => true,
         _ => false,
     };
 

@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.DynamoDb.Machine.Expiry;
 using Quorate.DynamoDb.Machine.Items;
 using Quorate.DynamoDb.Machine.Tables;
 
@@ -14,6 +15,7 @@ internal sealed class LiveRows(IStoreReader store) : ICompactionFilter
     public bool Keep(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isBottommost)
     {
         if (TableRows.KindOf(key) == RowKind.Invocation) { return !InvocationBook.HasExpired(value, _head); }
+        if (ExpiryIndex.HasMoved(key, _head)) { return false; }
 
         // The rows of a new index can arrive from another shard before its definition does.
         long owner = TableRows.OwnerOf(key);

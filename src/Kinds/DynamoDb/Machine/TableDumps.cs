@@ -1,7 +1,9 @@
 using Quorate.Core;
+using Quorate.DynamoDb.Machine.Expiry;
 using Quorate.DynamoDb.Machine.Indexes;
 using Quorate.DynamoDb.Machine.Items;
 using Quorate.DynamoDb.Machine.Keys;
+using Quorate.DynamoDb.Machine.Streams;
 using Quorate.DynamoDb.Machine.Tables;
 using Quorate.DynamoDb.Machine.Values;
 using Quorate.StateMachines;
@@ -36,6 +38,9 @@ internal sealed class TableDumps(ISlotLayout slots) : DumpContent
         RowKind.TableName => Fields.TryWhole(value, static (ref from) => from.Natural(), out _),
         RowKind.AccessKey => AccessKeyRows.IsWellFormed(row, value),
         RowKind.Backfill => Fields.TryWhole(value, Backfill.Progress.Read, out _),
+        RowKind.StreamHead => Fields.TryWhole(value, StreamHead.Read, out _),
+        RowKind.StreamRecord => Fields.TryWhole(value, StreamRecord.Read, out _),
+        RowKind.Expiry => ExpiryIndex.IsWellFormed(row),
         RowKind.Item or RowKind.Index => row is [TableRows.OfSlot, ..]
             && row.Length is > TableRows.HashedPrefixBytes and <= TableRows.MaxBytes
             && Item.Decode(value.ToArray()) is not null,

@@ -32,7 +32,14 @@ public enum RowKind : byte
 
     // 20 to 2F: shards and transactions.
 
-    // 30 to 3F: streams and expiry.
+    /// <summary>Of the shard: the state of a stream.</summary>
+    StreamHead = 0x30,
+
+    /// <summary>Of the shard: a record of a stream, by its number.</summary>
+    StreamRecord = 0x31,
+
+    /// <summary>Of the shard: an item that expires, by its time.</summary>
+    Expiry = 0x32,
 
     // 40 to 4F: sites.
 }
@@ -66,6 +73,9 @@ public static class TableRows
     /// <summary>Builds a row of the shard.</summary>
     public static byte[] InShard(RowKind kind, long owner = 0, ReadOnlySpan<byte> rest = default) =>
         Join([OfShard, (byte)kind], owner, rest);
+
+    /// <summary>Builds a row of the shard whose rest is a number.</summary>
+    public static byte[] Numbered(RowKind kind, long owner, long number) => Join(InShard(kind, owner), number, []);
 
     /// <summary>Builds a row of a slot.</summary>
     public static byte[] InSlot(int slot, RowKind kind, long owner = 0, ReadOnlySpan<byte> rest = default) =>

@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.DynamoDb.Machine.Expiry;
 using Quorate.DynamoDb.Machine.Items;
 using Quorate.DynamoDb.Machine.Reads;
 using Quorate.DynamoDb.Machine.Tables;
@@ -56,6 +57,7 @@ internal sealed class Backfill(TableState state)
         foreach ((byte[] row, Item item) in items)
         {
             if (index is not null) { state.Indexes.Fill(table, index, row, item); }
+            else { ExpiryIndex.Follow(state.Store, table, row, old: null, item); }
         }
 
         if (next is not null)

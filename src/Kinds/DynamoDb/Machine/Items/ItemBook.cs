@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
+using Quorate.DynamoDb.Machine.Expiry;
 using Quorate.DynamoDb.Machine.Expressions;
+using Quorate.DynamoDb.Machine.Streams;
 using Quorate.DynamoDb.Machine.Tables;
 using Quorate.DynamoDb.Machine.Values;
 using Quorate.StateMachines.Transactions;
@@ -59,6 +61,8 @@ internal sealed class ItemBook(TableState state)
         if (change.New is { } item) { state.Store.Put(change.Row, item.Encoded.Span); }
         else { state.Store.Delete(change.Row); }
         state.WrittenBytes += change.New?.Encoded.Length ?? 0;
+        StreamJournal.Follow(state, change);
+        ExpiryIndex.Follow(state.Store, change.Table, change.Row, change.Old, change.New);
         return state.Indexes.Follow(change);
     }
 

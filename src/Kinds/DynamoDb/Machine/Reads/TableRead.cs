@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.DynamoDb.Machine.Streams;
 
 namespace Quorate.DynamoDb.Machine.Reads;
 
@@ -12,7 +13,7 @@ internal enum ReadCode : byte
 
     // 20 to 2F: shards and transactions.
 
-    // 30 to 3F: streams and expiry.
+    ReadStream = 0x30,
 
     // 40 to 4F: sites.
 }
@@ -30,6 +31,7 @@ public abstract record TableRead
         {
             ReadCode.GetItems => GetItems.Read(ref from),
             ReadCode.QueryPage => QueryPage.Read(ref from),
+            ReadCode.ReadStream => ReadStream.Read(ref from),
             ReadCode.ScanPage => ScanPage.Read(ref from),
             ReadCode.MeasureTable => new MeasureTable(from.Natural(), from.Natural()),
             _ => null,
