@@ -9,12 +9,21 @@ public sealed class SimClock
     private readonly Func<long> _now;
     private long _since;
     private long _micros;
+    private long _highestWallMillis;
     private int _ratePercent = 100;
 
     internal SimClock(Func<long> now) => _now = now;
 
     /// <summary>Milliseconds by which the wall clock is ahead of what its rate alone makes of simulated time.</summary>
-    public long OffsetMillis { get; set; }
+    public long OffsetMillis
+    {
+        get;
+        set
+        {
+            _highestWallMillis = HighestWallMillis;
+            field = value;
+        }
+    }
 
     /// <summary>Percent of simulated time that it shows. Default: 100. At least 1.</summary>
     public int RatePercent
@@ -33,6 +42,9 @@ public sealed class SimClock
 
     /// <summary>The clock that never goes back and counts pauses, too.</summary>
     public long SteadyMillis => Elapsed / 1000;
+
+    /// <summary>The latest time that the wall clock has ever shown.</summary>
+    internal long HighestWallMillis => Math.Max(_highestWallMillis, WallMillis);
 
     /// <summary>Simulated microseconds that this many of its own take.</summary>
     internal long ToSimulated(long micros) => micros * 100 / _ratePercent;

@@ -15,7 +15,8 @@ internal static class QuorumLossScenario
     private static readonly ImmutableArray<string> Bases =
     [
         "keyspaces", "operators", "placements", "planner", "sleep", "splits",
-        .. SimKinds.All.SelectMany(static kind => kind.Scenarios.Take(1)).Select(static scenario => scenario.Name),
+        .. SimKinds.All.Where(static kind => !kind.HasOwnQuorumLoss)
+            .SelectMany(static kind => kind.Scenarios.Take(1)).Select(static scenario => scenario.Name),
     ];
 
     public static SimPlan Plan(ulong seed)

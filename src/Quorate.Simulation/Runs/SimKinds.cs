@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.DynamoDb.Simulation;
 using Quorate.Kafka.Simulation;
 using Quorate.Redis.Simulation;
 using Quorate.Replication;
@@ -17,6 +18,9 @@ internal sealed record SimKind(MachineKind Kind, ReadOnlyMemory<byte> Idle, Func
 {
     /// <summary>The scenarios that run its door.</summary>
     public ImmutableArray<Scenario> Scenarios { get; init; } = [];
+
+    /// <summary>True if its first scenario has quorum losses, so that <c>quorum-loss</c> leaves it out.</summary>
+    public bool HasOwnQuorumLoss { get; init; }
 
     /// <summary>The names of the faults that only its scenarios use.</summary>
     public ImmutableArray<string> Faults { get; init; } = [];
@@ -53,7 +57,8 @@ internal interface IKindInvariant
 /// <summary>All kinds that can be simulated. To add one, add it to <see cref="All"/>.</summary>
 internal static class SimKinds
 {
-    public static readonly ImmutableArray<SimKind> All = [Etcd(), RedisSimKind.Kind, KafkaSimKind.Kind, S3SimKind.Kind];
+    public static readonly ImmutableArray<SimKind> All =
+        [Etcd(), RedisSimKind.Kind, KafkaSimKind.Kind, S3SimKind.Kind, TableSimKind.Kind];
 
     /// <summary>Their state machines.</summary>
     public static readonly Catalog Catalog = new(All[1..].Select(static known => known.Kind));

@@ -87,7 +87,7 @@ internal static class TransactionScenario
     }
 
     // A transaction takes a dozen hops, so the links and disks of most runs are faster than the sweep's.
-    private static SimOptions OptionsOf(SimOptions sweep, Prng random)
+    internal static SimOptions OptionsOf(SimOptions sweep, Prng random)
     {
         int speed = random.Chance(1, 5) ? 1 : 5;
         return sweep with

@@ -128,7 +128,7 @@ internal abstract partial record S3Workload : SimWorkload
             Act(client, response =>
             {
                 _busy--;
-                Continue(client, end, response == SimResponse.NotSent ? ThinkMillis / 4 : ThinkMillis);
+                Continue(client, end, response.IsSent ? ThinkMillis : ThinkMillis / 4);
             });
         });
 }

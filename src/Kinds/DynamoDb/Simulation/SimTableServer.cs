@@ -1,0 +1,78 @@
+using Microsoft.AspNetCore.Connections;
+using Quorate.Core;
+using Quorate.DynamoDb.Door;
+using Quorate.FrontDoors.Host;
+using Quorate.Node;
+using Quorate.Simulation;
+
+namespace Quorate.DynamoDb.Simulation;
+
+/// <summary>The production DynamoDB door with its background tasks, on one simulated node.</summary>
+internal sealed class SimTableServer : SimDoorServer
+{
+    private const long StartMicros = 50_000;
+
+    private readonly SimTableDoor _doors;
+    private readonly Prng _random;
+    private (int Life, TableService Service, string Keyspace)? _open;
+    private int _connections;
+
+    public SimTableServer(SimTableDoor doors, SimNode node, Prng random)
+        : base(node, doors.Shard)
+    {
+        (_doors, _random) = (doors, random);
+        doors.Cluster.After(0, KeepOpen);
+    }
+
+    /// <summary>True while the door has a connection to a client.</summary>
+    public bool IsServing => IsOpen && _connections > 0;
+
+    private bool IsOpen => _open?.Life == Node.Lives && Node.Core is not null;
+
+    protected override SimDoorNode Open(Keyspace keyspace)
+    {
+        SimCluster cluster = _doors.Cluster;
+        Prng life = _random.Split((ulong)Node.Lives);
+        var door = new SimDoorNode(cluster, Node, life.Split(0)) { SeesLinks = true, UnknownPercent = life.Below(4) };
+        var log = new SimDoorLog(cluster, Node, door);
+        door.Supervisor = new(log, door);
+        door.ShardCalls = new SimShardCalls(cluster, Node, door, _doors.Servers, life.Split(1));
+        var service = new TableService(new() { Node = door, Ports = [], Scheduler = door, Log = log });
+        (_open, _connections) = ((Node.Lives, service, keyspace.Name), 0);
+        foreach ((string name, Func<Task> run) in service.Tasks(CancellationToken.None))
+        {
+            door.Begin(() => _ = door.Supervisor.RunAsync(name, run, CancellationToken.None));
+        }
+
+        return door;
+    }
+
+    protected override async Task ServeAsync(ConnectionContext connection)
+    {
+        (_, TableService service, string keyspace) = _open!.Value;
+        _connections++;
+        try
+        {
+            await TableConnection.ServeAsync(connection, service.KeyspaceOf(keyspace), default, CancellationToken.None)
+                .ConfigureAwait(false);
+        }
+        finally
+        {
+            _connections--;
+        }
+    }
+
+    protected override async ValueTask<ProposeResult> AnswerAsync(ShardRequest question, CancellationToken stop)
+    {
+        ShardAnswer answer =
+            await _open!.Value.Service.AnswerAsync(question.Shard, question.Body, stop).ConfigureAwait(false);
+        return new(answer.Outcome, answer.Reply);
+    }
+
+    // The leader of a shard has work even if no client connects to it.
+    private void KeepOpen()
+    {
+        if (!IsOpen) { Node.Do(_ => TryOpen()); }
+        _doors.Cluster.After(StartMicros, KeepOpen);
+    }
+}

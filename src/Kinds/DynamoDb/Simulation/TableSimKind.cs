@@ -1,0 +1,29 @@
+using Quorate.Core;
+using Quorate.DynamoDb.Machine;
+using Quorate.DynamoDb.Machine.Items;
+using Quorate.Simulation;
+
+namespace Quorate.DynamoDb.Simulation;
+
+/// <summary>Describes DynamoDB keyspaces to the simulator.</summary>
+internal static class TableSimKind
+{
+    public static SimKind Kind { get; } = new(DynamoDbKind.Machine, new WriteBatch([]).ToBytes(), Workload)
+    {
+        HasOwnQuorumLoss = true,
+        Scenarios =
+        [
+            new(
+                "tables",
+                "DynamoDB clients use items, transactions, indexes, streams and TTL under faults, while shards split.",
+                TableScenario.Plan),
+        ],
+    };
+
+    /// <summary>The DynamoDB door of a keyspace, on all nodes. A run has at most one such keyspace.</summary>
+    public static SimTableDoor TablesOf(this SimCluster cluster, ShardId shard) =>
+        cluster.DoorOf(shard, () => new SimTableDoor(cluster, shard));
+
+    private static TableRegisterWorkload Workload(ShardId shard, Prng random) =>
+        new() { Shard = shard, Clients = 2 + random.Below(3), Keys = 1 + random.Below(6) };
+}
