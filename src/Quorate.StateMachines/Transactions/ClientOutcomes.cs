@@ -25,12 +25,12 @@ public static class ClientOutcomes
         return reader.AtEnd;
     }
 
-    /// <summary>Returns the reply to a repeated request, or null if the id is new.</summary>
-    internal static TransactionReply? Find(IStoreReader store, byte[] prefix, ClientId id)
+    /// <summary>Returns the reply to a repeated request, or null if the id was not used since a time.</summary>
+    internal static TransactionReply? Find(IStoreReader store, byte[] prefix, ClientId id, long since)
     {
         if (!store.TryGet(Key(prefix, id.Id), out ReadOnlySpan<byte> row)) { return null; }
         ByteReader reader = TransactionRows.Open(row);
-        reader.VarInt();
+        if (reader.VarInt() < since) { return null; }
         return ClientId.Read(ref reader) == id
             ? TransactionReply.Read(ref reader) with { IsRepeated = true }
             : new(TransactionStatus.IdReused);

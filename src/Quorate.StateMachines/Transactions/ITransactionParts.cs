@@ -38,6 +38,9 @@ public interface ITransactionParts
     /// <summary>The revision that a part's result reports; 0 if the kind has no revisions.</summary>
     long Revision => 0;
 
+    /// <summary>True if a client id counts as new after ten minutes, even if its row is still there.</summary>
+    bool ExpiresOutcomes => false;
+
     /// <summary>
     /// The first bytes of the rows in which a coordinator keeps the outcomes of client ids. A kind that can be split
     /// returns a prefix among the rows of the slot, and keeps its own commands away from it.

@@ -196,7 +196,9 @@ public sealed class TransactionBook : IShardTransactions
         TransactionStatus status = parts.Admit(command, decide.Part, store, locks, results);
         if (decide.Client is { } client && status is TransactionStatus.Done or TransactionStatus.NoSpace)
         {
-            if (ClientOutcomes.Find(store, parts.OutcomePrefix(client.Slot), client.Id) is { } known) { return known; }
+            long since = parts.ExpiresOutcomes ? command.Clock - TransactionLimits.ClientIdMilliseconds : long.MinValue;
+            TransactionReply? known = ClientOutcomes.Find(store, parts.OutcomePrefix(client.Slot), client.Id, since);
+            if (known is not null) { return known; }
             if (client.Vote != TransactionStatus.Done && status == TransactionStatus.Done)
             {
                 var refusal = new TransactionReply(client.Vote) { Results = client.Results, IsRepeated = true };

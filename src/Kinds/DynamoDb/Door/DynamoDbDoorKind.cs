@@ -32,6 +32,7 @@ internal sealed class DynamoDbDoorKind : DoorKind
         Slow = context.Host.Slow,
         Audit = context.Host.Options.Audit,
         Memory = context.Memory,
+        Transactions = context.Host.Transactions,
         MakeKeyspaces = context.MakeKeyspaces,
         AllowedHosts = context.AllowedHosts,
         PortDefaults = [.. context.ValuesOf(PortDefault.Setting).Select(PortDefault.Parse).OfType<PortDefault>()],

@@ -1,6 +1,8 @@
+using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
 using Quorate.Core;
+using Quorate.DynamoDb.Machine.Tables;
 using Quorate.FrontDoors.AccessKeys;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Host;
@@ -65,6 +67,9 @@ internal sealed class TableCall(TableKeyspace keyspace, Utf8JsonWriter json, Mem
 
     /// <summary>The table whose rights were checked last, for reports.</summary>
     public string Table { get; private set; } = "";
+
+    /// <summary>The definitions that it has taken from the local replica, which may be outdated.</summary>
+    public ImmutableArray<TableDefinition> AssumedTables { get; set; } = [];
 
     /// <summary>The id that an SDK sends with every attempt of one call, or null.</summary>
     public string? InvocationId => Header("amz-sdk-invocation-id");

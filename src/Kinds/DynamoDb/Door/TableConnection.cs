@@ -152,6 +152,12 @@ internal sealed class TableConnection : HttpSession, IInlineCaller
             _response.Begin();
             await operation.Serve(call).ConfigureAwait(false);
         }
+        catch (Exception e) when (e is DynamoDbException or ValidationException)
+        {
+            if (!await call.Keyspace.Tables.WasOutdatedAsync(call, e).ConfigureAwait(false)) { throw; }
+            _response.Begin();
+            await operation.Serve(call).ConfigureAwait(false);
+        }
 
         _response.End();
     }

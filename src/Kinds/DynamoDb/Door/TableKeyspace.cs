@@ -1,8 +1,10 @@
 using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.DynamoDb.Door.Connections;
+using Quorate.DynamoDb.Door.Storage;
 using Quorate.DynamoDb.Machine;
 using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Transactions;
 using Quorate.Node;
 using Quorate.Replication;
 
@@ -22,6 +24,18 @@ internal sealed class TableKeyspace(INodeClient node, string name, DoorScheduler
 
     /// <summary>The consistency of single ports.</summary>
     public ImmutableArray<PortDefault> PortDefaults { get; init; } = [];
+
+    /// <summary>The tables and their items.</summary>
+    public ITableStore Store => field ??= new ShardedStore(this);
+
+    /// <summary>The definitions of the tables.</summary>
+    public TableCatalogue Tables => field ??= new(this);
+
+    /// <summary>Reaches the shards and sites.</summary>
+    public ShardClient Shards => field ??= new(this);
+
+    /// <summary>Commits the transactions of a sharded keyspace.</summary>
+    public TransactionDriver Driver { get; } = new(node, scheduler ?? DoorScheduler.Pool);
 
     /// <summary>Counts the requests.</summary>
     public CallMeters Meters { get; } = new();

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.DynamoDb.Door.Connections;
 using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Transactions;
 using Quorate.Node.Logging;
 
 namespace Quorate.DynamoDb.Door;
@@ -19,4 +20,7 @@ internal sealed record TableOptions : ConnectionDoorOptions
 
     /// <inheritdoc cref="TableKeyspace.PortDefaults"/>
     public ImmutableArray<PortDefault> PortDefaults { get; init; } = [];
+
+    /// <summary>Counts and traces the transactions across shards.</summary>
+    public TransactionMeter Transactions { get; init; } = new();
 }

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Quorate.Core;
-using Quorate.FrontDoors.Common;
+using Quorate.DynamoDb.Door.Storage;
+using Quorate.DynamoDb.Machine;
 using Quorate.FrontDoors.Host;
 using Quorate.Node;
 using Quorate.Replication;
@@ -19,14 +20,20 @@ internal sealed class TableService(TableOptions options)
     public async ValueTask<ShardAnswer> AnswerAsync(
         ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop)
     {
-        if (question.Span is not [RoutedNodeClient.Propose, _, ..]) { return new(RequestOutcome.NoShard, default); }
-        ProposeResult result = await options.Node.ProposeAsync(shard, question[1..], stop).ConfigureAwait(false);
+        if (options.Node.Keyspaces.Find(shard) is not { } map || map.Machine != DynamoDbKind.Machine.Id)
+        {
+            return new(RequestOutcome.NoShard, default);
+        }
+
+        TableKeyspace keyspace = KeyspaceOf(map.Name);
+        ProposeResult result = await keyspace.Shards.AnswerAsync(shard, question, stop).ConfigureAwait(false);
         return new(result.Outcome, result.Reply);
     }
 
     /// <summary>Lists the background tasks, which run until the token is cancelled.</summary>
     public IEnumerable<(string Name, Func<Task> Run)> Tasks(CancellationToken stop) =>
     [
+        ("upkeep", () => new ShardUpkeep(options.Node, options.Scheduler, KeyspaceOf).RunAsync(stop)),
     ];
 
     private static TableKeyspace Open(string name, TableOptions from) => new(from.Node, name, from.Scheduler)
@@ -34,6 +41,7 @@ internal sealed class TableService(TableOptions options)
         SlowRequests = from.Slow,
         Audit = from.Audit,
         Memory = from.Memory,
+        Driver = { Meter = from.Transactions },
         AllowedHosts = from.AllowedHosts,
         PortDefaults = from.PortDefaults,
     };

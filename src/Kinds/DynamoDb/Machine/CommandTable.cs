@@ -2,7 +2,9 @@ using Quorate.Core;
 using Quorate.DynamoDb.Machine.Expiry;
 using Quorate.DynamoDb.Machine.Items;
 using Quorate.DynamoDb.Machine.Keys;
+using Quorate.DynamoDb.Machine.Shards;
 using Quorate.DynamoDb.Machine.Tables;
+using Quorate.DynamoDb.Machine.Transactions;
 
 namespace Quorate.DynamoDb.Machine;
 
@@ -21,6 +23,12 @@ internal enum CommandCode : byte
     DeleteBatch = 0x1B,
 
     // 20 to 2F: shards and transactions.
+    TransactItems = 0x20,
+    CopyCatalogue = 0x21,
+    ResyncShards = 0x22,
+    DeliverChanges = 0x23,
+    TrimOutbox = 0x24,
+    ReleaseOutbox = 0x25,
 
     ExpireItems = 0x30,
 
@@ -43,6 +51,12 @@ internal static class CommandTable
         CommandCode.ActivateTable => new ActivateTable(from.Natural(), from.Natural(), from.Bool()),
         CommandCode.WriteItem or CommandCode.DeleteItem => WriteItem.Read(ref from),
         CommandCode.WriteBatch or CommandCode.DeleteBatch => WriteBatch.Read(ref from),
+        CommandCode.TransactItems => TransactItems.Read(ref from),
+        CommandCode.CopyCatalogue => CopyCatalogue.Read(ref from),
+        CommandCode.ResyncShards => new ResyncShards(from.Count(int.MaxValue)),
+        CommandCode.DeliverChanges => DeliverChanges.Read(ref from),
+        CommandCode.TrimOutbox => new TrimOutbox(from.Natural()),
+        CommandCode.ReleaseOutbox => new ReleaseOutbox(),
         _ => null,
     };
 
@@ -51,6 +65,8 @@ internal static class CommandTable
     {
         CommandCode.ChangeAccessKey => true,
         CommandCode.DeleteTable or CommandCode.ActivateTable => true,
+        CommandCode.CopyCatalogue or CommandCode.ResyncShards => true,
+        CommandCode.TrimOutbox or CommandCode.ReleaseOutbox => true,
         CommandCode.DeleteItem or CommandCode.DeleteBatch or CommandCode.ExpireItems => true,
         _ => false,
     };
@@ -58,7 +74,7 @@ internal static class CommandTable
     /// <summary>True for commands that are refused over the quota. UpdateTable may delete an index.</summary>
     public static bool NeedsQuota(ReadOnlySpan<byte> command) => CodeOf(command) switch
     {
-        CommandCode.CreateTable or CommandCode.WriteItem or CommandCode.WriteBatch => true,
+        CommandCode.CreateTable or CommandCode.WriteItem or CommandCode.WriteBatch or CommandCode.TransactItems => true,
         _ => false,
     };
 

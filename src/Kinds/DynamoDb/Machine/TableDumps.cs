@@ -3,18 +3,26 @@ using Quorate.DynamoDb.Machine.Expiry;
 using Quorate.DynamoDb.Machine.Indexes;
 using Quorate.DynamoDb.Machine.Items;
 using Quorate.DynamoDb.Machine.Keys;
+using Quorate.DynamoDb.Machine.Shards;
 using Quorate.DynamoDb.Machine.Streams;
 using Quorate.DynamoDb.Machine.Tables;
 using Quorate.DynamoDb.Machine.Values;
 using Quorate.StateMachines;
 using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Transactions;
 
 namespace Quorate.DynamoDb.Machine;
 
 /// <summary>A dump has the live rows of a shard. A restore checks each row that the machine would decode.</summary>
 internal sealed class TableDumps(ISlotLayout slots) : DumpContent
 {
-    private readonly RecordDumpContent _rows = new(slots, IsOwnRow);
+    private readonly RecordDumpContent _rows = new(slots, IsOwnRow, CompleteRestore);
+
+    /// <summary>Adapts the rows that a live or an offline restore has written to their new shard.</summary>
+    public static void CompleteRestore(IStoreWriter store)
+    {
+        if (TableHead.Read(store).Slots.First == 0) { ResyncShards.NoteRestore(store); }
+    }
 
     /// <inheritdoc/>
     public override KvRefusal Describe(IReadView view, ref DumpHeader header) => _rows.Describe(view, ref header);
@@ -44,6 +52,10 @@ internal sealed class TableDumps(ISlotLayout slots) : DumpContent
         RowKind.Item or RowKind.Index => row is [TableRows.OfSlot, ..]
             && row.Length is > TableRows.HashedPrefixBytes and <= TableRows.MaxBytes
             && Item.Decode(value.ToArray()) is not null,
+        RowKind.OutboxHead => Fields.TryWhole(value, OutboxHead.ReadFields, out _),
+        RowKind.Outbox => Fields.TryWhole(value, IndexChange.Read, out IndexChange change)
+            && row.SequenceEqual(Outbox.Row(change.Position)),
+        RowKind.Outcome => ClientOutcomes.IsWellFormed(value),
         RowKind.Invocation => InvocationBook.IsWellFormed(value),
         var kind => Enum.IsDefined(kind),
     };

@@ -50,8 +50,12 @@ public sealed partial class TableMachine : KindMachine, IStateMachine
         TableRows.KindOf(row) switch
         {
             RowKind.Head => Fields.Whole(value, TableHead.ReadFields).Revision <= TableDefinition.BuiltInId,
+            RowKind.Resync => true,
             _ => false,
         };
+
+    /// <inheritdoc/>
+    protected override void CompleteRestore(IStoreWriter store) => TableDumps.CompleteRestore(store);
 
     /// <inheritdoc/>
     protected override void ApplyOwn(in CommittedCommand command, IStoreWriter store, ByteWriter reply)

@@ -32,6 +32,21 @@ public enum RowKind : byte
 
     // 20 to 2F: shards and transactions.
 
+    /// <summary>Of the shard: the counters of its outbox.</summary>
+    OutboxHead = 0x20,
+
+    /// <summary>Of the shard: a change of an index row that lies in another shard.</summary>
+    Outbox = 0x21,
+
+    /// <summary>Of the shard: how far it has applied another shard's changes of an index.</summary>
+    InboxCursor = 0x22,
+
+    /// <summary>Of the shard: whether it was restored, and which recoveries it has followed.</summary>
+    Resync = 0x23,
+
+    /// <summary>Of a slot: the outcome of a two-phase commit that has a token.</summary>
+    Outcome = 0x24,
+
     /// <summary>Of the shard: the state of a stream.</summary>
     StreamHead = 0x30,
 

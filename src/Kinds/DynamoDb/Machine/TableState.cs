@@ -1,6 +1,7 @@
 using Quorate.Core;
 using Quorate.DynamoDb.Machine.Indexes;
 using Quorate.DynamoDb.Machine.Items;
+using Quorate.DynamoDb.Machine.Shards;
 using Quorate.DynamoDb.Machine.Tables;
 using Quorate.StateMachines.Transactions;
 
@@ -21,6 +22,7 @@ internal sealed class TableState
         Items = new(this);
         Invocations = new(this);
         Indexes = new(this);
+        Outbox = new(this);
         Backfill = new(this);
     }
 
@@ -33,6 +35,8 @@ internal sealed class TableState
     public InvocationBook Invocations { get; }
 
     public IndexBook Indexes { get; }
+
+    public Outbox Outbox { get; }
 
     public Backfill Backfill { get; }
 
@@ -58,6 +62,7 @@ internal sealed class TableState
         TableHead head = TableHead.Read(store);
         Head = _storedHead = head.IsSharded ? head : head with { Slots = slots };
         Catalogue.Open();
+        Outbox.Open(store);
         Backfill.Open(store);
     }
 
@@ -68,5 +73,6 @@ internal sealed class TableState
     {
         if (Head != _storedHead) { store.Put(TableHead.Row, Fields.Encode(Head.Write)); }
         _storedHead = Head;
+        Outbox.Finish(store);
     }
 }

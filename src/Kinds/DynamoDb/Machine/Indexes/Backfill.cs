@@ -17,7 +17,7 @@ internal sealed class Backfill(TableState state)
     private readonly SortedSet<long> _owners = [];
 
     /// <summary>The deadline of the next step, which is due at once.</summary>
-    public long? Next => _owners.Count > 0 ? 0 : null;
+    public long? Next => _owners.Count > 0 && !state.Outbox.PausesBackfill ? 0 : null;
 
     public void Open(IStoreReader store)
     {
@@ -60,6 +60,7 @@ internal sealed class Backfill(TableState state)
             else { ExpiryIndex.Follow(state.Store, table, row, old: null, item); }
         }
 
+        state.Outbox.NoteFill();
         if (next is not null)
         {
             state.Store.Put(Row(owner), Fields.Encode((progress with { From = next }).Write));

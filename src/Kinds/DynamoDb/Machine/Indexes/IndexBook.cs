@@ -50,7 +50,8 @@ internal sealed class IndexBook(TableState state)
     private void Send(byte[] row, ReadOnlySpan<byte> value)
     {
         state.WrittenBytes += row.Length + value.Length;
-        if (value.IsEmpty) { state.Store.Delete(row); }
+        if (!state.Head.Holds(TableRows.SlotIn(row))) { state.Outbox.Append(row, value); }
+        else if (value.IsEmpty) { state.Store.Delete(row); }
         else { state.Store.Put(row, value); }
     }
 

@@ -33,6 +33,7 @@ public sealed record WriteItem(ItemWrite Request, Invocation? Invocation = null)
         }
 
         if (state.Items.IsLocked(row)) { return new(ReplyStatus.Locked); }
+        if (state.Outbox.Throttles(table)) { return new(ReplyStatus.Throttled); }
         TableReply reply = state.Items.Commit(state.Items.Plan(table, row, Request));
 
         // A refusal is kept too. Otherwise a delayed attempt could succeed after the client has seen it.

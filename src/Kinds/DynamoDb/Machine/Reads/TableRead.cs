@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.DynamoDb.Machine.Shards;
 using Quorate.DynamoDb.Machine.Streams;
 
 namespace Quorate.DynamoDb.Machine.Reads;
@@ -12,6 +13,8 @@ internal enum ReadCode : byte
     MeasureTable = 0x13,
 
     // 20 to 2F: shards and transactions.
+    ReadProgress = 0x20,
+    ReadCatalogue = 0x21,
 
     ReadStream = 0x30,
 
@@ -33,6 +36,8 @@ public abstract record TableRead
             ReadCode.QueryPage => QueryPage.Read(ref from),
             ReadCode.ReadStream => ReadStream.Read(ref from),
             ReadCode.ScanPage => ScanPage.Read(ref from),
+            ReadCode.ReadProgress => new ReadProgress(),
+            ReadCode.ReadCatalogue => new ReadCatalogue(from.Natural()),
             ReadCode.MeasureTable => new MeasureTable(from.Natural(), from.Natural()),
             _ => null,
         };

@@ -45,7 +45,8 @@ internal sealed class Catalogue(TableState state)
             Version = NextRevision(),
         };
         Save(old, table);
-        if (old is not null && !isCopied) { state.Backfill.Start(old, table, activates: true); }
+        bool hasItems = !isCopied || state.Head.IsSharded;
+        if (old is not null && hasItems) { state.Backfill.Start(old, table, activates: !isCopied); }
         return new(ReplyStatus.Ok) { Table = table };
     }
 

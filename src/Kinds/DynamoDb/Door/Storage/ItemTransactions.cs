@@ -1,0 +1,203 @@
+using System.Collections.Immutable;
+using System.Text;
+using Quorate.Core;
+using Quorate.DynamoDb.Machine;
+using Quorate.DynamoDb.Machine.Items;
+using Quorate.DynamoDb.Machine.Reads;
+using Quorate.DynamoDb.Machine.Transactions;
+using Quorate.FrontDoors.Transactions;
+using Quorate.Replication;
+using Quorate.StateMachines.Transactions;
+
+namespace Quorate.DynamoDb.Door.Storage;
+
+/// <summary>Runs TransactWriteItems and TransactGetItems, by two-phase commit where the keyspace needs it.</summary>
+internal static class ItemTransactions
+{
+    private const int MaxReadAttempts = 3;
+
+    /// <summary>Identifies a transaction by its token, or else by the SDK's id. Returns null without both.</summary>
+    public static Invocation? InvocationOf(TableCall call, ImmutableArray<TableWrite> writes, string? token)
+    {
+        // The JSON of a repeated request may order its attributes differently.
+        var content = new ByteWriter();
+        foreach (TableWrite write in writes)
+        {
+            content.Text(write.Table.Name);
+            (write.Write with { TableId = 0 }).Write(content);
+        }
+
+        // Only the reuse of a token is an error. The SDK's id with other content is another call.
+        Invocation? named = Invocation.Of(call.Caller.Name, token ?? call.InvocationId, content.Written);
+        return token is null && named is not null ? named with { Id = named.Id ^ named.Request } : named;
+    }
+
+    /// <inheritdoc cref="ITableStore.TransactWriteAsync"/>
+    public static async ValueTask<TableReply> WriteAsync(TableCall call, ImmutableArray<TableWrite> writes, string? token)
+    {
+        Invocation? invocation = InvocationOf(call, writes, token);
+        Keyspace map = call.Keyspace.Require();
+        if (!map.IsSpread)
+        {
+            var command = new TransactItems([.. writes.Select(static write => write.Write)], invocation);
+            return (await call.Keyspace.Shards.ProposeAsync(map.Shard, command, call).ConfigureAwait(false)).Checked();
+        }
+
+        // This holds for one shard too, because a split may divide the items before the request is repeated.
+        TransactionOutcome outcome = await CommitAsync(call, writes, invocation).ConfigureAwait(false);
+        if (outcome.IsTransient)
+        {
+            // The locks may be those of an earlier attempt that has committed, so "canceled" could be false.
+            return invocation is null ? Conflict(writes.Length) : throw new DynamoDbException(
+                "TransactionInProgressException",
+                "The items are locked, possibly by an earlier attempt of this request. Retry with the same token.");
+        }
+
+        TableReply?[] results = ResultsOf(outcome, writes.Length);
+        bool isDone = outcome.Status == TransactionStatus.Done;
+        if (!isDone)
+        {
+            await AddReasonsAsync(call, writes, results).ConfigureAwait(false);
+            if (results.All(static one => one is null or { Status: ReplyStatus.Ok })) { return Conflict(writes.Length); }
+        }
+
+        return new(isDone ? ReplyStatus.Ok : ReplyStatus.ConditionFailed)
+        {
+            Results = [.. results.Select(static result => result ?? TableReply.Ok)],
+            IsRepeated = outcome.IsRepeated,
+        };
+    }
+
+    /// <inheritdoc cref="ITableStore.TransactGetAsync"/>
+    public static async ValueTask<TableReply> GetAsync(TableCall call, ImmutableArray<TableKey> keys)
+    {
+        TableReply reply = await ReadViewAsync(call, keys).ConfigureAwait(false)
+            ?? await ReadWithLocksAsync(call, keys).ConfigureAwait(false);
+        bool fits = reply.Results.Length == keys.Length
+            && reply.Results.Sum(static result => result.Item?.Size ?? 0) <= TransactItems.MaxBytes;
+        return fits ? reply : throw DynamoDbException.Validation(TransactItems.TooLarge);
+    }
+
+    private static TableReply Conflict(int count) =>
+        new(ReplyStatus.ConditionFailed) { Results = [.. Enumerable.Repeat(new TableReply(ReplyStatus.Locked), count)] };
+
+    // Returns null if the items are in several shards.
+    private static async Task<TableReply?> ReadViewAsync(TableCall call, ImmutableArray<TableKey> keys)
+    {
+        var read = new GetItems([.. keys.Select(static key => key.Table.RowOf(key.Key))], TransactItems.MaxBytes);
+        using var retry = new ShardRetry(call);
+        while (read.Rows.Select(row => retry.ShardOf(TableRows.SlotIn(row))).Distinct().ToArray() is [var shard])
+        {
+            ReadResult result =
+                await call.Keyspace.Shards.ReadAsync(shard, read, ReadLevel.Linearizable, call).ConfigureAwait(false);
+            if (await retry.PauseAsync(shard, result.Status).ConfigureAwait(false)) { continue; }
+            if (result.Status == ReplyStatus.Locked) { return Conflict(keys.Length); }
+            IEnumerable<TableReply> items = result.Checked().Items
+                .Select(static item => TableReply.Ok with { Item = item, Bytes = item?.Size ?? 0 });
+            return TableReply.Ok with { Results = [.. items] };
+        }
+
+        return null;
+    }
+
+    private static async Task<TableReply> ReadWithLocksAsync(TableCall call, ImmutableArray<TableKey> keys)
+    {
+        ImmutableArray<TableWrite> reads =
+        [
+            .. keys.Select(static key => new TableWrite(
+                key.Table, new(key.Table.Id, WriteAction.Check, key.Key) { Returns = ReturnValues.AllOld })),
+        ];
+
+        // The coordinator does not keep large results, so they are gone if its reply is lost.
+        for (int attempt = 0; attempt < MaxReadAttempts; attempt++)
+        {
+            TransactionOutcome outcome = await CommitAsync(call, reads, invocation: null).ConfigureAwait(false);
+            if (outcome.IsTransient) { return Conflict(keys.Length); }
+            ImmutableArray<TableReply> results = [.. ResultsOf(outcome, keys.Length).OfType<TableReply>()];
+            if (outcome.Status == TransactionStatus.Done && results.Length == keys.Length)
+            {
+                return TableReply.Ok with { Results = results };
+            }
+        }
+
+        throw DynamoDbException.OfRead(RequestOutcome.NoLeader);
+    }
+
+    // Returns Done, ConditionFailed, Conflict or Wait, and throws for all other outcomes.
+    private static async Task<TransactionOutcome> CommitAsync(
+        TableCall call, ImmutableArray<TableWrite> writes, Invocation? invocation)
+    {
+        using var routes = new ShardRetry(call);
+        var request = new TransactionRequest(() => new(Plan(routes, writes)))
+        {
+            Client = invocation is null ? null : new ClientId(invocation.Id, invocation.Request),
+            TraceParent = call.Header("traceparent"),
+        };
+        TransactionOutcome outcome = await call.Keyspace.Driver.RunAsync(request).ConfigureAwait(false);
+        return outcome.Status switch
+        {
+            TransactionStatus.Done or TransactionStatus.ConditionFailed => outcome,
+            TransactionStatus.Conflict or TransactionStatus.Wait => outcome,
+            TransactionStatus.Invalid => throw DynamoDbException.Validation(
+                Encoding.UTF8.GetString(outcome.Results.FirstOrDefault().Bytes.Span)),
+            TransactionStatus.Denied => throw Refusals.Of(ReplyStatus.NoSuchTable),
+            TransactionStatus.NoSpace => throw Refusals.Of(ReplyStatus.NoSpace),
+            TransactionStatus.IdReused => throw Refusals.Of(ReplyStatus.InvocationMismatch),
+            _ => throw DynamoDbException.Of(outcome.IsTransient ? RequestOutcome.NoLeader : RequestOutcome.Unknown),
+        };
+    }
+
+    // The first part is the coordinator's, so a token is always stored in the slot of the first item. A label has the
+    // places of the part's writes in the request.
+    private static TransactionPlan Plan(ShardRetry routes, ImmutableArray<TableWrite> writes)
+    {
+        var parts = new List<PlannedPart>();
+        foreach (IGrouping<ShardId, int> places in
+            Enumerable.Range(0, writes.Length).GroupBy(place => routes.ShardOf(writes[place].Slot)))
+        {
+            parts.Add(new(places.Key, new TransactItems([.. places.Select(place => writes[place].Write)]).ToBytes())
+            {
+                Slot = writes[places.First()].Slot,
+                Label = places.Select(static place => (byte)place).ToArray(),
+            });
+        }
+
+        return new([.. parts]);
+    }
+
+    private static TableReply?[] ResultsOf(TransactionOutcome outcome, int count)
+    {
+        var results = new TableReply?[count];
+        foreach (PartResult part in outcome.Results)
+        {
+            ImmutableArray<TableReply> replies = TableReply.Decode(part.Bytes.Span).Results;
+            for (int i = 0; i < replies.Length; i++) { results[part.Label.Span[i]] = replies[i]; }
+        }
+
+        return results;
+    }
+
+    // The coordinator does not evaluate its conditions after another shard's have failed, but clients expect a reason
+    // for each false condition.
+    private static async Task AddReasonsAsync(TableCall call, ImmutableArray<TableWrite> writes, TableReply?[] results)
+    {
+        if (results[0] is not null) { return; }
+        int[] places =
+            [.. Enumerable.Range(0, writes.Length).Where(i => results[i] is null && writes[i].Write.Condition is not null)];
+        try
+        {
+            ImmutableArray<TableKey> keys = [.. places.Select(i => new TableKey(writes[i].Table, writes[i].Write.Item))];
+            BatchItem[] items = await ItemBatches.GetAsync(call, keys).ConfigureAwait(false);
+            foreach ((int place, BatchItem read) in places.Zip(items))
+            {
+                ItemWrite write = writes[place].Write;
+                if (!read.IsProcessed || write.Condition!.Holds(read.Item)) { continue; }
+                results[place] = new(ReplyStatus.ConditionFailed) { Item = write.ReturnsOnFailure ? read.Item : null };
+            }
+        }
+        catch (DynamoDbException)
+        {
+            // The transaction is canceled in any case.
+        }
+    }
+}

@@ -1,0 +1,165 @@
+using System.Collections.Concurrent;
+using Quorate.Core;
+using Quorate.DynamoDb.Door.Shards;
+using Quorate.DynamoDb.Machine;
+using Quorate.DynamoDb.Machine.Tables;
+using Quorate.FrontDoors.Transactions;
+using Quorate.Replication;
+
+namespace Quorate.DynamoDb.Door.Storage;
+
+/// <summary>Finds and changes tables in the first shard, which every serving member holds. Thread-safe.</summary>
+/// <param name="keyspace">The keyspace.</param>
+internal sealed class TableCatalogue(TableKeyspace keyspace)
+{
+    // How long a request waits for something that it can do without.
+    private static readonly TimeSpan ShortWait = TimeSpan.FromSeconds(1);
+
+    private volatile KnownTables? _known;
+
+    /// <inheritdoc cref="ITableStore.FindTableAsync"/>
+    public ValueTask<TableDefinition?> FindTableAsync(TableCall call, string name, bool isFresh = false)
+    {
+        Keyspace map = keyspace.Require();
+        if (isFresh || FindLocal(map, name) is not { } table) { return FindFreshAsync(map, name); }
+        if (!call.AssumedTables.Contains(table)) { call.AssumedTables = call.AssumedTables.Add(table); }
+        return new(table);
+    }
+
+    /// <inheritdoc cref="ITableStore.ListTablesAsync"/>
+    public async ValueTask<IReadOnlyList<TableDefinition>> ListTablesAsync(TableCall call)
+    {
+        Keyspace map = keyspace.Require();
+        call.Shard = map.Shard;
+        RequestOutcome outcome = await RefreshAsync(map, isOptional: map.HasSites).ConfigureAwait(false);
+        if (outcome != RequestOutcome.Done && !map.HasSites) { throw DynamoDbException.OfRead(outcome); }
+        using IReadView view = Open(map);
+        return [.. TableQueries.All(view).OrderBy(static table => table.Name, StringComparer.Ordinal)];
+    }
+
+    /// <inheritdoc cref="ITableStore.ChangeTableAsync"/>
+    public async ValueTask<TableReply> ChangeTableAsync(TableCall call, TableCommand change)
+    {
+        Keyspace map = keyspace.Require();
+        bool isCopied = map.IsSpread || map.HasSites;
+        var copier = new CatalogueCopier(keyspace.Shards, map);
+        if (isCopied && !await copier.ResyncAsync(keyspace.Node.GivenUpMembers.Count, call.Gone).ConfigureAwait(false))
+        {
+            throw DynamoDbException.Of(
+                RequestOutcome.NoLeader, "After a restore or a recovery, all shards must answer before tables change.");
+        }
+
+        change = change switch
+        {
+            CreateTable create => create with { IsCopied = isCopied },
+            UpdateTable update => update with { IsCopied = isCopied },
+            _ => change,
+        };
+        TableReply reply = await keyspace.Shards.ProposeAsync(map.Shard, change, call).ConfigureAwait(false);
+        if (reply.Status is ReplyStatus.TableExists or ReplyStatus.NoSuchTable or ReplyStatus.Stale
+            or ReplyStatus.TooMany)
+        {
+            return reply;
+        }
+
+        reply.Checked();
+        if (!isCopied) { return reply; }
+
+        // A table's status shows that another change is incomplete, but a deleted table has no status.
+        bool isRequired = map.IsSpread && change is DeleteTable;
+        Task<bool> copying = isRequired ? CopyDeletionAsync(map.Shard) : CopyAsync(map);
+        bool isDone = await InTimeAsync(copying, isRequired ? LockWait.Limit : ShortWait).ConfigureAwait(false)
+            && await copying.ConfigureAwait(false);
+        return isDone || !isRequired ? reply : throw DynamoDbException.Of(
+            RequestOutcome.Unknown, "The table is being deleted, but one of its shards has not confirmed that yet.");
+    }
+
+    /// <summary>True if a request was refused and has used an outdated definition, so that it must run again.</summary>
+    public async ValueTask<bool> WasOutdatedAsync(TableCall call, Exception refusal)
+    {
+        bool dependsOnTable = refusal is ValidationException
+            or DynamoDbException { Code: "ValidationException" or "ResourceNotFoundException" };
+        if (!dependsOnTable || call.AssumedTables.IsEmpty) { return false; }
+        Keyspace map = keyspace.Require();
+        RequestOutcome outcome = await RefreshAsync(map, isOptional: map.HasSites).ConfigureAwait(false);
+        if (outcome != RequestOutcome.Done && !map.HasSites) { throw DynamoDbException.OfRead(outcome); }
+        return call.AssumedTables.Any(table => FindLocal(map, table.Name)?.Version != table.Version);
+    }
+
+    private IReadView Open(Keyspace map) =>
+        keyspace.Shards.ReadNow(map.Shard) ?? throw DynamoDbException.OfRead(RequestOutcome.NoShard);
+
+    private TableDefinition? FindLocal(Keyspace map, string name)
+    {
+        using IReadView view = Open(map);
+        long revision = TableHead.Read(view).Revision;
+        KnownTables? known = _known;
+        if (known is null || known.Shard != map.Shard || known.Revision != revision)
+        {
+            _known = known = new(map.Shard, revision, new(StringComparer.Ordinal));
+        }
+
+        if (known.ByName.TryGetValue(name, out TableDefinition? table)) { return table; }
+        return TableQueries.Find(view, name) is { } found ? known.ByName[name] = found : null;
+    }
+
+    // A member of an available keyspace describes the tables that it knows even while it is cut off.
+    private async ValueTask<TableDefinition?> FindFreshAsync(Keyspace map, string name)
+    {
+        bool isOptional = map.HasSites && FindLocal(map, name) is not null;
+        RequestOutcome outcome = await RefreshAsync(map, isOptional).ConfigureAwait(false);
+        if (outcome != RequestOutcome.Done && !isOptional) { throw DynamoDbException.OfRead(outcome); }
+        return FindLocal(map, name);
+    }
+
+    // Once this is Done, the local replica has every change that was acknowledged before the call.
+    private async Task<RequestOutcome> RefreshAsync(Keyspace map, bool isOptional)
+    {
+        if (!isOptional) { return await CatchUpAsync(map.Shard).ConfigureAwait(false); }
+        Task<RequestOutcome> reading = CatchUpAsync(map.Shard);
+        return await InTimeAsync(reading, ShortWait).ConfigureAwait(false)
+            ? await reading.ConfigureAwait(false)
+            : RequestOutcome.NoLeader;
+    }
+
+    private async Task<RequestOutcome> CatchUpAsync(ShardId shard)
+    {
+        Node.ReadResult read = await keyspace.Node.ReadAsync(shard, ReadLevel.Linearizable).ConfigureAwait(false);
+        read.View?.Dispose();
+        return read.Outcome;
+    }
+
+    private async Task<bool> CopyAsync(Keyspace map)
+    {
+        try
+        {
+            return await CatchUpAsync(map.Shard).ConfigureAwait(false) == RequestOutcome.Done
+                && await new CatalogueCopier(keyspace.Shards, map).CopyToAllAsync(default).ConfigureAwait(false);
+        }
+        catch (CorruptFileException damage)
+        {
+            keyspace.ReportDamage(damage, map.Shard);
+            return false;
+        }
+    }
+
+    private async Task<bool> CopyDeletionAsync(ShardId first)
+    {
+        using var wait = new LockWait(keyspace.Node, keyspace.Scheduler);
+        while (keyspace.Node.Keyspaces.Find(first) is { } map && !await CopyAsync(map).ConfigureAwait(false))
+        {
+            if (!await wait.PauseAsync(locked: null).ConfigureAwait(false)) { return false; }
+        }
+
+        return true;
+    }
+
+    private async Task<bool> InTimeAsync(Task task, TimeSpan limit)
+    {
+        await task.WaitAsync(limit, keyspace.Scheduler).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return task.IsCompleted;
+    }
+
+    private sealed record KnownTables(
+        ShardId Shard, long Revision, ConcurrentDictionary<string, TableDefinition> ByName);
+}

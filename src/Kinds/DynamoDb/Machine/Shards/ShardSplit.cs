@@ -1,0 +1,28 @@
+using System.Collections.Immutable;
+
+namespace Quorate.DynamoDb.Machine.Shards;
+
+/// <summary>Divides the rows that belong to no slot between a shard and the new shard that it splits off.</summary>
+internal static class ShardSplit
+{
+    private static readonly ImmutableArray<RowKind> Inherited =
+        [RowKind.Table, RowKind.TableName, RowKind.Backfill, RowKind.InboxCursor];
+
+    /// <summary>Gives away the slots from one on. Returns the rows that the new shard needs beside them.</summary>
+    public static ImmutableArray<(byte[] Key, byte[] Value)> Split(TableState state, int slot)
+    {
+        TableHead head = state.Head;
+        TableHead child = head with { Slots = head.Slots with { First = slot } };
+        var live = new LiveRows(state.Store);
+        List<(byte[] Key, byte[] Value)> rows =
+        [
+            (TableHead.Row.ToArray(), Fields.Encode(child.Write)),
+            (OutboxHead.Row, Fields.Encode(state.Outbox.Head.OfChild(head.Slots.First).Write)),
+            .. Inherited.SelectMany(kind => TableRows.All(state.Store, kind))
+                .Where(row => live.Keep(row.Key, row.Value, isBottommost: true)),
+        ];
+        state.Head = head with { Slots = head.Slots with { Last = slot - 1 } };
+        state.Finish(state.Store);
+        return [.. rows];
+    }
+}

@@ -1,0 +1,41 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.DynamoDb.Machine.Shards;
+using Quorate.DynamoDb.Machine.Transactions;
+using Quorate.StateMachines.Transactions;
+
+namespace Quorate.DynamoDb.Machine;
+
+/// <summary>Connects the machine to splits and to transactions across shards.</summary>
+public sealed partial class TableMachine : ISplitMachine
+{
+    /// <inheritdoc/>
+    protected override ITransactionParts Parts =>
+        field ??= new ItemParts(_state, () => RefusesWrites, bytes => ReplyBytes += bytes);
+
+    /// <inheritdoc/>
+    public ReadOnlyMemory<byte> RowsOf(int slot) => TableRows.SlotStart(slot);
+
+    /// <inheritdoc/>
+    public void PrepareSplit(int slot, in CommittedCommand command, IStoreWriter store)
+    {
+        // The machine keeps no counts that a split would have to divide.
+    }
+
+    /// <inheritdoc/>
+    public bool IsPreparing(int slot) => true;
+
+    /// <inheritdoc/>
+    public bool CanSplit(int slot) => slot > Math.Max(1, _state.Head.Slots.First) && slot <= _state.Head.Slots.Last;
+
+    /// <inheritdoc/>
+    public bool MaySplit(IStoreReader store) => true;
+
+    /// <inheritdoc/>
+    public ImmutableArray<(byte[] Key, byte[] Value)> Split(int slot, IStoreWriter store)
+    {
+        // The time of the last command is only in memory, so it differs on a replica that has restarted.
+        _state.Begin(store, clock: 0, stamp: default);
+        return ShardSplit.Split(_state, slot);
+    }
+}

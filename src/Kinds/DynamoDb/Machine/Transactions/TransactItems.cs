@@ -1,0 +1,48 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.DynamoDb.Machine.Items;
+
+namespace Quorate.DynamoDb.Machine.Transactions;
+
+/// <summary>
+/// Applies all writes or none, in a shard or site that has all slots. The reply is Ok or ConditionFailed with a result
+/// for each write, or a refusal of the whole.
+/// </summary>
+/// <param name="Writes">The writes and condition checks, each of another item.</param>
+/// <param name="Invocation">The ClientRequestToken.</param>
+public sealed record TransactItems(ImmutableArray<ItemWrite> Writes, Invocation? Invocation = null) : TableCommand
+{
+    /// <summary>The maximum number of writes.</summary>
+    public const int MaxWrites = 100;
+
+    /// <summary>The maximum size of the items that a transaction writes or returns.</summary>
+    public const int MaxBytes = 4 * 1024 * 1024;
+
+    /// <summary>The message for a transaction that exceeds that size.</summary>
+    public const string TooLarge = "Transaction request cannot be larger than 4 MB";
+
+    // Such a shard is never split, so all tokens can share one slot, where every reuse is noticed.
+    private const int TokenSlot = 0;
+
+    internal override CommandCode Code => CommandCode.TransactItems;
+
+    internal static TransactItems Read(ref ByteReader from) =>
+        new(from.List(MaxWrites, ItemWrite.Read), from.Optional(Invocation.Read));
+
+    internal override void WriteFields(ByteWriter to)
+    {
+        to.List(Writes, static (write, writer) => write.Write(writer));
+        to.Optional(Invocation, static (invocation, writer) => invocation.Write(writer));
+    }
+
+    internal override TableReply Apply(TableState state)
+    {
+        if (state.Head.IsSharded) { return new(ReplyStatus.Malformed); }
+        if (state.Invocations.Find(TokenSlot, Invocation) is { } earlier) { return earlier; }
+        if (WriteSet.Locate(state, Writes, out WriteSet set) is { } refusal) { return refusal; }
+        if (set.Writes.Any(write => state.Items.IsLocked(write.Row))) { return new(ReplyStatus.Locked); }
+        TableReply reply = set.Run(commits: true);
+        state.Invocations.Record(TokenSlot, Invocation, reply);
+        return reply;
+    }
+}
