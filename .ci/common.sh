@@ -18,6 +18,7 @@ declare -A soak=(
   [kubernetes]='Tests.ControlPlane.'
   [backups]='Conformance.Tests.Backups.'
   [redis-programs]='Programs.ProgramTests'
+  [dynamodb-clients]='DynamoDbClientTests'
   [samples]='Quorate.Apps.Tests Clients.SampleTests'
   [installs]='InstallTests'
   [bench-scripts]='BenchScriptTests'

@@ -79,6 +79,25 @@ start_cluster() {
   done
 }
 
+# retry COMMAND...: repeats a command for up to a minute, and prints its output only if it never succeeds.
+retry() {
+  local i
+  for ((i = 0; i < 300; i++)); do "$@" >"$work/tried" 2>&1 && return; sleep 0.2; done
+  cat "$work/tried" >&2
+  return 1
+}
+
+# ratio_row START OUR_RATES PEER_RATES...: prints a row with medians. A ratio is the median of the rounds' ratios.
+ratio_row() {
+  python3 - "$@" <<'PYTHON'
+import sys
+from statistics import median
+ours, *peers = [[float(rate) for rate in side.split()] for side in sys.argv[2:]]
+cells = [f"{median(peer):,.1f} | **{median(a / b for a, b in zip(ours, peer)):.2f}**" for peer in peers]
+print(" | ".join([sys.argv[1], f"{median(ours):,.1f}", *cells]) + " |", flush=True)
+PYTHON
+}
+
 # api URL PATH JSON: a call of the JSON gateway; prints the answer, fails if there is none.
 api() { curl -fsS -m 20 "$1$2" -d "$3"; }
 

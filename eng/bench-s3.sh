@@ -10,13 +10,6 @@ seconds=${1:-2} rounds=${2:-3} peers=${3-minio garage}
 export AWS_ACCESS_KEY_ID=GK000000000000000000000001 AWS_SECRET_ACCESS_KEY=$(printf '%064d' 1)
 declare -A endpoints
 
-retry() {
-  local i
-  for ((i = 0; i < 300; i++)); do "$@" >"$work/tried" 2>&1 && return; sleep 0.2; done
-  cat "$work/tried" >&2
-  return 1
-}
-
 # Three members with two keyspaces: "replicated", and "coded" with the code that MinIO uses on three directories.
 start_quorate() {
   local i name cluster="" flags=${BENCH_QUORATE_FLAGS:-}
@@ -102,13 +95,7 @@ measure() {
   for system in $1; do
     local sides=("${rates[$system]}")
     for peer in $peers; do sides+=("${rates[$peer]}"); done
-    python3 - "| ${2^^} $3 | $4 | $system" "${sides[@]}" <<'PYTHON'
-import sys
-from statistics import median
-ours, *peers = [[float(rate) for rate in side.split()] for side in sys.argv[2:]]
-cells = [f"{median(peer):,.1f} | **{median(a / b for a, b in zip(ours, peer)):.2f}**" for peer in peers]
-print(" | ".join([sys.argv[1], f"{median(ours):,.1f}", *cells]) + " |", flush=True)
-PYTHON
+    ratio_row "| ${2^^} $3 | $4 | $system" "${sides[@]}"
   done
 }
 

@@ -68,6 +68,12 @@ public sealed class TestCluster : IAsyncDisposable
         ? [.. _places.Select(static place => new Uri($"http://{place.S3.Clients}"))]
         : throw NotServed(nameof(TestClusterOptions.S3));
 
+    /// <summary>The DynamoDB endpoints in node order. Use any region and any credentials.</summary>
+    /// <exception cref="InvalidOperationException"><see cref="TestClusterOptions.DynamoDb"/> is not set.</exception>
+    public IReadOnlyList<Uri> DynamoDbEndpoints => _options.DynamoDb
+        ? [.. _places.Select(static place => new Uri($"http://{place.DynamoDb.Clients}"))]
+        : throw NotServed(nameof(TestClusterOptions.DynamoDb));
+
     /// <summary>The combined log of all nodes, for diagnosing a failed test.</summary>
     public string Log => _log.ToString();
 
@@ -239,6 +245,7 @@ public sealed class TestCluster : IAsyncDisposable
         if (_options.Redis) { yield return Served("redis", place.Redis); }
         if (_options.Kafka) { yield return Served("kafka", place.Kafka); }
         if (_options.S3) { yield return Served("s3", place.S3); }
+        if (_options.DynamoDb) { yield return Served("dynamodb", place.DynamoDb); }
 
         static (string, UrlScheme, DoorPlace) Served(string name, DoorPlace door) =>
             (name, DoorTable.Kinds.All.Single(kind => kind.Name == name).Schemes[0], door);

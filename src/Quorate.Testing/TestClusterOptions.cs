@@ -33,6 +33,12 @@ public sealed class TestClusterOptions
     public bool S3 { get; set; }
 
     /// <summary>
+    /// Serves the DynamoDB API on all nodes, at <see cref="TestCluster.DynamoDbEndpoints"/>. It is off by default,
+    /// because it creates an additional keyspace.
+    /// </summary>
+    public bool DynamoDb { get; set; }
+
+    /// <summary>
     /// Receives each line of the nodes' logs. With xUnit, set <c>Output = output.WriteLine</c> to see them when a test
     /// fails. Default: null; see also <see cref="TestCluster.Log"/>.
     /// </summary>

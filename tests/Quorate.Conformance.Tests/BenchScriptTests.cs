@@ -15,6 +15,7 @@ public sealed class BenchScriptTests
     [InlineData("bench-nodes.sh", "2 1 4 2", "| members |", "| 4 | 2 |")]
     [InlineData("bench-transactions.sh", "0.2 1", "| plain put |", "| two etcd keyspaces |")]
     [InlineData("bench-s3.sh", "0.2 1 ", "| GET 4KiB |", "| PUT 16MiB | 4 | coded |")] // The list of peers is empty.
+    [InlineData("bench-dynamodb.sh", "0.2 1 3", "| 3 | PutItem |", "| 3 | GetItem |")]
     public void A_script_prints_its_table(string script, string arguments, string first, string last)
     {
         Tool.Find("curl");

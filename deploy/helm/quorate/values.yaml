@@ -16,6 +16,7 @@ storage:
 redisPort:             # 6379
 kafkaPort:             # 9092
 s3Port:                # closed; usually 9000
+dynamodbPort:          # closed; usually 8000
 dashboardPort:         # 2378
 
 # A Secret with tls.crt, tls.key and ca.crt. The certificate must cover *.NAME-members.NAMESPACE.svc.

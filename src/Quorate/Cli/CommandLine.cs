@@ -10,6 +10,7 @@ using Quorate.Client.Calls;
 using Quorate.Dev;
 using Quorate.Doctor;
 using Quorate.Doors;
+using Quorate.DynamoDb.Verbs;
 using Quorate.Health;
 using Quorate.Host;
 using Quorate.Inspect;
@@ -39,8 +40,9 @@ internal static class CommandLine
     public static RootCommand Create(Catalog? catalog = null)
     {
         var root = new RootCommand(
-            "Quorate is a Raft-replicated data store that serves the etcd, Redis, Kafka and S3 protocols, each from "
-            + "its own keyspaces. To try it, run 'quorate dev', which starts a local cluster of three members.")
+            "Quorate is a Raft-replicated data store that serves the etcd, Redis, Kafka, S3 and DynamoDB protocols, "
+            + "each from its own keyspaces. To try it, run 'quorate dev', which starts a local cluster of three "
+            + "members.")
         {
             DevCommand.Create(),
             StartCommand.Create(),
@@ -62,6 +64,7 @@ internal static class CommandLine
             TransactionCommand.Create(),
             StreamCommand.Create(),
             S3Command.Create(),
+            DynamoDbCommand.Create(),
             UserCommand.Create(),
             RoleCommand.Create(),
             AuthCommand.Create(),

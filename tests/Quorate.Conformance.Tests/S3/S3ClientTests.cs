@@ -1,5 +1,3 @@
-using System.Net;
-using System.Net.NetworkInformation;
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using Amazon.Runtime;
@@ -38,7 +36,7 @@ public sealed class S3ClientTests(S3Cluster s3) : IClassFixture<S3Cluster>, IDis
             Tool.Find("env"),
             [
                 "-i", $"PATH={Clients}:/usr/bin:/bin", $"HOME={_home}", "LANG=C.UTF-8", $"AWS_ENDPOINT_URL={endpoint}",
-                $"AWS_ACCESS_KEY_ID={S3Cluster.KeyId}", $"AWS_SECRET_ACCESS_KEY={S3Cluster.Secret}",
+                $"AWS_ACCESS_KEY_ID={SignedCluster.KeyId}", $"AWS_SECRET_ACCESS_KEY={SignedCluster.Secret}",
                 $"DOTNET_ROOT={Environment.GetEnvironmentVariable("DOTNET_ROOT")}", $"QUORATE={ServerProcess.Binary}",
                 $"MEMBERS={survivors}", "bash", Script(), client, client,
             ],
@@ -69,11 +67,12 @@ public sealed class S3ClientTests(S3Cluster s3) : IClassFixture<S3Cluster>, IDis
         Tool.Result Bench(string secret) => Tool.Run(
             Tool.Find("env"),
             [
-                $"AWS_ACCESS_KEY_ID={S3Cluster.KeyId}", $"AWS_SECRET_ACCESS_KEY={secret}", ServerProcess.Binary, "s3",
-                "bench", "get", "--clients", "2", "--duration", "100ms", "--endpoints", $"127.0.0.1:{s3.Ports[0]}",
+                $"AWS_ACCESS_KEY_ID={SignedCluster.KeyId}", $"AWS_SECRET_ACCESS_KEY={secret}", ServerProcess.Binary,
+                "s3", "bench", "get", "--clients", "2", "--duration", "100ms",
+                "--endpoints", $"127.0.0.1:{s3.Ports[0]}",
             ]);
 
-        Assert.Matches(@"^[\d,.]+ requests/s, [1-9]", Bench(S3Cluster.Secret).Succeeded());
+        Assert.Matches(@"^[\d,.]+ requests/s, [1-9]", Bench(SignedCluster.Secret).Succeeded());
         Assert.Contains("status 403", Bench("wrong").Error, StringComparison.Ordinal);
     }
 
@@ -89,7 +88,7 @@ public sealed class S3ClientTests(S3Cluster s3) : IClassFixture<S3Cluster>, IDis
     {
         Environment.SetEnvironmentVariable("AWS_EC2_METADATA_DISABLED", "true");
         return new(
-            new BasicAWSCredentials(S3Cluster.KeyId, S3Cluster.Secret),
+            new BasicAWSCredentials(SignedCluster.KeyId, SignedCluster.Secret),
             new AmazonS3Config { ServiceURL = endpoint, ForcePathStyle = true });
     }
 
@@ -97,9 +96,7 @@ public sealed class S3ClientTests(S3Cluster s3) : IClassFixture<S3Cluster>, IDis
     {
         ServerProcess victim = await s3.Cluster.LeaderOfAsync("s3");
         int port = ServerProcess.FreePorts(1)[0];
-        using RunningTool proxy = StartProxy(port, s3.Cluster.Servers.IndexOf(victim));
-        await Eventually.TrueAsync(() => IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners()
-            .Contains(new IPEndPoint(IPAddress.Loopback, port)));
+        using RunningTool proxy = await s3.StartProxyAsync(port, victim);
         string endpoint = $"http://127.0.0.1:{port}";
         using (AmazonS3Client client = Connect(endpoint)) { await client.PutBucketAsync(bucket, Stop); }
 
@@ -119,19 +116,5 @@ public sealed class S3ClientTests(S3Cluster s3) : IClassFixture<S3Cluster>, IDis
             victim.Start();
             victim.WaitUntilReady();
         }
-    }
-
-    private RunningTool StartProxy(int port, int preferred)
-    {
-        string settings = Path.Combine(_home, "haproxy.cfg");
-        File.WriteAllLines(
-            settings,
-            [
-                "global", "maxconn 200", "listen s3", $"bind 127.0.0.1:{port}", "timeout connect 10s",
-                "timeout client 5m", "timeout server 5m", "retries 10", "option redispatch 1",
-                .. s3.Ports.Select((member, i) =>
-                    $"server n{i} 127.0.0.1:{member} check inter 500 fall 1 {(i == preferred ? "" : "backup")}"),
-            ]);
-        return new(Tool.Find("haproxy"), "-db", "-f", settings);
     }
 }

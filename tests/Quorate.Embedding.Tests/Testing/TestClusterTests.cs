@@ -157,6 +157,20 @@ public sealed class TestClusterTests(ITestOutputHelper output)
         });
     }
 
+    [Fact]
+    public async Task Every_node_serves_DynamoDB_if_the_options_say_so()
+    {
+        await using TestCluster cluster = await StartAsync(new() { DynamoDb = true });
+        using var http = new HttpClient();
+        http.DefaultRequestHeaders.Add("X-Amz-Target", "DynamoDB_20120810.ListTables");
+        await Assert.AllAsync(cluster.DynamoDbEndpoints, endpoint => Eventually.HoldsAsync(async () =>
+        {
+            using var request = new StringContent("{}");
+            using HttpResponseMessage response = await http.PostAsync(endpoint, request, Stop);
+            Assert.Equal("""{"TableNames":[]}""", await response.Content.ReadAsStringAsync(Stop));
+        }));
+    }
+
     // Goal: whoever looks for the reason of a failed test finds the lines of all nodes, and no data is left behind.
     [Fact]
     public async Task Logs_are_told_and_data_is_deleted()

@@ -1,8 +1,11 @@
 using System.Collections.Immutable;
+using Google.Protobuf;
 using Quorate.Client.Calls;
 using Quorate.Core;
 using Quorate.Doors;
+using Quorate.FrontDoors.AccessKeys;
 using Quorate.FrontDoors.Etcd.Protos;
+using Xunit;
 
 namespace Quorate.Tests.Kinds;
 
@@ -96,5 +99,29 @@ internal abstract class KindSample
         await client.CallAsync(Rpcs.UserAdd, new AuthUserAddRequest { Name = "root", Password = "secret" }, time);
         await client.CallAsync(Rpcs.UserGrantRole, new AuthUserGrantRoleRequest { User = "root", Role = "root" }, time);
         await client.CallAsync(Rpcs.AuthEnable, new AuthEnableRequest(), time);
+    }
+
+    /// <summary>Logs in to a protocol without passwords: the user creates an access key.</summary>
+    protected async Task<bool> CreateAccessKeyAsync(KindConnection connection, UserLogin user)
+    {
+        var key = new UserLogin(KeyFormat.NewId(), KeyFormat.NewSecret());
+        var request = new KindCommandRequest
+        {
+            Kind = Name,
+            Command = KeyAdmin.Create,
+            Key = key.Name,
+            Payload = ByteString.CopyFromUtf8(key.Password),
+        };
+        using RpcClient client = connection.Admin!(user);
+        Exception? failure = null;
+        await Eventually.TrueAsync(async () =>
+        {
+            failure =
+                await Record.ExceptionAsync(() => client.CallAsync(Rpcs.KindCommand, request, Eventually.Deadline));
+            return failure is not RpcFailure { Kind: FailureKind.Unknown };
+        });
+        if (failure is null) { connection.User = key; }
+        else { Assert.IsType<RpcFailure>(failure); }
+        return failure is null;
     }
 }

@@ -81,13 +81,15 @@ internal static class RawS3
 
     private static void Sign(string line, SortedDictionary<string, string> fields, byte[] body, UserLogin key)
     {
-        string time = DateTime.UtcNow.ToString("yyyyMMdd'T'HHmmss'Z'", CultureInfo.InvariantCulture);
+        string service = fields.ContainsKey("x-amz-target") ? "dynamodb" : "s3";
+        string time = fields.GetValueOrDefault("x-amz-date")
+            ?? DateTime.UtcNow.ToString("yyyyMMdd'T'HHmmss'Z'", CultureInfo.InvariantCulture);
         (fields["x-amz-date"], fields["x-amz-content-sha256"]) = (time, Hash(body));
         string[] parts = line.Split(' ', '?', '&');
         IEnumerable<string> query = parts[2..].Select(static one => one.Split('='))
             .OrderBy(static pair => pair[0], StringComparer.Ordinal)
             .Select(static pair => $"{pair[0]}={pair.ElementAtOrDefault(1)}");
-        (string names, string scope) = (string.Join(';', fields.Keys), $"{time[..8]}/us-east-1/s3/aws4_request");
+        (string names, string scope) = (string.Join(';', fields.Keys), $"{time[..8]}/us-east-1/{service}/aws4_request");
         string canonical = string.Join(
             '\n', parts[0], parts[1], string.Join('&', query),
             string.Concat(fields.Select(static field => $"{field.Key}:{field.Value}\n")), names, Hash(body));

@@ -1,10 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
-using Google.Protobuf;
 using Quorate.Client.Calls;
 using Quorate.Core;
-using Quorate.FrontDoors.AccessKeys;
-using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.S3.Door.Api;
 using Quorate.Tests.Kinds;
 using Xunit;
@@ -99,29 +96,8 @@ internal sealed class S3Sample : KindSample
             || response.Text.Contains("<Code>AccessDenied</Code>", StringComparison.Ordinal);
     }
 
-    // The protocol has no passwords, so the user creates an access key.
-    public override async Task<bool> LoginAsync(KindConnection connection, UserLogin user)
-    {
-        var key = new UserLogin(KeyFormat.NewId(), KeyFormat.NewSecret());
-        var request = new KindCommandRequest
-        {
-            Kind = Name,
-            Command = KeyAdmin.Create,
-            Key = key.Name,
-            Payload = ByteString.CopyFromUtf8(key.Password),
-        };
-        using RpcClient client = connection.Admin!(user);
-        Exception? failure = null;
-        await Eventually.TrueAsync(async () =>
-        {
-            failure =
-                await Record.ExceptionAsync(() => client.CallAsync(Rpcs.KindCommand, request, Eventually.Deadline));
-            return failure is not RpcFailure { Kind: FailureKind.Unknown };
-        });
-        if (failure is null) { connection.User = key; }
-        else { Assert.IsType<RpcFailure>(failure); }
-        return failure is null;
-    }
+    public override Task<bool> LoginAsync(KindConnection connection, UserLogin user) =>
+        CreateAccessKeyAsync(connection, user);
 
     private static async Task<List<string>?> ListAsync(KindConnection connection, string prefix)
     {

@@ -292,7 +292,9 @@ public class KeyValueMachineTests
     [Fact]
     public void The_catalog_keeps_its_ids()
     {
-        Assert.Equal([(1, "etcd"), (3, "redis"), (4, "kafka"), (5, "s3")], DoorTable.Kinds.Catalog.All.Select(static k => (k.Id, k.Name)));
+        Assert.Equal(
+            [(1, "etcd"), (3, "redis"), (4, "kafka"), (5, "s3"), (7, "dynamodb")],
+            DoorTable.Kinds.Catalog.All.Select(static k => (k.Id, k.Name)));
         Assert.Null(DoorTable.Kinds.Catalog.Find(0));
     }
 }

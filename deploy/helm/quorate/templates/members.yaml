@@ -20,6 +20,9 @@
 {{- $_ := set $variables "QUORATE_KAFKA_ENDPOINTS" (print "kafka" $s "://" $host ":" .) }}
 {{- end }}
 {{- with $ports.s3 }}{{ $_ := set $variables "QUORATE_S3_LISTEN" (print "s3" $s "://0.0.0.0:" .) }}{{ end }}
+{{- with $ports.dynamodb }}
+{{- $_ := set $variables "QUORATE_DYNAMODB_LISTEN" (print "dynamodb" $s "://0.0.0.0:" .) }}
+{{- end }}
 {{- with $ports.dashboard }}
 {{- $_ := set $variables "QUORATE_LISTEN_ADMIN_URLS" (print $scheme "://0.0.0.0:" .) }}
 {{- end }}

@@ -1,6 +1,7 @@
 using System.CommandLine;
+using Quorate.Bench.Signed;
 using Quorate.Cli;
-using Quorate.S3.Verbs.Bench;
+using Quorate.S3.Door;
 
 namespace Quorate.S3.Verbs;
 
@@ -16,6 +17,6 @@ internal static class S3Command
         StorageCommands.Status(),
         StorageCommands.Check(),
         StorageCommands.GiveUp(),
-        ObjectBenchCommand.Create(),
+        new SignedBenchCommand(new S3DoorKind(), "bucket", 4096, static plan => new ObjectLoad(plan)).Create(),
     };
 }

@@ -1,48 +1,54 @@
 using System.CommandLine;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
-using Quorate.Bench;
 using Quorate.Cli;
+using Quorate.FrontDoors.Common;
 
-namespace Quorate.S3.Verbs.Bench;
+namespace Quorate.Bench.Signed;
 
-/// <summary><c>quorate s3 bench put|get</c>.</summary>
-internal sealed class ObjectBenchCommand
+/// <summary><c>quorate KIND bench put|get</c>, for a protocol whose requests have AWS signatures.</summary>
+/// <param name="kind">The kind. Its name is also that of the service in a signature.</param>
+/// <param name="container">What the protocol calls the place of the values.</param>
+/// <param name="usualSize">The default size of a value.</param>
+/// <param name="load">Makes the requests.</param>
+internal sealed class SignedBenchCommand(
+    DoorKind kind, string container, int usualSize, Func<LoadPlan, SignedLoad> load)
 {
     private const int MaxClients = 1000;
     private const long MaxBodyMemory = 2L << 30;
 
     private readonly Argument<string> _request = new("request") { Description = "The request to measure." };
     private readonly Option<string> _format = Common.Format();
-    private readonly Option<string> _endpoints = Option("--endpoints", "127.0.0.1:9000", "S3 addresses, without TLS.");
-    private readonly Option<string> _bucket = Option("--bucket", "bench", "The bucket. It is created if necessary.");
     private readonly Option<int> _clients = Option("--clients", 16, "Number of concurrent requests.");
-    private readonly Option<int> _size = Option("--size", 4096, "Object size, such as 4KiB or 16MiB.");
+    private readonly Option<int> _size = Option("--size", usualSize, "Value size, such as 256 or 4KiB.");
     private readonly Option<double> _duration = Option("--duration", 10.0, "How long to measure, such as 10s.");
+    private readonly Option<string> _endpoints =
+        Option("--endpoints", $"127.0.0.1:{kind.Schemes[0].UsualPort}", $"{kind.Title} addresses, without TLS.");
+
+    private readonly Option<string> _container =
+        Option($"--{container}", "bench", $"The {container}. It is created if necessary.");
 
     /// <summary>Creates the command.</summary>
-    public static Command Create() => new ObjectBenchCommand().Build();
-
-    private static Option<T> Option<T>(string name, T usual, string description) =>
-        new(name) { DefaultValueFactory = _ => usual, Description = description };
-
-    private static string Variable(string name, string usual) => Environment.GetEnvironmentVariable(name) ?? usual;
-
-    private Verb Build()
+    public Command Create()
     {
         _request.AcceptOnlyFromAmong("put", "get");
         (_size.CustomParser, _duration.CustomParser) = (Quantity.SmallBytes, Quantity.Seconds);
         var verb = new Verb(
             "bench",
-            "Benchmark any server that implements the S3 API. The command signs with AWS_ACCESS_KEY_ID, "
-            + "AWS_SECRET_ACCESS_KEY and AWS_REGION, and leaves its objects in the bucket.",
-            "quorate s3 bench put --size 4KiB --clients 16", "quorate s3 bench get --size 16MiB --clients 4")
+            $"Benchmark any server that implements the {kind.Title} API. The command signs with AWS_ACCESS_KEY_ID, "
+            + $"AWS_SECRET_ACCESS_KEY and AWS_REGION, and leaves its data in the {container}.",
+            $"quorate {kind.Name} bench put --size 4KiB --clients 16", $"quorate {kind.Name} bench get --clients 4")
         {
-            _request, _endpoints, _bucket, _clients, _size, _duration, _format,
+            _request, _endpoints, _container, _clients, _size, _duration, _format,
         };
         verb.SetAction(RunAsync);
         return verb;
     }
+
+    private static Option<T> Option<T>(string name, T usual, string description) =>
+        new(name) { DefaultValueFactory = _ => usual, Description = description };
+
+    private static string Variable(string name, string usual) => Environment.GetEnvironmentVariable(name) ?? usual;
 
     private LoadPlan Plan(ParseResult parsed)
     {
@@ -55,8 +61,8 @@ internal sealed class ObjectBenchCommand
             : seconds is not (> 0 and <= 86_400) ? "--duration must be positive and at most a day"
             : null;
         return problem is not null ? throw new CliException(ExitCode.Usage, problem) : new(
-            endpoints, Uri.EscapeDataString(parsed.GetValue(_bucket)!), parsed.GetValue(_request) == "put", size,
-            clients, TimeSpan.FromSeconds(seconds), Variable("AWS_REGION", "us-east-1"),
+            endpoints, Uri.EscapeDataString(parsed.GetValue(_container)!), parsed.GetValue(_request) == "put", size,
+            clients, TimeSpan.FromSeconds(seconds), kind.Name, Variable("AWS_REGION", "us-east-1"),
             Variable("AWS_ACCESS_KEY_ID", "bench"), Variable("AWS_SECRET_ACCESS_KEY", "bench"));
     }
 
@@ -65,7 +71,7 @@ internal sealed class ObjectBenchCommand
         LoadPlan plan = Plan(parsed);
         try
         {
-            (Histogram latencies, TimeSpan elapsed) = await ObjectLoad.RunAsync(plan, stop);
+            (Histogram latencies, TimeSpan elapsed) = await load(plan).RunAsync(stop);
             double rate = latencies.Count / elapsed.TotalSeconds;
             (double p50, double p99) = (latencies.Percentile(0.5) / 1e3, latencies.Percentile(0.99) / 1e3);
             var json = new JsonObject

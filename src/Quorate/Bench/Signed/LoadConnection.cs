@@ -1,18 +1,17 @@
 using System.Globalization;
 using System.Net.Sockets;
+using System.Security.Cryptography;
 using System.Text;
 using Quorate.FrontDoors.AccessKeys;
 
-namespace Quorate.S3.Verbs.Bench;
+namespace Quorate.Bench.Signed;
 
 /// <summary>
 /// One blocking connection of the benchmark. An SDK would take more processor time for a request than the server does.
 /// </summary>
 internal sealed class LoadConnection : IDisposable
 {
-    private const string SignedHeaders = "host;x-amz-content-sha256;x-amz-date";
     private const string LengthHeader = "\r\ncontent-length:";
-    private const string Payload = "UNSIGNED-PAYLOAD";
     private const int TimeoutMillis = 60_000;
 
     private readonly byte[] _input = new byte[256 * 1024];
@@ -29,11 +28,15 @@ internal sealed class LoadConnection : IDisposable
     }
 
     /// <summary>Sends a request, and reads the whole response.</summary>
+    /// <param name="method">The HTTP method.</param>
+    /// <param name="path">The encoded path.</param>
+    /// <param name="body">The body.</param>
+    /// <param name="target">The operation of a JSON protocol. Only such a protocol signs the body.</param>
     /// <returns>The status, the length of the body, and the start of the body if the request failed.</returns>
     /// <exception cref="IOException">The response is incomplete or malformed.</exception>
-    public (int Status, long Length, string Error) Send(string method, string path, byte[] body)
+    public (int Status, long Length, string Error) Send(string method, string path, byte[] body, string? target = null)
     {
-        _socket.Send([Encoding.UTF8.GetBytes(Head(method, path, body.Length)), body]);
+        _socket.Send([Encoding.UTF8.GetBytes(Head(method, path, body, target)), body]);
         int filled = 0;
         int end;
         while ((end = _input.AsSpan(0, filled).IndexOf("\r\n\r\n"u8)) < 0) { filled += Receive(filled); }
@@ -64,21 +67,26 @@ internal sealed class LoadConnection : IDisposable
         ? count
         : throw new IOException("the server's response is incomplete");
 
-    private string Head(string method, string path, int length)
+    private string Head(string method, string path, byte[] body, string? target)
     {
         string time = DateTime.UtcNow.ToString("yyyyMMdd'T'HHmmss'Z'", CultureInfo.InvariantCulture);
-        string scope = $"{time[..8]}/{_plan.Region}/s3/aws4_request";
+        string scope = $"{time[..8]}/{_plan.Region}/{_plan.Service}/aws4_request";
         if (_key?.IsFor(_plan.Secret, scope) != true)
         {
             _key?.Dispose();
             _key = new SigningKey(_plan.Secret, scope);
         }
 
-        string headers = $"host:{_endpoint.Authority}\nx-amz-content-sha256:{Payload}\nx-amz-date:{time}\n";
-        string request = _key.Hash($"{method}\n{path}\n\n{headers}\n{SignedHeaders}\n{Payload}");
+        string payload = target is null ? "UNSIGNED-PAYLOAD" : Convert.ToHexStringLower(SHA256.HashData(body));
+        string host = $"host:{_endpoint.Authority}\n";
+        (string names, string headers) = target is null
+            ? ("host;x-amz-content-sha256;x-amz-date", $"{host}x-amz-content-sha256:{payload}\nx-amz-date:{time}\n")
+            : ("content-type;host;x-amz-date;x-amz-target",
+                $"content-type:application/x-amz-json-1.0\n{host}x-amz-date:{time}\nx-amz-target:{target}\n");
+        string request = _key.Hash($"{method}\n{path}\n\n{headers}\n{names}\n{payload}");
         string signature = _key.Sign($"{SignatureV4.Algorithm}\n{time}\n{scope}\n{request}");
-        return $"{method} {path} HTTP/1.1\r\n{headers.ReplaceLineEndings("\r\n")}content-length: {length}\r\n"
+        return $"{method} {path} HTTP/1.1\r\n{headers.ReplaceLineEndings("\r\n")}content-length: {body.Length}\r\n"
             + $"authorization: {SignatureV4.Algorithm} Credential={_plan.KeyId}/{scope}, "
-            + $"SignedHeaders={SignedHeaders}, Signature={signature}\r\n\r\n";
+            + $"SignedHeaders={names}, Signature={signature}\r\n\r\n";
     }
 }

@@ -1,0 +1,66 @@
+using System.Net;
+using System.Net.NetworkInformation;
+
+namespace Quorate.Conformance.Tests;
+
+/// <summary>Three members with a port of one kind each, and one access key, which every request needs.</summary>
+public abstract class SignedCluster : IDisposable
+{
+    public const string KeyId = "conformance";
+    public const string Secret = "not-a-real-secret-access-key";
+
+    private readonly string _kind;
+    private readonly string _directory;
+
+    protected SignedCluster(string kind)
+    {
+        (_kind, _directory) = (kind, Directory.CreateTempSubdirectory($"quorate-{kind}-").FullName);
+        Cluster = new(Ports.Count, "start", _directory, i => [$"--{kind}-listen", $"127.0.0.1:{Ports[i]}"]);
+        try
+        {
+            Cluster.StartAll();
+            Administer("user add root:password");
+            Administer("user grant-role root root");
+            Administer($"{kind} key create root --id {KeyId} --timeout 60", Secret);
+            Administer("auth enable");
+        }
+        catch
+        {
+            Cluster.Dispose();
+            throw;
+        }
+    }
+
+    public IReadOnlyList<int> Ports { get; } = ServerProcess.FreePorts(3);
+
+    public ClusterProcesses Cluster { get; }
+
+    /// <summary>Starts HAProxy, which sends all clients to one member for as long as that answers.</summary>
+    internal async Task<RunningTool> StartProxyAsync(int port, ServerProcess first)
+    {
+        string settings = Path.Combine(_directory, "haproxy.cfg");
+        int preferred = Cluster.Servers.IndexOf(first);
+        File.WriteAllLines(
+            settings,
+            [
+                "global", "maxconn 200", "listen members", $"bind 127.0.0.1:{port}", "timeout connect 10s",
+                "timeout client 5m", "timeout server 5m", "retries 10", "option redispatch 1",
+                .. Ports.Select((member, i) =>
+                    $"server n{i} 127.0.0.1:{member} check inter 500 fall 1 {(i == preferred ? "" : "backup")}"),
+            ]);
+        var proxy = new RunningTool(Tool.Find("haproxy"), "-db", "-f", settings);
+        await Eventually.TrueAsync(() => IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners()
+            .Contains(new IPEndPoint(IPAddress.Loopback, port)));
+        return proxy;
+    }
+
+    public void Dispose()
+    {
+        Cluster.Dispose();
+        GC.SuppressFinalize(this);
+    }
+
+    private void Administer(string command, string? input = null) => Tool.Run(
+        ServerProcess.Binary, [.. command.Split(' '), "--keyspace", _kind, "--endpoints", Cluster.Endpoints], input)
+        .Succeeded();
+}
