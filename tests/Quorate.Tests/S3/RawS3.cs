@@ -29,6 +29,12 @@ internal static class RawS3
         this KindConnection connection, string line, byte[]? body = null, params (string, string)[] headers)
     {
         await connection.SendAsync(Request(line, body, connection.User, headers));
+        return await connection.ReceiveAsync(isHead: line.StartsWith("HEAD ", StringComparison.Ordinal));
+    }
+
+    /// <summary>Reads the next response.</summary>
+    public static async Task<RawS3Response> ReceiveAsync(this KindConnection connection, bool isHead = false)
+    {
         int status = int.Parse((await connection.ReadLineAsync()).Split(' ')[1], CultureInfo.InvariantCulture);
         Dictionary<string, string> fields = [];
         while ((await connection.ReadLineAsync()).Split(':', 2) is [var name, var value])
@@ -36,7 +42,7 @@ internal static class RawS3
             fields[name.ToLowerInvariant()] = value.Trim();
         }
 
-        int length = line.StartsWith("HEAD ", StringComparison.Ordinal)
+        int length = isHead
             ? 0
             : int.Parse(fields.GetValueOrDefault("content-length", "0"), CultureInfo.InvariantCulture);
         var response = new RawS3Response(status, fields, await connection.ReadAsync(length));
