@@ -31,7 +31,7 @@ rate() {
   local command=(dynamodb bench "$2")
   [ "$1" != etcd ] || command=(bench "$2" --connections "$3" --keys $(($3 * 100)) --warm-up 0)
   quorate "${command[@]}" --clients "$3" --duration "$seconds" --endpoints "${endpoints[$1]}" --format json |
-    python3 -c 'import json, sys; print(json.load(sys.stdin)["per_second"])'
+    python3 -c 'import json, sys; r = json.load(sys.stdin); print(r.get("per_second") or r["requestsPerSecond"])'
 }
 
 # measure MEMBERS REQUEST CLIENTS prints a row.

@@ -69,7 +69,7 @@ internal sealed class DynamoDbSample : KindSample
             start = page.Json["LastEvaluatedKey"]?.ToJsonString();
         }
 
-        return [.. items.GroupBy(static item => item.Key, static item => item.Piece).Select(string.Concat)];
+        return [.. items.GroupBy(item => item.Key, item => item.Piece, (_, pieces) => string.Concat(pieces))];
     }
 
     public override async Task DeleteAsync(KindConnection connection) => Assert.Contains(
