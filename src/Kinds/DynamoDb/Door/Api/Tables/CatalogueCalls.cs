@@ -1,0 +1,69 @@
+using Quorate.DynamoDb.Machine;
+using Quorate.DynamoDb.Machine.Tables;
+
+namespace Quorate.DynamoDb.Door.Api.Tables;
+
+/// <summary>The calls that list, describe and delete tables.</summary>
+internal static class CatalogueCalls
+{
+    private const int MaxPageNames = 100;
+
+    /// <summary>Serves ListTables, with the tables that the client may see.</summary>
+    public static async ValueTask ListAsync(TableCall call)
+    {
+        var request = new Parameters(call.Request);
+        long limit = request.Integer("Limit", 1, MaxPageNames) ?? MaxPageNames;
+        string? after = request.Name("ExclusiveStartTableName");
+        request.Check();
+
+        string[] names =
+        [
+            .. (await call.Keyspace.Store.ListTablesAsync(call)).Select(static table => table.Name)
+                .Where(name => string.CompareOrdinal(name, after) > 0 && call.MaySee(name)),
+        ];
+        call.Json.WriteStartArray("TableNames");
+        foreach (string name in names.Take((int)limit)) { call.Json.WriteStringValue(name); }
+        call.Json.WriteEndArray();
+        if (names.Length > limit) { call.Json.WriteString("LastEvaluatedTableName", names[limit - 1]); }
+    }
+
+    /// <summary>Serves DescribeTable.</summary>
+    public static async ValueTask DescribeAsync(TableCall call)
+    {
+        string name = new Parameters(call.Request).TableName();
+        call.RequireSee(name);
+        TableDefinition table = await call.FreshTableAsync(name);
+        var sizes = table.Status == TableStatus.Creating ? null : await MeasureAsync(call, table);
+        new TableDescription(call, table, sizes).Write("Table");
+    }
+
+    /// <summary>Serves DeleteTable.</summary>
+    public static async ValueTask DeleteAsync(TableCall call)
+    {
+        string name = new Parameters(call.Request).TableName();
+        call.RequireWrite(name);
+        TableDefinition table = await call.FreshTableAsync(name);
+        TableReply reply = await call.Keyspace.Store.ChangeTableAsync(call, new DeleteTable(table.Id));
+        if (reply.Status != ReplyStatus.Ok) { throw Definitions.Missing(name); }
+        new TableDescription(call, table).WriteDeleted();
+    }
+
+    private static async ValueTask<Dictionary<long, (long, long)>> MeasureAsync(TableCall call, TableDefinition table)
+    {
+        Dictionary<long, (long, long)> sizes = [];
+        try
+        {
+            sizes[table.Id] = await call.Keyspace.Store.MeasureAsync(call, table);
+            foreach (IndexDefinition index in table.Indexes)
+            {
+                sizes[index.Id] = await call.Keyspace.Store.MeasureAsync(call, table, index.Id);
+            }
+        }
+        catch (DynamoDbException error) when (error.Outcome is not null)
+        {
+            // Object mappers describe a table before they use it, so an unavailable shard only costs the sizes.
+        }
+
+        return sizes;
+    }
+}

@@ -1,0 +1,150 @@
+using System.Text.Json;
+using Quorate.DynamoDb.Machine.Tables;
+
+namespace Quorate.DynamoDb.Door.Api.Tables;
+
+/// <summary>Writes a table's description into a response.</summary>
+/// <param name="call">The request.</param>
+/// <param name="table">The table.</param>
+/// <param name="sizes">The known sizes of the table and its indexes by id, or null to report all as zero.</param>
+internal sealed class TableDescription(
+    TableCall call, TableDefinition table, Dictionary<long, (long Count, long Bytes)>? sizes = null)
+{
+    private Utf8JsonWriter Json => call.Json;
+
+    private double CreatedSeconds => table.Created / 1000.0;
+
+    /// <summary>Writes the property KeySchema.</summary>
+    public static void WriteKey(Utf8JsonWriter json, KeySchema key)
+    {
+        json.WriteStartArray("KeySchema");
+        WriteAttribute(json, key.Partition, "KeyType", "HASH");
+        if (key.Sort is { } sort) { WriteAttribute(json, sort, "KeyType", "RANGE"); }
+        json.WriteEndArray();
+    }
+
+    /// <summary>Writes the whole description.</summary>
+    public void Write(string property)
+    {
+        Json.WriteStartObject(property);
+        WriteSummary(table.Status.ToString().ToUpperInvariant());
+        Json.WriteNumber("CreationDateTime", CreatedSeconds);
+        WriteKey(Json, table.Key);
+        Json.WriteStartArray("AttributeDefinitions");
+        foreach (KeyElement key in table.Attributes.OrderBy(static key => key.Name, StringComparer.Ordinal))
+        {
+            WriteAttribute(Json, key, "AttributeType", key.Type.ToString());
+        }
+
+        Json.WriteEndArray();
+        foreach (var indexes in table.Indexes.GroupBy(static index => index.IsGlobal))
+        {
+            Json.WriteStartArray(indexes.Key ? "GlobalSecondaryIndexes" : "LocalSecondaryIndexes");
+            foreach (IndexDefinition index in indexes) { WriteIndex(index); }
+            Json.WriteEndArray();
+        }
+
+        Json.WriteEndObject();
+    }
+
+    /// <summary>Writes the response of DeleteTable, which has no schema.</summary>
+    public void WriteDeleted()
+    {
+        Json.WriteStartObject("TableDescription");
+        WriteSummary("DELETING");
+        Json.WriteEndObject();
+    }
+
+    private static void WriteAttribute(Utf8JsonWriter json, KeyElement key, string property, string value)
+    {
+        json.WriteStartObject();
+        json.WriteString("AttributeName", key.Name);
+        json.WriteString(property, value);
+        json.WriteEndObject();
+    }
+
+    private void WriteSummary(string status)
+    {
+        Json.WriteString("TableName", table.Name);
+        Json.WriteString("TableStatus", status);
+        Json.WriteString("TableArn", Arn.OfTable(call.Region, table.Name));
+        Json.WriteString("TableId", Guid.ParseExact($"{table.Created:x16}{table.Id:x16}", "N"));
+        Json.WriteBoolean("DeletionProtectionEnabled", table.IsProtected);
+        WriteSize(table.Id, "TableSizeBytes");
+        WriteThroughput(table.Throughput);
+        if (table.Stream is { } stream) { WriteStream(stream); }
+        if (table.Throughput == default)
+        {
+            Json.WriteStartObject("BillingModeSummary");
+            Json.WriteString("BillingMode", Billing.OnDemand);
+            Json.WriteNumber("LastUpdateToPayPerRequestDateTime", CreatedSeconds);
+            Json.WriteEndObject();
+        }
+
+        if (TableTags.Find(table.Settings, TableFeatures.TableClass) is not { } tableClass) { return; }
+        Json.WriteStartObject("TableClassSummary");
+        Json.WriteString("TableClass", tableClass);
+        Json.WriteEndObject();
+    }
+
+    private void WriteStream(StreamDefinition stream)
+    {
+        Json.WriteString("LatestStreamLabel", StreamNames.LabelOf(stream));
+        Json.WriteString("LatestStreamArn", StreamNames.ArnOf(call.Region, table));
+        if (!stream.IsEnabled) { return; }
+        Json.WriteStartObject("StreamSpecification");
+        Json.WriteBoolean("StreamEnabled", true);
+        Json.WriteString("StreamViewType", StreamNames.ViewTypeOf(stream));
+        Json.WriteEndObject();
+    }
+
+    private void WriteIndex(IndexDefinition index)
+    {
+        Json.WriteStartObject();
+        Json.WriteString("IndexName", index.Name);
+        Json.WriteString("IndexArn", Arn.OfIndex(call.Region, table.Name, index.Name));
+        WriteKey(Json, index.Key);
+        WriteProjection(index);
+        WriteSize(index.Id, "IndexSizeBytes");
+        if (index.IsGlobal)
+        {
+            bool isCreating = index.IsBackfilling || table.Status == TableStatus.Creating;
+            Json.WriteString("IndexStatus", isCreating ? "CREATING" : "ACTIVE");
+            if (index.IsBackfilling) { Json.WriteBoolean("Backfilling", true); }
+            WriteThroughput(index.Throughput);
+        }
+
+        Json.WriteEndObject();
+    }
+
+    private void WriteProjection(IndexDefinition index)
+    {
+        Json.WriteStartObject("Projection");
+        Json.WriteString("ProjectionType", SchemaReader.ProjectionTypes[(int)index.Projection]);
+        if (!index.Included.IsEmpty)
+        {
+            Json.WriteStartArray("NonKeyAttributes");
+            foreach (string name in index.Included) { Json.WriteStringValue(name); }
+            Json.WriteEndArray();
+        }
+
+        Json.WriteEndObject();
+    }
+
+    private void WriteSize(long id, string bytesProperty)
+    {
+        (long Count, long Bytes) size = default;
+        if (sizes?.TryGetValue(id, out size) == false) { return; }
+        Json.WriteNumber("ItemCount", size.Count);
+        Json.WriteNumber(bytesProperty, size.Bytes);
+    }
+
+    private void WriteThroughput(Throughput throughput)
+    {
+        Json.WriteStartObject("ProvisionedThroughput");
+        Json.WriteNumber("NumberOfDecreasesToday", 0);
+        Json.WriteNumber("ReadCapacityUnits", throughput.Read);
+        Json.WriteNumber("WriteCapacityUnits", throughput.Write);
+        Json.WriteEndObject();
+    }
+}
