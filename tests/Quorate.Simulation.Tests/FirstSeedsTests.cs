@@ -26,6 +26,7 @@ public sealed class FirstSeedsTests
     [InlineData("volumes", 3)]
     [InlineData("erasure", 2)]
     [InlineData("salvage", 3)]
+    [InlineData("tables", 4)]
     [InlineData("routing", 4)]
     [InlineData("transactions", 8)]
     [Trait("Category", "Long")]

@@ -42,6 +42,14 @@ internal sealed class SimShardCalls(
             ?? await door.ProposeAsync(question.Shard, command, cancellationToken).ConfigureAwait(false);
     }
 
+    /// <inheritdoc/>
+    public async ValueTask<ProposeResult> AskMemberAsync(NodeId member, ShardRequest question, CancellationToken stop)
+    {
+        var call = new Call(this, question, stop);
+        SentCallEnd end = await call.TryAsync(member).ConfigureAwait(false);
+        return ShardRouting.ResultOf(end, call.Answer) ?? new(RequestOutcome.NoShard, default);
+    }
+
     private async ValueTask<ProposeResult?> SearchAsync(ShardRequest question, CancellationToken cancellationToken)
     {
         var call = new Call(this, question, cancellationToken);

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.DynamoDb.Machine;
+using Quorate.DynamoDb.Machine.Shards;
 using Quorate.DynamoDb.Machine.Tables;
 using Quorate.Simulation;
 
@@ -59,6 +60,7 @@ internal sealed class SimTableDoor
         foreach (ShardId shard in Cluster.LeaderOf(Cluster.Keeper)!.Core!.Keyspaces.Find(Shard)!.Shards)
         {
             using IReadView view = ViewOf(shard);
+            if (OutboxHead.Read(view) is { IsIdle: false } outbox) { return $"{shard} still has {outbox}"; }
             if (TableHead.Read(view).Revision < TableHead.Read(catalogue).Revision)
             {
                 return $"{shard} still has an old copy of the catalogue";
