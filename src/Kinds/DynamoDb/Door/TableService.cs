@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Quorate.Core;
+using Quorate.DynamoDb.Door.Expiry;
 using Quorate.DynamoDb.Door.Storage;
 using Quorate.DynamoDb.Machine;
 using Quorate.FrontDoors.Host;
@@ -23,6 +24,11 @@ internal sealed class TableService(TableOptions options)
         if (options.Node.Keyspaces.Find(shard) is not { } map || map.Machine != DynamoDbKind.Machine.Id)
         {
             return new(RequestOutcome.NoShard, default);
+        }
+
+        if (question.Span is [VoterClocks.Question])
+        {
+            return new VoterClocks(options.Node, options.Scheduler).Answer();
         }
 
         TableKeyspace keyspace = KeyspaceOf(map.Name);

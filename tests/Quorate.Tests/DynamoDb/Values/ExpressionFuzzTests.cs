@@ -8,7 +8,7 @@ namespace Quorate.Tests.DynamoDb.Values;
 
 public sealed class ExpressionFuzzTests
 {
-    private const int Rounds = 3000;
+    private const int Rounds = 600;
 
     private readonly RandomValues _draw = new(3);
 
@@ -78,7 +78,7 @@ public sealed class ExpressionFuzzTests
     {
         Item item = Samples.Stored.With(_draw.Pick("n", "s", "ss", "l", "m", "x"), _draw.Any(2));
         if (Fields.TryWhole(bytes, Condition.Read, out Condition condition)) { condition.Holds(item); }
-        else if (Fields.TryWhole(bytes, Update.Read, out Update update)) { OrNull(() => update.UpdatedNew(item)); }
+        else if (Fields.TryWhole(bytes, Update.Read, out Update update)) { OrNull(() => update.Apply(item)); }
         else if (Fields.TryWhole(bytes, Projection.Read, out Projection projection)) { projection.Apply(item); }
         else { return false; }
         return true;

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using Quorate.DynamoDb.Door.Api.Items;
 using Quorate.DynamoDb.Door.Api.Tables;
+using Quorate.DynamoDb.Door.Expiry;
+using Quorate.DynamoDb.Door.Streams;
 
 namespace Quorate.DynamoDb.Door.Api;
 
@@ -29,6 +31,13 @@ internal static class TableOperations
         new("TagResource", TagCalls.TagAsync) { Writes = true },
         new("UntagResource", TagCalls.UntagAsync) { Writes = true },
         new("ListTagsOfResource", TagCalls.ListAsync),
+        new("UpdateTimeToLive", TimeToLiveCalls.UpdateAsync) { Writes = true },
+        new("DescribeTimeToLive", TimeToLiveCalls.DescribeAsync),
+
+        new("ListStreams", StreamCalls.ListAsync) { IsOfStreams = true },
+        new("DescribeStream", StreamCalls.DescribeAsync) { IsOfStreams = true },
+        new("GetShardIterator", RecordCalls.GetIteratorAsync) { IsOfStreams = true },
+        new("GetRecords", RecordCalls.GetRecordsAsync) { IsOfStreams = true },
 
         new("DescribeEndpoints", FixedAnswers.EndpointsAsync),
         new("DescribeLimits", FixedAnswers.LimitsAsync),

@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.DynamoDb.Door.Expiry;
 using Quorate.DynamoDb.Door.Shards;
 using Quorate.DynamoDb.Machine;
 using Quorate.FrontDoors.Common;
@@ -32,6 +33,7 @@ internal sealed class ShardUpkeep(INodeClient node, DoorScheduler scheduler, Fun
 
     private static IEnumerable<IShardJob> JobsOf(TableKeyspace keyspace, Keyspace map)
     {
+        yield return new ExpiryJob(keyspace);
         if (map.IsSpread || map.HasSites) { yield return new CatalogueJob(keyspace); }
         if (map.IsSpread) { yield return new OutboxJob(keyspace.Shards); }
     }

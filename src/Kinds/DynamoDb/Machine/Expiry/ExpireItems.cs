@@ -7,20 +7,18 @@ using Quorate.DynamoDb.Machine.Values;
 namespace Quorate.DynamoDb.Machine.Expiry;
 
 /// <summary>Deletes those of the listed items that have expired.</summary>
+/// <remarks>It stops early after large items. The reply has a result for each entry that it has visited.</remarks>
 /// <param name="TableId">Their table.</param>
 /// <param name="Now">A time in Unix seconds that the clocks of a majority of the voters have reached.</param>
 /// <param name="Entries">What the leader found in the index. The items may have changed since.</param>
 public sealed record ExpireItems(long TableId, long Now, ImmutableArray<ExpiryEntry> Entries) : TableCommand
 {
     /// <summary>The maximum number of entries.</summary>
-    public const int MaxEntries = 256;
+    public const int MaxEntries = 128;
 
     private const int MaxReadBytes = 2 * 1024 * 1024;
 
     internal override CommandCode Code => CommandCode.ExpireItems;
-
-    /// <summary>Returns how many entries a command has visited. It stops early after large items.</summary>
-    public static int Visited(TableReply reply) => new ByteReader(reply.Payload.Span).Count(MaxEntries);
 
     internal static ExpireItems Read(ref ByteReader from)
     {
@@ -50,7 +48,7 @@ public sealed record ExpireItems(long TableId, long Now, ImmutableArray<ExpiryEn
             bytes += Visit(state, table, expiry, Entries[visited]);
         }
 
-        return new(ReplyStatus.Ok) { Payload = Fields.Encode(to => to.Natural(visited)) };
+        return new(ReplyStatus.Ok) { Results = [.. Enumerable.Repeat(TableReply.Ok, visited)] };
     }
 
     private static ExpiryEntry ReadEntry(ref ByteReader from) =>

@@ -65,14 +65,11 @@ public sealed record SortCondition(SortOperator Operator, AttributeValue Value, 
         return Operator switch
         {
             SortOperator.Less => (rowPrefix.ToArray(), key),
-            SortOperator.LessOrEqual => (rowPrefix.ToArray(), After(key)),
-            SortOperator.Greater => (After(key), After(rowPrefix)),
-            SortOperator.GreaterOrEqual => (key, After(rowPrefix)),
-            SortOperator.Between => (key, After([.. rowPrefix, .. KeyEncoding.Encode(Upper!)])),
-            _ => (key, After(key)),
+            SortOperator.LessOrEqual => (rowPrefix.ToArray(), TableRows.End(key)),
+            SortOperator.Greater => (TableRows.End(key), TableRows.End(rowPrefix)),
+            SortOperator.GreaterOrEqual => (key, TableRows.End(rowPrefix)),
+            SortOperator.Between => (key, TableRows.End([.. rowPrefix, .. KeyEncoding.Encode(Upper!)])),
+            _ => (key, TableRows.End(key)),
         };
     }
-
-    private static byte[] After(ReadOnlySpan<byte> prefix) =>
-        KeyEncoding.After(prefix) ?? throw Invariant.Unreachable("a row prefix without a successor");
 }

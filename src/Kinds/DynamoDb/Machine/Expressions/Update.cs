@@ -15,7 +15,7 @@ public sealed record Update(ImmutableArray<UpdateAction> Actions, bool IsLegacy 
     /// <summary>The paths that the update changes.</summary>
     public IEnumerable<DocumentPath> Paths => Actions.Select(static action => action.Path);
 
-    /// <summary>The projection on the changed paths.</summary>
+    /// <summary>The projection on the changed paths, for UPDATED_OLD and UPDATED_NEW.</summary>
     public Projection Touched => new([.. Paths]);
 
     /// <summary>Reads an update. Malformed bytes make the reader fail.</summary>
@@ -61,12 +61,6 @@ public sealed record Update(ImmutableArray<UpdateAction> Actions, bool IsLegacy 
         UpdateErrors.CheckSize(updated.Size);
         return Item.Decode(updated.Encoded) ?? throw UpdateErrors.TooDeep();
     }
-
-    /// <summary>Returns what UPDATED_OLD asks for.</summary>
-    public Item UpdatedOld(Item old) => Touched.Apply(old);
-
-    /// <summary>Returns what UPDATED_NEW asks for, given the item before the update.</summary>
-    public Item UpdatedNew(Item old) => Touched.Apply(Apply(old));
 
     private static AttributeValue? EditValue(AttributeValue? value, List<Edit> edits, int depth)
     {

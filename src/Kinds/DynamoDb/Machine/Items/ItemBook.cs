@@ -89,8 +89,8 @@ internal sealed class ItemBook(TableState state)
         {
             ReturnValues.AllOld => old,
             ReturnValues.AllNew => item,
-            ReturnValues.UpdatedOld when old is not null => write.Update?.UpdatedOld(old),
-            ReturnValues.UpdatedNew => write.Update?.UpdatedNew(old ?? write.Item),
+            ReturnValues.UpdatedOld when old is not null => write.Update?.Touched.Apply(old),
+            ReturnValues.UpdatedNew when item is not null => write.Update?.Touched.Apply(item),
             _ => null,
         },
     };

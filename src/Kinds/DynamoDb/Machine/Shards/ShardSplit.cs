@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using Quorate.DynamoDb.Machine.Expiry;
+using Quorate.DynamoDb.Machine.Streams;
 
 namespace Quorate.DynamoDb.Machine.Shards;
 
@@ -18,11 +20,15 @@ internal static class ShardSplit
         [
             (TableHead.Row.ToArray(), Fields.Encode(child.Write)),
             (OutboxHead.Row, Fields.Encode(state.Outbox.Head.OfChild(head.Slots.First).Write)),
+            .. StreamJournal.Split(state.Store, head.Slots.First),
+            .. ExpiryIndex.Split(state.Store),
             .. Inherited.SelectMany(kind => TableRows.All(state.Store, kind))
                 .Where(row => live.Keep(row.Key, row.Value, isBottommost: true)),
         ];
         state.Head = head with { Slots = head.Slots with { Last = slot - 1 } };
         state.Finish(state.Store);
-        return [.. rows];
+
+        // The backfill of the expiry index starts again, instead of continuing the inherited one.
+        return [.. rows.DistinctBy(static row => Convert.ToHexString(row.Key))];
     }
 }

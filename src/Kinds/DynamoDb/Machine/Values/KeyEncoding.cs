@@ -44,31 +44,4 @@ public static class KeyEncoding
 
         to.Raw(rest);
     }
-
-    /// <summary>Reads a value of a key type. Malformed bytes make the reader fail.</summary>
-    public static AttributeValue Read(ref ByteReader from, AttributeType type)
-    {
-        if (type == AttributeType.N) { return AttributeValue.From(Number.Read(ref from)); }
-        var content = new ByteWriter(32);
-        while (true)
-        {
-            byte next = from.U8();
-            if (next == 0 && from.U8() is not EscapedZero and byte mark)
-            {
-                AttributeValue? value = mark == Terminator ? AttributeValue.Decode(type, content.WrittenMemory) : null;
-                return value ?? ValueFormat.Fail(ref from, AttributeValue.Null);
-            }
-
-            content.U8(next);
-        }
-    }
-
-    /// <summary>Returns the first key after all that begin with the prefix, or null if there is none.</summary>
-    public static byte[]? After(ReadOnlySpan<byte> prefix)
-    {
-        byte[] after = prefix.TrimEnd((byte)0xFF).ToArray();
-        if (after.Length == 0) { return null; }
-        after[^1]++;
-        return after;
-    }
 }

@@ -1,0 +1,65 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.DynamoDb.Door.Storage;
+using Quorate.DynamoDb.Machine;
+using Quorate.DynamoDb.Machine.Expiry;
+using Quorate.DynamoDb.Machine.Tables;
+
+namespace Quorate.DynamoDb.Door.Expiry;
+
+/// <summary>Deletes a shard's expired items. While none is due it only reads locally, so the shard can sleep.</summary>
+internal sealed class ExpiryJob(TableKeyspace keyspace) : IShardJob
+{
+    // A search steps over deleted entries until they are compacted. Longer pauses bound its share of a processor.
+    private const int PausePerSearchTime = 20;
+
+    private static readonly TimeSpan MinPause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(30);
+
+    private readonly VoterClocks _clocks = new(keyspace.Node, keyspace.Scheduler);
+    private long _searchedAt;
+    private TimeSpan? _pause;
+
+    /// <inheritdoc/>
+    public async Task<bool> RunAsync(Keyspace map, ShardId shard, CancellationToken stop)
+    {
+        if (keyspace.Scheduler.GetElapsedTime(_searchedAt) < _pause) { return false; }
+        _searchedAt = keyspace.Scheduler.GetTimestamp();
+        Queue<Sweep> sweeps = Search(shard, out bool isIdle);
+        long ticks = keyspace.Scheduler.GetElapsedTime(_searchedAt).Ticks * PausePerSearchTime;
+        _pause = TimeSpan.FromTicks(Math.Clamp(ticks, MinPause.Ticks, MaxPause.Ticks));
+        if (sweeps.Count == 0) { return isIdle; }
+
+        long now = await _clocks.AgreeAsync(shard).ConfigureAwait(false);
+        while (sweeps.TryDequeue(out Sweep sweep) && !stop.IsCancellationRequested)
+        {
+            if (Due(shard, sweep, now) is not { IsEmpty: false } entries) { continue; }
+            var command = new ExpireItems(sweep.TableId, now, entries);
+            TableReply? reply = await keyspace.Shards.TryProposeAsync(shard, command, stop).ConfigureAwait(false);
+            if (reply is not { Status: ReplyStatus.Ok, Results.Length: > 0 }) { break; }
+            sweeps.Enqueue(sweep with { After = entries[reply.Results.Length - 1] });
+        }
+
+        return false;
+    }
+
+    // This member's clock decides only whether it is worth asking the others.
+    private Queue<Sweep> Search(ShardId shard, out bool isIdle)
+    {
+        isIdle = false;
+        using IReadView? view = keyspace.Shards.ReadNow(shard);
+        if (view is null) { return []; }
+        List<Sweep> all = TableQueries.All(view).FindAll(static table => table.Expiry is not null)
+            .ConvertAll(static table => new Sweep(table.Id, table.Expiry!.Id, After: null));
+        isIdle = all.Count == 0;
+        return new(all.Where(sweep => !ExpiryIndex.Due(view, sweep.ExpiryId, _clocks.Own).IsEmpty));
+    }
+
+    private ImmutableArray<ExpiryEntry> Due(ShardId shard, Sweep sweep, long now)
+    {
+        using IReadView? view = keyspace.Shards.ReadNow(shard);
+        return view is null ? [] : ExpiryIndex.Due(view, sweep.ExpiryId, now, sweep.After);
+    }
+
+    private readonly record struct Sweep(long TableId, long ExpiryId, ExpiryEntry? After);
+}

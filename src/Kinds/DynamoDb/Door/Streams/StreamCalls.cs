@@ -1,0 +1,119 @@
+using System.Text.Json;
+using Quorate.DynamoDb.Door.Api;
+using Quorate.DynamoDb.Door.Api.Tables;
+using Quorate.DynamoDb.Machine.Streams;
+using Quorate.DynamoDb.Machine.Tables;
+
+namespace Quorate.DynamoDb.Door.Streams;
+
+/// <summary>The calls that list streams and their shards.</summary>
+internal static class StreamCalls
+{
+    private const int MaxListed = 100;
+
+    /// <summary>Serves ListStreams.</summary>
+    public static async ValueTask ListAsync(TableCall call)
+    {
+        var request = new Parameters(call.Request);
+        string? name = request.Has("TableName") ? request.TableName() : null;
+        string? start = request.StreamArn("ExclusiveStartStreamArn");
+        int limit = request.Limit(MaxListed);
+        request.Check();
+        string? after = start is null ? null : TableStream.ParseArn(start).Table;
+        if (name is not null) { call.RequireSee(name); }
+        IReadOnlyList<TableDefinition> tables =
+            name is null ? await call.Keyspace.Store.ListTablesAsync(call) : [await call.FreshTableAsync(name)];
+        TableDefinition[] found =
+        [
+            .. tables.Where(table =>
+                table.Stream is not null && string.CompareOrdinal(table.Name, after) > 0 && call.MaySee(table.Name)),
+        ];
+
+        call.Json.WriteStartArray("Streams");
+        foreach (TableDefinition table in found.Take(limit))
+        {
+            call.Json.WriteStartObject();
+            WriteNames(call, table);
+            call.Json.WriteEndObject();
+        }
+
+        call.Json.WriteEndArray();
+        if (found.Length > limit)
+        {
+            call.Json.WriteString("LastEvaluatedStreamArn", StreamNames.ArnOf(call.Region, found[limit - 1]));
+        }
+    }
+
+    /// <summary>Serves DescribeStream.</summary>
+    public static async ValueTask DescribeAsync(TableCall call)
+    {
+        var request = new Parameters(call.Request);
+        string? arn = request.Require("StreamArn").StreamArn("StreamArn");
+        string? after = request.ShardId("ExclusiveStartShardId");
+        int limit = request.Limit(MaxListed);
+        Parameters? filter = request.Object("ShardFilter")?.Require("Type", "ShardId");
+        filter?.Choice("Type", "CHILD_SHARDS");
+        string? parent = filter?.ShardId("ShardId");
+        request.Check();
+        TableStream stream = await TableStream.OpenAsync(call, arn!);
+        (long Origin, StreamPage? Page)[] heads = await stream.ReadHeadsAsync();
+        Shard[] shards =
+        [
+            .. heads.SelectMany(static head => head.Page is null ? [] : ShardsOf(head.Origin, head.Page))
+                .Where(shard => string.CompareOrdinal(shard.Id, after) > 0)
+                .Where(shard => parent is null || shard.Parent == parent)
+                .OrderBy(static shard => shard.Id, StringComparer.Ordinal),
+        ];
+
+        Utf8JsonWriter json = call.Json;
+        json.WriteStartObject("StreamDescription");
+        WriteNames(call, stream.Table);
+        json.WriteString("StreamStatus", StatusOf(stream.Definition, [.. heads.Select(head => head.Page?.IsEnabled)]));
+        json.WriteString("StreamViewType", StreamNames.ViewTypeOf(stream.Definition));
+        json.WriteNumber("CreationRequestDateTime", stream.Definition.Created / 1000m);
+        TableDescription.WriteKey(json, stream.Table.Key);
+        json.WriteStartArray("Shards");
+        foreach (Shard shard in shards.Take(limit)) { shard.Write(json); }
+        json.WriteEndArray();
+        if (shards.Length > limit) { json.WriteString("LastEvaluatedShardId", shards[limit - 1].Id); }
+        json.WriteEndObject();
+    }
+
+    private static string StatusOf(StreamDefinition stream, List<bool?> enabledAtOrigins) =>
+        enabledAtOrigins.TrueForAll(static isEnabled => isEnabled == false) ? "DISABLED"
+        : !stream.IsEnabled || enabledAtOrigins.Contains(false) ? "DISABLING"
+        : enabledAtOrigins.Contains(null) ? "ENABLING"
+        : "ENABLED";
+
+    private static IEnumerable<Shard> ShardsOf(long origin, StreamPage page) => page.Head.Segments.Select(segment =>
+    {
+        var id = new StreamShardId(segment.Generation, origin);
+        return new Shard(
+            id.ToString(),
+            segment.Generation == 0 ? null : new StreamShardId(segment.Generation - 1, segment.ParentSlot).ToString(),
+            id.SequenceOf(segment.Start),
+            page.IsClosed(segment) ? id.SequenceOf(segment.Last) : null);
+    });
+
+    private static void WriteNames(TableCall call, TableDefinition table)
+    {
+        call.Json.WriteString("StreamArn", StreamNames.ArnOf(call.Region, table));
+        call.Json.WriteString("StreamLabel", StreamNames.LabelOf(table.Stream!));
+        call.Json.WriteString("TableName", table.Name);
+    }
+
+    private sealed record Shard(string Id, string? Parent, string Start, string? End)
+    {
+        public void Write(Utf8JsonWriter json)
+        {
+            json.WriteStartObject();
+            json.WriteString("ShardId", Id);
+            if (Parent is not null) { json.WriteString("ParentShardId", Parent); }
+            json.WriteStartObject("SequenceNumberRange");
+            json.WriteString("StartingSequenceNumber", Start);
+            if (End is not null) { json.WriteString("EndingSequenceNumber", End); }
+            json.WriteEndObject();
+            json.WriteEndObject();
+        }
+    }
+}

@@ -1,0 +1,88 @@
+using Quorate.Core;
+using Quorate.DynamoDb.Door.Api;
+using Quorate.DynamoDb.Door.Api.Tables;
+using Quorate.DynamoDb.Door.Storage;
+using Quorate.DynamoDb.Machine;
+using Quorate.DynamoDb.Machine.Reads;
+using Quorate.DynamoDb.Machine.Streams;
+using Quorate.DynamoDb.Machine.Tables;
+using Quorate.Replication;
+
+namespace Quorate.DynamoDb.Door.Streams;
+
+/// <summary>Reads the stream that a request names from the shards or sites that have it.</summary>
+internal sealed class TableStream(TableCall call, TableDefinition table)
+{
+    private readonly Keyspace _map = call.Keyspace.Require();
+
+    public TableDefinition Table => table;
+
+    public StreamDefinition Definition => table.Stream!;
+
+    /// <summary>Splits a stream's ARN, or throws.</summary>
+    public static (string Table, string Label) ParseArn(string arn) =>
+        Arn.PathOf(arn) is [{ Length: > 0 } name, "stream", var label]
+            ? (name, label)
+            : throw DynamoDbException.Validation("Invalid StreamArn");
+
+    /// <summary>Checks the caller's rights, and finds the stream.</summary>
+    public static async ValueTask<TableStream> OpenAsync(TableCall call, string arn)
+    {
+        (string name, string label) = ParseArn(arn);
+        call.RequireRead(name);
+        return Matching(await call.Keyspace.Store.FindTableAsync(call, name))
+            ?? Matching(await call.Keyspace.Store.FindTableAsync(call, name, isFresh: true))
+            ?? throw DynamoDbException.NotFound($"Requested resource not found: Stream: {arn} not found");
+
+        TableStream? Matching(TableDefinition? found) =>
+            found?.Stream is { } stream && StreamNames.LabelOf(stream) == label ? new(call, found) : null;
+    }
+
+    public static DynamoDbException NoSuchShard() =>
+        DynamoDbException.NotFound("Requested resource not found: Shard does not exist");
+
+    /// <summary>Reads the stream's state at every origin. A page is null where the stream has not begun.</summary>
+    public Task<(long Origin, StreamPage? Page)[]> ReadHeadsAsync() => Task.WhenAll(Origins().Select(async origin =>
+    {
+        StreamPage? page = await TryReadAsync(new(0, origin), after: 0, limit: 0);
+
+        // Until the map has both halves of a split, a consumer would find only one child of the closed shard.
+        return _map.IsSpread && page is not null && page.Slots != _map.GroupOf((int)origin).Slots
+            ? throw Refusals.Of(ReplyStatus.Moved)
+            : (origin, page);
+    }));
+
+    /// <summary>Reads one shard of the stream.</summary>
+    public async ValueTask<(StreamPage, StreamSegment)> ReadAsync(StreamShardId id, long after = 0, int limit = 0)
+    {
+        StreamPage page = await TryReadAsync(id, after, limit) ?? throw Refusals.Of(ReplyStatus.CatalogueBehind);
+        if (!_map.HasSites && page.Slots.First != id.Origin)
+        {
+            // Another member may have named a new shard that is not in this member's map yet.
+            throw id.Origin > page.Slots.Last && _map.IsSpread ? Refusals.Of(ReplyStatus.Moved) : NoSuchShard();
+        }
+
+        return (page, page.Head.SegmentOf(id.Generation) ?? throw NoSuchShard());
+    }
+
+    // Every site has all items, so a consumer must read only one site, and always the same.
+    private IEnumerable<long> Origins()
+    {
+        if (!_map.HasSites) { return _map.Shards.Select(shard => (long)_map.SlotsOf(shard).First); }
+        KeyspaceSite? local =
+            _map.Sites.FirstOrDefault(site => _map.HasRegions && call.Keyspace.Node.Shows(site.Shard));
+        return [(long)(local ?? _map.Sites[0]).Shard.Value];
+    }
+
+    private async ValueTask<StreamPage?> TryReadAsync(StreamShardId id, long after, int limit)
+    {
+        ShardId? shard = _map.HasSites ? _map.SiteOf(new((ulong)id.Origin))?.Shard
+            : id.Origin < SlotRange.Count ? _map.ShardOf((int)id.Origin)
+            : null;
+        ReadResult result = await call.Keyspace.Shards.ReadAsync(
+            shard ?? throw NoSuchShard(),
+            new ReadStream(table.Id, Definition.Id, id.Generation, after, limit),
+            ReadLevel.Linearizable);
+        return result.Status == ReplyStatus.CatalogueBehind ? null : StreamPage.Decode(result.Checked().Payload.Span);
+    }
+}
