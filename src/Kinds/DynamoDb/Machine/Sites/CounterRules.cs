@@ -1,0 +1,41 @@
+using Quorate.DynamoDb.Machine.Expressions;
+using Quorate.DynamoDb.Machine.Items;
+using Quorate.DynamoDb.Machine.Tables;
+using Quorate.DynamoDb.Machine.Values;
+
+namespace Quorate.DynamoDb.Machine.Sites;
+
+/// <summary>Counters are 64-bit integers, because a sum of decimals can fail and a merge must not.</summary>
+internal static class CounterRules
+{
+    /// <summary>Returns a table's counters with their positions.</summary>
+    public static IEnumerable<(int Counter, string Name)> Of(TableDefinition table) =>
+        table.Counters.Index().Where(counter => !table.Key.Contains(counter.Item));
+
+    /// <summary>Returns the value of a counter, or null for anything but a 64-bit integer.</summary>
+    public static long? ValueOf(AttributeValue? value)
+    {
+        if (value?.Type != AttributeType.N) { return null; }
+        Number number = value.AsNumber();
+        return Number.From(number.ToInt64()) == number ? number.ToInt64() : null;
+    }
+
+    /// <summary>Returns the message of a ValidationException, or null if a write keeps the rules.</summary>
+    public static string? Check(ItemChange change)
+    {
+        foreach ((_, string name) in Of(change.Table))
+        {
+            if (change.Update?.Actions.Any(action => action.Path.Root == name && action.Kind != UpdateKind.Add) == true)
+            {
+                return $"The attribute {name} is a counter. Change it with ADD, or reset it with PutItem.";
+            }
+
+            if (change.New?[name] is { } value && ValueOf(value) is null)
+            {
+                return $"The attribute {name} is a counter, so its value must be a 64-bit integer.";
+            }
+        }
+
+        return null;
+    }
+}
