@@ -1,0 +1,96 @@
+using System.Collections.Concurrent;
+using Quorate.Core;
+using Quorate.DynamoDb.Machine;
+using Quorate.FrontDoors.Common;
+using Quorate.Node;
+using Quorate.Replication;
+
+namespace Quorate.DynamoDb.Door.Sites;
+
+/// <summary>Chooses among the sites of a keyspace, and brings questions to them. Thread-safe.</summary>
+/// <param name="keyspace">The keyspace.</param>
+internal sealed class SiteClient(TableKeyspace keyspace)
+{
+    /// <summary>How long a request waits for R or W sites. It leaves a region the time for an election.</summary>
+    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(4);
+
+    private readonly ConcurrentDictionary<ShardId, LocalSite> _local = new();
+    private readonly INodeClient _node = keyspace.Node;
+
+    public static bool IsQuestion(ReadOnlySpan<byte> bytes) => !bytes.IsEmpty && Enum.IsDefined((SiteQuestion)bytes[0]);
+
+    public static ReadOnlyMemory<byte> Question(SiteQuestion kind, Action<ByteWriter> write)
+    {
+        var question = new ByteWriter();
+        question.U8((byte)kind);
+        write(question);
+        return question.WrittenMemory;
+    }
+
+    /// <summary>Returns this member's replica of a site.</summary>
+    public LocalSite Local(ShardId site)
+    {
+        if (_local.TryGetValue(site, out LocalSite? known)) { return known; }
+        foreach (ShardId old in _local.Keys)
+        {
+            if (_node.Keyspaces.Find(old) is null && _local.TryRemove(old, out LocalSite? gone)) { gone.Dispose(); }
+        }
+
+        return _local.GetOrAdd(site, static (shard, owner) => new(owner, shard), keyspace);
+    }
+
+    /// <summary>Returns the sites that this member hears, the nearest first.</summary>
+    /// <param name="map">The keyspace.</param>
+    /// <param name="preferred">A site that comes first if it is heard.</param>
+    public List<ShardId> Heard(Keyspace map, ShardId? preferred = null) =>
+    [
+        .. map.Sites.Where(site => _node.ReachesQuorumOf(site.Shard))
+            .OrderBy(site => site.Shard == preferred ? -1 : DistanceOf(site))
+            .Select(static site => site.Shard),
+    ];
+
+    /// <summary>Asks the members of a site in turn. It never repeats a command that may have been proposed.</summary>
+    public async Task<ProposeResult> AskAsync(ShardId site, ReadOnlyMemory<byte> question, CancellationToken stop)
+    {
+        if (_node.Shows(site)) { return await Local(site).AnswerAsync(question, stop).ConfigureAwait(false); }
+        bool changesNothing = question.Span[0] != (byte)SiteQuestion.Propose;
+        var request = new ShardRequest(DynamoDbKind.Machine.Name, site, question, changesNothing);
+        var result = new ProposeResult(RequestOutcome.NoShard, default);
+
+        // A search among all members takes a second to give up, and another site can answer sooner.
+        foreach (NodeId member in _node.HoldersOf(site))
+        {
+            if (member == _node.Node || !_node.IsConnectedTo(member) || _node.ShardCalls is not { } calls) { continue; }
+            result = await calls.AskMemberAsync(member, request, stop).ConfigureAwait(false);
+            bool isOpen = result.Outcome == RequestOutcome.Unknown && !changesNothing;
+            if (result.Outcome == RequestOutcome.Done || isOpen || stop.IsCancellationRequested) { break; }
+        }
+
+        return result;
+    }
+
+    /// <summary>Waits for enough answers that are not null, for all answers, or for the timeout.</summary>
+    public async Task<List<T>> GatherAsync<T>(IEnumerable<Task<T?>> questions, int enough)
+        where T : class
+    {
+        long start = keyspace.Scheduler.GetTimestamp();
+        List<Task<T?>> pending = [.. questions];
+        List<T> answers = [];
+        while (answers.Count < enough && pending.Count > 0
+            && Timeout - keyspace.Scheduler.GetElapsedTime(start) is { TotalMilliseconds: >= 1 } left)
+        {
+            await ((Task)Task.WhenAny(pending)).WaitAsync(left, keyspace.Scheduler)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            foreach (Task<T?> done in pending.FindAll(static task => task.IsCompleted))
+            {
+                pending.Remove(done);
+                if (await done.ConfigureAwait(false) is { } answer) { answers.Add(answer); }
+            }
+        }
+
+        return answers;
+    }
+
+    private int DistanceOf(KeyspaceSite site) =>
+        _node.Shows(site.Shard) ? 0 : site.Region.Length > 0 && site.Region == _node.Region ? 1 : 2;
+}

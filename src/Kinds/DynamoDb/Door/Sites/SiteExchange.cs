@@ -1,0 +1,76 @@
+using Quorate.Core;
+using Quorate.DynamoDb.Door.Shards;
+using Quorate.DynamoDb.Door.Storage;
+using Quorate.DynamoDb.Machine;
+using Quorate.DynamoDb.Machine.Sites;
+using Quorate.Node;
+using Quorate.Raft;
+using Quorate.Replication;
+
+namespace Quorate.DynamoDb.Door.Sites;
+
+/// <summary>The job of a site's leader: it pulls from every peer, and has the site replaced if it is stale.</summary>
+/// <param name="keyspace">The keyspace.</param>
+internal sealed class SiteExchange(TableKeyspace keyspace) : IShardJob
+{
+    private readonly Dictionary<ShardId, Task> _pulls = [];
+    private bool _hasBegun;
+
+    /// <inheritdoc/>
+    public async Task<bool> RunAsync(Keyspace map, ShardId shard, CancellationToken stop)
+    {
+        if (map.SiteOf(shard) is null) { return true; }
+        LocalSite site = keyspace.Sites.Local(shard);
+        if (!_hasBegun) { site.CaughtUpAt.Clear(); }
+        _hasBegun = true;
+        if (!await site.TendAsync(tidies: true).ConfigureAwait(false)) { return false; }
+        foreach (SitePeer peer in site.Look(SiteLinks.Of)?.Peers ?? [])
+        {
+            if (_pulls.GetValueOrDefault(peer.Id) is { IsCompleted: false }) { continue; }
+            if (_pulls.Remove(peer.Id, out Task? ended)) { await ended.ConfigureAwait(false); }
+            _pulls[peer.Id] = FollowAsync(site, peer.Id, stop);
+        }
+
+        if (site.Look(static view => SiteLinks.Of(view).MayBeReplaced(SiteHead.Of(view))))
+        {
+            await keyspace.Node.ReplaceSiteAsync(shard).ConfigureAwait(false);
+        }
+
+        return false;
+    }
+
+    // It ends at the first failure, and the next run of the job starts it again.
+    private async Task FollowAsync(LocalSite site, ShardId peer, CancellationToken stop)
+    {
+        site.CaughtUpAt.TryAdd(peer, keyspace.Scheduler.GetTimestamp());
+        Term? term = LeaderTerm(site);
+        while (term is not null && LeaderTerm(site) == term && !stop.IsCancellationRequested)
+        {
+            if (await PullAsync(site, peer, stop).ConfigureAwait(false) is not { } batch) { return; }
+            if (batch.Cursor.IsAtEnd) { site.CaughtUpAt[peer] = keyspace.Scheduler.GetTimestamp(); }
+            if (batch.Cursor.Seen.IsEmpty) { return; } // The peer does not show its feed yet.
+        }
+    }
+
+    // Returns the batch if it was merged.
+    private async Task<FeedBatch?> PullAsync(LocalSite site, ShardId peer, CancellationToken stop)
+    {
+        if (site.Look(view => FeedRequest.Of(view, peer, FeedBatch.MaxChanges)) is not { } request) { return null; }
+        ReadOnlyMemory<byte> question = SiteClient.Question(SiteQuestion.Pull, request.Write);
+        ProposeResult answer = await keyspace.Sites.AskAsync(peer, question, stop).ConfigureAwait(false);
+        if (answer.Outcome != RequestOutcome.Done) { return null; }
+        FeedBatch batch = Fields.Whole(answer.Reply.Span, FeedBatch.Read);
+        if (site.Look(view => request.ToCommand(batch, view)) is not { } merge) { return batch; }
+        TableReply? reply = await site.TryProposeAsync(merge).ConfigureAwait(false);
+        if (reply?.Status == ReplyStatus.CatalogueBehind && keyspace.Current is { } map)
+        {
+            // The catalogue's own shard may have no quorum on this side of a partition.
+            await new CatalogueCopier(keyspace.Shards, map).CopyBetweenAsync(peer, site.Shard, stop).ConfigureAwait(false);
+        }
+
+        return reply?.Status == ReplyStatus.Ok ? batch : null;
+    }
+
+    private Term? LeaderTerm(LocalSite site) =>
+        keyspace.Node.StatusOf(site.Shard) is { Role: Role.Leader } status ? status.Term : null;
+}

@@ -1,0 +1,130 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.DynamoDb.Door.Storage;
+using Quorate.DynamoDb.Machine.Items;
+using Quorate.DynamoDb.Machine.Reads;
+using Quorate.DynamoDb.Machine.Sites;
+using Quorate.DynamoDb.Machine.Tables;
+using Quorate.DynamoDb.Machine.Values;
+using Quorate.Replication;
+
+namespace Quorate.DynamoDb.Door.Sites;
+
+/// <summary>Reads one site, or merges the answers of R sites.</summary>
+internal static class SiteReads
+{
+    /// <summary>Runs a read at the first site that serves it. Returns null if there is none.</summary>
+    public static async Task<ReadResult?> TryReadOneAsync(TableCall call, TableRead read, ShardId? preferred = null)
+    {
+        foreach (ShardId site in call.Keyspace.Sites.Heard(call.Keyspace.Require(), preferred))
+        {
+            call.Shard = site;
+            if (await AskAsync(call, site, read).ConfigureAwait(false) is { } result) { return result; }
+        }
+
+        return null;
+    }
+
+    /// <summary>Runs a read at the first site that serves it. Its status is Ok.</summary>
+    public static async Task<ReadResult> ReadOneAsync(TableCall call, TableRead read, ShardId? preferred = null)
+    {
+        for (var retry = new SiteRetry(call); ;)
+        {
+            if (await TryReadOneAsync(call, read, preferred).ConfigureAwait(false) is { } result)
+            {
+                return result.Checked();
+            }
+
+            await retry.PauseOrThrowAsync("No site is available for the read.").ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Returns the items of the first keys: at least one, and as many as fit into a batch.</summary>
+    public static async Task<ImmutableArray<Item?>> GetAsync(TableCall call, ImmutableArray<TableKey> keys)
+    {
+        int quorum = RequestQuorums.OfRead(call, call.Keyspace.Require(), keys.Any(static key => key.IsConsistent));
+        bool wantsAll = keys.Any(static key => key.Table.Id == TableDefinition.BuiltInId);
+        ImmutableArray<byte[]> rows = [.. keys.Select(static key => key.Table.RowOf(key.Key))];
+        if (quorum == 1 && !wantsAll) { return (await ReadOneAsync(call, new GetItems(rows)).ConfigureAwait(false)).Items; }
+        List<VersionList> lists = await GatherAsync(call, new GetVersions(rows), quorum, wantsAll).ConfigureAwait(false);
+        return
+        [
+            .. keys.Take(lists.Min(static list => list.Items.Length))
+                .Select((key, place) => Merge(key.Table, lists.Select(list => list.Items[place]))),
+        ];
+    }
+
+    /// <inheritdoc cref="ITableStore.ReadPageAsync"/>
+    public static async Task<ReadResult> ReadPageAsync(
+        TableCall call, TableDefinition table, PageRead read, bool isConsistent)
+    {
+        Keyspace map = call.Keyspace.Require();
+        int quorum = RequestQuorums.OfRead(call, map, isConsistent);
+        bool wantsAll = table.Id == TableDefinition.BuiltInId;
+        if (read.IndexId != 0 || (quorum == 1 && !wantsAll))
+        {
+            // Index rows have no versions, but the preferred site usually has a partition's latest writes.
+            ShardId? preferred = quorum > 1 ? map.PreferredSite(read.SlotIn(table)) : null;
+            return await ReadOneAsync(call, read, preferred).ConfigureAwait(false);
+        }
+
+        var page = new PageBuilder(table, read);
+        for (RowRange? range = read.RangeIn(table); range is not null && !page.IsFull;)
+        {
+            var part = new ListVersions(range, read.Limit);
+            range = AddTo(page, table, range, await GatherAsync(call, part, quorum, wantsAll).ConfigureAwait(false));
+        }
+
+        return page.ToResult();
+    }
+
+    // Only the rows up to the lowest last key have been read at every site. Returns the range that remains.
+    private static RowRange? AddTo(PageBuilder page, TableDefinition table, RowRange range, List<VersionList> lists)
+    {
+        int sign = range.IsBackward ? -1 : 1;
+        var order = Comparer<byte[]>.Create((one, other) => sign * one.AsSpan().SequenceCompareTo(other));
+        byte[]? last = lists.Where(static list => list.HasMore).Select(static list => list.Items[^1].Row).Min(order);
+        var rows = new SortedDictionary<byte[], VersionedItem>(order);
+        foreach (VersionedItem item in lists.SelectMany(static list => list.Items))
+        {
+            if (last is not null && order.Compare(item.Row, last) > 0) { continue; }
+            rows[item.Row] = rows.GetValueOrDefault(item.Row)?.Merge(table, item) ?? item;
+        }
+
+        foreach (VersionedItem row in rows.Values.TakeWhile(_ => !page.IsFull))
+        {
+            if (row.Item is { } item) { page.Add(item); }
+        }
+
+        return last is null ? null : range.After(last);
+    }
+
+    // A record of a conflict has no version, so it counts if any site has it.
+    private static Item? Merge(TableDefinition table, IEnumerable<VersionedItem> states) =>
+        states.OrderBy(static state => state.Item is null).Aggregate((one, other) => one.Merge(table, other)).Item;
+
+    // It asks all sites and takes the first answers, so that a slow site delays no read that can do without it.
+    private static async Task<List<VersionList>> GatherAsync(TableCall call, TableRead read, int quorum, bool wantsAll)
+    {
+        SiteClient sites = call.Keyspace.Sites;
+        for (var retry = new SiteRetry(call); ;)
+        {
+            List<ShardId> heard = sites.Heard(call.Keyspace.Require());
+            List<ReadResult> results = await sites
+                .GatherAsync(heard.Select(site => AskAsync(call, site, read)), wantsAll ? heard.Count : quorum)
+                .ConfigureAwait(false);
+            if (results.Count >= quorum) { return results.ConvertAll(static one => VersionList.In(one.Checked())); }
+            await retry.PauseOrThrowAsync($"Only {results.Count} of the required {quorum} sites answered the read.")
+                .ConfigureAwait(false);
+        }
+    }
+
+    private static async Task<ReadResult?> AskAsync(TableCall call, ShardId site, TableRead read)
+    {
+        ReadOnlyMemory<byte> question = SiteClient.Question(SiteQuestion.Read, read.Write);
+        Node.ProposeResult answer = await call.Keyspace.Sites.AskAsync(site, question, default).ConfigureAwait(false);
+        if (answer.Outcome != RequestOutcome.Done) { return null; }
+        var result = ReadResult.Decode(answer.Reply.Span);
+        return SiteRetry.IsUnready(result.Status) ? null : result;
+    }
+}
