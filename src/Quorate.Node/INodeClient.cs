@@ -44,6 +44,9 @@ public interface INodeClient
     /// <summary>The node.</summary>
     NodeId Node { get; }
 
+    /// <summary>The node's zone, such as <c>eu/rack-2</c>. It is empty if none is set.</summary>
+    string Zone => "";
+
     /// <summary>Replicates and applies a command.</summary>
     /// <param name="shard">The shard.</param>
     /// <param name="command">Not copied: unchanged until the task completes.</param>

@@ -145,6 +145,9 @@ public sealed class NodeRuntime : INodeClient, IRecoverableNode, IReaderThread, 
     public ClusterId Cluster => _options.Node.Cluster;
 
     /// <inheritdoc/>
+    public string Zone => _options.Node.Placement?.Zone ?? "";
+
+    /// <inheritdoc/>
     public NodeId Node => _options.Node.Node;
 
     /// <inheritdoc/>

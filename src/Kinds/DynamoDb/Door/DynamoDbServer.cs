@@ -36,6 +36,9 @@ internal sealed class DynamoDbServer(TableOptions options) : ConnectionDoor<Tabl
         _service.AnswerAsync(shard, question, stop);
 
     /// <inheritdoc/>
+    public override void WriteMetrics(MetricsText page, string? keyspace) => _service.WriteMetrics(page, keyspace);
+
+    /// <inheritdoc/>
     protected override TableKeyspace Open(string name) => _service.KeyspaceOf(name);
 
     /// <inheritdoc/>

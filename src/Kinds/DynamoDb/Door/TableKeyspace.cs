@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.DynamoDb.Door.Connections;
+using Quorate.DynamoDb.Door.Sites;
 using Quorate.DynamoDb.Door.Storage;
 using Quorate.DynamoDb.Machine;
 using Quorate.FrontDoors.Common;
@@ -18,6 +19,7 @@ internal sealed class TableKeyspace(INodeClient node, string name, DoorScheduler
     : KeyspaceHandle(node, name, DynamoDbKind.Machine.Id, scheduler)
 {
     private ulong _requests = (scheduler ?? DoorScheduler.Pool).NextRandom();
+    private SiteStore? _siteStore;
 
     /// <summary>The host names that unencrypted requests may use. Empty, or with <c>*</c>, it allows all.</summary>
     public ImmutableArray<string> AllowedHosts { get; init; } = [];
@@ -26,7 +28,11 @@ internal sealed class TableKeyspace(INodeClient node, string name, DoorScheduler
     public ImmutableArray<PortDefault> PortDefaults { get; init; } = [];
 
     /// <summary>The tables and their items.</summary>
-    public ITableStore Store => field ??= new ShardedStore(this);
+    public ITableStore Store =>
+        Current?.HasSites == true ? _siteStore ??= new(this) : field ??= new ShardedStore(this);
+
+    /// <summary>Reaches the sites of an available keyspace.</summary>
+    public SiteClient Sites => field ?? Interlocked.CompareExchange(ref field, new(this), null) ?? field;
 
     /// <summary>The definitions of the tables.</summary>
     public TableCatalogue Tables => field ??= new(this);

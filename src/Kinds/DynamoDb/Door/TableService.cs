@@ -1,9 +1,11 @@
 using System.Collections.Concurrent;
 using Quorate.Core;
 using Quorate.DynamoDb.Door.Expiry;
+using Quorate.DynamoDb.Door.Sites;
 using Quorate.DynamoDb.Door.Storage;
 using Quorate.DynamoDb.Machine;
 using Quorate.FrontDoors.Host;
+using Quorate.FrontDoors.Metrics;
 using Quorate.Node;
 using Quorate.Replication;
 
@@ -32,9 +34,17 @@ internal sealed class TableService(TableOptions options)
         }
 
         TableKeyspace keyspace = KeyspaceOf(map.Name);
-        ProposeResult result = await keyspace.Shards.AnswerAsync(shard, question, stop).ConfigureAwait(false);
+        ProposeResult result = SiteClient.IsQuestion(question.Span) && map.SiteOf(shard) is not null
+            ? await keyspace.Sites.Local(shard).AnswerAsync(question, stop).ConfigureAwait(false)
+            : await keyspace.Shards.AnswerAsync(shard, question, stop).ConfigureAwait(false);
         return new(result.Outcome, result.Reply);
     }
+
+    /// <summary>Writes the metrics of one keyspace, or of all if the name is null.</summary>
+    public void WriteMetrics(MetricsText page, string? name) => SiteMetrics.Write(
+        page,
+        options.Node.Keyspaces.All.Where(map => map.HasSites && (name ?? map.Name) == map.Name)
+            .Select(map => KeyspaceOf(map.Name)));
 
     /// <summary>Lists the background tasks, which run until the token is cancelled.</summary>
     public IEnumerable<(string Name, Func<Task> Run)> Tasks(CancellationToken stop) =>

@@ -3,6 +3,7 @@ using Quorate.DynamoDb.Machine.Expiry;
 using Quorate.DynamoDb.Machine.Items;
 using Quorate.DynamoDb.Machine.Keys;
 using Quorate.DynamoDb.Machine.Shards;
+using Quorate.DynamoDb.Machine.Sites;
 using Quorate.DynamoDb.Machine.Tables;
 using Quorate.DynamoDb.Machine.Transactions;
 
@@ -32,7 +33,9 @@ internal enum CommandCode : byte
 
     ExpireItems = 0x30,
 
-    // 40 to 4F: sites.
+    AtSite = 0x40,
+    TendSite = 0x41,
+    MergeBatch = 0x42,
 
     ChangeAccessKey = 0x50,
 }
@@ -57,13 +60,16 @@ internal static class CommandTable
         CommandCode.DeliverChanges => DeliverChanges.Read(ref from),
         CommandCode.TrimOutbox => new TrimOutbox(from.Natural()),
         CommandCode.ReleaseOutbox => new ReleaseOutbox(),
+        CommandCode.AtSite => AtSite.Read(ref from),
+        CommandCode.TendSite => TendSite.Read(ref from),
+        CommandCode.MergeBatch => MergeBatch.Read(ref from),
         _ => null,
     };
 
     /// <summary>True for commands that are admitted while the disk is nearly full.</summary>
     public static bool FreesSpace(ReadOnlySpan<byte> command) => CodeOf(command) switch
     {
-        CommandCode.ChangeAccessKey => true,
+        CommandCode.ChangeAccessKey or CommandCode.TendSite => true,
         CommandCode.DeleteTable or CommandCode.ActivateTable => true,
         CommandCode.CopyCatalogue or CommandCode.ResyncShards => true,
         CommandCode.TrimOutbox or CommandCode.ReleaseOutbox => true,
@@ -78,5 +84,11 @@ internal static class CommandTable
         _ => false,
     };
 
-    private static CommandCode CodeOf(ReadOnlySpan<byte> command) => command.IsEmpty ? 0 : (CommandCode)command[0];
+    private static CommandCode CodeOf(ReadOnlySpan<byte> command) => command switch
+    {
+        [(byte)CommandCode.AtSite, ..] when command.Length > AtSite.HeaderBytes =>
+            (CommandCode)command[AtSite.HeaderBytes],
+        [var code, ..] => (CommandCode)code,
+        _ => 0,
+    };
 }

@@ -18,7 +18,7 @@ internal sealed class LiveRows(IStoreReader store) : ICompactionFilter
         if (ExpiryIndex.HasMoved(key, _head)) { return false; }
 
         // The rows of a new index can arrive from another shard before its definition does.
-        long owner = TableRows.OwnerOf(key);
+        long owner = TableRows.OwnerOf(TableRows.KindOf(key) == RowKind.Feed ? value : key);
         return owner <= TableDefinition.BuiltInId || owner > _head.Revision || _owners.Contains(owner);
     }
 }

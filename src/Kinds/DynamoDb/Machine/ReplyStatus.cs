@@ -50,4 +50,7 @@ public enum ReplyStatus : byte
 
     /// <summary>The invocation's id was used for another request.</summary>
     InvocationMismatch = 15,
+
+    /// <summary>The site is starting, filling or stale. Another site may serve the request.</summary>
+    NotServing = 16,
 }

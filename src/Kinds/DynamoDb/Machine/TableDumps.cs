@@ -4,6 +4,7 @@ using Quorate.DynamoDb.Machine.Indexes;
 using Quorate.DynamoDb.Machine.Items;
 using Quorate.DynamoDb.Machine.Keys;
 using Quorate.DynamoDb.Machine.Shards;
+using Quorate.DynamoDb.Machine.Sites;
 using Quorate.DynamoDb.Machine.Streams;
 using Quorate.DynamoDb.Machine.Tables;
 using Quorate.DynamoDb.Machine.Values;
@@ -22,6 +23,7 @@ internal sealed class TableDumps(ISlotLayout slots) : DumpContent
     public static void CompleteRestore(IStoreWriter store)
     {
         if (TableHead.Read(store).Slots.First == 0) { ResyncShards.NoteRestore(store); }
+        SiteRows.CompleteRestore(store);
     }
 
     /// <inheritdoc/>
@@ -57,6 +59,7 @@ internal sealed class TableDumps(ISlotLayout slots) : DumpContent
             && row.SequenceEqual(Outbox.Row(change.Position)),
         RowKind.Outcome => ClientOutcomes.IsWellFormed(value),
         RowKind.Invocation => InvocationBook.IsWellFormed(value),
+        >= RowKind.SiteHead and <= RowKind.ItemVersion => SiteRows.IsWellFormed(row, value),
         var kind => Enum.IsDefined(kind),
     };
 

@@ -6,13 +6,16 @@ using Quorate.StateMachines.Common;
 namespace Quorate.DynamoDb.Machine;
 
 /// <summary>One shard or site of a DynamoDB keyspace: a catalogue of tables, with their items and indexes.</summary>
-public sealed partial class TableMachine : KindMachine, IStateMachine
+public sealed partial class TableMachine : KindMachine, ISiteMachine
 {
     private readonly TableState _state;
     private SlotRange _slots;
 
     /// <summary>Creates the machine of one replica.</summary>
     public TableMachine() => _state = new(TransactionBook);
+
+    /// <inheritdoc/>
+    public bool IsFilled => _state.Sites.Head.IsFilled;
 
     /// <inheritdoc/>
     public long Forgotten => _state.Head.Removals;
@@ -50,7 +53,7 @@ public sealed partial class TableMachine : KindMachine, IStateMachine
         TableRows.KindOf(row) switch
         {
             RowKind.Head => Fields.Whole(value, TableHead.ReadFields).Revision <= TableDefinition.BuiltInId,
-            RowKind.Resync => true,
+            RowKind.Resync or RowKind.SiteHead or RowKind.SiteLinks or RowKind.SiteEpoch => true,
             _ => false,
         };
 

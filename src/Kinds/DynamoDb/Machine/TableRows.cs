@@ -56,7 +56,26 @@ public enum RowKind : byte
     /// <summary>Of the shard: an item that expires, by its time.</summary>
     Expiry = 0x32,
 
-    // 40 to 4F: sites.
+    /// <summary>Of a site: its identity and its counters.</summary>
+    SiteHead = 0x40,
+
+    /// <summary>Of a site: its peers and its cursors in their feeds.</summary>
+    SiteLinks = 0x41,
+
+    /// <summary>Of a site: the position at which one of its epochs ended.</summary>
+    SiteEpoch = 0x42,
+
+    /// <summary>Of a site: an item's row, by the position of its latest change.</summary>
+    Feed = 0x43,
+
+    /// <summary>Of a site: a deleted item, by its position in the feed.</summary>
+    Tombstone = 0x44,
+
+    /// <summary>Of a site: the time and the row of a conflict's record, by its number.</summary>
+    Conflict = 0x45,
+
+    /// <summary>Of a site's slot: the version of an item or a tombstone.</summary>
+    ItemVersion = 0x46,
 }
 
 /// <summary>Builds and parses the keys of rows. Numbers in them are big-endian.</summary>

@@ -2,6 +2,7 @@ using Quorate.Core;
 using Quorate.DynamoDb.Machine.Indexes;
 using Quorate.DynamoDb.Machine.Items;
 using Quorate.DynamoDb.Machine.Shards;
+using Quorate.DynamoDb.Machine.Sites;
 using Quorate.DynamoDb.Machine.Tables;
 using Quorate.StateMachines.Transactions;
 
@@ -24,6 +25,7 @@ internal sealed class TableState
         Indexes = new(this);
         Outbox = new(this);
         Backfill = new(this);
+        Sites = new(this);
     }
 
     public TransactionBook Transactions { get; }
@@ -39,6 +41,8 @@ internal sealed class TableState
     public Outbox Outbox { get; }
 
     public Backfill Backfill { get; }
+
+    public SiteBook Sites { get; }
 
     public IStoreWriter Store { get; private set; } = null!;
 
@@ -64,6 +68,7 @@ internal sealed class TableState
         Catalogue.Open();
         Outbox.Open(store);
         Backfill.Open(store);
+        Sites.Open(store);
     }
 
     public void Begin(IStoreWriter store, long clock, HybridTime stamp) =>
@@ -73,6 +78,7 @@ internal sealed class TableState
     {
         if (Head != _storedHead) { store.Put(TableHead.Row, Fields.Encode(Head.Write)); }
         _storedHead = Head;
+        Sites.Finish(store);
         Outbox.Finish(store);
     }
 }

@@ -35,7 +35,9 @@ internal sealed class ExpiryJob(TableKeyspace keyspace) : IShardJob
         {
             if (Due(shard, sweep, now) is not { IsEmpty: false } entries) { continue; }
             var command = new ExpireItems(sweep.TableId, now, entries);
-            TableReply? reply = await keyspace.Shards.TryProposeAsync(shard, command, stop).ConfigureAwait(false);
+            TableReply? reply = map.HasSites
+                ? await keyspace.Sites.Local(shard).TryProposeAsync(command).ConfigureAwait(false)
+                : await keyspace.Shards.TryProposeAsync(shard, command, stop).ConfigureAwait(false);
             if (reply is not { Status: ReplyStatus.Ok, Results.Length: > 0 }) { break; }
             sweeps.Enqueue(sweep with { After = entries[reply.Results.Length - 1] });
         }

@@ -52,6 +52,10 @@ internal sealed class CatalogueCopier(ShardClient shards, Keyspace map)
     public Task<ShardProgress?> CopyToAsync(ShardId shard, long revision, CancellationToken stop) =>
         CopyAsync(map.Shard, ReadLevel.Local, shard, progress => progress.Head.Revision >= revision, stop);
 
+    /// <summary>Gives a site what another site has of the catalogue.</summary>
+    public Task CopyBetweenAsync(ShardId from, ShardId to, CancellationToken stop) =>
+        CopyAsync(from, ReadLevel.Linearizable, to, static _ => false, stop);
+
     /// <summary>Makes the shards agree if a restore or a recovery requires it. Returns false if that fails.</summary>
     /// <param name="givenUp">The number of members that recoveries have given up.</param>
     /// <param name="stop">Stops waiting.</param>

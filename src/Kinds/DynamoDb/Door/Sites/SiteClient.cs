@@ -92,5 +92,5 @@ internal sealed class SiteClient(TableKeyspace keyspace)
     }
 
     private int DistanceOf(KeyspaceSite site) =>
-        _node.Shows(site.Shard) ? 0 : site.Region.Length > 0 && site.Region == _node.Region ? 1 : 2;
+        _node.Shows(site.Shard) ? 0 : site.Region.Length > 0 && site.Region == _node.Zone.Split('/')[0] ? 1 : 2;
 }

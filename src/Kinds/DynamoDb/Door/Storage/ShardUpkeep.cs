@@ -1,6 +1,7 @@
 using Quorate.Core;
 using Quorate.DynamoDb.Door.Expiry;
 using Quorate.DynamoDb.Door.Shards;
+using Quorate.DynamoDb.Door.Sites;
 using Quorate.DynamoDb.Machine;
 using Quorate.FrontDoors.Common;
 using Quorate.Node;
@@ -35,6 +36,7 @@ internal sealed class ShardUpkeep(INodeClient node, DoorScheduler scheduler, Fun
     {
         yield return new ExpiryJob(keyspace);
         if (map.IsSpread || map.HasSites) { yield return new CatalogueJob(keyspace); }
+        if (map.HasSites) { yield return new SiteExchange(keyspace); }
         if (map.IsSpread) { yield return new OutboxJob(keyspace.Shards); }
     }
 

@@ -42,7 +42,7 @@ internal sealed class ItemBook(TableState state)
         switch (write.Action)
         {
             case WriteAction.Check: return new(Success(write, old, old));
-            case WriteAction.Update: return PlanUpdate(table, row, write, old, isDecided);
+            case WriteAction.Update: return state.Sites.Check(PlanUpdate(table, row, write, old, isDecided));
             default:
                 Item? item = write.Action == WriteAction.Put ? write.Item : null;
                 return new(Success(write, old, item), new(table, row, old, item, ChangeCause.Client));
@@ -57,6 +57,7 @@ internal sealed class ItemBook(TableState state)
     /// <summary>Changes an item and everything that is derived from it. No other code writes an item's row.</summary>
     public ImmutableArray<IndexUnits> Change(ItemChange change)
     {
+        state.Sites.Follow(change);
         if (Equals(change.Old, change.New)) { return []; }
         if (change.New is { } item) { state.Store.Put(change.Row, item.Encoded.Span); }
         else { state.Store.Delete(change.Row); }

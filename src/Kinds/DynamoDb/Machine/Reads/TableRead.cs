@@ -1,5 +1,6 @@
 using Quorate.Core;
 using Quorate.DynamoDb.Machine.Shards;
+using Quorate.DynamoDb.Machine.Sites;
 using Quorate.DynamoDb.Machine.Streams;
 
 namespace Quorate.DynamoDb.Machine.Reads;
@@ -18,7 +19,8 @@ internal enum ReadCode : byte
 
     ReadStream = 0x30,
 
-    // 40 to 4F: sites.
+    GetVersions = 0x40,
+    ListVersions = 0x41,
 }
 
 /// <summary>A function of one shard's view. It can be sent to a member that has the shard.</summary>
@@ -39,6 +41,8 @@ public abstract record TableRead
             ReadCode.ReadProgress => new ReadProgress(),
             ReadCode.ReadCatalogue => new ReadCatalogue(from.Natural()),
             ReadCode.MeasureTable => new MeasureTable(from.Natural(), from.Natural()),
+            ReadCode.GetVersions => GetVersions.Read(ref from),
+            ReadCode.ListVersions => ListVersions.Read(ref from),
             _ => null,
         };
         return from.AtEnd ? read : null;

@@ -1,5 +1,4 @@
 using Quorate.DynamoDb.Machine.Expressions;
-using Quorate.DynamoDb.Machine.Items;
 using Quorate.DynamoDb.Machine.Tables;
 using Quorate.DynamoDb.Machine.Values;
 
@@ -21,16 +20,16 @@ internal static class CounterRules
     }
 
     /// <summary>Returns the message of a ValidationException, or null if a write keeps the rules.</summary>
-    public static string? Check(ItemChange change)
+    public static string? Check(TableDefinition table, Update? update, Item? item)
     {
-        foreach ((_, string name) in Of(change.Table))
+        foreach ((_, string name) in Of(table))
         {
-            if (change.Update?.Actions.Any(action => action.Path.Root == name && action.Kind != UpdateKind.Add) == true)
+            if (update?.Actions.Any(action => action.Path.Root == name && action.Kind != UpdateKind.Add) == true)
             {
                 return $"The attribute {name} is a counter. Change it with ADD, or reset it with PutItem.";
             }
 
-            if (change.New?[name] is { } value && ValueOf(value) is null)
+            if (item?[name] is { } value && ValueOf(value) is null)
             {
                 return $"The attribute {name} is a counter, so its value must be a 64-bit integer.";
             }

@@ -66,8 +66,8 @@ internal sealed class SiteBook(TableState state)
     }
 
     /// <summary>Turns a plan that breaks the rules of counters into a refusal.</summary>
-    public ItemPlan Check(ItemPlan plan) =>
-        IsSite && plan.Change is { Table.Counters.IsEmpty: false } change && CounterRules.Check(change) is { } problem
+    public ItemPlan Check(ItemPlan plan) => IsSite && plan.Change is { Table.Counters.IsEmpty: false } change
+        && CounterRules.Check(change.Table, change.Update, change.New) is { } problem
             ? new(TableReply.Invalid(problem))
             : plan;
 
