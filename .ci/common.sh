@@ -12,6 +12,7 @@ declare -A soak=(
   [faults]='Promises_hold_under_faults_of A_planted_bug_is_found Random_faults'
   [seven-nodes]='SevenNodesTests'
   [kafka-shards]='Sharded_transactions_are_whole'
+  [regions]='Sites.RegionTests Sites.SiteDisasterTests'
   [transfers]='TransferKillTests'
   [scenarios]='ScenarioCoverageTests'
   [patroni]='PatroniTests'
@@ -120,6 +121,7 @@ finish() {
   echo "== the slowest tests, in hours:minutes:seconds"
   grep -ho '<UnitTestResult [^>]*' "$results"/*.trx 2>/dev/null |
     sed -n 's/.* testName="\([^"]*\)".* duration="\([0-9:]*\).*/\2 \1/p' | sort -r | head -n 10
+  grep -ho 'Measured: [^<]*' "$results"/*.trx 2>/dev/null
   failure_messages
   label_failures
   passed=$({ outcomes Passed; cat "$results/passed-steps" 2>/dev/null; } | wc -l)

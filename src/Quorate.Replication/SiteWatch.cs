@@ -43,8 +43,7 @@ internal sealed class SiteWatch(NodeCore node, PlacementRunner? placement)
 
     private void Check(Keyspace keyspace, KeyspaceSite site, Replica replica)
     {
-        if (site.IsFilling
-            && replica is { Role: Role.Leader, Damage: null, Machine: not ISiteMachine { IsFilled: false } })
+        if (site.IsFilling && replica is { Role: Role.Leader, Damage: null, Machine: ISiteMachine { IsFilled: true } })
         {
             Ask(new(site.Shard, IsFilled: true));
         }

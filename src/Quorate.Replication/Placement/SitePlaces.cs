@@ -6,7 +6,7 @@ namespace Quorate.Replication;
 /// <summary>Chooses the initial voters of sites. See Sites.md.</summary>
 public static class SitePlaces
 {
-    /// <summary>Places one site for each region. A site gets fewer members than replicas if no more can hold it.</summary>
+    /// <summary>Places one site for each region. It gets too few members if no more can hold it.</summary>
     /// <param name="report">The members.</param>
     /// <param name="regions">The region of each new site, which is empty if the keyspace has no regions.</param>
     /// <param name="replicas">The replicas of each site.</param>

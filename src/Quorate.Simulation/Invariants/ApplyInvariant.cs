@@ -64,12 +64,14 @@ internal sealed class ApplyInvariant(SimCluster cluster)
     }
 
     private class Machine(ApplyInvariant watch, IStateMachine machine, ShardId shard, int node)
-        : IStateMachine, IClusterMachine, ISplitMachine
+        : IStateMachine, IClusterMachine, ISplitMachine, ISiteMachine
     {
         private LogIndex _before; // 0 if not known.
         private LogIndex _index;
         private ulong _commands;
         private int _position; // Of the current command in its entry.
+
+        public bool IsFilled => machine is ISiteMachine { IsFilled: true };
 
         public void Hold(SlotRange slots) => machine.Hold(slots);
 

@@ -1,0 +1,183 @@
+using Quorate.Core;
+using Quorate.FrontDoors.Admin;
+using Quorate.Replication;
+using Quorate.StateMachines;
+using Quorate.StateMachines.Cluster;
+using Quorate.StateMachines.KeyValue;
+using Xunit;
+
+namespace Quorate.Tests.StateMachines;
+
+/// <summary>Sites in the cluster's records and in the map. Members 1 and 2 are in eu, and 3 and 4 in us_1.</summary>
+public sealed class SiteRecordsTests
+{
+    private static readonly MachineKind Kind = Catalog.KeyValue with { Id = 90, Name = "keys", AllowsSites = true };
+    private static readonly NodeId[] Members = [new(1), new(2), new(3), new(4)];
+
+    private static readonly KvCommand.KeyspaceCreate Three =
+        new("a", 0) { Machine = Kind.Id, Sites = [On(1), On(2), On(3)], Quorums = new(2, 1) };
+
+    private static readonly KvCommand.KeyspaceCreate Regions = Three with { Sites = [On(1, "eu"), On(3, "us_1")] };
+
+    private readonly ClusterMachine _machine = new(new(Kind));
+    private readonly CheckedStore _store;
+    private ulong _entry;
+
+    public SiteRecordsTests()
+    {
+        _store = new(_machine);
+        Change(new PlacementChange.Cluster(
+            [.. Members.Select(static id => new Placement(new(id.Value), id, ReplicaPart.Voter))], Begins: true));
+        Apply(new KvCommand.MemberSeed(
+            [.. Members.Select(static id => new MemberRecord(id.Value, "n", [$"http://n{id.Value}:1"], []))]));
+        foreach (NodeId id in Members) { Change(new PlacementChange.Describe(id, id.Value < 3 ? "eu/a" : "us_1", 1)); }
+    }
+
+    private Keyspace Keyspace => _machine.Keyspaces.Find("a")!;
+
+    private KvCommand.KeyspaceSites Edit => new(Keyspace.Shard, Keyspace.SitesVersion, Keyspace.Quorums);
+
+    // Each site as SHARD@MEMBERS, with a mark while it is filling.
+    private string Sites => string.Join(' ', Keyspace.Sites.Select(site =>
+        $"{site.Shard.Value}@{string.Concat(PlanDraft.HoldersOf(Placed(site.Shard.Value)).Select(id => id.Value))}"
+        + (site.IsFilling ? "?" : "")));
+
+    private PlacementReport Report => new(
+        _machine.Placements!,
+        [.. _machine.Placements!.Traits.Values.Select(one => new NodeFacts(one) { IsVoter = true, Load = Idle })])
+    {
+        Keyspaces = _machine.Keyspaces,
+    };
+
+    private static NodeLoad Idle => new(0, 0, 0, []);
+
+    [Fact]
+    public void Sites_come_and_go_under_new_ids_and_survive_reopening()
+    {
+        Apply(Three);
+        Assert.Equal(("3@1 4@2 5@3", 4, 0), (Sites, Placed(2).Wanted.Length, Placed(2).Copies));
+        KvCommand.KeyspaceSites replace = Edit with { Removed = new(4), Added = On(4) };
+        Apply(replace);
+        Assert.Equal(KvRefusal.SitesChanged, Apply(replace with { Removed = default, Added = On(2) }));
+        Change(new PlacementChange.Site(new(3), IsFilled: false));
+        Change(new PlacementChange.Site(new(3), IsFilled: false));
+        _machine.Open(_store);
+        Assert.Equal(("7@1? 6@4? 5@3", 3UL, new SiteQuorums(2, 1)), (Sites, Keyspace.SitesVersion, Keyspace.Quorums));
+        Assert.True(_machine.Keyspaces.IsDeleted(new(4)));
+
+        Change(new PlacementChange.Site(new(5), IsFilled: false));
+        Assert.Equal(KvRefusal.LastFilledSite, Apply(Edit with { Removed = new(5) }));
+        Change(new PlacementChange.Site(new(6), IsFilled: true));
+        Apply(Edit with { Removed = new(5) });
+        Assert.Equal("7@1? 6@4", Sites);
+        Assert.Equal(KvRefusal.Malformed, Apply(Edit with { Removed = new(7) })); // W is not lowered silently.
+        Assert.Distinct(_machine.Placements!.All.SelectMany(static shard => shard.Wanted).Select(one => one.Replica));
+        Apply(new KvCommand.KeyspaceDelete("a"));
+        Assert.Equal(ShardId.First, Assert.Single(_machine.Placements.All).Shard);
+    }
+
+    [Fact]
+    public void A_refused_creation_changes_nothing()
+    {
+        Assert.Equal(KvRefusal.Malformed, Apply(Three, FeatureLevel.AvailableKeyspaces - 1));
+        Assert.Equal(KvRefusal.KeyspaceKind, Apply(Three with { Machine = Catalog.KeyValue.Id }));
+        Assert.Equal(KvRefusal.Malformed, Apply(Three with { Quorums = new(4, 1) }));
+        Assert.Equal(KvRefusal.Malformed, Apply(Three with { Groups = 2 }));
+        Assert.Equal(KvRefusal.Malformed, Apply(Three with { Sites = [On(1, "eu"), On(2, "eu")] }));
+        Assert.Equal(KvRefusal.Malformed, Apply(Three with { Sites = [On(1, "eu"), On(3)] }));
+        Assert.Equal(KvRefusal.KeyspacePlaces, Apply(Three with { Sites = [On(1), On(1)] }));
+        Assert.Equal(KvRefusal.KeyspacePlaces, Apply(Three with { Sites = [On(1), On(9)] }));
+        Assert.Equal(KvRefusal.KeyspacePlaces, Apply(Three with { Sites = [On(1, "eu"), On(2, "us_1")] }));
+        Assert.Equal(0, _machine.Keyspaces.Count);
+        Apply(Three);
+        Assert.Equal(KvRefusal.KeyspaceExists, Apply(Three));
+        Assert.Equal("3@1 4@2 5@3", Sites);
+    }
+
+    [Fact]
+    public void No_changed_byte_of_a_command_stops_the_machine()
+    {
+        Apply(Regions);
+        KvCommand[] commands = [Regions with { Name = "b" }, Edit with { Removed = new(3), Added = On(2, "eu") }];
+        foreach (byte[] bytes in commands.Select(Encode))
+        {
+            for (int i = 16; i < 8 * bytes.Length; i++)
+            {
+                Assert.Equal(KvRefusal.Malformed, Apply(bytes[..(i / 8)], FeatureLevel.Newest));
+                var fresh = new SiteRecordsTests();
+                fresh.Apply(Regions);
+                byte[] changed = [.. bytes];
+                changed[i / 8] ^= (byte)(1 << (i % 8));
+                fresh.Apply(changed, FeatureLevel.Newest);
+                fresh._machine.Open(fresh._store);
+            }
+        }
+    }
+
+    [Fact]
+    public void Two_sites_never_share_a_member()
+    {
+        Apply(Three);
+        Assert.Equal(KvRefusal.KeyspacePlaces, Apply(Edit with { Added = On(1) }));
+        Assert.Equal(KvRefusal.KeyspacePlaces, Apply(new KvCommand.KeyspaceCopies("a", 3)));
+        Assert.Null(Drain(3));
+        Move(site: 3, from: 1, to: 4);
+        Move(site: 4, from: 2, to: 4);
+        Assert.Equal("3@4 4@2 5@3", Sites);
+        Assert.StartsWith("no other member can take over site 5", Drain(3), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_site_stays_in_its_region_and_returns_when_its_member_changes_zone()
+    {
+        Apply(Regions);
+        Move(site: 3, from: 1, to: 4);
+        Assert.Equal("3@1 4@3", Sites);
+        Change(new PlacementChange.Report(new(3), Placed(3).WantedAt, Placed(3).Wanted, new(1)));
+        Assert.Empty(Report.Plan.Steps);
+        Change(new PlacementChange.Describe(new(1), "europe", 1));
+        Assert.Equal([(1UL, 2UL)], Report.Plan.Steps.Select(static step => (step.From.Value, step.To.Value)));
+    }
+
+    [Fact]
+    public void New_sites_avoid_each_others_zones() => Assert.All(Members, taken => Assert.NotEqual(
+        taken.Value < 3, SitePlaces.Choose(Report, [""], replicas: 1, [taken])[0].Members[0].Value < 3));
+
+    [Fact]
+    public void A_dump_records_the_regions_and_the_quorums()
+    {
+        Apply(Regions);
+        DumpHeader header = new DumpHeader(1, 0, 1, 1, "test").WithSettings(3, 0).WithSites(Keyspace).Named("a");
+        Assert.Equal("eu us_1", string.Join(' ', header.Sites));
+        Assert.Equal((new SiteQuorums(2, 1), 3, "a"), (header.Quorums, header.Replicas, header.Keyspace));
+        Assert.DoesNotContain('_', header.Program); // A backup's catalogue would read it as a space.
+    }
+
+    private static SitePlace On(ulong member, string region = "") => new(region, [new(member)]);
+
+    private static byte[] Encode(KvCommand command)
+    {
+        var bytes = new ByteWriter();
+        command.Encode(bytes);
+        return bytes.ToArray();
+    }
+
+    private ShardPlacements Placed(ulong shard) => _machine.Placements!.Find(new(shard))!;
+
+    private void Move(ulong site, ulong from, ulong to) =>
+        Change(new PlacementChange.Move(new(site), Placed(site).WantedAt, new(to), new(from)));
+
+    private string? Drain(ulong id) => LeaveRules.Objection(Report, new(id), _ => "a", false, _machine.Keyspaces);
+
+    private void Change(PlacementChange change) => _machine.ChangePlacements(change, new(++_entry), _store);
+
+    private KvRefusal Apply(KvCommand command, int level = FeatureLevel.Newest) => Apply(Encode(command), level);
+
+    private KvRefusal Apply(byte[] command, int level)
+    {
+        var reply = new ByteWriter();
+        _machine.Apply(new(new(++_entry), default, command, 0, []) { Level = level }, _store, reply);
+        Assert.True(KvReply.TryDecode(reply.WrittenMemory, out KvReply? decoded));
+        return decoded is KvReply.Refused refused ? refused.Refusal : KvRefusal.None;
+    }
+}
