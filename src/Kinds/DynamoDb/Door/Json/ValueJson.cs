@@ -110,8 +110,8 @@ internal static partial class ValueJson
             });
         }
 
-        var set = AttributeValue.Set(type, ReadElements(json, AttributeValue.ElementTypeOf(type), depth));
-        if (set.Elements.Length == count) { return set; }
+        var distinct = new SortedSet<AttributeValue>(ReadElements(json, AttributeValue.ElementTypeOf(type), depth));
+        if (distinct.Count == count) { return AttributeValue.Set(type, distinct); }
         string elements = Parameters.Echo(string.Join(", ", json.EnumerateArray().Take(MaxQuotedElements)));
         throw ValidationException.InvalidParameter($"Input collection [{elements}] contains duplicates.");
     }

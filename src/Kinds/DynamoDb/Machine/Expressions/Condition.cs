@@ -31,7 +31,9 @@ public abstract partial record Condition
         test, [new Operand.At(DocumentPath.Of(name)), .. values.Select(static value => new Operand.Constant(value))]);
 
     /// <summary>Evaluates the condition, and never throws. A missing item counts as one without attributes.</summary>
-    public abstract bool Holds(Item? item);
+    public bool Holds(Item? item) => Evaluate(item?.WorkingCopy() ?? Item.Empty);
+
+    private protected abstract bool Evaluate(Item item);
 
     /// <summary>A comparison or a function.</summary>
     public sealed record Test(TestOperator Operator, ImmutableArray<Operand> Operands) : Condition
@@ -46,10 +48,8 @@ public abstract partial record Condition
             _ => Operands.Length == 2,
         };
 
-        /// <inheritdoc/>
-        public override bool Holds(Item? item)
+        private protected override bool Evaluate(Item item)
         {
-            item ??= Item.Empty;
             AttributeValue? first = Operands[0].Evaluate(item);
             return Operator switch
             {
@@ -66,21 +66,18 @@ public abstract partial record Condition
     /// <summary>Holds if its part does not.</summary>
     public sealed record Not(Condition Part) : Condition
     {
-        /// <inheritdoc/>
-        public override bool Holds(Item? item) => !Part.Holds(item);
+        private protected override bool Evaluate(Item item) => !Part.Evaluate(item);
     }
 
     /// <summary>Holds if all parts do.</summary>
     public sealed record And(ImmutableArray<Condition> Parts) : Condition
     {
-        /// <inheritdoc/>
-        public override bool Holds(Item? item) => Parts.All(part => part.Holds(item));
+        private protected override bool Evaluate(Item item) => Parts.All(part => part.Evaluate(item));
     }
 
     /// <summary>Holds if any part does.</summary>
     public sealed record Or(ImmutableArray<Condition> Parts) : Condition
     {
-        /// <inheritdoc/>
-        public override bool Holds(Item? item) => Parts.Any(part => part.Holds(item));
+        private protected override bool Evaluate(Item item) => Parts.Any(part => part.Evaluate(item));
     }
 }

@@ -45,6 +45,7 @@ public sealed record Update(ImmutableArray<UpdateAction> Actions, bool IsLegacy 
     /// <exception cref="ValidationException">The update does not fit the item, or exceeds a limit.</exception>
     public Item Apply(Item old)
     {
+        old = old.WorkingCopy();
         var edits = new List<Edit>(Actions.Length);
         int assignedBytes = 0;
         foreach (UpdateAction action in Actions)

@@ -137,6 +137,10 @@ public sealed class Item : IEquatable<Item>
     public override string ToString() =>
         $"{{{string.Join(", ", Attributes.Select(static one => $"{one.Name}={one.Value}"))}}}";
 
+    /// <summary>Returns an item with the same bytes whose decoded parts are not retained by this one.</summary>
+    /// <remarks>Those parts can be far larger than the bytes, and a page or a transaction holds many items.</remarks>
+    internal Item WorkingCopy() => new(Encoded, Size, Count);
+
     /// <summary>Finds an attribute among the decoded ones, so that repeated searches share their work.</summary>
     internal AttributeValue? Search(string name)
     {
