@@ -12,6 +12,9 @@ namespace Quorate.FrontDoors.Transactions;
 /// <summary>Translates between the JSON of <c>POST /v1/transactions</c> and the parts of one kind's machine.</summary>
 internal interface IPartPlanner
 {
+    /// <summary>True if the shards do not check the sender's rights again, so the view must be linearizable.</summary>
+    bool NeedsFreshView => false;
+
     /// <summary>
     /// Divides what a request asks of one keyspace among the keyspace's shards. It runs on a member that holds the
     /// first shard, which need not have a port for the keyspace.

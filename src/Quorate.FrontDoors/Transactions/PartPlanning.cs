@@ -104,7 +104,8 @@ internal sealed class PartPlanning(INodeClient node, Func<string, EtcdService?> 
         PartCredentials credentials = question.Part.Credentials;
         string? user = ProtocolLogin.NameOf(credentials.Token);
         long? refusedAt = null;
-        for (bool isLast = question.IsLinearizable; ; isLast = true)
+        bool needsFreshView = question.IsLinearizable || PlannerOf(keyspace.Machine)?.NeedsFreshView == true;
+        for (bool isLast = needsFreshView; ; isLast = true)
         {
             ReadLevel level = isLast ? ReadLevel.Linearizable : ReadLevel.Local;
             using IReadView? view = (await node.ReadAsync(keyspace.Shard, level, stop).ConfigureAwait(false)).View;

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.DynamoDb.Door.Connections;
 using Quorate.DynamoDb.Door.Keys;
+using Quorate.DynamoDb.Door.Transactions;
 using Quorate.DynamoDb.Machine;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Host;
@@ -13,6 +14,8 @@ internal sealed class DynamoDbDoorKind : DoorKind
 {
     /// <summary>The scheme of its ports.</summary>
     public static readonly UrlScheme Scheme = new("dynamodb", "dynamodbs", 8000);
+
+    public DynamoDbDoorKind() => Planner = new TablePartPlanner();
 
     public override MachineKind Machine => DynamoDbKind.Machine;
 

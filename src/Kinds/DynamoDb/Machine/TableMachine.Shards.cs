@@ -11,7 +11,7 @@ public sealed partial class TableMachine : ISplitMachine
 {
     /// <inheritdoc/>
     protected override ITransactionParts Parts =>
-        field ??= new ItemParts(_state, () => RefusesWrites, bytes => ReplyBytes += bytes);
+        field ??= new ItemPartRunner(_state, () => RefusesWrites, bytes => ReplyBytes += bytes);
 
     /// <inheritdoc/>
     public ReadOnlyMemory<byte> RowsOf(int slot) => TableRows.SlotStart(slot);

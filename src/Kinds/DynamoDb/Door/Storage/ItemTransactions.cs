@@ -40,19 +40,12 @@ internal static class ItemTransactions
         if (!map.IsSpread)
         {
             var command = new TransactItems([.. writes.Select(static write => write.Write)], invocation);
-            return (await call.Keyspace.Shards.ProposeAsync(map.Shard, command, call).ConfigureAwait(false)).Checked();
+            return await ProposeAsync(call, map.Shard, command).ConfigureAwait(false);
         }
 
-        // This holds for one shard too, because a split may divide the items before the request is repeated.
+        // Items of one shard take this path too, because a split may divide them before the request is repeated.
         TransactionOutcome outcome = await CommitAsync(call, writes, invocation).ConfigureAwait(false);
-        if (outcome.IsTransient)
-        {
-            // The locks may be those of an earlier attempt that has committed, so "canceled" could be false.
-            return invocation is null ? Conflict(writes.Length) : throw new DynamoDbException(
-                "TransactionInProgressException",
-                "The items are locked, possibly by an earlier attempt of this request. Retry with the same token.");
-        }
-
+        if (outcome.IsTransient) { return GiveUp(writes.Length, invocation); }
         TableReply?[] results = ResultsOf(outcome, writes.Length);
         bool isDone = outcome.Status == TransactionStatus.Done;
         if (!isDone)
@@ -80,6 +73,21 @@ internal static class ItemTransactions
 
     private static TableReply Conflict(int count) =>
         new(ReplyStatus.ConditionFailed) { Results = [.. Enumerable.Repeat(new TableReply(ReplyStatus.Locked), count)] };
+
+    // An earlier attempt may hold the locks, or may commit later, so "canceled" could be false.
+    private static TableReply GiveUp(int count, Invocation? invocation) =>
+        invocation is null ? Conflict(count) : throw new DynamoDbException(
+            "TransactionInProgressException",
+            "The items are locked, possibly by an earlier attempt of this request. Retry with the same token.");
+
+    private static async Task<TableReply> ProposeAsync(TableCall call, ShardId shard, TransactItems command)
+    {
+        using var retry = new ShardRetry(call);
+        TableReply reply;
+        do { reply = await call.Keyspace.Shards.ProposeAsync(shard, command, call).ConfigureAwait(false); }
+        while (await retry.PauseAsync(shard, reply.Status).ConfigureAwait(false));
+        return reply.Status == ReplyStatus.Locked ? GiveUp(command.Writes.Length, command.Invocation) : reply.Checked();
+    }
 
     // Returns null if the items are in several shards.
     private static async Task<TableReply?> ReadViewAsync(TableCall call, ImmutableArray<TableKey> keys)
@@ -155,7 +163,7 @@ internal static class ItemTransactions
         foreach (IGrouping<ShardId, int> places in
             Enumerable.Range(0, writes.Length).GroupBy(place => routes.ShardOf(writes[place].Slot)))
         {
-            parts.Add(new(places.Key, new TransactItems([.. places.Select(place => writes[place].Write)]).ToBytes())
+            parts.Add(new(places.Key, new ItemPart([.. places.Select(place => writes[place].Write)]).ToBytes())
             {
                 Slot = writes[places.First()].Slot,
                 Label = places.Select(static place => (byte)place).ToArray(),

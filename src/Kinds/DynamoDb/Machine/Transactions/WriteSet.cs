@@ -4,7 +4,7 @@ using Quorate.DynamoDb.Machine.Tables;
 
 namespace Quorate.DynamoDb.Machine.Transactions;
 
-/// <summary>The writes of a transaction in one shard. Their items differ, so each is judged on its own.</summary>
+/// <summary>The writes of a transaction in one shard. No two of them change the same item.</summary>
 internal sealed class WriteSet(TableState state)
 {
     public List<(ItemWrite Write, TableDefinition Table, byte[] Row)> Writes { get; } = [];
@@ -16,7 +16,8 @@ internal sealed class WriteSet(TableState state)
         foreach (ItemWrite write in writes)
         {
             if (state.Items.Locate(write, out TableDefinition table, out byte[] row) is { } refusal) { return refusal; }
-            if (set.Writes.Exists(other => other.Row.AsSpan().SequenceEqual(row)))
+            if (write.Action != WriteAction.Check
+                && set.Writes.Exists(one => one.Write.Action != WriteAction.Check && one.Row.SequenceEqual(row)))
             {
                 return TableReply.Invalid("Transaction request cannot include multiple operations on one item");
             }

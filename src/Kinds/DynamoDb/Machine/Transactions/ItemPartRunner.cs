@@ -7,14 +7,12 @@ using Quorate.StateMachines.Transactions;
 
 namespace Quorate.DynamoDb.Machine.Transactions;
 
-/// <summary>
-/// Runs one shard's part of a two-phase commit. A part is an encoded <see cref="TransactItems"/>, and its results are
-/// that command's reply.
-/// </summary>
+/// <summary>Runs an <see cref="ItemPart"/>. Its results are a reply like that of <see cref="TransactItems"/>.</summary>
 /// <param name="state">The machine's state.</param>
 /// <param name="refusesWrites">True while an alarm forbids writes.</param>
 /// <param name="countBytes">Gets the memory that a part holds until its entry is published.</param>
-internal sealed class ItemParts(TableState state, Func<bool> refusesWrites, Action<long> countBytes) : ITransactionParts
+internal sealed class ItemPartRunner(TableState state, Func<bool> refusesWrites, Action<long> countBytes)
+    : ITransactionParts
 {
     /// <inheritdoc/>
     public bool ExpiresOutcomes => true;
@@ -28,9 +26,12 @@ internal sealed class ItemParts(TableState state, Func<bool> refusesWrites, Acti
         in CommittedCommand command, ReadOnlyMemory<byte> part, IStoreWriter store, LockSet locks, ByteWriter results)
     {
         state.Begin(store, command.Clock, command.StampedAt);
-        ImmutableArray<ItemWrite> writes = WritesIn(part);
-        if (writes.IsEmpty) { return Refuse(TableReply.Invalid("The part is malformed."), results); }
-        if (WriteSet.Locate(state, writes, out WriteSet set) is { } refusal) { return Refuse(refusal, results); }
+        if (!Fields.TryWhole(part.Span, ItemPart.Read, out ItemPart own))
+        {
+            return Refuse(TableReply.Invalid("The part is malformed."), results);
+        }
+
+        if (WriteSet.Locate(state, own.Writes, out WriteSet set) is { } refusal) { return Refuse(refusal, results); }
         foreach ((ItemWrite write, TableDefinition table, byte[] row) in set.Writes)
         {
             bool changes = write.Action != WriteAction.Check;
@@ -47,17 +48,29 @@ internal sealed class ItemParts(TableState state, Func<bool> refusesWrites, Acti
         in CommittedCommand command, ReadOnlyMemory<byte> part, in PartRun run, IStoreWriter store, ByteWriter results)
     {
         state.Begin(store, command.Clock, command.StampedAt);
+        ItemPart own = Fields.Whole(part.Span, ItemPart.Read);
         TableReply reply = run.Mode == PartMode.Settle
-            ? Settle(WritesIn(part), TableReply.Decode(run.TrialResults.Span))
-            : WriteSet.Locate(state, WritesIn(part), out WriteSet set) ?? set.Run(run.Mode == PartMode.Decide);
+            ? Settle(own.Writes, TableReply.Decode(run.TrialResults.Span))
+            : WriteSet.Locate(state, own.Writes, out WriteSet set) ?? set.Run(run.Mode == PartMode.Decide);
         if (reply.Status is not (ReplyStatus.Ok or ReplyStatus.ConditionFailed)) { return Refuse(reply, results); }
+        if (reply.Status != ReplyStatus.Ok && own.FirstCondition is { } first) { return Fail(reply, first, results); }
         reply.Write(results);
         countBytes(results.Length + state.WrittenBytes);
         return reply.Status == ReplyStatus.Ok ? TransactionStatus.Done : TransactionStatus.ConditionFailed;
     }
 
-    private static ImmutableArray<ItemWrite> WritesIn(ReadOnlyMemory<byte> part) =>
-        TableCommand.Decode(part.Span) is TransactItems items ? items.Writes : [];
+    // A condition may guard an update that is invalid without it, so false conditions come first.
+    private static TransactionStatus Fail(TableReply reply, int firstCondition, ByteWriter results)
+    {
+        foreach ((int position, TableReply result) in reply.Results.Skip(firstCondition).Index())
+        {
+            if (result.Status == ReplyStatus.ConditionFailed) { FailedConditions.Add(results, position); }
+        }
+
+        return results.Length > 0
+            ? TransactionStatus.ConditionFailed
+            : Refuse(reply.Results.First(static result => result.Status != ReplyStatus.Ok), results);
+    }
 
     // Invalid would be stored under the client's token, but a new table may have the name of a deleted one.
     private static TransactionStatus Refuse(TableReply refusal, ByteWriter results)
@@ -71,16 +84,16 @@ internal sealed class ItemParts(TableState state, Func<bool> refusesWrites, Acti
     // A write to a table that was deleted since the trial counts as having happened just before the deletion.
     private TableReply Settle(ImmutableArray<ItemWrite> writes, TableReply trial)
     {
-        var results = new List<TableReply>();
+        var plans = new List<ItemPlan>();
         foreach ((ItemWrite write, TableReply tried) in writes.Zip(trial.Results))
         {
             ItemPlan plan = state.Items.Locate(write, out TableDefinition table, out byte[] row) is { } refusal
                 ? new(refusal.Status == ReplyStatus.NoSuchTable ? tried : refusal)
                 : state.Items.Plan(table, row, write, isDecided: true);
-            state.Items.Commit(plan);
-            results.Add(plan.Reply);
+            plans.Add(plan);
         }
 
-        return new(ReplyStatus.Ok) { Results = [.. results] };
+        foreach (ItemPlan plan in plans) { state.Items.Commit(plan); }
+        return new(ReplyStatus.Ok) { Results = [.. plans.Select(static plan => plan.Reply)] };
     }
 }

@@ -1,0 +1,158 @@
+using System.Collections.Immutable;
+using System.Runtime.InteropServices;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.Unicode;
+using Quorate.Core;
+using Quorate.DynamoDb.Door.Api;
+using Quorate.DynamoDb.Door.Api.Items;
+using Quorate.DynamoDb.Door.Expressions;
+using Quorate.DynamoDb.Door.Json;
+using Quorate.DynamoDb.Door.Storage;
+using Quorate.DynamoDb.Machine;
+using Quorate.DynamoDb.Machine.Items;
+using Quorate.DynamoDb.Machine.Tables;
+using Quorate.DynamoDb.Machine.Transactions;
+using Quorate.DynamoDb.Machine.Values;
+using Quorate.FrontDoors.Transactions;
+using Quorate.StateMachines.Common;
+using Quorate.StateMachines.Transactions;
+
+namespace Quorate.DynamoDb.Door.Transactions;
+
+/// <summary>
+/// Plans the DynamoDB parts of <c>POST /v1/transactions</c>. A condition has the form of a ConditionCheck, and an
+/// operation is an array such as <c>["put",{"TableName":"orders","Item":{"id":{"S":"1"}}}]</c>.
+/// </summary>
+internal sealed class TablePartPlanner : IPartPlanner
+{
+    private const int MaxJsonDepth = 256;
+
+    private static readonly ImmutableArray<string> Placeholders =
+        ["ExpressionAttributeNames", "ExpressionAttributeValues"];
+
+    /// <inheritdoc/>
+    public bool NeedsFreshView => true;
+
+    /// <inheritdoc/>
+    public ImmutableArray<ShardPlan> Plan(IReadView view, PartRequest request)
+    {
+        int operations = request.Operations.Length;
+        if (request.Keyspace.HasSites)
+        {
+            throw new PartRefusedException("A keyspace with sites cannot take part in a transaction.");
+        }
+
+        if (operations + request.Conditions.Length > TransactItems.MaxWrites)
+        {
+            throw new PartRefusedException($"It has more than {TransactItems.MaxWrites} conditions and operations.");
+        }
+
+        TableWrite[] writes = ReadAll(view, request);
+        var plans = new List<ShardPlan>();
+        foreach (IGrouping<ShardId, int> places in
+            Enumerable.Range(0, writes.Length).GroupBy(place => request.Keyspace.ShardOf(writes[place].Slot)))
+        {
+            ImmutableArray<int> then = [.. places.Where(place => place < operations)];
+            var part = new ItemPart([.. places.Select(place => writes[place].Write)], then.Length);
+            plans.Add(new(
+                new(places.Key, part.ToBytes()) { Slot = writes[places.First()].Slot },
+                [.. places.Skip(then.Length).Select(place => place - operations)], then));
+        }
+
+        return [.. plans];
+    }
+
+    /// <inheritdoc/>
+    public IEnumerable<JsonNode?> ResultsOf(ReadOnlyMemory<byte> results) =>
+        TableReply.Decode(results.Span).Results.Select(static result => JsonOf(result.Item));
+
+    private static JsonNode? JsonOf(Item? item)
+    {
+        if (item is null) { return null; }
+        var bytes = new ByteWriter();
+        using (var json = new Utf8JsonWriter(bytes)) { ValueJson.WriteItem(json, item); }
+        return JsonNode.Parse(bytes.Written, documentOptions: new() { MaxDepth = MaxJsonDepth });
+    }
+
+    private static TableWrite[] ReadAll(IReadView view, PartRequest request)
+    {
+        try
+        {
+            return
+            [
+                .. request.Operations.Select(ReadOperation).Concat(request.Conditions.Select(ReadCondition))
+                    .Select(one => Bind(view, request.Caller ?? KvCaller.Nobody, one.Table, one.Write)),
+            ];
+        }
+        catch (Exception invalid) when (invalid is DynamoDbException or ValidationException)
+        {
+            throw new PartRefusedException(invalid.Message);
+        }
+        catch (InvalidOperationException)
+        {
+            throw NotUnicode();
+        }
+    }
+
+    private static PartRefusedException NotUnicode() => new("All strings must be valid Unicode.");
+
+    private static (string Table, ItemWrite Write) ReadCondition(JsonElement condition) =>
+        Read(condition, WriteAction.Check, "Key", "ConditionExpression");
+
+    private static (string Table, ItemWrite Write) ReadOperation(JsonElement operation) =>
+        (operation.GetArrayLength() == 2 ? operation[0].GetString() : null) switch
+        {
+            "put" => Read(operation[1], WriteAction.Put, "Item"),
+            "update" => Read(operation[1], WriteAction.Update, "Key", "UpdateExpression"),
+            "delete" => Read(operation[1], WriteAction.Delete, "Key"),
+            "get" => Read(operation[1], WriteAction.Check, "Key"),
+            _ => throw new PartRefusedException(
+                """An operation is "put", "update", "delete" or "get", followed by an object with its parameters."""),
+        };
+
+    private static (string Table, ItemWrite Write) Read(JsonElement json, WriteAction action, params string[] required)
+    {
+        if (!Utf8.IsValid(JsonMarshal.GetRawUtf8Value(json))) { throw NotUnicode(); }
+        Parameters parameters = new Parameters(Parameters.Expect(json, JsonValueKind.Object)).Require(required);
+        string table = parameters.TableName();
+        parameters.Check();
+
+        // A misplaced or misspelled condition must not be ignored.
+        IEnumerable<string> names = json.EnumerateObject().Select(static member => member.Name);
+        if (names.Except(["TableName", .. required, .. Placeholders]).FirstOrDefault() is { } other)
+        {
+            throw new PartRefusedException(
+                $"The parameter {TransactionError.Quote(other)} is not allowed there. Conditions belong in \"if\".");
+        }
+
+        var expressions = RequestExpressions.Parse(json, ExpressionKinds.Condition | ExpressionKinds.Update);
+        return (table, new(TableId: 0, action, parameters.Item(required[0])!)
+        {
+            Condition = expressions.Condition,
+            Update = action == WriteAction.Update ? expressions.Update : null,
+            Returns = action == WriteAction.Check && expressions.Condition is null ? ReturnValues.AllOld : default,
+        });
+    }
+
+    private static TableWrite Bind(IReadView view, KvCaller caller, string name, ItemWrite write)
+    {
+        bool reads = write.Action == WriteAction.Check;
+        if (AuthQueries.State(view) is { IsEnabled: true } state && caller.Credential != KvCredential.Member)
+        {
+            KvUserAccess? access = new KvAccessCache().Find(view, state.Revision, caller.User, caller.IsCertified);
+            byte[] key = Encoding.UTF8.GetBytes(name);
+            if (access is null || !(reads ? access.MayRead(key, []) : access.MayWrite(key, [])))
+            {
+                throw new PartRefusedException(
+                    $"The user may not {(reads ? "read" : "write")} the table '{name}'.", TransactionStatus.Denied);
+            }
+        }
+
+        TableDefinition table =
+            TableQueries.Find(view, name) ?? throw new PartRefusedException($"The table '{name}' does not exist.");
+        ItemRequests.ThrowIfInvalid(ItemRules.CheckWrite(table, write));
+        return new(table, write with { TableId = table.Id });
+    }
+}
