@@ -1,4 +1,9 @@
 using System.Text.Json.Nodes;
+using Quorate.Core;
+using Quorate.DynamoDb.Machine.Items;
+using Quorate.DynamoDb.Machine.Shards;
+using Quorate.DynamoDb.Machine.Tables;
+using Quorate.Replication;
 using Quorate.Tests.Kinds;
 using Xunit;
 
@@ -48,6 +53,79 @@ public sealed class ShardedKeyspaceTests
         await cluster.RunAsync("keyspace delete dynamodb --yes", $"restore {cluster.PathOf("all")} --keyspace dynamodb");
         await a.DemandAsync("TransactWriteItems", AddToAll("fourth"));
         await AssertAllAsync(a, "3");
+    }
+
+    [Fact]
+    public async Task An_unavailable_shard_stops_no_other_and_catches_up()
+    {
+        await using var cluster = new KindCluster([_kind], "a", "b", "c") { Shards = 4 };
+        await cluster.CreateAsync(replicas: 1);
+        using KindConnection a = cluster.Connect(_kind, "a");
+        await a.AskUntilServedAsync("CreateTable", Definition);
+        await AwaitStatusAsync("list", "ACTIVE");
+        Keyspace map = cluster.NodeOf("a").Keyspaces.Find(_kind.Name)!;
+        await Eventually.HoldsAsync(() =>
+        {
+            Assert.Equal(3, map.PlacedShards.Select(one => Assert.Single(cluster.NodeOf("a").HoldersOf(one)))
+                .Distinct().Count());
+            return Task.CompletedTask;
+        });
+        TableDefinition table = await DefinitionAsync(cluster);
+        ShardId lost = map.PlacedShards.Single(one => cluster.NodeOf("a").HoldersOf(one)[0] == cluster.NodeOf("c").Node);
+        int unreachable = First(isItemLost: true, isIndexLost: false);
+        int healthy = First(isItemLost: false, isIndexLost: false);
+        int delayed = First(isItemLost: false, isIndexLost: true);
+        await cluster.StopAsync("c");
+
+        await a.DemandAsync("UpdateItem", $"{{{Key(delayed)},{Add}}}");
+        await a.DemandAsync("UpdateItem", $"{{{Key(healthy)},{Add}}}");
+        await AwaitIndexAsync(healthy);
+        JsonNode read = await a.DemandAsync(
+            "BatchGetItem", $"{{'RequestItems':{{'list':{{'Keys':[{{{Names(unreachable)}}},{{{Names(healthy)}}}]}}}}}}");
+        Assert.Equal($"p{healthy}=1", Describe(Assert.Single(read["Responses"]!["list"]!.AsArray())));
+        Assert.Single(read["UnprocessedKeys"]!["list"]!["Keys"]!.AsArray());
+        await a.AskUntilServedAsync("CreateTable", $"{{'TableName':'late',{DynamoDbSample.Schema}}}");
+        await AwaitStatusAsync("late", "CREATING");
+
+        await cluster.StartAsync(["c"]);
+        await AwaitStatusAsync("late", "ACTIVE");
+        await AwaitIndexAsync(delayed);
+
+        ShardId ShardOf(string key) => map.ShardOf(table.SlotOf(TableHarness.S(key)));
+
+        // Both written items are in the first shard, so their index changes share its outbox.
+        int First(bool isItemLost, bool isIndexLost) => Enumerable.Range(0, 10_000).First(i =>
+            ShardOf($"p{i}") == (isItemLost ? lost : map.Shard)
+            && ShardOf($"s{i}") == (isIndexLost ? lost : map.PlacedShards.First(one => one != lost)));
+
+        Task AwaitStatusAsync(string name, string status) => Eventually.HoldsAsync(async () => Assert.Equal(
+            status, $"{(await a.DemandAsync("DescribeTable", $"{{'TableName':'{name}'}}"))["Table"]!["TableStatus"]}"));
+
+        Task AwaitIndexAsync(int i) => Eventually.HoldsAsync(async () =>
+        {
+            string key = $"'KeyConditionExpression':'s = :s','ExpressionAttributeValues':{{':s':{{'S':'s{i}'}}}}";
+            Assert.Equal(1, (int)(await a.DemandAsync("Query", $"{{{Index},{key}}}"))["Count"]!);
+        });
+    }
+
+    [Fact]
+    public async Task A_restore_adopts_the_newest_copy_of_the_catalogue()
+    {
+        await using var cluster = new KindCluster([_kind], "a") { Shards = 3 };
+        await cluster.CreateAsync();
+        using KindConnection a = cluster.Connect(_kind, "a");
+        await a.AskUntilServedAsync("CreateTable", Definition);
+
+        // The backup reads the last shard as if the table had been replaced after it read the first.
+        TableDefinition newer = await DefinitionAsync(cluster) with { Id = 100, Version = 101, Indexes = [] };
+        ShardId last = cluster.NodeOf("a").Keyspaces.Find(_kind.Name)!.Shards.Last();
+        await cluster.NodeOf("a").ProposeAsync(last, new CopyCatalogue(0, [newer], 101, [(100, 101)]).ToBytes());
+        string place = cluster.PathOf("all");
+        await cluster.RunAsync($"backup --keyspace dynamodb --to {place}", "keyspace delete dynamodb --yes");
+        await cluster.RunAsync($"restore {place} --keyspace dynamodb");
+
+        await Eventually.HoldsAsync(() => a.DemandAsync("TransactWriteItems", AddToAll("first")));
+        Assert.Equal(newer.Id, (await DefinitionAsync(cluster)).Id);
     }
 
     [Fact]
@@ -154,5 +232,12 @@ public sealed class ShardedKeyspaceTests
 
             Assert.Equal(expected.Order(StringComparer.Ordinal), items.Order(StringComparer.Ordinal));
         }
+    }
+
+    private async Task<TableDefinition> DefinitionAsync(KindCluster cluster)
+    {
+        ShardId first = cluster.NodeOf("a").Keyspaces.Find(_kind.Name)!.Shard;
+        using IReadView view = (await cluster.NodeOf("a").ReadAsync(first, ReadLevel.Local)).View!;
+        return TableQueries.Find(view, "list")!;
     }
 }
