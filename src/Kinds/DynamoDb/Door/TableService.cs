@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Quorate.Core;
 using Quorate.DynamoDb.Door.Expiry;
+using Quorate.DynamoDb.Door.Shards;
 using Quorate.DynamoDb.Door.Sites;
 using Quorate.DynamoDb.Door.Storage;
 using Quorate.DynamoDb.Machine;
@@ -41,10 +42,13 @@ internal sealed class TableService(TableOptions options)
     }
 
     /// <summary>Writes the metrics of one keyspace, or of all if the name is null.</summary>
-    public void WriteMetrics(MetricsText page, string? name) => SiteMetrics.Write(
-        page,
-        options.Node.Keyspaces.All.Where(map => map.HasSites && (name ?? map.Name) == map.Name)
-            .Select(map => KeyspaceOf(map.Name)));
+    public void WriteMetrics(MetricsText page, string? name)
+    {
+        IEnumerable<Keyspace> shown = options.Node.Keyspaces.All
+            .Where(map => map.Machine == DynamoDbKind.Machine.Id && (name ?? map.Name) == map.Name);
+        SiteMetrics.Write(page, shown.Where(static map => map.HasSites).Select(map => KeyspaceOf(map.Name)));
+        OutboxMetrics.Write(page, [.. shown.Where(static map => map.IsSpread).Select(map => KeyspaceOf(map.Name))]);
+    }
 
     /// <summary>Lists the background tasks, which run until the token is cancelled.</summary>
     public IEnumerable<(string Name, Func<Task> Run)> Tasks(CancellationToken stop) =>

@@ -51,6 +51,7 @@ public sealed class CatalogueCopyTests
 
         _other.Ok(NextCopy(_first, _other));
         Assert.Equal(ProgressOf(_first).Head.Revision, ProgressOf(_other).Head.Revision);
-        Assert.Equal(CopyCatalogue.Collect(_first.Store, 0).ToBytes(), CopyCatalogue.Collect(_other.Store, 0).ToBytes());
+        Assert.Equal(
+            CopyCatalogue.Collect(_first.Store, 0).ToBytes(), CopyCatalogue.Collect(_other.Store, 0).ToBytes());
     }
 }

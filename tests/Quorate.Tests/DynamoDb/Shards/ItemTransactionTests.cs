@@ -132,7 +132,8 @@ public sealed class ItemTransactionTests
 
     private Settlement Prepare(params ItemWrite[] writes)
     {
-        var prepare = new TransactionCommand.Prepare(new(1, ++_attempts), 1, new(2), new ItemPart([.. writes]).ToBytes());
+        byte[] part = new ItemPart([.. writes]).ToBytes();
+        var prepare = new TransactionCommand.Prepare(new(1, ++_attempts), 1, new(2), part);
         TransactionReply vote = Send(_shard, prepare);
         Assert.Equal(TransactionStatus.Done, vote.Status);
         return new(prepare.Attempt, vote.PreparedIn);

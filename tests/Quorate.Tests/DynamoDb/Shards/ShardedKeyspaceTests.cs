@@ -50,7 +50,8 @@ public sealed class ShardedKeyspaceTests
         await Eventually.HoldsAsync(() => cluster.RunAsync($"backup --keyspace dynamodb --to {cluster.PathOf("all")}"));
         await a.AskUntilServedAsync("DeleteTable", $"{{{Table}}}");
         Assert.Equal("ResourceNotFoundException", (await b.AskUntilServedAsync("GetItem", $"{{{Key(0)}}}")).Code);
-        await cluster.RunAsync("keyspace delete dynamodb --yes", $"restore {cluster.PathOf("all")} --keyspace dynamodb");
+        await cluster.RunAsync("keyspace delete dynamodb --yes");
+        await cluster.RunAsync($"restore {cluster.PathOf("all")} --keyspace dynamodb");
         await a.DemandAsync("TransactWriteItems", AddToAll("fourth"));
         await AssertAllAsync(a, "3");
     }
@@ -71,7 +72,8 @@ public sealed class ShardedKeyspaceTests
             return Task.CompletedTask;
         });
         TableDefinition table = await DefinitionAsync(cluster);
-        ShardId lost = map.PlacedShards.Single(one => cluster.NodeOf("a").HoldersOf(one)[0] == cluster.NodeOf("c").Node);
+        ShardId lost =
+            map.PlacedShards.Single(one => cluster.NodeOf("a").HoldersOf(one)[0] == cluster.NodeOf("c").Node);
         int unreachable = First(isItemLost: true, isIndexLost: false);
         int healthy = First(isItemLost: false, isIndexLost: false);
         int delayed = First(isItemLost: false, isIndexLost: true);
@@ -80,8 +82,8 @@ public sealed class ShardedKeyspaceTests
         await a.DemandAsync("UpdateItem", $"{{{Key(delayed)},{Add}}}");
         await a.DemandAsync("UpdateItem", $"{{{Key(healthy)},{Add}}}");
         await AwaitIndexAsync(healthy);
-        JsonNode read = await a.DemandAsync(
-            "BatchGetItem", $"{{'RequestItems':{{'list':{{'Keys':[{{{Names(unreachable)}}},{{{Names(healthy)}}}]}}}}}}");
+        string keys = $"{{{Names(unreachable)}}},{{{Names(healthy)}}}";
+        JsonNode read = await a.DemandAsync("BatchGetItem", $"{{'RequestItems':{{'list':{{'Keys':[{keys}]}}}}}}");
         Assert.Equal($"p{healthy}=1", Describe(Assert.Single(read["Responses"]!["list"]!.AsArray())));
         Assert.Single(read["UnprocessedKeys"]!["list"]!["Keys"]!.AsArray());
         await a.AskUntilServedAsync("CreateTable", $"{{'TableName':'late',{DynamoDbSample.Schema}}}");
@@ -224,7 +226,8 @@ public sealed class ShardedKeyspaceTests
             var items = new List<string>();
             for (string? start = "null"; start is not null;)
             {
-                JsonNode page = await connection.DemandAsync("Scan", $"{{{source},'Limit':7,'ExclusiveStartKey':{start}}}");
+                JsonNode page =
+                    await connection.DemandAsync("Scan", $"{{{source},'Limit':7,'ExclusiveStartKey':{start}}}");
                 Assert.Equal(Math.Min(7, Count - items.Count), (int)page["Count"]!);
                 items.AddRange(page["Items"]!.AsArray().Select(Describe));
                 start = page["LastEvaluatedKey"]?.ToJsonString();

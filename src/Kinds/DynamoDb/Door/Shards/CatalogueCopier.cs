@@ -82,7 +82,8 @@ internal sealed class CatalogueCopier(ShardClient shards, Keyspace map)
             if (adopted is null) { return false; }
         }
 
-        return await shards.TryProposeAsync(map.Shard, resync, stop).ConfigureAwait(false) is { Status: ReplyStatus.Ok };
+        TableReply? reply = await shards.TryProposeAsync(map.Shard, resync, stop).ConfigureAwait(false);
+        return reply?.Status == ReplyStatus.Ok;
     }
 
     // A shard with other slots than the map says has been split, and the new shard has not been asked.
@@ -101,8 +102,8 @@ internal sealed class CatalogueCopier(ShardClient shards, Keyspace map)
             if (isDone(progress)) { return progress; }
             if (before == (progress.Head.Revision, progress.Installed)) { break; }
             before = (progress.Head.Revision, progress.Installed);
-            ReadResult? read =
-                await shards.TryReadAsync(from, new ReadCatalogue(progress.Installed), level, stop).ConfigureAwait(false);
+            var next = new ReadCatalogue(progress.Installed);
+            ReadResult? read = await shards.TryReadAsync(from, next, level, stop).ConfigureAwait(false);
             if (read is null || TableCommand.Decode(read.Payload.Span) is not CopyCatalogue copy) { break; }
             if (await shards.TryProposeAsync(to, copy, stop).ConfigureAwait(false) is null) { break; }
         }

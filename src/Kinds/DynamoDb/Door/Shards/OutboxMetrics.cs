@@ -10,8 +10,9 @@ internal static class OutboxMetrics
     private const string Name = "quorate_dynamodb_outbox_bytes";
 
     /// <summary>Writes one sample for each shard that this member leads.</summary>
-    public static void Write(MetricsText page, IEnumerable<TableKeyspace> keyspaces)
+    public static void Write(MetricsText page, TableKeyspace[] keyspaces)
     {
+        if (keyspaces.Length == 0) { return; }
         page.Begin(Name, "gauge", "Changes of global secondary indexes that a shard has yet to deliver to others.");
         foreach (TableKeyspace keyspace in keyspaces)
         {

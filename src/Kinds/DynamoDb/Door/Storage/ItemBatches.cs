@@ -38,8 +38,8 @@ internal static class ItemBatches
         byte[][] rows = [.. keys.Select(static key => key.Table.RowOf(key.Key))];
         ReadLevel level = call.LevelOf(keys.Any(static key => key.IsConsistent));
         long room = GetItems.MaxBatchBytes;
-        TableReply[] replies =
-            await RunAsync(call, [.. rows.Select(static row => TableRows.SlotIn(row))], ReadAsync).ConfigureAwait(false);
+        int[] slots = [.. rows.Select(static row => TableRows.SlotIn(row))];
+        TableReply[] replies = await RunAsync(call, slots, ReadAsync).ConfigureAwait(false);
         return [.. replies.Select(static reply => new BatchItem(reply.Status == ReplyStatus.Ok, reply.Item))];
 
         // Each shard gets a share of the remaining room, so that parallel reads do not collect much more than fits.
@@ -79,7 +79,7 @@ internal static class ItemBatches
             }
         }
 
-        if (Array.Find(failures, static one => one?.Outcome == RequestOutcome.Unknown) is { } unknown) { throw unknown; }
+        if (Array.Find(failures, one => one?.Outcome == RequestOutcome.Unknown) is { } unknown) { throw unknown; }
         TableReply[] all = [.. replies.Select(static reply => reply ?? new(ReplyStatus.Throttled))];
         return all.Length == 0 || all.Any(static reply => reply.Status == ReplyStatus.Ok)
             ? all

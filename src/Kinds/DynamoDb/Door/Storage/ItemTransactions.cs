@@ -33,7 +33,8 @@ internal static class ItemTransactions
     }
 
     /// <inheritdoc cref="ITableStore.TransactWriteAsync"/>
-    public static async ValueTask<TableReply> WriteAsync(TableCall call, ImmutableArray<TableWrite> writes, string? token)
+    public static async ValueTask<TableReply> WriteAsync(
+        TableCall call, ImmutableArray<TableWrite> writes, string? token)
     {
         Invocation? invocation = InvocationOf(call, writes, token);
         Keyspace map = call.Keyspace.Require();
@@ -51,7 +52,7 @@ internal static class ItemTransactions
         if (!isDone)
         {
             await AddReasonsAsync(call, writes, results).ConfigureAwait(false);
-            if (results.All(static one => one is null or { Status: ReplyStatus.Ok })) { return Conflict(writes.Length); }
+            if (results.All(one => one is null or { Status: ReplyStatus.Ok })) { return Conflict(writes.Length); }
         }
 
         return new(isDone ? ReplyStatus.Ok : ReplyStatus.ConditionFailed)
@@ -71,8 +72,10 @@ internal static class ItemTransactions
         return fits ? reply : throw DynamoDbException.Validation(TransactItems.TooLarge);
     }
 
-    private static TableReply Conflict(int count) =>
-        new(ReplyStatus.ConditionFailed) { Results = [.. Enumerable.Repeat(new TableReply(ReplyStatus.Locked), count)] };
+    private static TableReply Conflict(int count) => new(ReplyStatus.ConditionFailed)
+    {
+        Results = [.. Enumerable.Repeat(new TableReply(ReplyStatus.Locked), count)],
+    };
 
     // An earlier attempt may hold the locks, or may commit later, so "canceled" could be false.
     private static TableReply GiveUp(int count, Invocation? invocation) =>
@@ -191,10 +194,13 @@ internal static class ItemTransactions
     {
         if (results[0] is not null) { return; }
         int[] places =
-            [.. Enumerable.Range(0, writes.Length).Where(i => results[i] is null && writes[i].Write.Condition is not null)];
+        [
+            .. Enumerable.Range(0, writes.Length)
+                .Where(place => results[place] is null && writes[place].Write.Condition is not null),
+        ];
+        ImmutableArray<TableKey> keys = [.. places.Select(i => new TableKey(writes[i].Table, writes[i].Write.Item))];
         try
         {
-            ImmutableArray<TableKey> keys = [.. places.Select(i => new TableKey(writes[i].Table, writes[i].Write.Item))];
             BatchItem[] items = await ItemBatches.GetAsync(call, keys).ConfigureAwait(false);
             foreach ((int place, BatchItem read) in places.Zip(items))
             {

@@ -7,7 +7,7 @@ using Quorate.Replication;
 
 namespace Quorate.DynamoDb.Door.Storage;
 
-/// <summary>Sends commands and reads to any shard or site of a keyspace, on this member or another. Thread-safe.</summary>
+/// <summary>Sends commands and reads to any shard or site, on this member or another. Thread-safe.</summary>
 /// <param name="keyspace">The keyspace.</param>
 internal sealed class ShardClient(TableKeyspace keyspace)
 {
@@ -52,7 +52,7 @@ internal sealed class ShardClient(TableKeyspace keyspace)
         ShardId shard, TableRead read, ReadLevel level, CancellationToken stop) =>
         (await RouteAsync(shard, read, level, call: null, stop).ConfigureAwait(false)).Result;
 
-    /// <summary>Opens a view of this member's replica, which the caller disposes of. Returns null without one.</summary>
+    /// <summary>Opens a view of the local replica, which the caller disposes of. Returns null without one.</summary>
     public IReadView? ReadNow(ShardId shard)
     {
         ValueTask<Node.ReadResult> read = keyspace.Node.ReadAsync(shard, ReadLevel.Local);
