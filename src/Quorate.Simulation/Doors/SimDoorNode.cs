@@ -47,6 +47,12 @@ internal sealed class SimDoorNode(SimCluster cluster, SimNode node, Prng random)
     /// <summary>True if its door sees broken peer connections. Default: all peers seem connected.</summary>
     public bool SeesLinks { get; init; }
 
+    /// <summary>True if its door sees the members that a recovery has given up. Default: there seem none.</summary>
+    public bool SeesRecoveries { get; init; }
+
+    /// <inheritdoc/>
+    public ImmutableSortedSet<NodeId> GivenUpMembers => SeesRecoveries ? node.Core?.GivenUpMembers ?? [] : [];
+
     /// <summary>The percentage of proposals that end as Unknown and still proceed, until the cluster heals.</summary>
     public int UnknownPercent { get; init; }
 

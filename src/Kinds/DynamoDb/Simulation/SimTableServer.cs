@@ -33,7 +33,12 @@ internal sealed class SimTableServer : SimDoorServer
     {
         SimCluster cluster = _doors.Cluster;
         Prng life = _random.Split((ulong)Node.Lives);
-        var door = new SimDoorNode(cluster, Node, life.Split(0)) { SeesLinks = true, UnknownPercent = life.Below(4) };
+        var door = new SimDoorNode(cluster, Node, life.Split(0))
+        {
+            SeesLinks = true,
+            SeesRecoveries = true,
+            UnknownPercent = life.Below(4),
+        };
         var log = new SimDoorLog(cluster, Node, door);
         door.Supervisor = new(log, door);
         door.ShardCalls = new SimShardCalls(cluster, Node, door, _doors.Servers, life.Split(1));
