@@ -56,6 +56,9 @@ internal sealed class SimDoorNode(SimCluster cluster, SimNode node, Prng random)
     /// <summary>The percentage of proposals that end as Unknown and still proceed, until the cluster heals.</summary>
     public int UnknownPercent { get; init; }
 
+    /// <summary>Returns the microseconds by which a command is late, until the cluster heals. Default: none.</summary>
+    public Func<ReadOnlyMemory<byte>, long>? DelayOf { get; init; }
+
     /// <inheritdoc/>
     public Supervisor Supervisor { get; set; } = Supervisor.None;
 
@@ -224,7 +227,9 @@ internal sealed class SimDoorNode(SimCluster cluster, SimNode node, Prng random)
     private ValueTask<ProposeResult> Propose(ShardId shard, ReadOnlyMemory<byte> command, CommandOrder? order)
     {
         var request = new Proposal(this) { Shard = shard, Command = command.ToArray(), Order = order };
-        Ask(core => core.Propose(request));
+        long delay = cluster.IsHealed ? 0 : DelayOf?.Invoke(command) ?? 0;
+        if (delay > 0) { node.Later(delay, () => Ask(core => core.Propose(request))); }
+        else { Ask(core => core.Propose(request)); }
         bool isUnknown = UnknownPercent > 0 && !cluster.IsHealed && random.Chance(UnknownPercent, 100);
         return isUnknown ? new(new ProposeResult(RequestOutcome.Unknown, default)) : new(request.Answer.Task);
     }

@@ -1,6 +1,9 @@
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
 using Quorate.DynamoDb.Door;
+using Quorate.DynamoDb.Machine;
+using Quorate.DynamoDb.Machine.Expiry;
+using Quorate.DynamoDb.Machine.Shards;
 using Quorate.FrontDoors.Host;
 using Quorate.Node;
 using Quorate.Simulation;
@@ -38,6 +41,7 @@ internal sealed class SimTableServer : SimDoorServer
             SeesLinks = true,
             SeesRecoveries = true,
             UnknownPercent = life.Below(4),
+            DelayOf = command => DelayOf(command.Span, life),
         };
         var log = new SimDoorLog(cluster, Node, door);
         door.Supervisor = new(log, door);
@@ -73,6 +77,14 @@ internal sealed class SimTableServer : SimDoorServer
             await _open!.Value.Service.AnswerAsync(question.Shard, question.Body, stop).ConfigureAwait(false);
         return new(answer.Outcome, answer.Reply);
     }
+
+    // A background task may stall between its read and its command, so that writes and splits come in between.
+    private static long DelayOf(ReadOnlySpan<byte> command, Prng random) => TableCommand.Decode(command) switch
+    {
+        DeliverChanges or ExpireItems when random.Chance(1, 4) => random.Between(0, 2_000_000),
+        CopyCatalogue when random.Chance(1, 16) => random.Between(0, 1_000_000),
+        _ => 0,
+    };
 
     // The leader of a shard has work even if no client connects to it.
     private void KeepOpen()

@@ -22,11 +22,7 @@ internal static class TableScenario
         // A single survivor is a quorum of clocks.
         if (!losesQuorum) { workloads.Add(new TableExpiryWorkload()); }
         while (workloads.Count > 2) { workloads.RemoveAt(random.Below(workloads.Count)); }
-        List<SimFault> aimed =
-        [
-            new BrokenConnections { RequestPercent = random.Below(4), AnswerPercent = 1 + random.Below(15) },
-            new ClockJumps { Interval = Millis(2_000, 6_000) },
-        ];
+        List<SimFault> aimed = [new ClockJumps { Interval = Millis(2_000, 6_000) }];
         if (shards > 0 && workloads.OfType<TableListWorkload>().Any())
         {
             aimed.Add(new CrashInTransactions { Interval = Millis(2_000, 4_000), Down = Millis(100, 2_000) });
@@ -34,8 +30,12 @@ internal static class TableScenario
         }
 
         aimed.RemoveAll(_ => random.Chance(1, 2));
+        aimed.Add(new BrokenConnections { RequestPercent = random.Below(4), AnswerPercent = 1 + random.Below(15) });
         if (shards > 0 && random.Chance(4, 5)) { aimed.Add(new GroupSplits { Interval = Millis(400, 2_000) }); }
-        IEnumerable<SimFault> swept = sweep.Faults.Where(one => one is not MembershipChanges && random.Chance(1, 2));
+
+        // Under many faults few requests succeed, so half of the runs have only an eighth of the sweep's.
+        int of = random.Chance(1, 2) ? 2 : 8;
+        IEnumerable<SimFault> swept = sweep.Faults.Where(one => one is not MembershipChanges && random.Chance(1, of));
         return sweep with
         {
             Options = TransactionScenario.OptionsOf(sweep.Options, random) with
