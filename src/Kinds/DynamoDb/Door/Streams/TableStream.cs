@@ -69,8 +69,8 @@ internal sealed class TableStream(TableCall call, TableDefinition table)
     private IEnumerable<long> Origins()
     {
         if (!_map.HasSites) { return _map.Shards.Select(shard => (long)_map.SlotsOf(shard).First); }
-        KeyspaceSite? local =
-            _map.Sites.FirstOrDefault(site => _map.HasRegions && call.Keyspace.Node.Shows(site.Shard));
+        string region = call.Keyspace.Node.Zone.Split('/')[0];
+        KeyspaceSite? local = _map.Sites.FirstOrDefault(site => _map.HasRegions && site.Region == region);
         return [(long)(local ?? _map.Sites[0]).Shard.Value];
     }
 

@@ -59,7 +59,8 @@ public sealed record UpdateAction(UpdateKind Kind, DocumentPath Path, Operand? O
         if (Path.Find(old) is not { } current) { return Kind == UpdateKind.Add ? operand : null; }
         return (Kind, current) switch
         {
-            _ when current.Type != operand.Type => throw (isLegacy ? UpdateErrors.Mismatch() : UpdateErrors.WrongType()),
+            _ when current.Type != operand.Type =>
+                throw (isLegacy ? UpdateErrors.Mismatch() : UpdateErrors.WrongType()),
             (UpdateKind.Add, { Type: AttributeType.N }) => AttributeValue.From(current.AsNumber() + operand.AsNumber()),
             (UpdateKind.Add, { Type: AttributeType.L }) => current.Append(operand),
             (UpdateKind.Add, { IsSet: true }) =>
