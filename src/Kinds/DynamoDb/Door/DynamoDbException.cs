@@ -27,6 +27,9 @@ internal sealed class DynamoDbException(string code, string message) : Exception
     /// <summary>The node's outcome, if that is the cause. Only Unknown can have changed anything.</summary>
     public RequestOutcome? Outcome { get; init; }
 
+    /// <summary>True if it cancels a transaction for a reason that is otherwise a ValidationException.</summary>
+    public bool HasInvalidAction { get; init; }
+
     /// <summary>Writes further properties of the error's object.</summary>
     public Action<Utf8JsonWriter>? Details { get; init; }
 

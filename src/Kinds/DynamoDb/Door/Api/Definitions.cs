@@ -11,20 +11,23 @@ internal static class Definitions
 
     /// <summary>Returns a table for a call on items, which tolerates an outdated definition.</summary>
     public static async ValueTask<TableDefinition> TableAsync(this TableCall call, string name) =>
-        await call.Keyspace.Store.FindTableAsync(call, name) ?? throw DynamoDbException.NotFound();
+        await call.Keyspace.Store.FindTableAsync(call, name).ConfigureAwait(false)
+            ?? throw DynamoDbException.NotFound();
 
     /// <summary>Returns the current definition of a table.</summary>
     public static async ValueTask<TableDefinition> FreshTableAsync(this TableCall call, string name) =>
-        await call.Keyspace.Store.FindTableAsync(call, name, isFresh: true) ?? throw Missing(name);
+        await call.Keyspace.Store.FindTableAsync(call, name, isFresh: true).ConfigureAwait(false)
+            ?? throw Missing(name);
 
     /// <summary>Changes a table atomically. The function runs again if another change came first.</summary>
     public static async ValueTask<TableDefinition> ChangeTableAsync(
         this TableCall call, string name, Func<TableDefinition, TableDefinition> change)
     {
-        TableDefinition table = await call.FreshTableAsync(name);
+        TableDefinition table = await call.FreshTableAsync(name).ConfigureAwait(false);
         for (int attempt = 0; attempt < MaxAttempts; attempt++)
         {
-            TableReply reply = await call.Keyspace.Store.ChangeTableAsync(call, new UpdateTable(change(table)));
+            TableReply reply =
+                await call.Keyspace.Store.ChangeTableAsync(call, new UpdateTable(change(table))).ConfigureAwait(false);
             table = reply.Table ?? throw Missing(name);
             if (reply.Status == ReplyStatus.Ok) { return table; }
         }

@@ -37,7 +37,7 @@ internal static class FixedAnswers
     {
         string name = new Parameters(call.Request).TableName();
         call.RequireSee(name);
-        if (await call.Keyspace.Store.FindTableAsync(call, name, isFresh: true) is null)
+        if (await call.Keyspace.Store.FindTableAsync(call, name, isFresh: true).ConfigureAwait(false) is null)
         {
             throw new DynamoDbException("TableNotFoundException", $"Table not found: {name}");
         }

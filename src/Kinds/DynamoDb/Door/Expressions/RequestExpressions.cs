@@ -21,6 +21,9 @@ internal enum ExpressionKinds
 /// <summary>The trees of one request, from its expressions or from the legacy parameters.</summary>
 internal sealed class RequestExpressions
 {
+    private const string KeyExpression = "KeyConditionExpression";
+    private const string LegacyKey = "KeyConditions";
+
     private const ExpressionKinds Conditions =
         ExpressionKinds.Condition | ExpressionKinds.QueryFilter | ExpressionKinds.ScanFilter;
 
@@ -34,7 +37,7 @@ internal sealed class RequestExpressions
         new(ExpressionKinds.Condition, "ConditionExpression", "Expected"),
         new(ExpressionKinds.QueryFilter, "FilterExpression", "QueryFilter"),
         new(ExpressionKinds.ScanFilter, "FilterExpression", "ScanFilter"),
-        new(ExpressionKinds.KeyCondition, "KeyConditionExpression", "KeyConditions"),
+        new(ExpressionKinds.KeyCondition, KeyExpression, LegacyKey),
     ];
 
     private KeyTests? _keyTests;
@@ -72,7 +75,9 @@ internal sealed class RequestExpressions
 
         if (expressions is not null)
         {
-            return legacy is null ? FromExpressions(request, kinds) : throw new ValidationException(
+            // KeyConditions was the last parameter to get an expression, so it may accompany the others.
+            bool isAllowed = legacy is null || (legacy == LegacyKey && !request.Has(KeyExpression));
+            return isAllowed ? FromExpressions(request, kinds) : throw new ValidationException(
                 "Can not use both expression and non-expression parameters in the same request: " +
                 $"Non-expression parameters: {{{legacy}}} Expression parameters: {{{expressions}}}");
         }
@@ -144,7 +149,12 @@ internal sealed class RequestExpressions
         }
 
         placeholders.CheckAllUsed();
-        trees._keyTests = key is null ? null : new(key);
+        if (key is not null) { trees._keyTests = new(key); }
+        else if (kinds.HasFlag(ExpressionKinds.KeyCondition) && request.Has(LegacyKey))
+        {
+            trees._keyTests = LegacyParameters.ReadKeyTests(request, LegacyKey);
+        }
+
         return trees;
     }
 

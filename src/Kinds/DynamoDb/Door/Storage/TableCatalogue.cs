@@ -77,7 +77,7 @@ internal sealed class TableCatalogue(TableKeyspace keyspace)
     /// <summary>True if a request was refused and has used an outdated definition, so that it must run again.</summary>
     public async ValueTask<bool> WasOutdatedAsync(TableCall call, Exception refusal)
     {
-        bool dependsOnTable = refusal is ValidationException
+        bool dependsOnTable = refusal is ValidationException or DynamoDbException { HasInvalidAction: true }
             or DynamoDbException { Code: "ValidationException" or "ResourceNotFoundException" };
         if (!dependsOnTable || call.AssumedTables.IsEmpty) { return false; }
         Keyspace map = keyspace.Require();

@@ -18,6 +18,10 @@ public sealed record Update(ImmutableArray<UpdateAction> Actions, bool IsLegacy 
     /// <summary>The projection on the changed paths, for UPDATED_OLD and UPDATED_NEW.</summary>
     public Projection Touched => new([.. Paths]);
 
+    /// <summary>True if it creates a missing item. In DynamoDB, all do but those that only take away.</summary>
+    public bool Creates =>
+        Actions.IsEmpty || Actions.Any(static action => action.Kind is UpdateKind.Set or UpdateKind.Add);
+
     /// <summary>Reads an update. Malformed bytes make the reader fail.</summary>
     public static Update Read(ref ByteReader from) =>
         new(ExpressionFormat.Begin(ref from).ReadList(ref from, UpdateAction.Read), from.Bool());

@@ -72,6 +72,7 @@ internal sealed class ItemBook(TableState state)
         try
         {
             Update update = write.Update ?? Update.Empty;
+            if (old is null && !update.Creates) { return new(TableReply.Ok); }
             Item item = update.Apply(old ?? write.Item);
             return !isDecided && ItemRules.CheckIndexKeys(table, item, old) is { } problem
                 ? new(TableReply.Invalid(problem))

@@ -20,7 +20,8 @@ public sealed record QueryPage(long TableId, KeyCondition Key, bool IsBackward =
         (byte[] start, byte[] end) = Key.Sort?.Range(prefix) ?? (prefix, TableRows.End(prefix));
         RowRange range = AllRows() with { Start = start, End = end, IsBackward = IsBackward };
         if (StartKey is null) { return range; }
-        byte[] row = RowOf(table, StartKey) ?? throw new ValidationException("The provided starting key is invalid");
+        byte[] row = RowOf(table, StartKey) ?? throw new ValidationException(
+            "The provided starting key is invalid: The provided key element does not match the schema");
         if (range.Contains(row)) { return range.After(row); }
         throw new ValidationException(row.AsSpan().StartsWith(prefix)
             ? "The provided starting key does not match the range key predicate"

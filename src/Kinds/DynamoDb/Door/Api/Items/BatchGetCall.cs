@@ -30,9 +30,10 @@ internal static class BatchGetCall
             call.RequireRead(parts[^1].Table);
         }
 
-        ImmutableArray<TableKey> keys = await BindAsync(call, parts);
-        await call.ReserveAsync(Math.Min(GetItems.MaxBatchBytes, count * TableLimits.MaxItemBytes));
-        BatchItem[] results = await call.Keyspace.Store.GetBatchAsync(call, keys);
+        ImmutableArray<TableKey> keys = await BindAsync(call, parts).ConfigureAwait(false);
+        await call.ReserveAsync(Math.Min(GetItems.MaxBatchBytes, count * TableLimits.MaxItemBytes))
+            .ConfigureAwait(false);
+        BatchItem[] results = await call.Keyspace.Store.GetBatchAsync(call, keys).ConfigureAwait(false);
 
         call.Json.WriteStartObject("Responses");
         parts.ForEach(part => WriteItems(call.Json, part, results));
@@ -71,7 +72,7 @@ internal static class BatchGetCall
         HashSet<(long, Item)> seen = [];
         foreach (Part part in parts)
         {
-            TableDefinition table = await call.TableAsync(part.Table);
+            TableDefinition table = await call.TableAsync(part.Table).ConfigureAwait(false);
             foreach (Item key in part.Keys)
             {
                 ItemRequests.ThrowIfInvalid(ItemRules.CheckKey(table, key));

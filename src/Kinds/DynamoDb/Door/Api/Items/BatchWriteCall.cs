@@ -24,14 +24,14 @@ internal static class BatchWriteCall
         HashSet<(long, Item)> seen = [];
         foreach (Entry entry in entries)
         {
-            TableDefinition table = await call.TableAsync(entry.Table);
+            TableDefinition table = await call.TableAsync(entry.Table).ConfigureAwait(false);
             ItemWrite write = entry.Write with { TableId = table.Id };
             ItemRequests.ThrowIfInvalid(ItemRules.CheckWrite(table, write));
             Batches.AddUnique(seen, table, table.KeyOf(write.Item));
             writes.Add(new(table, write));
         }
 
-        TableReply[] replies = await call.Keyspace.Store.WriteBatchAsync(call, [.. writes]);
+        TableReply[] replies = await call.Keyspace.Store.WriteBatchAsync(call, [.. writes]).ConfigureAwait(false);
 
         bool IsDone(int index) => replies[index].Status == ReplyStatus.Ok;
         WriteUnprocessed(call.Json, entries.Where((_, index) => !IsDone(index)));

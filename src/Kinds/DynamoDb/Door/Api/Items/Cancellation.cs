@@ -12,15 +12,18 @@ internal static class Cancellation
     {
         string codes = string.Join(", ", results.Select(static result => ReasonOf(result).Code));
         string message = $"Transaction cancelled, please refer cancellation reasons for specific reasons [{codes}]";
-        return new("TransactionCanceledException", message) { Details = json => WriteReasons(json, results) };
+        return new("TransactionCanceledException", message)
+        {
+            Details = json => WriteReasons(json, results),
+            HasInvalidAction = results.Any(static result => result.Status == ReplyStatus.Invalid),
+        };
     }
 
-    /// <summary>Cancels a transaction if any action has a problem with its key.</summary>
-    public static void ThrowIfAny(IEnumerable<string?> problems)
+    /// <summary>Returns the error for an invalid key. DynamoDB reports only the first.</summary>
+    public static DynamoDbException OfKey(int position, int count, string problem)
     {
-        ImmutableArray<TableReply> results =
-            [.. problems.Select(static problem => problem is null ? TableReply.Ok : TableReply.Invalid(problem))];
-        if (results.Any(static result => result.Status != ReplyStatus.Ok)) { throw Of(results); }
+        ImmutableArray<TableReply> results = [.. Enumerable.Repeat(TableReply.Ok, count)];
+        return Of(results.SetItem(position, TableReply.Invalid(problem)));
     }
 
     private static (string Code, string? Message) ReasonOf(TableReply result) => result.Status switch

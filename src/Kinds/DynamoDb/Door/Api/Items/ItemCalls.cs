@@ -22,9 +22,9 @@ internal static class ItemCalls
         Projection? projection = ItemRequests.ReadProjection(request);
         call.RequireRead(name);
 
-        TableDefinition table = await call.TableAsync(name);
+        TableDefinition table = await call.TableAsync(name).ConfigureAwait(false);
         ItemRequests.ThrowIfInvalid(ItemRules.CheckKey(table, key));
-        Item? item = await call.Keyspace.Store.GetAsync(call, table, key, isConsistent);
+        Item? item = await call.Keyspace.Store.GetAsync(call, table, key, isConsistent).ConfigureAwait(false);
 
         if (IsLarge(call, item)) { await call.LeaveThread(); }
         ItemRequests.WriteFound(call.Json, item, projection);
@@ -49,12 +49,13 @@ internal static class ItemCalls
         bool wantsMetrics = CollectionMetrics.AreWanted(request);
         ItemWrite write = ItemRequests.ReadWrite(call, name, request, action, ReadReturns(request));
 
-        TableDefinition table = await call.TableAsync(name);
+        TableDefinition table = await call.TableAsync(name).ConfigureAwait(false);
         write = write with { TableId = table.Id };
         ItemRequests.ThrowIfInvalid(ItemRules.CheckWrite(table, write));
         Invocation? invocation =
             write.NeedsInvocation ? Invocation.Of(call.Caller.Name, call.InvocationId, call.Body.Span) : null;
-        TableReply reply = await call.Keyspace.Store.WriteAsync(call, table, new WriteItem(write, invocation));
+        TableReply reply =
+            await call.Keyspace.Store.WriteAsync(call, table, new WriteItem(write, invocation)).ConfigureAwait(false);
 
         if (IsLarge(call, reply.Item)) { await call.LeaveThread(); }
         if (reply.Status == ReplyStatus.ConditionFailed) { throw FailedCondition(reply.Item); }

@@ -29,11 +29,12 @@ internal static class PageCalls
         }
 
         call.RequireRead(name);
-        TableDefinition table = await call.TableAsync(name);
+        TableDefinition table = await call.TableAsync(name).ConfigureAwait(false);
         IndexDefinition? index = page.IndexIn(table);
         (KeyElement partition, KeyElement? sort) = index?.Key ?? table.Key;
         var key = page.Expressions.BindKey(partition.Name, partition.Type, sort?.Name, sort?.Type ?? default);
-        await ReadAsync(call, table, page, page.ApplyTo(new QueryPage(table.Id, key, isBackward), index));
+        await ReadAsync(call, table, page, page.ApplyTo(new QueryPage(table.Id, key, isBackward), index))
+            .ConfigureAwait(false);
     }
 
     /// <summary>Serves Scan.</summary>
@@ -56,15 +57,16 @@ internal static class PageCalls
         });
 
         call.RequireRead(name);
-        TableDefinition table = await call.TableAsync(name);
+        TableDefinition table = await call.TableAsync(name).ConfigureAwait(false);
         var scan = new ScanPage(table.Id, (int)(segment ?? 0), (int)(total ?? 1));
-        await ReadAsync(call, table, page, page.ApplyTo(scan, page.IndexIn(table)));
+        await ReadAsync(call, table, page, page.ApplyTo(scan, page.IndexIn(table))).ConfigureAwait(false);
     }
 
     private static async ValueTask ReadAsync(TableCall call, TableDefinition table, PageRequest page, PageRead read)
     {
-        await call.ReserveAsync(TableLimits.MaxPageBytes + TableLimits.MaxItemBytes);
-        ReadResult result = await call.Keyspace.Store.ReadPageAsync(call, table, read, page.IsConsistent);
+        await call.ReserveAsync(TableLimits.MaxPageBytes + TableLimits.MaxItemBytes).ConfigureAwait(false);
+        ReadResult result =
+            await call.Keyspace.Store.ReadPageAsync(call, table, read, page.IsConsistent).ConfigureAwait(false);
 
         Utf8JsonWriter json = call.Json;
         if (!read.CountsOnly)

@@ -30,10 +30,10 @@ internal static class TransactionCalls
         Get[] gets = [.. ReadEntries(request).Select(entry => ReadGet(call, entry))];
 
         List<TableKey> keys = [];
-        foreach (Get get in gets) { keys.Add(new(await call.TableAsync(get.Table), get.Key)); }
+        foreach (Get get in gets) { keys.Add(new(await call.TableAsync(get.Table).ConfigureAwait(false), get.Key)); }
         CheckKeys(keys);
-        await call.ReserveAsync(Math.Min(MaxBytes, keys.Count * TableLimits.MaxItemBytes));
-        TableReply reply = await call.Keyspace.Store.TransactGetAsync(call, [.. keys]);
+        await call.ReserveAsync(Math.Min(MaxBytes, keys.Count * TableLimits.MaxItemBytes)).ConfigureAwait(false);
+        TableReply reply = await call.Keyspace.Store.TransactGetAsync(call, [.. keys]).ConfigureAwait(false);
         if (reply.Status != ReplyStatus.Ok) { throw Cancellation.Of(reply.Results); }
 
         call.Json.WriteStartArray("Responses");
@@ -65,15 +65,15 @@ internal static class TransactionCalls
         List<TableWrite> writes = [];
         foreach (Change change in changes)
         {
-            TableDefinition table = await call.TableAsync(change.Table);
+            TableDefinition table = await call.TableAsync(change.Table).ConfigureAwait(false);
             writes.Add(new(table, change.Write with { TableId = table.Id }));
         }
 
         CheckKeys(writes.ConvertAll(TargetOf));
         writes.ForEach(static write => ItemRequests.ThrowIfInvalid(ItemRules.CheckWrite(write.Table, write.Write)));
         int returned = writes.Count(static write => write.Write.ReturnsOnFailure);
-        await call.ReserveAsync(Math.Min(MaxBytes, returned * TableLimits.MaxItemBytes));
-        TableReply reply = await call.Keyspace.Store.TransactWriteAsync(call, [.. writes], token);
+        await call.ReserveAsync(Math.Min(MaxBytes, returned * TableLimits.MaxItemBytes)).ConfigureAwait(false);
+        TableReply reply = await call.Keyspace.Store.TransactWriteAsync(call, [.. writes], token).ConfigureAwait(false);
         if (reply.Status != ReplyStatus.Ok) { throw Cancellation.Of(reply.Results); }
 
         if (wantsMetrics) { CollectionMetrics.WriteAll(call.Json, writes); }
@@ -124,7 +124,11 @@ internal static class TransactionCalls
 
     private static void CheckKeys(List<TableKey> keys)
     {
-        Cancellation.ThrowIfAny(keys.Select(static key => ItemRules.CheckKey(key.Table, key.Key)));
+        foreach ((int index, (TableDefinition table, Item key, _)) in keys.Index())
+        {
+            if (ItemRules.CheckKey(table, key) is { } problem) { throw Cancellation.OfKey(index, keys.Count, problem); }
+        }
+
         if (keys.DistinctBy(static key => (key.Table.Id, key.Key)).Count() == keys.Count) { return; }
         throw DynamoDbException.Validation("Transaction request cannot include multiple operations on one item");
     }

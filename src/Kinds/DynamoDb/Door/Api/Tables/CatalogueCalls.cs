@@ -18,7 +18,8 @@ internal static class CatalogueCalls
 
         string[] names =
         [
-            .. (await call.Keyspace.Store.ListTablesAsync(call)).Select(static table => table.Name)
+            .. (await call.Keyspace.Store.ListTablesAsync(call)
+                .ConfigureAwait(false)).Select(static table => table.Name)
                 .Where(name => string.CompareOrdinal(name, after) > 0 && call.MaySee(name)),
         ];
         call.Json.WriteStartArray("TableNames");
@@ -32,8 +33,8 @@ internal static class CatalogueCalls
     {
         string name = new Parameters(call.Request).TableName();
         call.RequireSee(name);
-        TableDefinition table = await call.FreshTableAsync(name);
-        var sizes = table.Status == TableStatus.Creating ? null : await MeasureAsync(call, table);
+        TableDefinition table = await call.FreshTableAsync(name).ConfigureAwait(false);
+        var sizes = table.Status == TableStatus.Creating ? null : await MeasureAsync(call, table).ConfigureAwait(false);
         new TableDescription(call, table, sizes).Write("Table");
     }
 
@@ -42,8 +43,9 @@ internal static class CatalogueCalls
     {
         string name = new Parameters(call.Request).TableName();
         call.RequireWrite(name);
-        TableDefinition table = await call.FreshTableAsync(name);
-        TableReply reply = await call.Keyspace.Store.ChangeTableAsync(call, new DeleteTable(table.Id));
+        TableDefinition table = await call.FreshTableAsync(name).ConfigureAwait(false);
+        TableReply reply =
+            await call.Keyspace.Store.ChangeTableAsync(call, new DeleteTable(table.Id)).ConfigureAwait(false);
         if (reply.Status != ReplyStatus.Ok) { throw Definitions.Missing(name); }
         new TableDescription(call, table).WriteDeleted();
     }
@@ -53,10 +55,10 @@ internal static class CatalogueCalls
         Dictionary<long, (long, long)> sizes = [];
         try
         {
-            sizes[table.Id] = await call.Keyspace.Store.MeasureAsync(call, table);
+            sizes[table.Id] = await call.Keyspace.Store.MeasureAsync(call, table).ConfigureAwait(false);
             foreach (IndexDefinition index in table.Indexes)
             {
-                sizes[index.Id] = await call.Keyspace.Store.MeasureAsync(call, table, index.Id);
+                sizes[index.Id] = await call.Keyspace.Store.MeasureAsync(call, table, index.Id).ConfigureAwait(false);
             }
         }
         catch (DynamoDbException error) when (error.Outcome is not null)

@@ -20,7 +20,8 @@ internal static class CreateTableCall
         var creator = new Tag(Creator, $"{invocation?.Request:x}");
         if (invocation is not null) { table = table with { Settings = table.Settings.Add(creator) }; }
 
-        TableReply reply = await call.Keyspace.Store.ChangeTableAsync(call, new CreateTable(table));
+        TableReply reply =
+            await call.Keyspace.Store.ChangeTableAsync(call, new CreateTable(table)).ConfigureAwait(false);
         if (reply.Status == ReplyStatus.TooMany)
         {
             throw new DynamoDbException(

@@ -30,7 +30,7 @@ internal static class TagCalls
     {
         string name = ReadTable(new Parameters(call.Request));
         call.RequireSee(name);
-        TableDefinition table = await call.FreshTableAsync(name);
+        TableDefinition table = await call.FreshTableAsync(name).ConfigureAwait(false);
         call.Json.WriteStartArray("Tags");
         foreach (Tag tag in table.Tags)
         {
@@ -63,6 +63,6 @@ internal static class TagCalls
             return TableTags.Find(tags, TableTags.Counters) == TableTags.Find(table.Tags, TableTags.Counters)
                 ? table with { Tags = tags }
                 : throw DynamoDbException.Validation($"Only CreateTable can set the tag {TableTags.Counters}.");
-        });
+        }).ConfigureAwait(false);
     }
 }

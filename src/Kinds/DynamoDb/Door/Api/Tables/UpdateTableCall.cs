@@ -34,7 +34,7 @@ internal static class UpdateTableCall
             SchemaReader.CheckIndexes(table);
             Billing.CheckIndexes(table);
             return table;
-        });
+        }).ConfigureAwait(false);
         new TableDescription(call, changed).Write("TableDescription");
     }
 
