@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Quorate.Client.Calls;
 using Quorate.Core;
 using Quorate.DynamoDb.Door.Api;
+using Quorate.DynamoDb.Machine;
 using Quorate.Tests.Kinds;
 using Xunit;
 
@@ -27,6 +28,8 @@ internal sealed class DynamoDbSample : KindSample
     public override string Name => "dynamodb";
 
     public override bool KeepsOrder => false;
+
+    public override string RestoreMark => Convert.ToHexString(TableRows.InShard(RowKind.Resync));
 
     public override IEnumerable<Verb> Verbs =>
         TableOperations.All.Select(static one => new Verb(one.Name, $"| {one.Name} |"));

@@ -157,7 +157,7 @@ public sealed class TableAccessTests
             ("BatchWriteItem", "write", "'RequestItems':{'list':[{'PutRequest':{" + Item + "}}]}"),
             ("TransactWriteItems", "write", "'TransactItems':[{'Delete':{" + Key + "}}]"),
             ("TransactWriteItems", "both", "'TransactItems':[{'Delete':{" + Key + Condition + "}}]"),
-            ("DescribeStream", "either", stream), ("GetShardIterator", "read", shard),
+            ("DescribeStream", "read", stream), ("GetShardIterator", "read", shard),
             ("GetRecords", "read", $"'ShardIterator':'{iterator["ShardIterator"]}'"),
             ("DescribeTable", "either", Table), ("DescribeTimeToLive", "either", Table),
             ("DescribeContinuousBackups", "either", Table), ("ListTagsOfResource", "either", Arn),

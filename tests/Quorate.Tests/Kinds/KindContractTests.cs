@@ -192,10 +192,9 @@ public sealed class KindContractTests
         await restored.StartAsync(["r"], hasKindPorts: false);
         foreach ((KindSample kind, (string file, uint hash)) in kinds.Zip(dumps))
         {
-            // The hash covers the ids of volumes, which a restore must replace.
             (string File, uint Hash) again = await restored.DumpAsync(kind);
-            if (kind.HasVolumes) { Assert.Equal(KindRestoreTests.RowsOf(file), KindRestoreTests.RowsOf(again.File)); }
-            else { Assert.Equal(hash, again.Hash); }
+            if (kind.KeepsHash) { Assert.Equal(hash, again.Hash); }
+            else { Assert.Equal(KindRestoreTests.RowsOf(file), kind.WithoutMark(KindRestoreTests.RowsOf(again.File))); }
         }
 
         await restored.StartAsync(["r"]);

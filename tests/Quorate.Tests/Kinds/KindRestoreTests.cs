@@ -53,7 +53,7 @@ public sealed class KindRestoreTests
             string copy = $"{kind.Name}-copy";
             await RestoreAsync(cluster, "b", plan, new(copy) { QuotaBytes = 1 << 30, Source = 5 });
             uint copied = await cluster.EqualHashAsync(copy);
-            if (address.Length == 0 && !kind.HasVolumes) { Assert.Equal(hash, copied); }
+            if (address.Length == 0 && kind.KeepsHash) { Assert.Equal(hash, copied); }
             else
             {
                 // The source's addresses and volumes would lead the clients of the copy to the source.
@@ -62,7 +62,7 @@ public sealed class KindRestoreTests
                     shards == 0 || !kind.ResyncedRows.Any(start => row.StartsWith(start, StringComparison.Ordinal));
                 Assert.Equal(
                     RowsOf(file).Where(row => !IsAddress(row)).Where(IsKept),
-                    RowsOf($"{cluster.PathOf(copy)}.db").Where(IsKept));
+                    kind.WithoutMark(RowsOf($"{cluster.PathOf(copy)}.db")).Where(IsKept));
             }
 
             KeyspaceInfo listed = (await ListAsync(cluster, copy))!;

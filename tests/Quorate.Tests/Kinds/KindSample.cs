@@ -57,6 +57,16 @@ internal abstract class KindSample
     /// <summary>How the rows begin, in hex, that a sharded keyspace rewrites to agree after a restore.</summary>
     public virtual string[] ResyncedRows => [];
 
+    /// <summary>How the row begins, in hex, that every restore adds for the door; null if there is none.</summary>
+    public virtual string? RestoreMark => null;
+
+    /// <summary>False if a restore changes the hash, which covers that row and the ids of volumes.</summary>
+    public bool KeepsHash => !HasVolumes && RestoreMark is null;
+
+    /// <summary>Returns the rows of a dump, without the <see cref="RestoreMark"/>.</summary>
+    public IEnumerable<string> WithoutMark(IEnumerable<string> rows) =>
+        rows.Where(row => RestoreMark is null || !row.StartsWith(RestoreMark, StringComparison.Ordinal));
+
     /// <summary>Creates the list if it must exist before the first write. False: the caller tries again.</summary>
     public virtual Task<bool> PrepareAsync(KindConnection connection) => Task.FromResult(true);
 

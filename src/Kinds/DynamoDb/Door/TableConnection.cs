@@ -17,6 +17,7 @@ internal sealed class TableConnection : HttpSession, IInlineCaller
     /// <summary>The scheme of the port through which a member's console sends requests.</summary>
     public const string DashboardScheme = "dashboard";
 
+    private const int MaxRuns = 3; // Both the users and a table of this member's replica can be outdated.
     private const int MaxBriefBytes = 16 * 1024; // Parsing more takes longer than a change of threads.
 
     private readonly TableKeyspace _keyspace;
@@ -140,26 +141,28 @@ internal sealed class TableConnection : HttpSession, IInlineCaller
 
         await _authenticator.IdentifyAsync(call, operation, hasBody: true).ConfigureAwait(false);
         call.Request = await _request.ParseAsync(call.Body).ConfigureAwait(false);
-        try
+        for (int run = 1; ; run++)
         {
-            _response.Begin();
-            await operation.Serve(call).ConfigureAwait(false);
-        }
-        catch (DynamoDbException e) when (e.Code == TableCall.AccessDenied)
-        {
-            // The right may just have been granted. A handler checks all rights before it changes anything.
-            if (!await _authenticator.TryRenewAsync(call, hasBody: true).ConfigureAwait(false)) { throw; }
-            _response.Begin();
-            await operation.Serve(call).ConfigureAwait(false);
-        }
-        catch (Exception e) when (e is DynamoDbException or ValidationException)
-        {
-            if (!await call.Keyspace.Tables.WasOutdatedAsync(call, e).ConfigureAwait(false)) { throw; }
-            _response.Begin();
-            await operation.Serve(call).ConfigureAwait(false);
-        }
+            try
+            {
+                _response.Begin();
+                await operation.Serve(call).ConfigureAwait(false);
+                _response.End();
+                return;
+            }
+            catch (DynamoDbException e) when (e.Code == TableCall.AccessDenied)
+            {
+                // The right may just have been granted. A handler checks all rights before it changes anything.
+                if (run > 1) { throw; }
+                if (!await _authenticator.TryRenewAsync(call, hasBody: true).ConfigureAwait(false)) { throw; }
+            }
+            catch (Exception e) when (e is DynamoDbException or ValidationException && run < MaxRuns)
+            {
+                if (!await call.Keyspace.Tables.WasOutdatedAsync(call, e).ConfigureAwait(false)) { throw; }
+            }
 
-        _response.End();
+            call.AssumedTables = [];
+        }
     }
 
     private ValueTask SendAsync(TableCall call, HttpBody? body, int status)
