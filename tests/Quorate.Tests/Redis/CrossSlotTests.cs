@@ -102,6 +102,21 @@ public sealed class CrossSlotTests
     }
 
     [Fact]
+    public async Task A_transaction_finds_a_script_that_was_sent_with_EVAL()
+    {
+        string hash = RedisPart.HashOfScript("return(redis.call('incr',KEYS[1]))"u8);
+        Assert.Equal("*2 :1 :1", await Exec("EVAL return(redis.call('incr',KEYS[1])) 1 a", $"EVALSHA {hash} 1 b"));
+        Assert.Equal("*2 :2 :2", await Exec("INCR a", $"EVALSHA {hash} 2 b c"));
+
+        // A user who may not send EVAL can still call a loaded script.
+        await _client.Do("SCRIPT LOAD return(redis.call('incr',KEYS[1]))");
+        await _client.DoTogether("ACL SETUSER app on >secret ~* +@all -eval", "AUTH app secret");
+        Assert.Equal(":3", await _client.Do($"EVALSHA {hash} 2 b c"));
+        await _client.DoTogether("SCRIPT FLUSH", "ACL SETUSER app +eval");
+        Assert.StartsWith("-NOSCRIPT", await _client.Do($"EVALSHA {hash} 2 b c"), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task What_is_too_large_or_may_block_is_refused_and_changes_nothing()
     {
         string half = new('x', 600_000);

@@ -70,6 +70,9 @@ internal sealed class RedisKeyspace : KeyspaceHandle, IChangeListener
     /// <summary>Commits the transactions across slots.</summary>
     public TransactionDriver Driver { get; }
 
+    /// <summary>The scripts that transactions across slots can call although their shards lack them.</summary>
+    public RecentScripts RecentScripts { get; } = new();
+
     /// <summary>Who waits for a key.</summary>
     public BlockedClients Blocked { get; }
 

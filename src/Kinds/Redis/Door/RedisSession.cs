@@ -209,6 +209,11 @@ internal sealed class RedisSession
         LastCommand = spec.Name;
         if (Keyspace.Monitors.HasAny) { Keyspace.Monitors.Tell(this, spec, words); }
         if ((spec.Flags & CommandFlags.Admin) != 0) { words = PasswordArguments.Hash(spec, words); }
+        if ((spec.IsSubcommand || spec.HasAny(CommandTraits.Scripting)) && CrossSlotRunner.Serves(this))
+        {
+            Keyspace.RecentScripts.Note(spec, words);
+        }
+
         if (Transaction.IsOpen && !spec.HasAny(CommandTraits.NeverQueued))
         {
             return AnswerAsync(words, spoils: !Transaction.TryQueue(spec, words));

@@ -20,10 +20,13 @@ internal sealed class CrossSlotRunner(RedisSession session, ReplyWriter reply)
     public static bool IsAllowed(RedisSession session) =>
         !session.IsCluster && session.Keyspace.Node.Level >= FeatureLevel.Transactions;
 
+    /// <summary>True if the session's keyspace is sharded, and <see cref="IsAllowed"/>.</summary>
+    public static bool Serves(RedisSession session) =>
+        session.Keyspace.TryFind(out _, out _) && session.Keyspace.Spread is not null && IsAllowed(session);
+
     /// <summary>True if a single command must run here. One that waits for keys cannot.</summary>
     public static bool Takes(RedisSession session, CommandSpec spec, Arguments words) =>
-        spec is { MayCrossSlots: true, Spread: SpreadForm.Whole } && session.Keyspace.TryFind(out _, out _)
-        && session.Keyspace.Spread is not null && IsAllowed(session)
+        spec is { MayCrossSlots: true, Spread: SpreadForm.Whole } && Serves(session)
         && CommandSlot.Of(spec, words) == CommandSlot.Several && WaitTime.Of(spec, words) is null;
 
     /// <inheritdoc cref="PartCommitter.WaitForSettleAsync"/>
@@ -77,9 +80,12 @@ internal sealed class CrossSlotRunner(RedisSession session, ReplyWriter reply)
     {
         var commands = new List<PartStep.Command>(batch.Count);
         int current = session.Database;
+        long room = (TransactionLimits.MaxBytes / 2) - batch.Length; // Scripts must not make it exceed its limit.
         batch.ForEach(words =>
         {
-            commands.Add(new(current, words.Clone()));
+            Arguments? eval = room > 0 ? _keyspace.RecentScripts.Expand(words, session.Access.Caller) : null;
+            room -= eval is null ? 0 : eval[1].Length;
+            commands.Add(new(current, eval ?? words.Clone()));
             current = RedisPart.DatabaseAfter(words, current);
         });
         database = current;

@@ -41,6 +41,9 @@ public sealed class RedisPart(int lastSlot)
     /// <summary>True if a part cannot lock the keys of a command, because a pattern finds them.</summary>
     public static bool ReadsUnnamedKeys(CommandSpec spec, Arguments words) => KeyLocks.HasPatterns(spec, words);
 
+    /// <summary>The hash by which EVALSHA names a script.</summary>
+    public static string HashOfScript(ReadOnlySpan<byte> script) => ScriptBook.HashOf(script);
+
     /// <summary>The database that is selected after a command.</summary>
     public static int DatabaseAfter(Arguments words, int database) =>
         words.Count == 2 && Ascii.EqualsIgnoreCase(words[0], "SELECT"u8)

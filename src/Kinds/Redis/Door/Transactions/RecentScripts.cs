@@ -1,0 +1,67 @@
+using System.Text;
+using Quorate.Redis.Machine;
+
+namespace Quorate.Redis.Door;
+
+/// <summary>
+/// The scripts that this member's clients have recently sent to a sharded keyspace with EVAL. Thread-safe.
+/// </summary>
+/// <remarks>
+/// Clients such as ioredis send EVAL once on each connection, and EVALSHA afterwards. EVAL stores its script in at most
+/// one shard, so a later transaction across slots would get NOSCRIPT for the script and commit its other commands.
+/// </remarks>
+internal sealed class RecentScripts
+{
+    private const int MaxBytes = 4 * 1024 * 1024;
+    private const int MaxCount = 1000;
+    private const int HashDigits = 40;
+
+    private readonly Lock _gate = new();
+    private readonly OrderedDictionary<string, byte[]> _scripts = new(StringComparer.OrdinalIgnoreCase);
+    private int _bytes;
+
+    /// <summary>Keeps the script of an EVAL, and forgets all scripts at SCRIPT FLUSH.</summary>
+    public void Note(CommandSpec spec, Arguments words)
+    {
+        if (spec.Name is "eval" or "eval_ro" && words[1].Length <= MaxBytes) { Add(words[1]); }
+        if (spec.Name != "script|flush") { return; }
+        lock (_gate)
+        {
+            _scripts.Clear();
+            _bytes = 0;
+        }
+    }
+
+    /// <summary>Returns the EVAL that does the same as an EVALSHA, or null if the user can send none.</summary>
+    public Arguments? Expand(Arguments words, AccessUser user)
+    {
+        CommandSpec spec = CommandTable.Resolve(words)!;
+        if (spec.Name is not ("evalsha" or "evalsha_ro") || words[1].Length != HashDigits) { return null; }
+        byte[]? script;
+        lock (_gate) { _scripts.TryGetValue(Encoding.Latin1.GetString(words[1]), out script); }
+        if (script is null) { return null; }
+        var eval = new Arguments();
+        eval.Set(
+        [
+            (spec.Name == "evalsha" ? "eval"u8 : "eval_ro"u8).ToArray(), script,
+            .. Enumerable.Range(2, words.Count - 2).Select(i => words[i].ToArray()),
+        ]);
+        return (user.Judge(spec, words) ?? user.Judge(CommandTable.Resolve(eval)!, eval)) is null ? eval : null;
+    }
+
+    private void Add(ReadOnlySpan<byte> script)
+    {
+        string hash = RedisPart.HashOfScript(script);
+        lock (_gate)
+        {
+            if (_scripts.ContainsKey(hash)) { return; }
+            _scripts.Add(hash, script.ToArray());
+            _bytes += script.Length;
+            while (_bytes > MaxBytes || _scripts.Count > MaxCount)
+            {
+                _bytes -= _scripts.GetAt(0).Value.Length;
+                _scripts.RemoveAt(0);
+            }
+        }
+    }
+}
