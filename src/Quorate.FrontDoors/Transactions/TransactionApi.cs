@@ -22,6 +22,9 @@ internal sealed record TransactionCall(PartCredentials Credentials = default)
     /// <summary>Takes memory for results of this size. If it returns false, the answer omits them.</summary>
     public Func<long, bool> AdmitsResults { get; init; } = static _ => true;
 
+    /// <inheritdoc cref="TransactionRequest.Memory"/>
+    public ResultMemory? Memory { get; init; }
+
     /// <summary>Ends the planning. Once an attempt has begun, it runs to its end.</summary>
     public CancellationToken Stop { get; init; }
 }
@@ -94,6 +97,7 @@ internal sealed class TransactionApi(
         TransactionOutcome outcome = await driver.RunAsync(new(PlanAsync)
         {
             Client = id,
+            Memory = call.Memory,
             AwaitsRevisions = true,
             TraceParent = call.TraceParent,
             BeforeRound = BeforeRound,

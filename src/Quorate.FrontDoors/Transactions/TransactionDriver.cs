@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.Node;
 using Quorate.StateMachines.Transactions;
@@ -21,6 +22,9 @@ internal sealed record TransactionRequest(Func<ValueTask<TransactionPlan>> Plan)
     /// True to wait up to a second for the participants of etcd keyspaces, which then have revisions.
     /// </summary>
     public bool AwaitsRevisions { get; init; }
+
+    /// <summary>Accounts for large results. Default: null, they are outside the memory budget.</summary>
+    public ResultMemory? Memory { get; init; }
 
     /// <summary>The client's <c>traceparent</c> header, if it sent one.</summary>
     public string? TraceParent { get; init; }
@@ -73,6 +77,13 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
             plan ??= await request.Plan().ConfigureAwait(false);
             TransactionOutcome outcome =
                 plan.Refusal ?? await AttemptAsync(request, plan.Parts, age, wait, trace).ConfigureAwait(false);
+            if (outcome.Status == TransactionStatus.LacksMemory)
+            {
+                if (!wait.HasTime) { return new(TransactionStatus.Conflict, []); }
+                if (await request.Memory!.ReserveAsync(outcome).ConfigureAwait(false) is { } large) { return large; }
+                continue;
+            }
+
             if (!outcome.IsTransient || !await wait.PauseAsync(locked: null).ConfigureAwait(false)) { return outcome; }
             if (outcome.Status != TransactionStatus.Conflict || plan.Refusal is not null) { plan = null; }
         }
@@ -84,7 +95,8 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
     {
         Meter.NoteAttempt();
         var attempt = new TransactionAttempt(
-            new(_id.Value, Interlocked.Increment(ref _attempts)), age, parts, request.Client);
+            new(_id.Value, Interlocked.Increment(ref _attempts)), age, parts, request.Client,
+            node.Level >= FeatureLevel.ResultLimits ? request.Memory?.LimitOfEach(parts.Length) : null);
         while (attempt.Outcome is null)
         {
             if (attempt.WaitsFor is { } shard)
@@ -113,6 +125,11 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
     private async Task<TransactionReply[]> RoundAsync(
         TransactionRequest request, ImmutableArray<ShardCommand> commands, TransactionTrace? trace)
     {
+        if (request.Memory is { } memory && commands is [{ Command: TransactionCommand.Decide } decide])
+        {
+            commands = [decide with { AdmitsReply = memory.AdmitsReply }];
+        }
+
         if (request.BeforeRound is { } before) { await before(commands).ConfigureAwait(false); }
         long began = scheduler.GetTimestamp();
         TransactionReply[] replies =

@@ -121,6 +121,7 @@ internal sealed class TransactionRoute(ServedKeyspace served)
             OnlyKeyspace = context.Features.Get<SoughtKeyspace>()?.Name,
             AdmitsResults = bytes => bytes <= RequestMemory.SmallBytes
                 || (bytes <= TransactionLimits.MaxResultBytes && memory.Replies.TryOverdraw(ResultCopies * bytes)),
+            Memory = new(memory.Replies, context.RequestAborted),
             Stop = context.RequestAborted,
         });
     }

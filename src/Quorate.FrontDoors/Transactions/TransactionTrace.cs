@@ -60,7 +60,7 @@ internal sealed class TransactionTrace
     private async Task<TransactionReply> SendAsync(ShardCommand sent)
     {
         long begun = Stopwatch.GetTimestamp();
-        TransactionReply reply = await _node.SendAsync(sent.Shard, sent.Command).ConfigureAwait(false);
+        TransactionReply reply = await _node.SendAsync(sent).ConfigureAwait(false);
         (string name, AttemptId attempt) = sent.Command switch
         {
             Prepare prepare => ("prepare", prepare.Attempt),

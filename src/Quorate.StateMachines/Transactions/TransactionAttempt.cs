@@ -50,13 +50,17 @@ public sealed record TransactionOutcome(TransactionStatus Status, ImmutableArray
 
     /// <summary>True if nothing has happened, and another attempt may succeed.</summary>
     public bool IsTransient => Status is TransactionStatus.Moved or TransactionStatus.Wait or TransactionStatus.Conflict
-        or TransactionStatus.Aborted or TransactionStatus.Unavailable;
+        or TransactionStatus.Aborted or TransactionStatus.Unavailable or TransactionStatus.LacksMemory;
 }
 
 /// <summary>A command for one shard.</summary>
 /// <param name="Shard">The shard.</param>
 /// <param name="Command">The command.</param>
-public readonly record struct ShardCommand(ShardId Shard, TransactionCommand Command);
+public readonly record struct ShardCommand(ShardId Shard, TransactionCommand Command)
+{
+    /// <summary>Decides whether a large reply is copied, given its size. If not, the status is Unknown.</summary>
+    public Func<int, bool>? AdmitsReply { get; init; }
+}
 
 /// <summary>
 /// The driver of one attempt, as a step function. The caller sends <see cref="Commands"/> in parallel and passes their
@@ -67,6 +71,7 @@ public sealed class TransactionAttempt
     private readonly AttemptId _id;
     private readonly ulong _age;
     private readonly ClientId? _client;
+    private readonly int? _resultLimit;
     private readonly PlannedPart _coordinator;
     private readonly ImmutableArray<PlannedPart> _participants;
     private readonly Dictionary<ShardId, TransactionReply> _votes = [];
@@ -76,9 +81,11 @@ public sealed class TransactionAttempt
     /// <param name="age">The same for all attempts of the transaction; see <see cref="Prepare.Age"/>.</param>
     /// <param name="parts">At least one.</param>
     /// <param name="client">The request's id, if it has one.</param>
-    public TransactionAttempt(AttemptId id, ulong age, ImmutableArray<PlannedPart> parts, ClientId? client)
+    /// <param name="resultLimit">See <see cref="Prepare.ResultLimit"/>.</param>
+    public TransactionAttempt(
+        AttemptId id, ulong age, ImmutableArray<PlannedPart> parts, ClientId? client, int? resultLimit = null)
     {
-        (_id, _age, _client) = (id, age, client);
+        (_id, _age, _client, _resultLimit) = (id, age, client, resultLimit);
         _coordinator = parts.MaxBy(static part => part.Rank)!;
         _participants = parts.RemoveAll(part => part.Shard == _coordinator.Shard);
         Commands = _participants.IsEmpty ? Decision(TransactionStatus.Done) : [.. _participants.Select(PrepareOf)];
@@ -127,7 +134,8 @@ public sealed class TransactionAttempt
         TransactionStatus.ConditionFailed => 4,
         TransactionStatus.Conflict => 5,
         TransactionStatus.Wait => 6,
-        TransactionStatus.Done => 7,
+        TransactionStatus.LacksMemory => 7, // It comes last, so that the driver learns the sizes of all parts.
+        TransactionStatus.Done => 8,
         _ => 2,
     };
 
@@ -135,7 +143,7 @@ public sealed class TransactionAttempt
         reply.Results.Select(result => result with { Label = part.Label });
 
     private ShardCommand PrepareOf(PlannedPart part) =>
-        new(part.Shard, new Prepare(_id, _age, _coordinator.Shard, part.Payload));
+        new(part.Shard, new Prepare(_id, _age, _coordinator.Shard, part.Payload) { ResultLimit = _resultLimit });
 
     private IEnumerable<PlannedPart> Voted(TransactionStatus status) =>
         _participants.Where(part => _votes[part.Shard].Status == status);

@@ -72,6 +72,7 @@ public sealed class TransactionBook : IShardTransactions
         if (NextDeadline is null) { _head = _head with { ReviewedAt = command.Clock }; }
         TransactionReply? answer = Decode(command.Payload) switch
         {
+            Prepare { ResultLimit: not null } when command.Level < FeatureLevel.ResultLimits => null,
             Prepare prepare when isSupported && parts is not null => ApplyPrepare(prepare, command, parts, store),
             Decide decide when isSupported && parts is not null => ApplyDecide(decide, command, parts, store),
             Settle settle when parts is not null => ApplySettle(settle, command, parts, store),
@@ -171,6 +172,13 @@ public sealed class TransactionBook : IShardTransactions
         if (results.Length > TransactionLimits.MaxResultBytes)
         {
             return TooLarge($"The results of one shard exceed {TransactionLimits.MaxResultBytes >> 20} MiB.");
+        }
+
+        if (results.Length > prepare.ResultLimit)
+        {
+            var size = new ByteWriter();
+            size.VarUInt((ulong)results.Length);
+            return Reply(TransactionStatus.LacksMemory, size.WrittenMemory);
         }
 
         var part = new StoredPart(

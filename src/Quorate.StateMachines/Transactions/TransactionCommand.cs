@@ -39,7 +39,10 @@ public abstract record TransactionCommand
         TransactionCommand command = (Kind)bytes[1] switch
         {
             Kind.Prepare => new Prepare(
-                AttemptId.Read(ref reader), reader.U64(), new(reader.VarUInt()), TransactionCodec.Copy(ref reader)),
+                AttemptId.Read(ref reader), reader.U64(), new(reader.VarUInt()), TransactionCodec.Copy(ref reader))
+            {
+                ResultLimit = reader.Remaining > 0 ? reader.Count(int.MaxValue) : null,
+            },
             Kind.Decide => ReadDecide(ref reader),
             Kind.Settle => new Settle(TransactionCodec.List(
                 ref reader, static (ref from) => new Settlement(AttemptId.Read(ref from), new(from.VarUInt())))),
@@ -83,6 +86,11 @@ public abstract record TransactionCommand
     public sealed record Prepare(AttemptId Attempt, ulong Age, ShardId Coordinator, ReadOnlyMemory<byte> Part)
         : TransactionCommand
     {
+        /// <summary>
+        /// The size of results for which the driver has memory, or null. Needs <see cref="FeatureLevel.ResultLimits"/>.
+        /// </summary>
+        public int? ResultLimit { get; init; }
+
         private protected override void Write(ByteWriter writer)
         {
             writer.U8((byte)Kind.Prepare);
@@ -90,6 +98,7 @@ public abstract record TransactionCommand
             writer.U64(Age);
             writer.VarUInt(Coordinator.Value);
             writer.Bytes(Part.Span);
+            if (ResultLimit is { } limit) { writer.VarUInt((ulong)limit); }
         }
     }
 

@@ -44,6 +44,9 @@ public enum TransactionStatus : byte
 
     /// <summary>No reply arrived. The command may have been applied, or may still be applied.</summary>
     Unknown = 12,
+
+    /// <summary>The part's results exceed the limit of its Prepare. The reply has their size, as a varuint.</summary>
+    LacksMemory = 13,
 }
 
 /// <summary>What one part returned.</summary>

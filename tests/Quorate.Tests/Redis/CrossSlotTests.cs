@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Transactions;
 using Quorate.Node;
 using Quorate.Redis.Door;
@@ -130,6 +131,44 @@ public sealed class CrossSlotTests
         Assert.StartsWith(
             "*1000 :1 ", await Exec([.. Enumerable.Range(0, 1000).Select(static i => $"INCR k{i}")]),
             StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("COPY a b")]
+    [InlineData("MULTI|INCR b|GET a|EXEC")]
+    public async Task Large_values_are_in_the_memory_budget_before_the_commit(string lines)
+    {
+        await _client.Do($"SET a {new string('x', 600_000)}");
+        MemoryShare memory = _client.Session.Output.Client.Replies;
+        var held = new List<long>();
+        _node[0].BeforeProposal = _node[3].BeforeProposal = command =>
+        {
+            if (TransactionCommand.Decode(command.Span) is TransactionCommand.Decide) { held.Add(memory.Bytes); }
+        };
+        Assert.Contains(":1", await _client.DoTogether(lines.Split('|')), StringComparison.Ordinal);
+        Assert.InRange(Assert.Single(held), 600_000, 32 << 20);
+        Assert.Equal(0, memory.Bytes);
+    }
+
+    [Fact]
+    public async Task Replies_that_are_too_large_together_are_refused_before_the_commit()
+    {
+        string value = new('x', 1_000_000);
+        await _client.DoTogether($"SET a {value}", $"SET c {value}", $"SET d {value}");
+        Assert.StartsWith(
+            "-EXECABORT Transaction discarded because of: ERR The results exceed 16 MiB",
+            await Exec(["INCR b", .. Enumerable.Repeat("MGET a c d", 6)]), StringComparison.Ordinal);
+        Assert.Equal(":3", await _client.Do("DEL a b c d"));
+    }
+
+    [Fact]
+    public async Task A_result_limit_is_not_sent_until_all_members_can_read_it()
+    {
+        _node.Level = FeatureLevel.ResultLimits - 1;
+        var sent = new List<TransactionCommand?>();
+        _node[3].BeforeProposal = command => sent.Add(TransactionCommand.Decode(command.Span));
+        Assert.Equal("*2 :1 :1", await Exec("INCR b", "INCR a"));
+        Assert.Null(Assert.Single(sent.OfType<TransactionCommand.Prepare>()).ResultLimit);
     }
 
     [Fact]

@@ -1,5 +1,6 @@
 using System.Text;
 using Quorate.Core;
+using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Sockets;
 using Quorate.FrontDoors.Transactions;
 using Quorate.Node;
@@ -21,9 +22,15 @@ internal sealed class OptimisticRun(RedisSession session, PartCommitter committe
     // SORT and scripts find some of their keys only while they run, and one key may lead to the next.
     private const int MaxReads = 8;
 
+    // Values beyond this size wait for the memory budget. The allowance grows in steps, up to KeyCopy.MaxReadBytes.
+    private const int FreeBytes = KeyCopy.MaxReadBytes / (Growth * Growth);
+    private const int Growth = 8;
+    private const int Copies = 16; // As read, on the scratch machine, as dumps, in the commands, and in the shards.
+
     private readonly RedisKeyspace _keyspace = session.Keyspace;
     private readonly List<ExportedKey> _keys = [];
     private ShardId? _locked;
+    private long _allowance = FreeBytes;
     private long _budget;
     private int _moves;
 
@@ -33,9 +40,17 @@ internal sealed class OptimisticRun(RedisSession session, PartCommitter committe
         using LockWait wait = _keyspace.NewLockWait();
         do
         {
-            (_locked, _budget) = (null, KeyCopy.MaxReadBytes);
-            _keys.Clear();
             CommitResult result = await AttemptAsync(watched, replies).ConfigureAwait(false);
+            while (result.Status == TransactionStatus.LacksMemory)
+            {
+                _allowance *= Growth;
+                _keys.Clear();
+                MemoryShare memory = session.Output.Client.Replies;
+                memory.Shrink(0);
+                await memory.GrowAsync(Copies * _allowance, session.Stops).ConfigureAwait(false);
+                result = await AttemptAsync(watched, replies).ConfigureAwait(false);
+            }
+
             if (result is not { Status: TransactionStatus.ConditionFailed, IsWatchBroken: false }) { return result; }
         }
         while (await wait.PauseAsync(_locked, session.Stops).ConfigureAwait(false));
@@ -57,6 +72,8 @@ internal sealed class OptimisticRun(RedisSession session, PartCommitter committe
     // ConditionFailed without a broken watch asks for another attempt.
     private async ValueTask<CommitResult> AttemptAsync(IReadOnlyList<PartStep.Watched> watched, ReplyWriter replies)
     {
+        (_locked, _budget) = (null, _allowance);
+        _keys.Clear();
         List<(int Database, byte[] Key)> wanted = DeclaredKeys();
         for (int reads = 0; reads < MaxReads && _keys.Count + wanted.Count <= TransactionLimits.MaxLocks; reads++)
         {
@@ -130,6 +147,8 @@ internal sealed class OptimisticRun(RedisSession session, PartCommitter committe
                     return await _keyspace.WaitForSplitAsync(keyspace, _moves++).ConfigureAwait(false)
                         ? new(TransactionStatus.ConditionFailed)
                         : CommitResult.GivenUp(TransactionStatus.Moved);
+                case ExportStatus.TooLarge when _allowance < KeyCopy.MaxReadBytes:
+                    return new(TransactionStatus.LacksMemory);
                 default:
                     return new(TransactionStatus.Invalid, ScratchMachine.TooLarge);
             }

@@ -61,7 +61,12 @@ internal sealed class PartCommitter(RedisSession session)
         (Keyspace? believed, bool hasMoved, int moves) = (null, false, 0);
         CommitResult? refusal = null;
         var settles = new Dictionary<TransactionCommand, TaskCompletionSource>(ReferenceEqualityComparer.Instance);
-        var request = new TransactionRequest(PlanAsync) { BeforeRound = BeforeRound, AfterRound = AfterRound };
+        var request = new TransactionRequest(PlanAsync)
+        {
+            BeforeRound = BeforeRound,
+            AfterRound = AfterRound,
+            Memory = new(session.Output.Client.Replies, session.Stops),
+        };
         TransactionOutcome outcome = await _keyspace.Driver.RunAsync(request).ConfigureAwait(false);
         return refusal ?? ResultOf(outcome, parts);
 
