@@ -81,7 +81,7 @@ internal sealed record BankWorkload : TransactionWorkload
         var request = new SimTransaction();
         foreach ((string keyspace, string key) in ShuffledAccounts(session).Select(PlaceOf))
         {
-            request.Add(keyspace, ValuesOf(session.Cluster, keyspace)?.ReadNumber(key) ?? ["get", key]);
+            request.Add(keyspace, ValuesOf(session.Cluster, keyspace)?.ReadNumber(key) ?? new("get", key));
         }
 
         session.Commit(request, answer =>
@@ -123,11 +123,15 @@ internal sealed record BankWorkload : TransactionWorkload
     private SimTransaction RequestOf(Session session, Transfer transfer, List<Seen> seen)
     {
         var request = new SimTransaction { Id = session.Random.Chance(2, 3) ? transfer.Name : null };
-        if (Scratch is not null && session.Random.Chance(1, 3)) { request.Add(Scratch, ["put", "k", transfer.Name]); }
+        if (Scratch is not null && session.Random.Chance(1, 3))
+        {
+            request.Add(Scratch, new("put", "k", transfer.Name));
+        }
+
         if (EventsOf(session.Cluster) is { } events) { request.Add(Events!, events.Publish(transfer.Name)); }
         foreach ((string keyspace, string key) in transfer.Receipts)
         {
-            request.Add(keyspace, ValuesOf(session.Cluster, keyspace)?.Add(key, 1) ?? ["put", key, "paid"]);
+            request.Add(keyspace, ValuesOf(session.Cluster, keyspace)?.Add(key, 1) ?? new("put", key, "paid"));
         }
 
         foreach ((int account, long amount) in transfer.Changes)
@@ -136,7 +140,7 @@ internal sealed record BankWorkload : TransactionWorkload
             if (seen.Find(one => one.Key == key) is { } old)
             {
                 request.In(keyspace).Unchanged.Add((key, old.ModRevision));
-                request.Add(keyspace, ["put", key, Text(Number(old.Value) + amount)]);
+                request.Add(keyspace, new("put", key, Text(Number(old.Value) + amount)));
             }
             else
             {

@@ -93,9 +93,10 @@ internal sealed record LeasedKeyWorkload : TransactionWorkload
             string key = KeyOf(session.Random.Below(Keys));
             _ = session.Random.Below(5) switch
             {
-                0 => request.Add(keyspace, ["delete", key]),
-                1 or 2 => request.Add(keyspace, ["get", key]),
-                _ => request.Add(keyspace, ["put", key, "held", new JsonObject { ["lease"] = _leases[keyspace].Id }]),
+                0 => request.Add(keyspace, new("delete", key)),
+                1 or 2 => request.Add(keyspace, new("get", key)),
+                _ => request.Add(
+                    keyspace, new("put", key, "held", new JsonObject { ["lease"] = _leases[keyspace].Id })),
             };
         }
 

@@ -81,12 +81,12 @@ internal sealed record ListTransactionWorkload : TransactionWorkload
     private static string Appended(Seen list, Step step) =>
         list.Value is null ? Text(step.Value) : $"{list.Value},{Text(step.Value)}";
 
-    private static JsonArray Json(Step[] steps, Func<Step, string?>? lists) =>
+    private static JsonArray Json(Step[] steps, Func<Step, string?>? lists) => new(
     [
         .. steps.Select(step => step.IsAppend
             ? new JsonArray("append", step.List, step.Value)
             : new JsonArray("r", step.List, lists is null ? null : JsonNode.Parse($"[{lists(step)}]"))),
-    ];
+    ]);
 
     private static void AppendPlainly(Session session, HistoryOperation operation, Step step, Seen list)
     {
@@ -129,12 +129,12 @@ internal sealed record ListTransactionWorkload : TransactionWorkload
         {
             if (SeenOf(step) is not { } list)
             {
-                positions[step] = request.Add(step.Keyspace, OperationOf(session, step) ?? ["get", step.List]);
+                positions[step] = request.Add(step.Keyspace, OperationOf(session, step) ?? new("get", step.List));
                 continue;
             }
 
             request.In(step.Keyspace).Unchanged.Add((step.List, list.ModRevision));
-            if (step.IsAppend) { request.Add(step.Keyspace, ["put", step.List, Appended(list, step)]); }
+            if (step.IsAppend) { request.Add(step.Keyspace, new("put", step.List, Appended(list, step))); }
         }
 
         if (IsAtomic) { session.Commit(request, End); }

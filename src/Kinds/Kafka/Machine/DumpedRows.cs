@@ -26,23 +26,23 @@ internal static class DumpedRows
         [0x02, _, _, (byte)'j', .. var id] => id.Length == ClientOutcomes.IdBytes && ClientOutcomes.IsWellFormed(value),
         [0x02, var high, var low, var kind, .. var rest]
             when IsInSlot((high << 8) | low, kind, rest) => (char)kind switch
-        {
-            'b' => rest.Length == 12 && BatchHeader.TryRead(value, out BatchHeader batch)
-                && batch.Length == value.Length,
-            'e' => rest.Length >= 9,
-            'g' => GroupState.Read(value).Generation >= 0,
-            'i' => rest.Length == 12 && ProducerState.Read(value) is not null,
-            'k' => rest.Length == 4,
-            'm' => rest.Length == 9,
-            'o' => rest.Length >= 9 && GroupOffset.Read(value).ToldAt >= 0,
-            'p' => rest.Length == 4 && PartitionExtent.Read(value).Next >= 0,
-            't' => rest.Length == 12 && Segment.Read(value).Bytes >= 0,
-            'u' => rest.Length > 0,
-            'w' or 'x' => rest.Length == 12,
-            'y' => Enum.IsDefined(Transaction.Read(value).State),
-            'z' => rest.Length >= 10,
-            _ => false,
-        },
+            {
+                'b' => rest.Length == 12 && BatchHeader.TryRead(value, out BatchHeader batch)
+                    && batch.Length == value.Length,
+                'e' => rest.Length >= 9,
+                'g' => GroupState.Read(value).Generation >= 0,
+                'i' => rest.Length == 12 && ProducerState.Read(value) is not null,
+                'k' => rest.Length == 4,
+                'm' => rest.Length == 9,
+                'o' => rest.Length >= 9 && GroupOffset.Read(value).ToldAt >= 0,
+                'p' => rest.Length == 4 && PartitionExtent.Read(value).Next >= 0,
+                't' => rest.Length == 12 && Segment.Read(value).Bytes >= 0,
+                'u' => rest.Length > 0,
+                'w' or 'x' => rest.Length == 12,
+                'y' => Enum.IsDefined(Transaction.Read(value).State),
+                'z' => rest.Length >= 10,
+                _ => false,
+            },
         _ => false,
     };
 

@@ -88,7 +88,7 @@ internal static class StreamWorks
 
         // Consumers must be able to read a full topic before an operator deletes it.
         JoinGroup.Number or SyncGroup.Number or CommitOffsets.Number or TellPlace.Number => CommandUrgency.FreesSpace,
-        
+
         // These complete the deletion of a topic or the end of a transaction.
         CopyTopics.Number or ConfirmTopics.Number or ResyncShards.Number => CommandUrgency.FreesSpace,
         WriteMarkers.Number or ConfirmMarkers.Number => CommandUrgency.FreesSpace,

@@ -31,7 +31,7 @@ internal sealed class SimKafkaParts : ISimEvents
     }
 
     /// <inheritdoc/>
-    public JsonArray Publish(string text) => ["produce", Topic, text, text];
+    public JsonArray Publish(string text) => new("produce", Topic, text, text);
 
     /// <inheritdoc/>
     public IEnumerable<string> FinalEvents(SimCluster cluster, string keyspace)

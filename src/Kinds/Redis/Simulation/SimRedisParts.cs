@@ -15,16 +15,16 @@ internal sealed class SimRedisParts : ISimValues
     public DoorKind Door { get; } = new RedisDoorKind();
 
     /// <inheritdoc/>
-    public JsonArray Add(string key, long amount) => ["INCRBY", key, amount];
+    public JsonArray Add(string key, long amount) => new("INCRBY", key, amount);
 
     /// <inheritdoc/>
-    public JsonArray ReadNumber(string key) => ["GET", key];
+    public JsonArray ReadNumber(string key) => new("GET", key);
 
     /// <inheritdoc/>
-    public JsonArray Append(string key, long value) => ["RPUSH", key, value];
+    public JsonArray Append(string key, long value) => new("RPUSH", key, value);
 
     /// <inheritdoc/>
-    public JsonArray ReadList(string key) => ["LRANGE", key, 0, -1];
+    public JsonArray ReadList(string key) => new("LRANGE", key, 0, -1);
 
     /// <inheritdoc/>
     public string? FinalValue(SimCluster cluster, string keyspace, JsonArray read)

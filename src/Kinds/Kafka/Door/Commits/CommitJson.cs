@@ -50,8 +50,10 @@ internal static class CommitJson
         }
 
         return name.ValueEquals("commit") && length == 5
-            ? OfOffset(CommitAction.Commit, operation[1], operation[2], operation[3])
-                with { Offset = Offset(operation[4]) }
+            ? OfOffset(CommitAction.Commit, operation[1], operation[2], operation[3]) with
+            {
+                Offset = Offset(operation[4]),
+            }
             : name.ValueEquals("offset") && length == 4
             ? OfOffset(CommitAction.Read, operation[1], operation[2], operation[3])
             : throw new PartRefusedException(
