@@ -98,7 +98,8 @@ internal sealed class ChartRelease : IAsyncDisposable
         (await Core.ListNamespacedPodAsync(Namespace, labelSelector: "app.kubernetes.io/name=quorate")).Items;
 
     public static bool IsReady(V1Pod pod) =>
-        pod.Metadata.DeletionTimestamp is null && pod.Status.Conditions?.Any(static c => c.Status == "True") == true;
+        pod.Metadata.DeletionTimestamp is null
+        && pod.Status.Conditions?.Any(static condition => condition is { Type: "Ready", Status: "True" }) == true;
 
     public Task CreateSecretAsync(string name, params (string Key, string Value)[] data) =>
         Core.CreateNamespacedSecretAsync(
