@@ -101,9 +101,6 @@ public static class FeatureLevel
     /// <summary>A Kafka keyspace may spread its partitions over several shards.</summary>
     public const int ShardedKafka = 15;
 
-    /// <summary>The driver of a transaction can limit the size of a participant's results.</summary>
-    public const int ResultLimits = 16;
-
     /// <summary>Keyspaces may be of the kind dynamodb.</summary>
     public const int TableKeyspaces = 16;
 

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.Node;
 using Quorate.StateMachines.Transactions;
@@ -96,7 +95,7 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
         Meter.NoteAttempt();
         var attempt = new TransactionAttempt(
             new(_id.Value, Interlocked.Increment(ref _attempts)), age, parts, request.Client,
-            node.Level >= FeatureLevel.ResultLimits ? request.Memory?.LimitOfEach(parts.Length) : null);
+            request.Memory?.LimitOfEach(parts.Length));
         while (attempt.Outcome is null)
         {
             if (attempt.WaitsFor is { } shard)

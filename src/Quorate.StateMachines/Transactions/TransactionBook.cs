@@ -72,7 +72,6 @@ public sealed class TransactionBook : IShardTransactions
         if (NextDeadline is null) { _head = _head with { ReviewedAt = command.Clock }; }
         TransactionReply? answer = Decode(command.Payload) switch
         {
-            Prepare { ResultLimit: not null } when command.Level < FeatureLevel.ResultLimits => null,
             Prepare prepare when isSupported && parts is not null => ApplyPrepare(prepare, command, parts, store),
             Decide decide when isSupported && parts is not null => ApplyDecide(decide, command, parts, store),
             Settle settle when parts is not null => ApplySettle(settle, command, parts, store),

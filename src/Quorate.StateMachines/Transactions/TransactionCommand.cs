@@ -86,9 +86,7 @@ public abstract record TransactionCommand
     public sealed record Prepare(AttemptId Attempt, ulong Age, ShardId Coordinator, ReadOnlyMemory<byte> Part)
         : TransactionCommand
     {
-        /// <summary>
-        /// The size of results for which the driver has memory, or null. Needs <see cref="FeatureLevel.ResultLimits"/>.
-        /// </summary>
+        /// <summary>The size of results for which the driver has memory, or null.</summary>
         public int? ResultLimit { get; init; }
 
         private protected override void Write(ByteWriter writer)

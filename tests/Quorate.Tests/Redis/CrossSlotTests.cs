@@ -162,16 +162,6 @@ public sealed class CrossSlotTests
     }
 
     [Fact]
-    public async Task A_result_limit_is_not_sent_until_all_members_can_read_it()
-    {
-        _node.Level = FeatureLevel.ResultLimits - 1;
-        var sent = new List<TransactionCommand?>();
-        _node[3].BeforeProposal = command => sent.Add(TransactionCommand.Decode(command.Span));
-        Assert.Equal("*2 :1 :1", await Exec("INCR b", "INCR a"));
-        Assert.Null(Assert.Single(sent.OfType<TransactionCommand.Prepare>()).ResultLimit);
-    }
-
-    [Fact]
     public async Task Slots_stay_apart_until_all_members_support_transactions()
     {
         _node.Level = FeatureLevel.Transactions - 1;
