@@ -11,6 +11,7 @@ using Quorate.Dev;
 using Quorate.Doctor;
 using Quorate.Doors;
 using Quorate.DynamoDb.Verbs;
+using Quorate.DynamoDb.Verbs.Cap;
 using Quorate.Health;
 using Quorate.Host;
 using Quorate.Inspect;
@@ -44,7 +45,7 @@ internal static class CommandLine
             + "each from its own keyspaces. To try it, run 'quorate dev', which starts a local cluster of three "
             + "members.")
         {
-            DevCommand.Create(),
+            DevCommand.Create(CapLab.Experiment),
             StartCommand.Create(),
             EtcdCommand.Create(),
             StatusCommand.Create(),

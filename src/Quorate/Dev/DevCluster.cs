@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Quorate.Cli;
+using Quorate.Lab;
 using Quorate.Lab.Processes;
 
 namespace Quorate.Dev;
@@ -15,12 +16,16 @@ internal sealed class DevCluster : IDisposable
     /// <summary>Prepares the nodes.</summary>
     /// <param name="ports">Where they are reached.</param>
     /// <param name="directory">For data and logs.</param>
+    /// <param name="experiment">Needs ports of its own.</param>
     /// <param name="isDirect">There is nothing between them.</param>
     /// <param name="isTraced">They trace all requests.</param>
-    public DevCluster(NodePorts[] ports, string directory, bool isDirect, bool isTraced = false)
+    public DevCluster(NodePorts[] ports, string directory, LabExperiment experiment, bool isDirect, bool isTraced)
     {
         string cluster = string.Join(',', ports.Select((p, i) => $"n{i + 1}={DevNode.PeerUrlOf(p)}"));
-        Nodes = [.. ports.Select((p, i) => new DevNode($"n{i + 1}", p, directory, cluster, isDirect, isTraced))];
+        Nodes =
+        [
+            .. ports.Select((p, i) => new DevNode($"n{i + 1}", p, directory, cluster, experiment, isDirect, isTraced)),
+        ];
         if (!isDirect) { Links = new PeerLinks([.. ports.Zip(Nodes, static (p, node) => (p.Peer, (Func<int>)(() => node.PeerPort)))], id => Array.FindIndex(Nodes, node => node.Id == id)); }
     }
 

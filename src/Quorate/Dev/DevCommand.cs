@@ -22,7 +22,7 @@ internal static class DevCommand
     private static readonly TimeSpan AskEvery = TimeSpan.FromMilliseconds(250);
 
     /// <summary>Creates the verb.</summary>
-    public static Command Create()
+    public static Command Create(LabExperiment experiment)
     {
         var nodes = new Option<int>("--nodes", "-n")
         {
@@ -95,14 +95,14 @@ internal static class DevCommand
             var screen = new DevScreen(parsed.InvocationConfiguration.Output, isTerminal: !Console.IsOutputRedirected, hasKeys);
             return (int)await RunAsync(
                 count, offset, parsed.GetValue(dataDir), parsed.GetValue(direct), parsed.GetValue(trace), run, after,
-                screen, signals);
+                experiment, screen, signals);
         });
         return verb;
     }
 
     private static async Task<ExitCode> RunAsync(
         int count, int portOffset, string? dataDir, bool isDirect, bool isTraced, RunFile? run, TimeSpan? exitAfter,
-        DevScreen screen, StopSignals signals)
+        LabExperiment experiment, DevScreen screen, StopSignals signals)
     {
         ExitCode outcome = ExitCode.Ok;
         string directory = dataDir is null
@@ -114,7 +114,7 @@ internal static class DevCommand
             var remarks = new List<string>();
             NodePorts[] ports = DevPorts.Choose(count, portOffset, dataDir is null ? null : directory, remarks);
             foreach (string remark in remarks) { screen.Line(remark); }
-            using var cluster = new DevCluster(ports, directory, isDirect || count == 1, isTraced);
+            using var cluster = new DevCluster(ports, directory, experiment, isDirect || count == 1, isTraced);
             if (run is not null) { RunReplay.Check(run, new ProcessLab(cluster)); }
             long started = Stopwatch.GetTimestamp();
             screen.Line($"starting {count} {(count == 1 ? "node" : "nodes")} in {directory}");
@@ -125,7 +125,7 @@ internal static class DevCommand
                 await cluster.AskAsync();
                 var processes = new ProcessLab(cluster);
                 var load = new ProcessLoad(processes);
-                await using var lab = new LabHost(processes, load);
+                await using var lab = new LabHost(processes, load, experiment.Open(cluster, processes));
                 using var keys = new KeyRelay(cluster);
                 var lessons = new LessonRoutes([.. lab.Routes, .. keys.Routes], processes.LoadUrls, cluster);
                 var options = new DashboardOptions

@@ -7,6 +7,7 @@ using Quorate.Doors;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Host;
+using Quorate.Lab;
 using Quorate.Lab.Processes;
 using Quorate.Settings;
 
@@ -25,6 +26,7 @@ internal sealed partial class DevNode : IDisposable
     private readonly string _tokenFile;
     private readonly string _logPath;
     private readonly HeldPort[] _ports;
+    private readonly Dictionary<string, HeldPort> _labPorts;
     private readonly RpcClient _client;
     private readonly Way _answers = new();
     private readonly Relay _load;
@@ -33,7 +35,9 @@ internal sealed partial class DevNode : IDisposable
     private Task _asking = Task.CompletedTask;
 
     /// <summary>Prepares a node; <see cref="Start"/> runs it.</summary>
-    public DevNode(string name, NodePorts ports, string directory, string initialCluster, bool isDirect, bool isTraced)
+    public DevNode(
+        string name, NodePorts ports, string directory, string initialCluster, LabExperiment experiment, bool isDirect,
+        bool isTraced)
     {
         Name = name;
         ClientUrl = $"http://127.0.0.1:{ports.Client}";
@@ -41,7 +45,9 @@ internal sealed partial class DevNode : IDisposable
         KindPorts = [.. DoorTable.Kinds.All.Zip(ports.Kinds)];
         Id = ClusterIdentity.MemberId([PeerUrl], Token);
         (HeldPort peer, HeldPort admin) = (new(isDirect ? ports.Peer : 0), new()); // Nobody but us has to know them.
-        _ports = [new(ports.Client), .. ports.Kinds.Select(static port => new HeldPort(port)), peer, admin];
+        HeldPort[] known = [new(ports.Client), .. ports.Kinds.Select(static port => new HeldPort(port))];
+        _labPorts = experiment.Keyspaces.ToDictionary(static keyspace => keyspace, static _ => new HeldPort());
+        _ports = [.. known, .. _labPorts.Values, peer, admin];
         PeerPort = peer.Number;
         AdminUrl = string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{admin.Number}");
         _logPath = Path.Combine(directory, name + ".log");
@@ -54,6 +60,8 @@ internal sealed partial class DevNode : IDisposable
             "start", "--stop-with-stdin", "--lab", "--name", name, "--data-dir", Path.Combine(directory, name),
             "--listen-client-urls", ClientUrl, "--initial-advertise-peer-urls", PeerUrl,
             .. KindPorts.SelectMany(static one => new[] { $"--{one.Kind.Name}-listen", $"127.0.0.1:{one.Port}" }),
+            .. _labPorts.SelectMany(one =>
+                new[] { "--keyspace-listen", $"{one.Key}={experiment.Scheme}://127.0.0.1:{one.Value.Number}" }),
             "--listen-peer-urls", string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{PeerPort}"), "--listen-admin-urls", AdminUrl, "--admin-actions",
             "--initial-cluster", initialCluster, "--initial-cluster-token", Token,
             // Pages of other sites could write keys into a server without users, which etcd's defaults let them.
@@ -120,6 +128,9 @@ internal sealed partial class DevNode : IDisposable
 
     /// <summary>The URL under which the others know a node with these ports.</summary>
     public static string PeerUrlOf(NodePorts ports) => $"http://127.0.0.1:{ports.Peer}";
+
+    /// <summary>Where it serves a keyspace of the <see cref="LabExperiment"/>.</summary>
+    public Uri UrlOf(string keyspace) => new($"http://127.0.0.1:{_labPorts[keyspace].Number}");
 
     /// <summary>Starts the process.</summary>
     public void Start()

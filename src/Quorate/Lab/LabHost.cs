@@ -15,13 +15,13 @@ internal sealed class LabHost : IDashboardSource, IAsyncDisposable
     private readonly ImmutableArray<Place> _places;
 
     /// <param name="processes">The nodes of <c>dev</c>.</param>
-    /// <param name="load">Their clients.</param>
-    public LabHost(ILab processes, ILabPart load)
+    /// <param name="parts">Their clients.</param>
+    public LabHost(ILab processes, params ImmutableArray<ILabPart> parts)
     {
         // Each lab, and each part that it has beside its nodes, stands here.
         _places =
         [
-            new(Processes, processes, [load]),
+            new(Processes, processes, parts),
             new("simulation", new SimLab(), []),
         ];
         Routes =

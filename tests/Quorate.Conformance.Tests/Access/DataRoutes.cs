@@ -139,6 +139,7 @@ internal static class DataRoutes
         ["streams/reset-offsets"] = Need.Rights,
         ["objects/read"] = Need.Rights,
         ["objects/write"] = Need.Rights,
+        ["tables/read"] = Need.Rights,
         ["security"] = Need.Nothing, // It needs a session of root, and returns no data.
         ["maintenance/move-leader"] = Need.Administrator,
         ["maintenance/compact"] = Need.Administrator,

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.DynamoDb.Door.Connections;
+using Quorate.DynamoDb.Door.Dashboard;
 using Quorate.DynamoDb.Door.Keys;
 using Quorate.DynamoDb.Door.Transactions;
 using Quorate.DynamoDb.Machine;
@@ -22,6 +23,8 @@ internal sealed class DynamoDbDoorKind : DoorKind
     public override string Title => "DynamoDB";
 
     public override ImmutableArray<UrlScheme> Schemes => [Scheme];
+
+    public override ImmutableArray<KindRoute> Routes => [TableRoute.Read];
 
     public override ImmutableArray<KindSetting> Settings => [PortDefault.Setting];
 

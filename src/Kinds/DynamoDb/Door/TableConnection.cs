@@ -15,7 +15,7 @@ namespace Quorate.DynamoDb.Door;
 internal sealed class TableConnection : HttpSession, IInlineCaller
 {
     /// <summary>The scheme of the port through which a member's console sends requests.</summary>
-    public const string DashboardScheme = "dashboard";
+    public const string DashboardScheme = FrontDoors.Dashboard.HttpDoorClient.Scheme;
 
     private const int MaxRuns = 3; // Both the users and a table of this member's replica can be outdated.
     private const int MaxBriefBytes = 16 * 1024; // Parsing more takes longer than a change of threads.

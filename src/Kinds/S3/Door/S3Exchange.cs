@@ -60,7 +60,7 @@ internal sealed class S3Exchange(S3Session session) : IDisposable
     public bool IsTls => session.Port?.Scheme == "s3s";
 
     /// <summary>True if the console of a member has sent the request.</summary>
-    public bool IsDashboard => session.Port?.Scheme == Dashboard.ObjectRoutes.Scheme;
+    public bool IsDashboard => session.Port?.Scheme == FrontDoors.Dashboard.HttpDoorClient.Scheme;
 
     /// <summary>The connection's memory.</summary>
     public MemoryClient Memory => session.Memory;

@@ -2,9 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
-using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
-using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Dashboard;
 using Quorate.FrontDoors.Dashboard.Keys;
 using Quorate.FrontDoors.Host;
@@ -20,9 +18,6 @@ namespace Quorate.S3.Door.Dashboard;
 /// </summary>
 internal static class ObjectRoutes
 {
-    /// <summary>The scheme of the dashboard's connections. No real port can have it.</summary>
-    public const string Scheme = "dashboard";
-
     private const int MaxResponseBytes = 1024 * 1024;
 
     /// <summary>All routes.</summary>
@@ -44,7 +39,7 @@ internal static class ObjectRoutes
             if (Objection(node, request.Session, keyspace) is { } objection) { return objection; }
             request = request.For(keyspace);
             using HttpRequestMessage message = PageRequest.Translate(request, isWrite);
-            using HttpClient client = Connect(host, keyspace, request.Session.From);
+            using HttpClient client = HttpDoorClient.Connect<S3Server>(host, keyspace, request, MaxResponseBytes);
             using HttpResponseMessage response = await client.SendAsync(message, request.Stop).ConfigureAwait(false);
             byte[] body = await response.Content.ReadAsByteArrayAsync(request.Stop).ConfigureAwait(false);
             if (!response.IsSuccessStatusCode) { return Refusal(request, keyspace, response.StatusCode, body); }
@@ -81,22 +76,6 @@ internal static class ObjectRoutes
 
         return node.Keyspaces.Find(keyspace)?.Machine == S3Kind.Machine.Id ? null : DashboardAnswer.Refuse(
             StatusCodes.Status404NotFound, "There is no such S3 keyspace. 'quorate start --s3-listen' creates one.");
-    }
-
-    private static HttpClient Connect(DoorHost host, string keyspace, string from)
-    {
-        S3Server door = host.Doors.OfType<S3Server>().Single();
-        var address = new IPEndPoint(IPAddress.None, 0);
-        var port = new DoorPort(Scheme, address) { Keyspace = keyspace, NameElsewhere = Scheme };
-        Task Serve(ConnectionContext connection) =>
-            host.Elsewhere?.ServeAsync(connection, door, port) ?? door.ServeAsync(connection, port);
-        var handler = new SocketsHttpHandler
-        {
-            UseProxy = false,
-            AllowAutoRedirect = false,
-            ConnectCallback = (_, _) => new(new DoorStream(Serve, from)),
-        };
-        return new(handler) { MaxResponseContentBufferSize = MaxResponseBytes, Timeout = Timeout.InfiniteTimeSpan };
     }
 
     private static DashboardAnswer Refusal(

@@ -1,4 +1,3 @@
-using System.Text;
 using System.Text.Json;
 using Quorate.FrontDoors.Dashboard;
 using Quorate.FrontDoors.Http1;
@@ -23,15 +22,8 @@ internal static class PageRequest
         }
 
         var message = new HttpRequestMessage(new(method!), new Uri($"http://localhost{Target(fields)}", Verbatim));
-        message.Headers.ConnectionClose = true;
         if (Text(fields, "range") is { } range) { message.Headers.Add("Range", range); }
         if (Text(fields, "etag") is { } etag) { message.Headers.Add("If-Match", etag); }
-        if (request.Login is { } login)
-        {
-            byte[] credentials = Encoding.UTF8.GetBytes($"{login.Name}:{login.Password}");
-            message.Headers.Authorization = new("Basic", Convert.ToBase64String(credentials));
-        }
-
         if (isWrite)
         {
             message.Content = new StreamContent(request.Content ?? Stream.Null);

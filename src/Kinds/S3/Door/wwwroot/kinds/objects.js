@@ -7,7 +7,7 @@ import { Form, TextField } from "../parts/keys/editor.js";
 import { Login } from "../parts/keys/login.js";
 import { clientOf } from "../parts/kinds/object-client.js";
 import { Details } from "../parts/kinds/object-details.js";
-import { usePolled } from "../parts/kinds/object-polling.js";
+import { usePolled } from "../parts/polling.js";
 import { Table, useFirst } from "../parts/table.js";
 
 const keyspacesOf = (state) => [...new Set(

@@ -4,7 +4,7 @@ import { visible } from "../bytes.js";
 import { count, size } from "../format.js";
 import { Form } from "../keys/editor.js";
 import { Facts, Table } from "../table.js";
-import { usePolled } from "./object-polling.js";
+import { usePolled } from "../polling.js";
 
 const tones = { Healthy: "good", Degraded: "warn" };
 

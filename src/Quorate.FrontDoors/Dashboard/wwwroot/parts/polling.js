@@ -1,12 +1,13 @@
-import { useEffect, useState } from "../../view.js";
+import { useEffect, useState } from "../view.js";
 
 const Pause = 2000; // ms
 
 /**
  * Calls `load` every two seconds and whenever `reloads` changes, and returns { value, error }. A temporary failure
- * keeps the last value. Polling stops while the keyspace requires a login.
+ * keeps the last value. Polling stops while the keyspace requires a login. With `isOnce`, it only repeats a load
+ * that has failed temporarily.
  */
-export function usePolled(load, subject, reloads) {
+export function usePolled(load, subject, reloads, isOnce = false) {
   const id = JSON.stringify(subject);
   const [seen, setSeen] = useState({});
   useEffect(() => {
@@ -17,7 +18,8 @@ export function usePolled(load, subject, reloads) {
       if (isOver) return;
       const keeps = (last) => last.id === id && !(next.error?.status < 500);
       if (next) setSeen((last) => ({ id, value: keeps(last) ? last.value : undefined, ...next }));
-      if (!next?.error?.login) timer = setTimeout(poll, Pause);
+      const isFinal = isOnce && next && (!next.error || next.error.status < 500);
+      if (!isFinal && !next?.error?.login) timer = setTimeout(poll, Pause);
     };
     poll();
     return () => {
