@@ -39,6 +39,9 @@ public sealed partial class Site : IAsyncDisposable
     /// <summary>Where Kafka's clients do.</summary>
     public string KafkaPort => KafkaOfFirstNode().Match(_dev!.Log).Groups["port"].Value;
 
+    /// <summary>The first node's DynamoDB endpoint.</summary>
+    public string DynamoDbUrl => DynamoDbOfFirstNode().Match(_dev!.Log).Groups["url"].Value;
+
     /// <summary>Opens the link as somebody new with all nodes whole, whatever the test before has left, goes to a page, and does what the test does; then demands that the console had no error, and that nobody else was asked for anything.</summary>
     /// <param name="path">As in the address, behind <c>#/</c>.</param>
     /// <param name="look">The test.</param>
@@ -197,4 +200,7 @@ public sealed partial class Site : IAsyncDisposable
 
     [GeneratedRegex(@"kcat -P -b (?<port>\S+)")]
     private static partial Regex KafkaOfFirstNode();
+
+    [GeneratedRegex(@"aws dynamodb .*--endpoint-url (?<url>\S+)")]
+    private static partial Regex DynamoDbOfFirstNode();
 }

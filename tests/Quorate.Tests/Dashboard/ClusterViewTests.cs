@@ -36,6 +36,14 @@ public sealed class ClusterViewTests
                 "bad: default has no quorum: 1 of 3 replicas are available, and it needs 2",
                 "bad: n1 is unreachable", "bad: n3 is unreachable",
             ]),
+        ["sites of one replica"] = (Told.Sites(write: 2), Healthy, []),
+        ["writes need all sites"] = (Told.Sites(write: 3), $"warn: 3 of 3 members up, {NoReserve}", []),
+        ["a site is gone"] = (
+            Told.Sites(write: 2).Without(3),
+            "warn: 2 of 3 members up, 1 site down, but the next failure can stop writes", ["bad: n3 is unreachable"]),
+        ["a site that writes need is gone"] = (
+            Told.Sites(write: 3).Without(3), "bad: 2 of 3 members up, but writes in carts need 3 sites",
+            ["bad: n3 is unreachable"]),
         ["nobody is there"] = (
             Told.Cluster(3).Without(1, 2, 3), "bad: 0 of 3 members up",
             ["bad: n1 is unreachable", "bad: n2 is unreachable", "bad: n3 is unreachable"]),

@@ -28,6 +28,17 @@ internal static class Told
         return [.. names.Select((name, i) => new SeenNode(name, IsUp: true, reports[i]))];
     }
 
+    /// <summary>Three nodes, each of which also has a site of the keyspace carts.</summary>
+    public static SeenNode[] Sites(int write) => Cluster(3, nodes =>
+    {
+        for (int i = 1; i <= nodes.Length; i++)
+        {
+            nodes[i - 1]["node"]!["groups"]![$"1{i}"] = new JsonObject { ["role"] = "leader", ["term"] = 1 };
+            nodes[i - 1]["groups"]![$"1{i}"] =
+                JsonNode.Parse($$"""{"keyspace":"carts","sites":3,"members":["n{{i}}"],"writeSites":{{write}}}""");
+        }
+    });
+
     /// <summary>The same nodes, some of which do not answer any more.</summary>
     public static SeenNode[] Without(this SeenNode[] nodes, params int[] gone) =>
         [.. nodes.Select((node, i) => gone.Contains(i + 1) ? node with { IsUp = false, Since = 1000, Silence = 500 } : node)];

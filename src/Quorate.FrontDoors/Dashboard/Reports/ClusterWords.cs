@@ -25,7 +25,7 @@ internal static class ClusterWords
         if (up == 0) { return Say("bad", count); }
         if (groups.Count == 0) { return Say("warn", $"{count}, starting"); }
 
-        SeenGroup[] still = [.. groups.Where(static group => group.Leader is null || group.MayFail < 0)];
+        SeenGroup[] still = [.. groups.Where(static group => group is { IsServing: false, WriteSites: 0 })];
         if (still.Length > 0)
         {
             string which = still.Length == groups.Count ? ""
@@ -45,11 +45,18 @@ internal static class ClusterWords
             }
         }
 
-        int mayFail = groups.Min(static group => group.MayFail);
-        string led = $"{count}, every shard has a leader";
+        if (groups.FirstOrDefault(group => MayFail(group, groups) < 0) is { } stuck)
+        {
+            string needed = Brief.Count(stuck.WriteSites, "site");
+            return Say("bad", $"{count}, but writes in {stuck.About.Text("keyspace")} need {needed}");
+        }
+
+        int mayFail = groups.Min(group => MayFail(group, groups));
+        int down = SitesDown(groups);
+        string led = $"{count}, {(down == 0 ? "every shard has a leader" : $"{Brief.Count(down, "site")} down")}";
         if (mayFail > 0)
         {
-            return up == nodes.Count
+            return up == nodes.Count && down == 0
                 ? Say("good", $"{led}, {Brief.Count(mayFail, "member")} can fail")
                 : Say("warn", $"{led}, {Brief.Count(mayFail, "more member")} can fail");
         }
@@ -63,7 +70,7 @@ internal static class ClusterWords
     public static JsonObject Attention(IReadOnlyList<SeenNode> nodes, IReadOnlyList<SeenGroup> groups)
     {
         var items = new JsonObject();
-        foreach (SeenGroup group in groups.Where(static group => group.Leader is null || group.MayFail < 0))
+        foreach (SeenGroup group in groups.Where(static group => !group.IsServing))
         {
             Add($"group-{group.Number}", "bad", group.MayFail < 0
                 ? $"{group.Title} has no quorum: {group.Healthy} of {group.Voters.Length} replicas are available, " +
@@ -122,6 +129,18 @@ internal static class ClusterWords
         void Add(string id, string level, string text, string page) =>
             items[id] = new JsonObject { ["level"] = level, ["text"] = text, ["page"] = page };
     }
+
+    // No member reports a site whose replicas are all down.
+    private static int SitesDown(IReadOnlyList<SeenGroup> groups) => groups.Where(static group => group.WriteSites > 0)
+        .GroupBy(static site => site.About.Text("keyspace"))
+        .Sum(static all => Math.Max(0, (int)all.First().About.Number("sites") - all.Count(site => site.IsServing)));
+
+    // An available keyspace accepts writes until fewer than W sites are left, and its weakest sites fail first.
+    private static int MayFail(SeenGroup group, IReadOnlyList<SeenGroup> all) => group.WriteSites == 0
+        ? group.MayFail
+        : all.Where(site => site is { WriteSites: > 0, IsServing: true }
+                && site.About.Text("keyspace") == group.About.Text("keyspace"))
+            .Select(static site => site.MayFail + 1).Order().SkipLast(group.WriteSites - 1).Sum() - 1;
 
     private static IEnumerable<(string Key, string Reason)> ProblemsOf(SeenNode node) =>
         node.Now["node"].Object("problems").Select(static one => (one.Key, one.Value.AsText() ?? ""));

@@ -159,6 +159,12 @@ public sealed class NodeReport(INodeClient node, Func<NodeCounters> counters, Ev
         };
         if (group.LeaderNode != NodeId.None) { about["leader"] = names[group.LeaderNode]; }
         if (keyspace?.VolumeOf(group.Shard) is not null) { about["volume"] = true; }
+        if (keyspace?.SiteOf(group.Shard) is not null)
+        {
+            about["sites"] = keyspace.Sites.Length;
+            about["writeSites"] = keyspace.Quorums.Write;
+        }
+
         if (keyspace is { IsSpread: true } && keyspace.Shards.Contains(group.Shard))
         {
             SlotRange slots = keyspace.SlotsOf(group.Shard);

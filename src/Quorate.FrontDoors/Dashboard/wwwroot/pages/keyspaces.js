@@ -59,6 +59,6 @@ function Group({ group, state }) {
       number("In flight", (one) => one.inFlight > 0 && size(one.inFlight), "Sent and not yet acknowledged"),
       number("Last contact", (one) => (one.heard === false ? "Never" : one.heard && `${span(one.heard)} ago`)),
     ]} />
-    ${!(group.slots?.[0] > 0) && html`<${Maintenance} state=${state} group=${group} />`}
+    ${!(group.slots?.[0] > 0 || group.writeSites) && html`<${Maintenance} state=${state} group=${group} />`}
   </section>`;
 }
