@@ -1,0 +1,75 @@
+using Quorate.Core;
+using Quorate.DynamoDb.Machine;
+using Quorate.Simulation;
+using Quorate.Simulation.Disk;
+
+namespace Quorate.DynamoDb.Simulation;
+
+/// <summary>An available keyspace under partitions and wrong clocks. Half of the runs also lose a site's data.</summary>
+internal static class SiteScenario
+{
+    public static SimPlan Plan(ulong seed)
+    {
+        var random = new Prng(seed ^ 0x517E5);
+        SimFault? loss = (seed % 4) switch
+        {
+            0 => new LostSites(),
+            1 => new RestoredDisks { Interval = Millis(2_000, 4_000), Age = Millis(500, 4_000) },
+            _ => null,
+        };
+
+        // Among at most four nodes, only one gets old disks.
+        bool hasRegions = loss is not RestoredDisks && random.Chance(1, 5);
+        int sites = hasRegions || random.Chance(1, 6) ? 2 : 3 + (random.Below(4) / 3);
+        SimFault[] others =
+        [
+            new CrashNodes { Interval = Millis(2_000, 5_000), Down = Millis(200, 3_000), Outcome = SimCrash.Mixed },
+            new Pauses { Interval = Millis(3_000, 5_000), For = Millis(500, 3_000) },
+            new SlowDisks { Interval = Millis(2_000, 4_000), Stall = Millis(200, 2_000) },
+            new BrokenConnections(),
+        ];
+        var options = new SimOptions();
+        return new()
+        {
+            Seed = seed,
+            Options = options with
+            {
+                Nodes = hasRegions ? 6 : Math.Max(sites, 3 + random.Below(2)),
+                Zones = hasRegions ? sites : 1,
+                ClusterGroup = true,
+                PlacesCopies = true,
+                Streams = random.Chance(3, 4),
+                TickMilliseconds = 20,
+                RequestTicks = 150,
+                Raft = options.Raft with { HeartbeatTicks = 5, ElectionTicks = 30 },
+                FlushEntries = 50 + random.Below(400),
+                Layout =
+                [
+                    new("sites", DynamoDbKind.Machine) { Sites = sites, HasRegions = hasRegions, Replicas = hasRegions ? 3 : 1 },
+                ],
+            },
+            Workloads =
+            [
+                new SiteWorkload
+                {
+                    Sites = sites,
+                    LosesSites = loss is not null,
+                    HasCounters = random.Chance(2, 3),
+                    Clients = 5 + random.Below(6),
+                    Keys = 3 + random.Below(8),
+                    ThinkMillis = 30 + random.Below(100),
+                },
+            ],
+            Faults =
+            [
+                new Partitions { Interval = Millis(2_000, 6_000), For = Millis(1_000, 5_000) },
+                new ClockJumps { Interval = Millis(700, 4_000) },
+                .. others.Where(_ => random.Chance(1, 3)).Append(loss).OfType<SimFault>(),
+            ],
+            Span = Millis(8_000, 12_000),
+            HealWithin = TimeSpan.FromSeconds(60),
+        };
+
+        TimeSpan Millis(long low, long high) => TimeSpan.FromMilliseconds(random.Between(low, high));
+    }
+}

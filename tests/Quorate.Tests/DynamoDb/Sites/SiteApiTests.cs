@@ -1,0 +1,102 @@
+using System.Text.Json.Nodes;
+using Quorate.Tests.Kinds;
+using Xunit;
+
+namespace Quorate.Tests.DynamoDb.Sites;
+
+/// <summary>What clients of an available keyspace see, on three whole servers.</summary>
+public sealed class SiteApiTests : IAsyncDisposable
+{
+    private static readonly DynamoDbSample Kind = new();
+    private static readonly (string, string) WriteOne = ("quorate-write", "1");
+    private static readonly (string, string) ReadAll = ("quorate-read", "all");
+
+    private readonly KindCluster _cluster = new([Kind], "a", "b", "c");
+
+    public ValueTask DisposeAsync() => _cluster.DisposeAsync();
+
+    [Fact]
+    public async Task Every_call_works_and_an_absent_site_shows_in_errors_and_metrics()
+    {
+        await _cluster.StartAsync(["a", "b", "c"]);
+        await Eventually.HoldsAsync(() => _cluster.RunAsync("keyspace create dynamodb --kind dynamodb --sites 3 --write 3"));
+        using KindConnection a = _cluster.Connect(Kind, "a");
+        await a.DemandAsync(
+            "CreateTable",
+            $"{{'TableName':'list',{DynamoDbSample.Schema},'Tags':[{{'Key':'quorate:counters','Value':'n'}}]}}");
+        await UsesBatchesTransactionsAndPagesAsync(a);
+        await RefusesAsync(a);
+        await ExpiresItemsAsync(a);
+
+        await _cluster.StopAsync("c");
+        RawTableResponse open = await a.AskAsync("PutItem", Put("open"));
+        Assert.Equal("InternalServerError", open.Code);
+        Assert.Equal("ThrottlingException", (await a.AskAsync("GetItem", On("open"), ReadAll)).Code);
+        await a.DemandAsync("DeleteItem", On("1"), WriteOne);
+        await Eventually.HoldsAsync(async () =>
+        {
+            string metrics = await _cluster.MetricsAsync("a");
+            Assert.All(
+                ["lag_seconds", "lag_changes", "tombstones", "serving"],
+                name => Assert.Matches($"quorate_dynamodb_site_{name}{{keyspace=\"dynamodb\",site=.*}} [1-9]", metrics));
+        });
+    }
+
+    private static string Key(string sort) => $"'p':{{'S':'p'}},'s':{{'S':'{sort}'}}";
+
+    private static string On(string sort, string more = "") => $"{{'TableName':'list','Key':{{{Key(sort)}}}{more}}}";
+
+    private static string Put(string sort, string more = "") => $"{{'TableName':'list','Item':{{{Key(sort)}{more}}}}}";
+
+    private static string Change(string expression) =>
+        On("1", $",'UpdateExpression':'{expression}','ExpressionAttributeValues':{{':x':{{'N':'5'}}}}");
+
+    private static async Task UsesBatchesTransactionsAndPagesAsync(KindConnection a)
+    {
+        IEnumerable<string> puts = Enumerable.Range(1, 6).Select(i => $"{{'PutRequest':{{'Item':{{{Key($"{i}")}}}}}}}");
+        await a.DemandAsync("BatchWriteItem", $"{{'RequestItems':{{'list':[{string.Join(',', puts)}]}}}}");
+        await a.DemandAsync(
+            "TransactWriteItems",
+            $"{{'ClientRequestToken':'t','TransactItems':[{{'Delete':{On("5")}}},{{'Update':{Change("ADD n :x")}}}]}}");
+        JsonNode read = await a.DemandAsync("TransactGetItems", $"{{'TransactItems':[{{'Get':{On("1")}}}]}}");
+        Assert.Equal("5", (string?)read["Responses"]![0]!["Item"]!["n"]!["N"]);
+        read = await a.DemandAsync(
+            "BatchGetItem", $"{{'RequestItems':{{'list':{{'Keys':[{{{Key("5")}}},{{{Key("6")}}}]}}}}}}", ReadAll);
+        Assert.Equal("6", SortKeys(read["Responses"]!["list"]));
+        read = await a.DemandAsync("Query", $"{{{DynamoDbSample.Partition},'ScanIndexForward':false,'Limit':3}}", ReadAll);
+        Assert.Equal("643", SortKeys(read["Items"]));
+        string start = read["LastEvaluatedKey"]!.ToJsonString();
+        read = await a.DemandAsync("Scan", $"{{'TableName':'list','ExclusiveStartKey':{start}}}", ReadAll);
+        Assert.Equal("46", SortKeys(read["Items"]));
+
+        static string SortKeys(JsonNode? items) => string.Concat(items!.AsArray().Select(item => item!["s"]!["S"]));
+    }
+
+    private static async Task RefusesAsync(KindConnection a)
+    {
+        const string Conflicts = "'TableName':'quorate.conflicts'";
+        const string Record = "{'table':{'S':'list'},'id':{'S':'1'}}";
+        await a.DemandAsync("DescribeTable", $"{{{Conflicts}}}");
+        await a.DemandAsync("GetItem", $"{{{Conflicts},'Key':{Record}}}");
+        await RefusedAsync("read-only", "PutItem", $"{{{Conflicts},'Item':{Record}}}");
+        await RefusedAsync("read-only", "CreateTable", $"{{{Conflicts},{DynamoDbSample.Schema}}}");
+        await RefusedAsync("from 1 to 3", "PutItem", Put("x"), ("quorate-write", "4"));
+        await RefusedAsync("from 1 to 3", "GetItem", On("x"), ("quorate-read", "0"));
+        await RefusedAsync("64-bit integer", "PutItem", Put("x", ",'n':{'N':'1.5'}"));
+        await RefusedAsync("Change it with ADD", "UpdateItem", Change("SET n = :x"));
+
+        async Task RefusedAsync(string words, string operation, string json, params (string, string)[] headers)
+        {
+            RawTableResponse response = await a.AskUntilServedAsync(operation, json, headers);
+            Assert.Contains(words, (string?)response.Json["message"], StringComparison.Ordinal);
+        }
+    }
+
+    private static async Task ExpiresItemsAsync(KindConnection a)
+    {
+        await a.DemandAsync("PutItem", Put("old", $",'t':{{'N':'{DateTimeOffset.UtcNow.ToUnixTimeSeconds() - 60}'}}"));
+        await a.DemandAsync(
+            "UpdateTimeToLive", "{'TableName':'list','TimeToLiveSpecification':{'Enabled':true,'AttributeName':'t'}}");
+        await Eventually.HoldsAsync(async () => Assert.Null((await a.DemandAsync("GetItem", On("old"), ReadAll))["Item"]));
+    }
+}
