@@ -181,6 +181,19 @@ tests:
               description: Delete data or raise the quota. For an etcd keyspace, disarm the alarm afterwards.
   - interval: 1m
     input_series:
+      - series: 'quorate_dynamodb_site_lag_seconds{job="quorate", instance="a", keyspace="carts", site="3", peer="4"}'
+        values: '0+60x10'
+    alert_rule_test:
+      - {eval_time: 6m, alertname: QuorateSiteLagging}
+      - eval_time: 8m
+        alertname: QuorateSiteLagging
+        exp_alerts:
+          - exp_labels: {severity: warning, job: quorate, keyspace: carts, peer: "4"}
+            exp_annotations:
+              summary: site 4 of the keyspace carts is not replicating to all others
+              description: Tombstones pile up meanwhile. Reconnect the site, or run quorate site replace if it is lost.
+  - interval: 1m
+    input_series:
       - {series: 'quorate_s3_chunks_degraded{job="quorate", instance="a", keyspace="s3"}', values: '7x40'}
       - {series: 'quorate_s3_chunks_unavailable{job="quorate", instance="a", keyspace="s3"}', values: '0x40'}
       - {series: 'quorate_s3_chunks_lost{job="quorate", instance="a", keyspace="s3"}', values: '0x30 2x9'}

@@ -124,6 +124,13 @@ groups:
         annotations:
           summary: "{{ $value }} chunks of the keyspace {{ $labels.keyspace }} cannot be read"
           description: Start the unreachable members. quorate s3 check lists the affected objects.
+      - alert: QuorateSiteLagging
+        expr: max by (job, keyspace, peer) (quorate_dynamodb_site_lag_seconds) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "site {{ $labels.peer }} of the keyspace {{ $labels.keyspace }} is not replicating to all others"
+          description: Tombstones pile up meanwhile. Reconnect the site, or run quorate site replace if it is lost.
       - alert: QuorateTransactionLocksOld
         expr: sum by (job, keyspace) (quorate_transaction_overdue_parts) > 0
         for: 1m

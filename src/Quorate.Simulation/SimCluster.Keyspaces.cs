@@ -133,6 +133,10 @@ public sealed partial class SimCluster
         return create with { Copies = 0, Places = [], Sites = [.. sites], Quorums = keyspace.Quorums };
     }
 
+    /// <summary>True for a present or former site of the run's only keyspace, which follow its first shard.</summary>
+    internal bool IsSite(ShardId shard) =>
+        Options.Layout is [{ Sites: > 0 }] && shard != ShardId.Cluster && shard.Value > (ulong)Options.Shards + 1;
+
     // Sites come and go at any time.
     private void NoteSites()
     {

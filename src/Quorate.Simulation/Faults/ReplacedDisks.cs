@@ -30,6 +30,9 @@ public abstract record ReplacedDisks : SimFault
     {
         cluster.Strike(row, what, node.Index);
         node.Kill();
+
+        // A site of one replica has no other replica that remembers its log.
+        cluster.ForgetEntries((shard, _) => cluster.IsSite(shard));
         replace();
         cluster.After(random.Between(1_000, (long)Down.TotalMicroseconds), node.Start);
     }

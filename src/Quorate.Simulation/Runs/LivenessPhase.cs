@@ -29,6 +29,9 @@ internal static class LivenessPhase
         {
             // A replica that was placed since then changes the map, and the holders in a volume's state.
             if ((shard == ShardId.Cluster || cluster.IsVolume(shard)) && cluster.Options.PlacesCopies) { continue; }
+
+            // A site begins a new epoch whenever it starts.
+            if (cluster.IsSite(shard)) { continue; }
             bool isSame = !before.TryGetValue((shard, node), out ulong known) || known == hash;
             cluster.Demand(isSame, SimCheck.States, $"{shard}: node {node + 1} has another state after its log was replayed");
         }

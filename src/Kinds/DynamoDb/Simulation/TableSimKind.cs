@@ -11,12 +11,17 @@ internal static class TableSimKind
     public static SimKind Kind { get; } = new(DynamoDbKind.Machine, new WriteBatch([]).ToBytes(), Workload)
     {
         HasOwnQuorumLoss = true,
+        Faults = [nameof(LostSites)],
         Scenarios =
         [
             new(
                 "tables",
                 "DynamoDB clients use items, transactions, indexes, streams and TTL under faults, while shards split.",
                 TableScenario.Plan),
+            new(
+                "sites",
+                "An available keyspace must converge after partitions, wrong clocks, lost sites and old disks.",
+                SiteScenario.Plan),
         ],
     };
 

@@ -19,7 +19,8 @@ public sealed class SiteApiTests : IAsyncDisposable
     public async Task Every_call_works_and_an_absent_site_shows_in_errors_and_metrics()
     {
         await _cluster.StartAsync(["a", "b", "c"]);
-        await Eventually.HoldsAsync(() => _cluster.RunAsync("keyspace create dynamodb --kind dynamodb --sites 3 --write 3"));
+        await Eventually.HoldsAsync(() =>
+            _cluster.RunAsync("keyspace create dynamodb --kind dynamodb --sites 3 --write 3"));
         using KindConnection a = _cluster.Connect(Kind, "a");
         await a.DemandAsync(
             "CreateTable",
@@ -38,7 +39,7 @@ public sealed class SiteApiTests : IAsyncDisposable
             string metrics = await _cluster.MetricsAsync("a");
             Assert.All(
                 ["lag_seconds", "lag_changes", "tombstones", "serving"],
-                name => Assert.Matches($"quorate_dynamodb_site_{name}{{keyspace=\"dynamodb\",site=.*}} [1-9]", metrics));
+                name => Assert.Matches($"quorate_dynamodb_site_{name}{{keyspace=\"dynamodb\",.*}} [1-9]", metrics));
         });
     }
 
@@ -63,7 +64,8 @@ public sealed class SiteApiTests : IAsyncDisposable
         read = await a.DemandAsync(
             "BatchGetItem", $"{{'RequestItems':{{'list':{{'Keys':[{{{Key("5")}}},{{{Key("6")}}}]}}}}}}", ReadAll);
         Assert.Equal("6", SortKeys(read["Responses"]!["list"]));
-        read = await a.DemandAsync("Query", $"{{{DynamoDbSample.Partition},'ScanIndexForward':false,'Limit':3}}", ReadAll);
+        read = await a.DemandAsync(
+            "Query", $"{{{DynamoDbSample.Partition},'ScanIndexForward':false,'Limit':3}}", ReadAll);
         Assert.Equal("643", SortKeys(read["Items"]));
         string start = read["LastEvaluatedKey"]!.ToJsonString();
         read = await a.DemandAsync("Scan", $"{{'TableName':'list','ExclusiveStartKey':{start}}}", ReadAll);
@@ -97,6 +99,7 @@ public sealed class SiteApiTests : IAsyncDisposable
         await a.DemandAsync("PutItem", Put("old", $",'t':{{'N':'{DateTimeOffset.UtcNow.ToUnixTimeSeconds() - 60}'}}"));
         await a.DemandAsync(
             "UpdateTimeToLive", "{'TableName':'list','TimeToLiveSpecification':{'Enabled':true,'AttributeName':'t'}}");
-        await Eventually.HoldsAsync(async () => Assert.Null((await a.DemandAsync("GetItem", On("old"), ReadAll))["Item"]));
+        await Eventually.HoldsAsync(async () =>
+            Assert.Null((await a.DemandAsync("GetItem", On("old"), ReadAll))["Item"]));
     }
 }

@@ -101,7 +101,8 @@ public sealed class SiteMachineTests
         B.Add(1, 5);
         Exchange(_all);
         Assert.All(_all, static site => Assert.Equal(0, site.Get(1, "n")));
-        Assert.Contains(_all.SelectMany(static site => site.Conflicts), one => N(122).Equals(one["lost"]!.AsMap()["n"]));
+        Assert.Contains(
+            _all.SelectMany(static site => site.Conflicts), one => N(122).Equals(one["lost"]!.AsMap()["n"]));
     }
 
     [Fact]

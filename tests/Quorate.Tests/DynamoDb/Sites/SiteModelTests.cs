@@ -79,7 +79,11 @@ public sealed class SiteModelTests
                     site.Do(late[random.Chance(1, 2) ? ^1 : random.Below(late.Count)].Merge);
                     break;
                 default:
-                    if (site.Fetch(_sites[random.Below(_sites.Length)], 1 + random.Below(5)) is not { } merge) { break; }
+                    if (site.Fetch(_sites[random.Below(_sites.Length)], 1 + random.Below(5)) is not { } merge)
+                    {
+                        break;
+                    }
+
                     _underWay.Add((site, merge));
                     if (random.Chance(4, 5)) { site.Do(merge); }
                     break;
@@ -126,7 +130,7 @@ public sealed class SiteModelTests
 
         private void Watch(TestSite site)
         {
-            if (loss != Loss.None && site == _sites[0]) { return; }
+            if (loss != Loss.None && Array.IndexOf(_sites, site) < 1) { return; }
             _safelyAdded |= site.Get(Counter, "n") ?? 0;
             for (int key = 0; key < Keys; key++)
             {
@@ -153,7 +157,8 @@ public sealed class SiteModelTests
             {
                 Assert.Single(_sites.Select(site => site.Get(key)).Distinct());
                 _unseen.Remove(_sites[0].Get(key));
-                VersionedItem highest = _highest.Where(one => one.Key.Key == key).MaxBy(one => one.Value.Version.Stamp).Value;
+                VersionedItem highest =
+                    _highest.Where(one => one.Key.Key == key).MaxBy(one => one.Value.Version.Stamp).Value;
                 if (loss == Loss.None) { Assert.Equal(highest.Item, _sites[0].Find(key).Item); }
             }
 

@@ -12,7 +12,7 @@ using static Quorate.Tests.DynamoDb.TableHarness;
 
 namespace Quorate.Tests.DynamoDb.Sites;
 
-/// <summary>The machine of one site, with a table that has the counter n. The test takes the part of the door.</summary>
+/// <summary>The machine of one site, with a table that has the counter n. The test acts as the door.</summary>
 internal sealed class TestSite
 {
     private ulong _epoch;

@@ -65,7 +65,8 @@ internal sealed class SiteExchange(TableKeyspace keyspace) : IShardJob
         if (reply?.Status == ReplyStatus.CatalogueBehind && keyspace.Current is { } map)
         {
             // The catalogue's own shard may have no quorum on this side of a partition.
-            await new CatalogueCopier(keyspace.Shards, map).CopyBetweenAsync(peer, site.Shard, stop).ConfigureAwait(false);
+            await new CatalogueCopier(keyspace.Shards, map).CopyBetweenAsync(peer, site.Shard, stop)
+                .ConfigureAwait(false);
         }
 
         return reply?.Status == ReplyStatus.Ok ? batch : null;

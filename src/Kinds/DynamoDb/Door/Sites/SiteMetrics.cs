@@ -10,7 +10,7 @@ internal static class SiteMetrics
 {
     private static readonly (string Name, string Type, string Help, Func<SiteHead, long> Read)[] OfSite =
     [
-        ("quorate_dynamodb_site_conflicts_total", "counter", "Overwritten concurrent writes that the site has recorded.",
+        ("quorate_dynamodb_site_conflicts_total", "counter", "Overwritten concurrent writes that the site recorded.",
             static head => head.Conflicts),
         ("quorate_dynamodb_site_tombstones", "gauge", "Deletions that the site keeps until all others confirm them.",
             static head => head.Tombstones),
@@ -53,7 +53,8 @@ internal static class SiteMetrics
 
     // A peer without news is silent for one heartbeat, which is not lag.
     private static double LagOf(Report site, SitePeer peer) => site.Local.CaughtUpAt.TryGetValue(peer.Id, out long at)
-        && site.Keyspace.Scheduler.GetElapsedTime(at) is var lag && lag > 2 * LocalSite.Heartbeat ? lag.TotalSeconds : 0;
+        && site.Keyspace.Scheduler.GetElapsedTime(at) is var lag && lag > 2 * LocalSite.Heartbeat
+            ? lag.TotalSeconds : 0;
 
     private sealed record Report(TableKeyspace Keyspace, LocalSite Local, SiteHead Head, SiteLinks Links)
     {

@@ -45,8 +45,13 @@ internal static class SiteReads
         int quorum = RequestQuorums.OfRead(call, call.Keyspace.Require(), keys.Any(static key => key.IsConsistent));
         bool wantsAll = keys.Any(static key => key.Table.Id == TableDefinition.BuiltInId);
         ImmutableArray<byte[]> rows = [.. keys.Select(static key => key.Table.RowOf(key.Key))];
-        if (quorum == 1 && !wantsAll) { return (await ReadOneAsync(call, new GetItems(rows)).ConfigureAwait(false)).Items; }
-        List<VersionList> lists = await GatherAsync(call, new GetVersions(rows), quorum, wantsAll).ConfigureAwait(false);
+        if (quorum == 1 && !wantsAll)
+        {
+            return (await ReadOneAsync(call, new GetItems(rows)).ConfigureAwait(false)).Items;
+        }
+
+        List<VersionList> lists =
+            await GatherAsync(call, new GetVersions(rows), quorum, wantsAll).ConfigureAwait(false);
         return
         [
             .. keys.Take(lists.Min(static list => list.Items.Length))

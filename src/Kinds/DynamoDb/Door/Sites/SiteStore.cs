@@ -91,7 +91,8 @@ internal sealed class SiteStore(TableKeyspace keyspace) : ITableStore
         if (result.Items.Length < keys.Length) { throw DynamoDbException.Validation(TransactItems.TooLarge); }
         return new(ReplyStatus.Ok)
         {
-            Results = [.. result.Items.Select(static item => TableReply.Ok with { Item = item, Bytes = item?.Size ?? 0 })],
+            Results =
+                [.. result.Items.Select(static item => TableReply.Ok with { Item = item, Bytes = item?.Size ?? 0 })],
         };
     }
 

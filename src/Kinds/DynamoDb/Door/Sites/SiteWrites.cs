@@ -97,7 +97,8 @@ internal static class SiteWrites
             $"Only {confirmed} of the required {quorum} sites confirmed the write. It may still reach the others.");
 
         async Task<KeyspaceSite?> AskAsync(KeyspaceSite site) =>
-            await sites.AskAsync(site.Shard, question, default).ConfigureAwait(false) is { Outcome: RequestOutcome.Done }
+            await sites.AskAsync(site.Shard, question, default).ConfigureAwait(false)
+                is { Outcome: RequestOutcome.Done }
                 ? site
                 : null;
     }

@@ -23,7 +23,8 @@ internal static class ConflictTable
     /// <summary>Records what a merge of two states of an item discards, if they are concurrent.</summary>
     public static void Record(TableState state, TableDefinition table, VersionedItem one, VersionedItem other)
     {
-        (VersionedItem high, VersionedItem low) = one.Version.Stamp.Beats(other.Version.Stamp) ? (one, other) : (other, one);
+        (VersionedItem high, VersionedItem low) =
+            one.Version.Stamp.Beats(other.Version.Stamp) ? (one, other) : (other, one);
         if (!AreConcurrent(high, low)) { return; }
         (CounterSet highCounters, CounterSet lowCounters) = (high.Version.Counters, low.Version.Counters);
         bool differsOnlyInCounters = !table.Counters.IsEmpty && high.Item is not null && low.Item is not null
@@ -69,7 +70,8 @@ internal static class ConflictTable
         if (state.Store.TryGet(row, out _)) { return; }
         state.Store.Put(row, record.Encoded.Span);
         state.Store.Put(
-            SiteRows.Numbered(RowKind.Conflict, site.Head.Conflicts), Fields.Encode(new TimedRow(site.Wall, row).Write));
+            SiteRows.Numbered(RowKind.Conflict, site.Head.Conflicts),
+            Fields.Encode(new TimedRow(site.Wall, row).Write));
         state.WrittenBytes += record.Encoded.Length;
         site.Head = site.Head with { Conflicts = site.Head.Conflicts + 1 };
     }

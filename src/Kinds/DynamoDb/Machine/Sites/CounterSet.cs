@@ -52,7 +52,8 @@ internal sealed record CounterSet(WriteStamp Generation, ImmutableArray<CounterS
             if (CounterRules.ValueOf(change.New?[name]) is not { } after || after == before) { continue; }
             CounterShare[] own = [.. set.Shares.Where(one => one.Counter == counter && one.Opened.Site == stamp.Site)];
             CounterShare share =
-                own is [.., var last] && (isCurrent || last.Opened.Epoch == stamp.Epoch || own.Length >= MaxSharesOfSite)
+                own is [.., var last]
+                    && (isCurrent || last.Opened.Epoch == stamp.Epoch || own.Length >= MaxSharesOfSite)
                     ? last
                     : new(counter, stamp, 0, 0);
             long sum = unchecked(share.Sum + after - (before ?? 0));

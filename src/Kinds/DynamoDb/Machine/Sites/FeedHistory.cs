@@ -36,7 +36,8 @@ internal sealed record FeedHistory(ImmutableArray<FeedPoint> Epochs)
     /// <summary>Appends the current epoch of a site to its earlier ones.</summary>
     public FeedHistory Then(SiteHead head) => new([new(head.Epoch, head.End), .. Epochs.Take(MaxEpochs - 1)]);
 
-    public bool Contains(FeedPoint point) => Epochs.Any(one => one.Epoch == point.Epoch && one.Position >= point.Position);
+    public bool Contains(FeedPoint point) =>
+        Epochs.Any(one => one.Epoch == point.Epoch && one.Position >= point.Position);
 
     /// <summary>
     /// Compares this history with the present state of its site. Returns the last common position if the site has lost

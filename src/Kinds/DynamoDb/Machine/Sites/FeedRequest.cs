@@ -25,7 +25,7 @@ internal sealed record FeedRequest(SiteHead Receiver, SitePeer Sender, int Limit
     }
 
     /// <summary>Reads the batch. Returns null for a receiver that the sender's purges do not wait for yet.</summary>
-    /// <param name="view">A linearizable view of the sender. An older one would look like a disk that went back.</param>
+    /// <param name="view">A linearizable view of the sender. An older one would look like an old disk.</param>
     public FeedBatch? Answer(IStoreReader view)
     {
         (SiteHead head, SiteLinks links, FeedCursor cursor) = (SiteHead.Of(view), SiteLinks.Of(view), Sender.Cursor);

@@ -8,20 +8,22 @@ namespace Quorate.DynamoDb.Machine.Sites;
 /// <param name="Floor">The time of the newest purged tombstone when the item was created.</param>
 /// <param name="Ancestors">The version vector: each other site's newest write that this one descends from.</param>
 /// <param name="Counters">The state of the item's counters.</param>
+/// <param name="Hops">How many sites this copy of a tombstone has passed that did not have the item.</param>
 internal sealed record ItemVersion(
-    WriteStamp Stamp, long Floor, ImmutableArray<(ShardId Site, long Time)> Ancestors, CounterSet Counters)
+    WriteStamp Stamp, long Floor, ImmutableArray<(ShardId Site, long Time)> Ancestors, CounterSet Counters, int Hops)
 {
     // Replaced sites leave entries behind. Dropping the oldest can only cause a needless conflict record.
     private const int MaxAncestors = 2 * KeyspaceSite.MaxCount;
 
     /// <summary>Stands for an item that a site does not have.</summary>
-    public static ItemVersion None { get; } = new(default, 0, [], CounterSet.Empty);
+    public static ItemVersion None { get; } = new(default, 0, [], CounterSet.Empty, 0);
 
     public static ItemVersion Read(ref ByteReader from) => new(
         WriteStamp.Read(ref from),
         from.Natural(),
         from.List(MaxAncestors, static (ref one) => (new ShardId(one.VarUInt()), one.Natural())),
-        CounterSet.Read(ref from));
+        CounterSet.Read(ref from),
+        from.Count(KeyspaceSite.MaxCount));
 
     public void Write(ByteWriter to)
     {
@@ -33,16 +35,17 @@ internal sealed record ItemVersion(
             writer.Natural(ancestor.Time);
         });
         Counters.Write(to);
+        to.Natural(Hops);
     }
 
-    /// <summary>Returns the version of a write that replaces this one. It beats this one whatever the clock says.</summary>
+    /// <summary>Returns the version of a write that replaces this one, and beats it whatever the clock says.</summary>
     public ItemVersion Next(SiteHead site, long wall)
     {
         long time = Math.Max(wall, Math.Max(Stamp.Time, Floor) + 1);
         var stamp = new WriteStamp(Math.Min(time, WriteStamp.MaxTime), site.Id, site.Epoch);
-        if (Stamp == default || Stamp.Site == site.Id) { return this with { Stamp = stamp }; }
+        if (Stamp == default || Stamp.Site == site.Id) { return this with { Stamp = stamp, Hops = 0 }; }
         IEnumerable<(ShardId, long)> older = Ancestors.Where(one => one.Site != site.Id).Take(MaxAncestors - 1);
-        return this with { Stamp = stamp, Ancestors = [(Stamp.Site, Stamp.Time), .. older] };
+        return this with { Stamp = stamp, Hops = 0, Ancestors = [(Stamp.Site, Stamp.Time), .. older] };
     }
 
     /// <summary>True if this version is a write, or was written with knowledge of it.</summary>

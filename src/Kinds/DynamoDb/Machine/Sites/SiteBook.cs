@@ -71,7 +71,7 @@ internal sealed class SiteBook(TableState state)
             ? new(TableReply.Invalid(problem))
             : plan;
 
-    /// <summary>Gives a write a version, even if it changes nothing here: another site may have another value.</summary>
+    /// <summary>Gives a write a version, even if it changes nothing here: another site may differ.</summary>
     public void Follow(ItemChange change)
     {
         if (!IsSite || change.Cause == ChangeCause.Merge) { return; }
@@ -96,6 +96,13 @@ internal sealed class SiteBook(TableState state)
         (long position, ItemVersion version) = SiteRows.FindVersion(Store, incoming.Row);
         var own = new VersionedItem(incoming.Row, version, ItemKeys.Find(Store, incoming.Row));
         if (position != 0) { ConflictTable.Record(state, table, own, incoming); }
+        else if (incoming.Item is null)
+        {
+            // Sites that purge in turns could pass a tombstone around forever. After so many hops, all have had it.
+            int hops = Math.Min(incoming.Version.Hops + 1, KeyspaceSite.MaxCount);
+            if (hops == KeyspaceSite.MaxCount && incoming.Version.Stamp.Time <= Head.Floor) { return; }
+            incoming = incoming with { Version = incoming.Version with { Hops = hops } };
+        }
 
         // A tombstone is sent again when it wins, because the sender may have purged its own copy.
         bool repeatsTombstone = own.Item is null && incoming.Item is not null;

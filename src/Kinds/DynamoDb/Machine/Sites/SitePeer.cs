@@ -26,7 +26,7 @@ internal sealed record SitePeer(ShardId Id)
     /// <summary>True once the end of the peer's feed was reached.</summary>
     public bool WasReached { get; init; }
 
-    /// <summary>True if the peer has shown during this epoch that it relies on nothing that this site has lost.</summary>
+    /// <summary>True if the peer has shown in this epoch that it relies on nothing that this site has lost.</summary>
     public bool IsChecked { get; init; }
 
     /// <summary>True if all has come back that the peer got from this site's earlier epochs.</summary>

@@ -10,7 +10,8 @@ internal sealed record TendSite(ShardId Site, bool IsAdded, SiteRoster Roster) :
 {
     internal override CommandCode Code => CommandCode.TendSite;
 
-    public static TendSite Read(ref ByteReader from) => new(new(from.VarUInt()), from.Bool(), SiteRoster.Read(ref from));
+    public static TendSite Read(ref ByteReader from) =>
+        new(new(from.VarUInt()), from.Bool(), SiteRoster.Read(ref from));
 
     internal override void WriteFields(ByteWriter to)
     {

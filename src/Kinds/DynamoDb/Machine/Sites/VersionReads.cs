@@ -70,9 +70,9 @@ internal sealed record ListVersions(RowRange Range, int Limit) : TableRead
         if (GetVersions.Refusal(view, Range.Owner) is { } refusal) { return refusal; }
 
         // The records of conflicts have no versions.
-        using var rows = new RowCursor(view, Range.Owner == TableDefinition.BuiltInId
-            ? Range
-            : Range with { Kind = RowKind.ItemVersion, Start = SiteRows.Version(Range.Start), End = SiteRows.Version(Range.End) });
+        RowKind kind = Range.Owner == TableDefinition.BuiltInId ? RowKind.Item : RowKind.ItemVersion;
+        (byte[] start, byte[] end) = (TableRows.WithKind(Range.Start, kind), TableRows.WithKind(Range.End, kind));
+        using var rows = new RowCursor(view, Range with { Kind = kind, Start = start, End = end });
         List<VersionedItem> items = [];
         (int count, int bytes, bool isFull) = (0, 0, false);
         while (!isFull && rows.MoveNext())

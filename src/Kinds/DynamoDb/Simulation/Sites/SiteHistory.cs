@@ -49,9 +49,11 @@ internal sealed class SiteHistory(int sites, bool losesSites)
 
         // Each write with an unknown outcome may have replaced one value.
         List<SiteWrite> writes = Of(key);
-        int vanished = writes.Count(put => put is { Outcome: HistoryEventType.Ok, Value: not null } && put.Value != value
+        int vanished = writes.Count(put =>
+            put is { Outcome: HistoryEventType.Ok, Value: not null } && put.Value != value
             && !conflicts.Contains(put.Value) && !writes.Exists(later => later.Replaced == put.Value));
-        return losesSites || IsCounter(key) || vanished <= writes.Count(static one => one.Outcome != HistoryEventType.Ok)
+        return losesSites || IsCounter(key)
+            || vanished <= writes.Count(static one => one.Outcome != HistoryEventType.Ok)
             ? null
             : $"a put of {key} lost without a record of the conflict: {string.Join('\n', writes)}";
     }

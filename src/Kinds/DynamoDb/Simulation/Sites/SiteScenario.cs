@@ -5,7 +5,7 @@ using Quorate.Simulation.Disk;
 
 namespace Quorate.DynamoDb.Simulation;
 
-/// <summary>An available keyspace under partitions and wrong clocks. Half of the runs also lose a site's data.</summary>
+/// <summary>An available keyspace under partitions and wrong clocks. Half of the runs lose a site's data.</summary>
 internal static class SiteScenario
 {
     public static SimPlan Plan(ulong seed)
@@ -45,7 +45,12 @@ internal static class SiteScenario
                 FlushEntries = 50 + random.Below(400),
                 Layout =
                 [
-                    new("sites", DynamoDbKind.Machine) { Sites = sites, HasRegions = hasRegions, Replicas = hasRegions ? 3 : 1 },
+                    new("sites", DynamoDbKind.Machine)
+                    {
+                        Sites = sites,
+                        HasRegions = hasRegions,
+                        Replicas = hasRegions ? 3 : 1,
+                    },
                 ],
             },
             Workloads =

@@ -51,7 +51,8 @@ internal sealed record SiteWorkload : TableWorkload
         switch (client.Random.Below(HasCounters ? 15 : 12))
         {
             case < 5:
-                Write(new(key, ++_writes, quorum, Cluster.Now), "PutItem", Nested("Item", S("p", key), N("v", _writes)));
+                Write(
+                    new(key, ++_writes, quorum, Cluster.Now), "PutItem", Nested("Item", S("p", key), N("v", _writes)));
                 break;
             case < 8:
                 _writes++;
@@ -84,7 +85,8 @@ internal sealed record SiteWorkload : TableWorkload
         var client = new SimTableClient(Door, Cluster.StreamFor("conflicts"));
         SimAnswer answer = client.Await("Scan", Map("'TableName':'quorate.conflicts'"), "quorate-read: all");
         client.Close();
-        HashSet<long?> conflicts = [.. Each(answer.Json["Items"]).Select(static one => NumberIn(one["lost"]?["M"]!["v"]))];
+        HashSet<long?> conflicts =
+            [.. Each(answer.Json["Items"]).Select(static one => NumberIn(one["lost"]?["M"]!["v"]))];
         foreach (string key in Seen.Keys) { Demand(Seen.JudgeEnd(key, ValueIn(audit.Items, key), conflicts)); }
     }
 
@@ -132,7 +134,8 @@ internal sealed record SiteWorkload : TableWorkload
             });
     }
 
-    private void Send(SimTableClient client, string operation, string json, string function, int quorum, Action<SimAnswer> done)
+    private void Send(
+        SimTableClient client, string operation, string json, string function, int quorum, Action<SimAnswer> done)
     {
         HistoryOperation asked = Invoke(function, operation, json);
         client.Call(operation, json, Complete, $"quorate-{function}: {quorum}");

@@ -1,0 +1,29 @@
+using System.Collections.Immutable;
+
+namespace Quorate.Simulation.Tests.Planted;
+
+internal static partial class PlantedBugs
+{
+    private static IEnumerable<PlantedBug> InSites => InExchange.Select(static bug => bug with { Scenario = "sites" });
+
+    private static ImmutableArray<PlantedBug> InExchange =>
+    [
+        new("sites-merged-changes-are-not-relayed", 0, "FeedRequest.Answer", "staleAfter is null ? changes : ", ""),
+        new("sites-a-late-merge-is-applied", 0, "MergeBatch.Apply", " || sender.Turn != Turn", "")
+        {
+            Test = new(
+                UnitTests,
+                "Quorate.Tests.DynamoDb.Sites.SiteMachineTests.A_late_batch_does_not_bring_a_purged_item_back",
+                "a proposal must be overtaken by a delete, its confirmations and its purge"),
+        },
+        new("sites-a-majority-purges-a-tombstone", 0, "SiteLinks.PurgeLimit",
+            "Peers.Min(static peer => peer.Confirmed)",
+            "Peers.Select(static peer => peer.Confirmed).Order().ElementAt(Peers.Length / 2)"),
+        new("sites-a-write-ignores-purged-tombstones", 0, "SiteBook.Follow", "Floor = Head.Floor", "Floor = 0"),
+        new("sites-timestamps-are-the-wall-clock", 0, "ItemVersion.Next", "Math.Max(Stamp.Time, Floor) + 1", "1"),
+        new("sites-a-cursor-is-trusted-after-an-old-disk", 0, "FeedRequest.Answer",
+            "cursor.Seen.LostAfter(view, head)", "null"),
+        new("sites-a-write-waits-for-no-other-site", 0, "FeedCursor.Covers",
+            "Complete >= write.Position && Seen.Contains(write)", "Complete >= 0"),
+    ];
+}
