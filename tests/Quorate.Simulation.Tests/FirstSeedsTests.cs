@@ -27,6 +27,7 @@ public sealed class FirstSeedsTests
     [InlineData("erasure", 2)]
     [InlineData("salvage", 3)]
     [InlineData("tables", 4)]
+    [InlineData("sites", 4)]
     [InlineData("routing", 4)]
     [InlineData("transactions", 8)]
     [Trait("Category", "Long")]

@@ -13,6 +13,6 @@ internal static partial class PlantedBugs
         .. InDurability, .. InElections, .. InRecall, .. InReplication, .. InReads, .. InMembership,
         .. InCommands, .. InReplicaReads, .. InLevels, .. InSnapshots, .. InWal, .. InEngine, .. InMachine, .. InLeaseClock, .. InLeases,
         .. InWatches, .. InChanges, .. InMembers, .. InPlacements, .. InSplits, .. InUsers, .. InRedis, .. InKafka, .. InOrder, .. InKafkaGroups, .. InRouting,
-        .. InReadiness, .. InRecovery, .. InBackups, .. InS3, .. InTransactions, .. InTables,
+        .. InReadiness, .. InRecovery, .. InBackups, .. InS3, .. InTransactions, .. InTables, .. InSites,
     ];
 }

@@ -14,11 +14,12 @@ internal sealed record LostSites : SimFault
         ShardId lost = default;
         Every(cluster, random, TimeSpan.FromSeconds(2), end, () =>
         {
-            if (cluster.LeaderOf(cluster.Keeper)?.Core!.Keyspaces.All.SingleOrDefault() is not { } map) { return; }
+            if (cluster.LeaderOf(cluster.Keeper)?.Core!.Keyspaces is not { Count: 1 } list) { return; }
+            Keyspace map = list.All.Single();
 
             // One site is lost at a time, so that every write with W = 2 must survive.
             if (map.Sites.Any(static site => site.IsFilling)) { return; }
-            if (map.SiteOf(lost) is null) { lost = map.Sites[random.Below(map.Sites.Length)].Shard; }
+            if (lost == default || list.IsDeleted(lost)) { lost = map.Sites[random.Below(map.Sites.Length)].Shard; }
             if (cluster.LeaderOf(lost) is not { } holder) { return; }
             (ShardId site, int heard) = (lost, random.Below(cluster.Nodes.Length));
             cluster.Network.Shape((from, to) => from == holder.Index && to != heard);
