@@ -59,16 +59,17 @@ internal sealed class LocalSite(TableKeyspace keyspace, ShardId shard) : IDispos
         ReadOnlyMemory<byte> body = question[1..];
         try
         {
-            return await ((SiteQuestion)question.Span[0] switch
+            return (SiteQuestion)question.Span[0] switch
             {
-                SiteQuestion.Propose => ProposeAsync(body),
-                SiteQuestion.Read when TableRead.Decode(body.Span) is { } read => ReadAsync(read, stop),
+                SiteQuestion.Propose => await ProposeAsync(body).ConfigureAwait(false),
+                SiteQuestion.Read when TableRead.Decode(body.Span) is { } read =>
+                    await ReadAsync(read, stop).ConfigureAwait(false),
                 SiteQuestion.Pull when Fields.TryWhole(body.Span, FeedRequest.Read, out var pull) =>
-                    PullAsync(pull, stop),
+                    await PullAsync(pull, stop).ConfigureAwait(false),
                 SiteQuestion.Confirm when Fields.TryWhole(body.Span, ReadWrite, out var write) =>
-                    ConfirmAsync(write.Origin, write.Point, stop),
-                _ => new(Declined),
-            }).ConfigureAwait(false);
+                    await ConfirmAsync(write.Origin, write.Point, stop).ConfigureAwait(false),
+                _ => Declined,
+            };
         }
         catch (CorruptFileException damage)
         {

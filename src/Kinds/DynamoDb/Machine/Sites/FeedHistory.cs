@@ -59,5 +59,5 @@ internal sealed record FeedHistory(ImmutableArray<FeedPoint> Epochs)
 
     public bool Equals(FeedHistory? other) => other is not null && Epochs.AsSpan().SequenceEqual(other.Epochs.AsSpan());
 
-    public override int GetHashCode() => Last.GetHashCode();
+    public override int GetHashCode() => unchecked((int)End);
 }
