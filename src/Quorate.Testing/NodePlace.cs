@@ -60,5 +60,5 @@ internal sealed record NodePlace(
     }
 
     private IPEndPoint[] All() =>
-        [Peers, .. new[] { Etcd, Redis, Kafka, S3, DynamoDb }.SelectMany(static one => new[] { one.Clients, one.Door })];
+        [Peers, .. new[] { Etcd, Redis, Kafka, S3, DynamoDb }.SelectMany(one => new[] { one.Clients, one.Door })];
 }

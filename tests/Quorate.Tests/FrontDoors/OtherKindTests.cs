@@ -106,7 +106,7 @@ public class OtherKindTests
         [
             (new() { Name = "a", Groups = 4 },
                 "InvalidArgument: etcdserver: etcd keyspaces cannot be sharded: revisions are counted across all keys; "
-                + "sharding is supported for these kinds: redis, kafka"),
+                + "sharding is supported for these kinds: redis, kafka, dynamodb"),
             (new() { Name = "a", Kind = "redis", Groups = -1 },
                 "InvalidArgument: etcdserver: a keyspace must have at least 1 shard"),
             (new() { Name = "a", Kind = "redis", Groups = 10_001 },

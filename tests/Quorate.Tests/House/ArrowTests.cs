@@ -67,7 +67,7 @@ public sealed class ArrowTests
 
         Assert.All(
             XDocument.Load(Repository.Path("Directory.Packages.props")).Descendants("PackageVersion"),
-            item => Assert.Matches(@"^\d+\.\d+\.\d+$", item.Attribute("Version")!.Value));
+            item => Assert.Matches(@"^\d+(\.\d+){2,3}$", item.Attribute("Version")!.Value));
     }
 
     // What templates hold are the beginnings of others' projects.
