@@ -23,7 +23,6 @@ internal enum CommandCode : byte
     WriteBatch = 0x1A,
     DeleteBatch = 0x1B,
 
-    // 20 to 2F: shards and transactions.
     TransactItems = 0x20,
     CopyCatalogue = 0x21,
     ResyncShards = 0x22,

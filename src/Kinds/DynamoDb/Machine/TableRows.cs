@@ -30,8 +30,6 @@ public enum RowKind : byte
     /// <summary>Of the first shard: an access key, by its id.</summary>
     AccessKey = 0x10,
 
-    // 20 to 2F: shards and transactions.
-
     /// <summary>Of the shard: the counters of its outbox.</summary>
     OutboxHead = 0x20,
 

@@ -18,6 +18,7 @@ internal sealed class SimTableDoor
         Prng random = cluster.StreamFor($"tables {shard}");
         cluster.ClientLinks.LongestHeldMicros = 4_000_000;
         Servers = [.. cluster.Nodes.Select(node => new SimTableServer(this, node, random.Split((ulong)node.Index)))];
+        LongestDeliveryMicros = random.Chance(1, 3) ? 200_000 : 8_000_000;
     }
 
     public SimCluster Cluster { get; }
@@ -27,6 +28,9 @@ internal sealed class SimTableDoor
 
     /// <summary>The servers, by the position of their node.</summary>
     public ImmutableArray<SimTableServer> Servers { get; }
+
+    /// <summary>How long the delivery of an outbox may stall. In most runs that outlasts a split.</summary>
+    public long LongestDeliveryMicros { get; }
 
     /// <summary>True once all clients have closed their connections, and no late request can take effect.</summary>
     public bool IsIdle => Cluster.Now > Cluster.ClientLinks.LastArrival && !Servers.Any(static one => one.IsServing);
@@ -46,6 +50,9 @@ internal sealed class SimTableDoor
         }
     }
 
+    private static IEnumerable<long> VersionsIn(IReadView view) => TableQueries.All(view)
+        .Where(static table => table.Id != TableDefinition.BuiltInId).Select(static table => table.Version);
+
     private IReadView ViewOf(ShardId shard) => Cluster.LeaderOf(shard)!.Core!.OpenLocalView(shard)!;
 
     private string? FindWork()
@@ -61,7 +68,8 @@ internal sealed class SimTableDoor
         {
             using IReadView view = ViewOf(shard);
             if (OutboxHead.Read(view) is { IsIdle: false } outbox) { return $"{shard} still has {outbox}"; }
-            if (TableHead.Read(view).Revision < TableHead.Read(catalogue).Revision)
+            if (TableHead.Read(view).Revision < TableHead.Read(catalogue).Revision
+                || !VersionsIn(view).SequenceEqual(VersionsIn(catalogue)))
             {
                 return $"{shard} still has an old copy of the catalogue";
             }

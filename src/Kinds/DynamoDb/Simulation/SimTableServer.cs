@@ -79,9 +79,10 @@ internal sealed class SimTableServer : SimDoorServer
     }
 
     // A background task may stall between its read and its command, so that writes and splits come in between.
-    private static long DelayOf(ReadOnlySpan<byte> command, Prng random) => TableCommand.Decode(command) switch
+    private long DelayOf(ReadOnlySpan<byte> command, Prng random) => TableCommand.Decode(command) switch
     {
-        DeliverChanges or ExpireItems when random.Chance(1, 4) => random.Between(0, 2_000_000),
+        DeliverChanges when random.Chance(1, 4) => random.Between(0, _doors.LongestDeliveryMicros),
+        ExpireItems when random.Chance(1, 4) => random.Between(0, 2_000_000),
         CopyCatalogue when random.Chance(1, 16) => random.Between(0, 1_000_000),
         _ => 0,
     };

@@ -46,8 +46,8 @@ internal static class TableScenario
             [
                 .. workloads.Select(workload => workload with
                 {
-                    Clients = 2 + random.Below(4),
-                    Keys = 2 + random.Below(10),
+                    Clients = (2 + random.Below(4)) * (workload is TableListWorkload ? 3 : 1),
+                    Keys = (2 + random.Below(10)) * (workload is TableListWorkload ? 2 : 1),
                     ThinkMillis = 20 + random.Below(100),
                 }),
             ],

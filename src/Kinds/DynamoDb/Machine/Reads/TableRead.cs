@@ -13,7 +13,6 @@ internal enum ReadCode : byte
     ScanPage = 0x12,
     MeasureTable = 0x13,
 
-    // 20 to 2F: shards and transactions.
     ReadProgress = 0x20,
     ReadCatalogue = 0x21,
 

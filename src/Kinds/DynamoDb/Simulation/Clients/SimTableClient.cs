@@ -40,7 +40,7 @@ internal sealed class SimTableClient(SimTableDoor door, Prng random)
                 Cluster.Trace(-1, "table-response", (ulong)(response.Status + 1), $"client {_number}: {answer}");
                 if (answer.IsFailure || response.Header("Connection") == "close") { Close(); }
                 if (!answer.IsFailure || left == 1) { done(answer); }
-                else { Cluster.After(random.Between(1_000, 600_000), () => Try(left - 1, answer.IsUnknown)); }
+                else { Cluster.After(PauseAfter(response), () => Try(left - 1, answer.IsUnknown)); }
             });
         }
     }
@@ -71,6 +71,10 @@ internal sealed class SimTableClient(SimTableDoor door, Prng random)
         ];
         return Encoding.UTF8.GetBytes(string.Join("\r\n", lines));
     }
+
+    // After an unknown outcome, the pause is often long enough for a split or an election.
+    private long PauseAfter(SimHttpResponse response) =>
+        random.Between(1_000, response.IsUnknown && random.Chance(1, 2) ? 4_000_000 : 300_000);
 
     private void Send(byte[] request, Action<SimHttpResponse> done)
     {

@@ -6,11 +6,13 @@ namespace Quorate.DynamoDb.Simulation;
 
 /// <summary>
 /// Clients put items that have expired or are about to, and race the deletion to extend their time. No item may go
-/// before a quorum of clocks has shown its time, and all must go afterwards.
+/// before a quorum of clocks has shown its time, and all must go afterwards. In half of the runs, the first
+/// leader's clock is ahead of all items.
 /// </summary>
 internal sealed record TableExpiryWorkload : TableWorkload
 {
     private const long ExtensionSeconds = 1800;
+    private const long AheadMillis = 2 * ExtensionSeconds * 1000;
 
     private readonly SortedDictionary<string, long> _expiries = new(StringComparer.Ordinal);
     private bool _isEnabled;
@@ -24,6 +26,15 @@ internal sealed record TableExpiryWorkload : TableWorkload
         $"'GlobalSecondaryIndexes':[{IndexOn("times", "t", sort: null)}]",
     ];
 
+    public override void Start(SimCluster cluster, long end)
+    {
+        base.Start(cluster, end);
+        if (cluster.StreamFor($"clock of {Name}").Chance(1, 2) && cluster.LeaderOf(Shard) is { } leader)
+        {
+            leader.Clock.OffsetMillis = AheadMillis;
+        }
+    }
+
     public override void Settle(SimCluster cluster)
     {
         base.Settle(cluster);
@@ -34,7 +45,7 @@ internal sealed record TableExpiryWorkload : TableWorkload
         var client = new SimTableClient(Door, cluster.StreamFor($"{Name} settles"));
         client.Await("UpdateTimeToLive", Enabling());
         client.Close();
-        foreach (SimNode node in cluster.Nodes) { node.Clock.OffsetMillis = 2 * ExtensionSeconds * 1000; }
+        foreach (SimNode node in cluster.Nodes) { node.Clock.OffsetMillis = AheadMillis; }
         long end = cluster.Now + 90_000_000;
         while (new TableAudit(Door, Name).Items is [var left, ..])
         {
