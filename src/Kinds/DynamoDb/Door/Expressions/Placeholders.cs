@@ -22,7 +22,6 @@ internal sealed class Placeholders
     private readonly Dictionary<string, string> _names;
     private readonly Dictionary<string, AttributeValue> _values;
     private readonly HashSet<string> _used = [];
-    private int _substitutedBytes;
 
     public Placeholders(Parameters request)
     {
@@ -30,6 +29,9 @@ internal sealed class Placeholders
             ValueJson.CheckName(Parameters.Expect(json, JsonValueKind.String).GetString()!));
         _values = ReadMap(request, ValuesMember, ':', ValueJson.ReadValue);
     }
+
+    /// <summary>The size of the names and values, counted once for each use.</summary>
+    public int SubstitutedBytes { get; private set; }
 
     /// <summary>Returns the name that a placeholder stands for, or null.</summary>
     public string? UseName(string key)
@@ -88,8 +90,8 @@ internal sealed class Placeholders
     private void Use(string key, int bytes)
     {
         _used.Add(key);
-        _substitutedBytes += bytes;
-        if (_substitutedBytes > MaxSubstitutedBytes)
+        SubstitutedBytes += bytes;
+        if (SubstitutedBytes > MaxSubstitutedBytes)
         {
             throw new ValidationException(
                 $"The names and values used in expressions exceed the maximum size of {MaxSubstitutedBytes} bytes");

@@ -55,6 +55,9 @@ internal sealed class RequestExpressions
     /// <summary>The parts of items to return.</summary>
     public Projection? Projection { get; private set; }
 
+    /// <inheritdoc cref="Placeholders.SubstitutedBytes"/>
+    public int SubstitutedBytes { get; private set; }
+
     /// <summary>Whether the request has a key condition.</summary>
     public bool HasKeyCondition => _keyTests is not null;
 
@@ -149,6 +152,7 @@ internal sealed class RequestExpressions
         }
 
         placeholders.CheckAllUsed();
+        trees.SubstitutedBytes = placeholders.SubstitutedBytes;
         if (key is not null) { trees._keyTests = new(key); }
         else if (kinds.HasFlag(ExpressionKinds.KeyCondition) && request.Has(LegacyKey))
         {

@@ -47,7 +47,7 @@ internal static class ItemCalls
         string name = request.TableName();
         var capacity = ConsumedCapacity.Of(request);
         bool wantsMetrics = CollectionMetrics.AreWanted(request);
-        ItemWrite write = ItemRequests.ReadWrite(call, name, request, action, ReadReturns(request));
+        ItemWrite write = ItemRequests.ReadWrite(call, name, request, action, ReadReturns(request)).Write;
 
         TableDefinition table = await call.TableAsync(name).ConfigureAwait(false);
         write = write with { TableId = table.Id };

@@ -13,8 +13,8 @@ internal static class ItemRequests
     /// <summary>The message for a false condition.</summary>
     public const string ConditionFailed = "The conditional request failed";
 
-    /// <summary>Reads a write and checks the client's rights. The table's id is not set yet.</summary>
-    public static ItemWrite ReadWrite(
+    /// <summary>Reads a write with its size, and checks the client's rights. The table's id is not set yet.</summary>
+    public static (ItemWrite Write, int Bytes) ReadWrite(
         TableCall call, string table, Parameters request, WriteAction action, ReturnValues returns = default)
     {
         string member = action == WriteAction.Put ? "Item" : "Key";
@@ -30,13 +30,14 @@ internal static class ItemRequests
         var expressions = RequestExpressions.Parse(request.Json, ExpressionKinds.Condition | update);
         if (action != WriteAction.Check) { call.RequireWrite(table); }
         if (expressions.Condition is not null || returns != ReturnValues.None) { call.RequireRead(table); }
-        return new(TableId: 0, action, item)
+        var write = new ItemWrite(TableId: 0, action, item)
         {
             Condition = expressions.Condition,
             Update = expressions.Update,
             Returns = returns,
             ReturnsOnFailure = returnsOnFailure,
         };
+        return (write, item.Size + expressions.SubstitutedBytes);
     }
 
     /// <summary>Reads ProjectionExpression or AttributesToGet.</summary>

@@ -112,8 +112,8 @@ internal static class TransactionCalls
         if (action == WriteAction.Check) { change.Require("ConditionExpression"); }
         if (action == WriteAction.Update) { change.Require("UpdateExpression"); }
         string table = change.TableName();
-        ItemWrite write = ItemRequests.ReadWrite(call, table, change, action);
-        return new(table, write, write.Item.Size + (change.Item("ExpressionAttributeValues")?.Size ?? 0));
+        (ItemWrite write, int bytes) = ItemRequests.ReadWrite(call, table, change, action);
+        return new(table, write, bytes);
     }
 
     private static TableKey TargetOf(TableWrite target)

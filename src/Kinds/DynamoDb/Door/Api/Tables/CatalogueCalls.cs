@@ -16,10 +16,10 @@ internal static class CatalogueCalls
         string? after = request.Name("ExclusiveStartTableName");
         request.Check();
 
+        IReadOnlyList<TableDefinition> tables = await call.Keyspace.Store.ListTablesAsync(call).ConfigureAwait(false);
         string[] names =
         [
-            .. (await call.Keyspace.Store.ListTablesAsync(call)
-                .ConfigureAwait(false)).Select(static table => table.Name)
+            .. tables.Select(static table => table.Name)
                 .Where(name => string.CompareOrdinal(name, after) > 0 && call.MaySee(name)),
         ];
         call.Json.WriteStartArray("TableNames");
