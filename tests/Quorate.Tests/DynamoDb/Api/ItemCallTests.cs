@@ -142,6 +142,7 @@ public sealed class ItemCallTests : ApiDoor
         {
             responses.Add(await DoAsync(operation, $"'RequestItems':{next}"));
             Assert.InRange(responses.Count, 1, 2);
+            Door.Node.Outcome = RequestOutcome.Done;
         }
 
         return responses;
