@@ -15,8 +15,21 @@ internal static partial class PlantedBugs
         new("tables-an-update-reads-its-own-assignments", 0, "Update.Apply",
             "action.Evaluate(old,", "action.Evaluate(EditMap(old, edits, 0),"),
         new("tables-invocations-stay-behind-in-a-split", 0, "InvocationBook.Row",
-            "TableRows.InSlot(slot, ", "TableRows.InShard("),
-        new("tables-an-outbox-overtakes-its-parent", 0, "OutboxHead.OfChild", "IsIdle ? null : End", "null"),
+            "TableRows.InSlot(slot, ", "TableRows.InShard(")
+        {
+            Test = new(
+                UnitTests,
+                "Quorate.Tests.DynamoDb.MachineWriteTests.A_repeated_call_is_recognized_after_a_split",
+                "few runs move an item between two attempts of one call"),
+        },
+        new("tables-an-outbox-overtakes-its-parent", 0, "OutboxHead.OfChild", "IsIdle ? null : End", "null")
+        {
+            Test = new(
+                UnitTests,
+                "Quorate.Tests.DynamoDb.Shards.OutboxTests."
+                + "Indexes_converge_under_splits_and_late_or_repeated_deliveries",
+                "few runs change an item in a new shard while its parent's delivery stalls"),
+        },
         new("tables-expiry-skips-the-second-check", 0, "ExpireItems.Visit",
             "ExpiryIndex.TimeOf(expiry, item) != entry.Time", "item is null"),
         new("tables-expiry-trusts-the-clock-of-the-leader", 0, "VoterClocks.AskAsync",

@@ -5,6 +5,7 @@ using Quorate.DynamoDb.Machine.Items;
 using Quorate.DynamoDb.Machine.Reads;
 using Quorate.DynamoDb.Machine.Tables;
 using Quorate.DynamoDb.Machine.Values;
+using Quorate.Tests.DynamoDb.Shards;
 using Xunit;
 using static Quorate.Tests.DynamoDb.TableHarness;
 
@@ -56,6 +57,22 @@ public sealed class MachineWriteTests
         Assert.Equal(1, _shard.Count(RowKind.Invocation));
         Assert.Equal(N(4), _shard.Ok(call).Item!["n"]);
         Assert.Equal(N(5), _shard.Ok(call with { Invocation = Invocation.Of("ann", "id", [2]) }).Item!["n"]);
+    }
+
+    [Fact]
+    public void A_repeated_call_is_recognized_after_a_split()
+    {
+        var shards = new ShardedTables(2);
+        TableDefinition table = shards.Create(Plain);
+        Item key = ItemOf(ShardedTables.KeyIn(table, SlotRange.Part(3, 4)), 0);
+        var call = new WriteItem(Increment with { TableId = table.Id, Item = key }, new(1, 1));
+        TableHarness parent = shards.At(table.SlotOf(key));
+        parent.Ok(call);
+
+        TableHarness child = shards.Split(parent);
+
+        parent.Ignores(call, ReplyStatus.Moved);
+        Assert.Equal(N(1), child.Ok(call).Item!["n"]);
     }
 
     [Fact]
