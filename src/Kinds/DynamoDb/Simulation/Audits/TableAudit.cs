@@ -75,7 +75,7 @@ internal sealed class TableAudit
         {
             string start = last is null ? "" : $"'ExclusiveStartKey':{last.ToJsonString()}";
             JsonNode page = Ask("Scan", _table, option, start, $"'Limit':{3 + (2 * items.Count)}");
-            items.AddRange(Each(page["Items"]));
+            items.AddRange(Each(page[nameof(Items)]));
             last = page["LastEvaluatedKey"];
         }
         while (last is not null);

@@ -23,7 +23,7 @@ internal sealed class SimAnswer(SimHttpResponse response, bool wasUnknown)
         || Code is "ThrottlingException" or "LimitExceededException" or "TransactionConflictException"
             or "TransactionInProgressException"
         || Json["CancellationReasons"]?.AsArray()
-            .Any(static reason => (string?)reason!["Code"] is "TransactionConflict" or "ThrottlingError") == true;
+            .Any(static one => (string?)one![nameof(Code)] is "TransactionConflict" or "ThrottlingError") == true;
 
     /// <summary>True if the call may have taken effect, or may still do so.</summary>
     public bool IsUnknown => response.IsUnknown || (wasUnknown && IsFailure);

@@ -100,7 +100,7 @@ internal abstract record TableWorkload : SimWorkload
         Call(client, "CreateTable", Map([Table, OnDemand, .. Definition]), [InUse], _ =>
             Call(client, "DescribeTable", Map(Table), [NotFound], answer =>
             {
-                HasTable |= (string?)answer.Json["Table"]?["TableStatus"] == "ACTIVE";
+                HasTable |= (string?)answer.Json[nameof(Table)]?["TableStatus"] == "ACTIVE";
                 done();
             }));
 
