@@ -61,7 +61,7 @@ public sealed partial class TablesTests(Site site)
             await ChooseAsync("R", quorum);
             await ChooseAsync("Seconds", "5");
             await Named(page, AriaRole.Button, "Run comparison").ClickAsync();
-            await Expect(page.GetByText($"Run {quorum} is complete.")).ToBeVisibleAsync();
+            await Expect(page.GetByText($"Run {quorum} is complete.")).ToBeVisibleAsync(new() { Timeout = 180_000 });
             await Expect(Column(consistent, "Writes").Last).ToHaveTextAsync("0 of 40");
             await Expect(Column(consistent, "Stale reads")).ToHaveTextAsync(["0", "0", "0"]);
             await Expect(Fact(available, "Acknowledged items missing")).ToHaveTextAsync("0");
@@ -75,7 +75,7 @@ public sealed partial class TablesTests(Site site)
 
         await RunAsync("2");
         await Expect(Column(available, "Writes").Last).ToHaveTextAsync("0 of 40");
-        await Expect(Column(available, "Reads").First).ToHaveTextAsync(Positive());
+        await Expect(Column(available, "Reads").Last).ToHaveTextAsync("0 of 40");
         await Expect(Column(available, "Stale reads")).ToHaveTextAsync(["0", "0", "0"]);
 
         await Named(page, AriaRole.Link, "Keyspaces").ClickAsync();

@@ -34,6 +34,13 @@ internal sealed class CapHistory(CapPlan plan)
     private readonly Lock _lock = new();
     private readonly List<CapRequest> _writes = [];
     private readonly List<CapRequest> _reads = [];
+    private TimeSpan _healed = TimeSpan.MaxValue;
+
+    /// <summary>Answers after this time do not count as answers during the partition.</summary>
+    public void NoteHealed(TimeSpan time)
+    {
+        lock (_lock) { _healed = time; }
+    }
 
     public void AddWrite(CapRequest write)
     {
@@ -95,7 +102,7 @@ internal sealed class CapHistory(CapPlan plan)
         {
             ["marks"] = new string(marks),
             ["sent"] = counted.Count,
-            ["ok"] = counted.Count(static request => request.IsOk),
+            ["ok"] = counted.Count(request => request.IsOk && request.Ended < _healed),
             ["stale"] = counted.Count(static request => request.Staleness is not null),
             ["staleness"] = Math.Ceiling(counted.Max(static request => request.Staleness)?.TotalMilliseconds ?? 0),
         };

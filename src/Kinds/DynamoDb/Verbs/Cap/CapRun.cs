@@ -70,13 +70,13 @@ internal sealed class CapRun(CapPlan plan, ProcessLab lab, CapSide consistent, C
         try
         {
             await SendAsync("partitioned", CapPlan.CutTick, plan.HealTick);
+            pending.Add(BothAsync(static side => side.TimeConvergenceAsync()));
         }
         finally
         {
             await lab.DoAsync(new(LabActions.MendNode, Node: plan.Isolated));
         }
 
-        pending.Add(BothAsync(static side => side.TimeConvergenceAsync()));
         await SendAsync("healed", plan.HealTick, plan.EndTick);
         await Task.WhenAll(pending);
 

@@ -9,6 +9,7 @@ namespace Quorate.DynamoDb.Verbs.Cap;
 internal sealed class CapSide(CapPlan plan, bool hasSites, ImmutableArray<CapClient> clients, CancellationToken stop)
 {
     private const int KeysPerClient = 5;
+    private const string WarmUpKey = "warm-up"; // Its items have a tick after the run, so no figure includes them.
 
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(30);
 
@@ -23,7 +24,12 @@ internal sealed class CapSide(CapPlan plan, bool hasSites, ImmutableArray<CapCli
     public async Task PrepareAsync()
     {
         await RetryAsync(clients[0].CreateTableAsync);
-        foreach (CapClient client in clients) { await RetryAsync(() => client.ScanAsync(hasSites ? "all" : "any")); }
+        foreach (CapClient client in clients)
+        {
+            await RetryAsync(() => client.ScanAsync(hasSites ? "all" : "any"));
+            await RetryAsync(() => client.PutAsync(new($"{WarmUpKey}-{client.Member}", plan.EndTick, client.Member)));
+            await RetryAsync(() => client.ReadNewestAsync(WarmUpKey));
+        }
     }
 
     /// <summary>Sends one write and one read to each member.</summary>
@@ -34,6 +40,7 @@ internal sealed class CapSide(CapPlan plan, bool hasSites, ImmutableArray<CapCli
     public async Task TimeConvergenceAsync()
     {
         TimeSpan healed = Now;
+        _history.NoteHealed(healed);
         await AwaitAgreementAsync(plan.HealTick);
         lock (_lock) { _results["converged"] = Math.Ceiling((Now - healed).TotalMilliseconds); }
     }

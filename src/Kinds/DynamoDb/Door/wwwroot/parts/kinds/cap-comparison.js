@@ -17,6 +17,10 @@ const phaseOf = (run) => ({
   over: run.error ? `failed: ${run.error}` : "is complete. Change W or R, and run it again.",
 })[run.phase];
 
+// A request of the first second has timed out before the partition begins.
+const isOverloaded = (run) => [run.consistent, run.available].flatMap((side) => Object.values(side.members))
+  .some(({ writes }) => writes.marks.slice(0, run.cut / 2).includes("u"));
+
 function forecast({ write, read }, sites) {
   const who = (quorum) => (quorum === 1 ? "both sides" : quorum < sites ? "only the majority" : "neither side");
   return `During the partition, ${who(write)} can write and ${who(read)} can read. ${write + read > sites
@@ -32,6 +36,8 @@ export function Comparison({ state }) {
     <${Settings} members=${Object.keys(state.nodes ?? {})} last=${runs.at(-1)} started=${() => choose(null)} />
     <p role="status" class=${run?.error && "bad"}><b>${run && `Run ${run.number} ${phaseOf(run)}`}</b></p>
     ${run && html`
+      ${isOverloaded(run) && html`<p class="warn">
+        Requests timed out before the partition. This machine is too busy for reliable figures.</p>`}
       <${Legend} />
       <div class="cap-sides">
         <${Side} title="Consistent keyspace" detail="Raft, linearizable reads" run=${run} side=${run.consistent} />
