@@ -27,7 +27,7 @@ internal sealed record CapResponse(CapOutcome Outcome, JsonNode? Json)
 {
     public bool IsOk => Outcome == CapOutcome.Ok;
 
-    public IEnumerable<JsonNode?> Items => Json?["Items"]?.AsArray() ?? Enumerable.Empty<JsonNode?>();
+    public IEnumerable<JsonNode?> Items => Json?[nameof(Items)]?.AsArray() ?? Enumerable.Empty<JsonNode?>();
 
     public string Error => (string?)Json?["message"] ?? "A member did not respond.";
 }
