@@ -71,7 +71,8 @@ public sealed partial class SimCluster
             };
             AskUntil(
                 map => map.Keyspaces.Find(keyspace.Name) is not null, within,
-                core => Propose(core, keyspace.Sites == 0 ? create : WithSites(create, keyspace, core), static _ => { }));
+                core => Propose(
+                    core, keyspace.Sites == 0 ? create : WithSites(create, keyspace, core), static _ => { }));
         }
 
         _served.AddRange(LeaderOf(ShardId.Cluster)!.Core!.Keyspaces.Shards.Except(_served).ToArray());

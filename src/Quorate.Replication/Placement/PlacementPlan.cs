@@ -29,7 +29,8 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
         ArgumentNullException.ThrowIfNull(table);
         bool isOutage = IsOutageOf(table, nodes);
         var draft = new PlanDraft(
-            table, isOutage ? [.. nodes.Select(static node => node with { IsLost = false })] : nodes, limits, keyspaces);
+            table, isOutage ? [.. nodes.Select(static node => node with { IsLost = false })] : nodes, limits,
+            keyspaces);
         Repair(draft);
         Empty(draft);
         DropSurplus(draft);

@@ -216,7 +216,8 @@ internal static class KeyspaceCommand
             {
                 throw new CliException(
                     ExitCode.Usage,
-                    "Give at least one of --quota-bytes, --replicas, --write, --read and --changes. Nothing was changed.");
+                    "Give at least one of --quota-bytes, --replicas, --write, --read and --changes. Nothing was "
+                    + "changed.");
             }
 
             string? login = parsed.GetValue(administrator);
