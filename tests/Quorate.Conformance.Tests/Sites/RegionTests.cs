@@ -133,7 +133,7 @@ public sealed class RegionTests(ITestOutputHelper output) : IDisposable
         string[] arguments =
         [
             "start", "--name", $"n{member}", "--data-dir", Path.Combine(_directory.FullName, $"n{member}"),
-            "--zone", $"{Regions[member / RegionMembers]}/{member}",
+            "--zone", $"{Regions[member / RegionMembers]}/{member}", "--allow-plaintext",
             "--listen-client-urls", UrlOf(member, 2379), "--advertise-client-urls", UrlOf(member, 2379),
             "--listen-peer-urls", UrlOf(member, 2380), "--initial-advertise-peer-urls", UrlOf(member, 2380),
             "--initial-cluster", string.Join(',', Members.Select(other => $"n{other}={UrlOf(other, 2380)}")),
