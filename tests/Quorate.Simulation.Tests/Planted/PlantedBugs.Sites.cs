@@ -22,7 +22,14 @@ internal static partial class PlantedBugs
         new("sites-a-write-ignores-purged-tombstones", 0, "SiteBook.Follow", "Floor = Head.Floor", "Floor = 0"),
         new("sites-timestamps-are-the-wall-clock", 0, "ItemVersion.Next", "Math.Max(Stamp.Time, Floor) + 1", "1"),
         new("sites-a-cursor-is-trusted-after-an-old-disk", 0, "FeedRequest.Answer",
-            "cursor.Seen.LostAfter(view, head)", "null"),
+            "cursor.Seen.LostAfter(view, head)", "null")
+        {
+            Test = new(
+                UnitTests,
+                "Quorate.Tests.DynamoDb.Sites.SiteMachineTests."
+                + "A_site_with_an_old_disk_gets_its_writes_back_and_is_heard_again",
+                "the site must write below its peers' cursors without being stale, and the scenario deletes often"),
+        },
         new("sites-a-write-waits-for-no-other-site", 0, "FeedCursor.Covers",
             "Complete >= write.Position && Seen.Contains(write)", "Complete >= 0"),
     ];
