@@ -40,6 +40,9 @@ public interface IShardTransactions
     /// <summary>The urgency of a transaction command; null for any other command. Reads no state.</summary>
     CommandUrgency? UrgencyOf(ReadOnlySpan<byte> command);
 
+    /// <summary>True if a Prepare or a Decide may add data, so that a quota refuses it. Reads no state.</summary>
+    bool NeedsQuota(ReadOnlySpan<byte> command);
+
     /// <summary>Refuses new parts for 2 s, unless a part is stale: then the locks would not drain anyway.</summary>
     void BeginDrain(long clock, IStoreWriter store);
 

@@ -35,7 +35,7 @@ internal sealed class QuotaWatch(NodeCore node, PlacementRunner? placement)
             >= keyspace.QuotaBytes
         && request.Identity is null && !HostCommand.Is(request.Command.Span)
         && (replica.Machine.Transactions?.UrgencyOf(request.Command.Span) is { } urgency
-            ? urgency == CommandUrgency.Ordinary
+            ? urgency == CommandUrgency.Ordinary && replica.Machine.Transactions.NeedsQuota(request.Command.Span)
             : replica.Machine.NeedsQuota(request.Command.Span));
 
     /// <summary>A tick has passed.</summary>

@@ -56,6 +56,24 @@ public sealed class PartTests
         string[] Any(CommandSpec[] from) => AnyCommandTests.RandomWords(from[random.Below(from.Length)], random);
     }
 
+    [Theory]
+    [InlineData("GET a", false)]
+    [InlineData("DEL a", false)]
+    [InlineData("SET a 1", true)]
+    public void Only_a_part_that_adds_data_needs_quota(string line, bool needsQuota)
+    {
+        var decide = new TransactionCommand.Decide(new(1, 1), 1, _driver.Part("GET b", line).Encode());
+        Assert.Equal(needsQuota, _redis.Machine.Transactions.NeedsQuota(decide.Encode().Span));
+    }
+
+    [Fact]
+    public void Results_count_toward_the_reply_limit_of_an_entry()
+    {
+        _redis.Do($"SET a {new string('x', 1000)}");
+        _driver.Prepare("GET a");
+        Assert.InRange(_redis.Machine.ReplyBytes, 1000, 2000);
+    }
+
     [Fact]
     public void A_commit_is_reported_and_recorded_once_and_an_abort_never()
     {

@@ -19,7 +19,11 @@ public abstract class KindMachine
     private readonly CommonState _common;
 
     /// <summary>Creates the shared state.</summary>
-    protected KindMachine() => _common = new(ProtocolRequiresLogin);
+    protected KindMachine()
+    {
+        _common = new(ProtocolRequiresLogin);
+        TransactionBook = new() { PartNeedsQuota = part => Parts?.NeedsQuota(part) != false };
+    }
 
     /// <inheritdoc cref="IStateMachine.NextDeadline"/>
     public long? NextDeadline => Earlier(Earlier(_common.NextDeadline, TransactionBook.NextDeadline), OwnDeadline);
@@ -40,7 +44,7 @@ public abstract class KindMachine
     protected virtual DumpContent Dumps => new RecordDumpContent(slots: null);
 
     /// <summary>The shard's share of transactions that span shards.</summary>
-    protected TransactionBook TransactionBook { get; } = new();
+    protected TransactionBook TransactionBook { get; }
 
     /// <summary>Runs the kind's parts of such transactions. Default: null, the kind has none.</summary>
     protected virtual ITransactionParts? Parts => null;
@@ -69,6 +73,7 @@ public abstract class KindMachine
         if (TransactionCommand.Is(command.Payload) && TransactionBook.TryApply(command, Parts, store, reply))
         {
             TransactionApplied(command, store, reply);
+            ReplyBytes = Math.Max(ReplyBytes, reply.Length);
             return;
         }
 

@@ -47,6 +47,9 @@ public interface ITransactionParts
     /// </summary>
     byte[] OutcomePrefix(int slot) => TransactionRows.Outcomes.ToArray();
 
+    /// <summary>False for a part that only reads or deletes, which works over the quota. Reads no state.</summary>
+    bool NeedsQuota(ReadOnlyMemory<byte> part) => true;
+
     /// <summary>Checks the part's form, the shard's slots, the sender's rights and the alarms, in this order.</summary>
     /// <param name="command">The command that brought the part.</param>
     /// <param name="part">The part.</param>

@@ -22,6 +22,9 @@ public sealed class TransactionBook : IShardTransactions
     private int _locks;
     private long _mismatches;
 
+    /// <inheritdoc cref="ITransactionParts.NeedsQuota"/>
+    public Func<ReadOnlyMemory<byte>, bool> PartNeedsQuota { get; init; } = static _ => true;
+
     /// <summary>True if any key is locked. A machine copies this into the row that all its readers read.</summary>
     public bool HasLocks => _locks > 0;
 
@@ -98,6 +101,14 @@ public sealed class TransactionBook : IShardTransactions
     /// <inheritdoc/>
     public CommandUrgency? UrgencyOf(ReadOnlySpan<byte> command) =>
         !Is(command) ? null : BeginsWork(command) ? CommandUrgency.Ordinary : CommandUrgency.MovesDeadline;
+
+    /// <inheritdoc/>
+    public bool NeedsQuota(ReadOnlySpan<byte> command) => Decode(command) switch
+    {
+        Prepare prepare => PartNeedsQuota(prepare.Part),
+        Decide decide => PartNeedsQuota(decide.Part),
+        _ => false,
+    };
 
     /// <inheritdoc/>
     public void NoteWrite(LogIndex entry, IStoreWriter store)

@@ -35,10 +35,11 @@ internal sealed class TableService(TableOptions options)
         }
 
         TableKeyspace keyspace = KeyspaceOf(map.Name);
+        using var read = new ForwardedRead(keyspace, stop);
         ProposeResult result = SiteClient.IsQuestion(question.Span) && map.SiteOf(shard) is not null
-            ? await keyspace.Sites.Local(shard).AnswerAsync(question, stop).ConfigureAwait(false)
-            : await keyspace.Shards.AnswerAsync(shard, question, stop).ConfigureAwait(false);
-        return new(result.Outcome, result.Reply);
+            ? await keyspace.Sites.Local(shard).AnswerAsync(question, read, stop).ConfigureAwait(false)
+            : await keyspace.Shards.AnswerAsync(shard, question, read, stop).ConfigureAwait(false);
+        return read.Answer(result);
     }
 
     /// <summary>Writes the metrics of one keyspace, or of all if the name is null.</summary>

@@ -79,15 +79,17 @@ internal static class CommandTable
     /// <summary>True for commands that are refused over the quota. UpdateTable may delete an index.</summary>
     public static bool NeedsQuota(ReadOnlySpan<byte> command) => CodeOf(command) switch
     {
-        CommandCode.CreateTable or CommandCode.WriteItem or CommandCode.WriteBatch or CommandCode.TransactItems => true,
+        CommandCode.CreateTable or CommandCode.WriteItem or CommandCode.WriteBatch => true,
+        CommandCode.TransactItems => TableCommand.Decode(Unwrap(command)) is not TransactItems transaction
+            || transaction.Writes.Any(static write => write.TakesSpace),
         _ => false,
     };
 
-    private static CommandCode CodeOf(ReadOnlySpan<byte> command) => command switch
-    {
-        [(byte)CommandCode.AtSite, ..] when command.Length > AtSite.HeaderBytes =>
-            (CommandCode)command[AtSite.HeaderBytes],
-        [var code, ..] => (CommandCode)code,
-        _ => 0,
-    };
+    private static CommandCode CodeOf(ReadOnlySpan<byte> command) =>
+        Unwrap(command) is [var code, ..] ? (CommandCode)code : 0;
+
+    private static ReadOnlySpan<byte> Unwrap(ReadOnlySpan<byte> command) =>
+        command is [(byte)CommandCode.AtSite, ..] && command.Length > AtSite.HeaderBytes
+            ? command[AtSite.HeaderBytes..]
+            : command;
 }

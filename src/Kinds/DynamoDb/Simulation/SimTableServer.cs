@@ -1,3 +1,4 @@
+using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
 using Quorate.DynamoDb.Door;
@@ -75,7 +76,10 @@ internal sealed class SimTableServer : SimDoorServer
     {
         ShardAnswer answer =
             await _open!.Value.Service.AnswerAsync(question.Shard, question.Body, stop).ConfigureAwait(false);
-        return new(answer.Outcome, answer.Reply);
+        if (answer.Rest is not { } rest) { return new(answer.Outcome, answer.Reply); }
+        using var reply = new MemoryStream();
+        await rest(PipeWriter.Create(reply)).ConfigureAwait(false);
+        return new(answer.Outcome, reply.ToArray());
     }
 
     // A background task may stall between its read and its command, so that writes and splits come in between.

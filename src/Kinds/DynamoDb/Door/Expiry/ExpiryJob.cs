@@ -30,7 +30,9 @@ internal sealed class ExpiryJob(TableKeyspace keyspace) : IShardJob
         _pause = TimeSpan.FromTicks(Math.Clamp(ticks, MinPause.Ticks, MaxPause.Ticks));
         if (sweeps.Count == 0) { return isIdle; }
 
-        long now = await _clocks.AgreeAsync(shard).ConfigureAwait(false);
+        // A site that has been away may lack renewals. It may also have only one clock, unlike the first shard.
+        if (map.HasSites && !keyspace.Sites.Local(shard).IsCaughtUp) { return false; }
+        long now = await _clocks.AgreeAsync(map.HasSites ? map.Shard : shard).ConfigureAwait(false);
         while (sweeps.TryDequeue(out Sweep sweep) && !stop.IsCancellationRequested)
         {
             if (Due(shard, sweep, now) is not { IsEmpty: false } entries) { continue; }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Quorate.Core;
+using Quorate.DynamoDb.Door.Storage;
 using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Reads;
 using Quorate.DynamoDb.Machine.Sites;
@@ -23,6 +24,9 @@ internal enum SiteQuestion : byte
 
     /// <summary>Another site and a point of its feed follow. The answer waits until that write has arrived.</summary>
     Confirm = 0x43,
+
+    /// <summary>A command follows. A site that may be far behind the others replies NotServing.</summary>
+    ProposeIfCaughtUp = 0x44,
 }
 
 /// <summary>Answers the questions to a site of which this member has a replica. Thread-safe.</summary>
@@ -47,6 +51,13 @@ internal sealed class LocalSite(TableKeyspace keyspace, ShardId shard) : IDispos
     /// <summary>When this member, as the site's leader, last had all changes of each peer.</summary>
     public ConcurrentDictionary<ShardId, long> CaughtUpAt { get; } = new();
 
+    /// <summary>The peers that the leader has caught up with, and that have answered ever since.</summary>
+    public ConcurrentDictionary<ShardId, bool> Followed { get; } = new();
+
+    /// <summary>False from a restart or a partition until the site has all changes of one of its peers.</summary>
+    public bool IsCaughtUp =>
+        keyspace.Current?.Sites is { } sites && (sites is [_] || sites.Any(site => Followed.ContainsKey(site.Shard)));
+
     // A site can lose state only when its process restarts, or in a recovery, which raises the term.
     private ulong Epoch => unchecked(_run + (2 * (keyspace.Node.StatusOf(shard)?.Term.Value ?? 0))) | 1;
 
@@ -54,16 +65,19 @@ internal sealed class LocalSite(TableKeyspace keyspace, ShardId shard) : IDispos
 
     public void Dispose() => _waiters.Dispose();
 
-    public async ValueTask<ProposeResult> AnswerAsync(ReadOnlyMemory<byte> question, CancellationToken stop)
+    public async ValueTask<ProposeResult> AnswerAsync(
+        ReadOnlyMemory<byte> question, ForwardedRead? forwarded, CancellationToken stop)
     {
         ReadOnlyMemory<byte> body = question[1..];
         try
         {
             return (SiteQuestion)question.Span[0] switch
             {
-                SiteQuestion.Propose => await ProposeAsync(body).ConfigureAwait(false),
+                SiteQuestion.ProposeIfCaughtUp when !IsCaughtUp => Done(new TableReply(ReplyStatus.NotServing).Write),
+                SiteQuestion.Propose or SiteQuestion.ProposeIfCaughtUp =>
+                    await ProposeAsync(body).ConfigureAwait(false),
                 SiteQuestion.Read when TableRead.Decode(body.Span) is { } read =>
-                    await ReadAsync(read, stop).ConfigureAwait(false),
+                    await ReadAsync(read, forwarded, stop).ConfigureAwait(false),
                 SiteQuestion.Pull when Fields.TryWhole(body.Span, FeedRequest.Read, out var pull) =>
                     await PullAsync(pull, stop).ConfigureAwait(false),
                 SiteQuestion.Confirm when Fields.TryWhole(body.Span, ReadWrite, out var write) =>
@@ -146,10 +160,11 @@ internal sealed class LocalSite(TableKeyspace keyspace, ShardId shard) : IDispos
         return keyspace.Node.ProposeAsync(shard, wrapped.WrittenMemory);
     }
 
-    private async ValueTask<ProposeResult> ReadAsync(TableRead read, CancellationToken stop)
+    private async ValueTask<ProposeResult> ReadAsync(TableRead read, ForwardedRead? forwarded, CancellationToken stop)
     {
         using IReadView? view = await OpenAsync(stop).ConfigureAwait(false);
         if (view is null) { return Declined; }
+        if (forwarded is not null) { await forwarded.ReserveAsync(read).ConfigureAwait(false); }
         Machine.Reads.ReadResult result = !SiteHead.Of(view).IsServing ? new(ReplyStatus.NotServing)
             : read is ScanPage or MeasureTable or ListVersions
                 ? await keyspace.Scans.RunOnceAsync(Run, CancellationToken.None).ConfigureAwait(false)

@@ -41,19 +41,26 @@ internal sealed class SiteClient(TableKeyspace keyspace)
 
     /// <summary>Returns the sites that this member hears, the nearest first.</summary>
     /// <param name="map">The keyspace.</param>
-    /// <param name="preferred">A site that comes first if it is heard.</param>
+    /// <param name="preferred">A site that comes first. The others then follow in one order on all members.</param>
     public List<ShardId> Heard(Keyspace map, ShardId? preferred = null) =>
     [
         .. map.Sites.Where(site => _node.ReachesQuorumOf(site.Shard))
-            .OrderBy(site => site.Shard == preferred ? -1 : DistanceOf(site))
+            .OrderBy(site => preferred is { } first
+                ? unchecked(site.Shard.Value - first.Value)
+                : (ulong)DistanceOf(site))
             .Select(static site => site.Shard),
     ];
 
     /// <summary>Asks the members of a site in turn. It never repeats a command that may have been proposed.</summary>
     public async Task<ProposeResult> AskAsync(ShardId site, ReadOnlyMemory<byte> question, CancellationToken stop)
     {
-        if (_node.Shows(site)) { return await Local(site).AnswerAsync(question, stop).ConfigureAwait(false); }
-        bool changesNothing = question.Span[0] != (byte)SiteQuestion.Propose;
+        if (_node.Shows(site))
+        {
+            return await Local(site).AnswerAsync(question, forwarded: null, stop).ConfigureAwait(false);
+        }
+
+        bool changesNothing =
+            (SiteQuestion)question.Span[0] is not (SiteQuestion.Propose or SiteQuestion.ProposeIfCaughtUp);
         var request = new ShardRequest(DynamoDbKind.Machine.Name, site, question, changesNothing);
         var result = new ProposeResult(RequestOutcome.NoShard, default);
 

@@ -21,7 +21,12 @@ internal sealed class SiteExchange(TableKeyspace keyspace) : IShardJob
     {
         if (map.SiteOf(shard) is null) { return true; }
         LocalSite site = keyspace.Sites.Local(shard);
-        if (!_hasBegun) { site.CaughtUpAt.Clear(); }
+        if (!_hasBegun)
+        {
+            site.CaughtUpAt.Clear();
+            site.Followed.Clear();
+        }
+
         _hasBegun = true;
         if (!await site.TendAsync(tidies: true).ConfigureAwait(false)) { return false; }
         foreach (SitePeer peer in site.Look(SiteLinks.Of)?.Peers ?? [])
@@ -47,6 +52,7 @@ internal sealed class SiteExchange(TableKeyspace keyspace) : IShardJob
         while (term is not null && LeaderTerm(site) == term && !stop.IsCancellationRequested)
         {
             if (await PullAsync(site, peer, stop).ConfigureAwait(false) is not { } batch) { return; }
+            if (batch is { Cursor.IsAtEnd: true, IsServing: true }) { site.Followed[peer] = true; }
             if (batch.Cursor.IsAtEnd) { site.CaughtUpAt[peer] = keyspace.Scheduler.GetTimestamp(); }
             if (batch.Cursor.Seen.IsEmpty) { return; } // The peer does not show its feed yet.
         }
@@ -58,7 +64,12 @@ internal sealed class SiteExchange(TableKeyspace keyspace) : IShardJob
         if (site.Look(view => FeedRequest.Of(view, peer, FeedBatch.MaxChanges)) is not { } request) { return null; }
         ReadOnlyMemory<byte> question = SiteClient.Question(SiteQuestion.Pull, request.Write);
         ProposeResult answer = await keyspace.Sites.AskAsync(peer, question, stop).ConfigureAwait(false);
-        if (answer.Outcome != RequestOutcome.Done) { return null; }
+        if (answer.Outcome != RequestOutcome.Done)
+        {
+            site.Followed.TryRemove(peer, out _);
+            return null;
+        }
+
         FeedBatch batch = Fields.Whole(answer.Reply.Span, FeedBatch.Read);
         if (site.Look(view => request.ToCommand(batch, view)) is not { } merge) { return batch; }
         TableReply? reply = await site.TryProposeAsync(merge).ConfigureAwait(false);

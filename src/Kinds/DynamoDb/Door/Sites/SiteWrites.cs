@@ -19,14 +19,14 @@ internal static class SiteWrites
     public static async Task<TableReply> WriteAsync(TableCall call, int slot, TableCommand command)
     {
         SiteClient sites = call.Keyspace.Sites;
-        ReadOnlyMemory<byte> question = SiteClient.Question(SiteQuestion.Propose, command.Write);
         for (var retry = new SiteRetry(call); ;)
         {
             Keyspace map = call.Keyspace.Require();
             int quorum = RequestQuorums.OfWrite(call, map);
             RequestOutcome refusal = RequestOutcome.NoShard;
-            foreach (ShardId site in sites.Heard(map, map.PreferredSite(slot)))
+            foreach ((ShardId site, SiteQuestion kind) in Attempts(sites, map, slot))
             {
+                ReadOnlyMemory<byte> question = SiteClient.Question(kind, command.Write);
                 ProposeResult result = await sites.AskAsync(site, question, default).ConfigureAwait(false);
                 (call.Shard, call.Times) = (site, result.Times);
 
@@ -80,6 +80,14 @@ internal static class SiteWrites
                 return failure;
             }
         }
+    }
+
+    // A site that has been away would apply an update to an old item, and so overwrite acknowledged writes.
+    private static IEnumerable<(ShardId, SiteQuestion)> Attempts(SiteClient sites, Keyspace map, int slot)
+    {
+        List<ShardId> heard = sites.Heard(map, map.PreferredSite(slot));
+        foreach (ShardId site in map.HasRegions ? [] : heard) { yield return (site, SiteQuestion.ProposeIfCaughtUp); }
+        foreach (ShardId site in heard) { yield return (site, SiteQuestion.Propose); }
     }
 
     private static async Task ConfirmAsync(SiteClient sites, Keyspace map, ShardId origin, TableReply reply, int quorum)

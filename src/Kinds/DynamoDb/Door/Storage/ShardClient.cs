@@ -61,7 +61,7 @@ internal sealed class ShardClient(TableKeyspace keyspace)
 
     /// <summary>Answers a <see cref="Propose"/> or a <see cref="Read"/> of another member.</summary>
     public async ValueTask<Node.ProposeResult> AnswerAsync(
-        ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop)
+        ShardId shard, ReadOnlyMemory<byte> question, ForwardedRead forwarded, CancellationToken stop)
     {
         if (question.Span is [Propose, > 1, ..])
         {
@@ -74,7 +74,7 @@ internal sealed class ShardClient(TableKeyspace keyspace)
         }
 
         ReadLevel level = isLinearizable == 0 ? ReadLevel.Local : ReadLevel.Linearizable;
-        Answer answer = await ReadHereAsync(shard, read, level, call: null, stop).ConfigureAwait(false);
+        Answer answer = await ReadHereAsync(shard, read, level, call: null, forwarded, stop).ConfigureAwait(false);
         var reply = new ByteWriter();
         answer.Result?.Write(reply);
         return new(answer.Outcome, reply.WrittenMemory);
@@ -98,7 +98,8 @@ internal sealed class ShardClient(TableKeyspace keyspace)
         {
             if (!_router.IsAway(shard))
             {
-                Answer answer = await ReadHereAsync(shard, read, level, call, stop).ConfigureAwait(false);
+                Answer answer =
+                    await ReadHereAsync(shard, read, level, call, forwarded: null, stop).ConfigureAwait(false);
                 if (answer.Outcome != RequestOutcome.NoShard || !_router.IsAway(shard)) { return answer; }
             }
 
@@ -115,7 +116,8 @@ internal sealed class ShardClient(TableKeyspace keyspace)
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<Answer> ReadHereAsync(
-        ShardId shard, TableRead read, ReadLevel level, TableCall? call, CancellationToken stop)
+        ShardId shard, TableRead read, ReadLevel level, TableCall? call, ForwardedRead? forwarded,
+        CancellationToken stop)
     {
         Node.ReadResult opened = call is null
             ? await keyspace.Node.ReadAsync(shard, level, stop).ConfigureAwait(false)
@@ -123,6 +125,7 @@ internal sealed class ShardClient(TableKeyspace keyspace)
         if (call is not null) { (call.Shard, call.Times) = (shard, opened.Times); }
         using IReadView? view = opened.View;
         if (view is null) { return new(opened.Outcome, null); }
+        if (forwarded is not null) { await forwarded.ReserveAsync(read).ConfigureAwait(false); }
         bool respectsLocks = level.Kind == ReadKind.Linearizable;
         try
         {

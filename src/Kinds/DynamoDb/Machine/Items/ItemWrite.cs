@@ -61,6 +61,9 @@ public sealed record ItemWrite(long TableId, WriteAction Action, Item Item)
     public bool NeedsInvocation =>
         Action == WriteAction.Update || Condition is not null || Returns != ReturnValues.None;
 
+    /// <summary>True if it can add data, so that a quota or an alarm refuses it.</summary>
+    public bool TakesSpace => Action is WriteAction.Put or WriteAction.Update;
+
     /// <summary>Reads a write.</summary>
     public static ItemWrite Read(ref ByteReader from)
     {

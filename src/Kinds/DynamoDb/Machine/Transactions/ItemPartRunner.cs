@@ -22,6 +22,10 @@ internal sealed class ItemPartRunner(TableState state, Func<bool> refusesWrites,
         TableRows.InSlot(state.Head.Holds(slot) ? slot : state.Head.Slots.First, RowKind.Outcome);
 
     /// <inheritdoc/>
+    public bool NeedsQuota(ReadOnlyMemory<byte> part) =>
+        !Fields.TryWhole(part.Span, ItemPart.Read, out ItemPart own) || own.Writes.Any(static one => one.TakesSpace);
+
+    /// <inheritdoc/>
     public TransactionStatus Admit(
         in CommittedCommand command, ReadOnlyMemory<byte> part, IStoreWriter store, LockSet locks, ByteWriter results)
     {
@@ -35,7 +39,7 @@ internal sealed class ItemPartRunner(TableState state, Func<bool> refusesWrites,
         foreach ((ItemWrite write, TableDefinition table, byte[] row) in set.Writes)
         {
             bool changes = write.Action != WriteAction.Check;
-            if (changes && refusesWrites()) { return TransactionStatus.NoSpace; }
+            if (write.TakesSpace && refusesWrites()) { return TransactionStatus.NoSpace; }
             if (changes && state.Outbox.Throttles(table)) { return TransactionStatus.Conflict; }
             locks.Add(row, isExclusive: changes);
         }

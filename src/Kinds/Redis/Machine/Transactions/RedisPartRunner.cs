@@ -33,6 +33,9 @@ internal sealed class RedisPartRunner(RedisMachine machine, IChangeListener? lis
     }
 
     /// <inheritdoc/>
+    public bool NeedsQuota(ReadOnlyMemory<byte> part) => RedisPart.Decode(part)?.Steps.Exists(TakesSpace) != false;
+
+    /// <inheritdoc/>
     public TransactionStatus Admit(
         in CommittedCommand command, ReadOnlyMemory<byte> part, IStoreWriter store, LockSet locks, ByteWriter results)
     {

@@ -10,6 +10,9 @@ namespace Quorate.DynamoDb.Door.Api.Tables;
 internal sealed class TableDescription(
     TableCall call, TableDefinition table, Dictionary<long, (long Count, long Bytes)>? sizes = null)
 {
+    // What DynamoDB reports for a new on-demand table.
+    private static readonly Throughput DefaultWarmThroughput = new(12_000, 4000);
+
     private Utf8JsonWriter Json => call.Json;
 
     private double CreatedSeconds => table.Created / 1000.0;
@@ -71,7 +74,7 @@ internal sealed class TableDescription(
         Json.WriteString("TableId", Guid.ParseExact($"{table.Created:x16}{table.Id:x16}", "N"));
         Json.WriteBoolean("DeletionProtectionEnabled", table.IsProtected);
         WriteSize(table.Id, "TableSizeBytes");
-        WriteThroughput(table.Throughput);
+        WriteThroughput(table.Throughput, status);
         if (table.Stream is { } stream) { WriteStream(stream); }
         if (table.Throughput == default)
         {
@@ -109,9 +112,10 @@ internal sealed class TableDescription(
         if (index.IsGlobal)
         {
             bool isCreating = index.IsBackfilling || table.Status == TableStatus.Creating;
-            Json.WriteString("IndexStatus", isCreating ? "CREATING" : "ACTIVE");
+            string status = isCreating ? "CREATING" : "ACTIVE";
+            Json.WriteString("IndexStatus", status);
             if (index.IsBackfilling) { Json.WriteBoolean("Backfilling", true); }
-            WriteThroughput(index.Throughput);
+            WriteThroughput(index.Throughput, status);
         }
 
         Json.WriteEndObject();
@@ -139,12 +143,20 @@ internal sealed class TableDescription(
         Json.WriteNumber(bytesProperty, size.Bytes);
     }
 
-    private void WriteThroughput(Throughput throughput)
+    private void WriteThroughput(Throughput throughput, string status)
     {
         Json.WriteStartObject("ProvisionedThroughput");
         Json.WriteNumber("NumberOfDecreasesToday", 0);
         Json.WriteNumber("ReadCapacityUnits", throughput.Read);
         Json.WriteNumber("WriteCapacityUnits", throughput.Write);
+        Json.WriteEndObject();
+
+        // Terraform waits for this status.
+        Throughput warm = throughput == default ? DefaultWarmThroughput : throughput;
+        Json.WriteStartObject("WarmThroughput");
+        Json.WriteNumber("ReadUnitsPerSecond", warm.Read);
+        Json.WriteNumber("WriteUnitsPerSecond", warm.Write);
+        Json.WriteString("Status", status);
         Json.WriteEndObject();
     }
 }
