@@ -143,7 +143,7 @@ internal static class ItemTransactions
         {
             Client = invocation is null ? null : new ClientId(invocation.Id, invocation.Request),
             TraceParent = call.Header("traceparent"),
-            Memory = call.Memory,
+            Memory = new(call.Memory.Replies, call.Gone),
         };
         TransactionOutcome outcome = await call.Keyspace.Driver.RunAsync(request).ConfigureAwait(false);
         return outcome.Status switch
