@@ -28,7 +28,7 @@ public class OtherKindTests
         Assert.Equal(
             [
                 "Access", "Auth", "BackupSchedule", "Cluster", "Exposure", "Health", "Keyspaces", "Maintenance",
-                "Placements", "Recovery", "Restores",
+                "Placements", "Recovery", "Restores", "Transactions",
             ],
             served.Select(static path => path.Split('/')[1].Split('.')[^1]).Distinct().Order(StringComparer.Ordinal));
         Assert.DoesNotContain("/etcdserverpb.Maintenance/HashKV", served);

@@ -19,6 +19,7 @@ public sealed partial class KindNameTests
         "src/Quorate.Testing/NodePlace.cs", // These three have the public option of each kind.
         "src/Quorate.Testing/TestCluster.cs",
         "src/Quorate.Testing/TestClusterOptions.cs",
+        "src/Quorate/Bench/TransactionBench.cs", // It has an option for each kind that it measures.
         "src/Quorate/Cli/CommandLine.cs", // These two add the commands of kinds.
         "src/Quorate/Migrate/MigrateCommand.cs",
     ];
