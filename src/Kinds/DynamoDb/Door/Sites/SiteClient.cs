@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Quorate.Core;
 using Quorate.DynamoDb.Machine;
-using Quorate.FrontDoors.Common;
 using Quorate.Node;
 using Quorate.Replication;
 

@@ -1,4 +1,3 @@
-using Quorate.Core;
 using Quorate.DynamoDb.Machine.Sites;
 using Quorate.FrontDoors.Metrics;
 using Quorate.Raft;

@@ -6,7 +6,6 @@ using Quorate.DynamoDb.Machine;
 using Quorate.FrontDoors.Common;
 using Quorate.Node;
 using Quorate.Raft;
-using Quorate.Replication;
 
 namespace Quorate.DynamoDb.Door.Storage;
 

@@ -1,6 +1,5 @@
 using Quorate.DynamoDb.Door.Expressions;
 using Quorate.DynamoDb.Machine;
-using Quorate.DynamoDb.Machine.Expressions;
 using Quorate.DynamoDb.Machine.Reads;
 using Quorate.DynamoDb.Machine.Tables;
 using Quorate.DynamoDb.Machine.Values;
