@@ -41,6 +41,9 @@ internal static class TableScenario
             Options = TransactionScenario.OptionsOf(sweep.Options, random) with
             {
                 Layout = [new("tables", DynamoDbKind.Machine) { Shards = shards, Replicas = losesQuorum ? 0 : 3 }],
+
+                // As in production, the queue must hold the largest delivery of an outbox. The sweep's may not.
+                MaxWaitingBytes = 1_000_000,
             },
             Workloads =
             [
