@@ -71,13 +71,14 @@ internal sealed class AccessLog
     {
         lock (_gate)
         {
+            long now = Environment.TickCount64; // One reading for all ages keeps their order.
             foreach (Line line in _lines.Reverse())
             {
                 to.Text(line.User);
                 to.U8((byte)line.Denial.Reason);
                 to.Text(line.Denial.Object);
                 to.U8((byte)line.Denial.Context);
-                to.VarInt(Environment.TickCount64 - line.Time);
+                to.VarInt(now - line.Time);
                 to.VarUInt((ulong)line.Count);
                 to.Text(line.Client);
             }
