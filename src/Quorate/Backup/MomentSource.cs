@@ -17,7 +17,7 @@ internal sealed class MomentSource : IBackupSource, IAsyncDisposable
     private readonly RpcClient _client;
     private readonly Dictionary<string, IChunkSource> _chunks = [];
     private RpcStream<PinMomentRequest, PinMomentResponse>? _call;
-    private PinMomentResponse _pinned = new();
+    private Dictionary<string, PinnedKeyspace> _pinned = [];
 
     private MomentSource(RpcBackupSource cluster) =>
         (_cluster, _client) = (cluster, cluster.Connect(KeyspaceRules.DefaultName));
@@ -66,8 +66,9 @@ internal sealed class MomentSource : IBackupSource, IAsyncDisposable
             _call = _client.OpenStream(Rpcs.PinMoment, endpoint: 0, requireLeader: false, stop);
             await _call.WriteAsync(new() { Keyspaces = { contents.Keyspaces.Select(static one => one.Name) } });
             await _call.CompleteAsync();
-            _pinned = await _call.ReadAsync().WaitAsync(ResponseTime, stop)
+            PinMomentResponse response = await _call.ReadAsync().WaitAsync(ResponseTime, stop)
                 ?? throw new BackupInterruptedException("the member ended the call without a response");
+            _pinned = response.Keyspaces.ToDictionary(static one => one.Name);
             return contents;
         }
         catch (RpcFailure e) when (e.Status == StatusCode.Unimplemented)
@@ -94,7 +95,7 @@ internal sealed class MomentSource : IBackupSource, IAsyncDisposable
 
     /// <inheritdoc/>
     public Task DumpAsync(KeyspaceSettings keyspace, int attempt, Stream to, CancellationToken stop) =>
-        _cluster.DumpAsync(keyspace, _pinned.Keyspaces[keyspace.Name], to, stop);
+        _cluster.DumpAsync(keyspace, _pinned[keyspace.Name], to, stop);
 
     /// <summary>Lets the cluster release the views and the chunks.</summary>
     public async ValueTask DisposeAsync()

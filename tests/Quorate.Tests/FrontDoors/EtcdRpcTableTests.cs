@@ -45,7 +45,7 @@ public partial class EtcdRpcTableTests
             RpcReflection.Descriptor, LockReflection.Descriptor, ElectionReflection.Descriptor,
             KeyspaceReflection.Descriptor, PlacementReflection.Descriptor, AccessReflection.Descriptor,
             ScheduleReflection.Descriptor, RecoveryReflection.Descriptor, RestoreReflection.Descriptor,
-            ExposureReflection.Descriptor, HealthReflection.Descriptor,
+            ExposureReflection.Descriptor, HealthReflection.Descriptor, TransactionsReflection.Descriptor,
         ];
         MethodDescriptor? method = files.SelectMany(static file => file.Services)
             .SingleOrDefault(service => service.FullName == parts[1])?.FindMethodByName(parts[2]);

@@ -134,7 +134,7 @@ public sealed class BackupTogetherTests
             await using RpcStream<PinMomentRequest, PinMomentResponse> pin = root.OpenStream(Rpcs.PinMoment, 0);
             await pin.WriteAsync(new() { Keyspaces = { "default", "team" } });
             await pin.CompleteAsync();
-            PinnedKeyspace team = (await pin.ReadAsync())!.Keyspaces["team"];
+            PinnedKeyspace team = (await pin.ReadAsync())!.Keyspaces.Single(static one => one.Name == "team");
             await using RpcStream<SnapshotRequest, SnapshotResponse> dump = root.OpenStream(Rpcs.Snapshot, 0);
             await dump.WriteAsync(new() { Pinned = team });
             await dump.CompleteAsync();

@@ -39,14 +39,15 @@ internal sealed class MomentAdmin(ServedKeyspace served, TransactionAdmin transa
         try
         {
             if (await FindAsync(sources, views, call.Stop).ConfigureAwait(false) is { } failure) { return failure; }
-            var response = new PinMomentResponse();
+            var pinned = new Dictionary<string, PinnedKeyspace>();
             foreach ((Source source, ulong member) in sources.Zip(views.Members))
             {
-                response.Keyspaces.TryAdd(source.Keyspace, new() { Pin = views.Pin });
-                response.Keyspaces[source.Keyspace].Shards.Add(source.Shard.Value);
-                response.Keyspaces[source.Keyspace].Members.Add(member);
+                pinned.TryAdd(source.Keyspace, new() { Name = source.Keyspace, Pin = views.Pin });
+                pinned[source.Keyspace].Shards.Add(source.Shard.Value);
+                pinned[source.Keyspace].Members.Add(member);
             }
 
+            var response = new PinMomentResponse { Keyspaces = { pinned.Values } };
             await stream.WriteAsync(response, call.Stop).ConfigureAwait(false);
             await stream.FlushAsync(call.Stop).ConfigureAwait(false);
             while (true)
