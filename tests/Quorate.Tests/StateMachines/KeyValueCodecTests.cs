@@ -2,6 +2,7 @@ using Quorate.Core;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Transactions;
 using Quorate.Tests.House;
 using Xunit;
 using static Quorate.Tests.StateMachines.KeyValueHarness;
@@ -141,6 +142,12 @@ public class KeyValueCodecTests
             byte[] bytes = prng.Chance(1, 4) ? gen.Raw(40) : Damaged(prng, Convert.FromHexString(Hex(gen.Command())));
             if (prng.Chance(1, 2) && bytes.Length > 0) { bytes[0] = 1; }
             _ = KvReply.TryDecode(bytes, out _);
+            if (TransactionCommand.Is(bytes) && TransactionCommand.Decode(bytes) is not null)
+            {
+                Assert.NotEqual(TransactionStatus.Unavailable, TransactionReply.Decode(kv.Apply(bytes)).Status);
+                continue;
+            }
+
             bool isCommand = KvCommand.TryDecode(bytes, out KvCommand? command);
             int before = kv.Store.Count;
             bool isMalformed = kv.ApplyBytes(bytes) is KvReply.Refused { Refusal: KvRefusal.Malformed };

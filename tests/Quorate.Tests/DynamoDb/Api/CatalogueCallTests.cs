@@ -23,6 +23,7 @@ public sealed class CatalogueCallTests : ApiDoor
             """
             'IndexName':'global',$index,'IndexStatus':'ACTIVE','ItemCount':0,'IndexSizeBytes':0,
             'IndexArn':'arn:aws:dynamodb:us-east-1:000000000000:table/shop/index/global',
+            'WarmThroughput':{'ReadUnitsPerSecond':1,'WriteUnitsPerSecond':2,'Status':'ACTIVE'},
             'ProvisionedThroughput':{'NumberOfDecreasesToday':0,'ReadCapacityUnits':1,'WriteCapacityUnits':2}
             """,
             table["GlobalSecondaryIndexes"]![0]);
