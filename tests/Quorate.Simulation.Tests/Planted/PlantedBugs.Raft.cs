@@ -17,13 +17,13 @@ internal static partial class PlantedBugs
             new Edit("RaftCore.AskForVotes", "votes that were given to the longer one.\nSendAfterPersist(request);", "votes that were given to the longer one.\nSend(request);")) { Scenario = "candidates" },
         new("vote-not-persisted", 3,
             new Edit("RaftCore.CurrentHardState", "private HardState CurrentHardState => new(_term, _vote, _commit);", "private HardState CurrentHardState => new(_term, ReplicaId.None, _commit);"),
-            new Edit("RaftCore.IsHardStateDue", "_term != _savedHardState.Term || _vote != _savedHardState.Vote;", "_term != _savedHardState.Term;")) { Scenario = "elections" },
+            new Edit("RaftCore.IsHardStateDue", "_term != _savedHardState.Term || _vote != _savedHardState.Vote", "_term != _savedHardState.Term")) { Scenario = "elections" },
         new("vote-persisted-with-the-next-entry", 3, "RaftCore.IsHardStateDue",
-            "private bool IsHardStateDue => _term != _savedHardState.Term || _vote != _savedHardState.Vote;",
-            "private bool IsHardStateDue => _term != _savedHardState.Term;") { Scenario = "elections" },
+            "private bool IsHardStateDue => _term != _savedHardState.Term || _vote != _savedHardState.Vote",
+            "private bool IsHardStateDue => _term != _savedHardState.Term") { Scenario = "elections" },
         new("term-persisted-with-the-next-entry", 3, "RaftCore.IsHardStateDue",
-            "private bool IsHardStateDue => _term != _savedHardState.Term || _vote != _savedHardState.Vote;",
-            "private static bool IsHardStateDue => false;") { Scenario = "elections" },
+            "private bool IsHardStateDue => _term != _savedHardState.Term || _vote != _savedHardState.Vote",
+            "private bool IsHardStateDue => false") { Scenario = "elections" },
     ];
 
     private static ImmutableArray<PlantedBug> InElections =>
