@@ -30,7 +30,16 @@ public sealed partial class DeployTests
         Kcat("a\nb\n", "-P", "-t", "orders");
         Kcat(null, "-G", "billing", "-X", "auto.offset.reset=earliest", "-c", "1", "orders");
         using var http = new HttpClient();
-        string page = string.Concat(await Task.WhenAll(cluster.Servers.Select(server => http.GetStringAsync(new Uri(server.Endpoint, "/metrics"), TestContext.Current.CancellationToken))));
+        string page = "";
+        await Eventually.HoldsAsync(async () =>
+        {
+            // Creation is refused until two members have reported, and again once the keyspace exists.
+            Tool.Result created = Tool.Quorate(
+                "keyspace", "create", "carts", "--kind", "dynamodb", "--sites", "2", "--endpoints", cluster.Endpoints);
+            page = string.Concat(await Task.WhenAll(cluster.Servers.Select(server =>
+                http.GetStringAsync(new Uri(server.Endpoint, "/metrics"), TestContext.Current.CancellationToken))));
+            Assert.True(page.Contains("quorate_dynamodb_site_lag_seconds{", StringComparison.Ordinal), $"{created}");
+        });
 
         string[] expressions = [.. await Expressions()];
         Assert.True(expressions.Length > 30, $"{expressions.Length} expressions were found");
