@@ -77,6 +77,8 @@ public sealed class RecoverTests : IAsyncDisposable
             string[][] rows = [.. (await RunAsync("a", "shard list")).Split('\n')[1..^1]
                 .Select(static row => row.Split(' ', StringSplitOptions.RemoveEmptyEntries))];
             (holder, lost, keyspace) = (rows[0][^1], rows[1][^1], rows[1][1]);
+            Assert.Contains(holder, Names); // A shard that still moves lists several members.
+            Assert.Contains(lost, Names);
             if (holder == lost)
             {
                 await RunAsync("a", $"shard move {rows[1][0]} --from {lost} --to {Names.First(name => name != lost)}");
