@@ -49,9 +49,17 @@ public abstract class SignedCluster : IDisposable
                     $"server n{i} 127.0.0.1:{member} check inter 500 fall 1 {(i == preferred ? "" : "backup")}"),
             ]);
         var proxy = new RunningTool(Tool.Find("haproxy"), "-db", "-f", settings);
-        await Eventually.TrueAsync(() => IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners()
-            .Contains(new IPEndPoint(IPAddress.Loopback, port)));
-        return proxy;
+        try
+        {
+            await Eventually.TrueAsync(() => IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners()
+                .Contains(new IPEndPoint(IPAddress.Loopback, port)));
+            return proxy;
+        }
+        catch
+        {
+            proxy.Dispose();
+            throw;
+        }
     }
 
     public void Dispose()
