@@ -144,7 +144,9 @@ public class KeyValueCodecTests
             _ = KvReply.TryDecode(bytes, out _);
             if (TransactionCommand.Is(bytes) && TransactionCommand.Decode(bytes) is not null)
             {
-                Assert.NotEqual(TransactionStatus.Unavailable, TransactionReply.Decode(kv.Apply(bytes)).Status);
+                TransactionStatus status = TransactionReply.Decode(kv.Apply(bytes)).Status;
+                Assert.NotEqual(TransactionStatus.Unavailable, status); // The machine refused it as malformed.
+                Assert.NotEqual(TransactionStatus.Unknown, status); // The reply cannot be decoded.
                 continue;
             }
 
