@@ -63,7 +63,13 @@ public sealed record UpdateTable(TableDefinition Table, bool IsCopied = false) :
             Tags = Table.Tags,
             Settings = Table.Settings,
         };
-        return state.Catalogue.Publish(changed, IsCopied);
+        TableReply reply = state.Catalogue.Publish(changed, IsCopied);
+
+        // A filled index waits for the last backfill of its table, whose index this command may have deleted.
+        TableDefinition table = reply.Table!;
+        bool activates = !IsCopied && table.Indexes.Any(static index => index.IsBackfilling)
+            && !TableQueries.IsBackfilling(state.Store, table);
+        return activates ? new ActivateTable(table.Id, table.Version, IsFilled: true).Apply(state) : reply;
     }
 
     // A deleted id must not return, because some replicas still have its rows and others do not.
