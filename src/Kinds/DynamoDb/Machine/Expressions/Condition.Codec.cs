@@ -36,7 +36,7 @@ public abstract partial record Condition
         {
             case Test test:
                 to.U8((byte)test.Operator);
-                ExpressionFormat.WriteList(to, test.Operands, static (operand, writer) => operand.Write(writer));
+                to.List(test.Operands, static (operand, writer) => operand.Write(writer));
                 break;
             case Not negation:
                 to.U8(NotTag);
@@ -44,11 +44,11 @@ public abstract partial record Condition
                 break;
             case And all:
                 to.U8(AndTag);
-                ExpressionFormat.WriteList(to, all.Parts, WriteNode);
+                to.List(all.Parts, WriteNode);
                 break;
             case Or any:
                 to.U8(OrTag);
-                ExpressionFormat.WriteList(to, any.Parts, WriteNode);
+                to.List(any.Parts, WriteNode);
                 break;
             default: throw Invariant.Unreachable(node);
         }

@@ -46,7 +46,7 @@ public sealed class DocumentPath(ImmutableArray<PathStep> steps)
     }
 
     /// <summary>Writes the steps.</summary>
-    public void Write(ByteWriter to) => ExpressionFormat.WriteList(to, steps, static (step, writer) =>
+    public void Write(ByteWriter to) => to.List(steps, static (step, writer) =>
     {
         writer.Bool(step.Name is not null);
         if (step.Name is null) { writer.VarUInt((ulong)step.Index); }

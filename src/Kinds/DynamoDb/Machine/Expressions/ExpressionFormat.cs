@@ -21,12 +21,6 @@ public static class ExpressionFormat
         var budget = new TreeBudget();
         return from.U8() == Version ? budget : ValueFormat.Fail(ref from, budget);
     }
-
-    internal static void WriteList<T>(ByteWriter to, ImmutableArray<T> nodes, Action<T, ByteWriter> write)
-    {
-        to.VarUInt((ulong)nodes.Length);
-        foreach (T node in nodes) { write(node, to); }
-    }
 }
 
 /// <summary>Reads one node of a tree.</summary>

@@ -30,7 +30,7 @@ public sealed record Projection(ImmutableArray<DocumentPath> Paths)
     public void Write(ByteWriter to)
     {
         to.U8(ExpressionFormat.Version);
-        ExpressionFormat.WriteList(to, Paths, static (path, writer) => path.Write(writer));
+        to.List(Paths, static (path, writer) => path.Write(writer));
     }
 
     /// <summary>Returns the parts that exist. List elements keep their order, without gaps.</summary>

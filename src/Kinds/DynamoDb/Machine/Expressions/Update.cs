@@ -40,7 +40,7 @@ public sealed record Update(ImmutableArray<UpdateAction> Actions, bool IsLegacy 
     public void Write(ByteWriter to)
     {
         to.U8(ExpressionFormat.Version);
-        ExpressionFormat.WriteList(to, Actions, static (action, writer) => action.Write(writer));
+        to.List(Actions, static (action, writer) => action.Write(writer));
         to.Bool(IsLegacy);
     }
 
