@@ -107,7 +107,12 @@ public static class TableRows
         Join([OfShard, (byte)kind], owner, rest);
 
     /// <summary>Builds a row of the shard whose rest is a number.</summary>
-    public static byte[] Numbered(RowKind kind, long owner, long number) => Join(InShard(kind, owner), number, []);
+    public static byte[] Numbered(RowKind kind, long owner, long number)
+    {
+        Span<byte> rest = stackalloc byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64BigEndian(rest, number);
+        return InShard(kind, owner, rest);
+    }
 
     /// <summary>Builds a row of a slot.</summary>
     public static byte[] InSlot(int slot, RowKind kind, long owner = 0, ReadOnlySpan<byte> rest = default) =>

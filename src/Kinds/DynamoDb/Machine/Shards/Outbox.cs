@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using Quorate.Core;
 using Quorate.DynamoDb.Machine.Tables;
 
@@ -21,12 +20,7 @@ internal sealed class Outbox(TableState state)
     /// <summary>True while backfills must pause, so that they never cause clients to be throttled.</summary>
     public bool PausesBackfill => Head.Bytes >= MaxBackfillBytes;
 
-    public static byte[] Row(long position)
-    {
-        Span<byte> number = stackalloc byte[8];
-        BinaryPrimitives.WriteInt64BigEndian(number, position);
-        return TableRows.InShard(RowKind.Outbox, owner: 0, number);
-    }
+    public static byte[] Row(long position) => TableRows.Numbered(RowKind.Outbox, owner: 0, position);
 
     public void Open(IStoreReader store) => Head = _stored = OutboxHead.Read(store);
 

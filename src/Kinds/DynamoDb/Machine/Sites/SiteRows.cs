@@ -7,12 +7,7 @@ namespace Quorate.DynamoDb.Machine.Sites;
 /// <summary>Builds and checks the rows that only sites have. DESIGN.md lists them.</summary>
 internal static class SiteRows
 {
-    public static byte[] Numbered(RowKind kind, long number)
-    {
-        Span<byte> rest = stackalloc byte[sizeof(long)];
-        BinaryPrimitives.WriteInt64BigEndian(rest, number);
-        return TableRows.InShard(kind, owner: 0, rest);
-    }
+    public static byte[] Numbered(RowKind kind, long number) => TableRows.Numbered(kind, owner: 0, number);
 
     public static long NumberIn(ReadOnlySpan<byte> row) =>
         BinaryPrimitives.ReadInt64BigEndian(row[TableRows.ShardPrefixBytes..]);
