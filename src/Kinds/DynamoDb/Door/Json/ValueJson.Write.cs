@@ -18,10 +18,6 @@ internal static partial class ValueJson
     public static void WriteItem(Utf8JsonWriter json, Item item) =>
         WriteContent(json, AttributeType.M, item.Encoded.Span);
 
-    /// <summary>Writes one value.</summary>
-    public static void WriteValue(Utf8JsonWriter json, AttributeValue value) =>
-        WriteTyped(json, value.Type, value.Bytes.Span);
-
     private static void WriteTyped(Utf8JsonWriter json, AttributeType type, ReadOnlySpan<byte> payload)
     {
         json.WriteStartObject();

@@ -29,8 +29,6 @@ internal sealed class SiteStore(TableKeyspace keyspace) : ITableStore
     public ValueTask<TableReply> ChangeTableAsync(TableCall call, TableCommand change) => change switch
     {
         CreateTable(var table, _) when table.Name == Conflicts.Name => throw ReadOnly(),
-        CreateTable(var table, _) when table.Counters.FirstOrDefault(table.Key.Contains) is { } name =>
-            throw DynamoDbException.Validation($"The attribute {name} is part of the key, so it cannot be a counter."),
         UpdateTable({ Id: TableDefinition.BuiltInId }, _) or DeleteTable(TableDefinition.BuiltInId) => throw ReadOnly(),
         _ => keyspace.Tables.ChangeTableAsync(call, change),
     };
