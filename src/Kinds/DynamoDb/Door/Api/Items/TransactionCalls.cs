@@ -3,6 +3,7 @@ using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Expressions;
 using Quorate.DynamoDb.Machine.Items;
 using Quorate.DynamoDb.Machine.Tables;
+using Quorate.DynamoDb.Machine.Transactions;
 using Quorate.DynamoDb.Machine.Values;
 
 namespace Quorate.DynamoDb.Door.Api.Items;
@@ -10,8 +11,8 @@ namespace Quorate.DynamoDb.Door.Api.Items;
 /// <summary>The calls that read or write several items atomically.</summary>
 internal static class TransactionCalls
 {
-    private const int MaxActions = 100;
-    private const int MaxBytes = 4 * 1024 * 1024;
+    private const int MaxActions = TransactItems.MaxWrites;
+    private const int MaxBytes = TransactItems.MaxBytes;
     private const int MaxTokenLength = 36;
 
     private static readonly (string Member, WriteAction Action)[] Actions =
