@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # Measures PutItem and consistent GetItem in turns with the etcd put and get of the same cluster, and with dynalite.
-# Every client has a connection of its own, and no system authenticates. dynalite is one process with LevelDB, and
-# neither replicates nor flushes to disk; tests/dynamodb-clients/install.sh installs it. Let nothing else run meanwhile.
+# docs/benchmarks/dynamodb.md has the method. Let nothing else run meanwhile.
 #   [CLIENTS="1 64"] eng/bench-dynamodb.sh [seconds a round: 3] [rounds: 3] [members: "1 3"]
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -29,7 +28,7 @@ start_systems() {
 # rate SYSTEM REQUEST CLIENTS prints the requests per second. Each client has 100 keys with values of 256 bytes.
 rate() {
   local command=(dynamodb bench "$2")
-  [ "$1" != etcd ] || command=(bench "$2" --connections "$3" --keys $(($3 * 100)) --warm-up 0)
+  [ "$1" != etcd ] || command=(bench "$2" --keys $(($3 * 100)) --warm-up 1)
   quorate "${command[@]}" --clients "$3" --duration "$seconds" --endpoints "${endpoints[$1]}" --format json |
     python3 -c 'import json, sys; r = json.load(sys.stdin); print(r.get("per_second") or r["requestsPerSecond"])'
 }
