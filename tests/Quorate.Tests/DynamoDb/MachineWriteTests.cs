@@ -149,6 +149,19 @@ public sealed class MachineWriteTests
     }
 
     [Fact]
+    public void A_filled_index_becomes_active_when_another_is_deleted_during_its_backfill()
+    {
+        _shard.Ok(new UpdateTable(_table with { Indexes = [Global, Global with { Name = "second" }] }));
+        Assert.True(_shard.Step());
+        TableDefinition table = TableQueries.Find(_shard.Store, "t")!;
+        Assert.True(table.Indexes[0].IsBackfilling);
+
+        _shard.Ok(new UpdateTable(table with { Indexes = [table.Indexes[0]] }));
+
+        Assert.False(Assert.Single(TableQueries.Find(_shard.Store, "t")!.Indexes).IsBackfilling);
+    }
+
+    [Fact]
     public void A_deleted_table_refuses_requests_and_its_rows_go_with_the_next_compaction()
     {
         _shard.Ok(new WriteItem(Increment));
