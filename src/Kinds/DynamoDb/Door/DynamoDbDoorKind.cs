@@ -34,7 +34,6 @@ internal sealed class DynamoDbDoorKind : DoorKind
     {
         Node = context.Node,
         Ports = context.Ports,
-        Log = context.Log,
         Slow = context.Host.Slow,
         Audit = context.Host.Options.Audit,
         Memory = context.Memory,

@@ -2,16 +2,12 @@ using System.Collections.Immutable;
 using Quorate.DynamoDb.Door.Connections;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Transactions;
-using Quorate.Node.Logging;
 
 namespace Quorate.DynamoDb.Door;
 
 /// <summary>What the DynamoDB door needs.</summary>
 internal sealed record TableOptions : ConnectionDoorOptions
 {
-    /// <summary>The server's log.</summary>
-    public required INodeLog Log { get; init; }
-
     /// <summary>The threads and the clock.</summary>
     public DoorScheduler Scheduler { get; init; } = DoorScheduler.Pool;
 

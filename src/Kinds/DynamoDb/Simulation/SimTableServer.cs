@@ -47,7 +47,7 @@ internal sealed class SimTableServer : SimDoorServer
         var log = new SimDoorLog(cluster, Node, door);
         door.Supervisor = new(log, door);
         door.ShardCalls = new SimShardCalls(cluster, Node, door, _doors.Servers, life.Split(1));
-        var service = new TableService(new() { Node = door, Ports = [], Scheduler = door, Log = log });
+        var service = new TableService(new() { Node = door, Ports = [], Scheduler = door });
         (_open, _connections) = ((Node.Lives, service, keyspace.Name), 0);
         foreach ((string name, Func<Task> run) in service.Tasks(CancellationToken.None))
         {
