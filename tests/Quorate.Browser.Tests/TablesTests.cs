@@ -80,6 +80,7 @@ public sealed partial class TablesTests(Site site)
 
         await Named(page, AriaRole.Link, "Keyspaces").ClickAsync();
         await Expect(page.Locator("main h1")).ToHaveTextAsync("Keyspaces");
+        await Expect(page.Locator("main")).ToContainTextAsync("dynamodb");
         await Expect(page.Locator("main")).Not.ToContainTextAsync("lab-cap");
     });
 

@@ -6,6 +6,7 @@ using Quorate.DynamoDb.Door.Expiry;
 using Quorate.DynamoDb.Door.Sites;
 using Quorate.DynamoDb.Door.Storage;
 using Quorate.DynamoDb.Machine;
+using Quorate.DynamoDb.Machine.Expiry;
 using Quorate.DynamoDb.Machine.Items;
 using Quorate.DynamoDb.Machine.Reads;
 using Quorate.DynamoDb.Machine.Tables;
@@ -42,6 +43,8 @@ public sealed class TableMemberTests : IAsyncDisposable
         var door = new TableKeyspace(_cluster.NodeOf("a"), Kind.Name, new NextWeek());
         using LocalSite site = SiteOf(door);
         foreach (KeyspaceSite peer in door.Require().Sites) { site.Followed[peer.Shard] = true; }
+        await Eventually.TrueAsync(() => site.Look(view => TableQueries.All(view).Exists(table =>
+            table.Expiry is { } expiry && !ExpiryIndex.Due(view, expiry.Id, tomorrow + 1).IsEmpty)));
 
         await new ExpiryJob(door).RunAsync(door.Require(), site.Shard, Stop);
 

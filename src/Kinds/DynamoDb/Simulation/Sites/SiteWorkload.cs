@@ -85,6 +85,7 @@ internal sealed record SiteWorkload : TableWorkload
         var client = new SimTableClient(Door, Cluster.StreamFor("conflicts"));
         SimAnswer answer = client.Await("Scan", Map("'TableName':'quorate.conflicts'"), "quorate-read: all");
         client.Close();
+        Cluster.Demand(answer.IsSuccess, SimCheck.Answers, $"the scan of conflicts gets {answer}");
         HashSet<long?> conflicts =
             [.. Each(answer.Json["Items"]).Select(static one => NumberIn(one["lost"]?["M"]!["v"]))];
         foreach (string key in Seen.Keys) { Demand(Seen.JudgeEnd(key, ValueIn(audit.Items, key), conflicts)); }
