@@ -49,9 +49,11 @@ public sealed class DynamoDbClientTests(DynamoDbCluster tables) : IClassFixture<
     public Task The_object_model_of_the_dotnet_SDK_saves_each_version_once() => WithKillAsync("dotnet", async port =>
     {
         using AmazonDynamoDBClient client = Connect(port);
-        await CreateTableAsync(client, "orders");
+        await client.CreateTableAsync(
+            "orders", [new("id", KeyType.HASH), new("line", KeyType.RANGE)], [new("id", "S"), new("line", "N")],
+            new(1, 1), Stop);
         using DynamoDBContext context = new DynamoDBContextBuilder().WithDynamoDBClient(() => client).Build();
-        var order = new Order { Id = "ü", Price = 1.25m, Tags = ["new", "paid"] };
+        var order = new Order { Id = "ü", Line = 1, Price = 1.25m, Tags = ["new", "paid"] };
         int calls = 0;
         for (bool isDone = false; !isDone;)
         {
@@ -62,7 +64,7 @@ public sealed class DynamoDbClientTests(DynamoDbCluster tables) : IClassFixture<
         }
 
         Assert.Equal(calls - 1, order.Version);
-        Assert.Equivalent(order, await context.LoadAsync<Order>("ü", Stop), strict: true);
+        Assert.Equivalent(order, await context.LoadAsync<Order>("ü", order.Line, Stop), strict: true);
         Assert.Equivalent(order, Assert.Single(await context.QueryAsync<Order>("ü").GetRemainingAsync(Stop)));
         order.Version--;
         await Assert.ThrowsAsync<ConditionalCheckFailedException>(() => context.SaveAsync(order, Stop));
@@ -141,6 +143,9 @@ public sealed class DynamoDbClientTests(DynamoDbCluster tables) : IClassFixture<
     {
         [DynamoDBHashKey("id")]
         public string Id { get; set; } = "";
+
+        [DynamoDBRangeKey("line")]
+        public int Line { get; set; }
 
         public decimal Price { get; set; }
 
