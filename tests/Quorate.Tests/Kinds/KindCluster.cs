@@ -1,6 +1,7 @@
 using Quorate.Backup;
 using Quorate.Cli;
 using Quorate.Client.Calls;
+using Quorate.Core;
 using Quorate.Doors;
 using Quorate.FrontDoors.Admin;
 using Quorate.FrontDoors.Etcd.Protos;
@@ -140,6 +141,16 @@ internal sealed class KindCluster(IReadOnlyList<KindSample> kinds, params string
             Assert.False(await HoldsAsync(kind, from));
         });
     }
+
+    /// <summary>Moves the only replica of a shard to a member, unless it is there already.</summary>
+    public Task PlaceAsync(ShardId shard, string member) => Eventually.HoldsAsync(async () =>
+    {
+        NodeId holder = Assert.Single(NodeOf(members[0]).HoldersOf(shard));
+        string from = members.Single(one => NodeOf(one).Node == holder);
+        if (from != member) { await RunAsync($"shard move {shard.Value} --from {from} --to {member}"); }
+        Assert.Equal([member], members.Where(one => NodeOf(one).Shows(shard)));
+        Assert.Equal(member, from);
+    });
 
     /// <summary>Gives every member a replica.</summary>
     public async Task ReplicateAsync(KindSample kind)

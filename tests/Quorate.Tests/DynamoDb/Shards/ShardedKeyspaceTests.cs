@@ -65,15 +65,15 @@ public sealed class ShardedKeyspaceTests
         await a.AskUntilServedAsync("CreateTable", Definition);
         await AwaitStatusAsync("list", "ACTIVE");
         Keyspace map = cluster.NodeOf("a").Keyspaces.Find(_kind.Name)!;
-        await Eventually.HoldsAsync(() =>
+
+        // The cluster may begin with two shards on one member, and does not rebalance so small a difference.
+        foreach ((ShardId shard, string member) in map.PlacedShards.Zip(["a", "b", "c"]))
         {
-            Assert.Equal(3, map.PlacedShards.Select(one => Assert.Single(cluster.NodeOf("a").HoldersOf(one)))
-                .Distinct().Count());
-            return Task.CompletedTask;
-        });
+            await cluster.PlaceAsync(shard, member);
+        }
+
         TableDefinition table = await DefinitionAsync(cluster);
-        ShardId lost =
-            map.PlacedShards.Single(one => cluster.NodeOf("a").HoldersOf(one)[0] == cluster.NodeOf("c").Node);
+        ShardId lost = map.PlacedShards.Last();
         int unreachable = First(isItemLost: true, isIndexLost: false);
         int healthy = First(isItemLost: false, isIndexLost: false);
         int delayed = First(isItemLost: false, isIndexLost: true);
