@@ -44,6 +44,9 @@ internal static class TableScenario
 
                 // As in production, the queue must hold the largest delivery of an outbox. The sweep's may not.
                 MaxWaitingBytes = 1_000_000,
+
+                // Two background jobs read a shard at the same instant, so one place would always go to the first.
+                MaxWaitingReads = Math.Max(2, sweep.Options.MaxWaitingReads),
             },
             Workloads =
             [
