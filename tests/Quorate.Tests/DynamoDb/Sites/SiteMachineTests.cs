@@ -153,6 +153,38 @@ public sealed class SiteMachineTests
         Assert.True(A.Links.MayBeReplaced(A.Head) && added.Harness.Machine.IsFilled);
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(15)]
+    [InlineData(16)]
+    [InlineData(40)]
+    public void An_image_of_any_age_revives_no_item_and_loses_no_new_write(int restarts)
+    {
+        A.Put(1, 10);
+        CheckedStore image = A.Store.Clone();
+        for (int i = 0; i < restarts; i++) { A.Restart(); }
+        Exchange(_all);
+        B.Delete(1);
+        Exchange(_all);
+        Assert.Equal(0, B.Head.Tombstones);
+
+        A.Restart(image);
+        A.Wall += 1000;
+        A.Put(2, 20);
+        A.Restart();
+        A.Wall = 1;
+        A.Put(3, 30);
+        B.Pull(A); // The old site does not know yet that it is stale.
+        var roster = new SiteRoster(2, [A.Id, B.Id, new(4)]);
+        var added = new TestSite(roster.Sites[2], roster, isAdded: true);
+        A.Tend(roster);
+        Exchange(A, B);
+        Exchange(A, added);
+        Exchange(A, B, added);
+        Assert.All([B, added], static site => Assert.Equal((null, 20, 30), (site.Get(1), site.Get(2), site.Get(3))));
+        Assert.True(A.Links.MayBeReplaced(A.Head));
+    }
+
     [Fact]
     public void A_batch_waits_for_a_new_table_and_skips_a_deleted_one()
     {

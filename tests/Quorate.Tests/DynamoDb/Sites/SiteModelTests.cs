@@ -16,12 +16,14 @@ public sealed class SiteModelTests
         None,
         Sites,
         OldDisks,
+        VeryOldDisks,
     }
 
     [Theory]
     [InlineData(Loss.None)]
     [InlineData(Loss.Sites)]
     [InlineData(Loss.OldDisks)]
+    [InlineData(Loss.VeryOldDisks)]
     public void Sites_converge_on_the_highest_version_and_never_go_back(Loss loss)
     {
         for (ulong seed = 1; seed <= Seeds; seed++)
@@ -74,7 +76,7 @@ public sealed class SiteModelTests
                 case 6: Restart(site, image: null); break;
                 case 7: site.Tend(_roster); break;
                 case 8 when loss == Loss.Sites && random.Chance(1, 3): Replace(); break;
-                case 8 when loss == Loss.OldDisks: RollBack(); break;
+                case 8 when loss is Loss.OldDisks or Loss.VeryOldDisks: RollBack(); break;
                 case 9 or 10 or 11 when _underWay.FindAll(one => one.To == site) is [_, ..] late:
                     site.Do(late[random.Chance(1, 2) ? ^1 : random.Below(late.Count)].Merge);
                     break;
@@ -121,6 +123,10 @@ public sealed class SiteModelTests
             if (_image is not null) { Restart(_sites[0], _image); }
             _wasRolledBack |= _image is not null;
             _image = _image is null ? _sites[0].Store.Clone() : null;
+
+            // A cursor remembers 16 epochs.
+            int restarts = loss == Loss.VeryOldDisks && _image is not null ? 14 + random.Below(5) : 0;
+            for (int i = 0; i < restarts; i++) { Restart(_sites[0], image: null); }
         }
 
         private void Replace()

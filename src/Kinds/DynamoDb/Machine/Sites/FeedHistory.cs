@@ -57,6 +57,10 @@ internal sealed record FeedHistory(ImmutableArray<FeedPoint> Epochs)
         return common < End ? common : null;
     }
 
+    /// <summary>True if the site has gone back further than this history reaches, to an unknown position.</summary>
+    public bool IsAllLost(IStoreReader store) =>
+        Epochs.Length == MaxEpochs && !Epochs.Any(one => store.TryGet(SiteRows.Epoch(one.Epoch), out _));
+
     public bool Equals(FeedHistory? other) => other is not null && Epochs.AsSpan().SequenceEqual(other.Epochs.AsSpan());
 
     public override int GetHashCode() => unchecked((int)End);

@@ -52,7 +52,7 @@ internal sealed record FeedRequest(SiteHead Receiver, SitePeer Sender, int Limit
         {
             Cursor = new(
                 links.Earlier.Then(head), position, position == head.End ? position : complete, staleAfter is not null),
-            Changes = staleAfter is null ? changes : changes.RemoveAll(one => !one.Version.HasWriteOf(head.Id)),
+            Changes = staleAfter is null ? changes : OwnNewWrites(changes, view, head, links),
             IsRewound = common is not null,
         };
     }
@@ -71,6 +71,16 @@ internal sealed record FeedRequest(SiteHead Receiver, SitePeer Sender, int Limit
             SiteRows.FindVersion(view, change.Row).Version is var own
             && own.Stamp == change.Version.Stamp && own.Includes(change.Version));
         return new(Sender.Id, Sender.Turn, Receiver.Purged, batch with { Changes = unknown });
+    }
+
+    // A write of the current epoch follows the rollback, and no purged tombstone can have deleted a later version.
+    private ImmutableArray<VersionedItem> OwnNewWrites(
+        ImmutableArray<VersionedItem> changes, IStoreReader view, SiteHead head, SiteLinks links)
+    {
+        long until = links.Peers.Max(static peer => peer.StaleUntil);
+        if (Sender.Required.IsAllLost(view)) { until = Math.Max(until, Receiver.Floor); }
+        return changes.RemoveAll(one => !one.Version.HasWriteOf(head.Id)
+            || (one.Version.Stamp.Time <= until && one.Version.Stamp.Epoch != head.Epoch));
     }
 
     private ImmutableArray<VersionedItem> ReadChanges(IStoreReader view, SiteHead head, ref long position)

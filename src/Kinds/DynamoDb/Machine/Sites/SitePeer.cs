@@ -20,6 +20,9 @@ internal sealed record SitePeer(ShardId Id)
     /// <summary>Where this site's disk went back to, if it has lost what the peer requires.</summary>
     public long? StaleAfter { get; init; }
 
+    /// <summary>If that position is unknown, the time of the peer's newest purged tombstone; otherwise 0.</summary>
+    public long StaleUntil { get; init; }
+
     /// <summary>True if the peer served clients when it sent its last batch.</summary>
     public bool IsServing { get; init; }
 
@@ -39,6 +42,7 @@ internal sealed record SitePeer(ShardId Id)
         Required = FeedHistory.Read(ref from),
         Confirmed = from.Natural(),
         StaleAfter = from.Bool() ? from.Natural() : null,
+        StaleUntil = from.Natural(),
         IsServing = from.Bool(),
         WasReached = from.Bool(),
         IsChecked = from.Bool(),
@@ -54,6 +58,7 @@ internal sealed record SitePeer(ShardId Id)
         to.Natural(Confirmed);
         to.Bool(StaleAfter is not null);
         if (StaleAfter is { } position) { to.Natural(position); }
+        to.Natural(StaleUntil);
         to.Bool(IsServing);
         to.Bool(WasReached);
         to.Bool(IsChecked);
@@ -77,6 +82,7 @@ internal sealed record SitePeer(ShardId Id)
             Required = inheritsPurges ? batch.Cursor.Seen : Required,
             Confirmed = confirms ? batch.Receipt.Complete : batch.IsRewound || !isValid ? 0 : Confirmed,
             StaleAfter = batch.Required.LostAfter(store, head),
+            StaleUntil = batch.Required.IsAllLost(store) ? batch.Floor : 0,
             IsServing = batch.IsServing,
             WasReached = WasReached || isAtEnd,
             IsChecked = isValid,
