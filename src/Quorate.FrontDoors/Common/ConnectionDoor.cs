@@ -52,7 +52,11 @@ internal abstract class ConnectionDoor<T>(ConnectionDoorOptions options) : IMovi
     }
 
     /// <inheritdoc/>
-    public Task ServeAsync(ConnectionContext connection, DoorPort port) => ServeAsync(connection, port, known: default);
+    public virtual ReadOnlyMemory<byte> Introduce(DoorPort port) => default;
+
+    /// <inheritdoc/>
+    public Task ServeAsync(ConnectionContext connection, DoorPort port) =>
+        ServeAsync(connection, port, Introduce(port));
 
     /// <inheritdoc/>
     public abstract Task<ReadOnlyMemory<byte>?> ServeAsync(

@@ -8,6 +8,9 @@ internal interface IMovingDoor : IFrontDoor
     /// <summary>What a client is told, in the clear, whose keyspace no member can show now; then the connection ends.</summary>
     ReadOnlyMemory<byte> AwayAnswer { get; }
 
+    /// <summary>Returns what the door of any member must know about a new client of one of this door's ports.</summary>
+    ReadOnlyMemory<byte> Introduce(DoorPort port);
+
     /// <summary>Serves a connection until it ends, or its keyspace has left this node.</summary>
     /// <param name="connection">As in <see cref="IFrontDoor.ServeAsync"/>.</param>
     /// <param name="port">Where the client came in, here or at another member.</param>

@@ -35,7 +35,8 @@ internal sealed class ConnectionRouting(CallRouter router, INodeClient node, Doo
     public async Task ServeAsync(ConnectionContext connection, IMovingDoor door, DoorPort port)
     {
         var client = new RoutedClient(
-            port.Keyspace!, port.NameAmong(door.Ports), Text(connection.RemoteEndPoint), Text(connection.LocalEndPoint), connection.Features.Get<CertificateUser>()?.Name ?? "", default);
+            port.Keyspace!, port.NameAmong(door.Ports), Text(connection.RemoteEndPoint), Text(connection.LocalEndPoint),
+            connection.Features.Get<CertificateUser>()?.Name ?? "", door.Introduce(port));
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(router.Ending);
         using CancellationTokenRegistration closed = connection.ConnectionClosed.UnsafeRegister(static stop => ((CancellationTokenSource)stop!).CancelAfter(Farewell), stop);
         while (true)

@@ -127,6 +127,23 @@ public sealed class TableAccessTests
         Assert.Equal("InvalidSignatureException", await CodeAsync(client));
     }
 
+    // A consistent keyspace refuses a number of sites, which shows where the rule applies.
+    [Fact]
+    public async Task The_consistency_of_a_port_follows_its_connections_to_other_members()
+    {
+        await using var cluster = new KindCluster([_kind], "a", "b", "c");
+        SettingKey consistency = SettingKeys.All.Single(static key => key.Flag == "dynamodb-consistency");
+        cluster.Settings = [(consistency, $"{new Uri(cluster.UrlOf(_kind, "a")).Port}:read=2")];
+        await cluster.CreateAsync(replicas: 1);
+        using KindConnection a = cluster.Connect(_kind, "a"), c = cluster.Connect(_kind, "c");
+        foreach (string holder in new[] { "b", "a", "b" })
+        {
+            await cluster.PlaceAsync(new(await cluster.ShardOfAsync(_kind)), holder);
+            Assert.Equal("ValidationException", await CodeAsync(a));
+            Assert.Equal("ResourceNotFoundException", await CodeAsync(c));
+        }
+    }
+
     private static async Task<string> CodeAsync(KindConnection client, params (string, string)[] headers) =>
         (await client.AskUntilServedAsync("GetItem", $"{{{Key}}}", headers)).Code;
 

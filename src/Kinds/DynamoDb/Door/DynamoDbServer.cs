@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
 using Quorate.DynamoDb.Door.Connections;
@@ -13,6 +14,7 @@ namespace Quorate.DynamoDb.Door;
 internal sealed class DynamoDbServer(TableOptions options) : ConnectionDoor<TableKeyspace>(options), IShardDoor
 {
     private readonly TableService _service = new(options);
+    private readonly ImmutableArray<PortDefault> _portDefaults = options.PortDefaults;
 
     /// <inheritdoc/>
     public override string Name => DynamoDbKind.Machine.Name;
@@ -22,6 +24,10 @@ internal sealed class DynamoDbServer(TableOptions options) : ConnectionDoor<Tabl
 
     /// <inheritdoc/>
     public override ReadOnlyMemory<byte> AwayAnswer { get; } = ResponseDocument.Refusal(RequestOutcome.NoShard);
+
+    /// <inheritdoc/>
+    public override ReadOnlyMemory<byte> Introduce(DoorPort port) =>
+        PortDefault.Encode(_portDefaults.RemoveAll(rule => rule.Port != port.Address.Port), rest: []);
 
     /// <inheritdoc/>
     public override Task<ReadOnlyMemory<byte>?> ServeAsync(

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
@@ -33,12 +34,16 @@ internal sealed class TableConnection : HttpSession, IInlineCaller
         (_request, _response) = (new(Memory, Transport.Gone), new(Memory));
     }
 
+    private ImmutableArray<PortDefault> Defaults { get; init; }
+
     /// <summary>Serves a connection. Returns what the next door must know if it continues on another member.</summary>
     public static async Task<ReadOnlyMemory<byte>?> ServeAsync(
         ConnectionContext connection, TableKeyspace keyspace, ReadOnlyMemory<byte> known, CancellationToken stops)
     {
-        using var served = new TableConnection(connection, keyspace, known, stops);
-        return await served.ServeAsync(served.ServeRequestAsync).ConfigureAwait(false);
+        (ImmutableArray<PortDefault> rules, ReadOnlyMemory<byte> state) = PortDefault.Decode(known);
+        using var served = new TableConnection(connection, keyspace, state, stops) { Defaults = rules };
+        if (await served.ServeAsync(served.ServeRequestAsync).ConfigureAwait(false) is not { } next) { return null; }
+        return PortDefault.Encode(rules, next.Span);
     }
 
     /// <inheritdoc/>
@@ -117,9 +122,9 @@ internal sealed class TableConnection : HttpSession, IInlineCaller
             throw new DynamoDbException("MisdirectedRequest", HostNames.Refusal) { Status = 421 };
         }
 
-        foreach ((int port, string header, string value) in _keyspace.PortDefaults)
+        foreach ((_, string header, string value) in Defaults)
         {
-            if (port == Port?.Address.Port && head.Header(header) is null) { head.AddHeader(header, value); }
+            if (head.Header(header) is null) { head.AddHeader(header, value); }
         }
 
         return operation ?? throw new DynamoDbException(

@@ -24,9 +24,6 @@ internal sealed class TableKeyspace(INodeClient node, string name, DoorScheduler
     /// <summary>The host names that unencrypted requests may use. Empty, or with <c>*</c>, it allows all.</summary>
     public ImmutableArray<string> AllowedHosts { get; init; } = [];
 
-    /// <summary>The consistency of single ports.</summary>
-    public ImmutableArray<PortDefault> PortDefaults { get; init; } = [];
-
     /// <summary>The tables and their items.</summary>
     public ITableStore Store =>
         Current?.HasSites == true ? _siteStore ??= new(this) : field ??= new ShardedStore(this);

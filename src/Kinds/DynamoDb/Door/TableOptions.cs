@@ -14,7 +14,7 @@ internal sealed record TableOptions : ConnectionDoorOptions
     /// <inheritdoc cref="TableKeyspace.AllowedHosts"/>
     public ImmutableArray<string> AllowedHosts { get; init; } = [];
 
-    /// <inheritdoc cref="TableKeyspace.PortDefaults"/>
+    /// <summary>The consistency of single ports.</summary>
     public ImmutableArray<PortDefault> PortDefaults { get; init; } = [];
 
     /// <summary>Counts and traces the transactions across shards.</summary>

@@ -64,6 +64,5 @@ internal sealed class TableService(TableOptions options)
         Memory = from.Memory,
         Driver = { Meter = from.Transactions },
         AllowedHosts = from.AllowedHosts,
-        PortDefaults = from.PortDefaults,
     };
 }

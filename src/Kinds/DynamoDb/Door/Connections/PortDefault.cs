@@ -1,3 +1,6 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.DynamoDb.Machine;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Http1;
@@ -29,4 +32,28 @@ internal sealed record PortDefault(int Port, string Header, string Value)
             || (name == "read" && ReadLevelText.TryParse(value, out _)))
             ? new((int)port, $"quorate-{name}", value)
             : null;
+
+    /// <summary>Puts a port's rules in front of a connection's state, so that they follow it to any member.</summary>
+    public static ReadOnlyMemory<byte> Encode(ImmutableArray<PortDefault> rules, ReadOnlySpan<byte> rest)
+    {
+        var to = new ByteWriter();
+        to.List(rules, static (rule, writer) =>
+        {
+            writer.Natural(rule.Port);
+            writer.Text(rule.Header);
+            writer.Text(rule.Value);
+        });
+        to.Raw(rest);
+        return to.WrittenMemory;
+    }
+
+    /// <summary>Reverses <see cref="Encode"/>. An empty state has no rules.</summary>
+    public static (ImmutableArray<PortDefault> Rules, ReadOnlyMemory<byte> State) Decode(ReadOnlyMemory<byte> known)
+    {
+        if (known.IsEmpty) { return ([], known); }
+        var from = new ByteReader(known.Span);
+        ImmutableArray<PortDefault> rules = from.List(
+            known.Length, static (ref one) => new PortDefault(one.Count(ushort.MaxValue), one.Text(), one.Text()));
+        return (rules, known[^from.Remaining..]);
+    }
 }
