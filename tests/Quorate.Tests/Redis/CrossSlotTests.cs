@@ -108,6 +108,7 @@ public sealed class CrossSlotTests
         string hash = RedisPart.HashOfScript("return(redis.call('incr',KEYS[1]))"u8);
         Assert.Equal("*2 :1 :1", await Exec("EVAL return(redis.call('incr',KEYS[1])) 1 a", $"EVALSHA {hash} 1 b"));
         Assert.Equal("*2 :2 :2", await Exec("INCR a", $"EVALSHA {hash} 2 b c"));
+        Assert.Equal("*3 :1 :2 :3", await Exec("INCR d", $"EVALSHA {hash} 1 d", $"EVALSHA {hash} 1 d"));
 
         // A user who may not send EVAL can still call a loaded script.
         await _client.Do("SCRIPT LOAD return(redis.call('incr',KEYS[1]))");

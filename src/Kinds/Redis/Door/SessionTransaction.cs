@@ -3,6 +3,7 @@ using Quorate.FrontDoors.Audit;
 using Quorate.Node;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
+using Quorate.StateMachines.Transactions;
 
 namespace Quorate.Redis.Door;
 
@@ -171,7 +172,7 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
             transaction.Verbs.Add((transaction.Count, verb, words.Clone()));
             transaction.VerbBytes += (int)words.Length + (8 * words.Count) + VerbOverheadBytes;
         }
-        else { transaction.Batch.Add(words); }
+        else { transaction.Batch.Add(WithScript(transaction, spec, words)); }
         transaction.ChangesSettings |= spec.HasAny(CommandTraits.ChangesSettings | CommandTraits.ChangesUsers);
         reply.Simple("QUEUED"u8);
         return true;
@@ -239,6 +240,15 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
             await InsertVerbsAsync(transaction, count).ConfigureAwait(false);
         }
     }
+
+    // The shard may lack a script that a client has sent to another one, and the other commands would still commit.
+    private Arguments WithScript(Transaction transaction, CommandSpec spec, Arguments words) =>
+        spec.HasAny(CommandTraits.Scripting) && CrossSlotRunner.Serves(session)
+        && _keyspace.RecentScripts.Expand(words, session.Access.Caller) is { } eval
+        && Bytes + eval.Length <= TransactionLimits.MaxBytes / 2
+        && (transaction.Scripts ??= []).Add(Convert.ToHexString(words[1]))
+            ? eval
+            : words;
 
     // A WATCH for each slot, if the session may use several.
     private IEnumerable<Arguments> BySlot(Arguments words)
@@ -394,6 +404,8 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
         public bool IsSpoiled { get; set; }
 
         public int Slot { get; set; } = CommandSlot.None; // Of its keys, in a spread keyspace.
+
+        public HashSet<string>? Scripts { get; set; } // The hashes of those that it carries.
 
         public bool ChangesSettings { get; set; }
 

@@ -8,7 +8,7 @@ namespace Quorate.Redis.Door;
 /// </summary>
 /// <remarks>
 /// Clients such as ioredis send EVAL once on each connection, and EVALSHA afterwards. EVAL stores its script in at most
-/// one shard, so a later transaction across slots would get NOSCRIPT for the script and commit its other commands.
+/// one shard, so a later transaction would get NOSCRIPT for the script and commit its other commands.
 /// </remarks>
 internal sealed class RecentScripts
 {
