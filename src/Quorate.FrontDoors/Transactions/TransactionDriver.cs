@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.Node;
 using Quorate.StateMachines.Transactions;
@@ -41,8 +42,10 @@ internal sealed record TransactionRequest(Func<ValueTask<TransactionPlan>> Plan)
 /// </summary>
 /// <param name="node">This member.</param>
 /// <param name="scheduler">The clock and the source of the driver's id.</param>
-internal sealed class TransactionDriver(INodeClient node, DoorScheduler scheduler)
+internal sealed class TransactionDriver(INodeClient node, DoorScheduler scheduler) : IInlineCaller
 {
+    private const int MaxBriefBytes = 16 * 1024; // Encoding more takes longer than a change of threads.
+
     private static readonly TimeSpan MaxSettleWait = TimeSpan.FromSeconds(1);
 
     private readonly Lazy<ulong> _id = new(scheduler.NextRandom);
@@ -66,6 +69,12 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
         return outcome;
     }
 
+    /// <inheritdoc/>
+    public void PrefetchFor(IReadView view)
+    {
+        // The driver reads nothing.
+    }
+
     private async Task<TransactionOutcome> RunAttemptsAsync(TransactionRequest request, TransactionTrace? trace)
     {
         ulong age = (ulong)Math.Max(1, (scheduler.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / 10);
@@ -76,6 +85,7 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
             plan ??= await request.Plan().ConfigureAwait(false);
             TransactionOutcome outcome =
                 plan.Refusal ?? await AttemptAsync(request, plan.Parts, age, wait, trace).ConfigureAwait(false);
+            await new ThreadChange(scheduler.HasThreads);
             if (outcome.Status == TransactionStatus.LacksMemory)
             {
                 if (!wait.HasTime) { return new(TransactionStatus.Conflict, []); }
@@ -96,6 +106,10 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
         var attempt = new TransactionAttempt(
             new(_id.Value, Interlocked.Increment(ref _attempts)), age, parts, request.Client,
             request.Memory?.LimitOfEach(parts.Length));
+
+        // The node's thread that ends a round may begin the next, unless that runs a caller's code or takes long.
+        bool isBrief = request is { BeforeRound: null, AfterRound: null }
+            && parts.Sum(static part => part.Payload.Length) <= MaxBriefBytes;
         while (attempt.Outcome is null)
         {
             if (attempt.WaitsFor is { } shard)
@@ -104,13 +118,14 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
                 await wait.PauseAsync(isLocked ? shard : null).ConfigureAwait(false);
             }
 
-            attempt.Advance(await RoundAsync(request, attempt.Commands, trace).ConfigureAwait(false), wait.HasTime);
+            attempt.Advance(
+                await RoundAsync(request, attempt.Commands, trace, isBrief).ConfigureAwait(false), wait.HasTime);
         }
 
         if (attempt.Commands.IsEmpty) { return attempt.Outcome; }
 
         // The next attempt would meet this one's locks. Recovery releases them if a Settle is lost.
-        Task<TransactionReply[]> settling = RoundAsync(request, attempt.Commands, trace);
+        Task<TransactionReply[]> settling = RoundAsync(request, attempt.Commands, trace, isBrief);
         bool lacksRevision = request.AwaitsRevisions && attempt.Commands.Any(settle =>
             parts.Any(part => part.Shard == settle.Shard && part.Rank == PartRank.Preferred));
         if ((lacksRevision || attempt.Outcome.IsTransient) && await InTimeAsync(settling).ConfigureAwait(false))
@@ -122,7 +137,7 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
     }
 
     private async Task<TransactionReply[]> RoundAsync(
-        TransactionRequest request, ImmutableArray<ShardCommand> commands, TransactionTrace? trace)
+        TransactionRequest request, ImmutableArray<ShardCommand> commands, TransactionTrace? trace, bool isBrief)
     {
         if (request.Memory is { } memory && commands is [{ Command: TransactionCommand.Decide } decide])
         {
@@ -131,8 +146,12 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
 
         if (request.BeforeRound is { } before) { await before(commands).ConfigureAwait(false); }
         long began = scheduler.GetTimestamp();
-        TransactionReply[] replies =
-            await (trace?.SendAsync(commands) ?? node.SendAsync(commands)).ConfigureAwait(false);
+        Task<TransactionReply[]> sent;
+        DoorThread.Caller = isBrief ? this : null;
+        try { sent = trace?.SendAsync(commands) ?? node.SendAsync(commands); }
+        finally { DoorThread.Caller = null; }
+
+        TransactionReply[] replies = await sent.ConfigureAwait(false);
         request.AfterRound?.Invoke(commands, replies, began);
         return replies;
     }
