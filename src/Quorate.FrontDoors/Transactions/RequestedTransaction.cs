@@ -52,6 +52,9 @@ internal sealed record RequestedTransaction(string? Id, ImmutableArray<Requested
     public static TransactionError BodyTooLarge { get; } =
         TransactionError.TooLarge($"The request is larger than {MaxBodyBytes >> 20} MiB. Divide the transaction.");
 
+    /// <summary>False if the answer need not wait for the revisions of the participants.</summary>
+    public bool WaitsForRevisions { get; init; }
+
     /// <summary>Parses a body.</summary>
     /// <param name="body">The JSON.</param>
     /// <param name="credentials">For the parts that have none of their own.</param>
@@ -59,7 +62,7 @@ internal sealed record RequestedTransaction(string? Id, ImmutableArray<Requested
     public static RequestedTransaction Parse(ReadOnlySpan<byte> body, PartCredentials credentials)
     {
         JsonElement root = ReadJson(body);
-        CheckFields(root, "The request", "id", "parts");
+        CheckFields(root, "The request", "id", "parts", "waitForRevisions");
         string? id = TextOf(root, "id", "The request");
         if (id is not null && Encoding.UTF8.GetByteCount(id) is 0 or > MaxIdBytes)
         {
@@ -85,7 +88,7 @@ internal sealed record RequestedTransaction(string? Id, ImmutableArray<Requested
         return parts.Sum(static part => part.Conditions.Length) > Max
             || parts.Sum(static part => part.Operations.Length) > Max
             ? throw Invalid($"A transaction can have at most {Max} conditions and {Max} operations.")
-            : new(id, parts);
+            : new(id, parts) { WaitsForRevisions = FlagOf(root, "waitForRevisions") ?? true };
     }
 
     /// <summary>
@@ -203,6 +206,12 @@ internal sealed record RequestedTransaction(string? Id, ImmutableArray<Requested
         : value.ValueKind == JsonValueKind.String && JsonMarshal.GetRawUtf8Value(value).Length <= MaxCredentialLength
             ? value.GetString()
             : throw Invalid($"{name} must have a string of less than 8 KiB as its \"{field}\".");
+
+    private static bool? FlagOf(JsonElement request, string field) =>
+        !request.TryGetProperty(field, out JsonElement value) || value.ValueKind == JsonValueKind.Null ? null
+        : value.ValueKind is JsonValueKind.True or JsonValueKind.False
+            ? value.GetBoolean()
+            : throw Invalid($"The request must have true or false as its \"{field}\".");
 
     private static ImmutableArray<JsonElement> ListOf(JsonElement element, string field, string name, int max) =>
         !element.TryGetProperty(field, out JsonElement value) || value.ValueKind == JsonValueKind.Null ? []

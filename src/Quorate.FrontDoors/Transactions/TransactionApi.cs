@@ -98,7 +98,7 @@ internal sealed class TransactionApi(
         {
             Client = id,
             Memory = call.Memory,
-            AwaitsRevisions = true,
+            AwaitsRevisions = request.WaitsForRevisions,
             TraceParent = call.TraceParent,
             BeforeRound = BeforeRound,
         }).ConfigureAwait(false);

@@ -19,6 +19,12 @@ internal sealed class TransactionBench
     private readonly Option<int> _clients = Option("--clients", 16, "Number of concurrent requests.");
     private readonly Option<int> _keys = Option("--keys", 1_000_000, "Number of keys. Few keys mean contention.");
     private readonly Option<double> _duration = Option("--duration", 10.0, "How long to measure, such as 10s.");
+    private readonly Option<double> _pause = Option("--pause", 0.0, "A client's pause between requests, such as 2ms.");
+    private readonly Option<bool> _noRevisions = new("--no-revisions")
+    {
+        Description = "Do not wait for the revisions of further etcd keyspaces.",
+    };
+
     private readonly Option<bool> _put = new("--put")
     {
         Description = "Send plain puts to the JSON gateway of the default keyspace instead, as a baseline.",
@@ -35,11 +41,13 @@ internal sealed class TransactionBench
         .Select(name => $$"""{"keyspace":{{JsonValue.Create(name).ToJsonString()}},"then":[["{{operation}}","bench/""");
 
     private static async Task<Histogram> RunClientAsync(
-        HttpClient http, Uri route, Func<string> body, long end, CancellationToken stop)
+        HttpClient http, Uri[] routes, Func<string> body, TimeSpan pause, long end, CancellationToken stop)
     {
         var latencies = new Histogram();
         for (long began; (began = Stopwatch.GetTimestamp()) < end;)
         {
+            // The distance to a shard's leader differs between members, so even a single client uses them all.
+            Uri route = routes[Random.Shared.Next(routes.Length)];
             using var content = new ByteArrayContent(Encoding.UTF8.GetBytes(body()));
             using HttpResponseMessage answer = await http.PostAsync(route, content, stop);
             if (answer.StatusCode != HttpStatusCode.OK)
@@ -49,6 +57,7 @@ internal sealed class TransactionBench
             }
 
             latencies.Record((long)Stopwatch.GetElapsedTime(began).TotalMicroseconds);
+            await Task.Delay(pause, stop);
         }
 
         return latencies;
@@ -56,14 +65,14 @@ internal sealed class TransactionBench
 
     private Verb Build()
     {
-        _duration.CustomParser = Quantity.Seconds;
+        _duration.CustomParser = _pause.CustomParser = Quantity.Seconds;
         var verb = new Verb(
             "transactions",
             "Run transactions that have an id and write one random key under bench/ in each of several keyspaces.",
             "quorate bench transactions --etcd default --redis redis --clients 16",
             "quorate bench transactions --etcd default,other --keys 10")
         {
-            _endpoints, _etcd, _redis, _clients, _keys, _duration, _put, _format,
+            _endpoints, _etcd, _redis, _clients, _keys, _duration, _pause, _noRevisions, _put, _format,
         };
         verb.SetAction(RunAsync);
         return verb;
@@ -79,18 +88,21 @@ internal sealed class TransactionBench
             : clients is < 1 or > MaxClients ? $"--clients must be 1 to {MaxClients}"
             : keys < 1 ? "--keys must be positive"
             : seconds is not (> 0 and <= 86_400) ? "--duration must be positive and at most a day"
+            : parsed.GetValue(_pause) is not (>= 0 and <= 60) ? "--pause must be at most a minute"
             : null;
         if (problem is not null) { throw new CliException(ExitCode.Usage, problem); }
 
+        Uri[] routes = [.. endpoints.Select(endpoint => new Uri(endpoint, isPut ? "v3/kv/put" : "v1/transactions"))];
+        var pause = TimeSpan.FromSeconds(parsed.GetValue(_pause));
+        string waits = parsed.GetValue(_noRevisions) ? ",\"waitForRevisions\":false" : "";
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
         long began = Stopwatch.GetTimestamp();
         long end = began + (long)(seconds * Stopwatch.Frequency);
         Histogram latencies;
         try
         {
-            latencies = Histogram.Of(await Task.WhenAll(Enumerable.Range(0, clients).Select(client => RunClientAsync(
-                http, new(endpoints[client % endpoints.Length], isPut ? "v3/kv/put" : "v1/transactions"), Body, end,
-                stop))));
+            latencies = Histogram.Of(await Task.WhenAll(
+                Enumerable.Range(0, clients).Select(_ => RunClientAsync(http, routes, Body, pause, end, stop))));
         }
         catch (HttpRequestException e)
         {
@@ -113,7 +125,7 @@ internal sealed class TransactionBench
             }
 
             string all = string.Join(',', parts.Select(part => $"{part}{key}\",\"v\"]]}}"));
-            return $$"""{"id":"{{Guid.NewGuid():N}}","parts":[{{all}}]}""";
+            return $$"""{"id":"{{Guid.NewGuid():N}}","parts":[{{all}}]{{waits}}}""";
         }
     }
 }

@@ -41,6 +41,17 @@ public sealed class TransactionRouteTests(TransactionRouteTests.Server server)
     }
 
     [Fact]
+    public async Task A_commit_is_visible_although_its_answer_does_not_wait_for_revisions()
+    {
+        Answered answer = await PostAsync(Endpoint, """
+            {'waitForRevisions':false,'parts':[{'keyspace':'default','then':[['put','early','1']]},
+              {'keyspace':'a','then':[['put','early','1']]}]}
+            """);
+        Assert.Equal([true, false], answer.Json["parts"]!.AsArray().Select(part => part!["revision"] is not null));
+        Assert.Equal(1, (int)(await GetAsync("a", "early"))!["version"]!);
+    }
+
+    [Fact]
     public async Task A_request_with_an_id_takes_effect_once()
     {
         const string Request = """

@@ -26,6 +26,7 @@ public sealed class TransactionRequestTests
     [InlineData("[]", "must be a JSON object")]
     [InlineData("{'parts':[]}", "needs \"parts\"")]
     [InlineData("{'id':'','parts':[]}", "from 1 to 256 bytes")]
+    [InlineData("{'waitForRevisions':0,'parts':[{'keyspace':'a','if':[{}]}]}", "true or false")]
     [InlineData("{'id':'a','id':'b'}", "same field twice")]
     [InlineData("{'parts':[{'keyspace':'a'}]}", "needs a condition")]
     [InlineData("{'parts':[{'keyspace':'a','else':[]}]}", "unknown field 'else'")]
