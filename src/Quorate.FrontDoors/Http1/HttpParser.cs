@@ -16,9 +16,20 @@ internal static class HttpParser
     public static async ValueTask ReadAsync(ByteSource input, HttpRequest request)
     {
         int room = MaxHeadBytes;
+        ReadOnlyMemory<byte> arrived = await input.PeekAsync().ConfigureAwait(false); // Usually the whole head.
         for (int lines = 0; lines < MaxFields; lines++)
         {
-            ReadOnlyMemory<byte> line = await input.ReadLineAsync(room).ConfigureAwait(false);
+            ReadOnlyMemory<byte> line = arrived[..(arrived.Span.IndexOf((byte)'\n') + 1)];
+            if (line.IsEmpty || line.Length > room)
+            {
+                (line, arrived) = (await input.ReadLineAsync(room).ConfigureAwait(false), default);
+            }
+            else
+            {
+                input.Consume(line.Length);
+                arrived = arrived[line.Length..];
+            }
+
             room -= line.Length;
             ReadOnlySpan<byte> content = HttpSyntax.Content(line.Span);
             if (request.Method.Length == 0)

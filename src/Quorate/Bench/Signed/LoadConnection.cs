@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Net.Sockets;
-using System.Security.Cryptography;
 using System.Text;
 using Quorate.FrontDoors.AccessKeys;
 
@@ -36,7 +35,10 @@ internal sealed class LoadConnection : IDisposable
     /// <exception cref="IOException">The response is incomplete or malformed.</exception>
     public (int Status, long Length, string Error) Send(string method, string path, byte[] body, string? target = null)
     {
-        _socket.Send([Encoding.UTF8.GetBytes(Head(method, path, body, target)), body]);
+        int head = Encoding.UTF8.GetBytes(Head(method, path, body, target), _input);
+        if (body.AsSpan().TryCopyTo(_input.AsSpan(head))) { _socket.Send(_input.AsSpan(0, head + body.Length)); }
+        else { _socket.Send([new(_input, 0, head), body]); }
+
         int filled = 0;
         int end;
         while ((end = _input.AsSpan(0, filled).IndexOf("\r\n\r\n"u8)) < 0) { filled += Receive(filled); }
@@ -77,7 +79,7 @@ internal sealed class LoadConnection : IDisposable
             _key = new SigningKey(_plan.Secret, scope);
         }
 
-        string payload = target is null ? "UNSIGNED-PAYLOAD" : Convert.ToHexStringLower(SHA256.HashData(body));
+        string payload = target is null ? "UNSIGNED-PAYLOAD" : _key.Hash(Encoding.UTF8.GetString(body));
         string host = $"host:{_endpoint.Authority}\n";
         (string names, string headers) = target is null
             ? ("host;x-amz-content-sha256;x-amz-date", $"{host}x-amz-content-sha256:{payload}\nx-amz-date:{time}\n")

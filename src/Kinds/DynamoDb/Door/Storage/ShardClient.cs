@@ -40,17 +40,13 @@ internal sealed class ShardClient(TableKeyspace keyspace)
 
     /// <summary>Runs a read once.</summary>
     /// <exception cref="DynamoDbException">The shard is unavailable.</exception>
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    public async ValueTask<ReadResult> ReadAsync(ShardId shard, TableRead read, ReadLevel level, TableCall? call = null)
-    {
-        Answer answer = await RouteAsync(shard, read, level, call, default).ConfigureAwait(false);
-        return answer.Result ?? throw DynamoDbException.OfRead(answer.Outcome);
-    }
+    public ValueTask<ReadResult> ReadAsync(ShardId shard, TableRead read, ReadLevel level, TableCall call) =>
+        RouteAsync(shard, read, level, call, default)!;
 
     /// <summary>Runs a read once. Returns null if the shard is unavailable.</summary>
-    public async ValueTask<ReadResult?> TryReadAsync(
+    public ValueTask<ReadResult?> TryReadAsync(
         ShardId shard, TableRead read, ReadLevel level, CancellationToken stop) =>
-        (await RouteAsync(shard, read, level, call: null, stop).ConfigureAwait(false)).Result;
+        RouteAsync(shard, read, level, call: null, stop);
 
     /// <summary>Opens a view of the local replica, which the caller disposes of. Returns null without one.</summary>
     public IReadView? ReadNow(ShardId shard)
@@ -91,7 +87,7 @@ internal sealed class ShardClient(TableKeyspace keyspace)
     }
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    private async ValueTask<Answer> RouteAsync(
+    private async ValueTask<ReadResult?> RouteAsync(
         ShardId shard, TableRead read, ReadLevel level, TableCall? call, CancellationToken stop)
     {
         while (true)
@@ -100,7 +96,7 @@ internal sealed class ShardClient(TableKeyspace keyspace)
             {
                 Answer answer =
                     await ReadHereAsync(shard, read, level, call, forwarded: null, stop).ConfigureAwait(false);
-                if (answer.Outcome != RequestOutcome.NoShard || !_router.IsAway(shard)) { return answer; }
+                if (answer.Outcome != RequestOutcome.NoShard || !_router.IsAway(shard)) { return answer.For(call); }
             }
 
             var body = new ByteWriter();
@@ -109,7 +105,7 @@ internal sealed class ShardClient(TableKeyspace keyspace)
             if (await _router.AskAsync(Read, shard, body.WrittenMemory, stop).ConfigureAwait(false) is { } asked)
             {
                 bool isDone = asked.Outcome == RequestOutcome.Done;
-                return new(asked.Outcome, isDone ? ReadResult.Decode(asked.Reply.Span) : null);
+                return new Answer(asked.Outcome, isDone ? ReadResult.Decode(asked.Reply.Span) : null).For(call);
             }
         }
     }
@@ -143,7 +139,12 @@ internal sealed class ShardClient(TableKeyspace keyspace)
     private ValueTask<ReadResult> ScanAsync(TableRead read, IReadView view, bool respectsLocks) =>
         keyspace.Scans.RunOnceAsync(() => read.Run(view, respectsLocks), CancellationToken.None);
 
-    private readonly record struct Answer(RequestOutcome Outcome, ReadResult? Result);
+    private readonly record struct Answer(RequestOutcome Outcome, ReadResult? Result)
+    {
+        // A client's request fails, while a background job tries again later.
+        public ReadResult? For(TableCall? call) =>
+            Result is null && call is not null ? throw DynamoDbException.OfRead(Outcome) : Result;
+    }
 
     private sealed class Router(Node.INodeClient node) : RoutedNodeClient(node, DynamoDbKind.Machine.Name)
     {

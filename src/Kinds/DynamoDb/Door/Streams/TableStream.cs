@@ -82,7 +82,7 @@ internal sealed class TableStream(TableCall call, TableDefinition table)
         ReadResult result = await call.Keyspace.Shards.ReadAsync(
             shard ?? throw NoSuchShard(),
             new ReadStream(table.Id, Definition.Id, id.Generation, after, limit),
-            ReadLevel.Linearizable);
+            ReadLevel.Linearizable, call);
         return result.Status == ReplyStatus.CatalogueBehind ? null : StreamPage.Decode(result.Checked().Payload.Span);
     }
 }

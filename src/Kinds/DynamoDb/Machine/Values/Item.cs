@@ -65,9 +65,17 @@ public sealed class Item : IEquatable<Item>
     /// <summary>Makes an item. Of attributes with the same name, the last one counts.</summary>
     public static Item Of(params IEnumerable<(string Name, AttributeValue Value)> attributes)
     {
-        (string Name, AttributeValue Value)[] sorted = [.. attributes.OrderBy(static one => one.Name, NameOrder)];
-        var to = new ByteWriter(
-            sorted.Sum(static one => one.Name.Length + one.Value.Bytes.Length + 4) + ValueFormat.HeaderBytes);
+        (string Name, AttributeValue Value)[] sorted = [.. attributes];
+        int bytes = ValueFormat.HeaderBytes;
+        bool isSorted = true;
+        for (int i = 0; i < sorted.Length; i++)
+        {
+            bytes += sorted[i].Name.Length + sorted[i].Value.Bytes.Length + 4;
+            isSorted = isSorted && (i == 0 || CompareNames(sorted[i - 1].Name, sorted[i].Name) <= 0);
+        }
+
+        if (!isSorted) { sorted = [.. sorted.OrderBy(static one => one.Name, NameOrder)]; }
+        var to = new ByteWriter(bytes);
         int size = 0;
         int count = 0;
         for (int i = 0; i < sorted.Length; i++)
