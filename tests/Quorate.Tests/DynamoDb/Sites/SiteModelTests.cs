@@ -9,8 +9,6 @@ namespace Quorate.Tests.DynamoDb.Sites;
 /// <summary>Random schedules of real machines, with wrong clocks and with small, late and repeated batches.</summary>
 public sealed class SiteModelTests
 {
-    private const int Seeds = 50;
-
     public enum Loss
     {
         None,
@@ -20,13 +18,13 @@ public sealed class SiteModelTests
     }
 
     [Theory]
-    [InlineData(Loss.None)]
-    [InlineData(Loss.Sites)]
-    [InlineData(Loss.OldDisks)]
-    [InlineData(Loss.VeryOldDisks)]
-    public void Sites_converge_on_the_highest_version_and_never_go_back(Loss loss)
+    [InlineData(Loss.None, 50)]
+    [InlineData(Loss.Sites, 50)]
+    [InlineData(Loss.OldDisks, 50)]
+    [InlineData(Loss.VeryOldDisks, 150)]
+    public void Sites_converge_on_the_highest_version_and_never_go_back(Loss loss, ulong seeds)
     {
-        for (ulong seed = 1; seed <= Seeds; seed++)
+        for (ulong seed = 1; seed <= seeds; seed++)
         {
             if (Record.Exception(new Schedule(new(seed), loss).Run) is { } failure)
             {
