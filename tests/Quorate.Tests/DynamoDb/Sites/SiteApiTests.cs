@@ -28,6 +28,7 @@ public sealed class SiteApiTests : IAsyncDisposable
         await UsesBatchesTransactionsAndPagesAsync(a);
         await RefusesAsync(a);
         await ExpiresItemsAsync(a);
+        await CarriesLargeItemsInPiecesAsync(a);
 
         await _cluster.StopAsync("c");
         RawTableResponse open = await a.AskAsync("PutItem", Put("open"));
@@ -91,6 +92,23 @@ public sealed class SiteApiTests : IAsyncDisposable
         {
             RawTableResponse response = await a.AskUntilServedAsync(operation, json, headers);
             Assert.Contains(words, (string?)response.Json["message"], StringComparison.Ordinal);
+        }
+    }
+
+    private static async Task CarriesLargeItemsInPiecesAsync(KindConnection a)
+    {
+        string value = new('x', 390_000);
+        string[] keys = [.. Enumerable.Range(0, 7).Select(static i => Key($"large{i}"))];
+        IEnumerable<string> puts = keys.Select(key => $"{{'PutRequest':{{'Item':{{{key},'v':{{'S':'{value}'}}}}}}}}");
+        await a.DemandAsync("BatchWriteItem", $"{{'RequestItems':{{'list':[{string.Join(',', puts)}]}}}}");
+        foreach ((string, string) quorum in new[] { ("quorate-read", "1"), ReadAll })
+        {
+            JsonNode one = await a.DemandAsync("GetItem", On("large6"), quorum);
+            JsonNode all = await a.DemandAsync(
+                "BatchGetItem", $"{{'RequestItems':{{'list':{{'Keys':[{{{string.Join("},{", keys)}}}]}}}}}}", quorum);
+            Assert.Equal(
+                Enumerable.Repeat(value, 1 + keys.Length),
+                all["Responses"]!["list"]!.AsArray().Append(one["Item"]).Select(item => $"{item!["v"]!["S"]}"));
         }
     }
 

@@ -7,6 +7,7 @@ using Quorate.DynamoDb.Machine.Sites;
 using Quorate.FrontDoors.Common;
 using Quorate.Node;
 using Quorate.Replication;
+using ReadResult = Quorate.DynamoDb.Machine.Reads.ReadResult;
 
 namespace Quorate.DynamoDb.Door.Sites;
 
@@ -77,7 +78,9 @@ internal sealed class LocalSite(TableKeyspace keyspace, ShardId shard) : IDispos
                 SiteQuestion.Propose or SiteQuestion.ProposeIfCaughtUp =>
                     await ProposeAsync(body).ConfigureAwait(false),
                 SiteQuestion.Read when TableRead.Decode(body.Span) is { } read =>
-                    await ReadAsync(read, forwarded, stop).ConfigureAwait(false),
+                    await ReadAsync(read, forwarded, stop).ConfigureAwait(false) is { } result
+                        ? Done(result.Write)
+                        : Declined,
                 SiteQuestion.Pull when Fields.TryWhole(body.Span, FeedRequest.Read, out var pull) =>
                     await PullAsync(pull, stop).ConfigureAwait(false),
                 SiteQuestion.Confirm when Fields.TryWhole(body.Span, ReadWrite, out var write) =>
@@ -85,15 +88,33 @@ internal sealed class LocalSite(TableKeyspace keyspace, ShardId shard) : IDispos
                 _ => Declined,
             };
         }
-        catch (CorruptFileException damage)
+        catch (Exception failure) when (failure is CorruptFileException or DiskException)
         {
-            keyspace.ReportDamage(damage, shard);
+            Report(failure);
             return Declined;
         }
-        catch (DiskException)
+    }
+
+    /// <summary>Runs a read. Returns null if this replica cannot.</summary>
+    public async ValueTask<ReadResult?> ReadAsync(TableRead read, ForwardedRead? forwarded, CancellationToken stop)
+    {
+        using IReadView? view = await OpenAsync(stop).ConfigureAwait(false);
+        if (view is null) { return null; }
+        if (forwarded is not null) { await forwarded.ReserveAsync(read).ConfigureAwait(false); }
+        try
         {
-            return Declined;
+            return !SiteHead.Of(view).IsServing ? new(ReplyStatus.NotServing)
+                : read is ScanPage or MeasureTable or ListVersions
+                    ? await keyspace.Scans.RunOnceAsync(Run, CancellationToken.None).ConfigureAwait(false)
+                : Run();
         }
+        catch (Exception failure) when (failure is CorruptFileException or DiskException)
+        {
+            Report(failure);
+            return null;
+        }
+
+        ReadResult Run() => read.Run(view, respectsLocks: false);
     }
 
     /// <summary>Proposes a command once. Returns null if no reply arrives.</summary>
@@ -124,13 +145,9 @@ internal sealed class LocalSite(TableKeyspace keyspace, ShardId shard) : IDispos
             using IReadView? view = keyspace.Shards.ReadNow(shard);
             return view is null ? default : read(view);
         }
-        catch (CorruptFileException damage)
+        catch (Exception failure) when (failure is CorruptFileException or DiskException)
         {
-            keyspace.ReportDamage(damage, shard);
-            return default;
-        }
-        catch (DiskException)
-        {
+            Report(failure);
             return default;
         }
     }
@@ -153,25 +170,16 @@ internal sealed class LocalSite(TableKeyspace keyspace, ShardId shard) : IDispos
         return new(RequestOutcome.Done, reply.WrittenMemory);
     }
 
+    private void Report(Exception failure)
+    {
+        if (failure is CorruptFileException damage) { keyspace.ReportDamage(damage, shard); }
+    }
+
     private ValueTask<ProposeResult> ProposeAsync(ReadOnlyMemory<byte> command)
     {
         var wrapped = new ByteWriter(AtSite.HeaderBytes + command.Length);
         new AtSite(Epoch, Wall, command).Write(wrapped);
         return keyspace.Node.ProposeAsync(shard, wrapped.WrittenMemory);
-    }
-
-    private async ValueTask<ProposeResult> ReadAsync(TableRead read, ForwardedRead? forwarded, CancellationToken stop)
-    {
-        using IReadView? view = await OpenAsync(stop).ConfigureAwait(false);
-        if (view is null) { return Declined; }
-        if (forwarded is not null) { await forwarded.ReserveAsync(read).ConfigureAwait(false); }
-        Machine.Reads.ReadResult result = !SiteHead.Of(view).IsServing ? new(ReplyStatus.NotServing)
-            : read is ScanPage or MeasureTable or ListVersions
-                ? await keyspace.Scans.RunOnceAsync(Run, CancellationToken.None).ConfigureAwait(false)
-            : Run();
-        return Done(result.Write);
-
-        Machine.Reads.ReadResult Run() => read.Run(view, respectsLocks: false);
     }
 
     private async ValueTask<ProposeResult> PullAsync(FeedRequest request, CancellationToken stop)

@@ -1,8 +1,10 @@
 using System.Collections.Concurrent;
 using Quorate.Core;
 using Quorate.DynamoDb.Machine;
+using Quorate.DynamoDb.Machine.Reads;
 using Quorate.Node;
 using Quorate.Replication;
+using ReadResult = Quorate.DynamoDb.Machine.Reads.ReadResult;
 
 namespace Quorate.DynamoDb.Door.Sites;
 
@@ -73,6 +75,19 @@ internal sealed class SiteClient(TableKeyspace keyspace)
         }
 
         return result;
+    }
+
+    /// <summary>Runs a read at a site, and encodes it only for another member. Returns null if that fails.</summary>
+    public async ValueTask<ReadResult?> ReadAsync(ShardId site, TableRead read)
+    {
+        if (_node.Shows(site))
+        {
+            return await Local(site).ReadAsync(read, forwarded: null, default).ConfigureAwait(false);
+        }
+
+        ProposeResult answer =
+            await AskAsync(site, Question(SiteQuestion.Read, read.Write), default).ConfigureAwait(false);
+        return answer.Outcome == RequestOutcome.Done ? ReadResult.Decode(answer.Reply.Span) : null;
     }
 
     /// <summary>Waits for enough answers that are not null, for all answers, or for the timeout.</summary>

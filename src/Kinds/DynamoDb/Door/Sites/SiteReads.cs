@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.DynamoDb.Door.Storage;
+using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Items;
 using Quorate.DynamoDb.Machine.Reads;
 using Quorate.DynamoDb.Machine.Sites;
 using Quorate.DynamoDb.Machine.Tables;
 using Quorate.DynamoDb.Machine.Values;
-using Quorate.Replication;
 
 namespace Quorate.DynamoDb.Door.Sites;
 
@@ -39,7 +39,7 @@ internal static class SiteReads
         }
     }
 
-    /// <summary>Returns the items of the first keys: at least one, and as many as fit into a batch.</summary>
+    /// <summary>Returns the items of the first keys: at least one, and as many as fit into a page.</summary>
     public static async Task<ImmutableArray<Item?>> GetAsync(TableCall call, ImmutableArray<TableKey> keys)
     {
         int quorum = RequestQuorums.OfRead(call, call.Keyspace.Require(), keys.Any(static key => key.IsConsistent));
@@ -47,11 +47,19 @@ internal static class SiteReads
         ImmutableArray<byte[]> rows = [.. keys.Select(static key => key.Table.RowOf(key.Key))];
         if (quorum == 1 && !wantsAll)
         {
-            return (await ReadOneAsync(call, new GetItems(rows)).ConfigureAwait(false)).Items;
+            return (await ReadOneAsync(call, new GetItems(rows, TableLimits.MaxPageBytes)).ConfigureAwait(false)).Items;
         }
 
-        List<VersionList> lists =
-            await GatherAsync(call, new GetVersions(rows), quorum, wantsAll).ConfigureAwait(false);
+        // The first answer is held until the last arrives. GetItem reserves memory only if its item proves large.
+        var read = new GetVersions(rows, call.Memory.Replies.Bytes > 0 ? int.MaxValue : call.Memory.SmallBytes);
+        List<VersionList> lists = await GatherAsync(call, read, quorum, wantsAll).ConfigureAwait(false);
+        if (lists.Exists(static list => list.Items.IsEmpty))
+        {
+            await call.ReserveAsync(call.Keyspace.Require().Sites.Length * TableLimits.MaxItemBytes)
+                .ConfigureAwait(false);
+            lists = await GatherAsync(call, new GetVersions(rows), quorum, wantsAll).ConfigureAwait(false);
+        }
+
         return
         [
             .. keys.Take(lists.Min(static list => list.Items.Length))
@@ -126,10 +134,7 @@ internal static class SiteReads
 
     private static async Task<ReadResult?> AskAsync(TableCall call, ShardId site, TableRead read)
     {
-        ReadOnlyMemory<byte> question = SiteClient.Question(SiteQuestion.Read, read.Write);
-        Node.ProposeResult answer = await call.Keyspace.Sites.AskAsync(site, question, default).ConfigureAwait(false);
-        if (answer.Outcome != RequestOutcome.Done) { return null; }
-        var result = ReadResult.Decode(answer.Reply.Span);
-        return SiteRetry.IsUnready(result.Status) ? null : result;
+        ReadResult? result = await call.Keyspace.Sites.ReadAsync(site, read).ConfigureAwait(false);
+        return result is null || SiteRetry.IsUnready(result.Status) ? null : result;
     }
 }

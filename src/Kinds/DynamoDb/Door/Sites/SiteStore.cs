@@ -61,8 +61,18 @@ internal sealed class SiteStore(TableKeyspace keyspace) : ITableStore
     /// <inheritdoc/>
     public async ValueTask<BatchItem[]> GetBatchAsync(TableCall call, ImmutableArray<TableKey> keys)
     {
-        ImmutableArray<Item?> items = await SiteReads.GetAsync(call, keys).ConfigureAwait(false);
-        return [.. keys.Select((_, place) => place < items.Length ? new BatchItem(true, items[place]) : default)];
+        var results = new BatchItem[keys.Length];
+        for (int done = 0, bytes = 0; done < keys.Length;)
+        {
+            foreach (Item? item in await SiteReads.GetAsync(call, keys[done..]).ConfigureAwait(false))
+            {
+                bytes += item?.Size ?? 0;
+                if (bytes > GetItems.MaxBatchBytes) { return results; }
+                results[done++] = new(true, item);
+            }
+        }
+
+        return results;
     }
 
     /// <inheritdoc/>

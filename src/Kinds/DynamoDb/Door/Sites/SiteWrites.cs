@@ -70,9 +70,14 @@ internal static class SiteWrites
         {
             try
             {
-                var batch = new WriteBatch([.. places.Select(place => writes[place].Write)]);
-                TableReply reply = await WriteAsync(call, writes[places[0]].Slot, batch).ConfigureAwait(false);
-                foreach ((int place, TableReply result) in places.Zip(reply.Results)) { results[place] = result; }
+                while (places.Length > 0)
+                {
+                    WriteBatch batch = ItemBatches.FirstCommand(writes, places);
+                    TableReply reply = await WriteAsync(call, writes[places[0]].Slot, batch).ConfigureAwait(false);
+                    foreach ((int place, TableReply result) in places.Zip(reply.Results)) { results[place] = result; }
+                    places = places[batch.Writes.Length..];
+                }
+
                 return null;
             }
             catch (DynamoDbException failure)

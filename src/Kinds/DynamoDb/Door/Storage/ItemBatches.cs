@@ -19,17 +19,23 @@ internal static class ItemBatches
 
         async Task<ImmutableArray<TableReply>> SendAsync(ShardId shard, int[] places, int pending)
         {
-            var batch = new List<ItemWrite>();
-            for (int bytes = 0; batch.Count < places.Length && bytes < MaxCommandBytes;)
-            {
-                batch.Add(writes[places[batch.Count]].Write);
-                bytes += batch[^1].Item.Encoded.Length;
-            }
-
-            var command = new WriteBatch([.. batch]);
+            WriteBatch command = FirstCommand(writes, places);
             return (await call.Keyspace.Shards.ProposeAsync(shard, command, call).ConfigureAwait(false))
                 .Checked().Results;
         }
+    }
+
+    /// <summary>Returns a command with the writes at the first places. Its size bounds that of its copies.</summary>
+    public static WriteBatch FirstCommand(ImmutableArray<TableWrite> writes, int[] places)
+    {
+        var batch = new List<ItemWrite>();
+        for (int bytes = 0; batch.Count < places.Length && bytes < MaxCommandBytes;)
+        {
+            batch.Add(writes[places[batch.Count]].Write);
+            bytes += batch[^1].Item.Encoded.Length;
+        }
+
+        return new([.. batch]);
     }
 
     /// <inheritdoc cref="ITableStore.GetBatchAsync"/>
@@ -47,7 +53,10 @@ internal static class ItemBatches
         {
             long share = Volatile.Read(ref room) * places.Length / pending;
             if (share <= 0) { return [.. places.Select(static _ => new TableReply(ReplyStatus.Throttled))]; }
-            var read = new GetItems([.. places.Select(place => rows[place])], (int)share);
+
+            // The answer of another member is copied several times, so it comes in pages.
+            var read = new GetItems(
+                [.. places.Select(place => rows[place])], (int)Math.Min(share, TableLimits.MaxPageBytes));
             ReadResult result = await call.Keyspace.Shards.ReadAsync(shard, read, level, call).ConfigureAwait(false);
             if (result.Status != ReplyStatus.Ok) { return [.. places.Select(_ => new TableReply(result.Status))]; }
             return

@@ -26,12 +26,13 @@ internal sealed record VersionList(ImmutableArray<VersionedItem> Items, bool Has
 
 /// <summary>Reads the states of items, up to the size of a page.</summary>
 /// <param name="Rows">The rows of the items.</param>
-internal sealed record GetVersions(ImmutableArray<byte[]> Rows) : TableRead
+/// <param name="MaxItemBytes">The list ends before an item that is larger, so it can be empty.</param>
+internal sealed record GetVersions(ImmutableArray<byte[]> Rows, int MaxItemBytes = int.MaxValue) : TableRead
 {
     internal override ReadCode Code => ReadCode.GetVersions;
 
     public static GetVersions Read(ref ByteReader from) =>
-        new(from.List(GetItems.MaxRows, static (ref one) => one.Bytes().ToArray()));
+        new(from.List(GetItems.MaxRows, static (ref one) => one.Bytes().ToArray()), from.Count(int.MaxValue));
 
     public override ReadResult Run(IStoreReader view, bool respectsLocks = true)
     {
@@ -41,7 +42,9 @@ internal sealed record GetVersions(ImmutableArray<byte[]> Rows) : TableRead
             byte[] row = Rows[items.Count];
             if (!ItemKeys.IsItemRow(row)) { return new(ReplyStatus.Malformed); }
             if (Refusal(view, TableRows.OwnerOf(row)) is { } refusal) { return refusal; }
-            items.Add(VersionedItem.Find(view, row));
+            var item = VersionedItem.Find(view, row);
+            if (item.Bytes > MaxItemBytes) { break; }
+            items.Add(item);
         }
 
         return new VersionList([.. items], items.Count < Rows.Length).ToResult();
@@ -52,7 +55,11 @@ internal sealed record GetVersions(ImmutableArray<byte[]> Rows) : TableRead
             ? null
             : new(TableHead.Read(view).WhyMissing(table));
 
-    internal override void WriteFields(ByteWriter to) => to.List(Rows, static (row, writer) => writer.Bytes(row));
+    internal override void WriteFields(ByteWriter to)
+    {
+        to.List(Rows, static (row, writer) => writer.Bytes(row));
+        to.Natural(MaxItemBytes);
+    }
 }
 
 /// <summary>Reads the items and tombstones of a range, up to the size of a page.</summary>
