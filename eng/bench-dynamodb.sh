@@ -21,6 +21,7 @@ start_systems() {
     endpoints[tables]+="${endpoints[tables]:+,}127.0.0.1:$((port + 20 + i))"
     endpoints[etcd]+="${endpoints[etcd]:+,}127.0.0.1:$((port + i))"
   done
+  endpoints[multiplexed]=${endpoints[etcd]}
   "$dynalite" --host 127.0.0.1 --port $((port + 30)) --path "$work/dynalite-$1" >"$work/dynalite.log" 2>&1 &
   pids+=($!)
 }
@@ -28,7 +29,10 @@ start_systems() {
 # rate SYSTEM REQUEST CLIENTS prints the requests per second. Each client has 100 keys with values of 256 bytes.
 rate() {
   local command=(dynamodb bench "$2")
-  [ "$1" != etcd ] || command=(bench "$2" --keys $(($3 * 100)) --warm-up 1)
+  case $1 in
+    etcd) command=(bench "$2" --keys $(($3 * 100)) --warm-up 2 --connections "$3") ;;
+    multiplexed) command=(bench "$2" --keys $(($3 * 100)) --warm-up 1) ;;
+  esac
   quorate "${command[@]}" --clients "$3" --duration "$seconds" --endpoints "${endpoints[$1]}" --format json |
     python3 -c 'import json, sys; r = json.load(sys.stdin); print(r.get("per_second") or r["requestsPerSecond"])'
 }
@@ -38,13 +42,13 @@ measure() {
   local round system
   local -A rates=()
   for ((round = 0; round < rounds; round++)); do
-    for system in tables etcd dynalite; do rates[$system]+=" $(rate $system "$2" "$3")"; done
+    for system in tables etcd multiplexed dynalite; do rates[$system]+=" $(rate $system "$2" "$3")"; done
   done
-  ratio_row "| $1 | ${2^}Item | $3" "${rates[tables]}" "${rates[etcd]}" "${rates[dynalite]}"
+  ratio_row "| $1 | ${2^}Item | $3" "${rates[tables]}" "${rates[etcd]}" "${rates[multiplexed]}" "${rates[dynalite]}"
 }
 
-echo "| members | request | clients | Quorate /s | its etcd API /s | ratio | dynalite /s | ratio |"
-echo "| --- | --- | --- | --- | --- | --- | --- | --- |"
+echo "| members | request | clients | Quorate /s | its etcd API /s | ratio | multiplexed /s | ratio | dynalite /s | ratio |"
+echo "| --- | --- | --- | --- | --- | --- | --- | --- | --- | --- |"
 for members in $sizes; do
   start_systems "$members"
   for system in tables etcd dynalite; do retry rate $system get "$members"; done

@@ -11,12 +11,13 @@ for url in ${urls//,/ }; do wait_ready "$url" 60 >/dev/null; done
 quorate keyspace create other --endpoints "$urls" --timeout 60 >/dev/null
 quorate keyspace create redis --kind redis --endpoints "$urls" --timeout 60 >/dev/null
 
-loads=("plain put|--put" "one etcd keyspace|" "etcd and Redis|--redis redis" "two etcd keyspaces|--etcd default,other")
+loads=("plain put|--put" "one etcd keyspace|" "etcd and Redis|--redis redis" "two etcd keyspaces|--etcd default,other"
+  "two etcd keyspaces, no revisions|--etcd default,other --no-revisions")
 measure() { quorate bench transactions --endpoints "$urls" --duration "${seconds}s" --format json "$@"; }
 measure --etcd default,other --redis redis >/dev/null
 for ((round = 0; round < rounds; round++)); do
   for load in "${loads[@]}"; do
-    for options in "--clients 1" "--clients 64" "--clients 64 --keys 10"; do
+    for options in "--clients 1 --pause 2ms" "--clients 1" "--clients 64" "--clients 64 --keys 10"; do
       echo "${load%%|*}|$options|$(measure ${load#*|} $options)"
     done
   done
@@ -28,13 +29,14 @@ results = collections.defaultdict(lambda: collections.defaultdict(list))
 for line in open(sys.argv[1]):
     load, options, result = line.split("|")
     results[load][options].append(json.loads(result))
-puts = results["plain put"]["--clients 1"]
-print("| Request | p50, 1 client | Compared with a put | Per second, 64 clients | Per second, 64 clients, 10 hot keys |")
+puts = results["plain put"]
+print("| Request | p50, with pauses | p50, back to back | Per second, 64 clients | The same, 10 hot keys |")
 print("| --- | --- | --- | --- | --- |")
 for load, runs in results.items():
-    alone, spread, hot = runs.values()
-    median = lambda rounds, figure: statistics.median(one[figure] for one in rounds)
-    ratio = statistics.median(one["p50_ms"] / put["p50_ms"] for one, put in zip(alone, puts))
-    print(f"| {load} | {median(alone, 'p50_ms'):.2f} ms | {ratio:.1f}× | {median(spread, 'per_second'):,.0f} "
-          f"| {median(hot, 'per_second'):,.0f} |")
+    cells = [load]
+    for options, rounds in runs.items():
+        median = lambda figure: statistics.median(one[figure] for one in rounds)
+        ratio = statistics.median(one["p50_ms"] / put["p50_ms"] for one, put in zip(rounds, puts[options]))
+        cells.append(f"{median('per_second'):,.0f}" if "64" in options else f"{median('p50_ms'):.2f} ms ({ratio:.2f}×)")
+    print(f"| {' | '.join(cells)} |")
 PYTHON
