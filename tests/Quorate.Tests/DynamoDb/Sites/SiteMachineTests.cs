@@ -186,6 +186,23 @@ public sealed class SiteMachineTests
     }
 
     [Fact]
+    public void An_addition_at_a_very_old_image_counts_although_its_clock_is_behind()
+    {
+        A.Put(1, 10);
+        CheckedStore image = A.Store.Clone();
+        for (int i = 0; i < 20; i++) { A.Restart(); }
+        B.Add(2, 20);
+        Exchange(_all);
+        B.Delete(1);
+        Exchange(_all);
+        A.Restart(image);
+        A.Wall = 1;
+        A.Add(2, 1);
+        Exchange(_all);
+        Assert.Equal((null, 21), (B.Get(1), B.Get(2, "n")));
+    }
+
+    [Fact]
     public void A_batch_waits_for_a_new_table_and_skips_a_deleted_one()
     {
         TableDefinition other = A.Harness.Create(Plain with { Name = "other" });

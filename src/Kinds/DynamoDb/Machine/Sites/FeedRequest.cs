@@ -78,9 +78,9 @@ internal sealed record FeedRequest(SiteHead Receiver, SitePeer Sender, int Limit
         ImmutableArray<VersionedItem> changes, IStoreReader view, SiteHead head, SiteLinks links)
     {
         long until = links.Peers.Max(static peer => peer.StaleUntil);
-        if (Sender.Required.IsAllLost(view)) { until = Math.Max(until, Receiver.Floor); }
+        if (until > 0 || Sender.Required.IsAllLost(view)) { until = Math.Max(until, Receiver.Floor); }
         return changes.RemoveAll(one => !one.Version.HasWriteOf(head.Id)
-            || (one.Version.Stamp.Time <= until && one.Version.Stamp.Epoch != head.Epoch));
+            || (one.Version.Stamp.Time <= until && !one.Version.HasWriteIn(head.Epoch)));
     }
 
     private ImmutableArray<VersionedItem> ReadChanges(IStoreReader view, SiteHead head, ref long position)

@@ -58,4 +58,8 @@ internal sealed record ItemVersion(
 
     /// <summary>True if a site made the write, or added to one of the counters.</summary>
     public bool HasWriteOf(ShardId site) => Stamp.Site == site || Counters.Shares.Any(one => one.Opened.Site == site);
+
+    /// <summary>The same for one epoch of a site.</summary>
+    public bool HasWriteIn(ulong epoch) =>
+        Stamp.Epoch == epoch || Counters.Shares.Any(one => one.Opened.Epoch == epoch);
 }
