@@ -172,7 +172,8 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
             transaction.Verbs.Add((transaction.Count, verb, words.Clone()));
             transaction.VerbBytes += (int)words.Length + (8 * words.Count) + VerbOverheadBytes;
         }
-        else { transaction.Batch.Add(WithScript(transaction, spec, words)); }
+        else { transaction.Batch.Add(words); }
+        transaction.HasScripts |= spec.HasAny(CommandTraits.Scripting);
         transaction.ChangesSettings |= spec.HasAny(CommandTraits.ChangesSettings | CommandTraits.ChangesUsers);
         reply.Simple("QUEUED"u8);
         return true;
@@ -195,13 +196,15 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
             return;
         }
 
-        CommandBatch batch = transaction.Batch;
-        foreach ((int database, byte[] key, LogIndex changed) in _watched) { batch.Watch(database, key, changed); }
         int slot = transaction.Slot;
         foreach ((_, byte[] key, _) in _watched) { slot = CommandSlot.Join(slot, KeySlot.Of(key)); }
         PartStep.Watched[]? across = _keyspace.Spread is null || slot != CommandSlot.Several
             ? null
             : [.. _watched.Select(static one => new PartStep.Watched(one.Database, one.Key, one.Changed.Value))];
+        CommandBatch batch = across is null && transaction.HasScripts && CrossSlotRunner.Serves(session)
+            ? WithScripts(transaction.Batch)
+            : transaction.Batch;
+        foreach ((int database, byte[] key, LogIndex changed) in _watched) { batch.Watch(database, key, changed); }
         Unwatch();
         if (across is not null && !CrossSlotRunner.IsAllowed(session))
         {
@@ -242,13 +245,20 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
     }
 
     // The shard may lack a script that a client has sent to another one, and the other commands would still commit.
-    private Arguments WithScript(Transaction transaction, CommandSpec spec, Arguments words) =>
-        spec.HasAny(CommandTraits.Scripting) && CrossSlotRunner.Serves(session)
-        && _keyspace.RecentScripts.Expand(words, session.Access.Caller) is { } eval
-        && Bytes + eval.Length <= TransactionLimits.MaxBytes / 2
-        && (transaction.Scripts ??= []).Add(Convert.ToHexString(words[1]))
-            ? eval
-            : words;
+    private CommandBatch WithScripts(CommandBatch queued)
+    {
+        var batch = new CommandBatch();
+        HashSet<string> carried = [];
+        long room = (TransactionLimits.MaxBytes / 2) - queued.Length;
+        queued.ForEach(words =>
+        {
+            Arguments? eval = _keyspace.RecentScripts.Expand(words, session.Access.Caller);
+            bool carries = eval?.Length <= room && carried.Add(Convert.ToHexString(words[1]));
+            room -= carries ? eval!.Length : 0;
+            batch.Add(carries ? eval! : words);
+        });
+        return batch;
+    }
 
     // A WATCH for each slot, if the session may use several.
     private IEnumerable<Arguments> BySlot(Arguments words)
@@ -405,7 +415,7 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
 
         public int Slot { get; set; } = CommandSlot.None; // Of its keys, in a spread keyspace.
 
-        public HashSet<string>? Scripts { get; set; } // The hashes of those that it carries.
+        public bool HasScripts { get; set; }
 
         public bool ChangesSettings { get; set; }
 
