@@ -31,7 +31,7 @@ internal static class IdleSettings
                 "when it is negative. There is no quota, as with 0"),
             ([SettingKeys.QuotaBackendBytes],
                 settings.QuotaBackendBytes > 0 && settings.KeyspaceListens.Any(static port => !IsEtcd(port)),
-                "on Redis and Kafka keyspaces. It limits only etcd keyspaces"),
+                "on keyspaces of other kinds. It limits only etcd keyspaces"),
             ([SettingKeys.KeyspaceAdvertise], settings.KeyspaceAdvertises.Any(IsEtcd),
                 "on http:// and https:// listeners. It applies to Kafka and Redis listeners"),
             ([SettingKeys.CompactHashCheckTime], !settings.CompactHashCheck, Without(SettingKeys.CompactHashCheck)),

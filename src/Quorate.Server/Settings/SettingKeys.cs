@@ -219,7 +219,7 @@ internal static class SettingKeys
     public static readonly SettingKey RequestMemoryBytes = new(
         "request-memory-bytes", "size", "a quarter of the available memory, between 32MiB and 4GiB",
         "The memory for large requests, replies and unread messages of all clients together. When it is used up, "
-        + "Redis and Kafka clients wait, large etcd replies are refused, and slow subscribers are disconnected.")
+        + "large etcd replies are refused, other clients wait, and slow subscribers are disconnected.")
     {
         Range = ("16MiB", "1TiB"),
     };
@@ -295,7 +295,7 @@ internal static class SettingKeys
     public static readonly SettingKey QuotaBackendBytes = new(
         "quota-backend-bytes", "size", "0",
         "The data size at which an etcd keyspace raises the NOSPACE alarm and refuses writes. 0 or a negative "
-        + "number means no quota. For Redis and Kafka keyspaces, use `quorate keyspace update --quota-bytes`.");
+        + "number means no quota. For keyspaces of other kinds, use `quorate keyspace update --quota-bytes`.");
 
     public static readonly SettingKey AutoCompactionMode = new(
         "auto-compaction-mode", "mode", "periodic",

@@ -53,6 +53,7 @@ internal sealed class SiteOptions
         yield return "  - Of concurrent writes to one item, one wins. The others are only recorded as conflicts.";
         yield return "  - Conditions and transactions are checked at one site, so they cannot ensure uniqueness or "
             + "act as locks.";
+        yield return "  - If a client's retry reaches another site, the write can take effect twice.";
         yield return sites.Write == 1
             ? "  - If a site is lost for good, so are the acknowledged writes that it had not sent to another site."
             : $"  - A write fails if fewer than {sites.Write} sites are reachable, and may still take effect.";
