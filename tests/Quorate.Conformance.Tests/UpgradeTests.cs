@@ -5,6 +5,7 @@ using Quorate.Client.Calls;
 using Quorate.Conformance.Tests.Faults;
 using Quorate.Conformance.Tests.Kafka;
 using Quorate.Conformance.Tests.Redis;
+using Quorate.Conformance.Tests.Transactions;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
 using Xunit;
@@ -177,8 +178,15 @@ public sealed class UpgradeTests
                     StringComparison.Ordinal));
             }
 
+            const string Transaction = """
+                {'id':'upgrade','parts':[{'keyspace':'redis','then':[['INCR','once']]},
+                  {'keyspace':'sharded','then':[['INCR','once']]}]}
+                """;
+            Assert.Equal("400 not-supported", (await TransactionHttp.PostAsync(a.Endpoint, Transaction)).Summary);
             await RestartAsync(c, current);
             foreach (ServerProcess server in cluster.Servers) { server.WaitForLog(newestLevel); }
+            await Eventually.HoldsAsync(async () =>
+                Assert.Equal("[1] [1]", (await TransactionHttp.PostAsync(a.Endpoint, Transaction)).Summary));
             await DemandProgressAsync();
         }
         finally

@@ -42,6 +42,19 @@ public sealed class SiteApiTests : IAsyncDisposable
                 ["lag_seconds", "lag_changes", "tombstones", "serving"],
                 name => Assert.Matches($"quorate_dynamodb_site_{name}{{keyspace=\"dynamodb\",.*}} [1-9]", metrics));
         });
+
+        // The site of c writes the deleted item without having heard of the others.
+        await Task.WhenAll(_cluster.StopAsync("a"), _cluster.StopAsync("b"));
+        Task starting = _cluster.StartAsync(["c"]);
+        await Eventually.HoldsAsync(async () =>
+        {
+            using KindConnection c = _cluster.Connect(Kind, "c");
+            await c.DemandAsync("PutItem", Put("1"), WriteOne);
+        });
+        await Task.WhenAll(starting, _cluster.StartAsync(["a", "b"]));
+        await Eventually.HoldsAsync(async () => Assert.Matches(
+            "quorate_dynamodb_site_conflicts_total{.*} [1-9]",
+            await _cluster.MetricsAsync("a") + await _cluster.MetricsAsync("b")));
     }
 
     private static string Key(string sort) => $"'p':{{'S':'p'}},'s':{{'S':'{sort}'}}";
