@@ -20,6 +20,7 @@ declare -A soak=(
   [backups]='Conformance.Tests.Backups.'
   [redis-programs]='Programs.ProgramTests'
   [dynamodb-clients]='DynamoDbClientTests'
+  [s3-clients]='A_further_S3_client'
   [samples]='Quorate.Apps.Tests Clients.SampleTests'
   [installs]='InstallTests'
   [bench-scripts]='BenchScriptTests'

@@ -41,6 +41,27 @@ case $client in
     restic restore latest --target copy
     diff -r files copy/files
     ;;
+  s3cmd)
+    host=${AWS_ENDPOINT_URL#http://}
+    printf '[default]\nhost_base = %s\nhost_bucket = %s\nuse_https = False\n' "$host" "$host" >.s3cfg
+    printf 'access_key = %s\nsecret_key = %s\n' "$AWS_ACCESS_KEY_ID" "$AWS_SECRET_ACCESS_KEY" >>.s3cfg
+    s3cmd sync files/ "s3://$bucket/"
+    s3cmd info "s3://$bucket/large"
+    mkdir copy
+    s3cmd sync "s3://$bucket/" copy/
+    diff -r files copy
+    ;;
+  s3fs)
+    mkdir mounted
+    (umask 077 && echo "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" >key)
+    s3fs "$bucket" mounted -o "url=$AWS_ENDPOINT_URL,use_path_request_style,passwd_file=$HOME/key"
+    trap 'fusermount -uz mounted' EXIT
+    cp -r files mounted/one
+    mv mounted/one mounted/two
+    [ "$(ls mounted)" = two ]
+    diff -r files mounted/two
+    ;;
+  javascript) NODE_PATH=/usr/local/lib/dynamodb-clients/node_modules node "$here/javascript_work.cjs" "$bucket" ;;
   tofu)
     cat >main.tf <<CONFIGURATION
 terraform {

@@ -43,6 +43,14 @@ public sealed class S3ClientTests(S3Cluster s3) : IClassFixture<S3Cluster>, IDis
             seconds: 300).Succeeded()));
     }
 
+    // The gate leaves these to .ci/soak. s3fs needs FUSE.
+    [Theory]
+    [InlineData("s3cmd")]
+    [InlineData("s3fs")]
+    [InlineData("javascript")]
+    public Task A_further_S3_client_finishes_its_work(string client) =>
+        A_client_finishes_its_work_while_its_member_is_killed(client);
+
     [Fact]
     public Task The_dotnet_SDK_finishes_a_transfer_while_its_member_is_killed() => WithKillAsync(
         "dotnet", async (endpoint, _) =>
