@@ -47,7 +47,7 @@ measure() {
   ratio_row "| $1 | ${2^}Item | $3" "${rates[tables]}" "${rates[etcd]}" "${rates[multiplexed]}" "${rates[dynalite]}"
 }
 
-echo "| members | request | clients | Quorate /s | its etcd API /s | ratio | multiplexed /s | ratio | dynalite /s | ratio |"
+echo "| members | request | clients | Quorate /s | its etcd /s | ratio | multiplexed /s | ratio | dynalite /s | ratio |"
 echo "| --- | --- | --- | --- | --- | --- | --- | --- | --- | --- |"
 for members in $sizes; do
   start_systems "$members"

@@ -37,6 +37,7 @@ for load, runs in results.items():
     for options, rounds in runs.items():
         median = lambda figure: statistics.median(one[figure] for one in rounds)
         ratio = statistics.median(one["p50_ms"] / put["p50_ms"] for one, put in zip(rounds, puts[options]))
-        cells.append(f"{median('per_second'):,.0f}" if "64" in options else f"{median('p50_ms'):.2f} ms ({ratio:.2f}×)")
+        latency = f"{median('p50_ms'):.2f} ms ({ratio:.2f}×)"
+        cells.append(f"{median('per_second'):,.0f}" if "64" in options else latency)
     print(f"| {' | '.join(cells)} |")
 PYTHON
