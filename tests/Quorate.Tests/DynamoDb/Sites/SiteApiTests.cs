@@ -49,7 +49,7 @@ public sealed class SiteApiTests : IAsyncDisposable
         await Eventually.HoldsAsync(async () =>
         {
             using KindConnection c = _cluster.Connect(Kind, "c");
-            await c.DemandAsync("PutItem", Put("1"), WriteOne);
+            Assert.Null(await Record.ExceptionAsync(() => c.DemandAsync("PutItem", Put("1"), WriteOne)));
         });
         await Task.WhenAll(starting, _cluster.StartAsync(["a", "b"]));
         await Eventually.HoldsAsync(async () => Assert.Matches(
