@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Quorate.Client.Calls;
+using Quorate.Core;
 using Quorate.DynamoDb.Door.Api;
 using Quorate.Node;
 using Quorate.Replication;
@@ -138,7 +139,7 @@ public sealed class TableAccessTests
         using KindConnection a = cluster.Connect(_kind, "a"), c = cluster.Connect(_kind, "c");
         foreach (string holder in new[] { "b", "a", "b" })
         {
-            await cluster.PlaceAsync(new(await cluster.ShardOfAsync(_kind)), holder);
+            await cluster.PlaceAsync((new ShardId(await cluster.ShardOfAsync(_kind)), holder));
             Assert.Equal("ValidationException", await CodeAsync(a));
             Assert.Equal("ResourceNotFoundException", await CodeAsync(c));
         }

@@ -142,14 +142,16 @@ internal sealed class KindCluster(IReadOnlyList<KindSample> kinds, params string
         });
     }
 
-    /// <summary>Moves the only replica of a shard to a member, unless it is there already.</summary>
-    public Task PlaceAsync(ShardId shard, string member) => Eventually.HoldsAsync(async () =>
+    /// <summary>Moves shards of one replica until all are in place at once. Rebalancing can undo early moves.</summary>
+    public Task PlaceAsync(params (ShardId Shard, string Member)[] places) => Eventually.HoldsAsync(async () =>
     {
-        NodeId holder = Assert.Single(NodeOf(members[0]).HoldersOf(shard));
-        string from = members.Single(one => NodeOf(one).Node == holder);
-        if (from != member) { await RunAsync($"shard move {shard.Value} --from {from} --to {member}"); }
-        Assert.Equal([member], members.Where(one => NodeOf(one).Shows(shard)));
-        Assert.Equal(member, from);
+        foreach ((ShardId shard, string member) in places)
+        {
+            string from = Assert.Single(members, one => NodeOf(one).IsToHold(shard) || NodeOf(one).Shows(shard));
+            if (from != member) { await RunAsync($"shard move {shard.Value} --from {from} --to {member}"); }
+            Assert.Equal([NodeOf(member).Node], NodeOf(members[0]).HoldersOf(shard));
+            Assert.Equal(member, from);
+        }
     });
 
     /// <summary>Gives every member a replica.</summary>

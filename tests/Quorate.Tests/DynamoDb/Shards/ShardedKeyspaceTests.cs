@@ -67,10 +67,7 @@ public sealed class ShardedKeyspaceTests
         Keyspace map = cluster.NodeOf("a").Keyspaces.Find(_kind.Name)!;
 
         // The cluster may begin with two shards on one member, and does not rebalance so small a difference.
-        foreach ((ShardId shard, string member) in map.PlacedShards.Zip(["a", "b", "c"]))
-        {
-            await cluster.PlaceAsync(shard, member);
-        }
+        await cluster.PlaceAsync([.. map.PlacedShards.Zip(["a", "b", "c"])]);
 
         TableDefinition table = await DefinitionAsync(cluster);
         ShardId lost = map.PlacedShards.Last();
