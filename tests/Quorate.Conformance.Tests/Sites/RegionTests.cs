@@ -48,8 +48,12 @@ public sealed class RegionTests(ITestOutputHelper output) : IDisposable
         LinkLayer[] cuts = BetweenRegions(new() { IsCut = true }, static member => member < RegionMembers);
         await available[0].DeleteAsync("measured");
         Task<List<string>[]> writing = Task.WhenAll(available.Select(WriteForAMinuteAsync));
-        await Assert.ThrowsAsync<TrueException>(() => consistent[0].PutAsync("cut-off"));
-        await Eventually.HoldsAsync(() => consistent[^1].PutAsync("connected"));
+
+        // A member without a replica forwards its connections, and ends those that cross the partition.
+        Exception? failure = await Record.ExceptionAsync(() => consistent[0].PutAsync("cut-off"));
+        Assert.True(failure is TrueException or HttpRequestException, $"The write was not refused. {failure}");
+        await Eventually.HoldsAsync(async () =>
+            Assert.Null(await Record.ExceptionAsync(() => consistent[^1].PutAsync("connected"))));
         List<string>[] written = await writing;
         string[] isolated = [.. written[..RegionMembers].SelectMany(static keys => keys)];
         string[] others = [.. written[RegionMembers..].SelectMany(static keys => keys)];
