@@ -119,6 +119,21 @@ public sealed class CrossSlotTests
     }
 
     [Fact]
+    public void A_script_is_copied_once_however_often_a_transaction_calls_it()
+    {
+        (var scripts, var queued) = (new RecentScripts(), new CommandBatch());
+        Arguments eval = Words("EVAL", new string(' ', 100_000), "0");
+        scripts.Note(CommandTable.Resolve(eval)!, eval);
+        Arguments call = Words("EVALSHA", RedisPart.HashOfScript(eval[1]), "0");
+        for (int i = 0; i < 1000; i++) { queued.Add(call); }
+
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        CommandBatch expanded = scripts.ExpandFirstCalls(queued, _client.Session.Access.Caller);
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 5_000_000);
+        Assert.InRange(expanded.Length - queued.Length, 99_000, 101_000);
+    }
+
+    [Fact]
     public async Task What_is_too_large_or_may_block_is_refused_and_changes_nothing()
     {
         string half = new('x', 600_000);

@@ -3,7 +3,6 @@ using Quorate.FrontDoors.Audit;
 using Quorate.Node;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
-using Quorate.StateMachines.Transactions;
 
 namespace Quorate.Redis.Door;
 
@@ -202,7 +201,7 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
             ? null
             : [.. _watched.Select(static one => new PartStep.Watched(one.Database, one.Key, one.Changed.Value))];
         CommandBatch batch = across is null && transaction.HasScripts && CrossSlotRunner.Serves(session)
-            ? WithScripts(transaction.Batch)
+            ? _keyspace.RecentScripts.ExpandFirstCalls(transaction.Batch, session.Access.Caller)
             : transaction.Batch;
         foreach ((int database, byte[] key, LogIndex changed) in _watched) { batch.Watch(database, key, changed); }
         Unwatch();
@@ -242,22 +241,6 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
         {
             await InsertVerbsAsync(transaction, count).ConfigureAwait(false);
         }
-    }
-
-    // The shard may lack a script that a client has sent to another one, and the other commands would still commit.
-    private CommandBatch WithScripts(CommandBatch queued)
-    {
-        var batch = new CommandBatch();
-        HashSet<string> carried = [];
-        long room = (TransactionLimits.MaxBytes / 2) - queued.Length;
-        queued.ForEach(words =>
-        {
-            Arguments? eval = _keyspace.RecentScripts.Expand(words, session.Access.Caller);
-            bool carries = eval?.Length <= room && carried.Add(Convert.ToHexString(words[1]));
-            room -= carries ? eval!.Length : 0;
-            batch.Add(carries ? eval! : words);
-        });
-        return batch;
     }
 
     // A WATCH for each slot, if the session may use several.

@@ -1,5 +1,6 @@
 using System.Text;
 using Quorate.Redis.Machine;
+using Quorate.StateMachines.Transactions;
 
 namespace Quorate.Redis.Door;
 
@@ -35,10 +36,10 @@ internal sealed class RecentScripts
     /// <summary>Returns the EVAL that does the same as an EVALSHA, or null if the user can send none.</summary>
     public Arguments? Expand(Arguments words, AccessUser user)
     {
+        if (HashIn(words) is not { } hash) { return null; }
         CommandSpec spec = CommandTable.Resolve(words)!;
-        if (spec.Name is not ("evalsha" or "evalsha_ro") || words[1].Length != HashDigits) { return null; }
         byte[]? script;
-        lock (_gate) { _scripts.TryGetValue(Encoding.Latin1.GetString(words[1]), out script); }
+        lock (_gate) { _scripts.TryGetValue(hash, out script); }
         if (script is null) { return null; }
         var eval = new Arguments();
         eval.Set(
@@ -48,6 +49,30 @@ internal sealed class RecentScripts
         ]);
         return (user.Judge(spec, words) ?? user.Judge(CommandTable.Resolve(eval)!, eval)) is null ? eval : null;
     }
+
+    /// <summary>Expands the first call of each script, which loads it for the later calls in the same shard.</summary>
+    public CommandBatch ExpandFirstCalls(CommandBatch queued, AccessUser user)
+    {
+        var batch = new CommandBatch();
+        var seen = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
+        long room = (TransactionLimits.MaxBytes / 2) - queued.Length;
+        queued.ForEach(words =>
+        {
+            if (HashIn(words) is { } hash && seen.Add(hash) && Expand(words, user) is { } eval && eval.Length <= room)
+            {
+                room -= eval.Length;
+                words = eval;
+            }
+
+            batch.Add(words);
+        });
+        return batch;
+    }
+
+    private static string? HashIn(Arguments words) =>
+        CommandTable.Resolve(words)!.Name is "evalsha" or "evalsha_ro" && words[1].Length == HashDigits
+            ? Encoding.Latin1.GetString(words[1])
+            : null;
 
     private void Add(ReadOnlySpan<byte> script)
     {
