@@ -14,7 +14,7 @@ internal interface IMovingDoor : IFrontDoor
     /// <summary>Serves a connection until it ends, or its keyspace has left this node.</summary>
     /// <param name="connection">As in <see cref="IFrontDoor.ServeAsync"/>.</param>
     /// <param name="port">Where the client came in, here or at another member.</param>
-    /// <param name="known">What the door that had him before knew of him; empty: he has just come.</param>
+    /// <param name="known">What the previous door returned, or <see cref="Introduce"/> for a new client.</param>
     /// <returns>What the next door must know; null: the connection has ended.</returns>
     Task<ReadOnlyMemory<byte>?> ServeAsync(ConnectionContext connection, DoorPort port, ReadOnlyMemory<byte> known);
 }
