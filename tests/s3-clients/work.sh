@@ -60,6 +60,8 @@ case $client in
     mv mounted/one mounted/two
     [ "$(ls mounted)" = two ]
     diff -r files mounted/two
+    aws s3 sync --only-show-errors "s3://$bucket/two" copy # The mount could answer from a cache.
+    diff -r files copy
     ;;
   javascript) NODE_PATH=/usr/local/lib/dynamodb-clients/node_modules node "$here/javascript_work.cjs" "$bucket" ;;
   tofu)
