@@ -39,7 +39,7 @@ public sealed class DynamoDbClientTests(DynamoDbCluster tables) : IClassFixture<
                 $"NODE_PATH={NodeModules}", "LANG=C.UTF-8", $"AWS_ENDPOINT_URL=http://127.0.0.1:{port}",
                 $"AWS_ACCESS_KEY_ID={SignedCluster.KeyId}", $"AWS_SECRET_ACCESS_KEY={SignedCluster.Secret}",
                 "AWS_REGION=eu-west-1", "AWS_DEFAULT_REGION=eu-west-1", "AWS_EC2_METADATA_DISABLED=true",
-                "AWS_MAX_ATTEMPTS=10", program, Path.Combine(Sources.Directory, "tests", "dynamodb-clients", script),
+                program, Path.Combine(Sources.Directory, "tests", "dynamodb-clients", script),
             ],
             seconds: 300).Succeeded()));
     }
@@ -91,7 +91,7 @@ public sealed class DynamoDbClientTests(DynamoDbCluster tables) : IClassFixture<
         Environment.SetEnvironmentVariable("AWS_EC2_METADATA_DISABLED", "true");
         return new(
             new BasicAWSCredentials(SignedCluster.KeyId, SignedCluster.Secret),
-            new AmazonDynamoDBConfig { ServiceURL = $"http://127.0.0.1:{port}", MaxErrorRetry = 10 });
+            new AmazonDynamoDBConfig { ServiceURL = $"http://127.0.0.1:{port}" });
     }
 
     private static async Task CreateTableAsync(AmazonDynamoDBClient client, string name)
