@@ -25,8 +25,11 @@ public sealed class S3AccessKeyTests
         await client.SucceedAsync("PUT /box");
         await cluster.RunAsync(
             $"user add root:pw {where}", $"user grant-role root root {where}", $"role add writers {where}");
+
+        // The command reports an unknown outcome if a keyspace is slow to confirm, and it may be repeated.
+        if (scope == "cluster") { await Eventually.HoldsAsync(() => cluster.RunAsync("auth lock --user root:pw")); }
         await cluster.RunAsync(scope == "cluster"
-            ? ["auth lock", "role grant-keyspace writers readwrite s3 --user root:pw", .. addAlice]
+            ? ["role grant-keyspace writers readwrite s3 --user root:pw", .. addAlice]
             : [$"auth enable {where}", $"role grant-permission writers readwrite --prefix box/ {root}", .. addAlice]);
 
         UserLogin ofRoot = await CreateAsync("--user root:pw");
