@@ -167,7 +167,8 @@ public sealed class GroupApiTests : IDisposable
             Task<WireReader?> joining = client.CallAsync(11, version, to => Join(to, asked, version));
             while (!joining.IsCompleted)
             {
-                if (await IsOpenAsync()) { _door.Node.Pass(100); } // Time passes only for those who wait for others.
+                // In any other phase, the member's session could expire before the door has read this request.
+                if (await IsGatheringAsync()) { _door.Node.Pass(100); }
                 await Task.Yield();
             }
 
@@ -195,10 +196,10 @@ public sealed class GroupApiTests : IDisposable
         }
     }
 
-    private async Task<bool> IsOpenAsync()
+    private async Task<bool> IsGatheringAsync()
     {
         using IReadView view = (await _door.Node.ReadAsync(FakeNode.Shard, ReadLevel.Local, TestContext.Current.CancellationToken)).View!;
-        return GroupQueries.Find(view, Group) is { IsOpen: true };
+        return GroupQueries.Find(view, Group) is { Phase: GroupPhase.Gathering };
     }
 
     private static void Join(WireWriter to, string id, short version)
