@@ -107,6 +107,12 @@ public static class FeatureLevel
     /// <summary>A keyspace may have sites, which accept writes independently.</summary>
     public const int AvailableKeyspaces = 16;
 
+    /// <summary>Redis keyspaces have the commands of Redis 7.4 and 8, JSON documents and Bloom filters.</summary>
+    public const int Redis8Commands = 17;
+
+    /// <summary>Kafka keyspaces have what the requests of Kafka 4 need, such as its consumer group protocol.</summary>
+    public const int Kafka4 = 17;
+
     /// <summary>This build's.</summary>
-    public const int Newest = TableKeyspaces;
+    public const int Newest = Kafka4;
 }
