@@ -70,6 +70,9 @@ internal sealed record KafkaApi(short Key, string Name, short Advertised, short 
     /// </summary>
     public AclOperation Needs { get; init; } = AclOperation.Describe;
 
+    /// <summary>The feature level from which ApiVersions lists it. Default: every level.</summary>
+    public int Level { get; init; }
+
     /// <summary>True if the next request may be begun before this one has its answer; the answers come in order.</summary>
     public bool MayOverlap { get; init; }
 

@@ -60,6 +60,18 @@ internal sealed class KafkaCall(KafkaSession session, KafkaApi api, short versio
     /// <summary>True if the client may do to it what this request does (<see cref="KafkaApi.Needs"/>), by the state that is read for him.</summary>
     public bool May(IReadView view, AclResource resource, string name) => Session.Keyspace.Allows(view, Api.Needs, resource, name);
 
+    /// <summary>Reads the request. Call it before the first await.</summary>
+    public T Read<T>()
+        where T : class, IMessage, new() => Request.Message<T>(Version);
+
+    /// <summary>Writes the response, and notes its error codes for metrics.</summary>
+    public void Reply(IMessage response)
+    {
+        Answer.OnError = Note;
+        Answer.Message(response, Version);
+        Answer.OnError = null;
+    }
+
     /// <summary>Writes an error, and keeps it for metrics.</summary>
     public void WriteError(StreamError error)
     {

@@ -5,6 +5,7 @@ using Quorate.FrontDoors.Metrics;
 using Quorate.Kafka.Door.Access;
 using Quorate.Kafka.Door.Changes;
 using Quorate.Kafka.Door.Shards;
+using Quorate.Kafka.Door.Topics;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
@@ -31,6 +32,7 @@ internal sealed class KafkaKeyspace(
     private readonly ImmutableDictionary<short, CallMeter> _meters =
         KafkaApi.All.ToImmutableDictionary(static api => api.Key, static CallMeter (api) => new ApiMeter(api));
 
+    private TopicIds? _topicIds;
     private KafkaSession? _session; // Whose requests come by this object; null: they are the node's own.
 
     /// <summary>What clients call the cluster: some refuse to go from one to another.</summary>
@@ -47,6 +49,9 @@ internal sealed class KafkaKeyspace(
 
     /// <summary>Topics that are the changes of other keyspaces.</summary>
     public ChangesTopics Changes { get; } = new(node, catalog ?? Catalog.Base, scheduler);
+
+    /// <summary>The UUIDs of its topics.</summary>
+    public TopicIds TopicIds => _topicIds ??= new(this);
 
     /// <summary>Who waits for a group.</summary>
     public Waiters<string, (uint, ulong)> GroupNews { get; } =
@@ -83,6 +88,7 @@ internal sealed class KafkaKeyspace(
     public KafkaKeyspace For(KafkaSession session)
     {
         var own = (KafkaKeyspace)MemberwiseClone();
+        own._topicIds = TopicIds;
         own._session = session;
         return own;
     }

@@ -156,6 +156,9 @@ public enum StreamError : short
     /// <summary>A fetch continues a session that the server does not have.</summary>
     FetchSessionIdNotFound = 70,
 
+    /// <summary>The fetch is not the next one of its session.</summary>
+    InvalidFetchSessionEpoch = 71,
+
     /// <summary>Topics are not to be deleted.</summary>
     TopicDeletionDisabled = 73,
 
@@ -198,6 +201,18 @@ public enum StreamError : short
     /// <summary>Credentials that cannot be taken.</summary>
     UnacceptableCredential = 93,
 
+    /// <summary>No topic has this id.</summary>
+    UnknownTopicId = 100,
+
     /// <summary>There is no such transactional id.</summary>
     TransactionalIdNotFound = 105,
+
+    /// <summary>A fetch session mixes topic names and topic ids.</summary>
+    FetchSessionTopicIdError = 106,
+
+    /// <summary>The request is meant for a controller, and this is a broker.</summary>
+    MismatchedEndpointType = 114,
+
+    /// <summary>The endpoint type is unknown.</summary>
+    UnsupportedEndpointType = 115,
 }

@@ -15,6 +15,28 @@ public static class StreamQueries
     public static Topic? FindTopic(IStoreReader store, string name) =>
         TopicNames.IsLegal(name) && store.TryGet(StreamRows.Topic(name), out ReadOnlySpan<byte> value) ? Topic.Read(name, value) : null;
 
+    /// <summary>Returns the id of a topic without reading the rest of its row; 0 if there is none.</summary>
+    public static uint TopicIdOf(IStoreReader store, string name) =>
+        TopicNames.IsLegal(name) && store.TryGet(StreamRows.Topic(name), out ReadOnlySpan<byte> value)
+            ? Topic.IdIn(value)
+            : 0;
+
+    /// <summary>Returns the id of the topic that was created last.</summary>
+    public static uint LastTopicId(IStoreReader store) => StreamHead.Read(store).LastTopic;
+
+    /// <summary>Returns the names of all topics by their ids.</summary>
+    public static Dictionary<uint, string> TopicNamesById(IStoreReader store)
+    {
+        var names = new Dictionary<uint, string>();
+        using ICursor rows = store.OpenCursor(StreamRows.Topics, StreamRows.TopicsEnd);
+        for (bool isValid = rows.SeekFirst(); isValid; isValid = rows.Next())
+        {
+            names[Topic.IdIn(rows.Value)] = StreamRows.TopicIn(rows.Key);
+        }
+
+        return names;
+    }
+
     /// <summary>Whether there is a topic of that name, in UTF-8, in which only the last record of each key need be kept: its records must have keys.</summary>
     public static bool IsCompacted(IStoreReader store, ReadOnlySpan<byte> name) => store.TryGet([.. StreamRows.Topics, .. name], out ReadOnlySpan<byte> value) && Topic.IsCompacted(value);
 

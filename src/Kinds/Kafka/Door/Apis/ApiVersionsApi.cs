@@ -1,30 +1,31 @@
-using Quorate.Kafka.Door.Wire;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Machine;
 
 namespace Quorate.Kafka.Door.Apis;
 
-/// <summary>What is served, and in which versions: the first thing that clients ask.</summary>
+/// <summary>Lists the APIs and their versions. Clients send this request first.</summary>
 internal static class ApiVersionsApi
 {
-    /// <summary>Its number.</summary>
+    /// <summary>The API key.</summary>
     public const short Key = 18;
 
-    /// <summary>Serves it. Who asks in a version that is not known gets the oldest answer and tries again (KIP-511).</summary>
+    /// <summary>Serves it. An unknown version gets an error in version 0, and the client retries (KIP-511).</summary>
     public static ValueTask ServeAsync(KafkaCall call)
     {
-        WireWriter answer = call.Answer;
-        bool isKnown = call.Version <= call.Api.Most;
-        answer.IsFlexible = isKnown && call.Version >= call.Api.Flexible;
-        call.WriteError(isKnown ? StreamError.None : StreamError.UnsupportedVersion);
-        answer.List(isKnown ? KafkaApi.All : [call.Api], static (to, api) =>
+        if (call.Version >= 0 && call.Version <= call.Api.Most)
         {
-            to.Int16(api.Key);
-            to.Int16(api.Advertised);
-            to.Int16(api.Most);
-            to.Tags();
-        });
-        if (isKnown && call.Version >= 1) { answer.Int32(0); }
-        answer.Tags();
+            IEnumerable<KafkaApi> served = KafkaApi.All.Where(api => api.Level <= call.Session.Keyspace.Node.Level);
+            call.Reply(new ApiVersionsResponse { Apis = [.. served.Select(Describe)] });
+            return default;
+        }
+
+        var refusal = new ApiVersionsResponse { Error = StreamError.UnsupportedVersion, Apis = [Describe(call.Api)] };
+        call.Note(refusal.Error);
+        call.Answer.IsFlexible = false;
+        call.Answer.Message(refusal, version: 0);
         return default;
     }
+
+    private static ApiVersionsResponse.Api Describe(KafkaApi api) =>
+        new() { Key = api.Key, MinVersion = api.Advertised, MaxVersion = api.Most };
 }

@@ -12,7 +12,7 @@ internal abstract class KafkaClient
 {
     /// <summary>Sends a request and reads its response.</summary>
     /// <param name="key">The API key.</param>
-    /// <param name="version">The API version, which must not be a flexible one.</param>
+    /// <param name="version">The API version.</param>
     /// <param name="write">Writes the request.</param>
     /// <param name="read">Reads the response. If <see cref="Demand"/> throws there, the client may retry.</param>
     /// <param name="stop">Cancels the request.</param>
@@ -21,6 +21,14 @@ internal abstract class KafkaClient
     public abstract Task<T> AskAsync<T>(
         short key, short version, Action<WireWriter> write, Func<WireReader, T> read, CancellationToken stop,
         TimeSpan more = default);
+
+    /// <summary>Does the same with a described request. The function checks and converts the response.</summary>
+    public Task<T> AskAsync<TResponse, T>(
+        IRequest<TResponse> request, short version, Func<TResponse, T> read, CancellationToken stop,
+        TimeSpan more = default)
+        where TResponse : class, IMessage, new() => AskAsync(
+            request.ApiKey, version, to => to.Message(request, version), from => read(from.Message<TResponse>(version)),
+            stop, more);
 
     /// <summary>Throws unless the error code is <see cref="StreamError.None"/>.</summary>
     /// <param name="error">The error code of a response.</param>

@@ -16,17 +16,21 @@ internal sealed class RequestChannel(Stream requests, Stream responses)
 
     /// <summary>Sends a request, and returns its response without the header.</summary>
     /// <param name="key">The API key.</param>
-    /// <param name="version">The API version, which must not be a flexible one.</param>
+    /// <param name="version">The API version.</param>
     /// <param name="write">Writes what follows the header.</param>
     /// <param name="stop">Cancels the request, after which the connection cannot be used.</param>
     /// <exception cref="IOException">The connection has ended.</exception>
     public async Task<WireReader> CallAsync(short key, short version, Action<WireWriter> write, CancellationToken stop)
     {
+        bool isFlexible = version >= KafkaApi.Find(key)?.Flexible;
+        _request.IsFlexible = false;
         _request.Begin();
         _request.Int16(key);
         _request.Int16(version);
         _request.Int32(++_correlation);
         _request.String(Listings.CommandLineClientId);
+        _request.IsFlexible = isFlexible;
+        _request.Tags();
         write(_request);
         _request.End();
         await requests.WriteAsync(_request.Bytes.WrittenMemory, stop).ConfigureAwait(false);
@@ -40,9 +44,13 @@ internal sealed class RequestChannel(Stream requests, Stream responses)
 
         byte[] answer = new byte[bytes];
         await responses.ReadExactlyAsync(answer, stop).ConfigureAwait(false);
-        var reader = new WireReader(answer);
-        return reader.Int32() == _correlation
-            ? reader
-            : throw new MalformedRequestException("the response belongs to another request");
+        var reader = new WireReader(answer) { IsFlexible = isFlexible };
+        if (reader.Int32() != _correlation)
+        {
+            throw new MalformedRequestException("the response belongs to another request");
+        }
+
+        if (key != ApiVersionsApi.Key) { reader.Tags(); }
+        return reader;
     }
 }

@@ -36,6 +36,9 @@ internal sealed class WireReader(ReadOnlyMemory<byte> bytes)
     /// <summary>Eight bytes.</summary>
     public long Int64() => BinaryPrimitives.ReadInt64BigEndian(Take(8));
 
+    /// <summary>Sixteen bytes.</summary>
+    public Guid Uuid() => new(Take(16), bigEndian: true);
+
     /// <summary>Text that must be there.</summary>
     public string String() => NullableString() ?? throw new MalformedRequestException("a required string is null");
 
@@ -82,6 +85,31 @@ internal sealed class WireReader(ReadOnlyMemory<byte> bytes)
         return list;
     }
 
+    /// <summary>Reads a message or a structure by its description.</summary>
+    public T Message<T>(short version)
+        where T : class, IMessage, new()
+    {
+        var message = new T();
+        message.Describe(new(this, version));
+        if (IsFlexible && message is ITaggedMessage tagged) { TaggedFields.Read(this, version, tagged); }
+        else { Tags(); }
+        return message;
+    }
+
+    /// <summary>Reads a list of structures, which may be null.</summary>
+    public List<T>? Messages<T>(short version)
+        where T : class, IMessage, new()
+    {
+        int count = Count();
+        if (count < 0) { return null; }
+        var list = new List<T>(Math.Min(count, 1024));
+        for (; count > 0; count--) { list.Add(Message<T>(version)); }
+        return list;
+    }
+
+    /// <summary>Returns a reader for the value of a tagged field.</summary>
+    public WireReader TagValue() => new(Slice((int)Math.Min(int.MaxValue, VarUInt()))!.Value) { IsFlexible = true };
+
     /// <summary>What ends a structure in the flexible form: what newer clients add is passed over. Nothing in the classic one.</summary>
     public void Tags()
     {
@@ -103,7 +131,8 @@ internal sealed class WireReader(ReadOnlyMemory<byte> bytes)
 
     private int Length() => (int)Math.Min(int.MaxValue, VarUInt()) - 1;
 
-    private ulong VarUInt()
+    /// <summary>An unsigned varint.</summary>
+    public ulong VarUInt()
     {
         ulong value = 0;
         for (int shift = 0; shift < 35; shift += 7)

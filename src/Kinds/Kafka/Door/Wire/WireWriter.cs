@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Text;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
+using Quorate.Kafka.Machine;
 
 namespace Quorate.Kafka.Door.Wire;
 
@@ -18,6 +19,9 @@ internal sealed class WireWriter
 
     /// <summary>Whether lengths are varints, and structures end with tags.</summary>
     public bool IsFlexible { get; set; }
+
+    /// <summary>Receives each error code that is written, other than None.</summary>
+    public Action<StreamError>? OnError { get; set; }
 
     /// <summary>Ends a connection whose response finds no memory. The protocol has no error code for that.</summary>
     public static MalformedRequestException NoMemory() =>
@@ -69,6 +73,16 @@ internal sealed class WireWriter
     /// <summary>Eight bytes.</summary>
     public void Int64(long value) => BinaryPrimitives.WriteInt64BigEndian(Bytes.Reserve(8), value);
 
+    /// <summary>Sixteen bytes.</summary>
+    public void Uuid(Guid value) => value.TryWriteBytes(Bytes.Reserve(16), bigEndian: true, out _);
+
+    /// <summary>An error code.</summary>
+    public void Error(StreamError value)
+    {
+        if (value != StreamError.None) { OnError?.Invoke(value); }
+        Int16((short)value);
+    }
+
     /// <summary>Text, or null.</summary>
     public void String(string? value)
     {
@@ -102,13 +116,34 @@ internal sealed class WireWriter
     }
 
     /// <summary>A list; who writes an element ends it with <see cref="Tags"/> if it is a structure.</summary>
-    public void List<T>(IReadOnlyCollection<T> items, Action<WireWriter, T> write)
+    public void List<T>(IReadOnlyCollection<T>? items, Action<WireWriter, T> write)
     {
-        Count(items.Count);
-        foreach (T item in items)
+        Count(items?.Count ?? -1);
+        foreach (T item in items ?? [])
         {
             if (Bytes.Length > RequestMemory.SmallBytes) { TakeMemory(); }
             write(this, item);
+        }
+    }
+
+    /// <summary>Writes a message or a structure by its description.</summary>
+    public void Message(IMessage message, short version)
+    {
+        message.Describe(new(this, version));
+        if (IsFlexible && message is ITaggedMessage tagged) { TaggedFields.Write(this, version, tagged); }
+        else { Tags(); }
+    }
+
+    /// <summary>Writes a list of structures, which may be null.</summary>
+    public void Messages<T>(IReadOnlyList<T>? items, short version)
+        where T : class, IMessage
+    {
+        int count = items?.Count ?? -1;
+        Count(count);
+        for (int i = 0; i < count; i++)
+        {
+            if (Bytes.Length > RequestMemory.SmallBytes) { TakeMemory(); }
+            Message(items![i], version);
         }
     }
 

@@ -59,6 +59,9 @@ public sealed record Topic(uint Id, ImmutableArray<uint> Partitions, ImmutableSo
         foreach (uint partition in Partitions) { to.VarUInt(partition); }
     }
 
+    /// <summary>Reads only the id from a topic's row.</summary>
+    internal static uint IdIn(ReadOnlySpan<byte> value) => (uint)new ByteReader(value).VarUInt();
+
     /// <summary>Whether a topic's row says that only the last record of each key need be kept. Reads no more of it than that.</summary>
     internal static bool IsCompacted(ReadOnlySpan<byte> value)
     {

@@ -1,0 +1,35 @@
+using Quorate.Kafka.Door.Wire;
+using Quorate.Kafka.Machine;
+
+namespace Quorate.Kafka.Door.Messages;
+
+/// <summary>Adds a consumer group's offsets to a transaction.</summary>
+internal sealed class AddOffsetsToTxnRequest : IRequest<AddOffsetsToTxnResponse>
+{
+    public string TransactionalId = "";
+    public long ProducerId;
+    public short ProducerEpoch;
+    public string GroupId = "";
+
+    public short ApiKey => 25;
+
+    public void Describe(Fields fields)
+    {
+        fields.String(ref TransactionalId);
+        fields.Int64(ref ProducerId);
+        fields.Int16(ref ProducerEpoch);
+        fields.String(ref GroupId);
+    }
+}
+
+/// <summary>The response to <see cref="AddOffsetsToTxnRequest"/>.</summary>
+internal sealed class AddOffsetsToTxnResponse : IMessage
+{
+    public StreamError Error;
+
+    public void Describe(Fields fields)
+    {
+        fields.ThrottleTime();
+        fields.Error(ref Error);
+    }
+}
