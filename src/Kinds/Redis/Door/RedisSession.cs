@@ -321,7 +321,7 @@ internal sealed class RedisSession
     // Most commands are the same as the one before.
     private CommandSpec? Find(Arguments words)
     {
-        CommandSpec? spec = CommandTable.Find(words, _reply);
+        CommandSpec? spec = CommandTable.Find(words, _reply, Keyspace.Node.Level);
         _last = spec is { IsSubcommand: false, Subcommands.Count: 0 } ? spec : null;
         _lastLength = _last is null ? 0 : words[0].Length;
         words[0][.._lastLength].CopyTo(_lastName);

@@ -10,9 +10,6 @@ namespace Quorate.Redis.Door;
 /// <summary>INFO: the lines that tools and libraries read.</summary>
 internal static class ServerInfo
 {
-    /// <summary>The version of Redis that is followed: libraries choose their commands by it.</summary>
-    public const string RedisVersion = "7.2.4";
-
     private static readonly string RunId = Convert.ToHexStringLower(System.Security.Cryptography.RandomNumberGenerator.GetBytes(20));
 
     /// <summary>Answers INFO.</summary>
@@ -44,7 +41,8 @@ internal static class ServerInfo
     private static readonly (string Name, Func<RedisSession, ClusterFigures, ValueTask<string>> Lines)[] Sections =
     [
         ("Server", static (session, _) => new(Lines(
-            ("redis_version", RedisVersion), ("redis_mode", session.IsCluster ? "cluster" : "standalone"), ("os", Environment.OSVersion.ToString()), ("arch_bits", "64"), ("process_id", Text(Environment.ProcessId)), ("run_id", RunId),
+            ("redis_version", RedisVersion.Current.ToString()),
+            ("redis_mode", session.IsCluster ? "cluster" : "standalone"), ("os", Environment.OSVersion.ToString()), ("arch_bits", "64"), ("process_id", Text(Environment.ProcessId)), ("run_id", RunId),
             ("tcp_port", session.LocalAddress[(session.LocalAddress.LastIndexOf(':') + 1)..]), ("uptime_in_seconds", Text(Uptime(session))), ("uptime_in_days", Text(Uptime(session) / 86400)),
             ("quorate_keyspace", session.Keyspace.Name)))),
         ("Clients", static (_, figures) => new(

@@ -87,7 +87,11 @@ internal sealed class BatchRun(CommandRunner runner, ReadOnlyMemory<byte> comman
             {
                 replies.Error("ERR the transaction does more than it may; what comes before this was done");
             }
-            else if (CommandTable.Find(_words, replies) is { } spec && !TryRun(spec)) { return false; }
+            else if (CommandTable.Find(_words, replies, runner.Data.Level) is { } spec && !TryRun(spec))
+            {
+                return false;
+            }
+
             if (runner.IsLocked)
             {
                 Part = _count;

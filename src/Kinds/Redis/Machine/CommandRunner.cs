@@ -85,7 +85,7 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
     /// <summary>Runs a command and writes its reply, or why it is refused.</summary>
     public void Run(Arguments words, ReplyWriter reply)
     {
-        if (CommandTable.Find(words, reply) is { } spec) { Run(words, spec, reply); }
+        if (CommandTable.Find(words, reply, data.Level) is { } spec) { Run(words, spec, reply); }
     }
 
     /// <summary>False if the keyspace is a cache that is full, and nothing in it may go.</summary>

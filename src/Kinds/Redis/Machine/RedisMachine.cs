@@ -286,7 +286,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
 
     /// <summary>Returns the script host for the entry's feature level.</summary>
     internal ScriptHost ScriptsFor(Dataset data) =>
-        _scripts?.IsLegacy == data.IsLegacy ? _scripts : _scripts = new ScriptHost(data.IsLegacy);
+        _scripts?.Fits(data) == true ? _scripts : _scripts = new ScriptHost(data);
 
     private CommandRunner NewRunner(Dataset data, bool isTransaction, AccessUser? user, in CommittedCommand command)
     {

@@ -132,7 +132,7 @@ internal static class ConnectionVerbs
         reply.Bulk("server"u8);
         reply.Bulk("redis"u8);
         reply.Bulk("version"u8);
-        reply.Bulk(ServerInfo.RedisVersion);
+        reply.Bulk(RedisVersion.Current.ToString());
         reply.Bulk("proto"u8);
         reply.Integer(protocol);
         reply.Bulk("id"u8);

@@ -25,7 +25,8 @@ internal static class ServerVerbs
         ("config|resetstat", DoorVerbs.EverywhereAsync),
         ("config|rewrite", DoorVerbs.Yes),
         ("info", static (session, words, reply) => ServerInfo.WriteAsync(session, words, reply)),
-        ("lolwut", DoorVerbs.Now(static (_, _, reply) => reply.Verbatim("txt"u8, Encoding.ASCII.GetBytes($"Redis ver. {ServerInfo.RedisVersion}\n")))),
+        ("lolwut", DoorVerbs.Now(static (_, _, reply) =>
+            reply.Verbatim("txt"u8, Encoding.ASCII.GetBytes($"Redis ver. {RedisVersion.Current}\n")))),
         ("memory|doctor", DoorVerbs.Now(static (_, _, reply) =>
             reply.Verbatim("txt"u8, "No memory issues to report: data that does not fit in memory is on disk."u8))),
         ("memory|help", DoorVerbs.Lines("MEMORY <subcommand> [<arg> [value] [opt] ...]. Subcommands are:", "DOCTOR", "    Return memory problems reports.", "MALLOC-STATS", "    Return internal statistics report from the memory allocator.", "PURGE", "    Attempt to purge dirty pages for reclamation by the allocator.", "STATS", "    Return information about the memory usage of the server.", "USAGE <key> [SAMPLES <count>]", "    Return memory in bytes used by <key> and its value.")),

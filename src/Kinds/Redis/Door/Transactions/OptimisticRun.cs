@@ -177,7 +177,8 @@ internal sealed class OptimisticRun(RedisSession session, PartCommitter committe
         try
         {
             var machine = new ScratchMachine(
-                shared, _keyspace.Scheduler.GetUtcNow().ToUnixTimeMilliseconds(), _keyspace.Scheduler.NextRandom());
+                shared, _keyspace.Scheduler.GetUtcNow().ToUnixTimeMilliseconds(), _keyspace.Scheduler.NextRandom(),
+                session.Keyspace.Node.Level);
             string? error = machine.Run(_keys, commands, session.Access.Caller, replies);
             return (machine, error is null ? null : new(TransactionStatus.Invalid, error));
         }

@@ -128,7 +128,7 @@ internal sealed class RedisPartPlanner : IPartPlanner
     private static CommandSpec SpecOf(PartStep.Command step)
     {
         var error = new ByteWriter();
-        CommandSpec spec = CommandTable.Find(step.Words, new ReplyWriter(error))
+        CommandSpec spec = CommandTable.Find(step.Words, new ReplyWriter(error), FeatureLevel.Newest)
             ?? throw new PartRefusedException(
                 $"Redis refuses the command: {Encoding.UTF8.GetString(error.Written[1..^2])}");
         string? objection = spec.Name == "select" ? "A transaction always uses database 0."

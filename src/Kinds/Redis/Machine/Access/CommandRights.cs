@@ -24,6 +24,15 @@ internal sealed class CommandRights
     /// <summary>True if every command is allowed.</summary>
     public bool AreAll => _beginsWithAll && _rules.Count == 0;
 
+    /// <summary>Returns an error if a rule or selector names a command or category of a higher feature level.</summary>
+    public static string? ObjectionAt(int level, string rule)
+    {
+        string[] parts = rule is ['(', .. var selector, ')'] ? selector.Split(' ') : [rule];
+        return parts.Any(part => part is ['+' or '-', .. var name] && LevelOf(name.ToLowerInvariant()) > level)
+            ? Unknown
+            : null;
+    }
+
     /// <summary>True if a command is allowed.</summary>
     public bool Allow(CommandSpec spec, Arguments words)
     {
@@ -61,6 +70,13 @@ internal sealed class CommandRights
 
     /// <summary>The rules.</summary>
     public override string ToString() => string.Join(' ', _rules.Prepend(_beginsWithAll ? "+@all" : "-@all"));
+
+    private static int? LevelOf(string name) => name.Split('|')[0] switch
+    {
+        ['@', .. var category] => CommandTable.WithSubcommands.Where(spec => spec.Categories.Contains(category))
+            .Min(static spec => (int?)spec.Level),
+        var command => Absent.Contains(command) ? null : CommandTable.Find(Encoding.Latin1.GetBytes(command))?.Level,
+    };
 
     private string? ApplyCategory(string category, bool allows)
     {

@@ -58,7 +58,7 @@ internal static class AccessCommands
         AccessUser user = AccessBook.FindToChange(call.Data, name);
         foreach (string rule in rules)
         {
-            if (user.Apply(rule) is not { } error) { continue; }
+            if ((CommandRights.ObjectionAt(call.Data.Level, rule) ?? user.Apply(rule)) is not { } error) { continue; }
             Refuse(call, $"ERR Error in ACL SETUSER modifier '{rule}': {error}");
             return;
         }
@@ -135,7 +135,10 @@ internal static class AccessCommands
         Arguments words = call.Words.Clone();
         words.Skip(3);
         if (AccessBook.Find(call.Data.Store, call.Data.Head, name) is not { } user) { Refuse(call, $"ERR User '{name}' not found"); }
-        else if (CommandTable.Resolve(words) is not { } spec) { Refuse(call, $"ERR Command '{Text(call, 3)}' not found"); }
+        else if (CommandTable.Resolve(words, call.Data.Level) is not { } spec)
+        {
+            Refuse(call, $"ERR Command '{Text(call, 3)}' not found");
+        }
         else if (!spec.Takes(words.Count)) { call.Refuse(Errors.Arity(spec.Name)); }
         else if (user.Judge(spec, words) is { } denial) { Bulk(call, denial.Sentence); }
         else { call.Reply.Ok(); }

@@ -134,6 +134,9 @@ public sealed class CommandSpec
     /// <summary>The version of Redis that had it first.</summary>
     public string Since { get; }
 
+    /// <summary>The feature level below which the command is unknown, as it is to the members of that level.</summary>
+    public int Level { get; internal set; }
+
     /// <summary>Its categories for access control, without the @.</summary>
     public ImmutableArray<string> Categories { get; }
 

@@ -60,9 +60,9 @@ public static class CommandTable
     }
 
     /// <summary>The command that some words are, or its subcommand; else null, and the reply says what is wrong with them.</summary>
-    public static CommandSpec? Find(Arguments words, ReplyWriter reply)
+    public static CommandSpec? Find(Arguments words, ReplyWriter reply, int level)
     {
-        if (Find(words[0]) is not { IsSubcommand: false } spec)
+        if (Find(words[0]) is not { IsSubcommand: false } spec || spec.Level > level)
         {
             reply.Error(Encoding.Latin1.GetBytes(UnknownCommand(words)));
             return null;
@@ -94,10 +94,21 @@ public static class CommandTable
             : spec.Subcommands.GetValueOrDefault(Encoding.Latin1.GetString(words[1]).ToLowerInvariant());
     }
 
+    /// <summary>Like <see cref="Resolve(Arguments)"/>, but finds only the commands of a feature level.</summary>
+    internal static CommandSpec? Resolve(Arguments words, int level) =>
+        Resolve(words) is { } spec && spec.Level <= level ? spec : null;
+
+    /// <summary>Marks commands as those of <see cref="FeatureLevel.Redis8Commands"/>.</summary>
+    internal static ImmutableArray<CommandSpec> FromRedis8(ImmutableArray<CommandSpec> specs)
+    {
+        foreach (CommandSpec spec in specs) { spec.Level = FeatureLevel.Redis8Commands; }
+        return specs;
+    }
+
     /// <summary>The command that some words of a script are; or why they are none that it may run.</summary>
     internal static string? FindForScript(Arguments words, bool isReadOnly, int level, out CommandSpec? spec)
     {
-        spec = Resolve(words);
+        spec = Resolve(words, level);
         if (spec is null) { return "ERR Unknown Redis command called from script"; }
         if (!spec.Takes(words.Count)) { return WrongCountInScript; }
         if (level < FeatureLevel.Redis8Replies && LegacyObjection(spec, words) is { } objection) { return objection; }

@@ -73,7 +73,9 @@ internal static class ScriptHeader
         string name = Encoding.Latin1.GetString(words[1]);
         if (command == "fcall")
         {
-            return FunctionBook.LibraryOf(data, name) is not { } library || !new ScriptHost(data.IsLegacy).TryDescribe(FunctionBook.Find(data, library), data: null, out List<LibraryFunction> functions, out _) ||
+            return FunctionBook.LibraryOf(data, name) is not { } library ||
+                !new ScriptHost(data).TryDescribe(
+                    FunctionBook.Find(data, library), data: null, out List<LibraryFunction> functions, out _) ||
                 functions.Exists(function => function.Name.Equals(name, StringComparison.OrdinalIgnoreCase) && (function.Flags & ScriptFlags.NoWrites) == 0);
         }
 

@@ -22,6 +22,7 @@ internal sealed class ScriptHost
     // Some tenths of a second, for which the other clients of the keyspace wait.
     private static readonly LuaLimits Limits = new(Steps: 30_000_000, Bytes: 128L * 1024 * 1024);
 
+    private readonly Version _version;
     private readonly LuaRuntime _runtime;
     private readonly Dictionary<string, (LuaChunk Chunk, ScriptFlags Flags)> _chunks = new(StringComparer.Ordinal);
     private readonly Dictionary<string, (List<LibraryFunction> Functions, long Steps)> _described = new(StringComparer.Ordinal); // By the library's hash.
@@ -38,10 +39,11 @@ internal sealed class ScriptHost
     private LuaValue _function; // Of it the one that is called.
     private LuaTable? _libraryGlobals; // What its code sees before a function is called.
 
-    public ScriptHost(bool isLegacy)
+    public ScriptHost(Dataset data)
     {
-        _reply = new ReplyWriter(_replyBytes) { IsLegacy = isLegacy };
-        _runtime = new LuaRuntime(AddLibrary, isLegacy)
+        _version = RedisVersion.At(data.Level);
+        _reply = new ReplyWriter(_replyBytes) { IsLegacy = data.IsLegacy };
+        _runtime = new LuaRuntime(AddLibrary, data.IsLegacy)
         {
             Worked = (steps, bytes) => _pacer?.Spend((steps / StepsPerUnit) + (bytes / 1024)),
         };
@@ -55,6 +57,9 @@ internal sealed class ScriptHost
 
     /// <summary>The bytes that the running script or library holds, about.</summary>
     public long HeldBytes => _pacer is null ? 0 : _runtime.AllocatedBytes + _replyBytes.Length;
+
+    /// <summary>True if this host has the libraries that the scripts of an entry must see.</summary>
+    public bool Fits(Dataset data) => IsLegacy == data.IsLegacy && _version == RedisVersion.At(data.Level);
 
     /// <summary>Refuses a source that is too large to compile, whether or not this member has it compiled.</summary>
     public static void CheckSize(Dataset data, int sourceBytes)
@@ -326,8 +331,8 @@ internal sealed class ScriptHost
         library["log"] = redis["log"];
         foreach (LuaTable table in (ReadOnlySpan<LuaTable>)[redis, library])
         {
-            table["REDIS_VERSION"] = new LuaValue("7.2.4");
-            table["REDIS_VERSION_NUM"] = new LuaValue(0x00070204);
+            table["REDIS_VERSION"] = new LuaValue(_version.ToString());
+            table["REDIS_VERSION_NUM"] = new LuaValue((_version.Major << 16) | (_version.Minor << 8) | _version.Build);
             foreach ((string name, int value) in ((string, int)[])[("LOG_DEBUG", 0), ("LOG_VERBOSE", 1), ("LOG_NOTICE", 2), ("LOG_WARNING", 3)]) { table[name] = new LuaValue(value); }
         }
 
@@ -341,7 +346,8 @@ internal sealed class ScriptHost
     {
         if (_runner is null) { throw Fail(call, "ERR redis.acl_check_cmd can only be called inside a script invocation"); }
         if (ReadWords(call) is { } objection) { throw Fail(call, objection); }
-        CommandSpec spec = CommandTable.Resolve(_words) ?? throw Fail(call, "ERR Invalid command passed to redis.acl_check_cmd()");
+        CommandSpec spec = CommandTable.Resolve(_words, _runner.Data.Level)
+            ?? throw Fail(call, "ERR Invalid command passed to redis.acl_check_cmd()");
         if (!IsLegacy && !spec.Takes(_words.Count))
         {
             throw Fail(call, "ERR Wrong number of args for redis.acl_check_cmd()");

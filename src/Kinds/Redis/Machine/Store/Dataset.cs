@@ -81,6 +81,9 @@ internal sealed class Dataset(IStoreReader store, StateHead head)
     /// </summary>
     public bool IsLegacy => Level < FeatureLevel.Redis8Replies;
 
+    /// <summary>True if the entry may use the options of <see cref="FeatureLevel.Redis8Commands"/>.</summary>
+    public bool HasRedis8 => Level >= FeatureLevel.Redis8Commands;
+
     /// <summary>The entry that is applied.</summary>
     public LogIndex Index { get; set; }
 

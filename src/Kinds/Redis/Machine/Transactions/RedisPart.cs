@@ -15,6 +15,9 @@ namespace Quorate.Redis.Machine;
 /// <param name="lastSlot">See <see cref="CommandBatch.LastSlot"/>.</param>
 public sealed class RedisPart(int lastSlot)
 {
+    /// <summary>The last of the n numbers in the results of a part that ran with the commands of Redis 8.</summary>
+    internal const long Redis8Mark = long.MaxValue;
+
     private const byte Format = 1;
 
     /// <summary>See <see cref="CommandBatch.LastSlot"/>.</summary>

@@ -44,7 +44,8 @@ internal sealed class RedisPartRunner(RedisMachine machine, IChangeListener? lis
             return Refuse(TransactionStatus.Invalid, results, "The part is malformed.");
         }
 
-        if (decoded.Steps.Select(ProblemOf).FirstOrDefault(static one => one is not null) is { } problem)
+        int level = command.Level;
+        if (decoded.Steps.Select(step => ProblemOf(step, level)).OfType<string>().FirstOrDefault() is { } problem)
         {
             return Refuse(TransactionStatus.Invalid, results, problem);
         }
@@ -85,9 +86,13 @@ internal sealed class RedisPartRunner(RedisMachine machine, IChangeListener? lis
     {
         RedisPart decoded = RedisPart.Decode(part)!;
         Dataset data = machine.BeginWithoutSteps(command, store);
-        (data.Clock, data.UnixTime, data.Level) =
-            (run.Clock, run.StampedAt.UnixMilliseconds, FeatureLevel.Transactions);
         bool isSettling = run.Mode == PartMode.Settle;
+        List<long> receivers = isSettling ? RedisPart.ReadReceivers(run.TrialResults.Span, out _) : [];
+
+        // The level may rise between the trial and Settle, which must follow the same rules.
+        bool hasRedis8 = isSettling ? receivers.Remove(RedisPart.Redis8Mark) : data.HasRedis8;
+        data.Level = hasRedis8 ? FeatureLevel.Redis8Commands : FeatureLevel.Transactions;
+        (data.Clock, data.UnixTime) = (run.Clock, run.StampedAt.UnixMilliseconds);
         var runner = new CommandRunner(data, run.Seed, machine.ScriptsFor(data))
         {
             Context = CommandContext.Transaction,
@@ -96,7 +101,7 @@ internal sealed class RedisPartRunner(RedisMachine machine, IChangeListener? lis
             Confinement = new(KeysOf(decoded))
             {
                 IsSettling = isSettling,
-                Receivers = isSettling ? RedisPart.ReadReceivers(run.TrialResults.Span, out _) : [],
+                Receivers = receivers,
             },
         };
         if (isSettling) { data.Memory.OverrideLimit(2 * CommandMemory.MaxLimit); }
@@ -158,6 +163,7 @@ internal sealed class RedisPartRunner(RedisMachine machine, IChangeListener? lis
         }
 
         CheckCost();
+        if (data.HasRedis8) { runner.Confinement!.Receivers.Add(RedisPart.Redis8Mark); }
         RedisPart.WriteResults(results, runner.Confinement!.Receivers, replies.Bytes.Written);
         return TransactionStatus.Done;
 
@@ -170,11 +176,11 @@ internal sealed class RedisPartRunner(RedisMachine machine, IChangeListener? lis
         }
     }
 
-    private static string? ProblemOf(PartStep step)
+    private static string? ProblemOf(PartStep step, int level)
     {
         if (step is PartStep.Replace { Value.IsWellFormed: false }) { return "ERR the part has a malformed value"; }
         if (step is not PartStep.Command command) { return null; }
-        return CommandTable.Resolve(command.Words) is not { } spec || !spec.Takes(command.Words.Count)
+        return CommandTable.Resolve(command.Words, level) is not { } spec || !spec.Takes(command.Words.Count)
                 ? "ERR the part has an unknown command, or one with a wrong number of arguments"
             : step.IsCondition && !spec.IsReadOnly ? $"ERR '{spec.Name}' cannot be a condition, because it may write"
             : Confinement.ObjectionTo(spec) is { } objection ? $"ERR {objection}"

@@ -27,10 +27,12 @@ public sealed class ScratchMachine
     /// <param name="shared">The keyspace's first shard, if <see cref="NeedsFirstShard"/>.</param>
     /// <param name="unixTime">Milliseconds.</param>
     /// <param name="seed">For random choices.</param>
-    public ScratchMachine(IStoreReader? shared, long unixTime, ulong seed)
+    /// <param name="level">The feature level of the members that will store the results.</param>
+    public ScratchMachine(IStoreReader? shared, long unixTime, ulong seed, int level)
     {
         (_store, _seed) = (new(shared), seed);
         _data = new Dataset(_store, StateHead.New(seed)) { Clock = Clock, UnixTime = unixTime, Index = new(1) };
+        _data.Level = level;
         _data.ReadAgenda();
     }
 
@@ -98,7 +100,7 @@ public sealed class ScratchMachine
         IReadOnlyList<PartStep.Command> commands, AccessUser user, Events events, ReplyWriter replies)
     {
         bool hasScripts = commands.Any(static one => CommandTable.Resolve(one.Words)!.HasAny(CommandTraits.Scripting));
-        var runner = new CommandRunner(_data, _seed, hasScripts ? new ScriptHost(isLegacy: false) : null)
+        var runner = new CommandRunner(_data, _seed, hasScripts ? new ScriptHost(_data) : null)
         {
             Context = CommandContext.Transaction,
             IsAtomic = true,
