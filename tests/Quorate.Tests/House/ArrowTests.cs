@@ -11,6 +11,8 @@ public sealed class ArrowTests
     private static readonly SortedDictionary<string, string[]> Allowed = new(StringComparer.Ordinal)
     {
         ["Quorate.AspNetCore"] = ["Quorate.Client"],
+        ["Quorate.Aspire.Hosting"] = [],
+        ["Quorate.OpenTelemetry"] = [],
         ["Quorate.Client"] = ["Quorate.Protos"],
         ["Quorate.Core"] = [],
         ["Quorate.Protos"] = [],

@@ -1,0 +1,72 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+
+namespace Aspire.Hosting.ApplicationModel;
+
+/// <summary>
+/// One server process. Its endpoints are named etcd, redis, kafka, s3, dynamodb, console and peer.
+/// </summary>
+public sealed class QuorateMemberResource : ExecutableResource
+{
+    private static readonly HttpClient Http =
+        new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(3) };
+
+    private readonly QuorateResource _cluster;
+
+    internal QuorateMemberResource(QuorateResource cluster, int index, string workingDirectory)
+        : base($"{cluster.Name}-{index + 1}", "quorate", workingDirectory) => (_cluster, Index) = (cluster, index);
+
+    /// <summary>The position in <see cref="QuorateResource.Members"/>, from 0.</summary>
+    public int Index { get; }
+
+    internal string ConsoleUrl => $"{Url("console")}/login?t={_cluster.Data.ConsoleTokenOf(Name)}";
+
+    internal string[] Arguments() =>
+    [
+        "start", "--name", Name, "--data-dir", _cluster.Data.PathOf(Name),
+        "--listen-client-urls", Url("etcd"),
+        "--redis-listen", Address("redis"),
+        "--kafka-listen", Address("kafka"),
+        "--s3-listen", Address("s3"),
+        "--dynamodb-listen", Address("dynamodb"),
+        "--listen-admin-urls", Url("console"), "--admin-actions",
+        "--listen-peer-urls", Url("peer"),
+        "--initial-cluster", string.Join(',', _cluster.Members.Select(static one => $"{one.Name}={one.Url("peer")}")),
+    ];
+
+    internal async Task<bool> IsReadyAsync(CancellationToken cancellationToken) =>
+        await AskAsync(HttpMethod.Get, "/readyz", cancellationToken).ConfigureAwait(false) is not null;
+
+    /// <summary>Returns the Raft term if this member considers itself the leader, and otherwise 0.</summary>
+    internal async Task<ulong> LeadingTermAsync(CancellationToken cancellationToken)
+    {
+        string? answer = await AskAsync(HttpMethod.Post, "/v3/maintenance/status", cancellationToken)
+            .ConfigureAwait(false);
+        if (answer is null) { return 0; }
+        JsonNode status = JsonNode.Parse(answer)!;
+        return (string?)status["leader"] == (string?)status["header"]!["member_id"]
+            ? ulong.Parse((string)status["raftTerm"]!, CultureInfo.InvariantCulture)
+            : 0;
+    }
+
+    private string Address(string endpoint) => $"127.0.0.1:{this.GetEndpoint(endpoint).Port}";
+
+    private string Url(string endpoint) => $"http://{Address(endpoint)}";
+
+    private async Task<string?> AskAsync(HttpMethod method, string path, CancellationToken cancellationToken)
+    {
+        if (!this.GetEndpoint("etcd").IsAllocated) { return null; }
+        try
+        {
+            using var request = new HttpRequestMessage(method, Url("etcd") + path);
+            using HttpResponseMessage response = await Http.SendAsync(request, cancellationToken).ConfigureAwait(false);
+            return response.IsSuccessStatusCode
+                ? await response.Content.ReadAsStringAsync(cancellationToken).ConfigureAwait(false)
+                : null;
+        }
+        catch (Exception e) when (e is HttpRequestException || e.InnerException is TimeoutException)
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,49 @@
+namespace Aspire.Hosting.ApplicationModel;
+
+/// <summary>A local Quorate cluster. Its connection string lists the etcd API of every member.</summary>
+public sealed class QuorateResource : Resource, IResourceWithConnectionString
+{
+    /// <summary>The name of the command that kills the leader's process.</summary>
+    public const string KillLeaderCommand = "kill-leader";
+
+    internal QuorateResource(string name)
+        : base(name)
+    {
+    }
+
+    /// <summary>The members, which are named NAME-1, NAME-2 and so on.</summary>
+    public IReadOnlyList<QuorateMemberResource> Members { get; internal set; } = [];
+
+    /// <inheritdoc/>
+    public ReferenceExpression ConnectionStringExpression => AddressesOf("etcd");
+
+    internal ClusterDirectory Data { get; } = new();
+
+    /// <summary>The configuration of all members, which also applies to those that are added later.</summary>
+    internal List<Action<IResourceBuilder<QuorateMemberResource>>> MemberConfiguration { get; } = [];
+
+    /// <summary>Asks the members of a started cluster which of them leads the default keyspace.</summary>
+    /// <returns>The leader, or null if there is none at the moment.</returns>
+    public async Task<QuorateMemberResource?> FindLeaderAsync(CancellationToken cancellationToken = default)
+    {
+        ulong[] terms = await Task.WhenAll(Members.Select(member => member.LeadingTermAsync(cancellationToken)))
+            .ConfigureAwait(false);
+
+        // A leader that has just been replaced may not know it yet.
+        return terms.Max() is > 0 and var newest ? Members[Array.IndexOf(terms, newest)] : null;
+    }
+
+    internal ReferenceExpression AddressesOf(string protocol)
+    {
+        var addresses = new ReferenceExpressionBuilder();
+        foreach (QuorateMemberResource member in Members)
+        {
+            if (!addresses.IsEmpty) { addresses.AppendLiteral(","); }
+            EndpointReference endpoint = member.GetEndpoint(protocol);
+            EndpointProperty form = endpoint.Scheme == "http" ? EndpointProperty.Url : EndpointProperty.HostAndPort;
+            addresses.Append($"{endpoint.Property(form)}");
+        }
+
+        return addresses.Build();
+    }
+}

@@ -1,0 +1,58 @@
+using System.Security.Cryptography;
+
+namespace Aspire.Hosting;
+
+/// <summary>Holds the members' data directories. A temporary one is created on first use.</summary>
+internal sealed class ClusterDirectory : IDisposable
+{
+    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+
+    private readonly Lazy<string> _temporary = new(static () =>
+        Directory.CreateTempSubdirectory("quorate-aspire-").FullName);
+
+    private readonly Lock _lock = new();
+
+    /// <summary>The directory that the user chose. It is never deleted.</summary>
+    public string? Persistent { get; set; }
+
+    public string PathOf(string member) => Path.Combine(Persistent ?? _temporary.Value, member);
+
+    /// <summary>Reads or creates the token. Aspire asks for the console's link before the member starts.</summary>
+    public string ConsoleTokenOf(string member)
+    {
+        string file = Path.Combine(PathOf(member), "admin-token");
+        lock (_lock)
+        {
+            if (!File.Exists(file))
+            {
+                var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
+                if (OperatingSystem.IsWindows())
+                {
+                    Directory.CreateDirectory(PathOf(member));
+                }
+                else
+                {
+                    Directory.CreateDirectory(PathOf(member), OwnerOnly);
+                    options.UnixCreateMode = OwnerOnly & ~UnixFileMode.UserExecute;
+                }
+
+                using var writer = new StreamWriter(file, options);
+                writer.WriteLine(RandomNumberGenerator.GetHexString(32, lowercase: true));
+            }
+
+            return File.ReadAllText(file).Trim();
+        }
+    }
+
+    public void Dispose()
+    {
+        try
+        {
+            if (_temporary.IsValueCreated) { Directory.Delete(_temporary.Value, recursive: true); }
+        }
+        catch (IOException)
+        {
+            // A member is still stopping. A leftover temporary directory is no reason to fail the AppHost.
+        }
+    }
+}

@@ -1,0 +1,96 @@
+using System.Diagnostics;
+using Aspire.Hosting.ApplicationModel;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Logging;
+
+namespace Aspire.Hosting;
+
+/// <summary>Derives the state, health and leader of a cluster from its members.</summary>
+internal sealed partial class ClusterMonitor(QuorateResource cluster) : IHealthCheck
+{
+    private volatile bool _hasFormed;
+
+    public async Task<HealthCheckResult> CheckHealthAsync(
+        HealthCheckContext context, CancellationToken cancellationToken = default)
+    {
+        bool[] answers = await Task.WhenAll(cluster.Members.Select(member => member.IsReadyAsync(cancellationToken)))
+            .ConfigureAwait(false);
+        int ready = answers.Count(static isReady => isReady);
+        if (ready == answers.Length) { _hasFormed = true; }
+
+        // Readiness includes a linearizable read, so one ready member proves a quorum.
+        HealthStatus status = _hasFormed && ready > 0 ? HealthStatus.Healthy : HealthStatus.Unhealthy;
+        return new(status, $"{ready} of {answers.Length} members are ready.");
+    }
+
+    /// <summary>Publishes the state of the cluster and its protocols until the AppHost stops.</summary>
+    public async Task RunAsync(InitializeResourceEvent start, CancellationToken stop)
+    {
+        IResource[] protocols =
+        [
+            .. start.Services.GetRequiredService<DistributedApplicationModel>().Resources
+                .OfType<QuorateProtocolResource>().Where(protocol => protocol.Parent == cluster),
+        ];
+        string?[] states = new string?[cluster.Members.Count];
+        bool hasStarted = false;
+        await foreach (ResourceEvent change in start.Notifications.WatchAsync(stop).ConfigureAwait(false))
+        {
+            if (change.Resource is not QuorateMemberResource member || !cluster.Members.Contains(member)) { continue; }
+            if (states[member.Index] == change.Snapshot.State?.Text) { continue; }
+            states[member.Index] = change.Snapshot.State?.Text;
+            if (states[member.Index] == KnownResourceStates.FailedToStart)
+            {
+                LogNotStarted(start.Logger, member.Name, member.Command);
+            }
+
+            int running = Array.IndexOf(states, KnownResourceStates.Running);
+            if (running >= 0 && !hasStarted)
+            {
+                hasStarted = true;
+                await start.Eventing.PublishAsync(new ConnectionStringAvailableEvent(cluster, start.Services), stop)
+                    .ConfigureAwait(false);
+            }
+
+            string? state = running >= 0 ? KnownResourceStates.Running
+                : states.All(static one => KnownResourceStates.TerminalStates.Contains(one)) ? states[0]
+                : KnownResourceStates.Starting;
+            await start.Notifications.PublishUpdateAsync(cluster, snapshot => snapshot with
+            {
+                State = state,
+                Urls = running < 0 ? [] : [ConsoleLink(cluster.Members[running])],
+            }).ConfigureAwait(false);
+            foreach (IResource protocol in protocols)
+            {
+                await start.Notifications.PublishUpdateAsync(protocol, snapshot => snapshot with { State = state })
+                    .ConfigureAwait(false);
+            }
+        }
+    }
+
+    public async Task<ExecuteCommandResult> KillLeaderAsync(ExecuteCommandContext context)
+    {
+        var notifications = context.Services.GetRequiredService<ResourceNotificationService>();
+        if (await cluster.FindLeaderAsync(context.CancellationToken).ConfigureAwait(false) is not { } leader
+            || !notifications.TryGetCurrentState(leader.Name, out ResourceEvent? current)
+            || current.Snapshot.State?.Text != KnownResourceStates.Running
+            || current.Snapshot.Properties.FirstOrDefault(static one => one.Name == "executable.pid")?.Value
+                is not int id)
+        {
+            return CommandResults.Failure("The cluster has no leader. Start its stopped members, and try again.");
+        }
+
+        // Aspire's own stop command sends SIGTERM, on which a leader hands over instead of crashing.
+        using var process = Process.GetProcessById(id);
+        process.Kill();
+        return CommandResults.Success($"Killed {leader.Name}. It rejoins the cluster when it is started again.");
+    }
+
+    private static UrlSnapshot ConsoleLink(QuorateMemberResource member) =>
+        new("console", member.ConsoleUrl, IsInternal: false) { DisplayProperties = new("Console") };
+
+    [LoggerMessage(
+        LogLevel.Error,
+        "The member {Member} could not run '{Command}'. Put the quorate tool on the PATH, or call WithExecutable.")]
+    private static partial void LogNotStarted(ILogger logger, string member, string command);
+}
