@@ -9,11 +9,14 @@ namespace Quorate.Kafka.Door;
 /// <summary>From a request's frame to the frame of its answer.</summary>
 internal static class KafkaCalls
 {
+    // An element of a few bytes becomes an object. This is enough to name every partition of a keyspace.
+    private const int MaxElements = 500_000;
+
     /// <summary>Reads the header of a request.</summary>
     /// <exception cref="MalformedRequestException">It is none, or is not served.</exception>
     public static KafkaCall Read(KafkaSession session, ReadOnlyMemory<byte> frame)
     {
-        var request = new WireReader(frame);
+        var request = new WireReader(frame) { MaxElements = MaxElements };
         if (session.Login.TakesBareTokens) { return new KafkaCall(session, KafkaApi.BareToken, version: 0, correlation: 0, request); }
         short key = request.Int16();
         short version = request.Int16();

@@ -4,6 +4,7 @@ using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Metrics;
 using Quorate.Kafka.Door.Access;
 using Quorate.Kafka.Door.Changes;
+using Quorate.Kafka.Door.Fetching;
 using Quorate.Kafka.Door.Shards;
 using Quorate.Kafka.Door.Topics;
 using Quorate.Kafka.Door.Wire;
@@ -52,6 +53,9 @@ internal sealed class KafkaKeyspace(
 
     /// <summary>The UUIDs of its topics.</summary>
     public TopicIds TopicIds => _topicIds ??= new(this);
+
+    /// <summary>Bounds the fetch sessions of its connections.</summary>
+    public FetchSessionLimit FetchSessions { get; } = new();
 
     /// <summary>Who waits for a group.</summary>
     public Waiters<string, (uint, ulong)> GroupNews { get; } =

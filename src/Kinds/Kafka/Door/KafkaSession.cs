@@ -5,6 +5,7 @@ using Quorate.FrontDoors.Audit;
 using Quorate.FrontDoors.Common;
 using Quorate.Kafka.Door.Access;
 using Quorate.Kafka.Door.Apis;
+using Quorate.Kafka.Door.Fetching;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
@@ -29,6 +30,7 @@ internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndP
     private KafkaKeyspace? _keyspace;
     private MemoryClient? _memory;
     private SaslLogin? _login;
+    private FetchSession? _fetches;
     private RequestTimes? _times;
     private ProposalOrder _order = new();
     private Dictionary<ShardId, ProposalOrder>? _shardOrders;
@@ -45,6 +47,9 @@ internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndP
 
     /// <summary>How the client logs in.</summary>
     public SaslLogin Login => _login ??= new(this, keyspace);
+
+    /// <summary>The connection's fetch session.</summary>
+    public FetchSession Fetches => _fetches ??= new(keyspace, Gone);
 
     /// <summary>Who the client is.</summary>
     public StreamCaller Caller { get; set; } = StreamCaller.Nobody;

@@ -11,6 +11,9 @@ namespace Quorate.Kafka.Machine;
 /// <summary>Questions to a view of event streams. Any thread.</summary>
 public static class StreamQueries
 {
+    /// <summary>The time by which <see cref="FindTime"/> finds the record with the greatest timestamp.</summary>
+    public const long MaxTimestamp = -3;
+
     /// <summary>A topic; null if there is none of that name.</summary>
     public static Topic? FindTopic(IStoreReader store, string name) =>
         TopicNames.IsLegal(name) && store.TryGet(StreamRows.Topic(name), out ReadOnlySpan<byte> value) ? Topic.Read(name, value) : null;
@@ -81,7 +84,10 @@ public static class StreamQueries
         store.TryGet(StreamRows.Partition(partition), out ReadOnlySpan<byte> value) ? PartitionExtent.Read(value) : default;
 
     /// <summary>The first record that is as late as a time: its time and its offset; -1 and -1 if there is none.</summary>
-    public static (long Time, long Offset) FindTime(IStoreReader store, uint partition, PartitionExtent extent, long time) => TimeSearch.Find(store, partition, extent, time);
+    public static (long Time, long Offset) FindTime(
+        IStoreReader store, uint partition, PartitionExtent extent, long time) => time == MaxTimestamp
+        ? LatestRecord.Find(store, partition, extent)
+        : TimeSearch.Find(store, partition, extent, time);
 
     /// <summary>Copies batches, from the one that holds an offset on, as they are sent to consumers.</summary>
     /// <param name="store">The view.</param>

@@ -1,5 +1,5 @@
 using Quorate.Core;
-using Quorate.Kafka.Door.Wire;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Transactions;
@@ -12,14 +12,12 @@ internal static class AddOffsetsToTxnApi
     /// <summary>Serves it.</summary>
     public static async ValueTask ServeAsync(KafkaCall call)
     {
-        WireReader request = call.Request;
-        string id = call.About(AclResource.TransactionalId, request.String());
-        long producer = request.Int64();
-        short epoch = request.Int16();
+        AddOffsetsToTxnRequest request = call.Read<AddOffsetsToTxnRequest>();
+        string id = call.About(AclResource.TransactionalId, request.TransactionalId);
+        (long producer, short epoch) = (request.ProducerId, request.ProducerEpoch);
         var command = new ByteWriter();
-        EnlistGroup.Write(command, id, producer, epoch, request.String());
+        EnlistGroup.Write(command, id, producer, epoch, request.GroupId);
         StreamError[] errors = await TransactionCalls.AskAsync(call, id, producer, command).ConfigureAwait(false);
-        call.Answer.Int32(0);
-        call.WriteError(TransactionCalls.Worded(call, errors[0], fencedFrom: 2));
+        call.Reply(new AddOffsetsToTxnResponse { Error = TransactionCalls.Worded(call, errors[0], fencedFrom: 2) });
     }
 }

@@ -1,6 +1,6 @@
 using Quorate.Core;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Door.Shards;
-using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Topics;
@@ -14,13 +14,11 @@ internal static class AddPartitionsToTxnApi
     /// <summary>Serves it.</summary>
     public static async ValueTask ServeAsync(KafkaCall call)
     {
-        WireReader request = call.Request;
-        string id = call.About(AclResource.TransactionalId, request.String());
-        long producer = request.Int64();
-        short epoch = request.Int16();
-        List<(string Topic, List<int> Places)> topics = request.List(static from => (from.String(), from.List(static each => each.Int32())));
+        AddPartitionsToTxnRequest request = call.Read<AddPartitionsToTxnRequest>();
+        string id = call.About(AclResource.TransactionalId, request.TransactionalId);
+        (long producer, short epoch) = (request.ProducerId, request.ProducerEpoch);
         (string Topic, int Place)[] all =
-            [.. topics.SelectMany(static topic => topic.Places.Select(place => (topic.Topic, place)))];
+            [.. request.Topics.SelectMany(static topic => topic.Partitions.Select(place => (topic.Name, place)))];
         var command = new ByteWriter();
         EnlistPartitions.Write(command, id, producer, epoch, all);
         StreamError[] errors =
@@ -31,8 +29,13 @@ internal static class AddPartitionsToTxnApi
             Array.Fill(errors, StreamError.ConcurrentTransactions);
         }
 
-        call.Answer.Int32(0);
-        TopicErrors.Write(call, topics, errors.Zip(all, (error, each) => Worded(call, error, each.Topic)));
+        int next = 0;
+        call.Reply(new AddPartitionsToTxnResponse
+        {
+            Topics = [.. request.Topics.Select(topic => topic.Outcome(() => Worded(call, NextError(), topic.Name)))],
+        });
+
+        StreamError NextError() => next < errors.Length ? errors[next++] : StreamError.InvalidRequest;
     }
 
     // Clients retry an unknown topic without end, and no producer can ever write to the changes of a keyspace.

@@ -1,6 +1,7 @@
 using Quorate.Core;
-using Quorate.Kafka.Door.Wire;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Machine;
+using Quorate.Kafka.Machine.Brokers;
 using Quorate.Replication;
 
 namespace Quorate.Kafka.Door.Apis;
@@ -8,29 +9,50 @@ namespace Quorate.Kafka.Door.Apis;
 /// <summary>Tells which nodes there are.</summary>
 internal static class DescribeClusterApi
 {
+    private const sbyte Brokers = 1;
+    private const sbyte Controllers = 2;
+
     /// <summary>Serves it.</summary>
     public static async ValueTask ServeAsync(KafkaCall call)
     {
-        bool wantsOperations = call.Request.Bool();
-        call.Request.Tags();
+        DescribeClusterRequest request = call.Read<DescribeClusterRequest>();
+        if (request.EndpointType != Brokers)
+        {
+            call.Reply(new DescribeClusterResponse
+            {
+                Error = request.EndpointType == Controllers
+                    ? StreamError.MismatchedEndpointType
+                    : StreamError.UnsupportedEndpointType,
+                ErrorMessage = "This endpoint is a broker, and there are no others. Use it as a bootstrap server.",
+            });
+            return;
+        }
+
         KafkaKeyspace keyspace = call.Session.Keyspace;
         using IReadView? view = await keyspace.ReadAsync(ReadLevel.Local, call.Session.Gone).ConfigureAwait(false);
         BrokerList brokers = BrokerList.Of(view, keyspace, call.Session.Listener);
-        WireWriter answer = call.Answer;
-        answer.Int32(0);
-        Objection.Of(view is null ? StreamError.NotController : StreamError.None).Write(call, answer);
-        answer.String(keyspace.ClusterId);
-        answer.Int32(brokers.Leader);
-        answer.List(brokers.All, static (to, broker) =>
+        List<DescribeClusterResponse.Broker> listed =
+            [.. brokers.All.Select(static live => Describe(live.Number, live.Place, isFenced: false))];
+        if (request.IncludesFenced && view is not null)
         {
-            to.Int32(broker.Number);
-            to.String(broker.Place.Host);
-            to.Int32(broker.Place.Port);
-            to.String(null);
-            to.Tags();
+            listed.AddRange(StreamQueries.Brokers(view).Where(broker => brokers.Offline.Contains(broker.Number))
+                .Select(broker => Describe(broker.Number, broker.Places[call.Session.Listener], isFenced: true)));
+        }
+
+        Objection objection = Objection.Of(view is null ? StreamError.NotController : StreamError.None);
+        call.Reply(new DescribeClusterResponse
+        {
+            Error = objection.Error,
+            ErrorMessage = objection.Reason,
+            ClusterId = keyspace.ClusterId,
+            ControllerId = brokers.Leader,
+            Brokers = listed,
+            Operations = request.IncludesOperations && view is not null
+                ? AuthorizedOperations.OfCluster(call, view)
+                : AuthorizedOperations.Omitted,
         });
-        answer.Int32(wantsOperations && view is not null
-            ? AuthorizedOperations.OfCluster(call, view) : AuthorizedOperations.Omitted);
-        answer.Tags();
     }
+
+    private static DescribeClusterResponse.Broker Describe(int id, BrokerPlace place, bool isFenced) =>
+        new() { Id = id, Host = place.Host, Port = place.Port, IsFenced = isFenced };
 }

@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Door.Shards;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
@@ -15,48 +16,43 @@ internal static class DescribeProducersApi
     /// <summary>Serves it.</summary>
     public static async ValueTask ServeAsync(KafkaCall call)
     {
-        List<(string Topic, List<int> Places)> topics = call.Request.List(static from =>
-        {
-            (string, List<int>) topic = (from.String(), from.List(static each => each.Int32()));
-            from.Tags();
-            return topic;
-        });
+        IReadOnlyList<TopicPartitions> topics = call.Read<DescribeProducersRequest>().Topics;
         using IReadView? view = await call.Session.Keyspace.ReadAsync(ReadLevel.Linearizable, call.Session.Gone).ConfigureAwait(false);
         IEnumerable<PartitionRead> reads = topics.SelectMany(
-            static asked => asked.Places, static (asked, place) => new PartitionRead(asked.Topic, place));
+            static asked => asked.Partitions, static (asked, place) => new PartitionRead(asked.Name, place));
         using PartitionViews? shards = view is null ? null
             : await PartitionViews.OpenAsync(call.Session, view, reads, ReadLevel.Linearizable).ConfigureAwait(false);
-        call.Answer.Int32(0);
-        call.Answer.List(topics, (to, asked) =>
+        call.Reply(new DescribeProducersResponse { Topics = topics.Lazily(DescribeTopic) });
+
+        DescribeProducersResponse.Topic DescribeTopic(TopicPartitions asked)
         {
-            to.String(asked.Topic);
-            bool isRefused = view is not null && !call.May(view, AclResource.Topic, asked.Topic);
-            Topic? topic = view is null || isRefused ? null : StreamQueries.FindTopic(view, asked.Topic);
-            to.List(asked.Places, (each, place) =>
+            bool isRefused = view is not null && !call.May(view, AclResource.Topic, asked.Name);
+            Topic? topic = view is null || isRefused ? null : StreamQueries.FindTopic(view, asked.Name);
+            IReadOnlyList<DescribeProducersResponse.Partition> partitions = asked.Partitions.Lazily(index =>
             {
-                bool isThere = topic is not null && place >= 0 && place < topic.Partitions.Length;
-                IReadView? rows = isThere && shards is not null ? shards.LocalOf(topic!.Partitions[place]) : view;
-                each.Int32(place);
-                call.WriteError(rows is null ? StreamError.NotLeaderOrFollower : isRefused ? StreamError.TopicAuthorizationFailed : isThere ? StreamError.None : StreamError.UnknownTopicOrPartition);
-                each.String(null);
-                each.List(
-                    isThere && rows is not null ? TransactionQueries.ProducersOf(rows, topic!.Partitions[place]) : [],
-                    Write);
-                each.Tags();
+                bool isThere = topic is not null && index >= 0 && index < topic.Partitions.Length;
+                IReadView? rows = isThere && shards is not null ? shards.LocalOf(topic!.Partitions[index]) : view;
+                return new DescribeProducersResponse.Partition
+                {
+                    Index = index,
+                    Error = rows is null ? StreamError.NotLeaderOrFollower
+                        : isRefused ? StreamError.TopicAuthorizationFailed
+                        : isThere ? StreamError.None : StreamError.UnknownTopicOrPartition,
+                    Producers = isThere && rows is not null
+                        ? TransactionQueries.ProducersOf(rows, topic!.Partitions[index]).Lazily(Describe)
+                        : [],
+                };
             });
-            to.Tags();
-        });
-        call.Answer.Tags();
+            return new() { Name = asked.Name, Partitions = partitions };
+        }
     }
 
-    private static void Write(WireWriter to, KnownProducer producer)
+    private static DescribeProducersResponse.Producer Describe(KnownProducer producer) => new()
     {
-        to.Int64(producer.Id);
-        to.Int32(producer.Epoch);
-        to.Int32(producer.LastSequence);
-        to.Int64(producer.LastTime);
-        to.Int32(0); // The coordinator's epoch.
-        to.Int64(producer.FirstOpen ?? -1);
-        to.Tags();
-    }
+        Id = producer.Id,
+        Epoch = producer.Epoch,
+        LastSequence = producer.LastSequence,
+        LastTimestamp = producer.LastTime,
+        TransactionStartOffset = producer.FirstOpen ?? -1,
+    };
 }

@@ -1,6 +1,6 @@
 using Quorate.Core;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Door.Shards;
-using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Transactions;
@@ -13,12 +13,11 @@ internal static class EndTxnApi
     /// <summary>Serves it. Who has not heard of the transaction at this connection is told to ask again: then he is there, and not what is left of a request that he has given up.</summary>
     public static async ValueTask ServeAsync(KafkaCall call)
     {
-        WireReader request = call.Request;
-        string id = call.About(AclResource.TransactionalId, request.String());
-        long producer = request.Int64();
-        short epoch = request.Int16();
+        EndTxnRequest request = call.Read<EndTxnRequest>();
+        string id = call.About(AclResource.TransactionalId, request.TransactionalId);
+        (long producer, short epoch) = (request.ProducerId, request.ProducerEpoch);
         var command = new ByteWriter();
-        EndTransaction.Write(command, id, producer, epoch, call.Session.Heard.Of(producer), request.Bool());
+        EndTransaction.Write(command, id, producer, epoch, call.Session.Heard.Of(producer), request.Commits);
         StreamError[] errors = await TransactionCalls.AskAsync(call, id, producer, command).ConfigureAwait(false);
         if (errors[0] == StreamError.None
             && !await TurnSender.EndAsync(call.Session.Keyspace, id, call.Session.Gone).ConfigureAwait(false))
@@ -26,7 +25,6 @@ internal static class EndTxnApi
             errors[0] = StreamError.CoordinatorNotAvailable; // The outcome is decided. The retry waits for the markers.
         }
 
-        call.Answer.Int32(0);
-        call.WriteError(TransactionCalls.Worded(call, errors[0], fencedFrom: 2));
+        call.Reply(new EndTxnResponse { Error = TransactionCalls.Worded(call, errors[0], fencedFrom: 2) });
     }
 }

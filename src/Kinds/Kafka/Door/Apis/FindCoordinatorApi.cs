@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
@@ -15,23 +16,29 @@ internal static class FindCoordinatorApi
     /// <summary>Serves it.</summary>
     public static async ValueTask ServeAsync(KafkaCall call)
     {
-        string name = call.Request.String();
-        sbyte kind = call.Version >= 1 ? call.Request.Int8() : (sbyte)0;
+        FindCoordinatorRequest request = call.Read<FindCoordinatorRequest>();
         KafkaKeyspace keyspace = call.Session.Keyspace;
         using IReadView? view = await keyspace.ReadAsync(ReadLevel.Local, call.Session.Gone).ConfigureAwait(false);
         BrokerList brokers = BrokerList.Of(view, keyspace, call.Session.Listener);
-        (int number, BrokerPlace place) = brokers.All.FirstOrDefault(broker => broker.Number == brokers.Leader, (Number: -1, Place: new BrokerPlace("", -1)));
-        AclResource resource = kind == OfTransactions ? AclResource.TransactionalId : AclResource.Group;
-        StreamError error = kind is < 0 or > OfTransactions ? StreamError.InvalidRequest
-            : view is not null && !call.May(view, resource, name) ? AccessBook.RefusalOf(resource)
-            : number < 0 ? StreamError.CoordinatorNotAvailable : StreamError.None;
-        if (error != StreamError.None) { (number, place) = (-1, new BrokerPlace("", -1)); }
-        WireWriter answer = call.Answer;
-        if (call.Version >= 1) { answer.Int32(0); }
-        call.WriteError(error);
-        if (call.Version >= 1) { answer.String(null); }
-        answer.Int32(number);
-        answer.String(place.Host);
-        answer.Int32(place.Port);
+        FindCoordinatorResponse.Coordinator single = Find(request.Key);
+        call.Reply(new FindCoordinatorResponse
+        {
+            Error = single.Error,
+            NodeId = single.NodeId,
+            Host = single.Host,
+            Port = single.Port,
+            Coordinators = request.Keys.Lazily(Find),
+        });
+
+        FindCoordinatorResponse.Coordinator Find(string key)
+        {
+            AclResource resource = request.KeyType == OfTransactions ? AclResource.TransactionalId : AclResource.Group;
+            StreamError error = request.KeyType is < 0 or > OfTransactions ? StreamError.InvalidRequest
+                : view is not null && !call.May(view, resource, key) ? AccessBook.RefusalOf(resource)
+                : brokers.Leader < 0 ? StreamError.CoordinatorNotAvailable : StreamError.None;
+            if (error != StreamError.None) { return new() { Key = key, Error = error }; }
+            BrokerPlace place = brokers.All.First(broker => broker.Number == brokers.Leader).Place;
+            return new() { Key = key, NodeId = brokers.Leader, Host = place.Host, Port = place.Port };
+        }
     }
 }

@@ -1,6 +1,6 @@
 using Quorate.Core;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Door.Shards;
-using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Partitions;
@@ -14,21 +14,18 @@ internal static class InitProducerIdApi
     /// <summary>Serves it.</summary>
     public static async ValueTask ServeAsync(KafkaCall call)
     {
-        WireReader request = call.Request;
-        string? id = request.NullableString();
+        InitProducerIdRequest request = call.Read<InitProducerIdRequest>();
+        string? id = request.TransactionalId;
         if (id is not null) { call.About(AclResource.TransactionalId, id); }
-        int patience = request.Int32();
-        (long Producer, short Epoch) asker = call.Version >= 3 ? (request.Int64(), request.Int16()) : (-1, -1);
+        int patience = request.TransactionTimeoutMs;
+        (long Producer, short Epoch) asker = (request.ProducerId, request.ProducerEpoch);
         (StreamError error, long producer, short epoch) =
             asker.Producer == -1 != (asker.Epoch == -1) ? (StreamError.InvalidRequest, -1, -1)
             : id is null ? await NewAsync(call).ConfigureAwait(false)
             : patience is <= 0 or > TakeTransactionalId.MostPatience ? (StreamError.InvalidTransactionTimeout, -1, -1)
             : await TakeAsync(call, id, patience, asker).ConfigureAwait(false);
-        call.Answer.Int32(0);
-        call.WriteError(TransactionCalls.Worded(call, error, fencedFrom: 4));
-        call.Answer.Int64(producer);
-        call.Answer.Int16(epoch);
-        call.Answer.Tags();
+        error = TransactionCalls.Worded(call, error, fencedFrom: 4);
+        call.Reply(new InitProducerIdResponse { Error = error, ProducerId = producer, ProducerEpoch = epoch });
     }
 
     private static async ValueTask<(StreamError, long, short)> NewAsync(KafkaCall call)

@@ -1,3 +1,4 @@
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Door.Shards;
 using Quorate.Kafka.Door.Topics;
 using Quorate.Kafka.Door.Wire;
@@ -13,55 +14,56 @@ internal static class ListOffsetsApi
 {
     private const long End = -1;
     private const long Beginning = -2;
+    private const long LocalBeginning = -4;
+    private const long LastTiered = -5;
 
     /// <summary>Serves it.</summary>
     public static async ValueTask ServeAsync(KafkaCall call)
     {
-        WireReader request = call.Request;
-        request.Int32(); // A replica's number.
-        bool isCommitted = call.Version >= 2 && request.Int8() == 1;
-        List<(string Topic, List<(int Number, int Epoch, long Time)> Partitions)> topics =
-            request.List(from => (call.About(AclResource.Topic, from.String()),
-                from.List(part => (part.Int32(), call.Version >= 4 ? part.Int32() : -1, part.Int64()))));
-        HashSet<(string, int)> repeated = Repeated.Among(
-            topics.SelectMany(static asked => asked.Partitions.Select(partition => (asked.Topic, partition.Number))));
-        IEnumerable<PartitionRead> reads = topics.SelectMany(
+        ListOffsetsRequest request = call.Read<ListOffsetsRequest>();
+        IEnumerable<PartitionRead> reads = request.Topics.SelectMany(
             static asked => asked.Partitions,
-            static (asked, partition) => new PartitionRead(asked.Topic, partition.Number) { Time = partition.Time });
+            static (asked, partition) => new PartitionRead(asked.Name, partition.Index) { Time = partition.Timestamp });
+        HashSet<(string, int)> repeated = Repeated.Among(reads.Select(static read => (read.Topic, read.Partition)));
         using TopicViews? views =
             await TopicViews.OpenAsync(call.Session, reads, ReadLevel.Linearizable).ConfigureAwait(false);
-        if (call.Version >= 2) { call.Answer.Int32(0); }
-        call.Answer.List(topics, (to, asked) =>
+        call.Reply(new ListOffsetsResponse { Topics = request.Topics.Lazily(Describe) });
+
+        ListOffsetsResponse.Topic Describe(ListOffsetsRequest.Topic asked)
         {
-            to.String(asked.Topic);
-            bool isRefused = views?.AreOpenTo(call, asked.Topic) == false;
-            ITopicView? topic = isRefused ? null : views?.Find(asked.Topic);
-            to.List(asked.Partitions, (each, partition) =>
+            (ITopicView? topic, StreamError missing) =
+                TopicViews.Find(views, call, call.About(AclResource.Topic, asked.Name));
+            IReadOnlyList<ListOffsetsResponse.Partition> partitions = asked.Partitions.Lazily(partition =>
             {
-                bool isThere = topic is not null && partition.Number >= 0 && partition.Number < topic.Partitions;
-                StreamError error = views is null ? StreamError.NotLeaderOrFollower
-                    : isRefused ? StreamError.TopicAuthorizationFailed
-                    : repeated.Contains((asked.Topic, partition.Number)) ? StreamError.InvalidRequest
-                    : partition.Time < Beginning ? StreamError.UnsupportedVersion // Special values of later versions.
-                    : !isThere ? StreamError.UnknownTopicOrPartition
-                    : !topic!.Serves(partition.Number) ? StreamError.NotLeaderOrFollower
-                    : partition.Epoch > 0 ? StreamError.UnknownLeaderEpoch : StreamError.None;
-                (long time, long offset) = error == StreamError.None
-                    ? Find(topic!, partition.Number, partition.Time, isCommitted) : (-1, -1);
-                each.Int32(partition.Number);
-                call.WriteError(error);
-                each.Int64(time);
-                each.Int64(offset);
-                if (call.Version >= 4) { each.Int32(offset < 0 ? -1 : 0); }
+                StreamError error = missing is not (StreamError.None or StreamError.UnknownTopicOrPartition) ? missing
+                    : repeated.Contains((asked.Name, partition.Index)) ? StreamError.InvalidRequest
+                    : partition.Timestamp < MinTimestamp(call.Version) ? StreamError.UnsupportedVersion
+                    : topic?.Check(partition.Index, partition.CurrentLeaderEpoch) ?? missing;
+                var found = new ListOffsetsResponse.Partition { Index = partition.Index, Error = error };
+                if (error != StreamError.None) { return found; }
+                (found.Timestamp, found.Offset) =
+                    Find(topic!, partition.Index, partition.Timestamp, isCommitted: request.IsolationLevel == 1);
+                found.LeaderEpoch = found.Offset < 0 ? LeaderEpoch.Unknown : LeaderEpoch.Current;
+                return found;
             });
-        });
+            return new() { Name = asked.Name, Partitions = partitions };
+        }
     }
+
+    private static long MinTimestamp(short version) => version switch
+    {
+        < 7 => Beginning,
+        7 => StreamQueries.MaxTimestamp,
+        8 => LocalBeginning,
+        _ => LastTiered,
+    };
 
     private static (long Time, long Offset) Find(ITopicView topic, int partition, long time, bool isCommitted)
     {
         PartitionExtent extent = topic.ExtentOf(partition);
         long end = isCommitted ? extent.Stable : extent.Next;
-        if (time is End or Beginning) { return (-1, time == End ? end : extent.Start); }
+        if (time == LastTiered) { return (-1, -1); } // All records are local.
+        if (time is End or Beginning or LocalBeginning) { return (-1, time == End ? end : extent.Start); }
         (long Time, long Offset) found = topic.FindTime(partition, time);
         return found.Offset < end ? found : (-1, -1);
     }

@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
@@ -7,7 +8,7 @@ using Quorate.Replication;
 
 namespace Quorate.Kafka.Door.Apis;
 
-/// <summary>Lists transactional ids, by state or producer.</summary>
+/// <summary>Lists transactional ids, by state, producer or the age of their open transaction.</summary>
 internal static class ListTransactionsApi
 {
     // Only a sharded keyspace has PrepareCommit and PrepareAbort. The last two states never occur.
@@ -17,25 +18,29 @@ internal static class ListTransactionsApi
     /// <summary>Serves it.</summary>
     public static async ValueTask ServeAsync(KafkaCall call)
     {
-        WireReader request = call.Request;
-        List<string> states = request.List(static from => from.String());
-        List<long> producers = request.List(static from => from.Int64());
+        ListTransactionsRequest request = call.Read<ListTransactionsRequest>();
+        HashSet<string> states = [.. request.States];
+        HashSet<long> producers = [.. request.ProducerIds];
         using IReadView? view = await call.Session.Keyspace.ReadAsync(ReadLevel.Linearizable, call.Session.Gone).ConfigureAwait(false);
         (StreamError error, bool isListed) = Listings.Decide(call, view);
-        (string Id, Transaction Transaction)[] all = !isListed ? [] : [.. TransactionQueries.All(view!).Where(each =>
-            (states.Count == 0 || states.Contains(each.Transaction.StateName)) && (producers.Count == 0 || producers.Contains(each.Transaction.Producer))
-            && call.May(view!, AclResource.TransactionalId, each.Id))];
-        call.Answer.Int32(0);
-        call.WriteError(error);
-        call.Answer.List(states.FindAll(static state => !KnownStates.Contains(state)),
-            static (to, state) => to.String(state));
-        call.Answer.List(all, static (to, each) =>
+        long now = call.Session.Keyspace.Scheduler.GetUtcNow().ToUnixTimeMilliseconds();
+        List<(string Id, Transaction Transaction)> all = !isListed ? [] : TransactionQueries.All(view!)
+            .FindAll(each => Matches(each.Transaction) && call.May(view!, AclResource.TransactionalId, each.Id));
+        call.Reply(new ListTransactionsResponse
         {
-            to.String(each.Id);
-            to.Int64(each.Transaction.Producer);
-            to.String(each.Transaction.StateName);
-            to.Tags();
+            Error = error,
+            UnknownStates = [.. request.States.Except(KnownStates)],
+            Transactions = all.Lazily(static each => new ListTransactionsResponse.Transaction
+            {
+                Id = each.Id,
+                ProducerId = each.Transaction.Producer,
+                State = each.Transaction.StateName,
+            }),
         });
-        call.Answer.Tags();
+
+        bool Matches(Transaction each) => (states.Count == 0 || states.Contains(each.StateName))
+            && (producers.Count == 0 || producers.Contains(each.Producer))
+            && (request.MinDurationMs < 0
+                || (each.State == TransactionState.Ongoing && now - each.BegunTime > request.MinDurationMs));
     }
 }

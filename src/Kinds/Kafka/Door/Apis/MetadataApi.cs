@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Door.Shards;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
@@ -15,29 +16,47 @@ internal static class MetadataApi
     /// <summary>Serves it.</summary>
     public static async ValueTask ServeAsync(KafkaCall call)
     {
-        WireReader request = call.Request;
-        List<string>? names = request.NullableList(static from => from.String())?.Distinct().ToList();
-        if (call.Version == 0 && names is { Count: 0 }) { names = null; }
-        bool makes = call.Version < 4 || request.Bool();
-        bool wantsClusterOperations = call.Version >= 8 && request.Bool();
-        bool wantsTopicOperations = call.Version >= 8 && request.Bool();
+        MetadataRequest request = call.Read<MetadataRequest>();
+        bool wantsAll = request.Topics is null || (call.Version == 0 && request.Topics.Count == 0);
+        IReadOnlyList<MetadataRequest.Topic> asked = request.Topics ?? [];
+        Guid[] ids = [.. asked.Where(IsById).Select(static topic => topic.Id).Distinct()];
+        List<string>? names =
+            wantsAll ? null : [.. asked.Where(static one => !IsById(one)).Select(static one => one.Name!).Distinct()];
         var notMade = new Dictionary<string, StreamError>();
-        using IReadView? view = await ReadAsync(call, names, makes, notMade, call.Session.Gone).ConfigureAwait(false);
+        using IReadView? view =
+            await ReadAsync(call, names, ids, request.AllowsTopicCreation, notMade).ConfigureAwait(false);
         PartitionBrokers brokers = await PartitionBrokers.ReadAsync(view, call.Session).ConfigureAwait(false);
-        Write(call, view, names, brokers, notMade, wantsTopicOperations);
-        if (call.Version < 8) { return; }
-        call.Answer.Int32(wantsClusterOperations && view is not null
-            ? AuthorizedOperations.OfCluster(call, view) : AuthorizedOperations.Omitted);
+        var metadata = new TopicMetadata(call, view, brokers, request.IncludesTopicOperations);
+        names ??= [.. metadata.AllNames()];
+        call.Reply(new MetadataResponse
+        {
+            Brokers = brokers.All.All.Lazily(static one =>
+                new MetadataResponse.Broker { Id = one.Number, Host = one.Place.Host, Port = one.Place.Port }),
+            ClusterId = call.Session.Keyspace.ClusterId,
+            ControllerId = brokers.All.Leader,
+            Topics = LazyList.Of(names.Count + ids.Length, i => i < names.Count
+                ? metadata.Describe(names[i], notMade.GetValueOrDefault(names[i], StreamError.UnknownTopicOrPartition))
+                : metadata.Describe(ids[i - names.Count])),
+            ClusterOperations = request.IncludesClusterOperations && view is not null
+                ? AuthorizedOperations.OfCluster(call, view)
+                : AuthorizedOperations.Omitted,
+        });
     }
+
+    private static bool IsById(MetadataRequest.Topic topic) => topic.Name is null || topic.Id != Guid.Empty;
 
     // A topic that this node does not know yet may be there; one that is not is made if the client wants it.
     private static async ValueTask<IReadView?> ReadAsync(
-        KafkaCall call, List<string>? names, bool makes, Dictionary<string, StreamError> notMade,
-        CancellationToken stop)
+        KafkaCall call, List<string>? names, Guid[] ids, bool makes, Dictionary<string, StreamError> notMade)
     {
-        KafkaKeyspace keyspace = call.Session.Keyspace;
+        (KafkaKeyspace keyspace, CancellationToken stop) = (call.Session.Keyspace, call.Session.Gone);
         IReadView? view = await keyspace.ReadAsync(ReadLevel.Local, stop).ConfigureAwait(false);
-        if (view is not null && names is not null && names.TrueForAll(name => PartitionsOf(view, keyspace, name) > 0 && call.May(view, AclResource.Topic, name))) { return view; }
+        if (view is not null && names is not null && names.TrueForAll(name => IsVisible(call, view, name))
+            && ids.All(id => keyspace.TopicIds.NameOf(view, id) is { } name && IsVisible(call, view, name)))
+        {
+            return view;
+        }
+
         for (bool hasMade = false; ; hasMade = true)
         {
             view?.Dispose();
@@ -58,57 +77,6 @@ internal static class MetadataApi
         }
     }
 
-    // 0: there is no such topic.
-    private static int PartitionsOf(IReadView view, KafkaKeyspace keyspace, string name) =>
-        StreamQueries.FindTopic(view, name)?.Partitions.Length ?? (keyspace.Changes.Find(name) is null ? 0 : 1);
-
-    private static void Write(
-        KafkaCall call, IReadView? view, List<string>? names, PartitionBrokers shards,
-        Dictionary<string, StreamError> notMade, bool wantsOperations)
-    {
-        WireWriter answer = call.Answer;
-        if (call.Version >= 3) { answer.Int32(0); }
-        answer.List(shards.All.All, (to, broker) =>
-        {
-            to.Int32(broker.Number);
-            to.String(broker.Place.Host);
-            to.Int32(broker.Place.Port);
-            if (call.Version >= 1) { to.String(null); }
-        });
-        if (call.Version >= 2) { answer.String(call.Session.Keyspace.ClusterId); }
-        if (call.Version >= 1) { answer.Int32(shards.All.Leader); }
-        KafkaKeyspace keyspace = call.Session.Keyspace;
-        bool IsRefused(string name) => view is not null && !call.May(view, AclResource.Topic, name);
-        (string Name, int Partitions)[] topics = names is not null ? [.. names.Select(name => (name, view is null || IsRefused(name) ? 0 : PartitionsOf(view, keyspace, name)))]
-            : view is null ? []
-            : [.. StreamQueries.AllTopics(view).Select(static topic => (topic.Name, topic.Topic.Partitions.Length)).Concat(keyspace.Changes.All.Select(static name => (name, 1)))
-                .Where(topic => !IsRefused(topic.Item1))];
-        answer.List(topics, (to, topic) =>
-        {
-            call.WriteError(view is null ? StreamError.LeaderNotAvailable
-                : IsRefused(topic.Name) ? StreamError.TopicAuthorizationFailed
-                : topic.Partitions > 0 ? StreamError.None
-                : notMade.TryGetValue(topic.Name, out StreamError failure) ? failure
-                : TopicNames.IsLegal(topic.Name) ? StreamError.UnknownTopicOrPartition : StreamError.InvalidTopic);
-            to.String(topic.Name);
-            if (call.Version >= 1) { to.Bool(false); }
-            to.Count(topic.Partitions);
-            Topic? definition = topic.Partitions > 0 ? StreamQueries.FindTopic(view!, topic.Name) : null;
-            for (int i = 0; i < topic.Partitions; i++)
-            {
-                BrokerList brokers = shards.Of(definition, i);
-                to.Int16((short)(brokers.Leader < 0 ? StreamError.LeaderNotAvailable : StreamError.None));
-                to.Int32(i);
-                to.Int32(brokers.Leader);
-                if (call.Version >= 7) { to.Int32(-1); }
-                to.List(brokers.Replicas, static (each, number) => each.Int32(number));
-                to.List(brokers.InSync, static (each, number) => each.Int32(number));
-                if (call.Version >= 5) { to.List(brokers.Offline, static (each, number) => each.Int32(number)); }
-            }
-
-            if (call.Version < 8) { return; }
-            to.Int32(wantsOperations && view is not null && !IsRefused(topic.Name)
-                ? AuthorizedOperations.OfTopic(call, view, topic.Name) : AuthorizedOperations.Omitted);
-        });
-    }
+    private static bool IsVisible(KafkaCall call, IReadView view, string name) =>
+        call.Session.Keyspace.TopicIds.Of(view, name) != Guid.Empty && call.May(view, AclResource.Topic, name);
 }

@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Quorate.Core;
@@ -6,8 +5,8 @@ using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Metrics;
 using Quorate.FrontDoors.Sockets;
 using Quorate.Kafka.Door.Batches;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Door.Shards;
-using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Partitions;
@@ -28,30 +27,24 @@ internal static class ProduceApi
     [SuppressMessage("Reliability", "CA2012", Justification = "Each is awaited once.")]
     public static async ValueTask ServeAsync(KafkaCall call)
     {
-        WireReader request = call.Request;
-        if (call.Version < call.Api.Least)
-        {
-            RefuseOld(call);
-            return;
-        }
-
-        bool isTransactional = request.RawString() is not null;
-        short acks = request.Int16();
-        request.Int32(); // The client's patience.
-        call.HasAnswer = acks != 0;
+        ProduceRequest request = call.Read<ProduceRequest>();
+        call.HasAnswer = request.Acks != 0;
+        call.Answer.Share = null; // Any thread may write this response, and its request bounds its size.
+        bool isTransactional = request.TransactionalId is not null;
         var appends = new List<Appending>();
-        (int remaining, int begin) = (request.Remaining, call.Answer.Bytes.Length);
         Signal? hasRead = null;
-        if (!TryRead(call, acks, new(call.Version, isTransactional) { IsOrdinaryOnly = true }, appends))
+        ProduceResponse? response =
+            Prepare(call, request, new(call.Version, isTransactional) { IsOrdinaryOnly = true }, appends);
+        if (response is null)
         {
             hasRead = new Signal(call.Session.Keyspace.Scheduler);
             call.Reading = hasRead.Task;
-            request.Rewind(remaining);
-            call.Answer.Bytes.Truncate(begin);
             appends.Clear();
-            await ReadLargeAsync(call, acks, new(call.Version, isTransactional), appends).ConfigureAwait(false);
+            response = await PrepareLargeAsync(call, request, new(call.Version, isTransactional), appends)
+                .ConfigureAwait(false);
         }
 
+        request.Topics = []; // A request that waits for the log must not keep the connection's old buffer alive.
         RecordErrors? recordErrors = null;
 
         // All are on their way before the first is waited for.
@@ -64,81 +57,72 @@ internal static class ProduceApi
             Answer(call, append, error, append.Buffers.Reply.Written);
             if (error == StreamError.None && RecordErrors.AreWanted(call))
             {
-                await (recordErrors ??= new(call)).FindAsync(append.Buffers, append.Places).ConfigureAwait(false);
+                await (recordErrors ??= new(call)).FindAsync(append.Buffers, append.Results).ConfigureAwait(false);
             }
             else if (error == StreamError.StorageError && RecordErrors.AreWanted(call))
             {
-                (recordErrors ??= new(call)).NoteNoSpace(append.Places);
+                (recordErrors ??= new(call)).NoteNoSpace(append.Results);
             }
 
             Appending.GiveBack(append, call.Session.Keyspace.Memory);
         }
 
-        recordErrors?.Write();
+        call.Reply(response);
 
         // There is no other way to tell a client that wants no answers.
         if (!call.HasAnswer && call.Outcome != CallOutcome.Ok) { call.EndsConnection = true; }
     }
 
     // A request that decompresses to much waits for the memory, and must not hold up a thread that serves sockets.
-    private static async ValueTask ReadLargeAsync(
-        KafkaCall call, short acks, BatchValidator validator, List<Appending> appends)
+    private static async ValueTask<ProduceResponse> PrepareLargeAsync(
+        KafkaCall call, ProduceRequest request, BatchValidator validator, List<Appending> appends)
     {
         MemoryClient client = call.Session.Memory;
         using var scratch = new MemoryShare(client.Memory.Scratch, client);
         await scratch.GrowAsync(RecordCodec.MostBytes, call.Session.Gone).ConfigureAwait(false);
         if (client.Scheduler.HasThreads) { await default(PoolThread); }
-        TryRead(call, acks, validator, appends);
+        return Prepare(call, request, validator, appends)!;
     }
 
-    // Returns false if the validator needs memory. Nothing is proposed yet.
-    private static bool TryRead(KafkaCall call, short acks, BatchValidator validator, List<Appending> appends)
+    // Copies the valid batches into commands, and proposes nothing yet. Returns null if the validator needs memory.
+    private static ProduceResponse? Prepare(
+        KafkaCall call, ProduceRequest request, BatchValidator validator, List<Appending> appends)
     {
-        int topics = call.Request.Count();
-        call.Answer.Count(topics);
-        for (; topics > 0 && !validator.NeedsMemory; topics--) { ReadTopic(call, acks, validator, appends); }
-        call.Answer.Int32(0);
-        return !validator.NeedsMemory;
-    }
-
-    // The answer is written at once, since the request is gone later; what became of each batch comes into its place.
-    private static void ReadTopic(KafkaCall call, short acks, BatchValidator validator, List<Appending> appends)
-    {
-        (WireReader request, WireWriter answer) = (call.Request, call.Answer);
-        ReadOnlySpan<byte> topic = (request.RawString() ?? default).Span;
-        answer.RawString(topic);
-        if (call.Subject.Name is null) { call.About(AclResource.Topic, Encoding.UTF8.GetString(topic)); }
-        int partitions = request.Count();
-        answer.Count(partitions);
-        var route = new ProduceRoute(call.Session.Keyspace, topic);
-        for (; partitions > 0; partitions--)
+        // librdkafka compresses only if the old versions are advertised, and never sends them (KAFKA-18659).
+        StreamError refusal = call.Version < call.Api.Least ? StreamError.UnsupportedVersion
+            : request.Acks is < -1 or > 1 ? StreamError.InvalidRequiredAcks : StreamError.None;
+        var topics = new ProduceResponse.Topic[request.Topics.Count];
+        for (int i = 0; i < topics.Length && !validator.NeedsMemory; i++)
         {
-            int partition = request.Int32();
-            ReadOnlyMemory<byte> sent = request.Bytes() ?? default;
-            ValidatedBatch validated = acks is < -1 or > 1 ? new(StreamError.InvalidRequiredAcks)
-                : partition < 0 ? new(StreamError.UnknownTopicOrPartition)
-                : validator.Validate(sent).ForLevelOf(call.Session.Keyspace, topic);
-            if (validator.NeedsMemory) { return; }
-            ReadOnlySpan<byte> batch = validated.Bytes;
-            StreamError error = validated.Error;
-            answer.Int32(partition);
-            int place = answer.Bytes.Length;
-            call.WriteError(error);
-            answer.Int64(-1);
-            answer.Int64(-1); // The time of the append, for topics that use it.
-            if (call.Version >= 5) { answer.Int64(-1); }
-            if (call.Version >= 8)
-            {
-                answer.Count(0);
-                answer.String(validated.Reason);
-            }
-
-            if (error != StreamError.None) { continue; }
-            (ShardId? shard, uint topicId) = route.Of(partition);
-            Appending append = CommandFor(appends, shard, batch.Length);
-            Produce.Add(append.Buffers.Command, topic, partition, batch, validated.Summary, topicId);
-            append.Places.Add(place);
+            topics[i] = PrepareTopic(call, request.Topics[i], refusal, validator, appends);
         }
+
+        return validator.NeedsMemory ? null : new() { Topics = topics };
+    }
+
+    private static ProduceResponse.Topic PrepareTopic(
+        KafkaCall call, ProduceRequest.Topic topic, StreamError refusal, BatchValidator validator,
+        List<Appending> appends)
+    {
+        byte[] name = Encoding.UTF8.GetBytes(call.About(AclResource.Topic, topic.Name));
+        var route = new ProduceRoute(call.Session.Keyspace, name);
+        var results = new ProduceResponse.Partition[topic.Partitions.Count];
+        for (int i = 0; i < results.Length; i++)
+        {
+            ProduceRequest.Partition sent = topic.Partitions[i];
+            ValidatedBatch batch = refusal != StreamError.None ? new(refusal)
+                : sent.Index < 0 ? new(StreamError.UnknownTopicOrPartition)
+                : validator.Validate(sent.Records).ForLevelOf(call.Session.Keyspace, name);
+            if (validator.NeedsMemory) { break; }
+            results[i] = new() { Index = sent.Index, Error = batch.Error, ErrorMessage = batch.Reason };
+            if (batch.Error != StreamError.None) { continue; }
+            (ShardId? shard, uint topicId) = route.Of(sent.Index);
+            Appending append = CommandFor(appends, shard, batch.Bytes.Length);
+            Produce.Add(append.Buffers.Command, name, sent.Index, batch.Bytes, batch.Summary, topicId);
+            append.Results.Add(results[i]);
+        }
+
+        return new() { Name = topic.Name, Partitions = results };
     }
 
     // Returns the last command for the shard, or a new one if that has no room.
@@ -154,43 +138,12 @@ internal static class ProduceApi
     private static void Answer(KafkaCall call, Appending append, StreamError error, ReadOnlySpan<byte> reply)
     {
         var reader = new ByteReader(reply);
-        foreach (int place in append.Places)
+        foreach (ProduceResponse.Partition result in append.Results)
         {
-            AppendResult result = error == StreamError.None ? Produce.ReadReply(ref reader) : new(error, -1, -1);
+            (result.Error, result.BaseOffset, result.LogStartOffset, result.LogAppendTime) =
+                error == StreamError.None ? Produce.ReadReply(ref reader) : new AppendResult(error, -1, -1);
             call.Note(result.Error);
-            Span<byte> fields = call.Answer.Bytes.Patch(place, call.Version >= 5 ? 26 : 18);
-            BinaryPrimitives.WriteInt16BigEndian(fields, (short)result.Error);
-            BinaryPrimitives.WriteInt64BigEndian(fields[2..], result.Offset);
-            BinaryPrimitives.WriteInt64BigEndian(fields[10..], result.Time);
-            if (call.Version >= 5) { BinaryPrimitives.WriteInt64BigEndian(fields[18..], result.Start); }
         }
-    }
-
-    // librdkafka uses compression only where it is told of these versions, and never sends them (KAFKA-18659).
-    private static void RefuseOld(KafkaCall call)
-    {
-        (WireReader request, WireWriter answer) = (call.Request, call.Answer);
-        call.HasAnswer = request.Int16() != 0;
-        call.EndsConnection = !call.HasAnswer;
-        request.Int32();
-        List<(string Topic, List<int> Partitions)> topics = request.List(static from => (from.String(), from.List(static part =>
-        {
-            int partition = part.Int32();
-            part.Bytes();
-            return partition;
-        })));
-        answer.List(topics, (to, topic) =>
-        {
-            to.String(topic.Topic);
-            to.List(topic.Partitions, (each, partition) =>
-            {
-                each.Int32(partition);
-                call.WriteError(StreamError.UnsupportedVersion);
-                each.Int64(-1);
-                if (call.Version >= 2) { each.Int64(-1); }
-            });
-        });
-        if (call.Version >= 1) { answer.Int32(0); }
     }
 
     private sealed class Appending
@@ -203,7 +156,6 @@ internal static class ProduceApi
         {
             Appending append = Free.Take() ?? new Appending();
             append.Buffers.Command.Clear();
-            append.Places.Clear();
             append.Shard = shard;
             Produce.Begin(append.Buffers.Command);
             return append;
@@ -211,6 +163,7 @@ internal static class ProduceApi
 
         public static void GiveBack(Appending append, RequestMemory memory)
         {
+            append.Results.Clear();
             int bytes = append.Buffers.Command.Capacity;
             if (bytes <= MostKeptBytes) { Free.Add(append, bytes, memory); }
         }
@@ -222,7 +175,7 @@ internal static class ProduceApi
 
         public ValueTask<(StreamError Error, RequestTimes? Times)> Proposal { get; set; }
 
-        /// <summary>Where in the answer the outcome of each batch belongs.</summary>
-        public List<int> Places { get; } = [];
+        /// <summary>The part of the response for each batch.</summary>
+        public List<ProduceResponse.Partition> Results { get; } = [];
     }
 }

@@ -1,4 +1,5 @@
 using Quorate.Kafka.Door.Access;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 
@@ -13,12 +14,10 @@ internal static class SaslAuthenticateApi
     /// <summary>Serves it.</summary>
     public static async ValueTask ServeAsync(KafkaCall call)
     {
-        SaslAnswer answer = await call.Session.Login.TakeAsync(call.Request.Bytes() ?? default).ConfigureAwait(false);
-        call.WriteError(answer.Error);
-        call.Answer.String(answer.Message);
-        call.Answer.Blob(answer.Token.Span);
-        if (call.Version >= 1) { call.Answer.Int64(0); } // He need not log in again.
-        call.Answer.Tags();
+        SaslAuthenticateRequest request = call.Read<SaslAuthenticateRequest>();
+        SaslAnswer answer = await call.Session.Login.TakeAsync(request.Token).ConfigureAwait(false);
+        call.Reply(
+            new SaslAuthenticateResponse { Error = answer.Error, ErrorMessage = answer.Message, Token = answer.Token });
         call.EndsConnection = answer.Error != StreamError.None;
     }
 

@@ -1,4 +1,5 @@
 using Quorate.Kafka.Door.Access;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Machine;
 
 namespace Quorate.Kafka.Door.Apis;
@@ -9,9 +10,13 @@ internal static class SaslHandshakeApi
     /// <summary>Serves it. After version 0 the tokens come without headers.</summary>
     public static ValueTask ServeAsync(KafkaCall call)
     {
-        bool isKnown = call.Session.Login.Choose(call.Request.String(), hasBareTokens: call.Version == 0);
-        call.WriteError(isKnown ? StreamError.None : StreamError.UnsupportedSaslMechanism);
-        call.Answer.List(SaslLogin.Mechanisms, static (to, name) => to.String(name));
+        string mechanism = call.Read<SaslHandshakeRequest>().Mechanism;
+        bool isKnown = call.Session.Login.Choose(mechanism, hasBareTokens: call.Version == 0);
+        call.Reply(new SaslHandshakeResponse
+        {
+            Error = isKnown ? StreamError.None : StreamError.UnsupportedSaslMechanism,
+            Mechanisms = [.. SaslLogin.Mechanisms],
+        });
         return default;
     }
 }

@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Door.Shards;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
@@ -13,32 +14,21 @@ internal static class WriteTxnMarkersApi
     /// <summary>Serves it.</summary>
     public static async ValueTask ServeAsync(KafkaCall call)
     {
-        List<Marker> markers = call.Request.List(static from =>
+        var results = new List<WriteTxnMarkersResponse.Marker>();
+        foreach (WriteTxnMarkersRequest.Marker marker in call.Read<WriteTxnMarkersRequest>().Markers)
         {
-            var marker = new Marker(from.Int64(), from.Int16(), from.Bool(), from.List(static topic =>
-            {
-                (string, List<int>) read = (topic.String(), topic.List(static each => each.Int32()));
-                topic.Tags();
-                return read;
-            }));
-            from.Int32(); // The coordinator's epoch.
-            from.Tags();
-            return marker;
-        });
-        var errors = new Dictionary<Marker, StreamError>();
-        foreach (Marker marker in markers) { errors[marker] = await AbortAsync(call, marker).ConfigureAwait(false); }
-        call.Answer.List(markers, (to, marker) =>
-        {
-            to.Int64(marker.Producer);
-            TopicErrors.Write(call, marker.Topics, Enumerable.Repeat(errors[marker], marker.Topics.Sum(static topic => topic.Places.Count)));
-            to.Tags();
-        });
-        call.Answer.Tags();
+            StreamError error = await AbortAsync(call, marker).ConfigureAwait(false);
+            TopicOutcome[] topics = [.. marker.Topics.Select(topic => topic.Outcome(() => error))];
+            results.Add(new() { ProducerId = marker.ProducerId, Topics = topics });
+        }
+
+        call.Reply(new WriteTxnMarkersResponse { Markers = results });
     }
 
-    private static async ValueTask<StreamError> AbortAsync(KafkaCall call, Marker marker)
+    private static async ValueTask<StreamError> AbortAsync(KafkaCall call, WriteTxnMarkersRequest.Marker marker)
     {
         KafkaKeyspace keyspace = call.Session.Keyspace;
+        (long producer, short epoch) = (marker.ProducerId, marker.ProducerEpoch);
         (string? Id, Transaction Transaction) found;
         using (IReadView? view =
             await keyspace.ReadAsync(ReadLevel.Linearizable, call.Session.Gone).ConfigureAwait(false))
@@ -51,17 +41,17 @@ internal static class WriteTxnMarkersApi
             }
 
             if (marker.Commits) { return StreamError.InvalidRequest; }
-            found = TransactionQueries.All(view).Find(each => each.Transaction.Producer == marker.Producer);
+            found = TransactionQueries.All(view).Find(each => each.Transaction.Producer == producer);
         }
 
-        if (found.Id is null || found.Transaction.Epoch != marker.Epoch) { return StreamError.InvalidProducerEpoch; }
+        if (found.Id is null || found.Transaction.Epoch != epoch) { return StreamError.InvalidProducerEpoch; }
 
         // A marker for other partitions is a mistake, or is meant for an earlier transaction of this producer.
-        if (!found.Transaction.Partitions.Any(marker.Names)) { return StreamError.InvalidTransactionState; }
+        if (!found.Transaction.Partitions.Any(IsNamed)) { return StreamError.InvalidTransactionState; }
         var command = new ByteWriter();
-        AbortHung.Write(command, found.Id, marker.Producer, marker.Epoch);
+        AbortHung.Write(command, found.Id, producer, epoch);
         StreamError[] errors =
-            await TransactionCalls.AskAsync(call, found.Id, marker.Producer, command).ConfigureAwait(false);
+            await TransactionCalls.AskAsync(call, found.Id, producer, command).ConfigureAwait(false);
 
         if (errors[0] == StreamError.None)
         {
@@ -70,12 +60,8 @@ internal static class WriteTxnMarkersApi
 
         // Admin clients send this request to the leader of a partition, and retry only the errors of a leader.
         return errors[0] == StreamError.CoordinatorNotAvailable ? StreamError.NotLeaderOrFollower : errors[0];
-    }
 
-    private sealed record Marker(
-        long Producer, short Epoch, bool Commits, List<(string Topic, List<int> Places)> Topics)
-    {
-        public bool Names(TransactionPartition partition) =>
-            Topics.Exists(topic => topic.Topic == partition.Topic && topic.Places.Contains(partition.Place));
+        bool IsNamed(TransactionPartition partition) =>
+            marker.Topics.Any(topic => topic.Name == partition.Topic && topic.Partitions.Contains(partition.Place));
     }
 }

@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Partitions;
 using Quorate.StateMachines;
 
@@ -24,12 +25,15 @@ internal sealed class JournalChanges(ChangesFeed feed, IChangeJournal journal, I
     /// <inheritdoc/>
     protected override (long Time, long Offset) FindTime(long time)
     {
+        (long Time, long Offset) latest = (-1, -1);
         foreach (JournalChange change in journal.Read(view, entry: 0, number: 0))
         {
-            if (change.Time >= time) { return (change.Time, OffsetOf(change)); }
+            if (change.Time < time || change.Time <= latest.Time) { continue; }
+            latest = (change.Time, OffsetOf(change));
+            if (time != StreamQueries.MaxTimestamp) { break; }
         }
 
-        return (-1, -1);
+        return latest;
     }
 
     /// <inheritdoc/>

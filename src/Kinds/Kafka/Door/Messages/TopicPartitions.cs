@@ -1,4 +1,5 @@
 using Quorate.Kafka.Door.Wire;
+using Quorate.Kafka.Machine;
 
 namespace Quorate.Kafka.Door.Messages;
 
@@ -13,4 +14,11 @@ internal sealed class TopicPartitions : IMessage
         fields.String(ref Name);
         fields.List(ref Partitions);
     }
+
+    /// <summary>Returns these partitions with error codes. The function is called once for each, in order.</summary>
+    public TopicOutcome Outcome(Func<StreamError> error) => new()
+    {
+        Name = Name,
+        Partitions = [.. Partitions.Select(index => new TopicOutcome.Partition { Index = index, Error = error() })],
+    };
 }

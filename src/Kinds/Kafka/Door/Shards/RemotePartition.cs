@@ -1,5 +1,4 @@
 using Quorate.Core;
-using Quorate.Kafka.Door.Apis;
 using Quorate.Kafka.Door.Topics;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Partitions;
@@ -119,7 +118,9 @@ internal sealed record RemotePartition(
             PartitionExtent extent = StreamQueries.Extent(view, number);
             answer.U32(number);
             AddField(extent.Write);
-            (long Time, long Offset) found = time < 0 ? (-1, -1) : StreamQueries.FindTime(view, number, extent, time);
+            (long Time, long Offset) found = time is < 0 and not StreamQueries.MaxTimestamp
+                ? (-1, -1)
+                : StreamQueries.FindTime(view, number, extent, time);
             answer.VarInt(found.Time);
             answer.VarInt(found.Offset);
 
@@ -132,7 +133,7 @@ internal sealed record RemotePartition(
 
             answer.Bytes(field.Written);
             List<AbortedTransaction> aborted = isCommitted && field.Length > 0
-                ? TransactionQueries.AbortedIn(view, number, offset, AbortedList.EndOf(field.Written))
+                ? TransactionQueries.AbortedIn(view, number, offset, BatchHeader.EndOf(field.Written))
                 : [];
             answer.VarUInt((ulong)aborted.Count);
             aborted.ForEach(each => AddField(each.Write));

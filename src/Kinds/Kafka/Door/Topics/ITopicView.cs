@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Partitions;
 using Quorate.Kafka.Machine.Transactions;
 
@@ -12,6 +13,12 @@ internal interface ITopicView
 
     /// <summary>False if the client has to ask another member for this partition.</summary>
     bool Serves(int partition) => true;
+
+    /// <summary>Returns the error for a client that reads a partition and knows this leader epoch, or None.</summary>
+    StreamError Check(int partition, int leaderEpoch) =>
+        partition < 0 || partition >= Partitions ? StreamError.UnknownTopicOrPartition
+        : !Serves(partition) ? StreamError.NotLeaderOrFollower
+        : leaderEpoch > LeaderEpoch.Current ? StreamError.UnknownLeaderEpoch : StreamError.None;
 
     /// <summary>Where to wait for more of a partition, once <see cref="CopyBatches"/> has found nothing from an offset on.</summary>
     Arrivals.Place PlaceOf(int partition, long offset);

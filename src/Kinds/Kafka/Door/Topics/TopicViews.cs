@@ -25,13 +25,16 @@ internal sealed class TopicViews : IDisposable
     /// <param name="reads">What the request reads.</param>
     /// <param name="level">How fresh.</param>
     /// <param name="isCommitted">Whether it wants committed records only.</param>
+    /// <param name="resolve">Sees the topics before the reads are enumerated, to turn ids into names.</param>
     public static async ValueTask<TopicViews?> OpenAsync(
-        KafkaSession session, IEnumerable<PartitionRead> reads, ReadLevel level, bool isCommitted = false)
+        KafkaSession session, IEnumerable<PartitionRead> reads, ReadLevel level, bool isCommitted = false,
+        Action<IReadView>? resolve = null)
     {
         if (session.Keyspace.Find() is not { } shard || await session.Keyspace.ReadAsync(level, session.Gone).ConfigureAwait(false) is not { } rows) { return null; }
         var views = new TopicViews(session.Keyspace, shard, rows, isCommitted);
         try
         {
+            resolve?.Invoke(rows);
             views._partitions =
                 await PartitionViews.OpenAsync(session, rows, reads, level, isCommitted).ConfigureAwait(false);
             foreach ((string name, _) in reads)
@@ -48,6 +51,15 @@ internal sealed class TopicViews : IDisposable
 
         return views;
     }
+
+    /// <summary>Returns a topic that the client may read, or the error for all its partitions.</summary>
+    public static (ITopicView? Topic, StreamError Error) Find(TopicViews? views, KafkaCall call, string name) =>
+        views is null ? (null, StreamError.NotLeaderOrFollower)
+        : !views.AreOpenTo(call, name) ? (null, StreamError.TopicAuthorizationFailed)
+        : views.Find(name) is { } topic ? (topic, StreamError.None) : (null, StreamError.UnknownTopicOrPartition);
+
+    /// <summary>Returns the UUID of a topic; the empty UUID if there is no such topic.</summary>
+    public Guid IdOf(string name) => _keyspace.TopicIds.Of(_rows, name);
 
     /// <summary>True if a client may do to a topic what he asks for, as of the same moment.</summary>
     /// <remarks>The changes of a keyspace that requires a login are served only where Kafka requires one too.</remarks>

@@ -11,6 +11,7 @@ namespace Quorate.Kafka.Door.Wire;
 internal sealed class WireReader(ReadOnlyMemory<byte> bytes)
 {
     private int _at;
+    private long _elements;
 
     /// <summary>Whether lengths are varints, and structures end with tags.</summary>
     public bool IsFlexible { get; set; }
@@ -18,8 +19,8 @@ internal sealed class WireReader(ReadOnlyMemory<byte> bytes)
     /// <summary>Bytes not read yet.</summary>
     public int Remaining => bytes.Length - _at;
 
-    /// <summary>Returns to the place at which this many bytes were left.</summary>
-    public void Rewind(int remaining) => _at = bytes.Length - remaining;
+    /// <summary>The maximum number of elements in all lists together.</summary>
+    public int MaxElements { get; init; } = int.MaxValue;
 
     /// <summary>A signed byte.</summary>
     public sbyte Int8() => unchecked((sbyte)Take(1)[0]);
@@ -43,21 +44,10 @@ internal sealed class WireReader(ReadOnlyMemory<byte> bytes)
     public string String() => NullableString() ?? throw new MalformedRequestException("a required string is null");
 
     /// <summary>Text, or null.</summary>
-    public string? NullableString()
-    {
-        int length = IsFlexible ? Length() : Int16();
-        return length < 0 ? null : Encoding.UTF8.GetString(Take(length));
-    }
+    public string? NullableString() => Text(IsFlexible ? Length() : Int16());
 
     /// <summary>Text in the classic form, whatever the version has: the client's id is always so.</summary>
-    public string? ClassicString()
-    {
-        int length = Int16();
-        return length < 0 ? null : Encoding.UTF8.GetString(Take(length));
-    }
-
-    /// <summary>Text as it came, or null: a part of the request.</summary>
-    public ReadOnlyMemory<byte>? RawString() => Slice(IsFlexible ? Length() : Int16());
+    public string? ClassicString() => Text(Int16());
 
     /// <summary>Bytes, or null: a part of the request.</summary>
     public ReadOnlyMemory<byte>? Bytes() => Slice(IsFlexible ? Length() : Int32());
@@ -69,7 +59,16 @@ internal sealed class WireReader(ReadOnlyMemory<byte> bytes)
     public int Count()
     {
         int count = IsFlexible ? Length() : Int32();
-        return count <= Remaining ? count : throw new MalformedRequestException($"a list of {count} does not fit into the {Remaining} bytes that are left");
+        if (count > Remaining)
+        {
+            throw new MalformedRequestException(
+                $"a list of {count} does not fit into the {Remaining} bytes that are left");
+        }
+
+        _elements += Math.Max(0, count);
+        return _elements <= MaxElements
+            ? count
+            : throw new MalformedRequestException($"its lists have more than {MaxElements} elements");
     }
 
     /// <summary>A list of structures or plain values; empty if there is none.</summary>
@@ -119,6 +118,16 @@ internal sealed class WireReader(ReadOnlyMemory<byte> bytes)
             VarUInt();
             Take(checked((int)Math.Min(int.MaxValue, VarUInt())));
         }
+    }
+
+    // Every string must fit into a classic response. A byte that is not UTF-8 comes back as three bytes.
+    private string? Text(int length)
+    {
+        if (length < 0) { return null; }
+        string? text = length <= short.MaxValue ? Encoding.UTF8.GetString(Take(length)) : null;
+        return text is not null && (length <= short.MaxValue / 3 || Encoding.UTF8.GetByteCount(text) <= short.MaxValue)
+            ? text
+            : throw new MalformedRequestException($"a string has more than {short.MaxValue} bytes");
     }
 
     private ReadOnlyMemory<byte>? Slice(int length)

@@ -92,14 +92,6 @@ internal sealed class WireWriter
         if (value is not null) { Encoding.UTF8.GetBytes(value, Bytes.Reserve(length)); }
     }
 
-    /// <summary>Text in UTF-8.</summary>
-    public void RawString(ReadOnlySpan<byte> value)
-    {
-        if (IsFlexible) { Length(value.Length); }
-        else { Int16(checked((short)value.Length)); }
-        Bytes.Raw(value);
-    }
-
     /// <summary>Bytes with their length.</summary>
     public void Blob(ReadOnlySpan<byte> value)
     {

@@ -73,6 +73,18 @@ public readonly record struct BatchHeader(
         BinaryPrimitives.WriteUInt32BigEndian(batch[17..], Crc32C.Compute(batch[CheckedFrom..]));
     }
 
+    /// <summary>Returns the offset behind the last of these batches.</summary>
+    public static long EndOf(ReadOnlySpan<byte> batches)
+    {
+        long end = 0;
+        for (; TryRead(batches, out BatchHeader batch); batches = batches[batch.Length..])
+        {
+            end = batch.FirstOffset + batch.LastDelta + 1;
+        }
+
+        return end;
+    }
+
     /// <summary>What is wrong with the header or the checksum of a batch that a client has sent.</summary>
     public static StreamError Check(ReadOnlySpan<byte> batch, out BatchHeader header)
     {

@@ -1,6 +1,6 @@
 using Quorate.FrontDoors.Common;
 
-namespace Quorate.Kafka.Door.Apis;
+namespace Quorate.Kafka.Door.Fetching;
 
 /// <summary>
 /// Takes the memory for the batches of one fetch, once there are any. If memory is short, the fetch returns fewer

@@ -1,0 +1,161 @@
+using Quorate.Core;
+using Quorate.Kafka.Door.Messages;
+using Quorate.Kafka.Door.Topics;
+using Quorate.Kafka.Door.Wire;
+using Quorate.Kafka.Machine;
+using Quorate.Kafka.Machine.Partitions;
+using Quorate.Replication;
+
+namespace Quorate.Kafka.Door.Fetching;
+
+/// <summary>Writes the response to a fetch from one view. A fetch that goes on waiting discards it.</summary>
+internal sealed class FetchAttempt(KafkaCall call, FetchRoom room, ReadLevel level, bool isCommitted)
+{
+    /// <summary>The first version of Fetch that names topics by id.</summary>
+    public const short FirstVersionWithIds = 13;
+
+    private const int MaxAbortedBytes = 17; // Of one entry in the list of aborted transactions.
+    private const int MaxLengthBytes = 5;
+    private const int MaxThreeByteLength = (1 << 21) - 2;
+
+    private readonly List<List<Finding>> _topics = [];
+
+    /// <summary>The size of the batches in the response.</summary>
+    public int Bytes { get; private set; }
+
+    /// <summary>True if a partition has an error.</summary>
+    public bool HasErrors { get; private set; }
+
+    /// <summary>True if the view lacks a topic, a partition or an offset that the consumer asks for.</summary>
+    public bool IsBehind { get; private set; }
+
+    /// <summary>Where more records would arrive.</summary>
+    public List<Arrivals.Place> WaitsFor { get; } = [];
+
+    /// <summary>Writes the response. It leaves out the partitions about which the session knows everything.</summary>
+    public void Write(TopicViews? views, List<FetchedPartition> partitions, int sessionId)
+    {
+        FetchedTopic? last = null;
+        (ITopicView? topic, StreamError error) = (null, StreamError.None);
+        foreach (FetchedPartition wanted in partitions)
+        {
+            if (wanted.Topic != last) { (last, (topic, error)) = (wanted.Topic, FindTopic(views, wanted)); }
+            Finding found = Examine(wanted, topic, error);
+            HasErrors |= found.Error != StreamError.None;
+            if (found.Error == StreamError.None && wanted.Reported == found.Offsets && wanted.Offset >= EndOf(found))
+            {
+                WaitsFor.Add(topic!.PlaceOf(wanted.Index, wanted.Offset));
+            }
+            else if (_topics.Count > 0 && _topics[^1][0].Wanted.Topic == wanted.Topic) { _topics[^1].Add(found); }
+            else { _topics.Add([found]); }
+        }
+
+        var response = new FetchResponse
+        {
+            SessionId = sessionId,
+            Topics = _topics.Lazily(findings => new FetchResponse.Topic
+            {
+                Name = findings[0].Wanted.Topic.Name,
+                Id = findings[0].Wanted.Topic.Id,
+                Partitions = findings.Lazily(Describe),
+            }),
+        };
+        call.Answer.Message(response, call.Version);
+    }
+
+    /// <summary>Records that the consumer gets this response.</summary>
+    public void Commit()
+    {
+        foreach (Finding found in _topics.SelectMany(static findings => findings))
+        {
+            call.Note(found.Error);
+            found.Wanted.Reported = found.Error == StreamError.None ? found.Offsets : null;
+            if (found.HasRecords) { call.Session.Fetches.MoveToEnd(found.Wanted); }
+        }
+    }
+
+    private (ITopicView?, StreamError) FindTopic(TopicViews? views, FetchedPartition wanted)
+    {
+        bool usesIds = call.Version >= FirstVersionWithIds;
+        if (views is not null && usesIds && (wanted.Name.Length == 0 || views.IdOf(wanted.Name) != wanted.Topic.Id))
+        {
+            return (null, StreamError.UnknownTopicId);
+        }
+
+        return TopicViews.Find(views, call, wanted.Name);
+    }
+
+    private Finding Examine(FetchedPartition wanted, ITopicView? topic, StreamError error)
+    {
+        if (topic is not null) { error = topic.Check(wanted.Index, wanted.LeaderEpoch); }
+        if (error != StreamError.None)
+        {
+            IsBehind |= error is not (StreamError.NotLeaderOrFollower or StreamError.UnknownLeaderEpoch);
+            return new(wanted, topic, error, (-1, -1, -1));
+        }
+
+        PartitionExtent extent = topic!.ExtentOf(wanted.Index);
+        bool isOutside = wanted.Offset < extent.Start || wanted.Offset > extent.Next;
+        IsBehind |= isOutside;
+        if (isOutside && level == ReadLevel.Linearizable) { error = StreamError.OffsetOutOfRange; }
+        return new(wanted, topic, error, (extent.Start, extent.Stable, extent.Next));
+    }
+
+    private long EndOf(Finding found) => isCommitted ? found.Offsets.Stable : found.Offsets.Next;
+
+    private FetchResponse.Partition Describe(Finding found)
+    {
+        (FetchedPartition wanted, ITopicView? topic, StreamError error, _) = found;
+        var partition = new FetchResponse.Partition
+        {
+            Index = wanted.Index,
+            Error = error,
+            HighWatermark = found.Offsets.Next,
+            LastStableOffset = found.Offsets.Stable,
+            LogStartOffset = found.Offsets.Start,
+            Aborted = isCommitted ? [] : null,
+        };
+        if (error != StreamError.None) { return partition; }
+        bool isFirst = Bytes == 0 && wanted.Offset < found.Offsets.Next;
+        if (isFirst && !room.TryTake(topic!.FirstBatchBytes(wanted.Index, wanted.Offset))) { return partition; }
+        AddRecords(partition, topic!, wanted);
+        Bytes += partition.Records.Length;
+        found.HasRecords = !partition.Records.IsEmpty;
+        WaitsFor.Add(topic!.PlaceOf(wanted.Index, found.HasRecords ? EndOf(found) : wanted.Offset));
+        return partition;
+    }
+
+    // The partition is the next thing that the response gets. Its batches are copied into the unused part of the same
+    // buffer, behind a gap for its other fields. The gap is usually exact, so that writing them moves nothing.
+    private void AddRecords(FetchResponse.Partition partition, ITopicView topic, FetchedPartition wanted)
+    {
+        ByteWriter buffer = call.Answer.Bytes;
+        int begin = buffer.Length;
+        call.Answer.Message(partition, call.Version);
+        if (call.Answer.IsFlexible) { buffer.U8(0); } // With the empty length and the tags, a length of three bytes.
+        int limit = Math.Min(wanted.MaxBytes, room.Bytes - Bytes);
+        int copied = topic.CopyBatches(wanted.Index, wanted.Offset, limit, hasOneAtLeast: Bytes == 0, buffer);
+        ReadOnlySpan<byte> batches = buffer.Written[^copied..];
+        if (copied > 0 && isCommitted)
+        {
+            partition.Aborted = topic.AbortedIn(wanted.Index, wanted.Offset, BatchHeader.EndOf(batches)).ConvertAll(
+                static each => new FetchResponse.Transaction { ProducerId = each.Producer, FirstOffset = each.First });
+        }
+
+        int aborted = partition.Aborted?.Count ?? 0;
+        if (aborted > 0 || (call.Answer.IsFlexible && copied > MaxThreeByteLength))
+        {
+            buffer.Reserve((aborted * MaxAbortedBytes) + (2 * MaxLengthBytes));
+            batches.CopyTo(buffer.Patch(buffer.Length - copied, copied));
+        }
+
+        partition.Records = buffer.WrittenMemory[^copied..];
+        buffer.Truncate(begin);
+    }
+
+    private sealed record Finding(
+        FetchedPartition Wanted, ITopicView? Topic, StreamError Error, (long Start, long Stable, long Next) Offsets)
+    {
+        public bool HasRecords { get; set; }
+    }
+}

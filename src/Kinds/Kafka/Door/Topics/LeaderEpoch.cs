@@ -1,0 +1,20 @@
+using Quorate.Core;
+
+namespace Quorate.Kafka.Door.Topics;
+
+/// <summary>
+/// Clients use leader epochs to detect that records they have read were truncated (KIP-320). Consumers read only
+/// committed entries here, so nothing is ever truncated, and a partition stays in one epoch.
+/// </summary>
+internal static class LeaderEpoch
+{
+    /// <summary>The epoch of every partition and batch.</summary>
+    public const int Current = 0;
+
+    /// <summary>The value for an epoch that is not known.</summary>
+    public const int Unknown = -1;
+
+    /// <summary>Returns the epoch for metadata. Older members report none, which must not look like a step back.</summary>
+    public static int Advertised(KafkaKeyspace keyspace) =>
+        keyspace.Node.Level >= FeatureLevel.Kafka4 ? Current : Unknown;
+}
