@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Partitions;
@@ -21,45 +22,30 @@ internal static class SimConsumer
     /// <param name="mostBytes">How much at the most.</param>
     /// <param name="waitMillis">How long the node is to wait for more if there is nothing.</param>
     /// <param name="done">Takes the records and where to go on; null if nobody can tell now.</param>
-    public static void Fetch(SimCluster cluster, SimKafkaClient client, string topic, int place, long offset, bool isCommitted, int mostBytes, int waitMillis, Action<ConsumedRecords?> done) => client.Ask(
-            (topic, place),
-            1,
-            11,
-        to =>
+    public static void Fetch(
+        SimCluster cluster, SimKafkaClient client, string topic, int place, long offset, bool isCommitted,
+        int mostBytes, int waitMillis, Action<ConsumedRecords?> done)
+    {
+        var partition = new FetchRequest.Partition { Index = place, Offset = offset, MaxBytes = mostBytes };
+        var request = new FetchRequest
         {
-            to.Int32(-1);
-            to.Int32(waitMillis);
-            to.Int32(1);
-            to.Int32(mostBytes);
-            to.Int8(isCommitted ? (sbyte)1 : (sbyte)0);
-            to.Int32(0);
-            to.Int32(-1);
-            to.List([topic], (each, name) =>
-            {
-                each.String(name);
-                each.List([place], (one, partition) =>
-                {
-                    one.Int32(partition);
-                    one.Int32(-1);
-                    one.Int64(offset);
-                    one.Int64(-1);
-                    one.Int32(mostBytes);
-                });
-            });
-            to.Count(0);
-            to.String("");
-        },
-        answer =>
-            {
-                ConsumedRecords? read = answer is null ? null : Read(cluster, answer, offset, isCommitted);
-                if (answer is not null && read is null)
-                {
-                    client.Hear((topic, place), StreamError.NotLeaderOrFollower);
-                }
+            MaxWaitMs = waitMillis,
+            MinBytes = 1,
+            MaxBytes = mostBytes,
+            IsolationLevel = (sbyte)(isCommitted ? 1 : 0),
+            Topics = [new() { Name = topic, Partitions = [partition] }],
+        };
+        short version = (short)(offset % 2 == 0 ? 11 : 12); // The classic and the flexible form.
+        client.Ask((topic, place), request.ApiKey, version, to => to.Message(request, version), Take, waitMillis);
 
-                done(read);
-            },
-        waitMillis);
+        void Take(WireReader? answer)
+        {
+            ConsumedRecords? read =
+                answer is null ? null : Read(cluster, answer.Message<FetchResponse>(version), offset, isCommitted);
+            if (answer is not null && read is null) { client.Hear((topic, place), StreamError.NotLeaderOrFollower); }
+            done(read);
+        }
+    }
 
     /// <summary>All that a member's state has for readers of committed records.</summary>
     public static ConsumedRecords ReadAll(IReadView view, uint partition)
@@ -70,29 +56,17 @@ internal static class SimConsumer
         return Consume(batches.Written, 0, [.. TransactionQueries.AbortedIn(view, partition, 0, end).Select(static aborted => (aborted.Producer, aborted.First))]);
     }
 
-    private static ConsumedRecords? Read(SimCluster cluster, WireReader answer, long offset, bool isCommitted)
+    private static ConsumedRecords? Read(SimCluster cluster, FetchResponse response, long offset, bool isCommitted)
     {
-        answer.Int32();
-        answer.Int16();
-        answer.Int32();
-        return answer.List(topic =>
-        {
-            topic.String();
-            return topic.List(from =>
-            {
-                from.Int32();
-                var error = (StreamError)from.Int16();
-                from.Int64();
-                from.Int64();
-                from.Int64();
-                List<(long, long)>? aborted = from.NullableList(static each => (each.Int64(), each.Int64()));
-                from.Int32();
-                ReadOnlySpan<byte> batches = (from.Bytes() ?? default).Span;
-                cluster.Demand(error is StreamError.None or StreamError.NotLeaderOrFollower, SimCheck.Answers, $"a consumer at offset {offset} is answered {error}");
-                cluster.Demand(isCommitted || aborted is null, SimCheck.Answers, "a consumer that wants all records is told what was aborted");
-                return error == StreamError.None ? Consume(batches, offset, aborted ?? []) : null;
-            })[0];
-        })[0];
+        FetchResponse.Partition fetched = response.Topics[0].Partitions[0];
+        cluster.Demand(
+            fetched.Error is StreamError.None or StreamError.NotLeaderOrFollower, SimCheck.Answers,
+            $"a consumer at offset {offset} is answered {fetched.Error}");
+        cluster.Demand(
+            isCommitted || fetched.Aborted is null, SimCheck.Answers,
+            "a consumer that wants all records is told what was aborted");
+        List<(long, long)> aborted = [.. fetched.Aborted?.Select(static one => (one.ProducerId, one.FirstOffset)) ?? []];
+        return fetched.Error == StreamError.None ? Consume(fetched.Records.Span, offset, aborted) : null;
     }
 
     private static ConsumedRecords Consume(ReadOnlySpan<byte> batches, long offset, List<(long Producer, long First)> aborted)

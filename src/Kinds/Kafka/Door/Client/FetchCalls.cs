@@ -1,5 +1,4 @@
-using Quorate.Kafka.Door.Wire;
-using Quorate.Kafka.Machine;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Machine.Partitions;
 
 namespace Quorate.Kafka.Door.Client;
@@ -17,7 +16,7 @@ internal sealed record Fetched(long Next, int Bytes, List<(BatchHeader Header, R
 /// <summary>Fetches with the isolation level read_committed: open and aborted transactions are left out.</summary>
 internal static class FetchCalls
 {
-    private const short Fetch = 1;
+    private const short Version = 10; // The first that returns batches compressed with zstd.
     private const int MaxBytes = 16 * 1024 * 1024;
 
     /// <summary>Fetches from an offset in each partition.</summary>
@@ -28,37 +27,46 @@ internal static class FetchCalls
     /// <param name="stop">Cancels the request.</param>
     public static Task<Dictionary<StreamPartition, Fetched>> FetchAsync(
         this KafkaClient client, IReadOnlyDictionary<StreamPartition, long> offsets, int maxBytes, TimeSpan wait,
-        CancellationToken stop) => client.AskAsync(
-        Fetch, 4,
-        to =>
-        {
-            to.Int32(-1);
-            to.Int32((int)wait.TotalMilliseconds);
-            to.Int32(1);
-            to.Int32(MaxBytes);
-            to.Int8(1); // read_committed
-            to.ByTopic(offsets.Keys, (each, partition) =>
-            {
-                each.Int64(offsets[partition]);
-                each.Int32(maxBytes);
-            });
-        },
-        answer =>
-        {
-            answer.Int32();
-            return answer.ByTopic((from, partition) => Read(from, partition, offsets[partition]));
-        },
-        stop, more: wait);
-
-    private static Fetched Read(WireReader from, StreamPartition partition, long next)
+        CancellationToken stop)
     {
-        var error = (StreamError)from.Int16();
-        long end = from.Int64();
-        long stable = from.Int64();
-        var aborted = new Queue<(long Producer, long First)>(
-            from.List(static one => (one.Int64(), one.Int64())).OrderBy(static one => one.Item2));
-        ReadOnlyMemory<byte> all = from.Bytes() ?? default;
-        KafkaClient.Demand(error, partition.ToString());
+        IEnumerable<FetchRequest.Topic> topics = offsets.GroupBy(
+            static each => each.Key.Topic,
+            each => new FetchRequest.Partition { Index = each.Key.Number, Offset = each.Value, MaxBytes = maxBytes },
+            static (name, partitions) => new FetchRequest.Topic { Name = name, Partitions = [.. partitions] });
+        var request = new FetchRequest
+        {
+            MaxWaitMs = (int)wait.TotalMilliseconds,
+            MinBytes = 1,
+            MaxBytes = MaxBytes,
+            IsolationLevel = 1,
+            Topics = [.. topics],
+        };
+        return client.AskAsync(request, Version, response => Read(response, offsets), stop, more: wait);
+    }
+
+    private static Dictionary<StreamPartition, Fetched> Read(
+        FetchResponse response, IReadOnlyDictionary<StreamPartition, long> offsets)
+    {
+        KafkaClient.Demand(response.Error, "fetch");
+        var all = new Dictionary<StreamPartition, Fetched>();
+        foreach (FetchResponse.Topic topic in response.Topics)
+        {
+            foreach (FetchResponse.Partition fetched in topic.Partitions)
+            {
+                var partition = new StreamPartition(topic.Name, fetched.Index);
+                all[partition] = Read(fetched, partition, offsets[partition]);
+            }
+        }
+
+        return all;
+    }
+
+    private static Fetched Read(FetchResponse.Partition from, StreamPartition partition, long next)
+    {
+        var aborted = new Queue<(long Producer, long First)>((from.Aborted ?? [])
+            .Select(static one => (one.ProducerId, one.FirstOffset)).OrderBy(static one => one.FirstOffset));
+        ReadOnlyMemory<byte> all = from.Records;
+        KafkaClient.Demand(from.Error, partition.ToString());
         var batches = new List<(BatchHeader, ReadOnlyMemory<byte>)>();
         var dropped = new HashSet<long>(); // Producers, from the start of an aborted transaction to its marker.
         ReadOnlyMemory<byte> rest = all;
@@ -80,6 +88,7 @@ internal static class FetchCalls
             rest = rest[header.Length..];
         }
 
-        return new(next, all.Length, batches) { HiddenFrom = stable < end ? stable : null };
+        long stable = from.LastStableOffset;
+        return new(next, all.Length, batches) { HiddenFrom = stable < from.HighWatermark ? stable : null };
     }
 }

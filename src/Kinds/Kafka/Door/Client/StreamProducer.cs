@@ -1,5 +1,5 @@
 using Quorate.Core;
-using Quorate.Kafka.Machine;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Machine.Records;
 
 namespace Quorate.Kafka.Door.Client;
@@ -7,8 +7,6 @@ namespace Quorate.Kafka.Door.Client;
 /// <summary>An idempotent producer for one topic: a batch that it sends twice is stored once.</summary>
 internal sealed class StreamProducer(KafkaClient client, string topic)
 {
-    private const short Produce = 0;
-    private const short InitProducerId = 22;
     private const int PatienceMilliseconds = 30_000; // How long the server may wait for a quorum.
 
     private readonly SortedDictionary<int, int> _sequences = []; // The next one of each partition.
@@ -23,30 +21,13 @@ internal sealed class StreamProducer(KafkaClient client, string topic)
         IReadOnlyDictionary<int, List<StreamRecord>> records, CancellationToken stop)
     {
         if (_id < 0) { (_id, _epoch) = await BeginAsync(stop).ConfigureAwait(false); }
-        Dictionary<StreamPartition, long> offsets = await client.AskAsync(
-            Produce, 7,
-            to =>
-            {
-                to.String(null);
-                to.Int16(-1);
-                to.Int32(PatienceMilliseconds);
-                to.ByTopic(records.Keys.Select(number => new StreamPartition(topic, number)), (each, partition) =>
-                {
-                    var batch = new ByteWriter();
-                    int sequence = _sequences.GetValueOrDefault(partition.Number);
-                    RecordBatch.Write(batch, records[partition.Number], _id, _epoch, sequence);
-                    each.Blob(batch.Written);
-                });
-            },
-            static answer => answer.ByTopic(static (from, partition) =>
-            {
-                KafkaClient.Demand((StreamError)from.Int16(), partition.ToString());
-                long offset = from.Int64();
-                from.Int64();
-                from.Int64();
-                return offset;
-            }),
-            stop).ConfigureAwait(false);
+        var request = new ProduceRequest
+        {
+            TimeoutMs = PatienceMilliseconds,
+            Topics = [new() { Name = topic, Partitions = [.. records.Select(each => Pack(each.Key, each.Value))] }],
+        };
+        Dictionary<StreamPartition, long> offsets =
+            await client.AskAsync(request, 7, OffsetsIn, stop).ConfigureAwait(false);
         foreach ((int partition, List<StreamRecord> written) in records)
         {
             _sequences[partition] = unchecked(_sequences.GetValueOrDefault(partition) + written.Count) & int.MaxValue;
@@ -55,18 +36,32 @@ internal sealed class StreamProducer(KafkaClient client, string topic)
         return offsets;
     }
 
+    private ProduceRequest.Partition Pack(int partition, List<StreamRecord> records)
+    {
+        var batch = new ByteWriter();
+        RecordBatch.Write(batch, records, _id, _epoch, _sequences.GetValueOrDefault(partition));
+        return new() { Index = partition, Records = batch.WrittenMemory };
+    }
+
+    private Dictionary<StreamPartition, long> OffsetsIn(ProduceResponse response)
+    {
+        var offsets = new Dictionary<StreamPartition, long>();
+        foreach (ProduceResponse.Partition result in response.Topics.SelectMany(static each => each.Partitions))
+        {
+            var partition = new StreamPartition(topic, result.Index);
+            KafkaClient.Demand(result.Error, partition.ToString());
+            offsets[partition] = result.BaseOffset;
+        }
+
+        return offsets;
+    }
+
     private Task<(long Id, short Epoch)> BeginAsync(CancellationToken stop) => client.AskAsync(
-        InitProducerId, 1,
-        static to =>
+        new InitProducerIdRequest { TransactionTimeoutMs = PatienceMilliseconds }, 1,
+        static response =>
         {
-            to.String(null);
-            to.Int32(PatienceMilliseconds);
-        },
-        static answer =>
-        {
-            answer.Int32();
-            KafkaClient.Demand((StreamError)answer.Int16(), "producer");
-            return (answer.Int64(), answer.Int16());
+            KafkaClient.Demand(response.Error, "producer");
+            return (response.ProducerId, response.ProducerEpoch);
         },
         stop);
 }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Kafka.Door.Apis;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Machine;
 
 namespace Quorate.Kafka.Door.Client;
@@ -42,8 +43,6 @@ internal static class TopicCalls
     /// <summary>The API key of DeleteTopics.</summary>
     public const short DeleteTopics = 20;
 
-    private const short ListOffsets = 2;
-    private const short Metadata = 3;
     private const short DescribeConfigs = 32;
     private const short DescribeLogDirs = 35;
     private const sbyte DefaultSource = 5;
@@ -64,36 +63,18 @@ internal static class TopicCalls
     /// <summary>Returns the named topics, or all topics if the list is null.</summary>
     public static Task<List<StreamTopic>> MetadataAsync(
         this KafkaClient client, string[]? names, bool makes, CancellationToken stop) => client.AskAsync(
-        Metadata, 4,
-        to =>
+        new MetadataRequest
         {
-            if (names is null) { to.Count(-1); }
-            else { to.List(names, static (each, name) => each.String(name)); }
-            to.Bool(makes);
+            Topics = names?.Select(static name => new MetadataRequest.Topic { Name = name }).ToArray(),
+            AllowsTopicCreation = makes,
         },
-        static answer =>
+        4,
+        static response => response.Topics.Select(static topic =>
         {
-            answer.Int32();
-            answer.List(static broker => (broker.Int32(), broker.String(), broker.Int32(), broker.NullableString()));
-            answer.NullableString();
-            answer.Int32();
-            return answer.List(static topic =>
-            {
-                var error = (StreamError)topic.Int16();
-                string name = topic.String();
-                KafkaClient.Demand(error, $"topic {name}");
-                topic.Bool();
-                List<(int Number, int Leader)> partitions = topic.List(static partition =>
-                {
-                    partition.Int16();
-                    (int number, int leader) = (partition.Int32(), partition.Int32());
-                    partition.List(static replica => replica.Int32());
-                    partition.List(static replica => replica.Int32());
-                    return (number, leader);
-                });
-                return new StreamTopic(name, [.. partitions.Order().Select(static partition => partition.Leader)]);
-            });
-        },
+            KafkaClient.Demand(topic.Error, $"topic {topic.Name}");
+            IEnumerable<int> leaders = from each in topic.Partitions orderby each.Index select each.Leader;
+            return new StreamTopic(topic.Name ?? "", [.. leaders]);
+        }).ToList(),
         stop);
 
     /// <summary>Returns the first offset at or after a time in each partition, or -1 if there is none.</summary>
@@ -104,21 +85,31 @@ internal static class TopicCalls
     /// <param name="allowsRefusals">Whether a partition that is missing or forbidden gets -1 too.</param>
     public static Task<Dictionary<StreamPartition, long>> OffsetsAsync(
         this KafkaClient client, IReadOnlyCollection<StreamPartition> partitions, long time, CancellationToken stop,
-        bool allowsRefusals = false) => client.AskAsync(
-        ListOffsets, 1,
-        to =>
+        bool allowsRefusals = false)
+    {
+        IEnumerable<ListOffsetsRequest.Topic> topics = partitions.GroupBy(
+            static each => each.Topic,
+            each => new ListOffsetsRequest.Partition { Index = each.Number, Timestamp = time },
+            static (name, asked) => new ListOffsetsRequest.Topic { Name = name, Partitions = [.. asked] });
+        return client.AskAsync(new ListOffsetsRequest { Topics = [.. topics] }, 1, Read, stop);
+
+        Dictionary<StreamPartition, long> Read(ListOffsetsResponse response)
         {
-            to.Int32(-1);
-            to.ByTopic(partitions, (each, _) => each.Int64(time));
-        },
-        answer => answer.ByTopic((from, partition) =>
-        {
-            var error = (StreamError)from.Int16();
-            if (!allowsRefusals || KafkaClient.IsRetriable(error)) { KafkaClient.Demand(error, partition.ToString()); }
-            from.Int64();
-            return from.Int64();
-        }),
-        stop);
+            var offsets = new Dictionary<StreamPartition, long>();
+            foreach (ListOffsetsResponse.Topic topic in response.Topics)
+            {
+                foreach (ListOffsetsResponse.Partition found in topic.Partitions)
+                {
+                    var partition = new StreamPartition(topic.Name, found.Index);
+                    offsets[partition] = found.Offset;
+                    if (allowsRefusals && !KafkaClient.IsRetriable(found.Error)) { continue; }
+                    KafkaClient.Demand(found.Error, partition.ToString());
+                }
+            }
+
+            return offsets;
+        }
+    }
 
     /// <summary>Returns the size of each partition in bytes; none if the user may not describe the cluster.</summary>
     public static Task<Dictionary<StreamPartition, long>> SizesAsync(

@@ -2,6 +2,7 @@ using System.Text;
 using Microsoft.AspNetCore.Connections;
 using Quorate.FrontDoors.Dashboard;
 using Quorate.Kafka.Door.Client;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 
@@ -13,10 +14,6 @@ namespace Quorate.Kafka.Door.Dashboard;
 /// </summary>
 internal sealed class DoorClient : KafkaClient, IDisposable
 {
-    private const short SaslHandshake = 17;
-    private const short ApiVersions = 18;
-    private const short SaslAuthenticate = 36;
-
     private readonly DoorStream _connection;
     private readonly RequestChannel _channel;
 
@@ -34,7 +31,7 @@ internal sealed class DoorClient : KafkaClient, IDisposable
     public async Task<bool> TryLoginAsync(DashboardLogin? login, CancellationToken stop)
     {
         // The door answers this for every client, so a connection that ends later was refused and not lost.
-        await AskAsync(ApiVersions, 0, static _ => { }, static answer => answer.Int16(), stop).ConfigureAwait(false);
+        await AskAsync(new ApiVersionsRequest(), 0, static response => response, stop).ConfigureAwait(false);
         if (login is null)
         {
             try
@@ -49,10 +46,10 @@ internal sealed class DoorClient : KafkaClient, IDisposable
         }
 
         byte[] token = Encoding.UTF8.GetBytes($"\0{login.Name}\0{login.Password}");
-        await AskAsync(SaslHandshake, 1, static to => to.String("PLAIN"), static answer => answer.Int16(), stop)
+        await AskAsync(new SaslHandshakeRequest { Mechanism = "PLAIN" }, 1, static response => response, stop)
             .ConfigureAwait(false);
         return await AskAsync(
-            SaslAuthenticate, 0, to => to.Blob(token), static answer => (StreamError)answer.Int16() == StreamError.None,
+            new SaslAuthenticateRequest { Token = token }, 0, static response => response.Error == StreamError.None,
             stop).ConfigureAwait(false);
     }
 

@@ -35,16 +35,19 @@ internal sealed class FetchAttempt(KafkaCall call, FetchRoom room, ReadLevel lev
     /// <summary>Writes the response. It leaves out the partitions about which the session knows everything.</summary>
     public void Write(TopicViews? views, List<FetchedPartition> partitions, int sessionId)
     {
-        FetchedTopic? last = null;
-        (ITopicView? topic, StreamError error) = (null, StreamError.None);
+        var topics = new Dictionary<FetchedTopic, (ITopicView?, StreamError)>();
         foreach (FetchedPartition wanted in partitions)
         {
-            if (wanted.Topic != last) { (last, (topic, error)) = (wanted.Topic, FindTopic(views, wanted)); }
-            Finding found = Examine(wanted, topic, error);
+            if (!topics.TryGetValue(wanted.Topic, out (ITopicView? View, StreamError Error) topic))
+            {
+                topics[wanted.Topic] = topic = FindTopic(views, wanted);
+            }
+
+            Finding found = Examine(wanted, topic.View, topic.Error);
             HasErrors |= found.Error != StreamError.None;
             if (found.Error == StreamError.None && wanted.Reported == found.Offsets && wanted.Offset >= EndOf(found))
             {
-                WaitsFor.Add(topic!.PlaceOf(wanted.Index, wanted.Offset));
+                WaitsFor.Add(topic.View!.PlaceOf(wanted.Index, wanted.Offset));
             }
             else if (_topics.Count > 0 && _topics[^1][0].Wanted.Topic == wanted.Topic) { _topics[^1].Add(found); }
             else { _topics.Add([found]); }
