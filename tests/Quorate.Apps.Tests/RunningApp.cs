@@ -18,7 +18,7 @@ internal sealed class RunningApp : TestedApp
         string redis = Join(ports[..3]);
         string url = $"http://127.0.0.1:{ports[6]}";
         _app = new RunningTool(
-            Path.Combine(AppContext.BaseDirectory, name),
+            HostedApp.SampleProgram($"apps/{name}", name),
             ["--urls", url, "--quorate", string.Join(',', _cluster.Servers.Select(static server => server.Endpoint.OriginalString)), "--redis", redis, "--kafka", Join(ports[3..6]), .. arguments]);
         Connect(url, [.. _cluster.Servers.Select(static server => server.Endpoint.ToString())], redis);
 
