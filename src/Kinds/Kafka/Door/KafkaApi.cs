@@ -32,9 +32,9 @@ internal sealed record KafkaApi(short Key, string Name, short Advertised, short 
         new(16, "ListGroups", 0, 0, 2, 3, ListGroupsApi.ServeAsync),
         new(17, "SaslHandshake", 0, 0, 1, 2, SaslHandshakeApi.ServeAsync) { IsForStrangers = true },
         new(ApiVersionsApi.Key, "ApiVersions", 0, 0, 4, 3, ApiVersionsApi.ServeAsync) { IsForStrangers = true },
-        new(19, "CreateTopics", 0, 0, 4, 5, CreateTopicsApi.ServeAsync) { Needs = AclOperation.Create },
-        new(20, "DeleteTopics", 0, 0, 3, 4, DeleteTopicsApi.ServeAsync),
-        new(21, "DeleteRecords", 0, 0, 1, 2, DeleteRecordsApi.ServeAsync),
+        new(19, "CreateTopics", 0, 0, 7, 5, CreateTopicsApi.ServeAsync) { Needs = AclOperation.Create },
+        new(20, "DeleteTopics", 0, 0, 6, 4, DeleteTopicsApi.ServeAsync),
+        new(21, "DeleteRecords", 0, 0, 2, 2, DeleteRecordsApi.ServeAsync),
         new(22, "InitProducerId", 0, 0, 5, 2, InitProducerIdApi.ServeAsync),
         new(23, "OffsetForLeaderEpoch", 0, 0, 4, 4, OffsetForLeaderEpochApi.ServeAsync),
         new(24, "AddPartitionsToTxn", 0, 0, 3, 3, AddPartitionsToTxnApi.ServeAsync),
@@ -42,24 +42,35 @@ internal sealed record KafkaApi(short Key, string Name, short Advertised, short 
         new(26, "EndTxn", 0, 0, 4, 3, EndTxnApi.ServeAsync),
         new(27, "WriteTxnMarkers", 0, 0, 1, 1, WriteTxnMarkersApi.ServeAsync),
         new(28, "TxnOffsetCommit", 0, 0, 3, 3, TxnOffsetCommitApi.ServeAsync),
-        new(29, "DescribeAcls", 0, 0, 1, 2, AclsApi.DescribeAsync),
-        new(30, "CreateAcls", 0, 0, 1, 2, AclsApi.CreateAsync),
-        new(31, "DeleteAcls", 0, 0, 1, 2, AclsApi.DeleteAsync),
-        new(32, "DescribeConfigs", 0, 0, 3, 4, DescribeConfigsApi.ServeAsync) { Needs = AclOperation.DescribeConfigs },
-        new(33, "AlterConfigs", 0, 0, 1, 2, AlterConfigsApi.ServeAsync) { Needs = AclOperation.AlterConfigs },
-        new(35, "DescribeLogDirs", 0, 0, 1, 2, DescribeLogDirsApi.ServeAsync),
+        new(29, "DescribeAcls", 0, 0, 3, 2, AclsApi.DescribeAsync),
+        new(30, "CreateAcls", 0, 0, 3, 2, AclsApi.CreateAsync),
+        new(31, "DeleteAcls", 0, 0, 3, 2, AclsApi.DeleteAsync),
+        new(32, "DescribeConfigs", 0, 0, 4, 4, DescribeConfigsApi.ServeAsync) { Needs = AclOperation.DescribeConfigs },
+        new(33, "AlterConfigs", 0, 0, 2, 2, AlterConfigsApi.ServeAsync) { Needs = AclOperation.AlterConfigs },
+        new(34, "AlterReplicaLogDirs", 0, 0, 2, 2, LogDirsApi.AlterAsync) { Needs = AclOperation.Alter },
+        new(35, "DescribeLogDirs", 0, 0, 4, 2, LogDirsApi.DescribeAsync),
         new(SaslAuthenticateApi.Key, "SaslAuthenticate", 0, 0, 2, 2, SaslAuthenticateApi.ServeAsync) { IsForStrangers = true },
-        new(37, "CreatePartitions", 0, 0, 1, 2, CreatePartitionsApi.ServeAsync) { Needs = AclOperation.Alter },
+        new(37, "CreatePartitions", 0, 0, 3, 2, CreatePartitionsApi.ServeAsync) { Needs = AclOperation.Alter },
         new(42, "DeleteGroups", 0, 0, 1, 2, DeleteGroupsApi.ServeAsync),
-        new(44, "IncrementalAlterConfigs", 0, 0, 0, 1, AlterConfigsApi.ServeIncrementalAsync) { Needs = AclOperation.AlterConfigs },
+        new(43, "ElectLeaders", 0, 0, 2, 2, ElectLeadersApi.ServeAsync) { Needs = AclOperation.Alter },
+        new(44, "IncrementalAlterConfigs", 0, 0, 1, 1, AlterConfigsApi.ServeIncrementalAsync) { Needs = AclOperation.AlterConfigs },
+        new(45, "AlterPartitionReassignments", 0, 0, 0, 0, ReassignmentsApi.AlterAsync) { Needs = AclOperation.Alter },
+        new(46, "ListPartitionReassignments", 0, 0, 0, 0, ReassignmentsApi.ListAsync),
         new(47, "OffsetDelete", 0, 0, 0, short.MaxValue, OffsetDeleteApi.ServeAsync),
+        new(48, "DescribeClientQuotas", 0, 0, 1, 1, ClientQuotasApi.DescribeAsync)
+            { Needs = AclOperation.DescribeConfigs },
+        new(49, "AlterClientQuotas", 0, 0, 1, 1, ClientQuotasApi.AlterAsync) { Needs = AclOperation.AlterConfigs },
         new(50, "DescribeUserScramCredentials", 0, 0, 0, 0, ScramUsersApi.DescribeAsync),
         new(51, "AlterUserScramCredentials", 0, 0, 0, 0, ScramUsersApi.AlterAsync),
+        new(55, "DescribeQuorum", 0, 0, 2, 0, DescribeQuorumApi.ServeAsync),
         new(60, "DescribeCluster", 0, 0, 2, 0, DescribeClusterApi.ServeAsync),
         new(61, "DescribeProducers", 0, 0, 0, 0, DescribeProducersApi.ServeAsync) { Needs = AclOperation.Read },
         new(65, "DescribeTransactions", 0, 0, 0, 0, DescribeTransactionsApi.ServeAsync),
         new(66, "ListTransactions", 0, 0, 1, 0, ListTransactionsApi.ServeAsync),
         new(75, "DescribeTopicPartitions", 0, 0, 0, 0, DescribeTopicPartitionsApi.ServeAsync),
+
+        // Quorate's own request is never advertised, because some clients fail on an API key that they do not know.
+        new(ImportRecordsApi.Key, "ImportRecords", 0, 0, 0, 1, ImportRecordsApi.ServeAsync) { Level = int.MaxValue },
     ];
 
     /// <summary>A token of a login that comes without a header.</summary>
@@ -87,7 +98,7 @@ internal sealed record KafkaApi(short Key, string Name, short Advertised, short 
     public bool AnswersUnknownVersions(short version) => Key == ApiVersionsApi.Key || (Key == ProduceApi.Key && version >= Advertised && version < Least);
 
     /// <summary>The kind with a number; null if it is not served.</summary>
-    public static KafkaApi? Find(short key) => key >= 0 && key < ByKey.Length ? ByKey[key] : null;
+    public static KafkaApi? Find(short key) => ByKey.GetValueOrDefault(key);
 
-    private static readonly KafkaApi?[] ByKey = [.. Enumerable.Range(0, All.Max(static api => api.Key) + 1).Select(static key => All.FirstOrDefault(api => api.Key == key))];
+    private static readonly Dictionary<short, KafkaApi> ByKey = All.ToDictionary(static api => api.Key);
 }

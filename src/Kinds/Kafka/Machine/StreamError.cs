@@ -144,6 +144,9 @@ public enum StreamError : short
     /// <summary>No room, or damaged files. Nothing was stored.</summary>
     StorageError = 56,
 
+    /// <summary>The broker has no such log directory.</summary>
+    LogDirNotFound = 57,
+
     /// <summary>Wrong name or password.</summary>
     SaslAuthenticationFailed = 58,
 
@@ -174,11 +177,23 @@ public enum StreamError : short
     /// <summary>The member has to come again with the id that it is given.</summary>
     MemberIdRequired = 79,
 
+    /// <summary>The preferred leader cannot be elected.</summary>
+    PreferredLeaderNotAvailable = 80,
+
     /// <summary>The group takes no more members.</summary>
     GroupMaxSizeReached = 81,
 
     /// <summary>Another one has taken the place of this static member.</summary>
     FencedInstanceId = 82,
+
+    /// <summary>No replica can be elected.</summary>
+    EligibleLeadersNotAvailable = 83,
+
+    /// <summary>The partition has a leader already.</summary>
+    ElectionNotNeeded = 84,
+
+    /// <summary>The partition is not moving.</summary>
+    NoReassignmentInProgress = 85,
 
     /// <summary>A member of the group reads that topic.</summary>
     GroupSubscribedToTopic = 86,

@@ -47,6 +47,7 @@ internal static class StreamWorks
         (DeleteRecords.Number, DeleteRecords.Apply),
         (ReplaceBatches.Number, ReplaceBatches.Apply),
         (EndPass.Number, EndPass.Apply),
+        (ImportBatches.Number, ImportBatches.Apply),
         (TakeTransactionalId.Number, TakeTransactionalId.Apply),
         (EnlistPartitions.Number, EnlistPartitions.Apply),
         (EnlistGroup.Number, EnlistGroup.Apply),
@@ -70,6 +71,7 @@ internal static class StreamWorks
         (Group.AgendaKind, Rebalance.Look),
         (Trimmer.PartitionAgenda, Trimmer.LookAtPartition),
         (Trimmer.TopicAgenda, Trimmer.LookAtTopic),
+        (TopicDefaults.AgendaKind, TopicDefaults.Spread),
         (TransactionBook.AgendaKind, TransactionBook.Look),
     ]);
 

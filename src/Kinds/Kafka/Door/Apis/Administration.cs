@@ -1,8 +1,10 @@
 using Quorate.Core;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Door.Shards;
-using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
+using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Topics;
+using Quorate.Replication;
 
 namespace Quorate.Kafka.Door.Apis;
 
@@ -10,6 +12,16 @@ namespace Quorate.Kafka.Door.Apis;
 internal static class Administration
 {
     private static readonly TimeSpan MaxCopyTime = TimeSpan.FromSeconds(5);
+
+    /// <summary>Opens a linearizable view, which the caller disposes of. Returns null if there is no leader.</summary>
+    public static ValueTask<IReadView?> ReadAsync(KafkaCall call) =>
+        call.Session.Keyspace.ReadAsync(ReadLevel.Linearizable, call.Session.Gone);
+
+    /// <summary>Returns the error for a request about the cluster; None if it can be answered from the view.</summary>
+    public static StreamError ClusterError(
+        KafkaCall call, IReadView? view, StreamError withoutView = StreamError.RequestTimedOut) =>
+        view is null ? withoutView
+        : call.May(view, AclResource.Cluster, Acl.Cluster) ? StreamError.None : StreamError.ClusterAuthorizationFailed;
 
     /// <summary>Proposes a change. That nothing came of it for now is told as <see cref="StreamError.NotController"/>: after that, clients of every kind try again.</summary>
     public static async ValueTask<(StreamError Error, ReadOnlyMemory<byte> Reply)> ProposeAsync(KafkaCall call, Action<ByteWriter> write)
@@ -63,7 +75,7 @@ internal readonly record struct Objection(StreamError Error, string? Reason)
     public static Objection Of(StreamError error) => new(error, error switch
     {
         StreamError.None => null,
-        StreamError.UnknownTopicOrPartition => "The topic does not exist.",
+        StreamError.UnknownTopicOrPartition or StreamError.UnknownTopicId => "The topic does not exist.",
         StreamError.RequestTimedOut => "The request timed out. It may have been applied, or may still be applied.",
         StreamError.InvalidTopic =>
             $"A topic name must have 1 to {TopicNames.MostCharacters} letters, digits, '.', '_' or '-', and must not "
@@ -77,10 +89,6 @@ internal readonly record struct Objection(StreamError Error, string? Reason)
         _ => error.ToString(),
     });
 
-    /// <summary>Writes both.</summary>
-    public void Write(KafkaCall call, WireWriter to)
-    {
-        call.WriteError(Error);
-        to.String(Reason);
-    }
+    /// <summary>Returns it as the outcome for a partition.</summary>
+    public ExplainedOutcome.Partition For(int index) => new() { Index = index, Error = Error, ErrorMessage = Reason };
 }

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.Kafka.Door.Wire;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Topics;
@@ -12,50 +12,64 @@ namespace Quorate.Kafka.Door.Apis;
 internal static class AlterConfigsApi
 {
     /// <summary>Serves the older one.</summary>
-    public static ValueTask ServeAsync(KafkaCall call) => ServeAsync(call, isIncremental: false);
+    public static ValueTask ServeAsync(KafkaCall call)
+    {
+        AlterConfigsRequest request = call.Read<AlterConfigsRequest>();
+        IEnumerable<Alteration> all = request.Resources.Select(static one => new Alteration(
+            (SettingOwner)one.Type, one.Name,
+            [.. one.Configs.Select(static config => (config.Name, SettingOperation.Set, config.Value))]));
+        return ServeAsync(call, [.. all], request.ValidatesOnly, isIncremental: false);
+    }
 
     /// <summary>Serves the newer one.</summary>
-    public static ValueTask ServeIncrementalAsync(KafkaCall call) => ServeAsync(call, isIncremental: true);
-
-    private static async ValueTask ServeAsync(KafkaCall call, bool isIncremental)
+    public static ValueTask ServeIncrementalAsync(KafkaCall call)
     {
-        WireReader request = call.Request;
-        List<Alteration> all = request.List(from => new Alteration((SettingOwner)from.Int8(), from.String(), from.List(
-            setting => (setting.String(), isIncremental ? (SettingOperation)setting.Int8() : SettingOperation.Set, setting.NullableString()))));
-        bool isTrial = request.Bool();
-        var answers = new List<(Alteration Alteration, Objection Objection)>();
+        IncrementalAlterConfigsRequest request = call.Read<IncrementalAlterConfigsRequest>();
+        IEnumerable<Alteration> all = request.Resources.Select(static one => new Alteration(
+            (SettingOwner)one.Type, one.Name,
+            [.. one.Configs.Select(static config => (config.Name, (SettingOperation)config.Operation, config.Value))]));
+        return ServeAsync(call, [.. all], request.ValidatesOnly, isIncremental: true);
+    }
+
+    private static async ValueTask ServeAsync(KafkaCall call, List<Alteration> all, bool isTrial, bool isIncremental)
+    {
+        var results = new List<AlterConfigsResponse.Result>();
         HashSet<(SettingOwner, string)> repeated = Repeated.Among(all.Select(static one => (one.Owner, one.Name)));
         foreach (Alteration one in all)
         {
             Objection objection = repeated.Contains((one.Owner, one.Name)) ? Repeated.Refusal : ObjectionTo(one);
             if (objection.Error == StreamError.None && one.Owner == SettingOwner.Broker)
             {
-                objection = await CheckBrokerAsync(call, one.Name).ConfigureAwait(false);
+                objection = await CheckBrokerAsync(call, one).ConfigureAwait(false);
             }
 
             if (objection.Error == StreamError.None) { objection = isTrial ? await TryAsync(call, one).ConfigureAwait(false) : await ChangeAsync(call, one, !isIncremental).ConfigureAwait(false); }
-            answers.Add((one, objection));
+            results.Add(new()
+            {
+                Error = objection.Error,
+                ErrorMessage = objection.Reason,
+                Type = (sbyte)one.Owner,
+                Name = one.Name,
+            });
         }
 
-        call.Answer.Int32(0);
-        call.Answer.List(answers, (to, answer) =>
-        {
-            answer.Objection.Write(call, to);
-            to.Int8((sbyte)answer.Alteration.Owner);
-            to.String(answer.Alteration.Name);
-        });
+        call.Reply(new AlterConfigsResponse { Results = results });
     }
 
     private static ValueTask<Objection> ChangeAsync(KafkaCall call, Alteration one, bool replacesAll) => Administration.ChangeTopicAsync(call, to => ChangeSettings.Write(
         to, one.Owner == SettingOwner.Topic ? one.Name : "", replacesAll, [.. one.Changes.Select(static change => new SettingChange(change.Name, change.How, change.Value ?? ""))]));
 
-    private static async ValueTask<Objection> CheckBrokerAsync(KafkaCall call, string name)
+    private static async ValueTask<Objection> CheckBrokerAsync(KafkaCall call, Alteration one)
     {
-        KafkaKeyspace keyspace = call.Session.Keyspace;
-        using IReadView? view =
-            await keyspace.ReadAsync(ReadLevel.Linearizable, call.Session.Gone).ConfigureAwait(false);
+        if (call.Session.Keyspace.Node.Level < FeatureLevel.Kafka4
+            && one.Changes.Exists(static change => TopicDefaults.BrokerNames.ContainsValue(change.Name)))
+        {
+            return new(StreamError.InvalidConfig, "Defaults for topics can be set once all members are upgraded.");
+        }
+
+        using IReadView? view = await Administration.ReadAsync(call).ConfigureAwait(false);
         return view is null ? Objection.Of(StreamError.NotController)
-            : SettingRequests.ObjectionToName(view, SettingOwner.Broker, name);
+            : SettingRequests.ObjectionToName(view, SettingOwner.Broker, one.Name);
     }
 
     private static async ValueTask<Objection> TryAsync(KafkaCall call, Alteration one)
@@ -80,6 +94,8 @@ internal static class AlterConfigsApi
                 return new(StreamError.InvalidRequest, $"Unknown config operation {(int)how}.");
             }
 
+            // kafka-reassign-partitions.sh removes replication throttles whether or not it has set any.
+            if (how == SettingOperation.Delete && !all.ContainsKey(name)) { continue; }
             if (SettingRequests.ObjectionTo(all, name, how == SettingOperation.Delete && all.TryGetValue(name, out Setting? known) ? known.Default : value) is { } reason)
             {
                 return new(StreamError.InvalidConfig, reason);

@@ -1,5 +1,5 @@
 using Quorate.Core;
-using Quorate.Kafka.Door.Wire;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Topics;
@@ -13,16 +13,14 @@ internal static class CreatePartitionsApi
     /// <summary>Serves it.</summary>
     public static async ValueTask ServeAsync(KafkaCall call)
     {
-        WireReader request = call.Request;
-        List<(string Name, int Count, List<List<int>>? Assignments)> topics = request.List(static from =>
-            (from.String(), from.Int32(),
-                from.NullableList(static part => part.List(static broker => broker.Int32()))));
-        request.Int32(); // The client's patience.
-        bool isTrial = request.Bool();
-        var answers = new List<(string Name, Objection Objection)>();
-        HashSet<string> repeated = Repeated.Among(topics.Select(static topic => topic.Name));
-        foreach ((string name, int count, List<List<int>>? chosen) in topics.DistinctBy(static topic => topic.Name))
+        CreatePartitionsRequest request = call.Read<CreatePartitionsRequest>();
+        bool isTrial = request.ValidatesOnly;
+        var results = new List<CreatePartitionsResponse.Topic>();
+        HashSet<string> repeated = Repeated.Among(request.Topics.Select(static topic => topic.Name));
+        foreach (CreatePartitionsRequest.Topic topic in request.Topics.DistinctBy(static topic => topic.Name))
         {
+            (string name, int count) = (topic.Name, topic.Count);
+            List<IReadOnlyList<int>>? chosen = topic.Assignments?.Select(static each => each.Brokers).ToList();
             Objection objection = repeated.Contains(name) ? Repeated.Refusal
                 : count < 1 ? Objection.Of(StreamError.InvalidPartitions)
                 : isTrial || chosen is not null ? await TryAsync(call, name, count, chosen).ConfigureAwait(false)
@@ -33,19 +31,14 @@ internal static class CreatePartitionsApi
                     .ConfigureAwait(false);
             }
 
-            answers.Add((name, objection));
+            results.Add(new() { Name = name, Error = objection.Error, ErrorMessage = objection.Reason });
         }
 
-        call.Answer.Int32(0);
-        call.Answer.List(answers, (to, answer) =>
-        {
-            to.String(answer.Name);
-            answer.Objection.Write(call, to);
-        });
+        call.Reply(new CreatePartitionsResponse { Topics = results });
     }
 
     private static async ValueTask<Objection> TryAsync(
-        KafkaCall call, string name, int count, List<List<int>>? assignments)
+        KafkaCall call, string name, int count, List<IReadOnlyList<int>>? assignments)
     {
         using IReadView? view = await call.Session.Keyspace.ReadAsync(ReadLevel.Linearizable, call.Session.Gone).ConfigureAwait(false);
         Objection objection = Objection.Of(view is null ? StreamError.NotController

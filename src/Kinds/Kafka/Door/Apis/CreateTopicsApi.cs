@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Topics;
-using Quorate.Replication;
+using WantedTopic = Quorate.Kafka.Door.Messages.CreateTopicsRequest.Topic;
 
 namespace Quorate.Kafka.Door.Apis;
 
@@ -16,23 +17,10 @@ internal static class CreateTopicsApi
     /// <summary>Serves it.</summary>
     public static async ValueTask ServeAsync(KafkaCall call)
     {
-        WireReader request = call.Request;
-        List<WantedTopic> topics = request.List(static from =>
-        {
-            string name = from.String();
-            int partitions = from.Int32();
-            short copies = from.Int16();
-            List<(int, List<int>)> assignments =
-                from.List(static part => (part.Int32(), part.List(static broker => broker.Int32())));
-            List<(string, string?)> settings =
-                from.List(static setting => (setting.String(), setting.NullableString()));
-            return new WantedTopic(name, partitions, copies, settings) { Assignments = assignments };
-        });
-        request.Int32(); // The client's patience.
-        bool isTrial = call.Version >= 1 && request.Bool();
-        var answers = new List<(string Name, Objection Objection)>();
-        HashSet<string> repeated = Repeated.Among(topics.Select(static topic => topic.Name));
-        foreach (WantedTopic topic in topics.DistinctBy(static topic => topic.Name))
+        CreateTopicsRequest request = call.Read<CreateTopicsRequest>();
+        var outcomes = new List<(WantedTopic Topic, Objection Objection)>();
+        HashSet<string> repeated = Repeated.Among(request.Topics.Select(static topic => topic.Name));
+        foreach (WantedTopic topic in request.Topics.DistinctBy(static topic => topic.Name))
         {
             Objection objection = repeated.Contains(topic.Name) ? Repeated.Refusal
                 : ObjectionTo(topic, Administration.CopiesOf(call.Session.Keyspace));
@@ -41,31 +29,76 @@ internal static class CreateTopicsApi
                 objection = await CheckAssignmentsAsync(call, topic).ConfigureAwait(false);
             }
 
-            if (objection.Error == StreamError.None) { objection = isTrial ? await TryAsync(call, topic).ConfigureAwait(false) : await MakeAsync(call, topic).ConfigureAwait(false); }
-            answers.Add((topic.Name, objection));
+            if (objection.Error == StreamError.None)
+            {
+                objection = request.ValidatesOnly ? await TryAsync(call, topic).ConfigureAwait(false)
+                    : await MakeAsync(call, topic).ConfigureAwait(false);
+            }
+
+            outcomes.Add((topic, objection));
         }
 
-        if (call.Version >= 2) { call.Answer.Int32(0); }
-        call.Answer.List(answers, (to, answer) =>
+        bool hasDetails = call.Version >= 5 && outcomes.Exists(static one => one.Objection.Error == StreamError.None);
+        using IReadView? view = hasDetails ? await Administration.ReadAsync(call).ConfigureAwait(false) : null;
+        call.Reply(new CreateTopicsResponse
         {
-            to.String(answer.Name);
-            call.WriteError(answer.Objection.Error);
-            if (call.Version >= 1) { to.String(answer.Objection.Reason); }
+            Topics = outcomes.Lazily(one => one.Objection.Error == StreamError.None ? Describe(call, view, one.Topic)
+                : new() { Name = one.Topic.Name, Error = one.Objection.Error, ErrorMessage = one.Objection.Reason }),
         });
     }
 
-    private static ValueTask<Objection> MakeAsync(KafkaCall call, WantedTopic topic) => Administration.ChangeTopicAsync(call, to => CreateTopic.Write(
-        to, topic.Name, topic.KnownPartitions, topic.Settings.ToImmutableSortedDictionary(static setting => setting.Name, static setting => setting.Value!, StringComparer.Ordinal)));
+    // Describes a topic that was created, or that would have been (KIP-525).
+    private static CreateTopicsResponse.Topic Describe(KafkaCall call, IReadView? view, WantedTopic topic)
+    {
+        KafkaKeyspace keyspace = call.Session.Keyspace;
+        if (view is null) { return new() { Name = topic.Name, ConfigError = StreamError.RequestTimedOut }; }
+        Guid id = keyspace.TopicIds.Of(view, topic.Name);
+        if (!keyspace.Allows(view, AclOperation.DescribeConfigs, AclResource.Topic, topic.Name))
+        {
+            return new() { Name = topic.Name, Id = id, ConfigError = StreamError.TopicAuthorizationFailed };
+        }
+
+        var values = new SettingValues(TopicSettings.All, SettingsOf(topic), TopicDefaults.Read(view));
+        return new()
+        {
+            Name = topic.Name,
+            Id = id,
+            Partitions = PartitionsOf(topic) is > 0 and int count ? count : CreateTopic.DefaultPartitions(view),
+            ReplicationFactor = (short)Administration.CopiesOf(keyspace),
+            Configs =
+            [
+                .. from setting in values.All.Values
+                   let origin = values.OriginsOf(setting).First()
+                   select new CreateTopicsResponse.Config
+                   {
+                       Name = setting.Name,
+                       Value = origin.Value,
+                       Source = origin.Source,
+                   },
+            ],
+        };
+    }
+
+    // 0 lets the server choose.
+    private static int PartitionsOf(WantedTopic topic) => Math.Max(topic.Assignments.Count, topic.Partitions);
+
+    private static ImmutableSortedDictionary<string, string> SettingsOf(WantedTopic topic) => topic.Configs
+        .ToImmutableSortedDictionary(static one => one.Name, static one => one.Value!, StringComparer.Ordinal);
+
+    private static ValueTask<Objection> MakeAsync(KafkaCall call, WantedTopic topic) => Administration.ChangeTopicAsync(
+        call, to => CreateTopic.Write(to, topic.Name, PartitionsOf(topic), SettingsOf(topic)));
 
     private static async ValueTask<Objection> TryAsync(KafkaCall call, WantedTopic topic)
     {
-        using IReadView? view = await call.Session.Keyspace.ReadAsync(ReadLevel.Linearizable, call.Session.Gone).ConfigureAwait(false);
-        return Objection.Of(view is null ? StreamError.NotController : !call.May(view, AclResource.Topic, topic.Name) ? StreamError.TopicAuthorizationFailed : CreateTopic.Objection(view, topic.Name, topic.KnownPartitions));
+        using IReadView? view = await Administration.ReadAsync(call).ConfigureAwait(false);
+        return Objection.Of(view is null ? StreamError.NotController
+            : !call.May(view, AclResource.Topic, topic.Name) ? StreamError.TopicAuthorizationFailed
+            : CreateTopic.Objection(view, topic.Name, PartitionsOf(topic)));
     }
 
     private static ValueTask<Objection> CheckAssignmentsAsync(KafkaCall call, WantedTopic topic)
     {
-        if (topic.Partitions != Unsaid || topic.Copies != Unsaid)
+        if (topic.Partitions != Unsaid || topic.ReplicationFactor != Unsaid)
         {
             return new(new Objection(StreamError.InvalidRequest,
                 "With a replica assignment, the number of partitions and the replication factor must be -1."));
@@ -73,7 +106,7 @@ internal static class CreateTopicsApi
 
         IEnumerable<int> numbers = topic.Assignments.Select(static each => each.Partition).Order();
         return numbers.SequenceEqual(Enumerable.Range(0, topic.Assignments.Count))
-            ? ReplicaAssignments.CheckAsync(call, topic.Assignments.ConvertAll(static each => each.Brokers))
+            ? ReplicaAssignments.CheckAsync(call, [.. topic.Assignments.Select(static each => each.Brokers)])
             : new(ReplicaAssignments.Invalid("Partitions must be numbered consecutively from 0."));
     }
 
@@ -88,27 +121,20 @@ internal static class CreateTopicsApi
         }
 
         if (topic.Partitions is 0 or < Unsaid) { return Objection.Of(StreamError.InvalidPartitions); }
-        if (topic.Copies is 0 or < Unsaid || topic.Copies > members)
+        if (topic.ReplicationFactor is 0 or < Unsaid || topic.ReplicationFactor > members)
         {
             return new(
                 StreamError.InvalidReplicationFactor,
                 $"Every topic has {members} replicas. The replication factor must be -1, or from 1 to {members}.");
         }
 
-        foreach ((string name, string? value) in topic.Settings)
+        foreach (ConfigValue config in topic.Configs)
         {
-            if (SettingRequests.ObjectionTo(TopicSettings.All, name, value) is { } reason) { return new(StreamError.InvalidConfig, reason); }
+            string? reason = SettingRequests.ObjectionTo(TopicSettings.All, config.Name, config.Value);
+            if (reason is not null) { return new(StreamError.InvalidConfig, reason); }
         }
 
-        return topic.Settings.DistinctBy(static setting => setting.Name).Count() == topic.Settings.Count ? default : new(StreamError.InvalidConfig, "A setting is named twice.");
-    }
-
-    private sealed record WantedTopic(string Name, int Partitions, short Copies, List<(string Name, string? Value)> Settings)
-    {
-        /// <summary>The brokers that the client chose for each partition; empty if it chose none.</summary>
-        public required List<(int Partition, List<int> Brokers)> Assignments { get; init; }
-
-        /// <summary>0 if the server is to choose.</summary>
-        public int KnownPartitions => Math.Max(Assignments.Count, Partitions);
+        return Repeated.Among(topic.Configs.Select(static config => config.Name)).Count == 0 ? default
+            : new(StreamError.InvalidConfig, "A setting is named twice.");
     }
 }

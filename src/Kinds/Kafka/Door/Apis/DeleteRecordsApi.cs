@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Retention;
@@ -13,39 +14,29 @@ internal static class DeleteRecordsApi
     /// <summary>Serves it.</summary>
     public static async ValueTask ServeAsync(KafkaCall call)
     {
-        List<(string Topic, List<(int Partition, long Offset)> Partitions)> topics =
-            call.Request.List(static from => (from.String(), from.List(static part => (part.Int32(), part.Int64()))));
-        call.Request.Int32(); // The client's patience.
-        var answers = new List<(string Topic, List<(int Partition, long Start, StreamError Error)> Partitions)>();
-        foreach ((string topic, List<(int Partition, long Offset)> partitions) in topics)
+        var topics = new List<DeleteRecordsResponse.Topic>();
+        foreach (DeleteRecordsRequest.Topic topic in call.Read<DeleteRecordsRequest>().Topics)
         {
-            var ends = new List<(int, long, StreamError)>();
-            foreach ((int partition, long offset) in partitions)
+            var partitions = new List<DeleteRecordsResponse.Partition>();
+            foreach (DeleteRecordsRequest.Partition partition in topic.Partitions)
             {
                 (StreamError error, long start) = (StreamError.UnknownTopicOrPartition, -1);
-                if (partition >= 0)
+                if (partition.Index >= 0)
                 {
-                    (error, ReadOnlyMemory<byte> reply) = await ProposeAsync(call, topic, partition, offset).ConfigureAwait(false);
+                    (error, ReadOnlyMemory<byte> reply) =
+                        await ProposeAsync(call, topic.Name, partition.Index, partition.Offset).ConfigureAwait(false);
                     if (error == StreamError.None) { (error, start) = DeleteRecords.ReadReply(reply.Span); }
                 }
 
-                ends.Add((partition, start, error == StreamError.NotController ? StreamError.NotLeaderOrFollower : error)); // Partitions have leaders, not controllers.
+                // Partitions have leaders, not controllers.
+                if (error == StreamError.NotController) { error = StreamError.NotLeaderOrFollower; }
+                partitions.Add(new() { Index = partition.Index, LowWatermark = start, Error = error });
             }
 
-            answers.Add((topic, ends));
+            topics.Add(new() { Name = topic.Name, Partitions = partitions });
         }
 
-        call.Answer.Int32(0);
-        call.Answer.List(answers, (to, answer) =>
-        {
-            to.String(answer.Topic);
-            to.List(answer.Partitions, (each, partition) =>
-            {
-                each.Int32(partition.Partition);
-                each.Int64(partition.Start);
-                call.WriteError(partition.Error);
-            });
-        });
+        call.Reply(new DeleteRecordsResponse { Topics = topics });
     }
 
     // The first shard has the errors for a partition that does not exist or that the client may not change.

@@ -1,10 +1,9 @@
-using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Topics;
-using Quorate.Replication;
 
 namespace Quorate.Kafka.Door.Apis;
 
@@ -14,72 +13,64 @@ internal static class DescribeConfigsApi
     /// <summary>Serves it.</summary>
     public static async ValueTask ServeAsync(KafkaCall call)
     {
-        WireReader request = call.Request;
-        List<(SettingOwner Owner, string Name, List<string>? Keys)> asked = request.List(static from => ((SettingOwner)from.Int8(), from.String(), from.NullableList(static key => key.String())));
-        bool wantsSynonyms = call.Version >= 1 && request.Bool();
-        bool wantsMeaning = call.Version >= 3 && request.Bool();
-        using IReadView? view = await call.Session.Keyspace.ReadAsync(ReadLevel.Linearizable, call.Session.Gone).ConfigureAwait(false);
-        call.Answer.Int32(0);
-        call.Answer.List(asked, (to, resource) =>
+        DescribeConfigsRequest request = call.Read<DescribeConfigsRequest>();
+        using IReadView? view = await Administration.ReadAsync(call).ConfigureAwait(false);
+        call.Reply(new DescribeConfigsResponse
         {
-            bool isKnown = resource.Owner is SettingOwner.Topic or SettingOwner.Broker;
-            (AclResource what, string name) = resource.Owner == SettingOwner.Topic ? (AclResource.Topic, resource.Name) : (AclResource.Cluster, Acl.Cluster);
-            bool isRefused = view is not null && !call.May(view, what, name);
-            var found = view is null || !isKnown || isRefused ? null : SettingRequests.Find(view, call.Session.Keyspace, resource.Owner, resource.Name);
-            Objection objection = !isKnown ? new(StreamError.InvalidRequest, "Only topics and brokers have settings.")
-                : Objection.Of(view is null ? StreamError.NotController : isRefused ? AccessBook.RefusalOf(what) : found is null ? StreamError.UnknownTopicOrPartition : StreamError.None);
-            if (view is not null && isKnown && !isRefused
-                && SettingRequests.ObjectionToName(view, resource.Owner, resource.Name) is { Reason: not null } wrong)
-            {
-                (objection, found) = (wrong, null);
-            }
-
-            objection.Write(call, to);
-            to.Int8((sbyte)resource.Owner);
-            to.String(resource.Name);
-            IEnumerable<Setting> settings = found?.All.Values ?? [];
-            if (resource.Name.Length == 0)
-            {
-                // Tools show all of this answer as the cluster-wide values that an operator has set.
-                settings = settings.Where(setting => found!.Value.Set.ContainsKey(setting.Name));
-            }
-
-            to.List([.. settings.Where(setting => resource.Keys is not { Count: > 0 } keys || keys.Contains(setting.Name))], (each, setting) =>
-                Write(call, each, resource.Owner, setting, found!.Value.Set.GetValueOrDefault(setting.Name), wantsSynonyms, wantsMeaning));
+            Results = request.Resources.Lazily(resource => Describe(call, view, request, resource)),
         });
     }
 
-    private static void Write(KafkaCall call, WireWriter to, SettingOwner owner, Setting setting, string? set, bool wantsSynonyms, bool wantsMeaning)
+    private static DescribeConfigsResponse.Result Describe(
+        KafkaCall call, IReadView? view, DescribeConfigsRequest request, DescribeConfigsRequest.Resource resource)
     {
-        Source source = set is null ? Source.Default : owner == SettingOwner.Topic ? Source.Topic : Source.AllBrokers;
-        to.String(setting.Name);
-        to.String(set ?? setting.Default);
-        to.Bool(setting.IsFixed);
-        if (call.Version == 0) { to.Bool(set is null); }
-        else { to.Int8((sbyte)source); }
-        to.Bool(false); // None is secret.
-        if (call.Version >= 1)
+        var owner = (SettingOwner)resource.Type;
+        var result = new DescribeConfigsResponse.Result { Type = resource.Type, Name = resource.Name };
+        (result.Error, result.ErrorMessage) = ObjectionTo(call, view, owner, resource.Name);
+        if (result.Error != StreamError.None) { return result; }
+        if (SettingRequests.Find(view!, call.Session.Keyspace, owner, resource.Name) is not { } values)
         {
-            // Where its value comes from, and what would hold without that.
-            ImmutableArray<(string, Source)> origins = set is null ? [(setting.Default, Source.Default)] : [(set, source), (setting.Default, Source.Default)];
-            to.List(wantsSynonyms ? origins : [], (each, origin) =>
-            {
-                each.String(setting.Name);
-                each.String(origin.Item1);
-                each.Int8((sbyte)origin.Item2);
-            });
+            (result.Error, result.ErrorMessage) = Objection.Of(StreamError.UnknownTopicOrPartition);
+            return result;
         }
 
-        if (call.Version < 3) { return; }
-        to.Int8((sbyte)setting.Type);
-        to.String(wantsMeaning ? setting.Meaning : null);
+        // Tools show the whole answer for the empty name as the cluster-wide values that an operator has set.
+        result.Configs =
+        [
+            .. from setting in values.All.Values
+               where resource.Name.Length > 0 || values.OfBrokers.ContainsKey(setting.Name)
+               where resource.Keys is not { Count: > 0 } || resource.Keys.Contains(setting.Name)
+               select Describe(request, setting, [.. values.OriginsOf(setting)]),
+        ];
+        return result;
     }
 
-    // Whose word a value is: org.apache.kafka.clients.admin.ConfigEntry.ConfigSource, by its numbers on the wire.
-    private enum Source : sbyte
+    private static DescribeConfigsResponse.Config Describe(
+        DescribeConfigsRequest request, Setting setting, DescribeConfigsResponse.Synonym[] origins)
     {
-        Topic = 1,
-        AllBrokers = 3,
-        Default = 5,
+        return new()
+        {
+            Name = setting.Name,
+            Value = origins[0].Value,
+            IsReadOnly = setting.IsFixed,
+            IsDefault = origins.Length == 1,
+            Source = origins[0].Source,
+            Synonyms = request.IncludesSynonyms ? origins : [],
+            Type = (sbyte)setting.Type,
+            Documentation = request.IncludesDocumentation ? setting.Meaning : null,
+        };
+    }
+
+    private static Objection ObjectionTo(KafkaCall call, IReadView? view, SettingOwner owner, string name)
+    {
+        if (!Enum.IsDefined(owner))
+        {
+            return new(StreamError.InvalidRequest, "Only topics and brokers have settings.");
+        }
+
+        if (view is null) { return Objection.Of(StreamError.NotController); }
+        StreamError refusal = owner == SettingOwner.Broker ? Administration.ClusterError(call, view)
+            : call.May(view, AclResource.Topic, name) ? StreamError.None : StreamError.TopicAuthorizationFailed;
+        return refusal == StreamError.None ? SettingRequests.ObjectionToName(view, owner, name) : Objection.Of(refusal);
     }
 }

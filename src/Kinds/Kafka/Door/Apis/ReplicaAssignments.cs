@@ -13,14 +13,14 @@ internal static class ReplicaAssignments
     /// <summary>Why the brokers cannot be chosen so; the default if they can.</summary>
     /// <param name="call">The request.</param>
     /// <param name="partitions">The brokers of each new partition.</param>
-    public static async ValueTask<Objection> CheckAsync(KafkaCall call, List<List<int>> partitions)
+    public static async ValueTask<Objection> CheckAsync(KafkaCall call, List<IReadOnlyList<int>> partitions)
     {
         KafkaKeyspace keyspace = call.Session.Keyspace;
         using IReadView? view =
             await keyspace.ReadAsync(ReadLevel.Linearizable, call.Session.Gone).ConfigureAwait(false);
         if (view is null) { return Objection.Of(StreamError.NotController); }
         BrokerList known = BrokerList.Of(view, keyspace, call.Session.Listener);
-        foreach (List<int> brokers in partitions)
+        foreach (IReadOnlyList<int> brokers in partitions)
         {
             if (brokers.Count == 0 || brokers.Count != partitions[0].Count)
             {

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.Kafka.Door.Access;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Node.Logging;
-using Quorate.Replication;
 using Quorate.StateMachines.Common;
 
 namespace Quorate.Kafka.Door.Apis;
@@ -16,54 +16,35 @@ internal static class ScramUsersApi
     /// <summary>Serves DescribeUserScramCredentials.</summary>
     public static async ValueTask DescribeAsync(KafkaCall call)
     {
-        List<string>? names = call.Request.NullableList(static from =>
-        {
-            string name = from.String();
-            from.Tags();
-            return name;
-        });
-        using IReadView? view = await call.Session.Keyspace.ReadAsync(ReadLevel.Linearizable, call.Session.Gone).ConfigureAwait(false);
-        StreamError error = view is null ? StreamError.RequestTimedOut : call.May(view, AclResource.Cluster, Acl.Cluster) ? StreamError.None : StreamError.ClusterAuthorizationFailed;
+        List<string> names = [.. call.Read<DescribeUserScramCredentialsRequest>().Users?.Select(one => one.Name) ?? []];
+        using IReadView? view = await Administration.ReadAsync(call).ConfigureAwait(false);
+        StreamError error = Administration.ClusterError(call, view);
         var users = new List<(string Name, ImmutableArray<ScramSecret> Secrets)>();
         if (error == StreamError.None)
         {
-            users.AddRange(names is null or { Count: 0 }
+            users.AddRange(names.Count == 0
                 ? AuthQueries.Users(view!).Select(static user => (user.Name, SecretsOf(user))).Where(static user => user.Item2.Length > 0)
                 : names.Distinct().Select(name => (name, SecretsOf(AuthQueries.User(view!, name)))));
         }
 
-        call.Answer.Int32(0);
-        call.WriteError(error);
-        call.Answer.String(null);
-        call.Answer.List(users, (to, user) =>
+        HashSet<string> repeated = Repeated.Among(names);
+        call.Reply(new DescribeUserScramCredentialsResponse
         {
-            StreamError objection = names?.Count(name => name == user.Name) > 1 ? StreamError.DuplicateResource : user.Secrets.Length == 0 ? StreamError.ResourceNotFound : StreamError.None;
-            to.String(user.Name);
-            call.WriteError(objection);
-            bool isMissing = objection == StreamError.ResourceNotFound;
-            to.String(isMissing ? "The user does not exist or has no password." : null);
-            to.List(objection == StreamError.None ? user.Secrets : [], static (each, secret) =>
-            {
-                each.Int8((sbyte)secret.Mechanism);
-                each.Int32(secret.Iterations);
-                each.Tags();
-            });
-            to.Tags();
+            Error = error,
+            Results = users.Lazily(user => repeated.Contains(user.Name)
+                ? new() { User = user.Name, Error = StreamError.DuplicateResource }
+                : Describe(user.Name, user.Secrets)),
         });
-        call.Answer.Tags();
     }
 
     /// <summary>Serves AlterUserScramCredentials.</summary>
     public static async ValueTask AlterAsync(KafkaCall call)
     {
-        List<Alteration> alterations = call.Request.List(static from =>
-        {
-            var deletion = new Alteration(from.String(), (ScramMechanism)from.Int8(), null);
-            from.Tags();
-            return deletion;
-        });
-        alterations.AddRange(call.Request.List(ReadUpsertion));
-        var answers = new List<(string User, StreamError Error)>();
+        AlterUserScramCredentialsRequest request = call.Read<AlterUserScramCredentialsRequest>();
+        IEnumerable<Alteration> alterations = request.Deletions
+            .Select(static one => new Alteration(one.User, unchecked((ScramMechanism)one.Mechanism), null))
+            .Concat(request.Upsertions.Select(AlterationOf));
+        var results = new List<AlterUserScramCredentialsResponse.Result>();
         foreach (IGrouping<string, Alteration> user in alterations.GroupBy(static alteration => alteration.User))
         {
             StreamError error = user.Select(static alteration => alteration.Mechanism).Distinct().Count() < user.Count() ? StreamError.DuplicateResource
@@ -78,29 +59,33 @@ internal static class ScramUsersApi
             }
 
             call.Session.Audit("user-password", error, user: null, new LogField("user", user.Key));
-            answers.Add((user.Key, error));
+            results.Add(new() { User = user.Key, Error = error });
         }
 
-        call.Answer.Int32(0);
-        call.Answer.List(answers, (to, answer) =>
-        {
-            to.String(answer.User);
-            call.WriteError(answer.Error);
-            to.String(null);
-            to.Tags();
-        });
-        call.Answer.Tags();
+        call.Reply(new AlterUserScramCredentialsResponse { Results = results });
     }
 
-    // It brings the salted password, never the password.
-    private static Alteration ReadUpsertion(WireReader from)
+    private static DescribeUserScramCredentialsResponse.Result Describe(string user, ImmutableArray<ScramSecret> all) =>
+        new()
+        {
+            User = user,
+            Error = all.IsEmpty ? StreamError.ResourceNotFound : StreamError.None,
+            ErrorMessage = all.IsEmpty ? "The user does not exist or has no password." : null,
+            Credentials = all.Lazily(static secret => new DescribeUserScramCredentialsResponse.Credential
+            {
+                Mechanism = (sbyte)secret.Mechanism,
+                Iterations = secret.Iterations,
+            }),
+        };
+
+    private static Alteration AlterationOf(AlterUserScramCredentialsRequest.Upsertion sent)
     {
-        (string user, var mechanism, int iterations) = (from.String(), (ScramMechanism)from.Int8(), from.Int32());
-        byte[] salt = (from.Bytes() ?? default).ToArray();
-        ReadOnlySpan<byte> salted = (from.Bytes() ?? default).Span;
-        from.Tags();
-        bool isGood = iterations is >= Scram.LeastIterations and <= Scram.MostIterations && salt.Length > 0 && Scram.All.Contains(mechanism) && salted.Length == Scram.BytesOf(mechanism);
-        return new(user, mechanism, isGood ? Scram.SecretOf(mechanism, salted, salt, iterations) : null) { IsBad = !isGood };
+        var mechanism = unchecked((ScramMechanism)sent.Mechanism);
+        bool isGood = sent.Iterations is >= Scram.LeastIterations and <= Scram.MostIterations && sent.Salt.Length > 0
+            && Scram.All.Contains(mechanism) && sent.SaltedPassword.Length == Scram.BytesOf(mechanism);
+        return isGood
+            ? new(sent.User, mechanism, Scram.SecretOf(mechanism, sent.SaltedPassword, sent.Salt, sent.Iterations))
+            : new(sent.User, mechanism, null) { IsBad = true };
     }
 
     private static StreamError Objection(Alteration alteration) =>

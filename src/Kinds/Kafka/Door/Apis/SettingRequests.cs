@@ -44,15 +44,16 @@ internal static class SettingRequests
     }
 
     /// <summary>What was set of a topic or of the brokers, and what there is to set; null if there is no such topic.</summary>
-    public static (ImmutableSortedDictionary<string, Setting> All, ImmutableSortedDictionary<string, string> Set)? Find(IStoreReader view, KafkaKeyspace keyspace, SettingOwner owner, string name)
+    public static SettingValues? Find(IStoreReader view, KafkaKeyspace keyspace, SettingOwner owner, string name)
     {
         if (owner == SettingOwner.Topic)
         {
-            ImmutableSortedDictionary<string, string>? set = StreamQueries.FindTopic(view, name)?.Settings ?? (keyspace.Changes.Find(name) is null ? null : OfChanges);
-            return set is null ? null : (TopicSettings.All, set);
+            return StreamQueries.FindTopic(view, name) is { } topic
+                ? new(TopicSettings.All, topic.Settings, topic.Inherited)
+                : keyspace.Changes.Find(name) is null ? null : new(TopicSettings.All, OfChanges, OfChanges.Clear());
         }
 
         Setting copies = BrokerSettings.All[BrokerSettings.Copies] with { Default = Administration.CopiesOf(keyspace).ToString(CultureInfo.InvariantCulture) };
-        return (BrokerSettings.All.SetItem(BrokerSettings.Copies, copies), BrokerSettings.Read(view));
+        return new(BrokerSettings.All.SetItem(BrokerSettings.Copies, copies), OfTopic: null, BrokerSettings.Read(view));
     }
 }

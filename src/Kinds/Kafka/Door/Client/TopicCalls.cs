@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.Kafka.Door.Apis;
 using Quorate.Kafka.Door.Messages;
+using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 
 namespace Quorate.Kafka.Door.Client;
@@ -43,9 +44,6 @@ internal static class TopicCalls
     /// <summary>The API key of DeleteTopics.</summary>
     public const short DeleteTopics = 20;
 
-    private const short DescribeConfigs = 32;
-    private const short DescribeLogDirs = 35;
-    private const sbyte DefaultSource = 5;
     private const int TimeoutMilliseconds = 30_000;
 
     /// <summary>Returns the topics that the user may describe, ordered by name.</summary>
@@ -115,96 +113,96 @@ internal static class TopicCalls
     public static Task<Dictionary<StreamPartition, long>> SizesAsync(
         this KafkaClient client, IReadOnlyCollection<StreamPartition> partitions, CancellationToken stop) =>
         client.AskAsync(
-            DescribeLogDirs, 1,
-            to => to.ByTopic(partitions, static (_, _) => { }),
-            static answer =>
+            new DescribeLogDirsRequest
             {
-                answer.Int32();
-                answer.Count(); // Quorate reports one directory.
-                answer.Int16();
-                answer.String();
-                return answer.ByTopic(static (from, _) => (Bytes: from.Int64(), from.Int64(), from.Bool()).Bytes);
+                Topics =
+                [
+                    .. partitions.GroupBy(static one => one.Topic, static one => one.Number)
+                        .Select(static topic => new TopicPartitions { Name = topic.Key, Partitions = [.. topic] }),
+                ],
             },
+            version: 1,
+            static response => (
+                from topic in response.Directories.Take(1).SelectMany(static directory => directory.Topics)
+                from partition in topic.Partitions
+                select (new StreamPartition(topic.Name, partition.Index), partition.Bytes)).ToDictionary(),
             stop);
 
     /// <summary>Returns all settings of a topic, ordered by name.</summary>
     public static Task<List<StreamSetting>> SettingsAsync(
         this KafkaClient client, string topic, CancellationToken stop) => client.AskAsync(
-        DescribeConfigs, 1,
-        to =>
+        new DescribeConfigsRequest { Resources = [new() { Type = (sbyte)SettingOwner.Topic, Name = topic }] },
+        version: 1,
+        response =>
         {
-            to.Count(1);
-            to.Int8((sbyte)SettingOwner.Topic);
-            to.String(topic);
-            to.Count(-1);
-            to.Bool(false);
-        },
-        answer =>
-        {
-            answer.Int32();
-            answer.Count();
-            KafkaClient.Demand((StreamError)answer.Int16(), $"topic {topic}", answer.NullableString());
-            answer.Int8();
-            answer.String();
-            return answer.List(static setting =>
-            {
-                (string name, string? value) = (setting.String(), setting.NullableString());
-                setting.Bool();
-                sbyte source = setting.Int8();
-                setting.Bool();
-                setting.List(static synonym => (synonym.String(), synonym.NullableString(), synonym.Int8()));
-                return new StreamSetting(name, value ?? "", source == DefaultSource);
-            });
+            DescribeConfigsResponse.Result result = Only(response.Results);
+            KafkaClient.Demand(result.Error, $"topic {topic}", result.ErrorMessage);
+            return result.Configs.Select(static config => new StreamSetting(
+                config.Name, config.Value ?? "", config.Source != (sbyte)SettingSource.Topic)).ToList();
         },
         stop);
+
+    /// <summary>Changes some settings of a topic, and leaves the others as they are.</summary>
+    public static Task ChangeSettingsAsync(
+        this KafkaClient client, string topic, IEnumerable<StreamSetting> settings, CancellationToken stop)
+    {
+        var configs = new List<IncrementalAlterConfigsRequest.Config>();
+        foreach ((string name, string value, _) in settings) { configs.Add(new() { Name = name, Value = value }); }
+        return client.AskAsync(
+            new IncrementalAlterConfigsRequest
+            {
+                Resources = [new() { Type = (sbyte)SettingOwner.Topic, Name = topic, Configs = configs }],
+            },
+            version: 0,
+            response =>
+            {
+                KafkaClient.Demand(Only(response.Results).Error, $"topic {topic}", response.Results[0].ErrorMessage);
+                return true;
+            },
+            stop);
+    }
+
+    /// <summary>Raises the number of a topic's partitions, unless it has that many already.</summary>
+    public static Task GrowTopicAsync(this KafkaClient client, string name, int partitions, CancellationToken stop) =>
+        client.AskAsync(
+            new CreatePartitionsRequest { Topics = [new() { Name = name, Count = partitions }] },
+            version: 1,
+            response =>
+            {
+                CreatePartitionsResponse.Topic topic = Only(response.Topics);
+                if (topic.Error == StreamError.InvalidPartitions) { return false; }
+                KafkaClient.Demand(topic.Error, $"topic {name}", topic.ErrorMessage);
+                return true;
+            },
+            stop);
 
     /// <summary>Creates a topic. If <paramref name="partitions"/> is null, the server chooses the number.</summary>
     public static Task CreateTopicAsync(
         this KafkaClient client, string name, int? partitions,
-        IReadOnlyCollection<(string Name, string Value)> settings, CancellationToken stop) => client.AskAsync(
-        CreateTopics, 4,
-        to =>
-        {
-            to.Count(1);
-            to.String(name);
-            to.Int32(partitions ?? -1);
-            to.Int16(-1); // The replication factor is that of the keyspace.
-            to.Count(0);
-            to.List(settings, static (each, setting) =>
+        IReadOnlyCollection<(string Name, string Value)> settings, CancellationToken stop)
+    {
+        ConfigValue[] configs = [.. settings.Select(one => new ConfigValue { Name = one.Name, Value = one.Value })];
+        return client.AskAsync(
+            new CreateTopicsRequest
             {
-                each.String(setting.Name);
-                each.String(setting.Value);
-            });
-            to.Int32(TimeoutMilliseconds);
-            to.Bool(false);
-        },
-        answer =>
-        {
-            answer.Int32();
-            answer.Count();
-            answer.String();
-            return Confirm((StreamError)answer.Int16(), name, answer.NullableString());
-        },
-        stop);
+                Topics = [new() { Name = name, Partitions = partitions ?? -1, Configs = configs }],
+                TimeoutMs = TimeoutMilliseconds,
+            },
+            version: 4,
+            response => Confirm(Only(response.Topics).Error, name, response.Topics[0].ErrorMessage),
+            stop);
+    }
 
     /// <summary>Deletes a topic with all its records.</summary>
     public static Task DeleteTopicAsync(this KafkaClient client, string name, CancellationToken stop) =>
         client.AskAsync(
-            DeleteTopics, 3,
-            to =>
-            {
-                to.Count(1);
-                to.String(name);
-                to.Int32(TimeoutMilliseconds);
-            },
-            answer =>
-            {
-                answer.Int32();
-                answer.Count();
-                answer.String();
-                return Confirm((StreamError)answer.Int16(), name, reason: null);
-            },
+            new DeleteTopicsRequest { Names = [name], TimeoutMs = TimeoutMilliseconds },
+            version: 3,
+            response => Confirm(Only(response.Topics).Error, name, reason: null),
             stop);
+
+    private static T Only<T>(IReadOnlyList<T> results) =>
+        results is [var only] ? only : throw new MalformedRequestException("the response does not have one result");
 
     // A timeout is not retried: the retry of a change that did succeed would report that the topic exists, or is gone.
     private static bool Confirm(StreamError error, string topic, string? reason)

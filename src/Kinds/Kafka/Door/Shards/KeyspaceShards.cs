@@ -28,6 +28,7 @@ internal sealed class KeyspaceShards(INodeClient node, DoorScheduler scheduler)
     public static async ValueTask<ProposeResult> AnswerAsync(
         INodeClient node, ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop)
     {
+        if (question.Span is [LogEnds.Question]) { return LogEnds.Answer(node, shard); }
         if (question.IsEmpty || node.Keyspaces.Find(shard) is not { } keyspace
             || keyspace.Machine != KafkaKind.Machine.Id || keyspace.Shard == shard)
         {

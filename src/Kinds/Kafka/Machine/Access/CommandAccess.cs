@@ -25,6 +25,7 @@ internal sealed class CommandAccess(AuthBook users)
     private static readonly Dictionary<byte, CommandRight> Rights = new()
     {
         [Produce.Number] = CommandRight.AnyUser,
+        [ImportBatches.Number] = CommandRight.AnyUser,
         [NewProducer.Number] = CommandRight.AnyUser, // An id alone lets nobody write.
         [CreateTopic.Number] = new(AclOperation.Create, AclResource.Topic),
         [DeleteTopic.Number] = new(AclOperation.Delete, AclResource.Topic),

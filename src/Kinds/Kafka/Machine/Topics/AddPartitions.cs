@@ -29,7 +29,7 @@ public static class AddPartitions
         if (error != StreamError.None) { return; }
         ImmutableArray<uint> added =
             NewNumbers(state, topic!.Id, topic.Partitions.Length, partitions - topic.Partitions.Length);
-        topic = new Topic(topic.Id, topic.Partitions.AddRange(added), topic.Settings) { Name = topic.Name };
+        topic = topic with { Partitions = topic.Partitions.AddRange(added) };
         state.Topics.Put(state.Store, topic);
         TopicLog.NoteTopic(state, topic.Name, topic);
     }

@@ -26,17 +26,12 @@ public static class BrokerSettings
         new(Partitions, SettingType.Int, "1", "The default number of partitions of a new topic.")
             { Least = 1, Maximum = CreateTopic.MostPartitions },
         new(Copies, SettingType.Int, "1", "Every member has a replica of every topic.") { IsFixed = true },
-        new("log.cleanup.policy", SettingType.List, "delete",
-            "Set cleanup.policy on each topic instead.") { IsFixed = true },
-        new("log.retention.bytes", SettingType.Long, "-1",
-            "Set retention.bytes on each topic instead.") { IsFixed = true },
-        new("log.retention.hours", SettingType.Int, "168",
-            "Set retention.ms on each topic instead.") { IsFixed = true },
-        new("message.max.bytes", SettingType.Int, "1048588",
-            "Set max.message.bytes on each topic instead.") { IsFixed = true },
+        new("log.retention.hours", SettingType.Int, "168", "Set log.retention.ms instead.") { IsFixed = true },
         new("offsets.retention.minutes", SettingType.Int, "10080",
             "How long the committed offsets of an empty consumer group are kept.") { IsFixed = true },
-    }.ToImmutableSortedDictionary(static setting => setting.Name, static setting => setting, StringComparer.Ordinal);
+    }
+    .Concat(TopicDefaults.BrokerNames.Select(static names => TopicSettings.All[names.Key] with { Name = names.Value }))
+    .ToImmutableSortedDictionary(static setting => setting.Name, static setting => setting, StringComparer.Ordinal);
 
     /// <summary>What was set of them.</summary>
     public static ImmutableSortedDictionary<string, string> Read(IStoreReader store)

@@ -44,24 +44,36 @@ public static class ChangeSettings
         if (name.Length > 0 && topic is null) { return StreamError.UnknownTopicOrPartition; }
         ImmutableSortedDictionary<string, string> now = topic?.Settings ?? BrokerSettings.Read(state.Store);
         ImmutableSortedDictionary<string, string>.Builder settings = (replacesAll ? now.Clear() : now).ToBuilder();
-        for (int left = command.Count(command.Remaining); left > 0; left--) { Change(settings, new(command.Text(), (SettingOperation)command.U8(), command.Text()), topic is null); }
+        for (int left = command.Count(command.Remaining); left > 0; left--)
+        {
+            Change(settings, new(command.Text(), (SettingOperation)command.U8(), command.Text()), topic);
+        }
+
         if (!command.AtEnd) { return StreamError.InvalidRequest; }
+        ImmutableSortedDictionary<string, string> defaults = TopicDefaults.Read(state.Store);
         if (topic is null)
         {
             BrokerSettings.Write(state.Store, settings.ToImmutable());
+            if (state.Level >= FeatureLevel.Kafka4 && !defaults.SequenceEqual(TopicDefaults.Read(state.Store)))
+            {
+                TopicDefaults.Spread([], state);
+            }
+
             return StreamError.None;
         }
 
-        topic = new Topic(topic.Id, topic.Partitions, settings.ToImmutable()) { Name = name };
+        topic = new Topic(topic.Id, topic.Partitions, settings.ToImmutable()) { Name = name, Inherited = defaults };
         state.Topics.Put(state.Store, topic);
         TopicLog.NoteTopic(state, name, topic);
         Trimmer.LookAtTopic(state, topic);
         return StreamError.None;
     }
 
-    private static void Change(ImmutableSortedDictionary<string, string>.Builder settings, SettingChange change, bool isOfBrokers)
+    private static void Change(
+        ImmutableSortedDictionary<string, string>.Builder settings, SettingChange change, Topic? topic)
     {
-        string now = settings.GetValueOrDefault(change.Name) ?? (isOfBrokers ? BrokerSettings.All : TopicSettings.All).GetValueOrDefault(change.Name)?.Default ?? "";
+        string now = settings.GetValueOrDefault(change.Name) ?? topic?.Inherited.GetValueOrDefault(change.Name)
+            ?? (topic is null ? BrokerSettings.All : TopicSettings.All).GetValueOrDefault(change.Name)?.Default ?? "";
         string[] elements = now.Length == 0 ? [] : Setting.ElementsOf(now);
         string[] changed = Setting.ElementsOf(change.Value);
         switch (change.How)

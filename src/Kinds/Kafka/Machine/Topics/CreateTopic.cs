@@ -37,16 +37,24 @@ public static class CreateTopic
         int partitions = command.Count(int.MaxValue);
         ImmutableSortedDictionary<string, string> settings = Topic.ReadSettings(ref command);
         if (!command.AtEnd) { return StreamError.InvalidRequest; }
-        if (partitions == 0 && (!int.TryParse(BrokerSettings.Of(state.Store, BrokerSettings.Partitions), out partitions) || partitions < 1)) { partitions = 1; }
+        if (partitions == 0) { partitions = DefaultPartitions(state.Store); }
         StreamError objection = Objection(state.Store, name, partitions, state.Head.Partitions);
         if (objection != StreamError.None) { return objection; }
         if (state.IsFull) { return StreamError.StorageError; }
         uint id = ++state.Head.LastTopic;
-        var topic = new Topic(id, AddPartitions.NewNumbers(state, id, first: 0, partitions), settings) { Name = name };
+        var topic = new Topic(id, AddPartitions.NewNumbers(state, id, first: 0, partitions), settings)
+        {
+            Name = name,
+            Inherited = TopicDefaults.Read(state.Store),
+        };
         state.Topics.Put(state.Store, topic);
         TopicLog.NoteTopic(state, name, topic);
         return StreamError.None;
     }
+
+    /// <summary>Returns the number of partitions of a topic that is created without one.</summary>
+    public static int DefaultPartitions(IStoreReader store) =>
+        int.TryParse(BrokerSettings.Of(store, BrokerSettings.Partitions), out int count) && count > 0 ? count : 1;
 
     /// <summary>Why a topic cannot be made, but for its settings; for those too who only want to know.</summary>
     public static StreamError Objection(IStoreReader store, string name, int partitions) => Objection(store, name, partitions, StreamHead.Read(store).Partitions);

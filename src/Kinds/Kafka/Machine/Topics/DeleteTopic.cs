@@ -4,24 +4,26 @@ using Quorate.Kafka.Machine.Shards;
 
 namespace Quorate.Kafka.Machine.Topics;
 
-/// <summary>Deletes a topic with all that is in it. name. Reply: error u16.</summary>
+/// <summary>Deletes a topic with all its records. name | optional topic id varuint. Reply: error u16.</summary>
 public static class DeleteTopic
 {
     /// <summary>First byte of the command.</summary>
     internal const byte Number = 0x13;
 
-    /// <summary>Writes the command.</summary>
-    public static void Write(ByteWriter to, string name)
+    /// <summary>Writes the command. With an id, it spares a newer topic of the same name.</summary>
+    public static void Write(ByteWriter to, string name, uint id = 0)
     {
         to.U8(Number);
         to.Text(name);
+        if (id != 0) { to.VarUInt(id); }
     }
 
     internal static void Apply(ref ByteReader command, StreamState state, ByteWriter reply)
     {
         string name = command.Text();
         Topic? topic = TopicNames.IsLegal(name) ? state.Topics.Find(state.Store, Encoding.ASCII.GetBytes(name)) : null;
-        StreamError error = topic is null ? StreamError.UnknownTopicOrPartition
+        bool isOther = state.Level >= FeatureLevel.Kafka4 && command.Remaining > 0 && command.VarUInt() != topic?.Id;
+        StreamError error = topic is null || isOther ? StreamError.UnknownTopicOrPartition
             : BrokerSettings.IsTrue(state.Store, BrokerSettings.DeletesTopics) ? StreamError.None : StreamError.TopicDeletionDisabled;
         reply.U16((ushort)error);
         if (error != StreamError.None) { return; }

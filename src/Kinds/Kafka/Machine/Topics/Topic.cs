@@ -16,8 +16,19 @@ public sealed record Topic(uint Id, ImmutableArray<uint> Partitions, ImmutableSo
     /// <summary>As it was said. Other settings are another topic's, since <see cref="Rules"/> follow from them.</summary>
     public ImmutableSortedDictionary<string, string> Settings { get; } = Settings;
 
+    /// <summary>The <see cref="TopicDefaults"/> that have reached this topic, by the names of topic settings.</summary>
+    public ImmutableSortedDictionary<string, string> Inherited
+    {
+        get;
+        init
+        {
+            if (!value.IsEmpty || !field.IsEmpty) { Rules = TopicRules.Of(value.SetItems(Settings)); }
+            field = value;
+        }
+    } = ImmutableSortedDictionary<string, string>.Empty;
+
     /// <summary>What its settings come to.</summary>
-    internal TopicRules Rules { get; } = TopicRules.Of(Settings);
+    internal TopicRules Rules { get; private init; } = TopicRules.Of(Settings);
 
     /// <summary>The error for a record that is appended at the time <paramref name="now"/>, or None.</summary>
     public StreamError CheckRecord(bool hasKey, long time, long now) =>
@@ -47,7 +58,8 @@ public sealed record Topic(uint Id, ImmutableArray<uint> Partitions, ImmutableSo
             partitions.Add((uint)Math.Min(reader.VarUInt(), uint.MaxValue));
         }
 
-        return new Topic(id, partitions.MoveToImmutable(), settings) { Name = name };
+        var topic = new Topic(id, partitions.MoveToImmutable(), settings) { Name = name };
+        return reader.Remaining > 0 ? topic with { Inherited = ReadSettings(ref reader) } : topic;
     }
 
     /// <summary>Writes a topic's row.</summary>
@@ -57,17 +69,25 @@ public sealed record Topic(uint Id, ImmutableArray<uint> Partitions, ImmutableSo
         WriteSettings(to, Settings);
         to.VarUInt((ulong)Partitions.Length);
         foreach (uint partition in Partitions) { to.VarUInt(partition); }
+        if (!Inherited.IsEmpty) { WriteSettings(to, Inherited); }
     }
 
     /// <summary>Reads only the id from a topic's row.</summary>
     internal static uint IdIn(ReadOnlySpan<byte> value) => (uint)new ByteReader(value).VarUInt();
 
-    /// <summary>Whether a topic's row says that only the last record of each key need be kept. Reads no more of it than that.</summary>
+    /// <summary>Whether a topic's row says that only the last record of each key need be kept.</summary>
     internal static bool IsCompacted(ReadOnlySpan<byte> value)
     {
         var reader = new ByteReader(value);
         reader.VarUInt();
-        return Setting.ElementsOf(TopicSettings.Of(ReadSettings(ref reader), "cleanup.policy")).Contains("compact");
+        ImmutableSortedDictionary<string, string> settings = ReadSettings(ref reader);
+        if (!settings.ContainsKey("cleanup.policy"))
+        {
+            for (int left = reader.Count(reader.Remaining); left > 0; left--) { reader.VarUInt(); }
+            if (reader.Remaining > 0) { settings = ReadSettings(ref reader); }
+        }
+
+        return Setting.ElementsOf(TopicSettings.Of(settings, "cleanup.policy")).Contains("compact");
     }
 
     /// <summary>Reads settings.</summary>

@@ -64,7 +64,8 @@ public static class TopicSettings
     }.ToImmutableSortedDictionary(static setting => setting.Name, static setting => setting, StringComparer.Ordinal);
 
     /// <summary>A setting as it holds for a topic.</summary>
-    public static string Of(Topic topic, string name) => Of(topic.Settings, name);
+    public static string Of(Topic topic, string name) =>
+        topic.Settings.GetValueOrDefault(name) ?? Of(topic.Inherited, name);
 
     /// <summary>The same, of what was said.</summary>
     public static string Of(ImmutableSortedDictionary<string, string> settings, string name) => settings.GetValueOrDefault(name) ?? All[name].Default;

@@ -1,0 +1,31 @@
+using Quorate.Kafka.Door.Wire;
+using Quorate.Kafka.Machine;
+
+namespace Quorate.Kafka.Door.Messages;
+
+/// <summary>An error code and a message for each partition that a request named of one topic.</summary>
+internal sealed class ExplainedOutcome : IMessage
+{
+    public string Name = "";
+    public IReadOnlyList<Partition> Partitions = [];
+
+    public void Describe(Fields fields)
+    {
+        fields.String(ref Name);
+        fields.List(ref Partitions);
+    }
+
+    internal sealed class Partition : IMessage
+    {
+        public int Index;
+        public StreamError Error;
+        public string? ErrorMessage;
+
+        public void Describe(Fields fields)
+        {
+            fields.Int32(ref Index);
+            fields.Error(ref Error);
+            fields.NullableString(ref ErrorMessage);
+        }
+    }
+}
