@@ -1,50 +1,196 @@
-using System.Globalization;
+using System.Net;
 using System.Text.Json.Nodes;
-using Quorate.Client;
 using StackExchange.Redis;
 using Xunit;
 
 namespace Quorate.Apps.Tests;
 
-/// <summary>The shop under load, while its cluster loses the leader twice; judged from outside, by the keys that are left.</summary>
+/// <summary>Uses the shop from outside, while its processes are killed or slowed.</summary>
 [Trait("Category", "Long")]
-public sealed class ShopTests
+public sealed class ShopTests(RunningShop shop) : IClassFixture<RunningShop>
 {
-    // Goal: what is paid is reserved and shipped, all else is given back, and each customer has one mail.
+    private const long OpeningBalance = 100_000_00;
+
+    private static readonly OrderLine Mug = new("mug", 1);
+
+    private HostedApp App => shop.App;
+
     [Fact]
-    public async Task Orders_are_whole_though_the_leader_dies_twice()
+    public async Task No_order_is_lost_or_charged_twice_while_the_leader_and_services_are_killed()
     {
-        using var shop = new RunningApp("Shop");
-        await shop.OpenAsync("Buy, and kill the leader meanwhile");
-        int orders = await shop.LoadAsync(40, async i =>
-        {
-            var order = new { item = i % 10 == 0 ? "kites" : "socks", count = 1 + (i % 3), card = i % 5 == 1 ? "bad" : "good", town = i % 7 == 2 ? "Atlantis" : "Lisbon" };
-            (await shop.AskAsync(HttpMethod.Put, $"/api/orders/{i}", order)).EnsureSuccessStatusCode();
-        });
-        await shop.EventuallyAsync(async () => (await shop.Client.Kv.RangeAsync(KeyRange.Prefix("workflows/runs/"), new RangeOptions { CountOnly = true })).Count == 0);
+        string[] users = ["ann", "bob", "cy", "dee", "undeliverable"];
+        foreach (string user in users) { await shop.AddUserAsync(user, user == users[^1] ? "Atlantis" : "Peru"); }
+        Dictionary<string, long> prices = await shop.PricesAsync();
+        Dictionary<string, long> stock = await shop.StockAsync();
+        Dictionary<string, long> balances = users.ToDictionary(static user => user, static _ => OpeningBalance);
 
-        RangeResult rows = await shop.Client.Kv.RangeAsync(KeyRange.Prefix("shop/orders/"));
-        Assert.Equal(orders, rows.Count);
-        IDatabase bank = await shop.RedisAsync();
-        var sold = new Dictionary<string, int> { ["socks"] = 0, ["kites"] = 0, ["lamps"] = 0 };
-        foreach (KeyValue item in rows.Items)
+        int count = await App.LoadAsync(
+            16,
+            async i =>
+            {
+                // An impatient client sends each order twice. It waits for the outcome, which bounds the backlog.
+                await Task.WhenAll(PlaceAsync(i), PlaceAsync(i));
+                await shop.OutcomeAsync($"load-{i}");
+            },
+            "orders-1", "payments-1", "inventory-2", "users-1", "catalog-2", "gateway");
+        await shop.WaitForInstancesAsync();
+
+        var outcomes = new List<string>();
+        var reasons = new HashSet<string?>();
+        for (int i = 0; i < count; i++)
         {
-            string id = item.Key.ToString().Split('/')[2];
-            JsonNode row = JsonNode.Parse(item.Value.ToString())!;
-            (string status, int count) = (row["status"]!.GetValue<string>(), row["count"]!.GetValue<int>());
-            int paid = (int)await bank.StringGetAsync($"bank/orders/{id}/pay");
-            Assert.True(paid == (status == "shipped" ? count : 0), $"order {id} is {status}, and {paid} of {count} are paid");
-            int number = int.Parse(id, CultureInfo.InvariantCulture);
-            Assert.True(status != "shipped" || (number % 5 != 1 && number % 7 != 2), $"order {id} cannot be shipped");
-            if (status == "shipped") { sold[row["item"]!.GetValue<string>()] += count; }
-            await shop.EventuallyAsync(async () => await bank.HashGetAsync("mails", id) == status);
+            JsonNode order = await shop.OutcomeAsync($"load-{i}");
+            string status = $"{order["status"]}";
+            outcomes.Add($"load-{i} {status}");
+            reasons.Add((string?)order["reason"]);
+            string product = LinesOf(i)[1].Product;
+            if (UserOf(i) == users[^1] || product == "piano") { Assert.Equal("Cancelled", status); }
+            else if (product != "kite") { Assert.Equal("Confirmed", status); }
+
+            foreach (OrderLine line in status == "Confirmed" ? LinesOf(i) : [])
+            {
+                stock[line.Product] -= line.Quantity;
+                balances[UserOf(i)] -= line.Quantity * prices[line.Product];
+            }
         }
 
-        Assert.True(sold["socks"] > orders / 2, $"only {sold["socks"]} socks were sold of {orders} orders: the test proves too little");
-        foreach ((string item, int count) in sold)
-        {
-            string left = (await shop.Client.Kv.GetAsync($"shop/stock/{item}"))!.Value.ToString();
-            Assert.Equal((await shop.Client.Kv.GetAsync($"shop/bought/{item}"))!.Value.ToString(), $"{int.Parse(left, CultureInfo.InvariantCulture) + count}");
-        }
+        Assert.Equal(stock, await shop.StockAsync());
+        Assert.InRange(stock["kite"], 0, 1);
+        foreach (string user in users) { Assert.Equal(balances[user], await shop.BalanceAsync(user)); }
+        Assert.Contains("The payment was declined.", reasons);
+        Assert.Contains("No carrier delivers to Atlantis.", reasons);
+        Assert.Contains("There is not enough stock of 'kite'.", reasons);
+
+        IDatabase redis = await App.RedisAsync();
+        await App.EventuallyAsync(async () =>
+            (await Task.WhenAll(users.Select(user => redis.SortedSetRangeByRankAsync($"users:notifications:{user}"))))
+            .SelectMany(static values => values, static (_, value) => JsonNode.Parse(value.ToString())!)
+            .Select(static one => $"{one["order"]} {one["status"]}")
+            .Order().SequenceEqual(outcomes.Order()));
+
+        Task PlaceAsync(int i) => shop.OrderAsync($"load-{i}", UserOf(i), LinesOf(i));
+
+        string UserOf(int i) => users[i % users.Length];
+
+        static OrderLine[] LinesOf(int i) =>
+            [new("mug", 1 + (i % 3)), i % 7 == 0 ? new("kite", 2) : new(i % 7 == 1 ? "piano" : "lamp", 1)];
     }
+
+    [Fact]
+    public async Task A_slow_instance_opens_its_breaker_until_it_recovers()
+    {
+        string url = $"{(await shop.InstanceAsync("catalog-1"))["url"]}";
+        await BreakerAsync("Closed");
+        await shop.SlowAsync("catalog-1", 3000);
+        await BreakerAsync("Open");
+        await shop.SlowAsync("catalog-1", 0);
+        await BreakerAsync("Closed");
+
+        Task BreakerAsync(string state) => App.EventuallyAsync(async () =>
+        {
+            await Task.WhenAll(Enumerable.Range(0, 6).Select(_ => shop.PricesAsync()));
+            return (string?)(await shop.InstanceAsync("gateway"))["status"]?["breakers"]![url] == state;
+        });
+    }
+
+    [Fact]
+    public async Task Charges_that_time_out_and_still_run_take_the_money_once()
+    {
+        await shop.AddUserAsync("patient");
+        await Task.WhenAll(shop.SlowAsync("payments-1", 3000), shop.SlowAsync("payments-2", 3000));
+        await shop.OrderAsync("slow", "patient", Mug);
+
+        // Payments has taken the money, but the saga has seen only timeouts.
+        await App.EventuallyAsync(async () =>
+            await App.Client.Kv.GetAsync("payments/accounts/patient") is not null
+            && (string?)(await App.ReadAsync("/api/orders/slow"))["reason"] == "Retrying the step 'charge'.");
+        await Task.WhenAll(shop.SlowAsync("payments-1", 0), shop.SlowAsync("payments-2", 0));
+
+        Assert.Equal("Confirmed", $"{(await shop.OutcomeAsync("slow"))["status"]}");
+        Assert.Equal(OpeningBalance - 9_50, await shop.BalanceAsync("patient"));
+    }
+
+    [Theory]
+    [InlineData("payments-1", "charges", """{"user":"late","amount":100}""")]
+    [InlineData("inventory-1", "reservations", """[{"product":"mug","quantity":1}]""")]
+    public async Task A_compensation_undoes_or_prevents_its_action_once(string instance, string path, string json)
+    {
+        string url = $"{(await shop.InstanceAsync(instance))["url"]}/{path}";
+        JsonNode body = JsonNode.Parse(json)!;
+        (long, long) before = await StateAsync();
+
+        HttpStatusCode[] statuses = await Task.WhenAll(Enumerable.Repeat("done", 4).Select(ActAsync));
+        Assert.All(statuses, static status => Assert.Equal(HttpStatusCode.NoContent, status));
+        Assert.NotEqual(before, await StateAsync());
+
+        await Task.WhenAll(Enumerable.Repeat("done", 4).Append("overtaken").Select(UndoAsync));
+        Assert.Equal(HttpStatusCode.UnprocessableEntity, await ActAsync("done"));
+        Assert.Equal(HttpStatusCode.UnprocessableEntity, await ActAsync("overtaken"));
+        Assert.Equal(before, await StateAsync());
+
+        Task<HttpStatusCode> ActAsync(string key) => shop.PostAsync(url, key, body);
+
+        Task UndoAsync(string key) => App.AskAsync(HttpMethod.Delete, $"{url}/{key}");
+
+        async Task<(long, long)> StateAsync() => (await shop.BalanceAsync("late"), (await shop.StockAsync())["mug"]);
+    }
+
+    [Fact]
+    public async Task One_trace_crosses_all_services_and_Quorate()
+    {
+        await shop.OrderAsync("traced", "ada", Mug);
+        string trace = $"{(await shop.OutcomeAsync("traced"))["traceId"]}";
+
+        await Eventually.HoldsAsync(() =>
+        {
+            OtlpSpan[] spans = [.. shop.Traces.Spans.Where(span => span.Trace == trace)];
+            Assert.Equal(
+                ["catalog", "gateway", "inventory", "orders", "payments", "quorate", "users"],
+                spans.Select(ServiceOf).Distinct().Order());
+            Assert.Contains(spans, static span => span.Name == "process order-events" && ServiceOf(span) == "users");
+            Assert.Contains(spans, static span => span.Name == "replicate");
+            OtlpSpan root = Assert.Single(spans, span => !spans.Any(parent => parent.Id == span.Parent));
+            Assert.Equal("gateway", ServiceOf(root));
+        });
+
+        static string ServiceOf(OtlpSpan span) => ((string)span.Resource["service.name"]).Split('-')[0];
+    }
+
+    [Fact]
+    public async Task The_gateway_serves_the_page_images_and_carts_but_no_internal_route()
+    {
+        await App.OpenAsync("Five services run behind a gateway.");
+        using HttpResponseMessage image = await App.AskAsync(HttpMethod.Get, "/api/catalog/mug/image");
+        Assert.Equal("image/svg+xml", image.Content.Headers.ContentType?.MediaType);
+        Assert.StartsWith("<svg", await image.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+
+        await shop.PutAsync("/api/users/grace/cart/kite", new { quantity = 1 });
+        await shop.PutAsync("/api/users/grace/cart/mug", new { quantity = 2 });
+        await shop.PutAsync("/api/users/grace/cart/kite", new { quantity = 0 });
+        JsonNode cart = await App.ReadAsync("/api/users/grace/cart");
+        Assert.Equal("""[{"product":"mug","quantity":2}]""", cart.ToJsonString());
+
+        Assert.Equal(HttpStatusCode.NotFound, await shop.PostAsync("/charges", "k", new { user = "ada", amount = 1 }));
+    }
+
+    [Fact]
+    public async Task An_idempotency_key_cannot_be_reused_for_another_order()
+    {
+        await shop.OrderAsync("reused", "nobody", Mug);
+        Assert.Equal("The user is unknown.", (string?)(await shop.OutcomeAsync("reused"))["reason"]);
+        Assert.Equal(
+            HttpStatusCode.UnprocessableEntity,
+            await shop.PostAsync("/api/orders", "reused", new { user = "ada", lines = new[] { Mug } }));
+    }
+
+    [Theory]
+    [InlineData("a/b", """[{"product":"mug","quantity":1}]""")]
+    [InlineData("bad", """[{"product":"mug","quantity":-1}]""")]
+    [InlineData("bad", """[{"product":"mug","quantity":1},{"product":"mug","quantity":1}]""")]
+    [InlineData("bad", "[]")]
+    [InlineData("bad", "[null]")]
+    [InlineData("bad", "null")]
+    public async Task An_invalid_order_is_refused(string key, string lines) => Assert.Equal(
+        HttpStatusCode.BadRequest,
+        await shop.PostAsync("/api/orders", key, new { user = "ada", lines = JsonNode.Parse(lines) }));
 }

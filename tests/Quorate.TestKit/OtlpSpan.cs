@@ -42,6 +42,7 @@ public sealed record OtlpSpan(string Trace, string Id, string Parent, string Nam
             {
                 WireFormat.WireType.Varint => input.ReadInt64(),
                 WireFormat.WireType.Fixed64 => (long)input.ReadFixed64(),
+                WireFormat.WireType.Fixed32 => (long)input.ReadFixed32(),
                 _ => input.ReadBytes().ToByteArray(),
             }));
         }

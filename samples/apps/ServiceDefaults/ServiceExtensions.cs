@@ -9,7 +9,7 @@ namespace ServiceDefaults;
 /// <summary>The setup that all services of the reference applications share.</summary>
 public static class ServiceExtensions
 {
-    private static readonly string[] Untraced = ["/health", "/api/cluster", "/api/processes"];
+    private static readonly string[] Untraced = ["/health", "/api/cluster", "/api/processes", "/demo"];
 
     /// <summary>Adds telemetry, health checks and a Redis connection that opens on first use.</summary>
     public static WebApplicationBuilder AddServiceDefaults(this WebApplicationBuilder builder)
@@ -32,7 +32,7 @@ public static class ServiceExtensions
             .WithTracing(tracing => tracing
                 .AddSource(application, $"{application}.*")
                 .AddAspNetCoreInstrumentation(static options =>
-                    options.Filter = static http => !Untraced.Contains(http.Request.Path.Value))
+                    options.Filter = static http => !Untraced.Any(path => http.Request.Path.StartsWithSegments(path)))
                 .AddHttpClientInstrumentation()
                 .AddQuorateInstrumentation())
             .UseOtlpExporter();
