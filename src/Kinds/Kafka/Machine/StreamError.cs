@@ -225,9 +225,24 @@ public enum StreamError : short
     /// <summary>A fetch session mixes topic names and topic ids.</summary>
     FetchSessionTopicIdError = 106,
 
+    /// <summary>The member must give up its partitions and rejoin.</summary>
+    FencedMemberEpoch = 110,
+
+    /// <summary>Another member still uses the instance id.</summary>
+    UnreleasedInstanceId = 111,
+
+    /// <summary>The server has no such assignor.</summary>
+    UnsupportedAssignor = 112,
+
+    /// <summary>The member must retry with the epoch from its next heartbeat.</summary>
+    StaleMemberEpoch = 113,
+
     /// <summary>The request is meant for a controller, and this is a broker.</summary>
     MismatchedEndpointType = 114,
 
     /// <summary>The endpoint type is unknown.</summary>
     UnsupportedEndpointType = 115,
+
+    /// <summary>The regular expression of a subscription is not valid.</summary>
+    InvalidRegularExpression = 128,
 }

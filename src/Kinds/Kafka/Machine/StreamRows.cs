@@ -30,7 +30,7 @@ namespace Quorate.Kafka.Machine;
 /// segment    02 0 0 't' partition last u64      Segment: a MiB of batches that follow on one another; last: the last offset of them
 /// compaction 02 0 0 'k' partition               CompactionState
 /// group      02 0 0 'g' name                    GroupState
-/// member     02 0 0 'm' group u32 member u32 u8 0: MemberFacts, 1: MemberStanding, 2: the part that the leader gave it
+/// member     02 0 0 'm' group u32 member u32 u8 as MemberPart says
 /// offset     02 0 0 'o' group u32 topic 00 u32  GroupOffset; the last number is the partition's place in the topic
 /// open       02 0 0 'w' partition first u64     nothing: an open transaction has written from this offset on
 /// aborted    02 0 0 'x' partition marker u64    AbortedTransaction; marker: the offset of the batch that ended it

@@ -38,6 +38,8 @@ internal static class StreamWorks
         (JoinGroup.Number, JoinGroup.Apply),
         (SyncGroup.Number, SyncGroup.Apply),
         (Heartbeat.Number, Heartbeat.Apply),
+        (ConsumerHeartbeat.Number, ConsumerHeartbeat.Apply),
+        (ResolveTopics.Number, ResolveTopics.Apply),
         (LeaveGroup.Number, LeaveGroup.Apply),
         (CommitOffsets.Number, CommitOffsets.Apply),
         (DeleteGroup.Number, DeleteGroup.Apply),
@@ -84,12 +86,13 @@ internal static class StreamWorks
     /// <summary>What is at stake if such a command is refused for now.</summary>
     public static CommandUrgency UrgencyOf(byte number) => number switch
     {
-        Heartbeat.Number => CommandUrgency.MovesDeadline,
+        Heartbeat.Number or ConsumerHeartbeat.Number => CommandUrgency.MovesDeadline,
         DeleteTopic.Number or DeleteRecords.Number or ChangeSettings.Number or LeaveGroup.Number or DeleteGroup.Number or DeleteOffsets.Number => CommandUrgency.FreesSpace,
         EndTransaction.Number or AbortHung.Number => CommandUrgency.FreesSpace, // Readers wait for it. It takes a marker for each partition, and no other can begin meanwhile.
 
         // Consumers must be able to read a full topic before an operator deletes it.
         JoinGroup.Number or SyncGroup.Number or CommitOffsets.Number or TellPlace.Number => CommandUrgency.FreesSpace,
+        ResolveTopics.Number => CommandUrgency.FreesSpace,
 
         // These complete the deletion of a topic or the end of a transaction.
         CopyTopics.Number or ConfirmTopics.Number or ResyncShards.Number => CommandUrgency.FreesSpace,

@@ -35,6 +35,8 @@ internal sealed class CommandAccess(AuthBook users)
         [JoinGroup.Number] = new(AclOperation.Read, AclResource.Group),
         [SyncGroup.Number] = new(AclOperation.Read, AclResource.Group),
         [Heartbeat.Number] = new(AclOperation.Read, AclResource.Group),
+        [ConsumerHeartbeat.Number] = new(AclOperation.Read, AclResource.Group),
+        [ResolveTopics.Number] = new(AclOperation.Read, AclResource.Group),
         [LeaveGroup.Number] = new(AclOperation.Read, AclResource.Group),
         [CommitOffsets.Number] = new(AclOperation.Read, AclResource.Group),
         [DeleteGroup.Number] = new(AclOperation.Delete, AclResource.Group),

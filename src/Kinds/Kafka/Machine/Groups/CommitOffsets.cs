@@ -32,8 +32,13 @@ public static class CommitOffsets
         long keptFor = Math.Clamp(command.VarInt(), 0, MostKeptFor);
         StreamError judged = OffsetBook.Judge(state, name, who, isTransactional: false);
 
-        // Who works has no need of a heartbeat.
-        if (judged == StreamError.None && state.Groups.Find(state.Store, name) is { } group && group.Find(who.Id) is { } member) { Rebalance.Renew(state, group, member); }
+        // A commit counts as a heartbeat in a classic group. In other groups, only heartbeats revoke partitions.
+        if (judged == StreamError.None && state.Groups.Find(state.Store, name) is { State.IsConsumerProtocol: false } group
+            && group.Find(who.Id) is { } member)
+        {
+            Rebalance.Renew(state, group, member);
+        }
+
         while (command.Remaining > 0)
         {
             var told = ToldOffset.Read(ref command);

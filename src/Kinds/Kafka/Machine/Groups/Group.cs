@@ -9,6 +9,10 @@ internal sealed class Group(GroupBook book, string name, GroupState state)
     /// <summary>On the agenda: its name.</summary>
     public const byte AgendaKind = 10;
 
+    private const int MaxMembers = 5_000;
+    private const long MaxBytes = 8 * 1024 * 1024; // A classic leader gets all subscriptions in one response.
+
+    private readonly HashSet<GroupPartition> _held = [];
     private readonly SortedList<uint, GroupMember> _members = [];
     private readonly Dictionary<string, GroupMember> _byId = new(StringComparer.Ordinal);
     private readonly Dictionary<string, GroupMember> _byInstance = new(StringComparer.Ordinal);
@@ -66,9 +70,17 @@ internal sealed class Group(GroupBook book, string name, GroupState state)
     /// <param name="but">A member whose place it takes, if any.</param>
     public bool Suits(MemberFacts facts, string type, GroupMember? but)
     {
-        GroupMember[] others = [.. Members.Where(member => member != but)];
+        GroupMember[] others = [.. Members.Where(member => member != but && member.Subscription.IsClassic)];
         return others.Length == 0 || (State.ProtocolType == type && facts.Protocols.Any(protocol => Array.TrueForAll(others, other => other.Facts.Knows(protocol.Name))));
     }
+
+    /// <summary>True if a member may have facts and a subscription of this size. Null is a new member.</summary>
+    public bool HasRoom(GroupMember? member, long bytes) => member is null
+        ? All.Count < MaxMembers && Bytes + bytes <= MaxBytes
+        : Bytes - member.Facts.Bytes - member.Subscription.Bytes + bytes <= MaxBytes;
+
+    /// <summary>True if a member has the partition, or has yet to revoke it.</summary>
+    public bool IsHeld(GroupPartition partition) => _held.Contains(partition);
 
     /// <summary>Gives somebody the next number.</summary>
     public GroupMember Add(IStoreWriter store, Func<uint, MemberFacts> facts)
@@ -101,6 +113,33 @@ internal sealed class Group(GroupBook book, string name, GroupState state)
         store.Put(StreamRows.Member(State.Number, member.Number, MemberPart.Standing), book.Buffer.Written);
     }
 
+    /// <summary>Stores a member's subscription.</summary>
+    public void Put(IStoreWriter store, GroupMember member, ConsumerSubscription subscription)
+    {
+        Set(member, subscription);
+        book.Buffer.Clear();
+        subscription.Write(book.Buffer);
+        store.Put(StreamRows.Member(State.Number, member.Number, MemberPart.Subscription), book.Buffer.Written);
+    }
+
+    /// <summary>Stores a member's progress.</summary>
+    public void Put(IStoreWriter store, GroupMember member, ConsumerProgress progress)
+    {
+        Set(member, progress);
+        book.Buffer.Clear();
+        progress.Write(book.Buffer);
+        store.Put(StreamRows.Member(State.Number, member.Number, MemberPart.Progress), book.Buffer.Written);
+    }
+
+    /// <summary>Removes a member's subscription and progress, which frees its partitions.</summary>
+    public void RemoveConsumerRows(IStoreWriter store, GroupMember member)
+    {
+        Set(member, ConsumerSubscription.None);
+        Set(member, ConsumerProgress.None);
+        store.Delete(StreamRows.Member(State.Number, member.Number, MemberPart.Subscription));
+        store.Delete(StreamRows.Member(State.Number, member.Number, MemberPart.Progress));
+    }
+
     /// <summary>Keeps what the leader gave a member.</summary>
     public void Assign(IStoreWriter store, GroupMember member, ReadOnlySpan<byte> part) => store.Put(StreamRows.Member(State.Number, member.Number, MemberPart.Assignment), part);
 
@@ -109,6 +148,7 @@ internal sealed class Group(GroupBook book, string name, GroupState state)
     {
         Forget(member);
         _members.Remove(member.Number);
+        if (State.IsConsumerProtocol) { RemoveConsumerRows(store, member); }
         foreach (MemberPart part in (ReadOnlySpan<MemberPart>)[MemberPart.Facts, MemberPart.Standing, MemberPart.Assignment]) { store.Delete(StreamRows.Member(State.Number, member.Number, part)); }
     }
 
@@ -138,12 +178,28 @@ internal sealed class Group(GroupBook book, string name, GroupState state)
         {
             (uint number, MemberPart part) = StreamRows.MemberIn(rows.Key);
             if (part == MemberPart.Standing) { _members[number].Standing = MemberStanding.Read(rows.Value); }
+            if (part == MemberPart.Subscription) { Set(_members[number], ConsumerSubscription.Read(rows.Value)); }
+            if (part == MemberPart.Progress) { Set(_members[number], ConsumerProgress.Read(rows.Value)); }
             if (part != MemberPart.Facts) { continue; }
             var reader = new ByteReader(rows.Value);
             var member = new GroupMember(number) { Facts = MemberFacts.Read(ref reader) };
             _members.Add(number, member);
             Know(member);
         }
+    }
+
+    private void Set(GroupMember member, ConsumerSubscription subscription)
+    {
+        Count(subscription.Bytes - member.Subscription.Bytes);
+        member.Subscription = subscription;
+    }
+
+    private void Set(GroupMember member, ConsumerProgress progress)
+    {
+        _held.ExceptWith(member.Progress.Held);
+        _held.UnionWith(progress.Held);
+        book.Bytes += progress.Bytes - member.Progress.Bytes;
+        member.Progress = progress;
     }
 
     private void Know(GroupMember member)
@@ -180,4 +236,13 @@ internal sealed class GroupMember(uint number)
 
     /// <summary>How far it is.</summary>
     public MemberStanding Standing { get; set; }
+
+    /// <summary>Its subscription, in a group of the consumer protocol.</summary>
+    public ConsumerSubscription Subscription { get; set; } = ConsumerSubscription.None;
+
+    /// <summary>Its epoch and partitions, in a group of the consumer protocol.</summary>
+    public ConsumerProgress Progress { get; set; } = ConsumerProgress.None;
+
+    /// <summary>When its session timeout or its rebalance timeout ends, whichever is first.</summary>
+    public long Deadline => Progress.RespondBy > 0 ? Math.Min(Progress.RespondBy, Standing.Deadline) : Standing.Deadline;
 }

@@ -38,6 +38,18 @@ public static class GroupQueries
         return all;
     }
 
+    /// <summary>Returns the subscription of a member of a group of the consumer protocol.</summary>
+    internal static ConsumerSubscription SubscriptionOf(IStoreReader store, uint group, uint member) =>
+        store.TryGet(StreamRows.Member(group, member, MemberPart.Subscription), out ReadOnlySpan<byte> value)
+            ? ConsumerSubscription.Read(value)
+            : ConsumerSubscription.None;
+
+    /// <summary>Returns the progress of such a member.</summary>
+    internal static ConsumerProgress ProgressOf(IStoreReader store, uint group, uint member) =>
+        store.TryGet(StreamRows.Member(group, member, MemberPart.Progress), out ReadOnlySpan<byte> value)
+            ? ConsumerProgress.Read(value)
+            : ConsumerProgress.None;
+
     /// <summary>The answer to somebody who has joined; null if it is not there yet.</summary>
     /// <param name="store">The view.</param>
     /// <param name="name">The group's name.</param>
@@ -46,6 +58,7 @@ public static class GroupQueries
     {
         if (Find(store, name) is not { } group || group.Number != ticket.Group || FindMember(store, ticket.Group, ticket.Number) is not { } member) { return new(StreamError.UnknownMemberId); }
         if (member.Id != ticket.Member) { return new(StreamError.FencedInstanceId); }
+        if (group.IsConsumerProtocol) { return new(StreamError.None, ticket.Generation, member.Protocols[0].Name, "", []); }
         if (group.Generation < ticket.Generation) { return null; }
 
         // It may be a later generation than the one it joined for: then it is in that too.
@@ -64,8 +77,9 @@ public static class GroupQueries
     {
         if (Find(store, name) is not { } group || group.Number != ticket.Group || FindMember(store, ticket.Group, ticket.Number) is not { } member) { return new(StreamError.UnknownMemberId, []); }
         if (member.Id != who.Id) { return new(StreamError.FencedInstanceId, []); }
-        if (group.Generation != who.Generation || group.IsOpen) { return new(StreamError.RebalanceInProgress, []); }
-        if (group.Phase != GroupPhase.Stable) { return null; }
+        int generation = group.IsConsumerProtocol ? ProgressOf(store, ticket.Group, ticket.Number).Epoch : group.Generation;
+        if (generation != who.Generation || group.IsOpen) { return new(StreamError.RebalanceInProgress, []); }
+        if (group.Phase != GroupPhase.Stable && !group.IsConsumerProtocol) { return null; }
         return new(StreamError.None, store.TryGet(StreamRows.Member(ticket.Group, ticket.Number, MemberPart.Assignment), out ReadOnlySpan<byte> part) ? part.ToArray() : []);
     }
 

@@ -19,6 +19,12 @@ public enum GroupPhase : byte
 
     /// <summary>All have their parts.</summary>
     Stable = 4,
+
+    /// <summary>In the consumer protocol: the next heartbeat computes a new target assignment.</summary>
+    Assigning = 5,
+
+    /// <summary>In the consumer protocol: some members have not reached their targets.</summary>
+    Reconciling = 6,
 }
 
 /// <summary>A group as its row has it. Times are the shard's clock, in milliseconds.</summary>
@@ -60,6 +66,9 @@ public sealed record GroupState
     /// <summary>When its offsets are looked at next.</summary>
     public long SweepAt { get; init; }
 
+    /// <summary>True if the server assigns the partitions (KIP-848). The generation is the assignment epoch.</summary>
+    public bool IsConsumerProtocol { get; init; }
+
     /// <summary>True while members join.</summary>
     public bool IsOpen => Phase is GroupPhase.Gathering or GroupPhase.Joining;
 
@@ -81,6 +90,7 @@ public sealed record GroupState
             Ends = (long)reader.VarUInt(),
             LookAt = (long)reader.VarUInt(),
             SweepAt = (long)reader.VarUInt(),
+            IsConsumerProtocol = reader.Remaining > 0 && reader.Bool(),
         };
     }
 
@@ -106,5 +116,6 @@ public sealed record GroupState
         to.VarUInt((ulong)Ends);
         to.VarUInt((ulong)LookAt);
         to.VarUInt((ulong)SweepAt);
+        if (IsConsumerProtocol) { to.Bool(true); } // The row of a classic group is the same in every release.
     }
 }

@@ -26,7 +26,10 @@ public static class Heartbeat
         if (error == StreamError.None)
         {
             Rebalance.Renew(state, group!, member!);
-            if (group!.State.IsOpen) { error = StreamError.RebalanceInProgress; }
+            if (group!.State.IsConsumerProtocol ? ClassicMembers.MustRejoin(state, group, member!) : group.State.IsOpen)
+            {
+                error = StreamError.RebalanceInProgress;
+            }
         }
 
         reply.U16((ushort)error);

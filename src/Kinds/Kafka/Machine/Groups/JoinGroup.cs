@@ -14,8 +14,6 @@ public static class JoinGroup
 
     private const int LeastSession = 6_000; // Kafka's group.min.session.timeout.ms and group.max.session.timeout.ms.
     private const int MostSession = 1_800_000;
-    private const int MostMembers = 5_000;
-    private const long MostBytes = 8 * 1024 * 1024; // The leader gets all that members say in one answer, and sends all parts in one request.
 
     /// <summary>Writes the command.</summary>
     /// <param name="to">Gets it.</param>
@@ -58,7 +56,19 @@ public static class JoinGroup
         GroupMember? known = facts.Id.Length > 0 && facts.Instance is null ? group.Find(facts.Id) : group.FindInstance(facts.Instance);
         if (facts.Id.Length > 0 && known?.Facts.Id != facts.Id) { return JoinTicket.Refused(known is null ? StreamError.UnknownMemberId : StreamError.FencedInstanceId, facts.Id); }
         if (!group.Suits(facts, type, known)) { return JoinTicket.Refused(StreamError.InconsistentGroupProtocol, facts.Id); }
-        if (group.Bytes - (known?.Facts.Bytes ?? 0) + facts.Bytes > MostBytes || (known is null && group.All.Count >= MostMembers)) { return JoinTicket.Refused(StreamError.GroupMaxSizeReached, facts.Id); }
+        if (group.State is { IsConsumerProtocol: true, Phase: GroupPhase.Empty })
+        {
+            group.State = group.State with { IsConsumerProtocol = false, Protocol = "" };
+        }
+
+        ConsumerSubscription? subscription = !group.State.IsConsumerProtocol ? ConsumerSubscription.None
+            : type == Subscription.Consumers ? ClassicMembers.SubscriptionOf(facts) : null;
+        if (subscription is null) { return JoinTicket.Refused(StreamError.InconsistentGroupProtocol, facts.Id); }
+        if (!group.HasRoom(known, facts.Bytes + subscription.Bytes))
+        {
+            return JoinTicket.Refused(StreamError.GroupMaxSizeReached, facts.Id);
+        }
+
         if (group.State.ProtocolType != type) { group.State = group.State with { ProtocolType = type }; }
 
         if (known is null)
@@ -74,11 +84,18 @@ public static class JoinGroup
             return Join(state, group, added);
         }
 
+        if (group.State.IsConsumerProtocol)
+        {
+            group.Put(state.Store, known, facts.Id.Length > 0 ? facts : facts with { Id = NextId(state, group, facts) });
+            return Join(state, group, known);
+        }
+
         return facts.Id.Length == 0 ? Return(state, group, known, facts) : JoinAgain(state, group, known, facts);
     }
 
     private static JoinTicket Join(StreamState state, Group group, GroupMember member)
     {
+        if (group.State.IsConsumerProtocol) { return ClassicMembers.Join(state, group, member); }
         int generation = group.State.Generation;
         Rebalance.Join(state, group, member);
         return new(StreamError.None, member.Facts.Id, group.State.Number, member.Number, generation + 1, IsLed: false);
@@ -105,9 +122,7 @@ public static class JoinGroup
     {
         string protocol = group.State.Protocol;
         bool isSame = facts.Knows(protocol) && Subscription.IsSame(group.State.ProtocolType, member.Facts.MetadataFor(protocol).Span, facts.MetadataFor(protocol).Span);
-        uint number = group.State.LastMember + 1;
-        group.State = group.State with { LastMember = number, Changes = group.State.Changes + 1 };
-        group.Put(state.Store, member, facts with { Id = NewId(state, group, number, facts) });
+        group.Put(state.Store, member, facts with { Id = NextId(state, group, facts) });
 
         // While the leader divides, it does so for the old id: then all have to begin anew.
         if (!isSame || group.State.Phase != GroupPhase.Stable) { return Join(state, group, member); }
@@ -122,6 +137,13 @@ public static class JoinGroup
 
         // If it leads, it must not divide anew: nobody would be told. So it is told that another one leads.
         return new(StreamError.None, member.Facts.Id, group.State.Number, member.Number, group.State.Generation, IsLed: true);
+    }
+
+    /// <summary>Returns a new member id, and wakes the requests that wait under an id that it replaces.</summary>
+    internal static string NextId(StreamState state, Group group, MemberFacts facts)
+    {
+        group.State = group.State with { LastMember = group.State.LastMember + 1, Changes = group.State.Changes + 1 };
+        return NewId(state, group, group.State.LastMember, facts);
     }
 
     // Never given twice: no number is, and the time is in it for states that are restored from a backup.

@@ -34,6 +34,9 @@ public readonly record struct MemberClaim(int Generation, string Id, string? Ins
         member = null;
         if (group is null) { return StreamError.UnknownMemberId; }
         StreamError error = group.Identify(who.Id, who.Instance, out member);
-        return error != StreamError.None ? error : who.Generation == group.State.Generation ? StreamError.None : StreamError.IllegalGeneration;
+        if (error != StreamError.None) { return error; }
+        if (!member!.Subscription.IsClassic) { return StreamError.UnknownMemberId; }
+        int generation = group.State.IsConsumerProtocol ? member.Progress.Epoch : group.State.Generation;
+        return who.Generation == generation ? StreamError.None : StreamError.IllegalGeneration;
     }
 }

@@ -14,6 +14,12 @@ public enum MemberPart : byte
 
     /// <summary>What the leader gave it, as it came.</summary>
     Assignment = 2,
+
+    /// <summary><see cref="ConsumerSubscription"/>, in a group of the consumer protocol.</summary>
+    Subscription = 3,
+
+    /// <summary><see cref="ConsumerProgress"/>, in a group of the consumer protocol.</summary>
+    Progress = 4,
 }
 
 /// <summary>What a member says when it joins.</summary>

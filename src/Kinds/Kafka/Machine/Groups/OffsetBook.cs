@@ -30,6 +30,13 @@ internal static class OffsetBook
         if (group is null) { return who.Generation < 0 ? StreamError.None : StreamError.IllegalGeneration; }
         if (who.Generation < 0 && !group.Members.Any()) { return StreamError.None; }
         if (who.IsNone) { return isTransactional ? StreamError.None : StreamError.UnknownMemberId; }
+        if (group.Identify(who.Id, who.Instance, out GroupMember? member) == StreamError.None
+            && !member!.Subscription.IsClassic)
+        {
+            if (member.Progress.Accepts(who.Generation)) { return StreamError.None; }
+            return isTransactional ? StreamError.IllegalGeneration : StreamError.StaleMemberEpoch;
+        }
+
         StreamError error = MemberClaim.Judge(group, who, out _);
         return error == StreamError.None && !isTransactional && group.State.Phase == GroupPhase.Syncing ? StreamError.RebalanceInProgress : error;
     }

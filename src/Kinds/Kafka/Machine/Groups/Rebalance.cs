@@ -48,7 +48,8 @@ internal static class Rebalance
         if (!member.Facts.IsPromised)
         {
             group.State = group.State with { Changes = group.State.Changes + 1 };
-            if (group.State.Phase is GroupPhase.Syncing or GroupPhase.Stable) { Begin(state, group); }
+            if (group.State.IsConsumerProtocol) { TargetAssignment.Invalidate(state, group); }
+            else if (group.State.Phase is GroupPhase.Syncing or GroupPhase.Stable) { Begin(state, group); }
         }
 
         EndIfAllAreHere(state, group);
@@ -70,11 +71,11 @@ internal static class Rebalance
         // One that was put on the agenda before an earlier one is passed over.
         if (state.Groups.Find(state.Store, Encoding.UTF8.GetString(rest)) is not { } group || group.State.LookAt > state.Clock) { return; }
         group.State = group.State with { LookAt = 0 };
-        foreach (GroupMember member in group.All.Where(member => !IsWaiting(group, member) && member.Standing.Deadline <= state.Clock).ToArray()) { Remove(state, group, member); }
+        foreach (GroupMember member in group.All.Where(member => !IsWaiting(group, member) && member.Deadline <= state.Clock).ToArray()) { Remove(state, group, member); }
         if (group.State.Ends != 0 && group.State.Ends <= state.Clock) { EndPhase(state, group); }
         if (group.State.SweepAt <= state.Clock && !OffsetBook.Sweep(state, group)) { return; }
         long next = group.State.Ends == 0 ? group.State.SweepAt : Math.Min(group.State.SweepAt, group.State.Ends);
-        group.LookBy(state, group.All.Where(member => !IsWaiting(group, member)).Select(static member => member.Standing.Deadline).Append(next).Min());
+        group.LookBy(state, group.All.Where(member => !IsWaiting(group, member)).Select(static member => member.Deadline).Append(next).Min());
     }
 
     // Who waits for an answer cannot give signs of life: the phase ends the wait, and then its time begins anew.

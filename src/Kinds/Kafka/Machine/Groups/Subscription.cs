@@ -9,7 +9,8 @@ namespace Quorate.Kafka.Machine.Groups;
 /// </summary>
 internal static class Subscription
 {
-    private const string Consumers = "consumer"; // The type of groups whose members speak so.
+    /// <summary>The protocol type of groups whose members are consumers.</summary>
+    public const string Consumers = "consumer";
 
     /// <summary>The topics that a group's members read; null if that is not known.</summary>
     public static SortedSet<string>? TopicsOf(Group group)
@@ -18,7 +19,10 @@ internal static class Subscription
         var all = new SortedSet<string>(StringComparer.Ordinal);
         foreach (GroupMember member in group.Members)
         {
-            if (Read(member.Facts.MetadataFor(group.State.Protocol).Span) is not { } topics) { return null; }
+            IEnumerable<string>? topics = group.State.IsConsumerProtocol
+                ? member.Subscription.Names.Concat(member.Subscription.Resolved)
+                : Read(member.Facts.MetadataFor(group.State.Protocol).Span);
+            if (topics is null) { return null; }
             all.UnionWith(topics);
         }
 
@@ -29,7 +33,8 @@ internal static class Subscription
     public static bool IsSame(string type, ReadOnlySpan<byte> before, ReadOnlySpan<byte> now) =>
         type != Consumers || before.SequenceEqual(now) || (Read(before) is { } old && Read(now) is { } topics && old.SetEquals(topics));
 
-    private static SortedSet<string>? Read(ReadOnlySpan<byte> metadata)
+    /// <summary>Returns the topics of a subscription; null if it is malformed.</summary>
+    public static SortedSet<string>? Read(ReadOnlySpan<byte> metadata)
     {
         if (metadata.Length < 6) { return null; }
         var topics = new SortedSet<string>(StringComparer.Ordinal);
