@@ -21,6 +21,7 @@ public sealed class FirstSeedsTests
     [InlineData("kafka", 4)]
     [InlineData("kafka-shards", 4)]
     [InlineData("groups", 4)]
+    [InlineData("group-protocols", 3)]
     [InlineData("order", 8)]
     [InlineData("objects", 6)]
     [InlineData("volumes", 3)]

@@ -7,8 +7,8 @@ cd "$(dirname "$0")"
 # Where the tests look for npm's packages.
 home=/usr/local/lib/kafka-clients
 
-# Debian's kafka-python is too old for transactions, so conda-forge's is installed beside it.
-newer="python=3.12 kafka-python=2.3"
+# Debian's kafka-python is too old for transactions, and its librdkafka for KIP-848, so conda-forge's are added.
+newer="python=3.12 kafka-python=2.3 python-confluent-kafka=2.14"
 has_newer_kafka_python() { [ "$(cat "$home/python/installed" 2>/dev/null)" = "$newer" ]; }
 
 install_newer_kafka_python() {

@@ -86,7 +86,7 @@ internal sealed class KafkaCluster : IDisposable
         return python;
     }
 
-    /// <summary>The Python whose kafka-python has transactions, or a skip with the reason.</summary>
+    /// <summary>The Python with kafka-python 2.3 and librdkafka 2.14, or a skip with the reason.</summary>
     public static string FindNewerPython()
     {
         const string Python = "/usr/local/lib/kafka-clients/python/bin/python";

@@ -18,13 +18,18 @@ public sealed class KafkaGroupTests(ITestOutputHelper output)
     {
         string python = KafkaCluster.FindPython();
         string packages = KafkaCluster.FindNodePackages();
+        string newer = KafkaCluster.FindNewerPython();
+        int mixed = 0;
         using var kafka = new KafkaCluster(3);
         Tool.Run(python, [KafkaCluster.Script("groups.py"), "create", kafka.Brokers, Topic, "6"]).Succeeded();
         using var groups = new Groups(
         [
-            ("kafka-python", () => new RunningTool(python, KafkaCluster.Script("member.py"), "kafka-python", kafka.Brokers, Topic, "kafka-python")),
-            ("librdkafka", () => new RunningTool(python, KafkaCluster.Script("member.py"), "librdkafka", kafka.Brokers, Topic, "librdkafka")),
+            ("kafka-python", () => Member(python, "kafka-python", "kafka-python")),
+            ("librdkafka", () => Member(python, "librdkafka", "librdkafka")),
             ("kafkajs", () => new RunningTool("/usr/bin/env", $"NODE_PATH={packages}", Tool.Find("node"), KafkaCluster.Script("member.cjs"), kafka.Brokers, Topic, "kafkajs")),
+            ("classic", () => Member(newer, "librdkafka", "classic")),
+            ("consumer", () => Member(newer, "librdkafka-consumer", "consumer")),
+            ("mixed", () => Member(newer, mixed++ % 2 == 0 ? "librdkafka" : "librdkafka-consumer", "mixed")),
         ]);
         groups.StartMembers(2);
         await SettleAsync(0);
@@ -54,6 +59,9 @@ public sealed class KafkaGroupTests(ITestOutputHelper output)
         kafka.Cluster.StartAll();
         await SettleAsync(4);
 
+        RunningTool Member(string program, string library, string group) =>
+            new(program, KafkaCluster.Script("member.py"), library, kafka.Brokers, Topic, group);
+
         async Task LoseLeaderAsync()
         {
             (await kafka.FindLeaderAsync()).Kill();
@@ -82,6 +90,14 @@ public sealed class KafkaGroupTests(ITestOutputHelper output)
                 Assert.Equal(Enumerable.Range(Each, round * Each), groups.Read(name).Distinct().Order());
             }
         }
+    }
+
+    [Fact]
+    public void Librdkafka_uses_the_features_of_the_consumer_protocol()
+    {
+        string python = KafkaCluster.FindNewerPython();
+        using var kafka = new KafkaCluster(1);
+        Assert.Equal("ok", Tool.Run(python, [KafkaCluster.Script("consumer_protocol.py"), kafka.Brokers]).Succeeded().Trim());
     }
 
     // KIP-345.

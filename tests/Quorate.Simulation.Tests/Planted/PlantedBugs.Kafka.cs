@@ -57,11 +57,27 @@ internal static partial class PlantedBugs
                 "who keeps its place by a name has to stand still while the others share anew, and tell its offset before it hears of that and before its session ends"),
         },
         new("kafka-a-transaction-moves-a-group-that-has-gone-on", 0, "OffsetBook.Judge", "if (who.IsNone) { return isTransactional", "if (isTransactional || who.IsNone) { return isTransactional") { Scenario = "groups" },
-        new("kafka-a-group-does-not-wait-for-its-transactions", 0, "OffsetFetchApi.ServeAsync", "{ Pending: > 0 }", "{ Pending: > 9 }") { Scenario = "groups" },
+        new("kafka-a-group-does-not-wait-for-its-transactions", 0, "OffsetFetchApi.Describe", "{ Pending: > 0 }", "{ Pending: > 9 }") { Scenario = "groups" },
         new("kafka-who-is-left-out-keeps-its-part", 0, "SyncGroup.Apply",
             "{ group.Assign(state.Store, each, parts.GetValueOrDefault(each.Facts.Id)); }",
             "{ if (parts.TryGetValue(each.Facts.Id, out byte[]? part)) { group.Assign(state.Store, each, part); } }") { Scenario = "groups" },
         new("kafka-the-silent-stay", 0, "Rebalance.Renew",
             "long deadline = state.Clock + member.Facts.SessionTimeout;", "long deadline = state.Clock + (member.Facts.SessionTimeout * 100L);") { Scenario = "groups" },
+        new("kafka-a-partition-is-assigned-before-it-is-revoked", 0, "Reconciliation.Available",
+            "!group.IsHeld(partition)", "!group.IsHeld(partition) || !member.Progress.Assigned.Contains(partition)")
+        { Scenario = "group-protocols" },
+        new("kafka-an-evicted-member-holds-its-partitions", 0, "Group.RemoveConsumerRows",
+            "Set(member, ConsumerProgress.None);", "member.Progress = ConsumerProgress.None;")
+        { Scenario = "group-protocols" },
+        new("kafka-a-converted-group-forgets-its-owners", 0, "ProtocolChange.AdoptMembers",
+            "GroupPartition.Sorted(assigned.Concat(revoking))", "GroupPartition.Sorted(revoking)")
+        { Scenario = "group-protocols" },
+        new("kafka-a-stale-member-epoch-commits", 0, "OffsetBook.Judge",
+            "member.Progress.Accepts(who.Generation)", "who.Generation <= member.Progress.Epoch")
+        {
+            Test = new(
+                UnitTests, "Quorate.Tests.Kafka.Machine.ConsumerProtocolTests.An_epoch_commits_until_it_loses_a_partition",
+                "a commit has to arrive after its member has revoked the partition and the next owner has committed"),
+        },
     ];
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Quorate.Core;
 using Quorate.Kafka.Door.Apis;
 using Quorate.Kafka.Machine.Access;
 
@@ -21,15 +22,15 @@ internal sealed record KafkaApi(short Key, string Name, short Advertised, short 
         new(1, "Fetch", 4, 4, 17, 12, FetchApi.ServeAsync) { Waits = true, Needs = AclOperation.Read },
         new(2, "ListOffsets", 1, 1, 10, 6, ListOffsetsApi.ServeAsync),
         new(3, "Metadata", 0, 0, 13, 9, MetadataApi.ServeAsync),
-        new(8, "OffsetCommit", 2, 2, 7, 8, OffsetCommitApi.ServeAsync),
-        new(9, "OffsetFetch", 1, 1, 7, 6, OffsetFetchApi.ServeAsync),
+        new(8, "OffsetCommit", 2, 2, 9, 8, OffsetCommitApi.ServeAsync),
+        new(9, "OffsetFetch", 1, 1, 9, 6, OffsetFetchApi.ServeAsync),
         new(10, "FindCoordinator", 0, 0, 6, 3, FindCoordinatorApi.ServeAsync),
-        new(11, "JoinGroup", 0, 0, 5, 6, JoinGroupApi.ServeAsync) { Waits = true },
-        new(12, "Heartbeat", 0, 0, 3, 4, HeartbeatApi.ServeAsync),
-        new(13, "LeaveGroup", 0, 0, 3, 4, LeaveGroupApi.ServeAsync),
-        new(14, "SyncGroup", 0, 0, 3, 4, SyncGroupApi.ServeAsync) { Waits = true },
-        new(15, "DescribeGroups", 0, 0, 4, 5, DescribeGroupsApi.ServeAsync),
-        new(16, "ListGroups", 0, 0, 2, 3, ListGroupsApi.ServeAsync),
+        new(11, "JoinGroup", 0, 0, 9, 6, JoinGroupApi.ServeAsync) { Waits = true },
+        new(12, "Heartbeat", 0, 0, 4, 4, HeartbeatApi.ServeAsync),
+        new(13, "LeaveGroup", 0, 0, 5, 4, LeaveGroupApi.ServeAsync),
+        new(14, "SyncGroup", 0, 0, 5, 4, SyncGroupApi.ServeAsync) { Waits = true },
+        new(15, "DescribeGroups", 0, 0, 6, 5, DescribeGroupsApi.ServeAsync),
+        new(16, "ListGroups", 0, 0, 5, 3, ListGroupsApi.ServeAsync),
         new(17, "SaslHandshake", 0, 0, 1, 2, SaslHandshakeApi.ServeAsync) { IsForStrangers = true },
         new(ApiVersionsApi.Key, "ApiVersions", 0, 0, 4, 3, ApiVersionsApi.ServeAsync) { IsForStrangers = true },
         new(19, "CreateTopics", 0, 0, 7, 5, CreateTopicsApi.ServeAsync) { Needs = AclOperation.Create },
@@ -41,7 +42,7 @@ internal sealed record KafkaApi(short Key, string Name, short Advertised, short 
         new(25, "AddOffsetsToTxn", 0, 0, 4, 3, AddOffsetsToTxnApi.ServeAsync),
         new(26, "EndTxn", 0, 0, 4, 3, EndTxnApi.ServeAsync),
         new(27, "WriteTxnMarkers", 0, 0, 1, 1, WriteTxnMarkersApi.ServeAsync),
-        new(28, "TxnOffsetCommit", 0, 0, 3, 3, TxnOffsetCommitApi.ServeAsync),
+        new(28, "TxnOffsetCommit", 0, 0, 4, 3, TxnOffsetCommitApi.ServeAsync),
         new(29, "DescribeAcls", 0, 0, 3, 2, AclsApi.DescribeAsync),
         new(30, "CreateAcls", 0, 0, 3, 2, AclsApi.CreateAsync),
         new(31, "DeleteAcls", 0, 0, 3, 2, AclsApi.DeleteAsync),
@@ -51,7 +52,7 @@ internal sealed record KafkaApi(short Key, string Name, short Advertised, short 
         new(35, "DescribeLogDirs", 0, 0, 4, 2, LogDirsApi.DescribeAsync),
         new(SaslAuthenticateApi.Key, "SaslAuthenticate", 0, 0, 2, 2, SaslAuthenticateApi.ServeAsync) { IsForStrangers = true },
         new(37, "CreatePartitions", 0, 0, 3, 2, CreatePartitionsApi.ServeAsync) { Needs = AclOperation.Alter },
-        new(42, "DeleteGroups", 0, 0, 1, 2, DeleteGroupsApi.ServeAsync),
+        new(42, "DeleteGroups", 0, 0, 2, 2, DeleteGroupsApi.ServeAsync),
         new(43, "ElectLeaders", 0, 0, 2, 2, ElectLeadersApi.ServeAsync) { Needs = AclOperation.Alter },
         new(44, "IncrementalAlterConfigs", 0, 0, 1, 1, AlterConfigsApi.ServeIncrementalAsync) { Needs = AclOperation.AlterConfigs },
         new(45, "AlterPartitionReassignments", 0, 0, 0, 0, ReassignmentsApi.AlterAsync) { Needs = AclOperation.Alter },
@@ -67,6 +68,11 @@ internal sealed record KafkaApi(short Key, string Name, short Advertised, short 
         new(61, "DescribeProducers", 0, 0, 0, 0, DescribeProducersApi.ServeAsync) { Needs = AclOperation.Read },
         new(65, "DescribeTransactions", 0, 0, 0, 0, DescribeTransactionsApi.ServeAsync),
         new(66, "ListTransactions", 0, 0, 1, 0, ListTransactionsApi.ServeAsync),
+        new(68, "ConsumerGroupHeartbeat", 0, 0, 1, 0, ConsumerGroupHeartbeatApi.ServeAsync)
+        {
+            Level = FeatureLevel.Kafka4,
+        },
+        new(69, "ConsumerGroupDescribe", 0, 0, 1, 0, ConsumerGroupDescribeApi.ServeAsync),
         new(75, "DescribeTopicPartitions", 0, 0, 0, 0, DescribeTopicPartitionsApi.ServeAsync),
 
         // Quorate's own request is never advertised, because some clients fail on an API key that they do not know.

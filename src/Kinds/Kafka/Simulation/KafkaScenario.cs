@@ -32,6 +32,19 @@ internal static class KafkaScenario
         };
     }
 
+    /// <summary>The same with the consumer protocol: for all members, or mixed with the classic one.</summary>
+    public static SimPlan GroupProtocols(ulong seed)
+    {
+        var random = new Prng(seed ^ 0x848);
+        SimPlan plan = Groups(seed);
+        KafkaMemberWorkload workload = (KafkaMemberWorkload)plan.Workloads[0] with
+        {
+            ConsumerProtocolPercent = random.Chance(1, 3) ? 100 : 30 + random.Below(40),
+            Keys = 2 + random.Below(5),
+        };
+        return plan with { Workloads = [workload] };
+    }
+
     /// <summary>Requests to the Kafka door that arrive long after their clients have given them up, asked again on another connection, and gone on.</summary>
     public static SimPlan LateRequests(ulong seed) => NarrowScenarios.Plan(
         seed, 0x1A7E,

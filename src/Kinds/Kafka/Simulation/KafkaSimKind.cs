@@ -22,6 +22,10 @@ internal static class KafkaSimKind
                 "Consumers join and leave a group under random faults: at-least-once and exactly-once delivery.",
                 KafkaScenario.Groups),
             new(
+                "group-protocols",
+                "Consumers of the classic protocol and of KIP-848 share one group under random faults.",
+                KafkaScenario.GroupProtocols),
+            new(
                 "order",
                 "Producers without idempotence pipeline requests of mixed sizes while leaders change.",
                 OrderScenario.Plan),

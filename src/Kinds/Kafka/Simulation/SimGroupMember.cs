@@ -1,5 +1,6 @@
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
+using Quorate.Kafka.Machine.Groups;
 using Quorate.Simulation;
 
 namespace Quorate.Kafka.Simulation;
@@ -15,7 +16,7 @@ namespace Quorate.Kafka.Simulation;
 /// <param name="partitions">How many partitions that has.</param>
 /// <param name="instance">The name by which its place is kept; null if it has none.</param>
 /// <param name="isOld">It joins as clients did before they were given an id first.</param>
-internal sealed class SimGroupMember(SimCluster cluster, SimKafkaClient client, string group, string topic, int partitions, string? instance, bool isOld)
+internal sealed partial class SimGroupMember(SimCluster cluster, SimKafkaClient client, string group, string topic, int partitions, string? instance, bool isOld)
 {
     /// <summary>Milliseconds of silence after which it is put out: no group takes less.</summary>
     public const int SessionMillis = 6_000;
@@ -43,6 +44,12 @@ internal sealed class SimGroupMember(SimCluster cluster, SimKafkaClient client, 
     /// <summary>Joins, and asks for its part: it has one then, if all went well.</summary>
     public void Join(Action done)
     {
+        if (ConsumerId is not null)
+        {
+            JoinOrAdopt(done);
+            return;
+        }
+
         (Parts, IsCalled) = (null, false);
         bool hasInstance = !isOld || instance is not null;
         client.Ask(
@@ -103,7 +110,13 @@ internal sealed class SimGroupMember(SimCluster cluster, SimKafkaClient client, 
     }
 
     /// <summary>Gives a sign of life.</summary>
-    public void Beat(Action done) => client.Ask(12, 3, to =>
+    public void Beat(Action done)
+    {
+        if (ConsumerId is null) { BeatClassic(done); }
+        else { SendHeartbeat(Generation, done); }
+    }
+
+    private void BeatClassic(Action done) => client.Ask(12, 3, to =>
     {
         to.String(group);
         WriteClaim(to);
@@ -115,7 +128,13 @@ internal sealed class SimGroupMember(SimCluster cluster, SimKafkaClient client, 
     });
 
     /// <summary>Leaves, as clients do that are closed.</summary>
-    public void Leave(Action done) => client.Ask(13, 3, to =>
+    public void Leave(Action done)
+    {
+        if (ConsumerId is null) { LeaveClassic(done); }
+        else { SendHeartbeat(instance is null ? ConsumerReport.Leaves : ConsumerReport.StepsAway, done); }
+    }
+
+    private void LeaveClassic(Action done) => client.Ask(13, 3, to =>
     {
         to.String(group);
         to.List([_id], (each, id) =>
@@ -287,6 +306,6 @@ internal sealed class SimGroupMember(SimCluster cluster, SimKafkaClient client, 
         {
             from.String();
             return from.List(static each => each.Int32());
-        })[0];
+        }).SingleOrDefault([]);
     }
 }

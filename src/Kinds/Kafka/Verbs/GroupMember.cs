@@ -1,7 +1,8 @@
 using Quorate.Cli;
 using Quorate.Kafka.Door.Client;
-using Quorate.Kafka.Door.Wire;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Machine;
+using Quorate.Kafka.Machine.Groups;
 using Quorate.Kafka.Machine.Records;
 
 namespace Quorate.Kafka.Verbs;
@@ -16,10 +17,6 @@ namespace Quorate.Kafka.Verbs;
 /// <param name="start">Where to begin in partitions of which the group has read nothing.</param>
 internal sealed class GroupMember(StreamClient client, string group, StreamTopic topic, long start)
 {
-    private const short JoinGroup = 11;
-    private const short Heartbeat = 12;
-    private const short LeaveGroup = 13;
-    private const short SyncGroup = 14;
     private const string Range = "range";
     private const int SilenceMilliseconds = 10_000; // Then the others go on without us.
     private const int RebalanceMilliseconds = 30_000;
@@ -38,7 +35,8 @@ internal sealed class GroupMember(StreamClient client, string group, StreamTopic
         if (Environment.TickCount64 - _lastHeartbeat >= HeartbeatMilliseconds)
         {
             _lastHeartbeat = Environment.TickCount64;
-            if (!IsIn(await SayAsync(Heartbeat, 1, static _ => { }, stop))) { return []; }
+            var heartbeat = new HeartbeatRequest { GroupId = group, Generation = _generation, MemberId = _member };
+            if (!IsIn(await client.AskAsync(heartbeat, 1, static response => response.Error, stop))) { return []; }
         }
 
         return await _fetch.ReadAsync(wait, stop);
@@ -64,15 +62,8 @@ internal sealed class GroupMember(StreamClient client, string group, StreamTopic
         using var time = new CancellationTokenSource(TimeSpan.FromSeconds(2));
         try
         {
-            await client.AskAsync(
-                LeaveGroup, 1,
-                to =>
-                {
-                    to.String(group);
-                    to.String(_member);
-                },
-                static answer => answer.Remaining,
-                time.Token);
+            var request = new LeaveGroupRequest { GroupId = group, MemberId = _member };
+            await client.AskAsync(request, 1, static response => response.Error, time.Token);
         }
         catch (Exception e) when (e is OperationCanceledException or CliException or StreamException)
         {
@@ -103,17 +94,20 @@ internal sealed class GroupMember(StreamClient client, string group, StreamTopic
         while (true)
         {
             _done.Clear();
-            (StreamError error, int generation, string leader, string member, List<(string Member, List<string> Topics)> members) = await AskToJoinAsync(stop);
-            if (error == StreamError.UnknownMemberId)
+            JoinGroupResponse joined = await AskToJoinAsync(stop);
+            if (joined.Error == StreamError.UnknownMemberId)
             {
                 _member = "";
                 continue;
             }
 
-            KafkaClient.Demand(error, $"group {group}");
-            (_member, _generation) = (member, generation);
-            Dictionary<string, List<StreamPartition>> shares = leader == member ? Share(members, await TopicsAsync(members, stop)) : [];
-            (error, List<StreamPartition> own) = await SyncAsync(shares, stop);
+            KafkaClient.Demand(joined.Error, $"group {group}");
+            (_member, _generation) = (joined.MemberId, joined.Generation);
+            List<(string Member, List<string> Topics)> members =
+                [.. joined.Members.Select(static each => (each.MemberId, (Subscription.Read(each.Metadata.Span) ?? []).ToList()))];
+            Dictionary<string, List<StreamPartition>> shares =
+                joined.Leader == _member ? Share(members, await TopicsAsync(members, stop)) : [];
+            (StreamError error, List<StreamPartition> own) = await SyncAsync(shares, stop);
             if (!IsIn(error)) { continue; }
             _lastHeartbeat = Environment.TickCount64;
             _fetch.Next.Clear();
@@ -137,77 +131,34 @@ internal sealed class GroupMember(StreamClient client, string group, StreamTopic
         return read.SetEquals([topic.Name]) ? [await client.TopicAsync(topic.Name, makes: false, stop)] : (await client.TopicsAsync(stop)).FindAll(one => read.Contains(one.Name));
     }
 
-    private Task<(StreamError Error, int Generation, string Leader, string Member, List<(string Member, List<string> Topics)> Members)> AskToJoinAsync(CancellationToken stop) => client.AskAsync(
-        JoinGroup, 2,
-        to =>
+    private Task<JoinGroupResponse> AskToJoinAsync(CancellationToken stop) => client.AskAsync(
+        new JoinGroupRequest
         {
-            to.String(group);
-            to.Int32(SilenceMilliseconds);
-            to.Int32(RebalanceMilliseconds);
-            to.String(_member);
-            to.String("consumer");
-            to.Count(1);
-            to.String(Range);
-            var subscription = new WireWriter();
-            subscription.Int16(0);
-            subscription.List([topic.Name], static (each, name) => each.String(name));
-            subscription.Count(-1);
-            to.Blob(subscription.Bytes.Written);
+            GroupId = group,
+            SessionTimeoutMs = SilenceMilliseconds,
+            RebalanceTimeoutMs = RebalanceMilliseconds,
+            MemberId = _member,
+            ProtocolType = Subscription.Consumers,
+            Protocols = [new() { Name = Range, Metadata = ClassicPayloads.WriteSubscription([topic.Name]) }],
         },
-        static answer =>
-        {
-            answer.Int32();
-            (StreamError error, int generation) = ((StreamError)answer.Int16(), answer.Int32());
-            answer.String();
-            return (error, generation, answer.String(), answer.String(), answer.List(static member =>
-            {
-                string name = member.String();
-                var subscription = new WireReader(member.Bytes() ?? default);
-                subscription.Int16();
-                return (name, subscription.List(static topic => topic.String()));
-            }));
-        },
-        stop, more: TimeSpan.FromMilliseconds(RebalanceMilliseconds));
+        2, static response => response, stop, more: TimeSpan.FromMilliseconds(RebalanceMilliseconds));
 
-    private Task<(StreamError Error, List<StreamPartition> Own)> SyncAsync(Dictionary<string, List<StreamPartition>> shares, CancellationToken stop) => client.AskAsync(
-        SyncGroup, 1,
-        to =>
+    private Task<(StreamError Error, List<StreamPartition> Own)> SyncAsync(
+        Dictionary<string, List<StreamPartition>> shares, CancellationToken stop) => client.AskAsync(
+        new SyncGroupRequest
         {
-            to.String(group);
-            to.Int32(_generation);
-            to.String(_member);
-            to.List(shares, static (each, share) =>
+            GroupId = group,
+            Generation = _generation,
+            MemberId = _member,
+            Assignments = [.. shares.Select(static share => new SyncGroupRequest.Member
             {
-                each.String(share.Key);
-                var assignment = new WireWriter();
-                assignment.Int16(0);
-                assignment.ByTopic(share.Value, static (_, _) => { });
-                assignment.Count(-1);
-                each.Blob(assignment.Bytes.Written);
-            });
+                MemberId = share.Key,
+                Assignment = ClassicPayloads.WriteAssignment(
+                    share.Value.Select(static each => new GroupPartition(each.Topic, 0, each.Number))),
+            })],
         },
-        static answer =>
-        {
-            answer.Int32();
-            return ((StreamError)answer.Int16(), GroupCalls.ReadAssignment(answer.Bytes() ?? default));
-        },
+        1, static response => (response.Error, GroupCalls.ReadAssignment(response.Assignment)),
         stop, more: TimeSpan.FromMilliseconds(RebalanceMilliseconds));
-
-    private Task<StreamError> SayAsync(short key, short version, Action<WireWriter> write, CancellationToken stop) => client.AskAsync(
-        key, version,
-        to =>
-        {
-            to.String(group);
-            to.Int32(_generation);
-            to.String(_member);
-            write(to);
-        },
-        static answer =>
-        {
-            answer.Int32();
-            return (StreamError)answer.Int16();
-        },
-        stop);
 
     // False if the members are about to change, or have gone on without this one: it joins anew before it reads on.
     private bool IsIn(StreamError error)

@@ -12,7 +12,8 @@ internal sealed record LogMember(HistoryOperation Operation, long Generation, st
 /// <param name="Operation">The operation.</param>
 /// <param name="Generation">The last generation that the member knew.</param>
 /// <param name="Offset">The next offset to be read.</param>
-internal sealed record LogCommit(HistoryOperation Operation, long Generation, long Offset);
+/// <param name="By">The member, if each member has its own generation, as in KIP-848; otherwise null.</param>
+internal sealed record LogCommit(HistoryOperation Operation, long Generation, long Offset, string? By);
 
 /// <summary>
 /// The one consumer group of a history: a partition has one owner in a generation, who begins where the last one was; nobody passes a record that no member was given; and a record that
@@ -46,11 +47,15 @@ internal sealed class LogGroup(IReadOnlyCollection<LogPartition> partitions, Fin
     }
 
     // Once anybody is in a generation, nobody of an earlier one is heard.
+    // If each member has its own generation, only the next owner of the partition fences a member.
     private void CheckGenerations(LogPartition partition)
     {
         foreach (LogCommit commit in partition.Commits.Where(static commit => commit.Operation.Outcome == HistoryOutcome.Ok))
         {
-            LogMember? newer = partitions.SelectMany(static each => each.Members).FirstOrDefault(member => member.Generation > commit.Generation && member.Operation.Returned < commit.Operation.Invoked);
+            IEnumerable<LogMember> successors = commit.By is null
+                ? partitions.SelectMany(static each => each.Members).Where(each => each.Generation > commit.Generation)
+                : partition.Members.Where(each => each.Generation >= commit.Generation && each.By != commit.By);
+            LogMember? newer = successors.FirstOrDefault(member => member.Operation.Returned < commit.Operation.Invoked);
             if (newer is null) { continue; }
             findings.Add(
                 "commit of an old generation", $"The group was in generation {newer.Generation}, and took offset {commit.Offset} of {partition.Name} from a member of generation {commit.Generation}.",
@@ -66,7 +71,8 @@ internal sealed class LogGroup(IReadOnlyCollection<LogPartition> partitions, Fin
                 && (commit.Generation < member.Generation || (commit.Generation == member.Generation && commit.Operation.Returned < member.Asked)))
             .MaxBy(static commit => (commit.Generation, commit.Operation.Invoked));
         LogCommit[] told = [.. partition.Commits.Where(commit => commit.Offset == member.Offset && commit.Operation.Outcome != HistoryOutcome.Failed)];
-        if (last is not null && member.Offset < last.Offset && !told.Any(commit => commit.Operation.IsUnknown && commit.Generation >= last.Generation))
+        if (last is not null && member.Offset < last.Offset && !told.Any(commit => commit.Operation.IsUnknown
+            && (commit.Generation >= last.Generation || (commit.By is not null && commit.By == last.By))))
         {
             findings.Add(
                 "commit lost", $"The group was at offset {last.Offset} of {partition.Name}, and a later member began at offset {member.Offset}.",

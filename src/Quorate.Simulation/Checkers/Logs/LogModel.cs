@@ -124,7 +124,8 @@ internal sealed class LogPartition(string name, Findings findings)
                 break;
             case "commit":
                 long offset = operation.Invoke.Value is { ValueKind: JsonValueKind.Number } told && told.TryGetInt64(out long number) ? number : throw asked.Bad("commit has no \"value\"; it is the next offset to be read");
-                Commits.Add(new LogCommit(operation, asked.Number("generation"), offset));
+                string? by = asked.Has("by") ? asked.Text("by") : null;
+                Commits.Add(new LogCommit(operation, asked.Number("generation"), offset, by));
                 break;
             default:
                 throw asked.Bad($"the log model knows send, poll, drain, assign and commit, and this is \"{operation.Function}\"");

@@ -51,10 +51,17 @@ def with_kafka_python():
 
 def with_librdkafka():
     from confluent_kafka import Consumer, KafkaException
-    consumer = Consumer({
-        "bootstrap.servers": brokers, "group.id": group, "auto.offset.reset": "earliest", "enable.auto.commit": False, "session.timeout.ms": 6000,
-        "heartbeat.interval.ms": 1000, "reconnect.backoff.max.ms": 500, **(
-            {"group.instance.id": sys.argv[5], "session.timeout.ms": 60000} if len(sys.argv) > 5 else {"partition.assignment.strategy": "cooperative-sticky"})})
+    settings = {
+        "bootstrap.servers": brokers, "group.id": group, "auto.offset.reset": "earliest", "enable.auto.commit": False,
+        "reconnect.backoff.max.ms": 500}
+    if library == "librdkafka-consumer":
+        settings["group.protocol"] = "consumer"
+    elif len(sys.argv) > 5:
+        settings |= {"group.instance.id": sys.argv[5], "session.timeout.ms": 60000, "heartbeat.interval.ms": 1000}
+    else:
+        settings |= {"session.timeout.ms": 6000, "heartbeat.interval.ms": 1000}
+        settings["partition.assignment.strategy"] = "cooperative-sticky"
+    consumer = Consumer(settings)
     consumer.subscribe([topic], on_assign=lambda _, parts: given(parts))
     is_committed = True
     while not stop.is_set():

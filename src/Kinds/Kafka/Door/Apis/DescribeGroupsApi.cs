@@ -1,4 +1,6 @@
 using Quorate.Core;
+using Quorate.Kafka.Door.Messages;
+using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Groups;
@@ -6,48 +8,67 @@ using Quorate.Replication;
 
 namespace Quorate.Kafka.Door.Apis;
 
-/// <summary>Tells tools who is in a group, and what each has.</summary>
+/// <summary>Describes groups of both protocols in the terms of the classic one, so that old tools see them all.</summary>
 internal static class DescribeGroupsApi
 {
-    /// <summary>Serves it.</summary>
+    /// <summary>Serves the request.</summary>
     public static async ValueTask ServeAsync(KafkaCall call)
     {
-        List<string> names = call.Request.List(static from => from.String());
-        bool wantsOperations = call.Version >= 3 && call.Request.Bool();
-        using IReadView? view = await call.Session.Keyspace.ReadAsync(ReadLevel.Linearizable, call.Session.Gone).ConfigureAwait(false);
-        if (call.Version >= 1) { call.Answer.Int32(0); }
-        call.Answer.List(names, (to, name) =>
+        DescribeGroupsRequest request = call.Read<DescribeGroupsRequest>();
+        using IReadView? view =
+            await call.Session.Keyspace.ReadAsync(ReadLevel.Linearizable, call.Session.Gone).ConfigureAwait(false);
+        call.Reply(new DescribeGroupsResponse
         {
-            bool isRefused = view is not null && !call.May(view, AclResource.Group, name);
-            GroupState? group = view is null || isRefused ? null : GroupQueries.Find(view, name);
-            bool isStable = group?.Phase == GroupPhase.Stable;
-            call.WriteError(view is null ? StreamError.CoordinatorNotAvailable : isRefused ? StreamError.GroupAuthorizationFailed : StreamError.None);
-            to.String(name);
-            to.String(view is null || isRefused ? "" : PhaseOf(group));
-            to.String(group?.ProtocolType ?? "");
-            to.String(isStable ? group!.Protocol : "");
-            to.List(group is null ? [] : GroupQueries.Members(view!, group.Number), (_, member) =>
-            {
-                to.String(member.Facts.Id);
-                if (call.Version >= 4) { to.String(member.Facts.Instance); }
-                to.String(member.Facts.ClientId);
-                to.String(member.Facts.Host);
-                to.Blob(isStable ? member.Facts.MetadataFor(group!.Protocol).Span : []);
-                to.Blob(isStable ? member.Assignment : []);
-            });
-            if (call.Version < 3) { return; }
-            to.Int32(wantsOperations && view is not null && !isRefused
-                ? AuthorizedOperations.OfGroup(call, view, name) : AuthorizedOperations.Omitted);
+            Groups = request.Groups.Lazily(name =>
+                view is null ? new() { GroupId = name, Error = StreamError.CoordinatorNotAvailable }
+                : call.May(view, AclResource.Group, name) ? Describe(call, view, name, request)
+                : new() { GroupId = name, Error = StreamError.GroupAuthorizationFailed }),
         });
     }
 
-    // Kafka's words.
-    private static string PhaseOf(GroupState? group) => group?.Phase switch
+    private static DescribeGroupsResponse.Group Describe(
+        KafkaCall call, IReadView view, string name, DescribeGroupsRequest request)
     {
-        null => "Dead",
-        GroupPhase.Gathering or GroupPhase.Joining => "PreparingRebalance",
-        GroupPhase.Syncing => "CompletingRebalance",
-        GroupPhase.Stable => "Stable",
-        _ => "Empty",
-    };
+        GroupState? group = GroupQueries.Find(view, name);
+        bool isError = group is null && call.Version >= 6;
+        return new()
+        {
+            Error = isError ? StreamError.GroupIdNotFound : StreamError.None,
+            ErrorMessage = isError ? "The group does not exist." : null,
+            GroupId = name,
+            State = group is null ? "Dead" : GroupNames.ClassicStateOf(group),
+            ProtocolType = group?.ProtocolType ?? "",
+            Protocol = group?.Phase is GroupPhase.Stable or GroupPhase.Reconciling ? group.Protocol : "",
+            Members = group is null ? [] : GroupQueries.Members(view, group.Number)
+                .Lazily(member => Describe(view, group, member.Number, member.Facts, member.Assignment)),
+            AuthorizedOperations = request.IncludeAuthorizedOperations
+                ? AuthorizedOperations.OfGroup(call, view, name)
+                : AuthorizedOperations.Omitted,
+        };
+    }
+
+    private static DescribeGroupsResponse.Member Describe(
+        IReadView view, GroupState group, uint number, MemberFacts facts, byte[] assignment)
+    {
+        var member = new DescribeGroupsResponse.Member
+        {
+            MemberId = facts.Id,
+            InstanceId = facts.Instance,
+            ClientId = facts.ClientId,
+            ClientHost = facts.Host,
+        };
+        if (group.IsConsumerProtocol)
+        {
+            member.Metadata =
+                ClassicPayloads.WriteSubscription(GroupQueries.SubscriptionOf(view, group.Number, number).Topics);
+            member.Assignment =
+                ClassicPayloads.WriteAssignment(GroupQueries.ProgressOf(view, group.Number, number).Assigned);
+        }
+        else if (group.Phase == GroupPhase.Stable)
+        {
+            (member.Metadata, member.Assignment) = (facts.MetadataFor(group.Protocol), assignment);
+        }
+
+        return member;
+    }
 }

@@ -1,6 +1,7 @@
 using System.Net;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Groups;
@@ -11,6 +12,9 @@ namespace Quorate.Kafka.Door.Apis;
 /// <summary>What requests about groups have alike.</summary>
 internal static class GroupRequests
 {
+    /// <summary>A request with more offsets becomes several commands, so that it does not hold up others.</summary>
+    public const int MaxOffsetsPerCommand = 2_000;
+
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
     /// <summary>Proposes a command. Whatever but a lack of rights keeps it from being done, the client is to look for the coordinator again: that is any node which has a leader.</summary>
@@ -59,6 +63,25 @@ internal static class GroupRequests
 
         return null;
     }
+
+    /// <summary>Gives each partition of a topic the next error code.</summary>
+    public static TopicOutcome Outcome(string topic, IEnumerable<int> partitions, Func<StreamError> next) => new()
+    {
+        Name = topic,
+        Partitions = [.. partitions.Select(index => new TopicOutcome.Partition { Index = index, Error = next() })],
+    };
+
+    /// <summary>Groups an assignment by topic, and leaves out change topics that no longer exist.</summary>
+    public static List<(Guid Id, string Name, int[] Indexes)> ByTopic(
+        KafkaCall call, IReadView view, IEnumerable<GroupPartition> partitions) =>
+    [
+        .. from partition in partitions
+           group partition.Index by (partition.Topic, partition.TopicId) into topic
+           let ids = call.Session.Keyspace.TopicIds
+           let id = topic.Key.TopicId == 0 ? ids.Of(view, topic.Key.Topic) : ids.Of(topic.Key.TopicId)
+           where id != Guid.Empty
+           select (id, topic.Key.Topic, topic.ToArray()),
+    ];
 
     /// <summary>Where a client is, as Kafka's tools show it.</summary>
     public static string HostOf(KafkaSession session) => $"/{(IPEndPoint.TryParse(session.Address, out IPEndPoint? place) ? place.Address : session.Address)}";

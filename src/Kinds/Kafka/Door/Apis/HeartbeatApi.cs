@@ -1,5 +1,5 @@
 using Quorate.Core;
-using Quorate.Kafka.Door.Wire;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Groups;
@@ -7,21 +7,19 @@ using Quorate.Kafka.Machine.Topics;
 
 namespace Quorate.Kafka.Door.Apis;
 
-/// <summary>Keeps a member in its group, and tells it whether it has to join anew.</summary>
+/// <summary>Keeps a classic member in its group, and reports whether it must rejoin.</summary>
 internal static class HeartbeatApi
 {
-    /// <summary>Serves it.</summary>
+    /// <summary>Serves the request.</summary>
     public static async ValueTask ServeAsync(KafkaCall call)
     {
-        WireReader request = call.Request;
-        string group = call.About(AclResource.Group, request.String());
-        int generation = request.Int32();
-        string id = request.String();
+        HeartbeatRequest request = call.Read<HeartbeatRequest>();
+        string group = call.About(AclResource.Group, request.GroupId);
         var command = new ByteWriter(128);
-        Heartbeat.Write(command, group, new(generation, id, call.Version >= 3 ? request.NullableString() : null));
+        Heartbeat.Write(command, group, new(request.Generation, request.MemberId, request.InstanceId));
         (StreamError error, ReadOnlyMemory<byte> reply) =
             await GroupRequests.ProposeAsync(call, group, command).ConfigureAwait(false);
-        if (call.Version >= 1) { call.Answer.Int32(0); }
-        call.WriteError(error == StreamError.None ? CreateTopic.ReadReply(reply.Span) : error);
+        if (error == StreamError.None) { error = CreateTopic.ReadReply(reply.Span); }
+        call.Reply(new HeartbeatResponse { Error = error });
     }
 }

@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
@@ -6,45 +7,42 @@ using Quorate.Kafka.Machine.Groups;
 
 namespace Quorate.Kafka.Door.Apis;
 
-/// <summary>Takes a client into a group. It is answered when all members have joined, or too much time has passed.</summary>
+/// <summary>Adds a classic member to a group. The response waits until all members have joined or timed out.</summary>
 internal static class JoinGroupApi
 {
     private static readonly TimeSpan Farewell = TimeSpan.FromSeconds(1);
 
-    /// <summary>Serves it.</summary>
+    /// <summary>Serves the request.</summary>
     public static async ValueTask ServeAsync(KafkaCall call)
     {
-        WireReader request = call.Request;
-        string group = call.About(AclResource.Group, request.String());
-        int session = request.Int32();
-        int rebalance = call.Version >= 1 ? request.Int32() : session;
-        string id = request.String();
-        string? instance = call.Version >= 5 ? request.NullableString() : null;
-        string type = request.String();
-        List<GroupProtocol> protocols = request.List(static from => new GroupProtocol(from.String(), from.Bytes() ?? default));
+        JoinGroupRequest request = call.Read<JoinGroupRequest>();
+        string group = call.About(AclResource.Group, request.GroupId);
+        var facts = new MemberFacts(
+            request.MemberId, request.InstanceId, call.Session.ClientId, GroupRequests.HostOf(call.Session),
+            request.SessionTimeoutMs, request.RebalanceTimeoutMs,
+            [.. request.Protocols.Select(static protocol => new GroupProtocol(protocol.Name, protocol.Metadata))]);
         var command = new ByteWriter();
-        JoinGroup.Write(command, group, needsId: call.Version >= 4, type, new MemberFacts(id, instance, call.Session.ClientId, GroupRequests.HostOf(call.Session), session, rebalance, [.. protocols]));
-
-        (StreamError error, ReadOnlyMemory<byte> reply) = await GroupRequests.ProposeAsync(call, command).ConfigureAwait(false);
-        JoinTicket ticket = error == StreamError.None ? JoinTicket.Read(reply.Span) : new(error, id, 0, 0, 0, IsLed: false);
-        JoinAnswer? answer = null;
-        if (ticket.Error == StreamError.None)
+        JoinGroup.Write(command, group, needsId: call.Version >= 4, request.ProtocolType, facts);
+        (StreamError error, ReadOnlyMemory<byte> reply) =
+            await GroupRequests.ProposeAsync(call, command).ConfigureAwait(false);
+        JoinTicket ticket = error == StreamError.None ? JoinTicket.Read(reply.Span) : JoinTicket.Refused(error, facts.Id);
+        try
         {
-            try
-            {
-                answer = await GroupRequests.WaitAsync(call, group, view => GroupQueries.AnswerJoin(view, group, ticket)).ConfigureAwait(false);
-            }
-            catch (OperationCanceledException) when (id.Length == 0 && instance is null)
-            {
-                await LeaveAsync(call, group, ticket.Member).ConfigureAwait(false);
-                throw;
-            }
+            // From version 9, a static leader that returns is told that it leads, but must not assign (KIP-814).
+            JoinTicket awaited = ticket with { IsLed = ticket.IsLed && call.Version < 9 };
+            JoinAnswer? answer = ticket.Error != StreamError.None ? new(ticket.Error)
+                : await GroupRequests.WaitAsync(call, group, view => GroupQueries.AnswerJoin(view, group, awaited))
+                    .ConfigureAwait(false);
+            Reply(call, request.ProtocolType, ticket, answer ?? new(StreamError.CoordinatorNotAvailable));
         }
-
-        Write(call, ticket, answer);
+        catch (OperationCanceledException) when (facts is { Id: "", Instance: null })
+        {
+            await LeaveAsync(call, group, ticket.Member).ConfigureAwait(false);
+            throw;
+        }
     }
 
-    // Nobody will ever say this id: the client is gone and has not heard it. The others need not wait until it was silent for long enough.
+    // The client has gone without learning its id, so the others need not wait for its session timeout.
     private static async ValueTask LeaveAsync(KafkaCall call, string group, string member)
     {
         using var limit = new CancellationTokenSource(Farewell, call.Session.Keyspace.Scheduler);
@@ -53,20 +51,21 @@ internal static class JoinGroupApi
         await call.Session.Keyspace.ProposeAsync(command.WrittenMemory, limit.Token).ConfigureAwait(false);
     }
 
-    private static void Write(KafkaCall call, in JoinTicket ticket, JoinAnswer? joined)
-    {
-        WireWriter answer = call.Answer;
-        if (call.Version >= 2) { answer.Int32(0); }
-        call.WriteError(ticket.Error != StreamError.None ? ticket.Error : joined?.Error ?? StreamError.CoordinatorNotAvailable);
-        answer.Int32(joined?.Generation ?? -1);
-        answer.String(joined?.Protocol ?? "");
-        answer.String(joined?.Leader ?? "");
-        answer.String(ticket.Member);
-        answer.List(joined?.Members ?? [], (to, member) =>
+    private static void Reply(KafkaCall call, string type, in JoinTicket ticket, JoinAnswer answer) =>
+        call.Reply(new JoinGroupResponse
         {
-            to.String(member.Id);
-            if (call.Version >= 5) { to.String(member.Instance); }
-            to.Blob(member.MetadataFor(joined!.Protocol).Span);
+            Error = answer.Error,
+            Generation = answer.Generation,
+            ProtocolType = answer.Error == StreamError.None ? type : null,
+            ProtocolName = answer.Error == StreamError.None || call.Version < 7 ? answer.Protocol : null,
+            Leader = answer.Leader,
+            SkipAssignment = ticket.IsLed && answer.Leader == ticket.Member,
+            MemberId = ticket.Member,
+            Members = answer.Members.Lazily(member => new JoinGroupResponse.Member
+            {
+                MemberId = member.Id,
+                InstanceId = member.Instance,
+                Metadata = member.MetadataFor(answer.Protocol),
+            }),
         });
-    }
 }

@@ -1,34 +1,34 @@
 using Quorate.Core;
-using Quorate.Kafka.Door.Wire;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Groups;
 
 namespace Quorate.Kafka.Door.Apis;
 
-/// <summary>Members leave a group, so that the others need not wait until they were silent for long enough.</summary>
+/// <summary>Removes members from a group, so that the others need not wait for their session timeouts.</summary>
 internal static class LeaveGroupApi
 {
-    /// <summary>Serves it.</summary>
+    /// <summary>Serves the request.</summary>
     public static async ValueTask ServeAsync(KafkaCall call)
     {
-        WireReader request = call.Request;
-        string group = call.About(AclResource.Group, request.String());
+        LeaveGroupRequest request = call.Read<LeaveGroupRequest>();
+        string group = call.About(AclResource.Group, request.GroupId);
         bool isList = call.Version >= 3;
-        List<(string Id, string? Instance)> members = isList ? request.List(static from => (from.String(), from.NullableString())) : [(request.String(), null)];
+        IReadOnlyList<LeaveGroupRequest.Member> members =
+            isList ? request.Members : [new() { MemberId = request.MemberId }];
         var command = new ByteWriter();
-        LeaveGroup.Write(command, group, members);
+        LeaveGroup.Write(command, group, members.Select(static member => (member.MemberId, member.InstanceId)));
         (StreamError error, ReadOnlyMemory<byte> reply) =
             await GroupRequests.ProposeAsync(call, group, command).ConfigureAwait(false);
-        List<StreamError> left = error == StreamError.None ? LeaveGroup.ReadReply(reply.Span) : [];
-        if (call.Version >= 1) { call.Answer.Int32(0); }
-        call.WriteError(error != StreamError.None || isList ? error : left[0]);
-        if (!isList) { return; }
-        call.Answer.List([.. members.Zip(left)], (to, member) =>
+        List<StreamError> errors = error == StreamError.None ? LeaveGroup.ReadReply(reply.Span) : [];
+        call.Reply(new LeaveGroupResponse
         {
-            to.String(member.First.Id);
-            to.String(member.First.Instance);
-            call.WriteError(member.Second);
+            Error = error != StreamError.None || isList ? error : errors[0],
+            Members = [.. members.Zip(errors, Outcome)],
         });
     }
+
+    private static LeaveGroupResponse.Member Outcome(LeaveGroupRequest.Member member, StreamError error) =>
+        new() { MemberId = member.MemberId, InstanceId = member.InstanceId, Error = error };
 }

@@ -1,44 +1,39 @@
 using Quorate.Core;
-using Quorate.Kafka.Door.Wire;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Groups;
 
 namespace Quorate.Kafka.Door.Apis;
 
-/// <summary>Keeps how far a group has come.</summary>
+/// <summary>Commits the offsets of a group.</summary>
 internal static class OffsetCommitApi
 {
-    /// <summary>Serves it.</summary>
+    /// <summary>Serves the request.</summary>
     public static async ValueTask ServeAsync(KafkaCall call)
     {
-        WireReader request = call.Request;
-        string group = call.About(AclResource.Group, request.String());
-        int generation = request.Int32();
-        string id = request.String();
-        string? instance = call.Version >= 7 ? request.NullableString() : null;
-        long keptFor = call.Version <= 4 ? request.Int64() : -1;
-        List<(string Topic, List<ToldOffset> Offsets)> topics = request.List(from =>
+        OffsetCommitRequest request = call.Read<OffsetCommitRequest>();
+        string group = call.About(AclResource.Group, request.GroupId);
+        var who = new MemberClaim(request.Generation, request.MemberId, request.InstanceId);
+        IEnumerable<ToldOffset> offsets = request.Topics.SelectMany(static topic => topic.Partitions.Select(
+            each => new ToldOffset(topic.Name, each.Index, each.Offset, each.LeaderEpoch, each.Metadata ?? "")));
+        var errors = new Queue<StreamError>();
+        StreamError failure = StreamError.None;
+        foreach (ToldOffset[] part in offsets.Chunk(GroupRequests.MaxOffsetsPerCommand).DefaultIfEmpty([]))
         {
-            string topic = from.String();
-            return (topic, from.List(part => new ToldOffset(topic, part.Int32(), part.Int64(), call.Version >= 6 ? part.Int32() : -1, part.NullableString() ?? "")));
-        });
-        var command = new ByteWriter();
-        CommitOffsets.Write(command, group, new(generation, id, instance), keptFor, topics.SelectMany(static topic => topic.Offsets));
-        (StreamError error, ReadOnlyMemory<byte> reply) = await GroupRequests.ProposeAsync(call, command).ConfigureAwait(false);
-
-        if (call.Version >= 3) { call.Answer.Int32(0); }
-        var errors = new Queue<StreamError>(error == StreamError.None ? LeaveGroup.ReadReply(reply.Span) : []);
-        call.Answer.Count(topics.Count);
-        foreach ((string topic, List<ToldOffset> offsets) in topics)
-        {
-            call.Answer.String(topic);
-            call.Answer.Count(offsets.Count);
-            foreach (ToldOffset offset in offsets)
-            {
-                call.Answer.Int32(offset.Partition);
-                call.WriteError(errors.TryDequeue(out StreamError each) ? each : error);
-            }
+            var command = new ByteWriter();
+            CommitOffsets.Write(command, group, who, request.RetentionMs, part);
+            (failure, ReadOnlyMemory<byte> reply) =
+                await GroupRequests.ProposeAsync(call, command).ConfigureAwait(false);
+            if (failure != StreamError.None) { break; }
+            LeaveGroup.ReadReply(reply.Span).ForEach(errors.Enqueue);
         }
+
+        IEnumerable<TopicOutcome> topics = request.Topics.Select(
+            topic => GroupRequests.Outcome(topic.Name, topic.Partitions.Select(static each => each.Index), Next));
+        call.Reply(new OffsetCommitResponse { Topics = [.. topics] });
+
+        StreamError Next() => !errors.TryDequeue(out StreamError error) ? failure
+            : error == StreamError.StaleMemberEpoch && call.Version < 9 ? StreamError.IllegalGeneration : error;
     }
 }

@@ -1,35 +1,40 @@
 using Quorate.Core;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Groups;
 
 namespace Quorate.Kafka.Door.Apis;
 
-/// <summary>Forgets offsets of a group, for topics that it reads no more.</summary>
+/// <summary>Deletes offsets of a group, for topics that it no longer reads.</summary>
 internal static class OffsetDeleteApi
 {
-    /// <summary>Serves it.</summary>
+    /// <summary>Serves the request.</summary>
     public static async ValueTask ServeAsync(KafkaCall call)
     {
-        string group = call.About(AclResource.Group, call.Request.String());
-        List<(string Topic, List<int> Partitions)> topics = call.Request.List(static from => (from.String(), from.List(static part => part.Int32())));
-        var command = new ByteWriter();
-        DeleteOffsets.Write(command, group, topics.SelectMany(static topic => topic.Partitions.Select(part => (topic.Topic, part))));
-        (StreamError error, ReadOnlyMemory<byte> reply) =
-            await GroupRequests.ProposeAsync(call, group, command).ConfigureAwait(false);
-
-        var errors = new Queue<StreamError>(error == StreamError.None ? LeaveGroup.ReadReply(reply.Span) : [error]);
-        error = errors.Dequeue();
-        call.WriteError(error);
-        call.Answer.Int32(0);
-        call.Answer.List(error == StreamError.None ? topics : [], (to, topic) =>
+        OffsetDeleteRequest request = call.Read<OffsetDeleteRequest>();
+        string group = call.About(AclResource.Group, request.GroupId);
+        IEnumerable<(string, int)> partitions =
+            request.Topics.SelectMany(static topic => topic.Partitions.Select(index => (topic.Name, index)));
+        var errors = new Queue<StreamError>();
+        StreamError failure = StreamError.None;
+        foreach ((string, int)[] part in partitions.Chunk(GroupRequests.MaxOffsetsPerCommand).DefaultIfEmpty([]))
         {
-            to.String(topic.Topic);
-            to.List(topic.Partitions, (_, part) =>
-            {
-                to.Int32(part);
-                call.WriteError(errors.Dequeue());
-            });
+            var command = new ByteWriter();
+            DeleteOffsets.Write(command, group, part);
+            (StreamError error, ReadOnlyMemory<byte> reply) =
+                await GroupRequests.ProposeAsync(call, group, command).ConfigureAwait(false);
+            List<StreamError> codes = error == StreamError.None ? LeaveGroup.ReadReply(reply.Span) : [error];
+            failure = codes[0];
+            if (failure != StreamError.None) { break; }
+            codes[1..].ForEach(errors.Enqueue);
+        }
+
+        call.Reply(errors.Count == 0 && failure != StreamError.None ? new() { Error = failure } : new OffsetDeleteResponse
+        {
+            Topics = [.. request.Topics.Select(topic => GroupRequests.Outcome(topic.Name, topic.Partitions, Next))],
         });
+
+        StreamError Next() => errors.TryDequeue(out StreamError error) ? error : failure;
     }
 }

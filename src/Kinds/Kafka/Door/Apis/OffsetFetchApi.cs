@@ -1,5 +1,6 @@
 using Quorate.Core;
 using Quorate.FrontDoors.Transactions;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
@@ -9,56 +10,89 @@ using Quorate.Replication;
 
 namespace Quorate.Kafka.Door.Apis;
 
-/// <summary>Tells how far a group has come. Always linearizable: who takes over a partition must not begin before the last commit.</summary>
+/// <summary>Returns committed offsets. The read is linearizable, so a new owner sees its predecessor's commits.</summary>
 internal static class OffsetFetchApi
 {
-    /// <summary>Serves it.</summary>
+    /// <summary>Serves the request.</summary>
     public static async ValueTask ServeAsync(KafkaCall call)
     {
-        WireReader request = call.Request;
-        string name = call.About(AclResource.Group, request.String());
-        List<(string Topic, List<int> Partitions)>? asked = request.NullableList(static from =>
+        OffsetFetchRequest request = call.Read<OffsetFetchRequest>();
+        if (request.Topics is null && call.Version < 2)
         {
-            (string, List<int>) topic = (from.String(), from.List(static part => part.Int32()));
-            from.Tags();
-            return topic;
-        });
-        if (asked is null && call.Version < 2) { throw new MalformedRequestException("the list of topics is missing"); }
-        bool isStable = call.Version >= 7 && request.Bool();
-        using IReadView? view = await ReadUnlockedAsync(call, name).ConfigureAwait(false);
-        StreamError error = view is null ? StreamError.CoordinatorNotAvailable : call.May(view, AclResource.Group, name) ? StreamError.None : StreamError.GroupAuthorizationFailed;
-        GroupState? group = error != StreamError.None ? null : GroupQueries.Find(view!, name);
-        IEnumerable<(string Topic, int Partition, GroupOffset? Offset)> found = asked is not null
-            ? asked.SelectMany(topic => topic.Partitions.Select(part => (topic.Topic, part, group is null ? null : GroupQueries.FindOffset(view!, group.Number, topic.Topic, part))))
-            : group is null ? [] : GroupQueries.Offsets(view!, group.Number).Where(each => call.May(view!, AclResource.Topic, each.Topic))
-                .Where(static each => each.Offset is not { Offset: -1, Metadata: "" }) // Staged, but not committed.
-                .Select(static each => (each.Topic, each.Partition, (GroupOffset?)each.Offset));
+            throw new MalformedRequestException("the list of topics is missing");
+        }
 
-        WireWriter answer = call.Answer;
-        if (call.Version >= 3) { answer.Int32(0); }
-        answer.List([.. found.GroupBy(static each => each.Topic)], (to, topic) =>
+        IReadOnlyList<OffsetFetchRequest.Group> groups =
+            call.Version >= 8 ? request.Groups : [new() { GroupId = request.GroupId, Topics = request.Topics }];
+        using IReadView? view = await ReadUnlockedAsync(call, groups).ConfigureAwait(false);
+        var response = new OffsetFetchResponse
         {
-            bool isRefused = error == StreamError.None && !call.May(view!, AclResource.Topic, topic.Key);
-            to.String(topic.Key);
-            to.List([.. topic], (_, each) =>
+            Groups = groups.Lazily(group => Fetch(call, view, group, request.RequireStable)),
+        };
+        if (call.Version < 8 && response.Groups is [var only])
+        {
+            (response.Topics, response.Error) = (only.Topics, only.Error);
+        }
+
+        call.Reply(response);
+    }
+
+    private static OffsetFetchResponse.Group Fetch(
+        KafkaCall call, IReadView? view, OffsetFetchRequest.Group asked, bool isStable)
+    {
+        string name = call.About(AclResource.Group, asked.GroupId);
+        GroupState? group = view is null ? null : GroupQueries.Find(view, name);
+        StreamError error = view is null ? StreamError.CoordinatorNotAvailable
+            : call.May(view, AclResource.Group, name) ? CheckMember(view, group, asked)
+            : StreamError.GroupAuthorizationFailed;
+        if (error != StreamError.None) { group = null; }
+        IReadOnlyList<TopicPartitions> topics = asked.Topics ?? (group is null ? [] : Committed(call, view!, group));
+        return new() { GroupId = name, Error = error, Topics = topics.Lazily(FetchTopic) };
+
+        OffsetFetchResponse.Topic FetchTopic(TopicPartitions topic)
+        {
+            bool isRefused = error == StreamError.None && !call.May(view!, AclResource.Topic, topic.Name);
+            return new()
             {
-                bool isAwaited = isStable && each.Offset is { Pending: > 0 }; // A transaction is about to change it: the client asks again.
-                GroupOffset? offset = isAwaited || isRefused ? null : each.Offset;
-                to.Int32(each.Partition);
-                to.Int64(offset?.Offset ?? -1);
-                if (call.Version >= 5) { to.Int32(offset?.Epoch ?? -1); }
-                to.String(offset?.Metadata ?? "");
-                call.WriteError(isRefused ? StreamError.TopicAuthorizationFailed : isAwaited ? StreamError.UnstableOffsetCommit : error);
-                to.Tags();
-            });
-            to.Tags();
-        });
-        if (call.Version >= 2) { call.WriteError(error); }
-        answer.Tags();
+                Name = topic.Name,
+                Partitions = topic.Partitions.Lazily(index => isRefused || group is null
+                    ? Without(index, isRefused ? StreamError.TopicAuthorizationFailed : error)
+                    : Describe(index, GroupQueries.FindOffset(view!, group.Number, topic.Name, index), isStable)),
+            };
+        }
+    }
+
+    // If a transaction is about to change the offset, a client that requires stable offsets asks again.
+    private static OffsetFetchResponse.Partition Describe(int index, GroupOffset? offset, bool isStable) =>
+        isStable && offset is { Pending: > 0 } ? Without(index, StreamError.UnstableOffsetCommit)
+        : offset is null ? Without(index, StreamError.None)
+        : new() { Index = index, Offset = offset.Offset, LeaderEpoch = offset.Epoch, Metadata = offset.Metadata };
+
+    private static OffsetFetchResponse.Partition Without(int index, StreamError error) =>
+        new() { Index = index, Offset = -1, Metadata = "", Error = error };
+
+    private static List<TopicPartitions> Committed(KafkaCall call, IReadView view, GroupState group) =>
+    [
+        .. GroupQueries.Offsets(view, group.Number)
+            .Where(static each => each.Offset is not { Offset: -1, Metadata: "" }) // Staged, but not committed.
+            .GroupBy(static each => each.Topic, static each => each.Partition)
+            .Where(topic => call.May(view, AclResource.Topic, topic.Key))
+            .Select(static topic => new TopicPartitions { Name = topic.Key, Partitions = [.. topic] }),
+    ];
+
+    // Tools and classic members send no epoch.
+    private static StreamError CheckMember(IReadView view, GroupState? group, OffsetFetchRequest.Group asked)
+    {
+        if (group is not { IsConsumerProtocol: true } || asked.MemberEpoch < 0) { return StreamError.None; }
+        uint member = GroupQueries.Members(view, group.Number).Find(each => each.Facts.Id == asked.MemberId).Number;
+        return member == 0 ? StreamError.UnknownMemberId
+            : GroupQueries.ProgressOf(view, group.Number, member).Accepts(asked.MemberEpoch) ? StreamError.None
+            : StreamError.StaleMemberEpoch;
     }
 
     // A transaction across keyspaces that has locked an offset of the group may have committed already.
-    private static async ValueTask<IReadView?> ReadUnlockedAsync(KafkaCall call, string group)
+    private static async ValueTask<IReadView?> ReadUnlockedAsync(
+        KafkaCall call, IReadOnlyList<OffsetFetchRequest.Group> groups)
     {
         KafkaKeyspace keyspace = call.Session.Keyspace;
         using var wait = new LockWait(keyspace.Node, keyspace.Scheduler);
@@ -68,8 +102,8 @@ internal static class OffsetFetchApi
             bool isLocked = true;
             try
             {
-                isLocked = view is not null && call.May(view, AclResource.Group, group)
-                    && OffsetLocks.Block(view, group, isWrite: false);
+                isLocked = view is not null && groups.Any(group => call.May(view, AclResource.Group, group.GroupId)
+                    && OffsetLocks.Block(view, group.GroupId, isWrite: false));
                 if (!isLocked) { return view; }
             }
             finally

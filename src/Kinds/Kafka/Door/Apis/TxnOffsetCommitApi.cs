@@ -1,5 +1,5 @@
 using Quorate.Core;
-using Quorate.Kafka.Door.Wire;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Groups;
@@ -7,44 +7,32 @@ using Quorate.Kafka.Machine.Transactions;
 
 namespace Quorate.Kafka.Door.Apis;
 
-/// <summary>Offsets that a consumer group has once the transaction is committed.</summary>
+/// <summary>Stages offsets, which the group has once the transaction commits.</summary>
 internal static class TxnOffsetCommitApi
 {
-    /// <summary>Serves it.</summary>
+    /// <summary>Serves the request.</summary>
     public static async ValueTask ServeAsync(KafkaCall call)
     {
-        WireReader request = call.Request;
-        string id = call.About(AclResource.TransactionalId, request.String());
-        string group = request.String();
-        long producer = request.Int64();
-        short epoch = request.Int16();
-        MemberClaim who = call.Version >= 3 ? new(request.Int32(), request.String(), request.NullableString()) : new(-1, "", null);
-        List<(string Topic, List<ToldOffset> Offsets)> topics = request.List(from =>
-        {
-            string topic = from.String();
-            List<ToldOffset> offsets = from.List(each =>
-            {
-                var offset = new ToldOffset(topic, each.Int32(), each.Int64(), call.Version >= 2 ? each.Int32() : -1, each.NullableString() ?? "");
-                each.Tags();
-                return offset;
-            });
-            from.Tags();
-            return (topic, offsets);
-        });
-        ToldOffset[] all = [.. topics.SelectMany(static topic => topic.Offsets)];
+        TxnOffsetCommitRequest request = call.Read<TxnOffsetCommitRequest>();
+        string id = call.About(AclResource.TransactionalId, request.TransactionalId);
+        (string group, long producer) = (request.GroupId, request.ProducerId);
+        var who = new MemberClaim(request.Generation, request.MemberId, request.InstanceId);
+        ToldOffset[] all = [.. request.Topics.SelectMany(static topic => topic.Partitions.Select(
+            each => new ToldOffset(topic.Name, each.Index, each.Offset, each.LeaderEpoch, each.Metadata ?? "")))];
         var command = new ByteWriter();
-        StageOffsets.Write(command, id, producer, epoch, call.Session.Heard.Of(producer), group, who, all);
-        StreamError[] errors = group.Length == 0
-            ? [.. all.Select(static _ => StreamError.InvalidGroupId)]
-            : await TransactionCalls.AskAsync(call, id, producer, command, all.Length).ConfigureAwait(false);
-        call.Answer.Int32(0);
+        long heard = call.Session.Heard.Of(producer);
+        StageOffsets.Write(command, id, producer, request.ProducerEpoch, heard, group, who, all);
+        var errors = new Queue<StreamError>(group.Length == 0
+            ? all.Select(static _ => StreamError.InvalidGroupId)
+            : await TransactionCalls.AskAsync(call, id, producer, command, all.Length).ConfigureAwait(false));
+        IEnumerable<TopicOutcome> topics = request.Topics.Select(
+            topic => GroupRequests.Outcome(topic.Name, topic.Partitions.Select(static each => each.Index), Next));
+        call.Reply(new TxnOffsetCommitResponse { Topics = [.. topics] });
 
         // Clients do not retry CONCURRENT_TRANSACTIONS here, and Java clients that send a version below 2 may not
         // retry COORDINATOR_LOAD_IN_PROGRESS either (KAFKA-7296).
-        StreamError retry =
-            call.Version >= 2 ? StreamError.CoordinatorLoadInProgress : StreamError.CoordinatorNotAvailable;
-        TopicErrors.Write(call, [.. topics.Select(static topic => (topic.Topic, topic.Offsets.ConvertAll(static offset => offset.Partition)))],
-            errors.Select(error => error == StreamError.ConcurrentTransactions ? retry : error));
-        call.Answer.Tags();
+        StreamError Next() => !errors.TryDequeue(out StreamError error) ? StreamError.InvalidRequest
+            : error != StreamError.ConcurrentTransactions ? error
+            : call.Version >= 2 ? StreamError.CoordinatorLoadInProgress : StreamError.CoordinatorNotAvailable;
     }
 }

@@ -1,5 +1,6 @@
-using Quorate.Kafka.Door.Wire;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Machine;
+using Quorate.Kafka.Machine.Groups;
 
 namespace Quorate.Kafka.Door.Client;
 
@@ -20,22 +21,14 @@ internal sealed record StreamMember(string Id, string Client, string Host, List<
 /// <summary>Requests about consumer groups.</summary>
 internal static class GroupCalls
 {
-    private const short OffsetCommit = 8;
-    private const short OffsetFetch = 9;
-    private const short DescribeGroups = 15;
-    private const short ListGroups = 16;
-
     /// <summary>Returns the ids of the groups that the user may list, in order.</summary>
     public static Task<List<string>> GroupNamesAsync(this KafkaClient client, CancellationToken stop) =>
         client.AskAsync(
-            ListGroups, 1, static _ => { },
-            static answer =>
+            new ListGroupsRequest(), 1,
+            static response =>
             {
-                answer.Int32();
-                KafkaClient.Demand((StreamError)answer.Int16(), "consumer groups");
-                List<string> names = answer.List(static group => (Name: group.String(), Type: group.String()).Name);
-                names.Sort(StringComparer.Ordinal);
-                return names;
+                KafkaClient.Demand(response.Error, "consumer groups");
+                return response.Groups.Select(static group => group.GroupId).Order(StringComparer.Ordinal).ToList();
             },
             stop);
 
@@ -43,44 +36,37 @@ internal static class GroupCalls
     public static Task<List<StreamGroup>> GroupsAsync(
         this KafkaClient client, IReadOnlyCollection<string> names, CancellationToken stop,
         bool allowsRefusals = false) => client.AskAsync(
-        DescribeGroups, 1,
-        to => to.List(names, static (each, name) => each.String(name)),
-        answer =>
-        {
-            answer.Int32();
-            return answer.List(from =>
-            {
-                var error = (StreamError)from.Int16();
-                (string name, string state, _) = (from.String(), from.String(), from.String());
-                var group = new StreamGroup(name, state, from.String(), from.List(ReadMember));
-                if (allowsRefusals && error == StreamError.GroupAuthorizationFailed) { return null; }
-                KafkaClient.Demand(error, $"group {name}");
-                return group;
-            }).OfType<StreamGroup>().ToList();
-        },
+        new DescribeGroupsRequest { Groups = [.. names] }, 1,
+        response => response.Groups
+            .Where(group => !allowsRefusals || group.Error != StreamError.GroupAuthorizationFailed)
+            .Select(GroupOf).ToList(),
         stop);
 
     /// <summary>Returns all committed offsets of a group, or those of some partitions; -1 means none.</summary>
     public static Task<Dictionary<StreamPartition, long>> CommittedAsync(
         this KafkaClient client, string group, IReadOnlyCollection<StreamPartition>? partitions,
         CancellationToken stop) => client.AskAsync(
-        OffsetFetch, 2,
-        to =>
+        new OffsetFetchRequest
         {
-            to.String(group);
-            if (partitions is null) { to.Count(-1); }
-            else { to.ByTopic(partitions, static (_, _) => { }); }
+            GroupId = group,
+            Topics = partitions?.GroupBy(static each => each.Topic, static each => each.Number)
+                .Select(static topic => new TopicPartitions { Name = topic.Key, Partitions = [.. topic] }).ToList(),
         },
-        answer =>
+        2,
+        response =>
         {
-            Dictionary<StreamPartition, long> offsets = answer.ByTopic(static (from, partition) =>
+            var offsets = new Dictionary<StreamPartition, long>();
+            foreach (OffsetFetchResponse.Topic topic in response.Topics)
             {
-                long offset = from.Int64();
-                from.NullableString();
-                KafkaClient.Demand((StreamError)from.Int16(), partition.ToString());
-                return offset;
-            });
-            KafkaClient.Demand((StreamError)answer.Int16(), $"group {group}");
+                foreach (OffsetFetchResponse.Partition each in topic.Partitions)
+                {
+                    var partition = new StreamPartition(topic.Name, each.Index);
+                    KafkaClient.Demand(each.Error, partition.ToString());
+                    offsets[partition] = each.Offset;
+                }
+            }
+
+            KafkaClient.Demand(response.Error, $"group {group}");
             return offsets;
         },
         stop);
@@ -95,47 +81,34 @@ internal static class GroupCalls
     public static Task<Dictionary<StreamPartition, StreamError>> CommitAsync(
         this KafkaClient client, string group, int generation, string member,
         IReadOnlyDictionary<StreamPartition, long> offsets, CancellationToken stop) => client.AskAsync(
-        OffsetCommit, 2,
-        to =>
+        new OffsetCommitRequest
         {
-            to.String(group);
-            to.Int32(generation);
-            to.String(member);
-            to.Int64(-1);
-            to.ByTopic(offsets.Keys, (each, partition) =>
-            {
-                each.Int64(offsets[partition]);
-                each.String(null);
-            });
+            GroupId = group,
+            Generation = generation,
+            MemberId = member,
+            Topics = [.. offsets.GroupBy(
+                static each => each.Key.Topic,
+                static each => new OffsetCommitRequest.Partition { Index = each.Key.Number, Offset = each.Value },
+                static (name, partitions) => new OffsetCommitRequest.Topic { Name = name, Partitions = [.. partitions] })],
         },
-        answer => answer.ByTopic((from, _) =>
+        2,
+        response => response.Topics.SelectMany(static topic => topic.Partitions, (topic, each) =>
         {
-            var error = (StreamError)from.Int16();
-            if (KafkaClient.IsRetriable(error)) { KafkaClient.Demand(error, $"group {group}"); }
-            return error;
-        }),
+            if (KafkaClient.IsRetriable(each.Error)) { KafkaClient.Demand(each.Error, $"group {group}"); }
+            return (new StreamPartition(topic.Name, each.Index), each.Error);
+        }).ToDictionary(),
         stop);
 
     /// <summary>Reads a consumer's assignment. It is empty if the bytes belong to another type of group.</summary>
-    public static List<StreamPartition> ReadAssignment(ReadOnlyMemory<byte> assignment)
-    {
-        try
-        {
-            if (assignment.Length < 6) { return []; }
-            var reader = new WireReader(assignment);
-            reader.Int16();
-            return [.. reader.ByTopic(static (_, _) => 0).Keys];
-        }
-        catch (MalformedRequestException)
-        {
-            return [];
-        }
-    }
+    public static List<StreamPartition> ReadAssignment(ReadOnlyMemory<byte> assignment) =>
+        (ClassicPayloads.ReadAssignment(assignment.Span, out _) ?? [])
+            .ConvertAll(static each => new StreamPartition(each.Topic, each.Index));
 
-    private static StreamMember ReadMember(WireReader from)
+    private static StreamGroup GroupOf(DescribeGroupsResponse.Group group)
     {
-        (string id, string client, string host) = (from.String(), from.String(), from.String());
-        from.Bytes();
-        return new(id, client, host, ReadAssignment(from.Bytes() ?? default));
+        KafkaClient.Demand(group.Error, $"group {group.GroupId}");
+        IEnumerable<StreamMember> members = group.Members.Select(static member =>
+            new StreamMember(member.MemberId, member.ClientId, member.ClientHost, ReadAssignment(member.Assignment)));
+        return new(group.GroupId, group.State, group.Protocol, [.. members]);
     }
 }

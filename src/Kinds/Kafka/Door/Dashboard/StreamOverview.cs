@@ -168,6 +168,7 @@ internal sealed class StreamOverview(Offsets starts, Offsets ends, Offsets sizes
         if (view is not null && GroupQueries.Find(view, group.Name) is { } state)
         {
             details["generation"] = state.Generation;
+            details["type"] = Apis.GroupNames.TypeOf(state);
         }
 
         return details;

@@ -9,7 +9,7 @@ namespace Quorate.Kafka.Machine.Groups;
 /// A subscription is <c>version | topics | user data | owned partitions (from version 1)</c>, and an assignment is
 /// <c>version | partitions | user data</c>.
 /// </summary>
-internal static class ClassicPayloads
+public static class ClassicPayloads
 {
     /// <summary>Returns the partitions that a subscription claims to own.</summary>
     public static List<(string Topic, int Index)> ReadOwned(ReadOnlySpan<byte> subscription)

@@ -8,10 +8,10 @@ namespace Quorate.Kafka.Machine.Groups;
 /// The one command with which a member of the consumer protocol (KIP-848) joins, stays and leaves.
 /// group | <see cref="ConsumerReport"/>. Reply: <see cref="ConsumerReply"/>.
 /// </summary>
-internal static class ConsumerHeartbeat
+public static class ConsumerHeartbeat
 {
     /// <summary>First byte of the command.</summary>
-    public const byte Number = 0x27;
+    internal const byte Number = 0x27;
 
     /// <summary>The milliseconds between the heartbeats of a member that waits for partitions.</summary>
     public const int ShortInterval = 500;
@@ -25,7 +25,7 @@ internal static class ConsumerHeartbeat
     }
 
     /// <summary>Applies the command.</summary>
-    public static void Apply(ref ByteReader command, StreamState state, ByteWriter reply)
+    internal static void Apply(ref ByteReader command, StreamState state, ByteWriter reply)
     {
         string name = command.Text();
         var report = ConsumerReport.Read(ref command);

@@ -4,7 +4,7 @@ using Quorate.Core;
 namespace Quorate.Kafka.Machine.Groups;
 
 /// <summary>How far a member of a group of the consumer protocol has moved towards its target assignment.</summary>
-internal sealed record ConsumerProgress
+public sealed record ConsumerProgress
 {
     /// <summary>That of a new member, and of a member of a classic group.</summary>
     public static ConsumerProgress None { get; } = new();

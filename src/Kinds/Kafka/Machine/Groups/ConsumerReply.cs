@@ -8,7 +8,7 @@ namespace Quorate.Kafka.Machine.Groups;
 /// <param name="Member">The member id.</param>
 /// <param name="Epoch">The member epoch.</param>
 /// <param name="Interval">The milliseconds until the next heartbeat.</param>
-internal sealed record ConsumerReply(StreamError Error, string Member = "", int Epoch = 0, int Interval = 0)
+public sealed record ConsumerReply(StreamError Error, string Member = "", int Epoch = 0, int Interval = 0)
 {
     /// <summary>The partitions that the member may read.</summary>
     public ImmutableArray<GroupPartition> Assigned { get; init; } = [];

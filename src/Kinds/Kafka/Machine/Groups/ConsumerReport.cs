@@ -5,7 +5,7 @@ namespace Quorate.Kafka.Machine.Groups;
 
 /// <summary>What a member says in a <see cref="ConsumerHeartbeat"/>. A null means that nothing has changed.</summary>
 /// <param name="Who">The member. Its generation is the member epoch, or one of the constants here.</param>
-internal sealed record ConsumerReport(MemberClaim Who)
+public sealed record ConsumerReport(MemberClaim Who)
 {
     /// <summary>The epoch with which a member joins.</summary>
     public const int Joins = 0;

@@ -5,7 +5,7 @@ using Quorate.Kafka.Machine.Topics;
 namespace Quorate.Kafka.Machine.Groups;
 
 /// <summary>What a member of a group of the consumer protocol wants to read.</summary>
-internal sealed record ConsumerSubscription
+public sealed record ConsumerSubscription
 {
     /// <summary>The maximum number of topics that a member names, and that its pattern matches.</summary>
     public const int MaxTopics = 20_000;

@@ -7,7 +7,7 @@ namespace Quorate.Kafka.Machine.Groups;
 /// <param name="Topic">The topic's name.</param>
 /// <param name="TopicId">The topic's id; 0 for a change topic.</param>
 /// <param name="Index">The partition's index in the topic.</param>
-internal readonly record struct GroupPartition(string Topic, uint TopicId, int Index)
+public readonly record struct GroupPartition(string Topic, uint TopicId, int Index)
 {
     /// <summary>Returns the form in which heartbeats report it: without the name, if there is an id.</summary>
     public GroupPartition AsReported() => TopicId == 0 ? this : this with { Topic = "" };

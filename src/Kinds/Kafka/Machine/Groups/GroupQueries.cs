@@ -39,13 +39,13 @@ public static class GroupQueries
     }
 
     /// <summary>Returns the subscription of a member of a group of the consumer protocol.</summary>
-    internal static ConsumerSubscription SubscriptionOf(IStoreReader store, uint group, uint member) =>
+    public static ConsumerSubscription SubscriptionOf(IStoreReader store, uint group, uint member) =>
         store.TryGet(StreamRows.Member(group, member, MemberPart.Subscription), out ReadOnlySpan<byte> value)
             ? ConsumerSubscription.Read(value)
             : ConsumerSubscription.None;
 
     /// <summary>Returns the progress of such a member.</summary>
-    internal static ConsumerProgress ProgressOf(IStoreReader store, uint group, uint member) =>
+    public static ConsumerProgress ProgressOf(IStoreReader store, uint group, uint member) =>
         store.TryGet(StreamRows.Member(group, member, MemberPart.Progress), out ReadOnlySpan<byte> value)
             ? ConsumerProgress.Read(value)
             : ConsumerProgress.None;
@@ -125,7 +125,8 @@ public static class GroupQueries
 /// <param name="Members">All members, if it is the one who does; else none.</param>
 public sealed record JoinAnswer(StreamError Error, int Generation, string Protocol, string Leader, IReadOnlyList<MemberFacts> Members)
 {
-    internal JoinAnswer(StreamError error)
+    /// <summary>Creates a refusal.</summary>
+    public JoinAnswer(StreamError error)
         : this(error, -1, "", "", [])
     {
     }

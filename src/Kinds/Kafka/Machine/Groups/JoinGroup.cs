@@ -167,7 +167,8 @@ public readonly record struct JoinTicket(StreamError Error, string Member, uint 
         return new((StreamError)reader.U16(), reader.Text(), (uint)reader.VarUInt(), (uint)reader.VarUInt(), (int)reader.VarUInt(), reader.Bool());
     }
 
-    internal static JoinTicket Refused(StreamError error, string member) => new(error, member, 0, 0, 0, IsLed: false);
+    /// <summary>Creates a refusal.</summary>
+    public static JoinTicket Refused(StreamError error, string member) => new(error, member, 0, 0, 0, IsLed: false);
 
     internal void Write(ByteWriter to)
     {

@@ -7,10 +7,10 @@ namespace Quorate.Kafka.Machine.Groups;
 /// A door reports the topics that match a member's regular expression, and the change topics of its subscription that
 /// exist. group | member id | pattern | stamp u64 | topic names. Reply: error u16.
 /// </summary>
-internal static class ResolveTopics
+public static class ResolveTopics
 {
     /// <summary>First byte of the command.</summary>
-    public const byte Number = 0x28;
+    internal const byte Number = 0x28;
 
     /// <summary>Writes the command.</summary>
     public static void Write(
@@ -25,7 +25,7 @@ internal static class ResolveTopics
     }
 
     /// <summary>Applies the command.</summary>
-    public static void Apply(ref ByteReader command, StreamState state, ByteWriter reply) =>
+    internal static void Apply(ref ByteReader command, StreamState state, ByteWriter reply) =>
         reply.U16((ushort)Resolve(ref command, state));
 
     private static StreamError Resolve(ref ByteReader command, StreamState state)

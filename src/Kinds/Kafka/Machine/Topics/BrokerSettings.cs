@@ -18,10 +18,20 @@ public static class BrokerSettings
     /// <summary>Partitions of a topic whose maker did not say how many.</summary>
     public const string Partitions = "num.partitions";
 
+    /// <summary>The session timeout of members of the consumer group protocol.</summary>
+    public const string ConsumerSession = "group.consumer.session.timeout.ms";
+
+    /// <summary>The time between the heartbeats of such members.</summary>
+    public const string ConsumerInterval = "group.consumer.heartbeat.interval.ms";
+
     /// <summary>All, by name.</summary>
     public static readonly ImmutableSortedDictionary<string, Setting> All = new Setting[]
     {
         new(MakesTopics, SettingType.Boolean, "true", "Creates a topic automatically when a client first requests it."),
+        new(ConsumerSession, SettingType.Int, "45000", "The session timeout with group.protocol=consumer.")
+            { Least = 6_000, Maximum = 1_800_000 },
+        new(ConsumerInterval, SettingType.Int, "5000", "The time between heartbeats with group.protocol=consumer.")
+            { Least = 100, Maximum = 60_000 },
         new(DeletesTopics, SettingType.Boolean, "true", "Topics can be deleted."),
         new(Partitions, SettingType.Int, "1", "The default number of partitions of a new topic.")
             { Least = 1, Maximum = CreateTopic.MostPartitions },

@@ -43,7 +43,7 @@ public sealed record KafkaGroupWorkload : KafkaMemberWorkload
         {
             (int, long)[] offsets = [.. _untold.Select(static each => (each.Key, each.Value))];
             _untold.Clear();
-            var telling = new Telling(_workload, Cluster, Seat.Generation, offsets);
+            var telling = new Telling(_workload, Cluster, Seat, offsets);
             Seat.Tell(offsets, holds =>
             {
                 telling.End(holds);

@@ -23,6 +23,9 @@ public abstract record KafkaMemberWorkload : KafkaWorkload
     private bool _isAllDone;
     private int _last;
 
+    /// <summary>The percentage of members that use the consumer protocol (KIP-848) instead of the classic one.</summary>
+    public int ConsumerProtocolPercent { get; init; }
+
     /// <inheritdoc/>
     public override void Settle(SimCluster cluster)
     {
@@ -102,8 +105,14 @@ public abstract record KafkaMemberWorkload : KafkaWorkload
             (_workload, Cluster, Random, _end, _instance, IsLast) = (workload, cluster, random, end, instance, isLast);
             Coordinator = new SimKafkaClient(cluster.KafkaOf(workload.Shard), random.Split(1), workload.Patience);
             Data = random.Chance(1, 2) ? Coordinator : new SimKafkaClient(cluster.KafkaOf(workload.Shard), random.Split(2), workload.Patience);
-            Seat = new SimGroupMember(cluster, Coordinator, Group, workload.Topic, workload.Keys, instance, isOld: random.Chance(1, 4));
             Process = workload.NewProcess();
+            int percent = workload.ConsumerProtocolPercent;
+            bool isClassic = percent == 0 || random.Below(100) >= percent;
+            Seat = new SimGroupMember(cluster, Coordinator, Group, workload.Topic, workload.Keys, instance, isOld: random.Chance(1, 4))
+            {
+                ConsumerId = isClassic ? null : FormattableString.Invariant($"consumer{Process}"),
+                Assignor = !isClassic && random.Chance(1, 4) ? Assignors.Range : null,
+            };
         }
 
         protected SimCluster Cluster { get; }
@@ -207,7 +216,7 @@ public abstract record KafkaMemberWorkload : KafkaWorkload
                 case 0:
                     Die();
                     break;
-                case 1 when _instance is null: // Whose place is kept does not say that he goes.
+                case 1 when _instance is null || Seat.ConsumerId is not null: // A classic static member never leaves.
                     Seat.Leave(() =>
                     {
                         _workload.Rest();
@@ -250,13 +259,19 @@ public abstract record KafkaMemberWorkload : KafkaWorkload
         private readonly SimCluster _cluster;
         private readonly List<HistoryOperation> _commits = [];
 
-        public Telling(KafkaMemberWorkload workload, SimCluster cluster, int generation, IReadOnlyCollection<(int Place, long Offset)> offsets)
+        public Telling(
+            KafkaMemberWorkload workload, SimCluster cluster, SimGroupMember member,
+            IReadOnlyCollection<(int Place, long Offset)> offsets)
         {
             (_workload, _cluster) = (workload, cluster);
             foreach ((int place, long offset) in offsets)
             {
                 workload.History.Add(HistoryEvent.Create(
-                    workload.NewProcess(), HistoryEventType.Invoke, "commit", cluster.Now, workload.KeyOf(workload.Topic, place), offset, more: ("generation", generation)));
+                    workload.NewProcess(), HistoryEventType.Invoke, "commit", cluster.Now,
+                    workload.KeyOf(workload.Topic, place), offset,
+                    more: workload.ConsumerProtocolPercent == 0
+                        ? [("generation", member.Generation)]
+                        : [("generation", member.Generation), ("by", member.Name)]));
                 _commits.Add(workload.History.Operations[^1]);
             }
         }

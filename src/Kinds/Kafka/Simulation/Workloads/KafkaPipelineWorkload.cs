@@ -118,7 +118,7 @@ public sealed record KafkaPipelineWorkload : KafkaMemberWorkload
             private void Tell()
             {
                 (int, long)[] offsets = [(place, consumed.Next)];
-                _telling = new Telling(_workload, worker.Cluster, worker.Seat.Generation, offsets);
+                _telling = new Telling(_workload, worker.Cluster, worker.Seat, offsets);
                 _id.Ask(
                     28,
                     to =>

@@ -23,6 +23,11 @@ const changeColumns = [
 export function Group({ of, topics, stream }) {
   const [isResetting, setResetting] = useState(false);
   const isActive = of.members.length > 0;
+  const facts = {
+    "Group protocol": of.type,
+    [of.type === "consumer" ? "Assignment epoch" : "Generation"]: of.generation > 0 && count(of.generation),
+    Assignor: visible(of.protocol),
+  };
   const offsetColumns = [
     { title: "Topic", cell: (row) => html`<a href=${stream.link({ topic: row.topic })}>${row.topic}</a>` },
     { title: "Partition", cell: (row) => String(row.partition), isNumber: true },
@@ -37,7 +42,7 @@ export function Group({ of, topics, stream }) {
     ${isActive && html`
       <${Table} label=${`Members of ${of.name}`} rows=${of.members} keyOf=${(row) => row.id}
         columns=${memberColumns} />`}
-    <${Facts} of=${{ Generation: of.generation > 0 && count(of.generation), Assignor: visible(of.protocol) }} />
+    <${Facts} of=${facts} />
     ${stream.mayChange && (isResetting
       ? html`<${Reset} of=${of} topics=${topics} stream=${stream} close=${() => setResetting(false)} />`
       : html`<p class="key-buttons">
