@@ -97,7 +97,8 @@ public sealed class KafkaGroupTests(ITestOutputHelper output)
     {
         string python = KafkaCluster.FindNewerPython();
         using var kafka = new KafkaCluster(1);
-        Assert.Equal("ok", Tool.Run(python, [KafkaCluster.Script("consumer_protocol.py"), kafka.Brokers]).Succeeded().Trim());
+        Assert.Equal(
+            "ok", Tool.Run(python, [KafkaCluster.Script("consumer_protocol.py"), kafka.Brokers]).Succeeded().Trim());
     }
 
     // KIP-345.

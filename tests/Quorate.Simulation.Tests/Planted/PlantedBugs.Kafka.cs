@@ -76,7 +76,8 @@ internal static partial class PlantedBugs
             "member.Progress.Accepts(who.Generation)", "who.Generation <= member.Progress.Epoch")
         {
             Test = new(
-                UnitTests, "Quorate.Tests.Kafka.Machine.ConsumerProtocolTests.An_epoch_commits_until_it_loses_a_partition",
+                UnitTests,
+                "Quorate.Tests.Kafka.Machine.ConsumerProtocolTests.An_epoch_commits_until_it_loses_a_partition",
                 "a commit has to arrive after its member has revoked the partition and the next owner has committed"),
         },
     ];

@@ -108,5 +108,6 @@ public sealed class ConsumerGroupApiTests : IDisposable
     }
 
     private Task AllowAsync(string user, AclResource resource, string name) => _door.Node.AllowAsync(
-        new Acl(resource, AclPattern.Literal, name, $"User:{user}", Acl.Anything, AclOperation.Read, AclPermission.Allow));
+        new Acl(
+            resource, AclPattern.Literal, name, $"User:{user}", Acl.Anything, AclOperation.Read, AclPermission.Allow));
 }

@@ -16,7 +16,8 @@ namespace Quorate.Kafka.Simulation;
 /// <param name="partitions">How many partitions that has.</param>
 /// <param name="instance">The name by which its place is kept; null if it has none.</param>
 /// <param name="isOld">It joins as clients did before they were given an id first.</param>
-internal sealed partial class SimGroupMember(SimCluster cluster, SimKafkaClient client, string group, string topic, int partitions, string? instance, bool isOld)
+internal sealed partial class SimGroupMember(
+    SimCluster cluster, SimKafkaClient client, string group, string topic, int partitions, string? instance, bool isOld)
 {
     /// <summary>Milliseconds of silence after which it is put out: no group takes less.</summary>
     public const int SessionMillis = 6_000;

@@ -104,7 +104,8 @@ internal sealed class GroupMember(StreamClient client, string group, StreamTopic
             KafkaClient.Demand(joined.Error, $"group {group}");
             (_member, _generation) = (joined.MemberId, joined.Generation);
             List<(string Member, List<string> Topics)> members =
-                [.. joined.Members.Select(static each => (each.MemberId, (Subscription.Read(each.Metadata.Span) ?? []).ToList()))];
+                [.. joined.Members.Select(
+                    static each => (each.MemberId, (Subscription.Read(each.Metadata.Span) ?? []).ToList()))];
             Dictionary<string, List<StreamPartition>> shares =
                 joined.Leader == _member ? Share(members, await TopicsAsync(members, stop)) : [];
             (StreamError error, List<StreamPartition> own) = await SyncAsync(shares, stop);

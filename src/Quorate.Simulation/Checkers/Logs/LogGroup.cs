@@ -55,7 +55,8 @@ internal sealed class LogGroup(IReadOnlyCollection<LogPartition> partitions, Fin
             IEnumerable<LogMember> successors = commit.By is null
                 ? partitions.SelectMany(static each => each.Members).Where(each => each.Generation > commit.Generation)
                 : partition.Members.Where(each => each.Generation >= commit.Generation && each.By != commit.By);
-            LogMember? newer = successors.FirstOrDefault(member => member.Operation.Returned < commit.Operation.Invoked);
+            LogMember? newer =
+                successors.FirstOrDefault(member => member.Operation.Returned < commit.Operation.Invoked);
             if (newer is null) { continue; }
             findings.Add(
                 "commit of an old generation", $"The group was in generation {newer.Generation}, and took offset {commit.Offset} of {partition.Name} from a member of generation {commit.Generation}.",

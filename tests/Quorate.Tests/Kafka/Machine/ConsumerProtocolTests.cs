@@ -215,8 +215,10 @@ public sealed class ConsumerProtocolTests
         Assert.Equal(("", "range"), (joined.Leader, joined.Protocol));
         SyncTicket ticket = _group.AskSync(id, joined.Generation);
         SyncAnswer synced =
-            GroupQueries.AnswerSync(_group.Streams.Store, GroupsHarness.Name, ticket, new(joined.Generation, id, null))!;
-        IEnumerable<int> indexes = ClassicPayloads.ReadAssignment(synced.Part, out _)!.Select(static each => each.Index);
+            GroupQueries.AnswerSync(
+                _group.Streams.Store, GroupsHarness.Name, ticket, new(joined.Generation, id, null))!;
+        IEnumerable<int> indexes =
+            ClassicPayloads.ReadAssignment(synced.Part, out _)!.Select(static each => each.Index);
         return $"{joined.Generation}: {string.Join(' ', indexes)}";
     }
 
@@ -230,7 +232,8 @@ public sealed class ConsumerProtocolTests
     private string Send(ConsumerReport report)
     {
         _group.Streams.Restart();
-        var reply = ConsumerReply.Read(_group.Streams.Do(to => ConsumerHeartbeat.Write(to, GroupsHarness.Name, report)));
+        var reply =
+            ConsumerReply.Read(_group.Streams.Do(to => ConsumerHeartbeat.Write(to, GroupsHarness.Name, report)));
         return reply.Error != StreamError.None
             ? reply.Error.ToString()
             : $"{reply.Epoch}: {string.Join(' ', reply.Assigned.Select(static each => each.Index))}";

@@ -101,7 +101,8 @@ internal static class ConsumerGroupHeartbeatApi
         StreamError.GroupIdNotFound =>
             "The group has classic members that are not plain consumers. Stop them, or use another group id.",
         StreamError.GroupMaxSizeReached => "The group has too many members, or their subscriptions are too large.",
-        StreamError.UnreleasedInstanceId => "Another member has this group.instance.id. It must leave or time out first.",
+        StreamError.UnreleasedInstanceId =>
+            "Another member has this group.instance.id. It must leave or time out first.",
         StreamError.FencedMemberEpoch => "The member epoch is not current. Give up all partitions and rejoin.",
         _ => null,
     };

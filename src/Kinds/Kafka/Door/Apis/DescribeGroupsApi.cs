@@ -8,7 +8,7 @@ using Quorate.Replication;
 
 namespace Quorate.Kafka.Door.Apis;
 
-/// <summary>Describes groups of both protocols in the terms of the classic one, so that old tools see them all.</summary>
+/// <summary>Describes groups of both protocols in the terms of the classic one, for older tools.</summary>
 internal static class DescribeGroupsApi
 {
     /// <summary>Serves the request.</summary>

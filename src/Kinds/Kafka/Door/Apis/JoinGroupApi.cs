@@ -25,7 +25,8 @@ internal static class JoinGroupApi
         JoinGroup.Write(command, group, needsId: call.Version >= 4, request.ProtocolType, facts);
         (StreamError error, ReadOnlyMemory<byte> reply) =
             await GroupRequests.ProposeAsync(call, command).ConfigureAwait(false);
-        JoinTicket ticket = error == StreamError.None ? JoinTicket.Read(reply.Span) : JoinTicket.Refused(error, facts.Id);
+        JoinTicket ticket =
+            error == StreamError.None ? JoinTicket.Read(reply.Span) : JoinTicket.Refused(error, facts.Id);
         try
         {
             // From version 9, a static leader that returns is told that it leads, but must not assign (KIP-814).

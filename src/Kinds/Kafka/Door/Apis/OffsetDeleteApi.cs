@@ -30,7 +30,8 @@ internal static class OffsetDeleteApi
             codes[1..].ForEach(errors.Enqueue);
         }
 
-        call.Reply(errors.Count == 0 && failure != StreamError.None ? new() { Error = failure } : new OffsetDeleteResponse
+        bool hasFailed = errors.Count == 0 && failure != StreamError.None;
+        call.Reply(hasFailed ? new() { Error = failure } : new OffsetDeleteResponse
         {
             Topics = [.. request.Topics.Select(topic => GroupRequests.Outcome(topic.Name, topic.Partitions, Next))],
         });

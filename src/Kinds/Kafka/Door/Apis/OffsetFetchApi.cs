@@ -10,7 +10,7 @@ using Quorate.Replication;
 
 namespace Quorate.Kafka.Door.Apis;
 
-/// <summary>Returns committed offsets. The read is linearizable, so a new owner sees its predecessor's commits.</summary>
+/// <summary>Returns committed offsets. The read is linearizable, so a new owner sees every commit.</summary>
 internal static class OffsetFetchApi
 {
     /// <summary>Serves the request.</summary>

@@ -9,7 +9,7 @@ using Quorate.Replication;
 
 namespace Quorate.Kafka.Door.Apis;
 
-/// <summary>Finds the topics that the state machine cannot: matches of regular expressions, and change topics.</summary>
+/// <summary>Finds the topics that the state machine cannot: matches of patterns, and change topics.</summary>
 internal static class SubscriptionResolver
 {
     /// <summary>Resolves a member's subscription if the result may have changed, and returns what to reply.</summary>

@@ -17,7 +17,8 @@ internal static class SyncGroupApi
         string group = call.About(AclResource.Group, request.GroupId);
         var who = new MemberClaim(request.Generation, request.MemberId, request.InstanceId);
         var command = new ByteWriter();
-        SyncGroup.Write(command, group, who, request.Assignments.Select(static each => (each.MemberId, each.Assignment)));
+        SyncGroup.Write(
+            command, group, who, request.Assignments.Select(static each => (each.MemberId, each.Assignment)));
         if (call.Version >= 5 && await IsInconsistentAsync(call, request).ConfigureAwait(false))
         {
             call.Reply(new SyncGroupResponse { Error = StreamError.InconsistentGroupProtocol });

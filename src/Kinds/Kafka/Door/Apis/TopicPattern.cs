@@ -11,7 +11,8 @@ internal static class TopicPattern
     private static readonly TimeSpan MaxTime = TimeSpan.FromSeconds(5);
 
     // Finds what RE2 writes differently from .NET. It also consumes escapes, so that none is misread.
-    private static readonly Regex Dialect = new(@"\\Q(.*?)(?:\\E|\z)|\\.|\(\?P<|\[:\^?[a-z]+:\]", RegexOptions.Singleline);
+    private static readonly Regex Dialect =
+        new(@"\\Q(.*?)(?:\\E|\z)|\\.|\(\?P<|\[:\^?[a-z]+:\]", RegexOptions.Singleline);
 
     /// <summary>Compiles a pattern; returns null if it is not valid, or too large.</summary>
     public static Regex? Parse(string pattern)

@@ -89,7 +89,8 @@ internal static class GroupCalls
             Topics = [.. offsets.GroupBy(
                 static each => each.Key.Topic,
                 static each => new OffsetCommitRequest.Partition { Index = each.Key.Number, Offset = each.Value },
-                static (name, partitions) => new OffsetCommitRequest.Topic { Name = name, Partitions = [.. partitions] })],
+                static (name, partitions) =>
+                    new OffsetCommitRequest.Topic { Name = name, Partitions = [.. partitions] })],
         },
         2,
         response => response.Topics.SelectMany(static topic => topic.Partitions, (topic, each) =>

@@ -9,7 +9,7 @@ namespace Quorate.Kafka.Machine.Groups;
 /// <param name="Subscribers">The indexes of the members that subscribe to it, ascending. There is at least one.</param>
 internal sealed record SubscribedTopic(string Name, uint Id, int Partitions, List<int> Subscribers);
 
-/// <summary>The server-side assignors. Every replica runs them, so a change to a result needs a feature level.</summary>
+/// <summary>The server-side assignors. Every replica runs them, so a new result needs a feature level.</summary>
 internal static class Assignors
 {
     /// <summary>Gives all members about the same number of partitions, and moves few. It is the default.</summary>

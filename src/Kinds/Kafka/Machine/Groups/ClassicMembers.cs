@@ -27,7 +27,8 @@ internal static class ClassicMembers
     public static JoinTicket Join(StreamState state, Group group, GroupMember member)
     {
         TargetAssignment.Subscribe(state, group, member, SubscriptionOf(member.Facts)!);
-        Reconciliation.Advance(state, group, member, [.. OwnedBy(state, member).Select(static each => each.AsReported())]);
+        Reconciliation.Advance(
+            state, group, member, [.. OwnedBy(state, member).Select(static each => each.AsReported())]);
         ConsumerProgress progress = member.Progress;
         long respondBy = progress.Revoking.IsEmpty ? 0 : progress.RespondBy;
         group.Put(state.Store, member, progress with { IsAway = false, RespondBy = respondBy });

@@ -33,7 +33,8 @@ public static class CommitOffsets
         StreamError judged = OffsetBook.Judge(state, name, who, isTransactional: false);
 
         // A commit counts as a heartbeat in a classic group. In other groups, only heartbeats revoke partitions.
-        if (judged == StreamError.None && state.Groups.Find(state.Store, name) is { State.IsConsumerProtocol: false } group
+        if (judged == StreamError.None
+            && state.Groups.Find(state.Store, name) is { State.IsConsumerProtocol: false } group
             && group.Find(who.Id) is { } member)
         {
             Rebalance.Renew(state, group, member);

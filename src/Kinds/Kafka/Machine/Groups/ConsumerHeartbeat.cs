@@ -100,8 +100,8 @@ public static class ConsumerHeartbeat
         {
             ConsumerProgress progress = member.Progress;
             int validFrom = progress.Revoking.IsEmpty ? progress.ValidFrom : progress.Epoch + 1;
-            group.Put(
-                state.Store, member, progress with { IsAway = true, Revoking = [], RespondBy = 0, ValidFrom = validFrom });
+            progress = progress with { IsAway = true, Revoking = [], RespondBy = 0, ValidFrom = validFrom };
+            group.Put(state.Store, member, progress);
             Rebalance.Renew(state, group, member);
         }
 
@@ -111,7 +111,11 @@ public static class ConsumerHeartbeat
     private static ConsumerReply Stay(StreamState state, Group group, GroupMember member, ConsumerReport report)
     {
         (int epoch, ConsumerProgress progress) = (report.Who.Generation, member.Progress);
-        HashSet<GroupPartition>? owned = report.Owned?.ToHashSet();
+
+        // With arbitrary numbers, a client could make all hashes collide.
+        HashSet<GroupPartition>? owned = report.Owned?
+            .Where(each => each.TopicId <= state.Head.LastTopic && each.Index is >= 0 and < CreateTopic.MostPartitions)
+            .ToHashSet();
         if (IsFenced(progress, epoch, owned)) { return new(StreamError.FencedMemberEpoch); }
         if (report.Change(member.Subscription) is { } wanted)
         {

@@ -244,5 +244,6 @@ internal sealed class GroupMember(uint number)
     public ConsumerProgress Progress { get; set; } = ConsumerProgress.None;
 
     /// <summary>When its session timeout or its rebalance timeout ends, whichever is first.</summary>
-    public long Deadline => Progress.RespondBy > 0 ? Math.Min(Progress.RespondBy, Standing.Deadline) : Standing.Deadline;
+    public long Deadline =>
+        Progress.RespondBy > 0 ? Math.Min(Progress.RespondBy, Standing.Deadline) : Standing.Deadline;
 }

@@ -58,7 +58,11 @@ public static class GroupQueries
     {
         if (Find(store, name) is not { } group || group.Number != ticket.Group || FindMember(store, ticket.Group, ticket.Number) is not { } member) { return new(StreamError.UnknownMemberId); }
         if (member.Id != ticket.Member) { return new(StreamError.FencedInstanceId); }
-        if (group.IsConsumerProtocol) { return new(StreamError.None, ticket.Generation, member.Protocols[0].Name, "", []); }
+        if (group.IsConsumerProtocol)
+        {
+            return new(StreamError.None, ticket.Generation, member.Protocols[0].Name, "", []);
+        }
+
         if (group.Generation < ticket.Generation) { return null; }
 
         // It may be a later generation than the one it joined for: then it is in that too.
@@ -77,7 +81,8 @@ public static class GroupQueries
     {
         if (Find(store, name) is not { } group || group.Number != ticket.Group || FindMember(store, ticket.Group, ticket.Number) is not { } member) { return new(StreamError.UnknownMemberId, []); }
         if (member.Id != who.Id) { return new(StreamError.FencedInstanceId, []); }
-        int generation = group.IsConsumerProtocol ? ProgressOf(store, ticket.Group, ticket.Number).Epoch : group.Generation;
+        int generation =
+            group.IsConsumerProtocol ? ProgressOf(store, ticket.Group, ticket.Number).Epoch : group.Generation;
         if (generation != who.Generation || group.IsOpen) { return new(StreamError.RebalanceInProgress, []); }
         if (group.Phase != GroupPhase.Stable && !group.IsConsumerProtocol) { return null; }
         return new(StreamError.None, store.TryGet(StreamRows.Member(ticket.Group, ticket.Number, MemberPart.Assignment), out ReadOnlySpan<byte> part) ? part.ToArray() : []);

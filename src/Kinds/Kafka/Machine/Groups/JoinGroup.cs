@@ -86,7 +86,8 @@ public static class JoinGroup
 
         if (group.State.IsConsumerProtocol)
         {
-            group.Put(state.Store, known, facts.Id.Length > 0 ? facts : facts with { Id = NextId(state, group, facts) });
+            if (facts.Id.Length == 0) { facts = facts with { Id = NextId(state, group, facts) }; }
+            group.Put(state.Store, known, facts);
             return Join(state, group, known);
         }
 
@@ -147,8 +148,14 @@ public static class JoinGroup
     }
 
     // Never given twice: no number is, and the time is in it for states that are restored from a backup.
-    private static string NewId(StreamState state, Group group, uint number, MemberFacts facts) =>
-        string.Create(CultureInfo.InvariantCulture, $"{facts.Instance ?? facts.ClientId}-{state.Time:x}-{group.State.Number:x}-{number:x}");
+    private static string NewId(StreamState state, Group group, uint number, MemberFacts facts)
+    {
+        string id = string.Create(
+            CultureInfo.InvariantCulture,
+            $"{facts.Instance ?? facts.ClientId}-{state.Time:x}-{group.State.Number:x}-{number:x}");
+        while (group.Find(id) is not null) { id += "-"; } // Members of the consumer protocol choose their own ids.
+        return id;
+    }
 }
 
 /// <summary>What became of a <see cref="JoinGroup"/>, and what its answer is found by.</summary>

@@ -25,7 +25,8 @@ internal static class ProtocolChange
     public static bool TryToClassic(StreamState state, Group group)
     {
         if (group.State.Phase != GroupPhase.Stable
-            || !group.Members.All(each => each.Subscription.IsClassic && each.Standing.Synced == group.State.Generation))
+            || !group.Members.All(
+                each => each.Subscription.IsClassic && each.Standing.Synced == group.State.Generation))
         {
             return false;
         }

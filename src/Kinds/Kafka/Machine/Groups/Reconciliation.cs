@@ -40,7 +40,8 @@ internal static class Reconciliation
     public static void AwaitResponse(StreamState state, Group group, GroupMember member)
     {
         if (member.Progress.RespondBy != 0) { return; }
-        group.Put(state.Store, member, member.Progress with { RespondBy = state.Clock + member.Facts.RebalanceTimeout });
+        group.Put(
+            state.Store, member, member.Progress with { RespondBy = state.Clock + member.Facts.RebalanceTimeout });
         group.LookBy(state, member.Progress.RespondBy);
     }
 

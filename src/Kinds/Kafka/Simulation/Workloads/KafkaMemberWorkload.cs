@@ -23,7 +23,7 @@ public abstract record KafkaMemberWorkload : KafkaWorkload
     private bool _isAllDone;
     private int _last;
 
-    /// <summary>The percentage of members that use the consumer protocol (KIP-848) instead of the classic one.</summary>
+    /// <summary>The percentage of members that use the consumer protocol (KIP-848).</summary>
     public int ConsumerProtocolPercent { get; init; }
 
     /// <inheritdoc/>
@@ -108,7 +108,8 @@ public abstract record KafkaMemberWorkload : KafkaWorkload
             Process = workload.NewProcess();
             int percent = workload.ConsumerProtocolPercent;
             bool isClassic = percent == 0 || random.Below(100) >= percent;
-            Seat = new SimGroupMember(cluster, Coordinator, Group, workload.Topic, workload.Keys, instance, isOld: random.Chance(1, 4))
+            Seat = new SimGroupMember(
+                cluster, Coordinator, Group, workload.Topic, workload.Keys, instance, isOld: random.Chance(1, 4))
             {
                 ConsumerId = isClassic ? null : FormattableString.Invariant($"consumer{Process}"),
                 Assignor = !isClassic && random.Chance(1, 4) ? Assignors.Range : null,
