@@ -19,6 +19,7 @@ public sealed class AnyCommandTests
         "ASC", "DESC", "ALPHA", "RANK", "MAXLEN", "MINID", "~", "=", "NOMKSTREAM", "MKSTREAM", "GROUP", "STREAMS", "BLOCK", "IDLE", "TIME", "RETRYCOUNT", "FORCE", "JUSTID", "LASTID", "ENTRIESREAD", "LEFT", "RIGHT", "BEFORE", "AFTER", "BIT", "BYTE",
         "SET", "INCRBY", "OVERFLOW", "SAT", "WRAP", "FAIL", "AND", "XOR", "NOT", "REPLACE", "ABSTTL", "DB", "FIELDS", "FROMMEMBER", "FROMLONLAT", "BYRADIUS", "BYBOX", "ANY", "WITHDIST", "WITHHASH", "WITHCOORD", "STOREDIST", "LEN", "IDX",
         "MINMATCHLEN", "WITHMATCHLEN", "SAMPLES", "CREATECONSUMER", "FULL", "FIELDS", "FXX", "FNX",
+        "IFEQ", "IFNE", "IDS", "ACKED", "DELREF",
     ];
 
     // Goal: whatever a client sends has an answer, and none can end the members that apply it. What is there after it can be read.

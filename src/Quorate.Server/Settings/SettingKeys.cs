@@ -65,7 +65,7 @@ internal static class SettingKeys
 
     public static readonly SettingKey KeyspaceAdvertise = new(
         "keyspace-advertise", "name=address", "the listen address, with the advertised client host in place of 0.0.0.0",
-        "The address that Kafka and Redis Cluster clients receive for a keyspace's listener, for example "
+        "The address that Kafka, Redis Cluster and Sentinel clients receive for a keyspace's listener, for example "
         + "`kafka=broker-1:9092`. It corresponds to Kafka's `advertised.listeners`. Repeat it in the order of the "
         + "listeners.")
     {

@@ -8,20 +8,22 @@ internal sealed class RedisCluster : IDisposable
     private readonly ClusterProcesses _cluster;
     private readonly int[] _ports;
     private readonly int[] _clusterPorts;
+    private readonly int[] _sentinelPorts;
 
     /// <param name="count">How many servers.</param>
     /// <param name="groups">Among which the keys are spread.</param>
     public RedisCluster(int count, int groups = 1)
     {
         string keyspace = groups == 1 ? "redis" : "big";
-        int[] ports = ServerProcess.FreePorts(2 * count);
-        (_ports, _clusterPorts) = (ports[..count], ports[count..]);
+        int[] ports = ServerProcess.FreePorts(3 * count);
+        (_ports, _clusterPorts, _sentinelPorts) = (ports[..count], ports[count..^count], ports[^count..]);
         _cluster = new ClusterProcesses(
             count, "start", Directory.CreateTempSubdirectory("quorate-redis-").FullName, i =>
             [
                 .. groups == 1 ? (string[])["--redis-listen", string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{_ports[i]}")]
                     : ["--keyspace-listen", string.Create(CultureInfo.InvariantCulture, $"{keyspace}=redis://127.0.0.1:{_ports[i]}")],
                 "--keyspace-listen", string.Create(CultureInfo.InvariantCulture, $"{keyspace}=redis+cluster://127.0.0.1:{_clusterPorts[i]}"),
+                "--keyspace-listen", $"{keyspace}=redis+sentinel://127.0.0.1:{_sentinelPorts[i]}",
             ]);
         try
         {
@@ -41,6 +43,8 @@ internal sealed class RedisCluster : IDisposable
 
     /// <summary>The port for clients of a cluster.</summary>
     public int ClusterPortOf(int server) => _clusterPorts[server];
+
+    public int SentinelPortOf(int server) => _sentinelPorts[server];
 
     public RedisClient Connect(int server) => new(_ports[server]);
 

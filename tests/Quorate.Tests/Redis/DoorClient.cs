@@ -12,10 +12,16 @@ internal sealed class DoorClient
 {
     private readonly Pipe _pipe = new(new PipeOptions(pauseWriterThreshold: 0)); // It reads when all is written.
 
-    public DoorClient(RedisKeyspace keyspace, bool isCluster = false, CancellationToken gone = default)
+    public DoorClient(
+        RedisKeyspace keyspace, bool isCluster = false, string scheme = "redis", CancellationToken gone = default)
     {
         var output = new RespOutput(_pipe.Writer, new(keyspace.Memory, keyspace.Scheduler, "client", Cut));
-        Session = new RedisSession(keyspace, output, "client", "door", gone) { Kill = Cut, IsCluster = isCluster };
+        Session = new RedisSession(keyspace, output, "client", "door", gone)
+        {
+            Kill = Cut,
+            IsCluster = isCluster,
+            Scheme = scheme,
+        };
         keyspace.Sessions[Session.Id] = Session;
         keyspace.Access.Admit(Session);
     }

@@ -40,7 +40,16 @@ internal sealed class DoorCluster
         public Member(DoorCluster cluster, int number)
         {
             (_cluster, Node) = (cluster, new((ulong)number));
-            Door = new(this, Listeners, "cache", RedisKind.Machine.Id) { ClientIdBase = 1000 * number };
+            Door = new(this, Listeners, "cache", RedisKind.Machine.Id)
+            {
+                ClientIdBase = 1000 * number,
+                AddressOf = scheme => scheme switch
+                {
+                    "redis" when HasDataPort => ($"host{number}", 6379),
+                    "redis+sentinel" => ($"host{number}", 26379),
+                    _ => null,
+                },
+            };
         }
 
         public RedisKeyspace Door { get; }
@@ -49,6 +58,8 @@ internal sealed class DoorCluster
         public ShardListeners Listeners { get; } = new();
 
         public bool IsDead { get; set; }
+
+        public bool HasDataPort { get; set; } = true;
 
         /// <summary>True if it has no replica of the second shard.</summary>
         public bool LacksSecondShard { get; set; }
@@ -80,6 +91,8 @@ internal sealed class DoorCluster
                 ? new(new ProposeResult(RequestOutcome.NoShard, default))
                 : other.Door.AnswerAsync(question.Shard, question.Body, stop);
         }
+
+        public bool IsConnectedTo(NodeId member) => !_cluster.Members.Any(one => one.Node == member && one.IsDead);
 
         public bool Shows(ShardId shard) => !LacksSecondShard || shard == Keyspaces.Find("cache")!.Shard;
 

@@ -245,5 +245,14 @@ public sealed class SpreadTests
         Assert.Equal("-MOVED 15495 10.0.0.1:7001 +OK", await client.DoTogether("SET a 2", "SET b 2"));
         Assert.Equal("*2 $1 1 $1 2", await client.Do("MGET a b"));
         Assert.Matches("00b2[0-9a-f]* 10.0.0.1:7001@17001 master - 0 0 7 connected 12288-16383", await client.Do("CLUSTER NODES"));
+
+        // A cluster client asks each master for its keys. The key b is in the first shard, and a in the last.
+        Assert.Equal(":1 *1 $1 b", await client.DoTogether("DBSIZE", "KEYS *"));
+        Assert.Matches("db0:keys=1,", await client.Do("INFO keyspace"));
+        Assert.Equal(":2", await new DoorClient(_keyspace).Do("DBSIZE"));
+        for (int shard = 0; shard < 4; shard++) { _node[shard].OtherLeader = shard < 3 ? new(0xB2) : null; }
+        Assert.Equal("*2 $1 0 *1 $1 a", await client.Do("SCAN 0"));
+        for (int shard = 0; shard < 4; shard++) { _node[shard].OtherLeader = shard > 0 ? new(0xB2) : null; }
+        Assert.Equal("*2 $1 0 *1 $1 b", await client.Do("SCAN 0"));
     }
 }

@@ -51,7 +51,8 @@ internal sealed class AccessGate(RedisKeyspace keyspace)
             }
         }
 
-        ended.AddRange(keyspace.Channels.Find(static (session, kind, name) => !session.Access.MayHear(kind, name)));
+        ended.AddRange(keyspace.Sentinels.Values.Select(static sentinel => sentinel.Events).Append(keyspace.Channels)
+            .SelectMany(static all => all.Find(static (session, kind, name) => !session.Access.MayHear(kind, name))));
         foreach (RedisSession session in ended) { session.Cut(); }
     }
 

@@ -517,10 +517,13 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply) : IIn
             return (null, group.Shard);
         }
 
+        bool lists = session.IsCluster && _specs.Exists(static spec => spec.HasAny(CommandTraits.ListsKeys));
+        ClusterMap? map = isElsewhere || lists ? await ClusterMap.ReadAsync(_keyspace).ConfigureAwait(false) : null;
         var spread = new SpreadBatch(keyspace, IsWriting, session.Protocol, (ulong)_keyspace.Scheduler.GetTimestamp())
         {
             User = session.Access.Caller,
-            Map = isElsewhere ? await ClusterMap.ReadAsync(_keyspace).ConfigureAwait(false) : null,
+            Map = isElsewhere ? map : null,
+            Listed = lists && map is not null ? map.ListedGroups(keyspace) : keyspace.Groups,
             TellsSlots = KeyRouting.SendsSlots(_keyspace),
         };
         Batch.ForEach(spread.Add);

@@ -64,6 +64,19 @@ internal sealed record ClusterMap(ImmutableArray<ClusterNode> Nodes, ImmutableAr
     /// <summary>The slots of a node.</summary>
     public IEnumerable<SlotRange> SlotsOf(ClusterNode node) => Ranges.Where(range => range.Master == node).Select(static range => range.Slots);
 
+    /// <summary>
+    /// Returns the shards whose keys this node lists and counts: its own, or its master's if it is shown as a replica.
+    /// Cluster clients ask every master and combine the replies.
+    /// </summary>
+    public ImmutableArray<KeyspaceGroup> ListedGroups(Keyspace keyspace)
+    {
+        ClusterNode? master = Masters.FirstOrDefault(node => node.Id == Me) ?? Masters.FirstOrDefault();
+        SlotRange[] own = master is null ? [] : [.. SlotsOf(master)];
+        ImmutableArray<KeyspaceGroup> listed =
+            keyspace.Groups.RemoveAll(group => !Array.Exists(own, slots => slots.Contains(group.Slots.First)));
+        return listed.IsEmpty ? keyspace.Groups : listed;
+    }
+
     /// <summary>What a client is told who should ask another node for a slot; null if this one is right.</summary>
     public string? Redirect(int slot)
     {

@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Sockets;
 using Quorate.Node;
 using ReadResult = System.IO.Pipelines.ReadResult;
@@ -45,10 +46,15 @@ internal static class RedisConnection
             session.Kill();
         });
         client.SmallBytes = ConnectionAllowance.Of(connection);
-        var output = new RespOutput(connection.Transport.Output, client) { Input = input };
+        var output = new RespOutput(connection.Transport.Output, client)
+        {
+            Input = input,
+            Counters = keyspace.Counters,
+        };
         session = new RedisSession(keyspace, output, address, Text(connection.LocalEndPoint), gone.Token)
         {
             IsCluster = isCluster,
+            Scheme = connection.Features.Get<DoorPort>()?.Scheme ?? RedisDoorKind.Scheme.Clear,
             Stops = stops,
             Kill = () => connection.Abort(new ConnectionAbortedException("the client is cut off")),
         };
@@ -146,10 +152,12 @@ internal static class RedisConnection
             }
 
             if (buffer.Length > 0 && session.TryLeave()) { break; }
+            int received = 0;
             while (buffer.Length >= parser.Needed
                 && parser.TryRead(buffer.Held, session.LimitsOf(limits), out int length))
             {
                 buffer.Consume(length);
+                received += length;
                 int kept = session.Runner.Batch.Length + session.Transaction.Bytes + length;
                 if (!buffer.TryKeep(kept)) { await buffer.KeepAsync(kept, stops).ConfigureAwait(false); }
                 session.RequestBytes = length;
@@ -157,6 +165,7 @@ internal static class RedisConnection
                 if (session.IsClosing) { return session.TellNext(buffer.HandOver()); }
             }
 
+            session.Keyspace.Counters.CountInput(received);
             await session.FinishAsync().ConfigureAwait(false);
             if (parser.Error is { } error)
             {

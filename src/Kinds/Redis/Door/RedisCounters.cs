@@ -20,6 +20,9 @@ internal sealed class RedisCounters
     private long _expired;
     private long _found;
     private long _missed;
+    private long _inputBytes;
+    private long _outputBytes;
+    private long _peakMemory;
     private readonly Lock _rateGate = new();
     private long _rateBegan = Environment.TickCount64;
     private long _rateCommands;
@@ -30,6 +33,21 @@ internal sealed class RedisCounters
 
     /// <summary>Commands so far.</summary>
     public long Commands => Volatile.Read(ref _commands);
+
+    /// <summary>The bytes of all requests, and of all replies and messages.</summary>
+    public (long Input, long Output) NetworkBytes => (Volatile.Read(ref _inputBytes), Volatile.Read(ref _outputBytes));
+
+    /// <summary>Counts bytes of requests.</summary>
+    public void CountInput(int bytes) => Interlocked.Add(ref _inputBytes, bytes);
+
+    /// <summary>Counts bytes of replies and messages.</summary>
+    public void CountOutput(int bytes) => Interlocked.Add(ref _outputBytes, bytes);
+
+    /// <summary>Takes a sample of the used memory, and returns the largest sample so far.</summary>
+    public long SampleMemory(long bytes)
+    {
+        lock (_rateGate) { return _peakMemory = Math.Max(_peakMemory, bytes); }
+    }
 
     /// <summary>Keys that had to make room.</summary>
     public long Evicted => Volatile.Read(ref _evicted);
@@ -115,6 +133,8 @@ internal sealed class RedisCounters
         Volatile.Write(ref _expired, 0);
         Volatile.Write(ref _found, 0);
         Volatile.Write(ref _missed, 0);
+        Volatile.Write(ref _inputBytes, 0);
+        Volatile.Write(ref _outputBytes, 0);
         foreach (CommandCount count in _byCommand) { count.Clear(); }
         ByError.Clear();
     }
@@ -152,6 +172,10 @@ internal sealed class CommandCount(CommandSpec spec) : CallMeter(spec.Name, meas
         long sum = 0;
         return [.. _calls.Select((calls, power) => (Own: calls, Most: 1L << power, Calls: sum += calls)).Where(static step => step.Own > 0).Select(static step => (step.Most, step.Calls))];
     }
+
+    /// <summary>Returns a percentile in microseconds, rounded up to a power of two. There must be a call.</summary>
+    public long Percentile(double percent) =>
+        2 * Distribution().First(step => step.Calls >= Calls * percent / 100).Most;
 
     /// <summary>It was served so many times, each of which took as long.</summary>
     public void Add(long microseconds, int times)

@@ -18,6 +18,9 @@ internal sealed class RedisDoorKind : DoorKind
     /// <summary>For clients of Redis Cluster.</summary>
     public static readonly UrlScheme ClusterScheme = new("redis+cluster", "rediss+cluster", 7000);
 
+    /// <summary>For clients of Redis Sentinel.</summary>
+    public static readonly UrlScheme SentinelScheme = new("redis+sentinel", "rediss+sentinel", 26379);
+
     private readonly ShardListeners _listeners = new();
 
     public RedisDoorKind()
@@ -30,7 +33,7 @@ internal sealed class RedisDoorKind : DoorKind
 
     public override string Title => "Redis";
 
-    public override ImmutableArray<UrlScheme> Schemes => [Scheme, ClusterScheme];
+    public override ImmutableArray<UrlScheme> Schemes => [Scheme, ClusterScheme, SentinelScheme];
 
     public override IFrontDoor Open(DoorContext context) => new RedisServer(new RedisServerOptions
     {

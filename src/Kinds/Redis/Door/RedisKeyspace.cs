@@ -88,6 +88,12 @@ internal sealed class RedisKeyspace : KeyspaceHandle, IChangeListener
     /// <summary>Sends other members what their clients listen to.</summary>
     public MemberFeeds Feeds { get; }
 
+    /// <summary>Returns the advertised address of this member's first port with a scheme, if it has one.</summary>
+    public Func<string, (string Host, int Port)?> AddressOf { get; init; } = static _ => null;
+
+    /// <summary>The Sentinels that clients have used, by the scheme of their port.</summary>
+    public ConcurrentDictionary<string, Sentinel> Sentinels { get; } = new(StringComparer.Ordinal);
+
     /// <summary>Client ids count up from here. Default: 0.</summary>
     public long ClientIdBase { get; init; }
 

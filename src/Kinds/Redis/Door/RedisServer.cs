@@ -17,7 +17,7 @@ public sealed record RedisServerOptions : ConnectionDoorOptions
     /// <summary>By which it hears what the machines apply.</summary>
     public required ShardListeners Listeners { get; init; }
 
-    /// <summary>Where others can connect to a port; asked of those for cluster clients, which are told all nodes.</summary>
+    /// <summary>The address of a port, as cluster and Sentinel clients receive it.</summary>
     public Func<DoorPort, (string Host, int Port)> PlaceOf { get; init; } = static port => (port.Address.Address.ToString(), port.Address.Port);
 
     /// <summary>Longest argument of a command. Default: 16 MiB, what every release can propose.</summary>
@@ -90,6 +90,9 @@ internal sealed class RedisServer(RedisServerOptions options) : ConnectionDoor<R
         Driver = { Meter = _options.Transactions },
         Audit = _options.Audit,
         Memory = _options.Memory,
+        AddressOf = scheme => Ports.FirstOrDefault(port => port.Keyspace == name && port.Scheme == scheme) is { } found
+            ? _options.PlaceOf(found)
+            : null,
 
         // A random range needs neither a leader nor a clock. Ids stay below 2^53, since clients keep them in
         // doubles, and above those of earlier releases, which count from 1.
@@ -157,6 +160,7 @@ internal sealed class RedisServer(RedisServerOptions options) : ConnectionDoor<R
             {
                 keyspace.LookForLeft();
                 keyspace.RenewLeases();
+                foreach (Sentinel sentinel in keyspace.Sentinels.Values) { sentinel.Tick(); }
                 keyspace.IsShortOfSpace = _options.Node.ProblemsOf(keyspace.Name)
                     .Any(static problem => problem.Check is HealthProblem.DiskSpace or HealthProblem.Quota);
             }

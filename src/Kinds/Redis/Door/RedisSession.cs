@@ -99,6 +99,23 @@ internal sealed class RedisSession
     /// <summary>True if it is to see one of a cluster's nodes.</summary>
     public bool IsCluster { get; init; }
 
+    /// <summary>The URL scheme of the client's port.</summary>
+    public string Scheme
+    {
+        get;
+        init => (field, IsSentinel) = (value, value.EndsWith("+sentinel", StringComparison.Ordinal));
+    } = RedisDoorKind.Scheme.Clear;
+
+    /// <summary>True if the client's port is a Sentinel, which serves no data.</summary>
+    public bool IsSentinel { get; private init; }
+
+    /// <summary>The kind of server that HELLO and INFO report.</summary>
+    public string Mode => IsSentinel ? "sentinel" : IsCluster ? "cluster" : "standalone";
+
+    /// <summary>Answers the client's SENTINEL commands.</summary>
+    public Sentinel Sentinel =>
+        Keyspace.Sentinels.GetOrAdd(Scheme, static (scheme, keyspace) => new(keyspace, scheme), Keyspace);
+
     /// <summary>True if commands about clients and statistics cover all members, not only this one.</summary>
     public bool AnswersForCluster => !IsCluster && Keyspace.Members.AreOneRedis;
 
@@ -322,6 +339,12 @@ internal sealed class RedisSession
     private CommandSpec? Find(Arguments words)
     {
         CommandSpec? spec = CommandTable.Find(words, _reply, Keyspace.Node.Level);
+        if (IsSentinel && spec is not null && !SentinelVerbs.Serves(spec))
+        {
+            _reply.Error($"ERR unknown command '{spec.Name}', at a Sentinel port; send it to the master");
+            return null;
+        }
+
         _last = spec is { IsSubcommand: false, Subcommands.Count: 0 } ? spec : null;
         _lastLength = _last is null ? 0 : words[0].Length;
         words[0][.._lastLength].CopyTo(_lastName);

@@ -35,6 +35,9 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
     /// <summary>Goes on reading while the client does not take its replies; null if there is nothing to read.</summary>
     public RespInput? Input { get; init; }
 
+    /// <summary>Counts the bytes that are sent.</summary>
+    public RedisCounters? Counters { get; init; }
+
     /// <summary>The connection's memory.</summary>
     public MemoryClient Client => client;
 
@@ -222,6 +225,7 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
             if ((_sentOfFirst += length) == first.Bytes.Length) { Dequeue(); }
         }
 
+        Counters?.CountOutput(RequestMemory.PieceBytes - room + (room == 0 ? 0 : _last.Length));
         if (room == 0) { return; }
         pipe.Write(_last.Written);
         _last.Clear(SmallBytes);

@@ -22,10 +22,11 @@ internal static class ServerInfo
         ClusterFigures? figures = null;
         foreach ((string name, Func<RedisSession, ClusterFigures, ValueTask<string>> lines) in Sections)
         {
-            bool isRare = name == "Commandstats"; // Only for who asks for it, or for everything.
+            if (session.IsSentinel ? name is not ("Server" or "CPU" or "Sentinel") : name == "Sentinel") { continue; }
+            bool isRare = name is "Commandstats" or "Latencystats"; // These are not among the default sections.
             bool isWanted = asked.Contains(name) || (isRare ? asked.Contains("all") || asked.Contains("everything") : isAll);
             if (!isWanted) { continue; }
-            if (name is "Clients" or "Stats" or "Commandstats" or "Errorstats")
+            if (name is "Clients" or "Stats" or "Commandstats" or "Errorstats" or "Latencystats")
             {
                 figures ??= await ClusterFigures.GatherAsync(session, words).ConfigureAwait(false);
             }
@@ -42,7 +43,8 @@ internal static class ServerInfo
     [
         ("Server", static (session, _) => new(Lines(
             ("redis_version", RedisVersion.Current.ToString()),
-            ("redis_mode", session.IsCluster ? "cluster" : "standalone"), ("os", Environment.OSVersion.ToString()), ("arch_bits", "64"), ("process_id", Text(Environment.ProcessId)), ("run_id", RunId),
+            ("redis_mode", session.Mode), ("os", Environment.OSVersion.ToString()), ("arch_bits", "64"),
+            ("process_id", Text(Environment.ProcessId)), ("run_id", RunId),
             ("tcp_port", session.LocalAddress[(session.LocalAddress.LastIndexOf(':') + 1)..]), ("uptime_in_seconds", Text(Uptime(session))), ("uptime_in_days", Text(Uptime(session) / 86400)),
             ("quorate_keyspace", session.Keyspace.Name)))),
         ("Clients", static (_, figures) => new(
@@ -58,6 +60,8 @@ internal static class ServerInfo
         ("Commandstats", static (_, figures) => new(CommandStats(figures))),
         ("Errorstats", static (_, figures) =>
             new(Lines([.. figures.Errors.Select(static error => (error.Key, "count=" + Text(error.Value)))]))),
+        ("Latencystats", static (_, figures) => new(LatencyStats(figures))),
+        ("Sentinel", static (session, _) => SentinelVerbs.InfoAsync(session.Sentinel)),
         ("Cluster", static (session, _) => new(Lines(("cluster_enabled", session.IsCluster ? "1" : "0")))),
         ("Keyspace", static (session, _) => KeyspaceAsync(session)),
     ];
@@ -72,6 +76,7 @@ internal static class ServerInfo
         if (hasLeader) { await keyspace.Subscriptions.ReadAsync(session, Count).ConfigureAwait(false); }
         if (channels.Length == 0) { Count(keyspace.Channels); }
         return Sums(figures, "total_connections_received", "total_commands_processed", "instantaneous_ops_per_sec") +
+            Sums(figures, "total_net_input_bytes", "total_net_output_bytes") +
             Lines(
                 ("rejected_connections", "0"), ("expired_keys", Text(keyspace.Counters.Expired)),
                 ("evicted_keys", Text(keyspace.Counters.Evicted))) +
@@ -99,6 +104,12 @@ internal static class ServerInfo
 
         return text.ToString();
     }
+
+    private static string LatencyStats(ClusterFigures figures) => string.Concat(
+        figures.Commands.Values.Where(static count => count.Calls > 0).Select(static count => string.Create(
+            CultureInfo.InvariantCulture,
+            $"latency_percentiles_usec_{count.Call}:p50={count.Percentile(50):F3},p99={count.Percentile(99):F3}," +
+            $"p99.9={count.Percentile(99.9):F3}\r\n")));
 
     private static long Uptime(RedisSession session) => (Environment.TickCount64 - session.Keyspace.Counters.StartedAt) / 1000;
 
@@ -135,14 +146,17 @@ internal static class ServerInfo
 
         // Of a cache what counts is what it holds; else what the process has.
         long used = limit is null ? Environment.WorkingSet : session.Keyspace.Spread is null ? limit.Used : (await LookAsync(session).ConfigureAwait(false)).Used;
-        return Memory(limit, used) + Lines(("number_of_cached_scripts", Text(scripts)));
+        long peak = session.Keyspace.Counters.SampleMemory(used);
+        return Memory(limit, used, peak) + Lines(("number_of_cached_scripts", Text(scripts)));
     }
 
-    private static string Memory(MemoryLimit? limit, long used)
+    private static string Memory(MemoryLimit? limit, long used, long peak)
     {
         GCMemoryInfo memory = GC.GetGCMemoryInfo();
         return Lines(
-            ("used_memory", Text(used)), ("used_memory_human", Human(used)), ("used_memory_rss", Text(Environment.WorkingSet)), ("used_memory_peak", Text(used)), ("total_system_memory", Text(memory.TotalAvailableMemoryBytes)),
+            ("used_memory", Text(used)), ("used_memory_human", Human(used)),
+            ("used_memory_rss", Text(Environment.WorkingSet)), ("used_memory_peak", Text(peak)),
+            ("used_memory_peak_human", Human(peak)), ("total_system_memory", Text(memory.TotalAvailableMemoryBytes)),
             ("maxmemory", Text(limit?.Bytes ?? 0)), ("maxmemory_human", Human(limit?.Bytes ?? 0)), ("maxmemory_policy", MemoryLimit.NameOf(limit?.Policy ?? EvictionPolicy.NoEviction)), ("mem_fragmentation_ratio", "1.00"), ("mem_not_counted_for_evict", "0"), ("lazyfree_pending_objects", "0"), ("lazyfreed_objects", "0"));
     }
 
@@ -157,7 +171,12 @@ internal static class ServerInfo
     private static async ValueTask<string> KeyspaceAsync(RedisSession session)
     {
         var text = new StringBuilder();
-        foreach ((int i, (long keys, long expiring)) in (await LookAsync(session).ConfigureAwait(false)).ByDatabase.Index())
+        ClusterMap? map = session.IsCluster ? await ClusterMap.ReadAsync(session.Keyspace).ConfigureAwait(false) : null;
+        IEnumerable<ShardId>? listed = session.Keyspace.Spread is { } spread
+            ? map?.ListedGroups(spread).Select(static group => group.Shard)
+            : null;
+        KeyspaceFigures figures = await LookAsync(session, listed).ConfigureAwait(false);
+        foreach ((int i, (long keys, long expiring)) in figures.ByDatabase.Index())
         {
             if (keys > 0) { text.Append(CultureInfo.InvariantCulture, $"db{i}:keys={keys},expires={expiring},avg_ttl=0\r\n"); }
         }
@@ -165,10 +184,10 @@ internal static class ServerInfo
         return text.ToString();
     }
 
-    private static async ValueTask<KeyspaceFigures> LookAsync(RedisSession session)
+    private static async ValueTask<KeyspaceFigures> LookAsync(RedisSession session, IEnumerable<ShardId>? shards = null)
     {
         var figures = new KeyspaceFigures();
-        foreach (ShardId shard in session.Keyspace.Shards)
+        foreach (ShardId shard in shards ?? session.Keyspace.Shards)
         {
             ProposeResult group = await session.Keyspace.AskAsync(GroupQuestion.Count, shard, default, session.Gone).ConfigureAwait(false);
             if (group.Outcome == RequestOutcome.Done) { figures.Add(group.Reply.Span); }

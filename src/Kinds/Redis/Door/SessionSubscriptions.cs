@@ -26,6 +26,8 @@ internal sealed class SessionSubscriptions(RedisSession session)
     /// <summary>True if the client listens to anything.</summary>
     public bool HasAny => _subscriptions[0].Count + _subscriptions[1].Count + _subscriptions[2].Count > 0;
 
+    private Channels Channels => session.IsSentinel ? session.Sentinel.Events : _keyspace.Channels;
+
     /// <summary>How many subscriptions of a kind the client has.</summary>
     public int CountOf(ChannelKind kind) => _subscriptions[(int)kind].Count;
 
@@ -103,13 +105,13 @@ internal sealed class SessionSubscriptions(RedisSession session)
 
     private void Remove(ChannelKind kind, string name)
     {
-        _keyspace.Channels.Remove(kind, name, session);
+        Channels.Remove(kind, name, session);
         ReleaseMemory(name);
     }
 
     private void HoldUntilRegistered()
     {
-        if (!_keyspace.Members.AreOneRedis) { return; }
+        if (!_keyspace.Members.AreOneRedis || session.IsSentinel) { return; }
         session.Output.Hold();
         IsRegistering = true;
     }
@@ -119,7 +121,7 @@ internal sealed class SessionSubscriptions(RedisSession session)
         foreach ((ChannelKind kind, string name) in _toListen.Distinct())
         {
             if (!_subscriptions[(int)kind].Contains(name)) { continue; }
-            _keyspace.Channels.Add(kind, name, session);
+            Channels.Add(kind, name, session);
             if (!session.Access.MayHear(kind, name)) { session.Cut(); } // The rights have changed since it asked.
         }
 

@@ -1,4 +1,6 @@
+using System.Collections.Immutable;
 using System.Globalization;
+using System.Text;
 using Quorate.Core;
 using Quorate.Redis.Machine;
 
@@ -26,6 +28,9 @@ internal sealed class SpreadBatch(Keyspace keyspace, bool isWriting, int protoco
 
     /// <summary>If it is given, clients are told which other node leads the group of a key.</summary>
     public ClusterMap? Map { get; init; }
+
+    /// <summary>The shards that the commands with <see cref="CommandTraits.ListsKeys"/> cover.</summary>
+    public ImmutableArray<KeyspaceGroup> Listed { get; init; } = keyspace.Groups;
 
     /// <summary>Whether groups are told which slots they are believed to have.</summary>
     public bool TellsSlots { get; init; }
@@ -61,12 +66,7 @@ internal sealed class SpreadBatch(Keyspace keyspace, bool isWriting, int protoco
             if (Map?.Redirect(slot) is { } moved && CommandSlot.Of(spec, words) >= 0) { Refuse(moved); }
             else { AddWhole(spec, words, slot); }
         }
-        else if (spec.Spread == SpreadForm.Cursor)
-        {
-            int at = CommandSlot.OfCursor(words[1]);
-            int behind = keyspace.GroupOf(at).Slots.Last + 1;
-            AddWhole(spec, words, at, behind < KeySlot.Count ? CommandSlot.CursorAt(behind) : 0);
-        }
+        else if (spec.Spread == SpreadForm.Cursor) { AddScan(spec, words); }
         else if (spec.Spread == SpreadForm.Never)
         {
             Refuse(
@@ -169,10 +169,27 @@ internal sealed class SpreadBatch(Keyspace keyspace, bool isWriting, int protoco
         _commands.Add(new(spec.Spread == SpreadForm.Cursor ? SpreadForm.Cursor : SpreadForm.Whole, 1, null, next));
     }
 
+    // A scan finishes the shard that it has begun, even if another member leads that shard by now.
+    private void AddScan(CommandSpec spec, Arguments words)
+    {
+        if (words[1] is [(byte)'0'] && Listed[0].Slots.First is > 0 and var first)
+        {
+            byte[][] moved = [.. Enumerable.Range(0, words.Count).Select(i => words[i].ToArray())];
+            moved[1] = Encoding.ASCII.GetBytes(CommandSlot.CursorAt(first).ToString(CultureInfo.InvariantCulture));
+            words = new Arguments();
+            words.Set(moved);
+        }
+
+        int at = CommandSlot.OfCursor(words[1]);
+        int next = Listed.Select(static group => group.Slots.First).FirstOrDefault(slot => slot > at);
+        AddWhole(spec, words, at, CommandSlot.CursorAt(next));
+    }
+
     private void AddToAll(CommandSpec spec, Arguments words)
     {
-        foreach (KeyspaceGroup group in keyspace.Groups) { AddPiece(spec, words, group); }
-        _commands.Add(new(spec.Spread, keyspace.Groups.Length));
+        ImmutableArray<KeyspaceGroup> groups = spec.HasAny(CommandTraits.ListsKeys) ? Listed : keyspace.Groups;
+        foreach (KeyspaceGroup group in groups) { AddPiece(spec, words, group); }
+        _commands.Add(new(spec.Spread, groups.Length));
     }
 
     // A command for each key, with what is behind it, as of MSET.

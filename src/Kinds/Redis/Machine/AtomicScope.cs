@@ -34,6 +34,7 @@ internal sealed class AtomicScope
     public static int ScopeFromWords(string command) => command switch
     {
         "eval" or "evalsha" or "eval_ro" or "evalsha_ro" or "fcall" or "fcall_ro" => 0,
+        "hgetdel" or "hgetex" => 0,
         "lmpop" or "blmpop" or "zmpop" or "bzmpop" or "xreadgroup" or "xclaim" or "xautoclaim" => 0,
         "lpop" or "rpop" or "spop" or "zpopmin" or "zpopmax" => 3, // With a count.
         _ => int.MaxValue,

@@ -201,7 +201,7 @@ public sealed class CommandBatch
 
             // These write a value anew, however large it is.
             bool isRemoval = spec.IsReadOnly || spec.Name is "del" or "unlink";
-            if (spec.Name == "getex" || (spec.Group == "generic" && !isRemoval)) { return true; }
+            if (spec.Name is "getex" or "hgetex" || (spec.Group == "generic" && !isRemoval)) { return true; }
         }
 
         return reader.Failed;

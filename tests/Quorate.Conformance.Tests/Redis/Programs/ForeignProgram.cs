@@ -6,10 +6,10 @@ namespace Quorate.Conformance.Tests.Redis.Programs;
 internal abstract class ForeignProgram : RedisProgram
 {
     /// <summary>Where install.sh has npm's packages.</summary>
-    protected const string NodeModules = "/usr/local/lib/redis-programs/node_modules";
+    public const string NodeModules = "/usr/local/lib/redis-programs/node_modules";
 
     /// <summary>Debian's, not one that comes first in somebody's PATH.</summary>
-    protected const string Python = "/usr/bin/python3";
+    public const string Python = "/usr/bin/python3";
 
     private RunningTool? _script;
 
@@ -38,7 +38,14 @@ internal abstract class ForeignProgram : RedisProgram
     /// <summary>Where its workers write down what they did.</summary>
     protected string DoneFile(KilledRedis redis) => Path.Combine(redis.Directory, GetType().Name);
 
-    protected RunningTool Run(KilledRedis redis, string nodes, string[] command) => new(
+    protected RunningTool Run(KilledRedis redis, string nodes, string[] command) =>
+        Run([$"NODES={nodes}", $"DONE={DoneFile(redis)}", .. command]);
+
+    /// <summary>Starts a command among the scripts. Environment variables may precede it.</summary>
+    public static RunningTool Run(string[] command) => new(
         "/usr/bin/env",
-        ["-u", "NO_COLOR", "-C", Path.Combine(AppContext.BaseDirectory, "programs"), $"NODES={nodes}", $"DONE={DoneFile(redis)}", $"NODE_PATH={NodeModules}", .. command]);
+        [
+            "-u", "NO_COLOR", "-C", Path.Combine(AppContext.BaseDirectory, "programs"), $"NODE_PATH={NodeModules}",
+            .. command,
+        ]);
 }

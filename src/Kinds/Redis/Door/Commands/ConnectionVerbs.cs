@@ -128,7 +128,7 @@ internal static class ConnectionVerbs
 
         session.Protocol = protocol;
         session.Name = name ?? session.Name;
-        reply.Map(7);
+        reply.Map(session.IsSentinel ? 6 : 7);
         reply.Bulk("server"u8);
         reply.Bulk("redis"u8);
         reply.Bulk("version"u8);
@@ -138,9 +138,13 @@ internal static class ConnectionVerbs
         reply.Bulk("id"u8);
         reply.Integer(session.Id);
         reply.Bulk("mode"u8);
-        reply.Bulk(session.IsCluster ? "cluster"u8 : "standalone"u8);
-        reply.Bulk("role"u8);
-        reply.Bulk("master"u8);
+        reply.Bulk(session.Mode);
+        if (!session.IsSentinel)
+        {
+            reply.Bulk("role"u8);
+            reply.Bulk("master"u8);
+        }
+
         reply.Bulk("modules"u8);
         reply.Array(0);
     }

@@ -60,6 +60,12 @@ internal static class ServerVerbs
 
     private static void Role(RedisSession session, Arguments words, ReplyWriter reply)
     {
+        if (session.IsSentinel)
+        {
+            SentinelVerbs.WriteRole(session.Sentinel, reply);
+            return;
+        }
+
         reply.Array(3);
         reply.Bulk("master"u8);
         reply.Integer(0);

@@ -45,6 +45,8 @@ internal sealed class ClusterFigures
             ("total_connections_received", counters.Connections),
             ("total_commands_processed", counters.Commands),
             ("instantaneous_ops_per_sec", counters.Rate()),
+            ("total_net_input_bytes", counters.NetworkBytes.Input),
+            ("total_net_output_bytes", counters.NetworkBytes.Output),
             ("keyspace_hits", counters.Looks.Found),
             ("keyspace_misses", counters.Looks.Missed),
             ("total_error_replies", counters.Errors),

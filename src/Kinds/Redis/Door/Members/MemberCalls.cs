@@ -79,7 +79,11 @@ internal sealed class MemberCalls(RedisKeyspace keyspace, INodeClient node)
         return null;
     }
 
-    private IEnumerable<NodeId> Others() =>
+    /// <inheritdoc cref="INodeClient.IsConnectedTo"/>
+    public bool IsConnectedTo(NodeId member) => node.IsConnectedTo(member);
+
+    /// <summary>Lists the other members that serve the keyspace.</summary>
+    public IEnumerable<NodeId> Others() =>
         AreOneRedis && keyspace.TryFind(out ShardId shard, out _) && node.StatusOf(shard) is { } status
             ? status.Members.Select(static place => place.Node).Where(member => member != node.Node).Distinct()
             : [];
@@ -99,8 +103,9 @@ internal sealed class MemberCalls(RedisKeyspace keyspace, INodeClient node)
         return await AskAllAsync(_ => question.WrittenMemory).ConfigureAwait(false);
     }
 
-    // The call goes on after the wait has ended, so that a late answer clears the mark.
-    private async Task<ReadOnlyMemory<byte>?> AskBrieflyAsync(NodeId member, ReadOnlyMemory<byte> question)
+    /// <summary>Asks one member, and waits only briefly if its last call timed out.</summary>
+    /// <remarks>The call goes on after the wait has ended, so that a late answer clears the mark.</remarks>
+    public async Task<ReadOnlyMemory<byte>?> AskBrieflyAsync(NodeId member, ReadOnlyMemory<byte> question)
     {
         Task<ReadOnlyMemory<byte>?> call = AskAsync(member, question);
         Task wait = call.WaitAsync(_silent.ContainsKey(member) ? SilentTimeout : Timeout, keyspace.Scheduler);

@@ -1,3 +1,4 @@
+using System.Text;
 using Quorate.Core;
 using Quorate.FrontDoors.Sockets;
 using Quorate.Node;
@@ -26,6 +27,9 @@ internal enum MemberQuestion : byte
 
     /// <summary>Delivers the items of a feed; see <see cref="MemberFeeds"/>.</summary>
     Feed = 68,
+
+    /// <summary>Asks for the member's <see cref="SentinelMember"/>. The body is a URL scheme.</summary>
+    Addresses = 69,
 }
 
 /// <summary>Answers the <see cref="MemberCalls"/> of other members.</summary>
@@ -45,6 +49,9 @@ internal static class MemberDesk
             case MemberQuestion.Subscribe:
                 keyspace.Feeds.AddSubscriber(body.Span);
                 return new(RequestOutcome.Done, default);
+            case MemberQuestion.Addresses:
+                string scheme = Encoding.ASCII.GetString(body.Span);
+                return new(RequestOutcome.Done, SentinelMember.Own(keyspace, scheme).Encode());
             case MemberQuestion.Feed:
                 return new(RequestOutcome.Done, keyspace.Feeds.Receive(body.Span));
         }

@@ -48,6 +48,9 @@ public enum CommandTraits
 
     /// <summary>Takes <c>$</c> for a stream's last id, which must be resolved once, before the command waits.</summary>
     TakesLastId = 1 << 13,
+
+    /// <summary>Lists or counts keys. At a cluster port, it covers only the slots of one master.</summary>
+    ListsKeys = 1 << 14,
 }
 
 /// <summary>Says which commands have which <see cref="CommandTraits"/>.</summary>
@@ -69,6 +72,7 @@ internal static class CommandTraitTable
         "sort" => CommandTraits.WritesOnlyWithStore,
         "httl" or "hpttl" or "xpending" or "xinfo|consumers" or "xinfo|stream" => CommandTraits.ReadsClock,
         "touch" => CommandTraits.AlwaysTouches,
+        "dbsize" or "keys" or "scan" => CommandTraits.ListsKeys,
         "xread" => CommandTraits.TakesLastId,
         _ => group == "scripting" ? CommandTraits.Scripting : CommandTraits.None,
     };

@@ -121,6 +121,21 @@ internal static class DoorCommands
         new("unsubscribe", -1, "lpst", "0,0,0", "-", "2.0", "pubsub slow"),
     ];
 
+    // Unlike in Redis, these are not administrative: an application's own user must be able to find the master.
+    public static readonly ImmutableArray<CommandSpec> Sentinel =
+    [
+        new("sentinel", -2, "", "0,0,0", "-", "2.8.4", "slow"),
+        new("sentinel|ckquorum", 3, "st", "0,0,0", "-", "2.8.4", "slow connection"),
+        new("sentinel|get-master-addr-by-name", 3, "st", "0,0,0", "-", "2.8.4", "slow connection"),
+        new("sentinel|help", 2, "st", "0,0,0", "-", "6.2", "slow connection"),
+        new("sentinel|master", 3, "st", "0,0,0", "-", "2.8.4", "slow connection"),
+        new("sentinel|masters", 2, "st", "0,0,0", "-", "2.8.4", "slow connection"),
+        new("sentinel|myid", 2, "st", "0,0,0", "-", "6.2", "slow connection"),
+        new("sentinel|replicas", 3, "st", "0,0,0", "-", "5.0", "slow connection"),
+        new("sentinel|sentinels", 3, "st", "0,0,0", "-", "2.8.4", "slow connection"),
+        new("sentinel|slaves", 3, "st", "0,0,0", "-", "2.8", "slow connection"),
+    ];
+
     public static readonly ImmutableArray<CommandSpec> Cluster =
     [
         new("asking", 1, "F", "0,0,0", "-", "3.0", "fast connection"),

@@ -10,12 +10,18 @@ internal struct ExpiryOption
     /// <summary>True if the command has the option.</summary>
     public readonly bool IsGiven => _timeAt > 0;
 
+    /// <summary>True if a word is one of the four options. The unit is in milliseconds.</summary>
+    public static bool IsAt(Call call, int index, out int unit, out bool isAbsolute)
+    {
+        unit = call.Is(index, "EX"u8) || call.Is(index, "EXAT"u8) ? 1000 : 1;
+        isAbsolute = call.Is(index, "EXAT"u8) || call.Is(index, "PXAT"u8);
+        return unit == 1000 || isAbsolute || call.Is(index, "PX"u8);
+    }
+
     /// <summary>Takes a word if it is such an option with its time. Only the same option may be repeated.</summary>
     public bool TryTake(Call call, int index)
     {
-        int unit = call.Is(index, "EX"u8) || call.Is(index, "EXAT"u8) ? 1000 : 1;
-        bool isAbsolute = call.Is(index, "EXAT"u8) || call.Is(index, "PXAT"u8);
-        if (index + 1 == call.Count || !(unit == 1000 || isAbsolute || call.Is(index, "PX"u8))) { return false; }
+        if (index + 1 == call.Count || !IsAt(call, index, out int unit, out bool isAbsolute)) { return false; }
         if (IsGiven && (call.IsLegacy || unit != _unit || isAbsolute != _isAbsolute)) { return false; }
         (_timeAt, _unit, _isAbsolute) = (index + 1, unit, isAbsolute);
         return true;

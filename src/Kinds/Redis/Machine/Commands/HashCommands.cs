@@ -63,7 +63,8 @@ internal static class HashCommands
         else { call.Reply.Integer(added); }
     }
 
-    private static void Save(Call call, Entry entry, HashFields hash, ReadOnlySpan<byte> name)
+    /// <summary>Stores a hash after fields have changed, and reports an event.</summary>
+    public static void Save(Call call, Entry entry, HashFields hash, ReadOnlySpan<byte> name)
     {
         entry.Head.Type = KeyType.Hash;
         hash.Save();

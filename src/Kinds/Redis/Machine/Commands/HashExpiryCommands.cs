@@ -25,21 +25,23 @@ internal static class HashExpiryCommands
     private const int Done = 1;
     private const int Deleted = 2;
 
+    /// <summary>Reads the expiration time of fields, or refuses the command and returns null.</summary>
+    public static Expiry? ReadTime(Call call, int index, int unit, bool isAbsolute)
+    {
+        if (!call.TryInteger(index, out long time)) { return null; }
+        if (time >= 0 && time <= LatestTime / unit
+            && Expiry.From(call.Data, time, unit, isAbsolute) is { ExpiresAt: <= LatestTime } end)
+        {
+            return end;
+        }
+
+        call.Refuse(time < 0 ? "ERR invalid expire time, must be >= 0" : Errors.InvalidExpiry(call.Spec.Name));
+        return null;
+    }
+
     private static void Expire(Call call, int unit, bool isAbsolute)
     {
-        if (!HasRightType(call) || !call.TryInteger(2, out long time)) { return; }
-        if (time < 0)
-        {
-            call.Refuse("ERR invalid expire time, must be >= 0");
-            return;
-        }
-
-        if (time > LatestTime / unit || Expiry.From(call.Data, time, unit, isAbsolute) is not { } end || end.ExpiresAt > LatestTime)
-        {
-            call.Refuse(Errors.InvalidExpiry(call.Spec.Name));
-            return;
-        }
-
+        if (!HasRightType(call) || ReadTime(call, 2, unit, isAbsolute) is not { } end) { return; }
         if (!TryOptions(call, out ExpiryCondition condition, out int first, out int count) ||
             !HashCommands.TryOpen(call, out Entry entry, out HashFields hash))
         {
@@ -160,8 +162,9 @@ internal static class HashExpiryCommands
         return first > 0 || call.Refuse("ERR missing FIELDS argument");
     }
 
-    // FIELDS, their number, and the fields to the end.
-    private static bool TryFields(Call call, int at, string notPositive = "ERR Number of fields must be a positive integer")
+    /// <summary>Checks that FIELDS, their number and the fields end the command.</summary>
+    public static bool TryFields(
+        Call call, int at, string notPositive = "ERR Number of fields must be a positive integer")
     {
         if (!call.Is(at, "FIELDS"u8)) { return call.Refuse("ERR Mandatory argument FIELDS is missing or not at the right position"); }
         if (at + 1 == call.Count || !Numbers.TryInteger(call[at + 1], out long count) || count < 1) { return call.Refuse(notPositive); }

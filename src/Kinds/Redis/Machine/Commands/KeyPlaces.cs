@@ -41,7 +41,7 @@ public sealed record KeyPlaces(string? Keyword, int Begin, bool IsCounted, int L
         {
             if (first + Last >= words.Count || !Numbers.TryInteger(words[first + Last], out long count) || count < 0) { return; }
             int begin = first + Last + 1;
-            if (count > words.Count - begin) { return; } // It will be refused.
+            if (count > (words.Count - begin) / Step) { return; } // It will be refused.
             for (int i = 0; i < count; i++) { found.Add(begin + (i * Step)); }
             return;
         }
@@ -84,8 +84,9 @@ public sealed record KeyPlaces(string? Keyword, int Begin, bool IsCounted, int L
 
         if (rest[0] == 'n')
         {
-            string[] numbers = rest[1..].Split('+'); // Where the number stands, and where the first key, both from the place.
-            return new(keyword, begin, IsCounted: true, Number(numbers[0]), 1, 0, access, uses);
+            string[] numbers = rest[1..].Split('+', '/'); // The offsets of the number and the first key, and the step.
+            int step = numbers.Length > 2 ? Number(numbers[2]) : 1;
+            return new(keyword, begin, IsCounted: true, Number(numbers[0]), step, 0, access, uses);
         }
 
         string[] range = rest.Split('/');

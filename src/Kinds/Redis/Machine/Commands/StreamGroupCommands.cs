@@ -78,14 +78,7 @@ internal static class StreamGroupCommands
             if (group is not null && !StreamCommands.TryId(call, i + 3, out ids[i])) { return; }
         }
 
-        int acknowledged = 0;
-        foreach (StreamId id in ids)
-        {
-            if (group is null || !group.TryGetPending(id, out PendingEntry pending)) { continue; }
-            group.Acknowledge(id, group.FindConsumer(pending.Consumer)!);
-            acknowledged++;
-        }
-
+        int acknowledged = group is null ? 0 : ids.Count(group.TryAcknowledge);
         if (acknowledged > 0) { group!.Save(); }
         call.Reply.Integer(acknowledged);
     }

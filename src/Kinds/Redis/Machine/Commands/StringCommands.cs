@@ -132,6 +132,7 @@ internal static class StringCommands
         bool onlyNew = false;
         bool onlyOld = false;
         bool answersOld = false;
+        ValueCondition? condition = null;
         for (int i = 3; i < call.Count; i++)
         {
             if (call.Is(i, "NX"u8) && !onlyOld) { onlyNew = true; }
@@ -143,6 +144,11 @@ internal static class StringCommands
                 i++;
                 if (call.IsLegacy && !option.TryRead(call, out _)) { return; }
             }
+            else if (!onlyNew && !onlyOld && ValueCondition.Read(call, i, condition) is { } given)
+            {
+                condition = given;
+                i++;
+            }
             else
             {
                 call.Refuse(Errors.Syntax);
@@ -152,13 +158,15 @@ internal static class StringCommands
 
         if (!option.TryRead(call, out Expiry? expiry)) { return; }
         Entry entry = call.Open(1);
+        bool holds = onlyNew ? !entry.IsThere : !onlyOld || entry.IsThere;
+        if (holds && condition?.TryEvaluate(call, entry, out holds) == false) { return; }
         if (answersOld)
         {
             if (!call.Check(entry, KeyType.String)) { return; }
             ReplyValue(call, entry);
         }
 
-        if (onlyNew ? entry.IsThere : onlyOld && !entry.IsThere)
+        if (!holds)
         {
             if (!answersOld) { call.Reply.Null(); }
             return;
@@ -168,7 +176,9 @@ internal static class StringCommands
         if (!answersOld) { call.Reply.Ok(); }
     }
 
-    private static void SetEnding(Call call, Entry entry, ReadOnlySpan<byte> value, Expiry? expiry, bool keepsExpiry = false)
+    /// <summary>Replaces a key with a string. An expiry in the past deletes the key instead.</summary>
+    public static void SetEnding(
+        Call call, Entry entry, ReadOnlySpan<byte> value, Expiry? expiry, bool keepsExpiry = false)
     {
         if (expiry is { IsPast: true })
         {

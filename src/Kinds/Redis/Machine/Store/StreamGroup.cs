@@ -244,6 +244,14 @@ internal sealed class StreamGroup
         Pending--;
     }
 
+    /// <summary>Acknowledges an entry for the consumer that has it. Returns false if it is not pending.</summary>
+    public bool TryAcknowledge(StreamId id)
+    {
+        if (!TryGetPending(id, out PendingEntry pending)) { return false; }
+        Acknowledge(id, FindConsumer(pending.Consumer)!);
+        return true;
+    }
+
     private void Disown(StreamId id, StreamConsumer consumer)
     {
         Writer.Delete(OwnedRow(consumer, id));

@@ -1,0 +1,110 @@
+using Quorate.Core;
+using Quorate.StateMachines.Transactions;
+using Xunit;
+
+namespace Quorate.Redis.Tests;
+
+/// <summary>What the comparison with Redis 8 cannot show: Valkey's forms, time, limits and feature levels.</summary>
+public sealed class Redis8CommandTests
+{
+    private const int Earlier = FeatureLevel.Redis8Commands - 1;
+
+    private readonly StructuresHarness _redis = new();
+
+    [Fact]
+    public void DELIFEQ_deletes_only_an_equal_string()
+    {
+        _redis.Do("SET lock mine");
+        _redis.Do("RPUSH list mine");
+        Assert.Equal(":0", _redis.Do("DELIFEQ lock ours"));
+        Assert.Equal(":1", _redis.Do("DELIFEQ lock mine"));
+        Assert.Equal(":0", _redis.Do("DELIFEQ lock mine"));
+        Assert.StartsWith("-WRONGTYPE", _redis.Do("DELIFEQ list mine"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_chunked_string_is_compared_whole()
+    {
+        string value = new('a', 600_000);
+        _redis.Do("SET", "k", value);
+        Assert.Equal("$-1", _redis.Do("SET", "k", "v", "IFEQ", ""));
+        Assert.Equal("$-1", _redis.Do("SET", "k", "v", "IFEQ", value[1..] + "b"));
+        Assert.Equal("+OK", _redis.Do("SET", "k", "v", "IFEQ", value));
+    }
+
+    [Fact]
+    public void NX_and_XX_of_HSETEX_are_about_the_key()
+    {
+        Assert.Equal(":0", _redis.Do("HSETEX h XX FIELDS 1 a 1"));
+        Assert.Equal(":1", _redis.Do("HSETEX h NX FIELDS 1 a 1"));
+        Assert.Equal(":0", _redis.Do("HSETEX h NX FIELDS 1 b 1"));
+        Assert.Equal(":1", _redis.Do("HSETEX h XX FNX FIELDS 1 b 1"));
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(300)]
+    public void Fields_expire_as_HSETEX_and_HGETEX_have_left_them(int otherFields)
+    {
+        for (int i = 0; i < otherFields; i++) { _redis.Do($"HSET h {i} v"); }
+        _redis.Do("HSETEX h PX 100 FIELDS 4 a 1 b 1 c 1 d 1");
+        _redis.Do("HSETEX h KEEPTTL FIELDS 1 a 2");
+        _redis.Do("HSETEX h FIELDS 1 b 2");
+        _redis.Do("HGETEX h PERSIST FIELDS 1 c");
+        _redis.Do("HGETEX h PX 300 FIELDS 1 d");
+        _redis.Clock += 200;
+        Assert.Equal("*4 $-1 $1 2 $1 1 $1 1", _redis.Do("HMGET h a b c d"));
+        _redis.Clock += 200;
+        _redis.Tick();
+        Assert.Equal($":{otherFields + 2}", _redis.Read("HLEN h"));
+    }
+
+    [Fact]
+    public void HGETDEL_deletes_nothing_if_its_reply_is_too_large()
+    {
+        _redis.Do("HSET", "h", "a", new string('v', 400_000));
+        _redis.Do("CONFIG SET command-memory-limit 1mb");
+        Assert.StartsWith("-ERR", _redis.Do("HGETDEL h FIELDS 1 a"), StringComparison.Ordinal);
+        Assert.Equal(":1", _redis.Do("HLEN h"));
+    }
+
+    [Fact]
+    public void MSETEX_needs_the_right_to_each_of_its_keys()
+    {
+        _redis.Do("ACL SETUSER app on nopass +@all ~app:*");
+        _redis.Login("app");
+        Assert.Equal(":1", _redis.Do("MSETEX 2 app:1 a app:2 b EX 10"));
+        Assert.StartsWith("-NOPERM", _redis.Do("MSETEX 2 app:1 a other b"), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("DELEX k", "-ERR unknown command", ":0")]
+    [InlineData("SET k v IFNE w", "-ERR syntax error", "+OK")]
+    [InlineData("EVAL return(redis.call('delex','k')) 0", "-ERR Unknown Redis command", ":0")]
+    [InlineData("EVAL return(redis.acl_check_cmd('delex','k')) 0", "-ERR Invalid command", ":1")]
+    [InlineData("EVAL return(redis.REDIS_VERSION) 0", "$5 7.2.4", "$5 7.4.0")]
+    [InlineData("ACL SETUSER u +HSETEX", "-ERR Error in ACL SETUSER", "+OK")]
+    [InlineData("ACL SETUSER u (+get -sentinel|masters)", "-ERR Error in ACL SETUSER", "+OK")]
+    public void New_behavior_waits_for_the_feature_level(string command, string before, string after)
+    {
+        _redis.Level = Earlier;
+        Assert.StartsWith(before, _redis.Do(command), StringComparison.Ordinal);
+        _redis.Level = FeatureLevel.Redis8Commands;
+        Assert.Equal(after, _redis.Do(command));
+    }
+
+    [Theory]
+    [InlineData(Earlier, ":0")]
+    [InlineData(FeatureLevel.Redis8Commands, ":1")]
+    public void Settle_follows_the_level_of_the_trial(int level, string exists)
+    {
+        var driver = new PartDriver(_redis);
+        _redis.Level = level;
+        TransactionReply vote = driver.Prepare("SET k v IFNE w", "PUBLISH c m");
+        Assert.Equal(TransactionStatus.Done, vote.Status);
+        _redis.Level = FeatureLevel.Redis8Commands;
+        driver.Commit(vote);
+        Assert.Equal(exists, _redis.Do("EXISTS k"));
+        Assert.Equal(0, _redis.Machine.Transactions.Counts.Mismatches);
+    }
+}
