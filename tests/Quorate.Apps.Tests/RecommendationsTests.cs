@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Net;
 using System.Text.Json.Nodes;
 using StackExchange.Redis;
@@ -6,40 +5,143 @@ using Xunit;
 
 namespace Quorate.Apps.Tests;
 
-/// <summary>The counters of what people like together, under load, while their cluster loses the leader twice.</summary>
+/// <summary>The Recommendations application, while its processes and the cluster's leader are killed.</summary>
 [Trait("Category", "Long")]
 public sealed class RecommendationsTests
 {
-    private static readonly string[] Things = ["tent", "boots", "rope", "map", "kayak", "fins", "goggles", "towel", "apron", "whisk", "knife", "stove"];
-
-    // Goal: the counters are what follows from the likes, each counted once; and the application finds the same when it counts again.
+    // Goal: no like is lost or applied twice, and every user gets what the events imply.
+    // Method: send likes through the failures, and then rebuild the model in memory from the topic.
     [Fact]
-    public async Task Counters_are_what_a_replay_gives()
+    public async Task Recommendations_equal_a_replay()
     {
-        using var app = new RunningApp("Recommendations");
-        await app.OpenAsync("What do you like?");
-        Assert.Equal(HttpStatusCode.BadRequest, (await app.AskAsync(HttpMethod.Put, "/api/likes/ann/nothing")).StatusCode);
-        var likes = new ConcurrentDictionary<(string Visitor, string Thing), bool>();
-        int steps = await app.LoadAsync(200, async step =>
-        {
-            (string visitor, string thing) = ($"v{step / 5}", Things[step * 7 % Things.Length]);
-            Assert.Equal(HttpStatusCode.Accepted, (await app.Http.PutAsync($"/api/likes/{visitor}/{thing}", null)).StatusCode);
-            likes[(visitor, thing)] = true;
-        });
+        await using HostedApp app = await HostedApp.StartAsync("Recommendations");
+        await app.OpenAsync("Trainers");
+        Assert.Equal(HttpStatusCode.NotFound, await LikeAsync(app, "ada", "no-such-book"));
+        Assert.Equal(HttpStatusCode.BadRequest, await LikeAsync(app, "synthetic-1", "book-1"));
+        await app.CaughtUpAsync();
+        await CheckEvaluationAsync(app);
+
+        List<(string User, string Item)> acknowledged = await SendThroughFailuresAsync(app);
+        await app.CaughtUpAsync();
+
+        var replay = new Replay(app.ReadTopic("interactions")
+            .Select(static like => (User: like.Message.Key, Item: like.Message.Value))
+            .Distinct()
+            .ToLookup(static like => like.User, static like => like.Item));
+        Assert.All(acknowledged, like => Assert.Contains(like.Item, replay.Likes[like.User]));
+        Assert.Contains(replay.Likes, static user => user.Count() > 21);
 
         IDatabase redis = await app.RedisAsync();
-        await app.EventuallyAsync(async () => (await redis.HashGetAllAsync("reached")).Sum(static partition => (long)partition.Value + 1) >= steps);
-        Dictionary<string, long> expected = likes.Keys.GroupBy(static like => like.Visitor, static like => like.Thing)
-            .SelectMany(static own => own.SelectMany(one => own.Where(other => other != one).Select(other => $"{one}+{other}")))
-            .CountBy(static pair => pair).ToDictionary(static pair => pair.Key, static pair => (long)pair.Value);
-        var counted = new Dictionary<string, long>();
-        foreach (string thing in Things)
+        Assert.Equal(replay.Popularity, await ReadAsync("{model}:popularity"));
+        foreach (string item in replay.Popularity.Keys)
         {
-            foreach (SortedSetEntry other in await redis.SortedSetRangeByRankWithScoresAsync($"also/{thing}")) { counted[$"{thing}+{other.Element}"] = (long)other.Score; }
+            Assert.Equal(replay.Pairs(item), await ReadAsync("{model}:pairs:" + item));
         }
 
-        Assert.Equal(expected.OrderBy(static pair => pair.Key), counted.OrderBy(static pair => pair.Key));
-        JsonNode replay = await app.ReadAsync("/api/replay");
-        Assert.Equal((steps, expected.Count, 0), ((int)replay["events"]!, (int)replay["counters"]!, (int)replay["wrong"]!));
+        foreach (string user in replay.Likes.Select(static user => user.Key).Append("newcomer"))
+        {
+            JsonArray served = (await app.ReadAsync($"/api/users/{user}/recommendations"))["recommendations"]!.AsArray();
+            Assert.Equal(10, served.Count);
+            Assert.Equal(replay.Recommend(user), served.Select(static one => (string)one!["item"]!));
+        }
+
+        async Task<Dictionary<string, int>> ReadAsync(string key) =>
+            (await redis.SortedSetRangeByRankWithScoresAsync(key))
+                .ToDictionary(static entry => entry.Element.ToString(), static entry => (int)entry.Score);
+    }
+
+    // The data set is seeded, so the README can state the exact hit rates.
+    private static async Task CheckEvaluationAsync(HostedApp app)
+    {
+        HttpResponseMessage answer = (await app.AskAsync(HttpMethod.Post, "/api/evaluation")).EnsureSuccessStatusCode();
+        JsonNode result = JsonNode.Parse(await answer.Content.ReadAsStringAsync())!;
+        Assert.Equal((0.111, 0.222), ((double)result["hitRate"]!, (double)result["baselineHitRate"]!));
+    }
+
+    private static async Task<List<(string, string)>> SendThroughFailuresAsync(HostedApp app)
+    {
+        var random = new Random(39);
+        List<(string, string)> acknowledged = [];
+        int probes = 0;
+        await app.SharedByAsync(2);
+        await StreamingApp.FeedDuringAsync(SendAsync, async () =>
+        {
+            await ProgressAsync();
+            await Task.WhenAll(app.KillAsync("trainer-1"), app.KillLeaderAsync());
+            await ProgressAsync();
+            await app.KillAsync("api");
+            await app.SharedByAsync(2);
+            await ProgressAsync();
+            await Task.WhenAll(app.KillAsync("trainer-2", seconds: 300), app.KillLeaderAsync());
+            await app.SharedByAsync(1);
+            await ProgressAsync();
+        });
+        while (acknowledged.Count < 200) { await SendAsync(); }
+        return acknowledged;
+
+        async Task SendAsync()
+        {
+            for (int i = 0; i < 3; i++)
+            {
+                (string user, string item) = ($"user-{random.Next(1 + random.Next(20))}", $"book-{random.Next(240)}");
+                Assert.Equal(HttpStatusCode.Accepted, await LikeAsync(app, user, item));
+                acknowledged.Add((user, item));
+            }
+        }
+
+        // The likes of several new users, in several partitions, reach the model.
+        async Task ProgressAsync()
+        {
+            for (int i = 0; i < 8; i++)
+            {
+                string user = $"probe-{probes++}";
+                await LikeAsync(app, user, $"book-{240 - probes}");
+                await app.EventuallyAsync(async () =>
+                    (await app.ReadAsync($"/api/users/{user}/recommendations"))["likes"]!.AsArray().Count == 1);
+            }
+        }
+    }
+
+    private static async Task<HttpStatusCode> LikeAsync(HostedApp app, string user, string item) =>
+        (await app.AskAsync(HttpMethod.Put, $"/api/users/{user}/likes/{item}")).StatusCode;
+
+    // The model of the README, written without the application's code.
+    private sealed record Replay(ILookup<string, string> Likes)
+    {
+        private readonly ILookup<string, string> _pairs = (
+            from user in Likes
+            from a in user.Index()
+            from b in user.Index()
+            where Math.Abs(a.Index - b.Index) is >= 1 and <= 20
+            select (A: a.Item, B: b.Item)).ToLookup(static pair => pair.A, static pair => pair.B);
+
+        public Dictionary<string, int> Popularity { get; } = Count(Likes.SelectMany(static user => user));
+
+        public Dictionary<string, int> Pairs(string item) => Count(_pairs[item]);
+
+        public IEnumerable<string> Recommend(string user)
+        {
+            Dictionary<string, double> scores = [];
+            foreach (string liked in Likes[user].TakeLast(10))
+            {
+                foreach ((string item, int both) in Ranked(Pairs(liked)).Take(30))
+                {
+                    double similarity = both / Math.Sqrt(Popularity[liked] * Popularity[item]);
+                    scores[item] = scores.GetValueOrDefault(item) + similarity;
+                }
+            }
+
+            return scores.Keys.Order(StringComparer.Ordinal).OrderByDescending(item => scores[item])
+                .Concat(Ranked(Popularity).Select(static one => one.Key))
+                .Except(Likes[user])
+                .Take(10);
+        }
+
+        private static Dictionary<string, int> Count(IEnumerable<string> items) =>
+            items.CountBy(static item => item).ToDictionary();
+
+        private static IEnumerable<KeyValuePair<string, int>> Ranked(Dictionary<string, int> counts) => counts
+            .OrderByDescending(static one => one.Value)
+            .ThenByDescending(static one => one.Key, StringComparer.Ordinal);
     }
 }
