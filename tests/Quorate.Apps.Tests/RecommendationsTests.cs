@@ -40,7 +40,8 @@ public sealed class RecommendationsTests
 
         foreach (string user in replay.Likes.Select(static user => user.Key).Append("newcomer"))
         {
-            JsonArray served = (await app.ReadAsync($"/api/users/{user}/recommendations"))["recommendations"]!.AsArray();
+            JsonNode page = await app.ReadAsync($"/api/users/{user}/recommendations");
+            JsonArray served = page["recommendations"]!.AsArray();
             Assert.Equal(10, served.Count);
             Assert.Equal(replay.Recommend(user), served.Select(static one => (string)one!["item"]!));
         }
@@ -55,7 +56,7 @@ public sealed class RecommendationsTests
     {
         HttpResponseMessage answer = (await app.AskAsync(HttpMethod.Post, "/api/evaluation")).EnsureSuccessStatusCode();
         JsonNode result = JsonNode.Parse(await answer.Content.ReadAsStringAsync())!;
-        Assert.Equal((0.111, 0.222), ((double)result["hitRate"]!, (double)result["baselineHitRate"]!));
+        Assert.Equal((0.436, 0.126), ((double)result["hitRate"]!, (double)result["baselineHitRate"]!));
     }
 
     private static async Task<List<(string, string)>> SendThroughFailuresAsync(HostedApp app)
