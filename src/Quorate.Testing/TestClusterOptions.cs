@@ -46,10 +46,10 @@ public sealed class TestClusterOptions
 
     /// <summary>
     /// How long followers wait for the leader before they start an election. The actual wait is up to twice this value.
-    /// Default: 300 ms. A shorter timeout speeds up tests that kill the leader, but causes spurious elections on a busy
+    /// Default: 1 s. A shorter timeout speeds up tests that kill the leader, but causes spurious elections on a busy
     /// machine.
     /// </summary>
-    public TimeSpan ElectionTimeout { get; set; } = TimeSpan.FromMilliseconds(300);
+    public TimeSpan ElectionTimeout { get; set; } = TimeSpan.FromSeconds(1);
 
     /// <summary>Configures the clients that the cluster creates.</summary>
     public Action<QuorateClientOptions>? Client { get; set; }

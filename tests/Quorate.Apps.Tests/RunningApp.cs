@@ -4,9 +4,11 @@ namespace Quorate.Apps.Tests;
 internal sealed class RunningApp : TestedApp
 {
     private readonly ClusterProcesses _cluster;
-    private readonly RunningTool _app;
+    private readonly string _program;
+    private readonly string[] _arguments;
+    private RunningTool _app;
 
-    /// <param name="name">Of its project in samples/apps.</param>
+    /// <param name="name">The folder of its project, relative to samples/apps.</param>
     /// <param name="arguments">Beside those that tell it where its cluster is.</param>
     public RunningApp(string name, params IEnumerable<string> arguments)
     {
@@ -17,15 +19,30 @@ internal sealed class RunningApp : TestedApp
         _cluster.StartAll();
         string redis = Join(ports[..3]);
         string url = $"http://127.0.0.1:{ports[6]}";
-        _app = new RunningTool(
-            HostedApp.SampleProgram($"apps/{name}", name),
-            ["--urls", url, "--quorate", string.Join(',', _cluster.Servers.Select(static server => server.Endpoint.OriginalString)), "--redis", redis, "--kafka", Join(ports[3..6]), .. arguments]);
-        Connect(url, [.. _cluster.Servers.Select(static server => server.Endpoint.ToString())], redis);
+        string[] endpoints = [.. _cluster.Servers.Select(static server => server.Endpoint.OriginalString)];
+        _program = HostedApp.SampleProgram($"apps/{name}", Path.GetFileName(name));
+        _arguments =
+        [
+            "--urls", url, "--quorate", string.Join(',', endpoints), "--redis", redis, "--kafka", Join(ports[3..6]),
+            .. arguments,
+        ];
+        _app = StartProcess();
+        Connect(url, endpoints, redis);
 
         static string Join(int[] ports) => string.Join(',', ports.Select(static port => $"127.0.0.1:{port}"));
     }
 
     public override string Log => _app.Output + _app.Error;
+
+    /// <summary>Starts a process of the application. The arguments override those of the first one.</summary>
+    public RunningTool StartProcess(params string[] arguments) => new(_program, [.. _arguments, .. arguments]);
+
+    /// <summary>Kills the application, and starts it again.</summary>
+    public void Restart()
+    {
+        _app.Dispose();
+        _app = StartProcess();
+    }
 
     public override async Task KillLeaderAsync()
     {

@@ -122,7 +122,7 @@ public sealed class InstallTests(NewMachine machine) : IClassFixture<NewMachine>
     public void Every_package_is_complete()
     {
         string[] packages = [.. Directory.EnumerateFiles(machine.Feed, "*.nupkg")];
-        Assert.Equal(9, packages.Length);
+        Assert.Equal(11, packages.Length);
         foreach (string path in packages)
         {
             using ZipArchive package = ZipFile.OpenRead(path);

@@ -11,7 +11,7 @@ internal static class ControlApi
         var supervisor = host.Services.GetRequiredService<Supervisor>();
         IResourceCollection resources = host.Services.GetRequiredService<DistributedApplicationModel>().Resources;
         QuorateResource cluster = resources.OfType<QuorateResource>().Single();
-        ExecutableResource[] processes = [.. resources.OfType<ExecutableResource>()];
+        ExecutableResource[] processes = resources.Processes();
 
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder(
             ["--urls=http://127.0.0.1:0", $"--AllowedHosts={SampleHost.AllowedHosts}"]);

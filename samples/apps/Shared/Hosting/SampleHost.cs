@@ -32,6 +32,7 @@ internal static class SampleHost
             DisableDashboard = !hasDashboard,
             EnableResourceLogging = !hasDashboard,
             TrustDeveloperCertificate = false,
+            DeveloperCertificateDefaultHttpsTerminationEnabled = false,
         });
     }
 
@@ -77,7 +78,7 @@ internal static class SampleHost
 
         async Task AnnounceAsync()
         {
-            ExecutableResource[] processes = [.. builder.Resources.OfType<ExecutableResource>()];
+            ExecutableResource[] processes = builder.Resources.Processes();
             foreach (ExecutableResource process in processes)
             {
                 await app.ResourceNotifications.WaitForResourceHealthyAsync(
@@ -88,6 +89,13 @@ internal static class SampleHost
             Console.WriteLine($"Control API: {control.Urls.Single()}\nOpen {page} in a browser. Press Ctrl+C to stop.");
         }
     }
+
+    /// <summary>Returns the members and the instances of the services.</summary>
+    public static ExecutableResource[] Processes(this IResourceCollection resources) =>
+    [
+        .. resources.OfType<ExecutableResource>()
+            .Where(static process => process is QuorateMemberResource || process.Service() is not null),
+    ];
 
     public static ServiceAnnotation? Service(this IResource resource) =>
         resource.Annotations.OfType<ServiceAnnotation>().SingleOrDefault();

@@ -29,8 +29,7 @@ internal sealed class Supervisor(
         return true;
     }
 
-    protected override Task ExecuteAsync(CancellationToken stoppingToken) => Task.WhenAll(model.Resources
-        .Where(static resource => resource is QuorateMemberResource || resource.Service() is not null)
+    protected override Task ExecuteAsync(CancellationToken stoppingToken) => Task.WhenAll(model.Resources.Processes()
         .Select(resource => KeepRunningAsync(resource, lifetime.ApplicationStopping)));
 
     private static int? ProcessId(CustomResourceSnapshot? state) => state?.State?.Text == KnownResourceStates.Running

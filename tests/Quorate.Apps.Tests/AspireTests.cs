@@ -1,0 +1,169 @@
+using System.Net;
+using System.Net.Sockets;
+using Aspire.Hosting;
+using Aspire.Hosting.ApplicationModel;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Quorate.Client;
+using StackExchange.Redis;
+using Xunit;
+
+namespace Quorate.Apps.Tests;
+
+/// <summary>Quorate.Aspire.Hosting, with Aspire's real orchestrator.</summary>
+[Trait("Category", "Long")]
+public sealed class AspireTests : IDisposable
+{
+    private readonly CancellationTokenSource _deadline = new(2 * Eventually.Deadline);
+    private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("quorate-app-");
+
+    private CancellationToken Stop => _deadline.Token;
+
+    public void Dispose()
+    {
+        _deadline.Dispose();
+        _data.Delete(recursive: true);
+    }
+
+    [Fact]
+    public async Task A_cluster_serves_every_protocol_and_is_healthy_while_it_has_a_quorum()
+    {
+        IDistributedApplicationBuilder builder = Builder();
+        var db = builder.AddQuorate("db").WithExecutable(ServerProcess.Binary).WithMembers(3);
+        var (redis, kafka, s3, tables) = (db.AddRedis("r"), db.AddKafka("k"), db.AddS3("s"), db.AddDynamoDb("t"));
+        builder.AddExecutable("waiter", "sleep", ".", "600").WithReference(redis).WaitFor(redis);
+        await using DistributedApplication app = builder.Build();
+        await app.StartAsync(Stop);
+        await app.ResourceNotifications.WaitForResourceHealthyAsync("waiter", Stop);
+        Assert.Equal(HealthStatus.Healthy, await HealthAsync());
+
+        using var client = new QuorateClient(await AddressesAsync(db));
+        using var http = new HttpClient();
+        await client.Kv.PutAsync("key", "value", cancellationToken: Stop);
+        await using var cache = await ConnectionMultiplexer.ConnectAsync(
+            $"{string.Join(',', await AddressesAsync(redis))},connectRetry=10,asyncTimeout=60000");
+        Assert.Equal(3, cache.GetEndPoints().Length);
+        Assert.Equal(1, await cache.GetDatabase().StringIncrementAsync("count"));
+        Assert.Matches("ListAllMyBucketsResult", await http.GetStringAsync((await AddressesAsync(s3))[1], Stop));
+        using var list = new StringContent("{}") { Headers = { { "X-Amz-Target", "DynamoDB_20120810.ListTables" } } };
+        using HttpResponseMessage names = await http.PostAsync((await AddressesAsync(tables))[2], list, Stop);
+        Assert.Matches("TableNames", await names.Content.ReadAsStringAsync(Stop));
+        await AssertSpeaksKafkaAsync((await AddressesAsync(kafka))[0]);
+
+        QuorateMemberResource first = await KillLeaderAsync();
+        await Eventually.TrueAsync(async () => await HealthAsync() == HealthStatus.Healthy);
+        Assert.Equal("value", (await client.Kv.GetAsync("key", cancellationToken: Stop))?.Value.ToString());
+
+        // The link moves to a running member, and signs the user in.
+        ResourceEvent state = await app.ResourceNotifications.WaitForResourceAsync(
+            "db", change => new Uri(change.Snapshot.Urls[0].Url).Port != first.GetEndpoint("console").Port, Stop);
+        var console = new Uri(state.Snapshot.Urls[0].Url);
+        await http.GetStringAsync(console, Stop);
+        await http.GetStringAsync(new Uri(console, "/api/state"), Stop);
+
+        await KillLeaderAsync();
+        Assert.Equal(HealthStatus.Unhealthy, await HealthAsync());
+        Assert.False(await RunAsync(db.Resource, QuorateResource.KillLeaderCommand));
+        Assert.True(await RunAsync(first, KnownResourceCommands.StartCommand));
+        await Eventually.TrueAsync(async () => await HealthAsync() == HealthStatus.Healthy);
+        await app.StopAsync(Stop);
+
+        async Task<HealthStatus> HealthAsync() => (await app.Services.GetRequiredService<HealthCheckService>()
+            .CheckHealthAsync(static check => check.Name == "db_quorum", Stop)).Entries.Single().Value.Status;
+
+        async Task<bool> RunAsync(IResource resource, string command) =>
+            (await app.ResourceCommands.ExecuteCommandAsync(resource, command, Stop)).Success;
+
+        async Task<QuorateMemberResource> KillLeaderAsync()
+        {
+            QuorateMemberResource? leader = null;
+            await Eventually.TrueAsync(async () => (leader = await db.Resource.FindLeaderAsync(Stop)) is not null
+                && await RunAsync(db.Resource, QuorateResource.KillLeaderCommand));
+            await app.ResourceNotifications.WaitForResourceAsync(
+                leader!.Name, KnownResourceStates.TerminalStates, Stop);
+            return leader;
+        }
+    }
+
+    [Fact]
+    public async Task A_data_directory_keeps_the_data_between_runs()
+    {
+        int peerPort = ServerProcess.FreePorts(1)[0];
+        foreach (string? expected in new[] { null, "value" })
+        {
+            IDistributedApplicationBuilder builder = Builder();
+            var db = builder.AddQuorate("db").WithExecutable(ServerProcess.Binary)
+                .WithDataDirectory(_data.FullName, peerPort);
+            await using DistributedApplication app = builder.Build();
+            await app.StartAsync(Stop);
+            await app.ResourceNotifications.WaitForResourceHealthyAsync("db", Stop);
+            using var client = new QuorateClient(await AddressesAsync(db));
+            Assert.Equal(expected, (await client.Kv.GetAsync("key", cancellationToken: Stop))?.Value.ToString());
+            await client.Kv.PutAsync("key", "value", cancellationToken: Stop);
+            await app.StopAsync(Stop);
+        }
+    }
+
+    [Fact]
+    public async Task A_missing_program_fails_the_cluster()
+    {
+        IDistributedApplicationBuilder builder = Builder();
+        builder.AddQuorate("db").WithExecutable(Path.Combine(_data.FullName, "missing"));
+        await using DistributedApplication app = builder.Build();
+        await app.StartAsync(Stop);
+        await app.ResourceNotifications.WaitForResourceAsync("db", KnownResourceStates.FailedToStart, Stop);
+        await app.StopAsync(Stop);
+    }
+
+    [Fact]
+    public void Invalid_use_is_rejected()
+    {
+        var db = Builder().AddQuorate("db").WithMembers(3);
+        Assert.All([0, 2, 8], count => Assert.Throws<ArgumentOutOfRangeException>(() => db.WithMembers(count)));
+        Assert.Throws<ArgumentOutOfRangeException>(() => db.WithDataDirectory("data", peerPort: 0));
+        Assert.Throws<NotSupportedException>(static () => Builder("--operation", "publish").AddQuorate("db"));
+    }
+
+    [Fact]
+    public void The_code_of_the_guide_builds_its_model()
+    {
+        IDistributedApplicationBuilder builder = Builder();
+        var db = builder.AddQuorate("db").WithMembers(3);
+        var cache = db.AddRedis("cache");
+        db.WithDataDirectory("quorate-data")
+            .ConfigureMembers(member => member.WithEnvironment("QUORATE_LOG_LEVEL", "debug"));
+
+        Assert.Equal(["db-1", "db-2", "db-3"], db.Resource.Members.Select(static member => member.Name));
+        Assert.Equal(3, cache.Resource.ConnectionStringExpression.ValueProviders.Count);
+        Assert.Equal(
+            [2390, 2391, 2392],
+            db.Resource.Members.Select(static member => member.GetEndpoint("peer").EndpointAnnotation.Port));
+    }
+
+    private static IDistributedApplicationBuilder Builder(params string[] arguments) =>
+        DistributedApplication.CreateBuilder(new DistributedApplicationOptions
+        {
+            Args =
+            [
+                "--Logging:LogLevel:Default=None", "--DcpPublisher:WaitForResourceCleanup=true",
+                "--ASPIRE_VERSION_CHECK_DISABLED=true", .. arguments,
+            ],
+            AssemblyName = typeof(AspireTests).Assembly.FullName,
+            DisableDashboard = true,
+            TrustDeveloperCertificate = false,
+        });
+
+    private async Task<string[]> AddressesAsync(IResourceBuilder<IResourceWithConnectionString> resource) =>
+        (await resource.Resource.GetConnectionStringAsync(Stop))!.Split(',');
+
+    // Sends ApiVersions v0 with the correlation id 7, and expects that id and no error.
+    private async Task AssertSpeaksKafkaAsync(string address)
+    {
+        using var broker = new TcpClient();
+        await broker.ConnectAsync(IPEndPoint.Parse(address), Stop);
+        await broker.GetStream().WriteAsync(Convert.FromHexString("0000000A00120000000000070000"), Stop);
+        byte[] answer = new byte[10];
+        await broker.GetStream().ReadExactlyAsync(answer, Stop);
+        Assert.Equal([0, 0, 0, 7, 0, 0], answer[4..]);
+    }
+}
