@@ -13,7 +13,7 @@ public sealed class ActorsTests
     public async Task Deposits_and_reminders_survive_the_leader_and_the_silo()
     {
         int[] ports = ServerProcess.FreePorts(3);
-        using var app = new RunningApp("../Actors", "--silo-port", $"{ports[0]}");
+        using var app = new RunningApp("../Actors", "--silo-port", $"{ports[0]}") { Keyspace = "redis" };
         int deposits = await app.LoadAsync(40, async i =>
             (await app.AskAsync(HttpMethod.Put, $"/accounts/{i % Accounts}/deposits/{i}?amount={i + 1}"))
             .EnsureSuccessStatusCode());

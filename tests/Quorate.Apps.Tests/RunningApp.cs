@@ -46,7 +46,7 @@ internal sealed class RunningApp : TestedApp
 
     public override async Task KillLeaderAsync()
     {
-        ServerProcess leader = await _cluster.FindLeaderAsync();
+        ServerProcess leader = await _cluster.LeaderOfAsync(Keyspace);
         leader.Kill();
         leader.Start();
     }

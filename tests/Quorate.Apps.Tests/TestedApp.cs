@@ -4,6 +4,9 @@ using Quorate.Client;
 using StackExchange.Redis;
 using Xunit;
 
+// An application has up to 15 processes, so two at once would starve a small machine.
+[assembly: CollectionBehavior(DisableTestParallelization = true)]
+
 namespace Quorate.Apps.Tests;
 
 /// <summary>An application with its cluster, as a test sees them from outside.</summary>
@@ -14,6 +17,9 @@ internal abstract class TestedApp : IDisposable
     public HttpClient Http { get; } = new(new SocketsHttpHandler { AllowAutoRedirect = false });
 
     public QuorateClient Client { get; private set; } = null!;
+
+    /// <summary>The keyspace whose leader is killed. Each keyspace has its own.</summary>
+    public string Keyspace { get; set; } = "default";
 
     /// <summary>What the application has printed.</summary>
     public abstract string Log { get; }
@@ -43,7 +49,7 @@ internal abstract class TestedApp : IDisposable
     public async Task OpenAsync(string words) => Assert.Contains(
         words, await (await AskAsync(HttpMethod.Get, "/")).Content.ReadAsStringAsync(), StringComparison.Ordinal);
 
-    /// <summary>Kills the leader. It starts again.</summary>
+    /// <summary>Kills the leader of <see cref="Keyspace"/>. It starts again.</summary>
     public abstract Task KillLeaderAsync();
 
     /// <summary>Runs eight concurrent clients, and kills the leader twice meanwhile.</summary>
