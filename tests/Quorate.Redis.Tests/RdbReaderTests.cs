@@ -99,8 +99,8 @@ public sealed class RdbReaderTests
         }
 
         Assert.Equal("it is no RDB file", Problem("SQLite format 3"));
-        Assert.Equal("it has version 99 of the format; known are those up to 12", Problem("REDIS0099"));
-        Assert.Equal("a value of unknown type 99 stands before byte 12", Problem("REDIS0010c\u0001a"));
+        Assert.Equal("a value of unknown type 24 stands before byte 10", Problem("VALKEY081\u0018"));
+        Assert.Equal("a value of unknown type 99 stands before byte 10", Problem("REDIS0010c\u0001a"));
     }
 
     private static string? Problem(string file)

@@ -125,6 +125,9 @@ internal sealed class RedisSession
     /// <summary>READONLY: its reads are those of a session, which this node answers by itself if it has what was seen already.</summary>
     public bool ReadsHere { get; set; }
 
+    /// <summary>True after REPLCONF RDB-ONLY 1, without which SYNC is refused.</summary>
+    public bool WantsSnapshot { get; set; }
+
     /// <summary>Cuts the connection.</summary>
     public required Action Kill { get; init; }
 

@@ -15,6 +15,7 @@ internal static class Encodings
         KeyType.Set when entry.Head.Count <= MostIntegers && HasIntegersOnly(data, entry) => "intset"u8,
         KeyType.Set or KeyType.Hash => entry.Head.HasGrown ? "hashtable"u8 : "listpack"u8,
         KeyType.SortedSet => entry.Head.HasGrown ? "skiplist"u8 : "listpack"u8,
+        KeyType.Json or KeyType.Bloom => "raw"u8,
         _ => "stream"u8,
     };
 

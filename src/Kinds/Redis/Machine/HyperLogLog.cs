@@ -192,27 +192,6 @@ internal static class HyperLogLog
         return sum / 3;
     }
 
-    // MurmurHash64A by Austin Appleby (public domain), with Redis' seed: by another hash the values of both could not be merged.
-    private static ulong Hash(ReadOnlySpan<byte> bytes)
-    {
-        unchecked
-        {
-            const ulong Factor = 0xC6A4A7935BD1E995;
-            ulong hash = 0xADC83B19 ^ ((ulong)bytes.Length * Factor);
-            for (; bytes.Length >= 8; bytes = bytes[8..])
-            {
-                ulong word = BinaryPrimitives.ReadUInt64LittleEndian(bytes) * Factor;
-                hash = (hash ^ ((word ^ (word >> 47)) * Factor)) * Factor;
-            }
-
-            if (!bytes.IsEmpty)
-            {
-                for (int i = 0; i < bytes.Length; i++) { hash ^= (ulong)bytes[i] << (8 * i); }
-                hash *= Factor;
-            }
-
-            hash = (hash ^ (hash >> 47)) * Factor;
-            return hash ^ (hash >> 47);
-        }
-    }
+    // The seed is Redis' own, so that the values of both servers can be merged.
+    private static ulong Hash(ReadOnlySpan<byte> bytes) => MurmurHash.Compute(bytes, 0xADC83B19);
 }

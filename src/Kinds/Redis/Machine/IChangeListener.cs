@@ -101,4 +101,7 @@ public enum EventKind
 
     /// <summary>m: a key was looked for and is not there.</summary>
     Miss = 1024,
+
+    /// <summary>d: JSON documents and Bloom filters, which are modules in Redis.</summary>
+    Module = 2048,
 }

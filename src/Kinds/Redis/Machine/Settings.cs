@@ -55,6 +55,7 @@ public static class Settings
     [
         (EventKind.Generic, 'g'), (EventKind.String, '$'), (EventKind.List, 'l'), (EventKind.Set, 's'), (EventKind.Hash, 'h'), (EventKind.SortedSet, 'z'),
         (EventKind.Expired, 'x'), (EventKind.Evicted, 'e'), (EventKind.Stream, 't'), (EventKind.New, 'n'), (EventKind.Miss, 'm'),
+        (EventKind.Module, 'd'),
     ];
 
     private static readonly FrozenDictionary<string, Setting> Known = new Setting[]

@@ -60,6 +60,12 @@ public sealed class StructureReader
         set => _data.IgnoresLocks = !value;
     }
 
+    /// <summary>True if a transaction across shards has locked any key.</summary>
+    public bool HasLocks => _data.Head.HasLocks;
+
+    /// <summary>True if the user may read all keys with a command.</summary>
+    public bool MayReadAll(Arguments words) => _runner.User?.MayReadAll(CommandTable.Resolve(words)!, words) ?? true;
+
     /// <summary>True if a command would have to wait for a lock.</summary>
     public bool IsLocked(CommandSpec spec, Arguments words) =>
         _data.Head.HasLocks && KeyLocks.Blocks(_data.Store, spec, words);

@@ -28,7 +28,7 @@ internal sealed class RedisComparison(RedisServer source, Func<RedisLink> connec
     /// <summary>Keys that are not the same.</summary>
     public long Different { get; private set; }
 
-    /// <summary>Keys whose values are too large to be dumped at once.</summary>
+    /// <summary>Keys whose values can be read neither by DUMP nor in pages.</summary>
     public long TooLarge { get; private set; }
 
     /// <summary>Some that are not the same, with their databases.</summary>
@@ -127,28 +127,34 @@ internal sealed class RedisComparison(RedisServer source, Func<RedisLink> connec
             link.Send();
         }
 
-        var different = new List<byte[]>();
+        (List<byte[]> different, List<byte[]> unread) = ([], []);
         foreach (byte[] key in keys)
         {
-            (long left, ulong? hash, bool isKnown) = Read(_from!);
-            (long otherLeft, ulong? otherHash, bool isOtherKnown) = Read(_to!);
+            (long left, ulong? hash) = Read(_from!);
+            (long otherLeft, ulong? otherHash) = Read(_to!);
             bool isAlike = left < 0 || otherLeft < 0 ? left == otherLeft : Math.Abs(left - otherLeft) <= MostApart;
-            if (!isKnown || !isOtherKnown) { TooLarge++; }
-            else { isAlike &= hash == otherHash; }
-            if (!isAlike) { different.Add(key); }
+            if (isAlike && (hash is null || otherHash is null)) { unread.Add(key); }
+            else if (!isAlike || hash != otherHash) { different.Add(key); }
+        }
+
+        foreach (byte[] key in unread)
+        {
+            (ulong? hash, ulong? otherHash) = (new PlainValue(_from!, key).Hash(), new PlainValue(_to!, key).Hash());
+            if (hash is null || otherHash is null) { TooLarge++; }
+            else if (hash != otherHash) { different.Add(key); }
         }
 
         return different;
     }
 
-    private static (long Left, ulong? Hash, bool IsKnown) Read(RedisLink link)
+    private static (long Left, ulong? Hash) Read(RedisLink link)
     {
         long left = link.Reader.Read().Integer;
         RedisReply dump = link.Reader.ReadBulk(MostWholeBytes, out RdbSource? rest);
-        if (rest is null) { return (left, dump.Text is { } bytes ? DumpHash.Of(bytes) : null, !dump.IsError); }
+        if (rest is null) { return (left, dump is { IsError: false, Text: { } bytes } ? DumpHash.Of(bytes) : null); }
         ulong? hash = DumpHash.Of(rest);
         link.Reader.EndBulk(rest);
-        return (left, hash, true);
+        return (left, hash);
     }
 
     private List<byte[]> FindForeign(byte[][] keys)

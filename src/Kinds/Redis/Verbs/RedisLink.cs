@@ -61,6 +61,14 @@ internal sealed class RedisLink : IDisposable
         return Reader.Read();
     }
 
+    /// <summary>Sends a command of any bytes and reads its reply.</summary>
+    public RedisReply Do(Arguments command)
+    {
+        Write(_request, command);
+        Send();
+        return Reader.Read();
+    }
+
     /// <summary>The same, of a command that must not be refused.</summary>
     /// <exception cref="IOException">It may work later.</exception>
     /// <exception cref="CliException">It is refused for good.</exception>

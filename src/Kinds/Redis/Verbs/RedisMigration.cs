@@ -44,16 +44,12 @@ internal sealed class RedisMigration(RedisServer? from, IReadOnlyList<RedisServe
         _destination.Begin();
         tell($"copying {source}");
         _replica = ReplicaLink.TryStart(source, tell, out string refusal);
-        if (_replica is { } replica)
+        string? obstacle = _replica is not { } replica ? $"does not allow replication ({refusal.TrimStart('-')})"
+            : !TryTakeSnapshot(replica, stop) ? "uses a format that this version of Quorate cannot read"
+            : null;
+        if (obstacle is not null)
         {
-            using CancellationTokenRegistration ending = stop.Register(() => replica.Snapshot.End(new OperationCanceledException(stop)));
-            Take(new RdbReader(replica.Snapshot.Read) { EndsLaterBy = ReplicatedEnd.Later }, stop);
-        }
-        else
-        {
-            tell(
-                $"{source} does not allow replication ({refusal.TrimStart('-')}): copying key by key; changes during "
-                + "the copy are not followed");
+            tell($"{source} {obstacle}: copying key by key; changes during the copy are not followed");
             Scan(source, stop);
         }
 
@@ -168,10 +164,22 @@ internal sealed class RedisMigration(RedisServer? from, IReadOnlyList<RedisServe
         _destination.Confirm(stop);
     }
 
+    // Returns false, and undoes the copy, if the snapshot has an unknown format.
+    private bool TryTakeSnapshot(ReplicaLink replica, CancellationToken stop)
+    {
+        var reader = new RdbReader(replica.Snapshot.Read) { EndsLaterBy = ReplicatedEnd.Later };
+        using (stop.Register(() => replica.Snapshot.End(new OperationCanceledException(stop)))) { Take(reader, stop); }
+        if (!reader.HasUnknownFormat) { return true; }
+        replica.Dispose();
+        (_replica, Keys, Lost) = (null, 0, 0);
+        Add(0, PlainValue.Words("FLUSHALL"), stop, isForAll: true);
+        return false;
+    }
+
     private void Take(RdbReader reader, CancellationToken stop)
     {
         long before = Keys;
-        while (reader.Next())
+        while (reader.Next() && !(CanFollow && reader.HasUnknownFormat))
         {
             stop.ThrowIfCancellationRequested();
             if (reader.Loss is { } why) { Lose(reader.Key, why); }
@@ -180,7 +188,7 @@ internal sealed class RedisMigration(RedisServer? from, IReadOnlyList<RedisServe
             TellCopied();
         }
 
-        if (reader.Problem is { } problem)
+        if (reader.Problem is { } problem && !reader.HasUnknownFormat)
         {
             throw new CliException(
                 ExitCode.Integrity,
@@ -213,6 +221,10 @@ internal sealed class RedisMigration(RedisServer? from, IReadOnlyList<RedisServe
         switch (Encoding.ASCII.GetString(command[0]).ToUpperInvariant())
         {
             case "PING": break;
+            case "XCFGSET" or "XIDMPRECORD": break; // They only concern XADD IDMP.
+            case "XADD":
+                Add(_database, WithoutProducer(command), CancellationToken.None);
+                break;
             case "PUBLISH" when command[1].StartsWith("__sentinel__:"u8): break;
             case "REPLCONF":
                 _isAsked = true;
@@ -233,6 +245,21 @@ internal sealed class RedisMigration(RedisServer? from, IReadOnlyList<RedisServe
                 Add(_database, ReplicatedEnd.Move(command, Now), CancellationToken.None);
                 break;
         }
+    }
+
+    // The source has already dropped the duplicates that IDMP and IDMPAUTO guard against.
+    private static Arguments WithoutProducer(Arguments add)
+    {
+        for (int i = 2; i + 1 < add.Count && add[i] is [>= (byte)'A', ..]; i++)
+        {
+            string option = Encoding.ASCII.GetString(add[i]).ToUpperInvariant();
+            if (option is "MAXLEN" or "MINID" or "LIMIT") { i += add[i + 1] is [(byte)'=' or (byte)'~'] ? 2 : 1; }
+            if (option is not ("IDMP" or "IDMPAUTO")) { continue; }
+            IEnumerable<int> dropped = Enumerable.Range(i, option == "IDMP" ? 3 : 2);
+            return PlainValue.Words(Enumerable.Range(0, add.Count).Except(dropped).Select(at => add[at].ToArray()));
+        }
+
+        return add;
     }
 
     // How far the source is now; if it is gone, what it has sent is all there is.
@@ -300,44 +327,48 @@ internal sealed class RedisMigration(RedisServer? from, IReadOnlyList<RedisServe
                 }
 
                 link.Send();
+                var unread = new List<(byte[] Key, long? End)>();
                 foreach (byte[] key in keys)
                 {
                     stop.ThrowIfCancellationRequested();
-                    TakeDump(link, database, key, stop);
+                    long? end = link.Reader.Read().Integer is >= 0 and long left ? Now + left : null;
+                    if (!TryTakeDump(link, database, key, end, stop)) { unread.Add((key, end)); }
                 }
 
+                foreach ((byte[] key, long? end) in unread) { TakePlain(link, database, key, end, stop); }
                 TellCopied();
             }
             while (cursor != "0");
         }
     }
 
-    private void TakeDump(RedisLink link, int database, byte[] key, CancellationToken stop)
+    // Returns false if the value must be read with ordinary commands.
+    private bool TryTakeDump(RedisLink link, int database, byte[] key, long? end, CancellationToken stop)
     {
-        long left = link.Reader.Read().Integer;
-        long? end = left < 0 ? null : Now + left;
         RedisReply dump = link.Reader.ReadBulk(MostWholeBytes, out RdbSource? rest);
-        if (dump.IsError) { throw new CliException(ExitCode.Failed, $"{link.Server} refuses DUMP: {dump}"); }
-        if (rest is not null)
-        {
-            var reader = RdbReader.OfDump(rest, key, end);
-            while (reader.Next())
-            {
-                if (reader.Loss is { } why) { Lose(key, why); }
-                Add(database, reader.Command, stop);
-            }
-
-            if (reader.Problem is { } problem) { Lose(key, problem); }
-            link.Reader.EndBulk(rest);
-        }
-        else if (dump.Text is { } bytes)
-        {
-            var restore = new Arguments();
-            restore.Set("RESTORE"u8.ToArray(), key, Encoding.ASCII.GetBytes($"{end ?? 0}"), bytes, "REPLACE"u8.ToArray(), "ABSTTL"u8.ToArray());
-            Add(database, restore, stop);
-        }
-        else { return; } // It has gone meanwhile.
-
+        if (dump.IsError) { return false; }
+        if (rest is null && dump.Text is null) { return true; } // It has gone meanwhile.
+        RdbReader reader = rest is null ? RdbReader.OfDump(dump.Text!, key, end) : RdbReader.OfDump(rest, key, end);
+        while (reader.Next() && reader.Loss is null) { Add(database, reader.Command, stop); }
+        if (rest is not null) { link.Reader.EndBulk(rest); }
+        if (reader.Loss is not null || reader.Problem is not null) { return false; }
         Keys++;
+        return true;
+    }
+
+    private void TakePlain(RedisLink link, int database, byte[] key, long? end, CancellationToken stop)
+    {
+        Keys++;
+        Add(database, PlainValue.Words("UNLINK", key), stop);
+        try
+        {
+            foreach (Arguments command in new PlainValue(link, key).Commands()) { Add(database, command, stop); }
+            if (end is not null) { Add(database, PlainValue.Words("PEXPIREAT", key, end), stop); }
+        }
+        catch (NotSupportedException e)
+        {
+            Lose(key, e.Message);
+            Add(database, PlainValue.Words("UNLINK", key), stop);
+        }
     }
 }

@@ -30,8 +30,9 @@ internal static class ReplicatedEnd
                 var plain = new Arguments();
                 plain.Set("SET"u8.ToArray(), command[1].ToArray(), command[3].ToArray(), "PXAT"u8.ToArray(), Text(now + left));
                 return plain;
-            case "SET":
-                for (int i = 3; i + 1 < command.Count; i++)
+            case "SET" or "MSETEX":
+                string name = Encoding.ASCII.GetString(command[0]).ToUpperInvariant();
+                for (int i = name == "SET" ? 3 : 2 + (2 * (int)Number(command, 1)); i + 1 < command.Count; i++)
                 {
                     long? end = Encoding.ASCII.GetString(command[i]).ToUpperInvariant() switch
                     {
@@ -41,7 +42,7 @@ internal static class ReplicatedEnd
                         "EX" => now + (Number(command, i + 1) * 1000),
                         _ => null,
                     };
-                    if (end is { } known) { return With(command, "SET", i + 1, known, option: "PXAT"); }
+                    if (end is { } known) { return With(command, name, i + 1, known, option: "PXAT"); }
                 }
 
                 return command;

@@ -12,6 +12,7 @@ internal static class DoorVerbs
     private static readonly FrozenDictionary<string, DoorVerb> ByName = ConnectionVerbs.All.Concat(AccessVerbs.All)
         .Concat(ClientVerbs.All).Concat(TransactionVerbs.All).Concat(ChannelVerbs.All).Concat(ServerVerbs.All).Concat(LatencyVerbs.All).Concat(TrackingVerbs.All).Concat(CommandVerbs.All).Concat(ClusterVerbs.All)
         .Concat(SentinelVerbs.All)
+        .Concat(ExportVerbs.All)
         .ToFrozenDictionary(static line => line.Name, static line => line.Verb, StringComparer.Ordinal);
 
     private static readonly DoorVerb?[] ByIndex =

@@ -52,6 +52,7 @@ internal sealed record KeyEdit(
         ("persist", _) => null,
         (not ("create" or "add" or "update" or "remove"), _) =>
             "'action' must be create, add, update, remove, expire or persist.",
+        ("update", RedisElements.JsonType) => Digest is null ? "'digest' is missing. Take it from keys/show." : null,
         _ when !RedisElements.IsType(Type) => "'type' must be string, hash, list, set, zset or stream.",
         ("add" or "remove", "string") => "A string has no elements. Use the action update.",
         ("update", "stream") => "Stream entries cannot be changed. Add a new entry and remove the old one.",

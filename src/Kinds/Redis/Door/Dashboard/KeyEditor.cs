@@ -89,6 +89,7 @@ internal sealed class KeyEditor(LocalClient client, KeyEdit edit, string keyspac
         RespReply now = await client.RunAsync(edit.Type switch
         {
             "string" => ["GETRANGE", _key, 0, KeyQuestion.MostBytes], // One byte more than a page can have shown.
+            RedisElements.JsonType => ["JSON.GET", _key],
             "hash" => ["HGET", _key, edit.Field],
             "list" => ["LINDEX", _key, edit.At!],
             "set" => ["SISMEMBER", _key, edit.Member],
@@ -115,6 +116,7 @@ internal sealed class KeyEditor(LocalClient client, KeyEdit edit, string keyspac
         RedisWord[] write = edit.Type switch
         {
             "string" => ["SET", _key, edit.Value, "KEEPTTL"],
+            RedisElements.JsonType => ["JSON.SET", _key, "$", edit.Value],
             "hash" => ["HSET", _key, edit.Field, edit.Value],
             "list" => isUpdate ? ["LSET", _key, edit.At!, edit.Value] : ["RPUSH", _key, edit.Value],
             "set" => ["SADD", _key, edit.Value],

@@ -12,10 +12,14 @@ internal static class RedisElements
     /// <summary>The limit of the reply from which a page is made. It therefore bounds the response too.</summary>
     public const int MaxReplyBytes = 2 * KeyQuestion.MostBytes;
 
+    /// <summary>The reply of TYPE for a JSON document, which is shown and updated as one text.</summary>
+    public const string JsonType = "ReJSON-RL";
+
+    private const string BloomType = "MBbloom--";
     private const int FewFields = 100; // Of a stream entry.
     private const int MaxFields = 10_000; // Of the one stream entry that the request selects.
     private const string TooLarge =
-        "The next element is larger than 2 MiB, so the dashboard cannot show it. Use a Redis client to read it.";
+        "is larger than 2 MiB, so the dashboard cannot show it. Use a Redis client to read it.";
 
     // For each reply of TYPE, the command that returns the size.
     private static readonly FrozenDictionary<string, string> Counts = new Dictionary<string, string>
@@ -37,7 +41,7 @@ internal static class RedisElements
     /// <summary>Adds the size of a key: the bytes of a string, or the number of elements.</summary>
     public static async ValueTask AddCountAsync(RedisRead read, string type, byte[] key, JsonObject to)
     {
-        if (!Counts.TryGetValue(type, out string? command)) { return; }
+        if ((type == BloomType ? "BF.CARD" : Counts.GetValueOrDefault(type)) is not { } command) { return; }
         RespReply count = await read(command, key).ConfigureAwait(false);
         if (!count.IsError) { to[type == "string" ? "bytes" : "count"] = count.Number; }
     }
@@ -51,13 +55,15 @@ internal static class RedisElements
         ValueTask<RespReply> ReadPageAsync(int count) => read(type switch
         {
             "string" => ["GETRANGE", key, 0, question.Most], // One more byte shows whether the value is whole.
+            JsonType => ["JSON.GET", key],
+            BloomType => ["BF.INFO", key],
             "list" => ["LRANGE", key, first, first + count - 1],
             "zset" => ["ZRANGE", key, first, first + count - 1, "WITHSCORES"],
             "stream" => ["XRANGE", key, after is null ? "-" : "(" + after, "+", "COUNT", count],
             _ => [type == "hash" ? "HSCAN" : "SSCAN", key, after ?? "0", "COUNT", count],
         });
 
-        int rows = RowsThatFit(to);
+        int rows = IsType(type) ? RowsThatFit(to) : 1;
         RespReply page = await ReadPageAsync(rows).ConfigureAwait(false);
         while (rows > 1 && RedisErrors.IsTooLarge(page))
         {
@@ -67,8 +73,8 @@ internal static class RedisElements
 
         if (RedisErrors.IsTooLarge(page))
         {
-            to["elements"] = new JsonArray();
-            to["notice"] = TooLarge;
+            if (IsType(type)) { to["elements"] = new JsonArray(); }
+            to["notice"] = $"{(IsType(type) ? "The next element" : "The document")} {TooLarge}";
             if (type is "list" or "zset" && first + 1 < (long?)to["count"])
             {
                 to["next"] = (first + 1).ToString(CultureInfo.InvariantCulture);
@@ -78,10 +84,18 @@ internal static class RedisElements
         }
 
         if (page.IsError) { return page; }
-        if (type == "string")
+        if (type == BloomType)
         {
-            to["value64"] = Base64(page.Text!, question.Most);
-            if (page.Text!.Length <= question.Most) { to["digest"] = DigestOf(page.Text); }
+            to["facts"] = new JsonObject(page.Items.Chunk(2).Where(static pair => pair[1].Text is not null)
+                .Select(static pair => KeyValuePair.Create<string, JsonNode?>(pair[0].ToString(), pair[1].Number)));
+            return null;
+        }
+
+        if (type is "string" or JsonType)
+        {
+            byte[] text = page.Text ?? []; // The key may have been deleted since TYPE.
+            to["value64"] = Base64(text, question.Most);
+            if (text.Length <= question.Most) { to["digest"] = DigestOf(text); }
             return null;
         }
 

@@ -94,7 +94,10 @@ internal sealed class CommandRights
         string[] parts = name.Split('|', 2);
         string? argument = parts.Length > 1 ? parts[1] : null;
         if (argument is "") { return "Syntax error"; }
-        if (Absent.Contains(parts[0]) || Absent.Contains(name)) { return null; }
+
+        // Rules could name these two before they were served, so they remain valid at every feature level.
+        bool isServed = name is "sync" or "replconf";
+        if (!isServed && (Absent.Contains(parts[0]) || Absent.Contains(name))) { return null; }
         if (CommandTable.Find(Encoding.Latin1.GetBytes(parts[0])) is not { } spec) { return Unknown; }
         if (argument is null) { Set(spec, allows); }
         else if (spec.Subcommands.Count > 0)

@@ -21,6 +21,8 @@ public static class CommandTable
         ("cluster", DoorCommands.Cluster),
         ("sentinel", FromRedis8(DoorCommands.Sentinel)),
         ("bitmap", BitmapCommands.Table),
+        ("json", FromRedis8(JsonCommands.Table)),
+        ("bf", FromRedis8(BloomCommands.Table)),
         ("geo", GeoCommands.Table),
         ("hyperloglog", HyperLogLogCommands.Table),
         ("generic", [.. KeyCommands.Table, .. DumpCommands.Table, .. SortCommands.Table]),
@@ -48,7 +50,7 @@ public static class CommandTable
     public static ImmutableArray<string> Categories { get; } =
     [
         "keyspace", "read", "write", "set", "sortedset", "list", "hash", "string", "bitmap", "hyperloglog", "geo", "stream", "pubsub", "admin", "fast", "slow", "blocking",
-        "dangerous", "connection", "transaction", "scripting",
+        "dangerous", "connection", "transaction", "scripting", "json", "bloom",
     ];
 
     /// <summary>The command of that name, in whatever case; null if there is none.</summary>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Quorate.Core;
 
 namespace Quorate.Redis.Machine;
 
@@ -78,6 +79,11 @@ internal static class DoorCommands
         new("module", -2, "", "0,0,0", "-", "4.0", "slow"),
         new("module|list", 2, "as", "0,0,0", "-", "4.0", "admin slow dangerous"),
         new("monitor", 1, "alst", "0,0,0", "-", "1.0", "admin slow dangerous"),
+        new("replconf", -1, "Balst", "0,0,0", "-", "3.0", "admin slow dangerous")
+        {
+            Level = FeatureLevel.Redis8Commands,
+        },
+        new("sync", 1, "Xasy", "0,0,0", "-", "1.0", "admin slow dangerous") { Level = FeatureLevel.Redis8Commands },
         new("replicaof", 3, "asty", "0,0,0", "-", "5.0", "admin slow dangerous"),
         new("role", 1, "Flst", "0,0,0", "-", "2.8.12", "admin fast dangerous"),
         new("save", 1, "Xasy", "0,0,0", "-", "1.0", "admin slow dangerous"),

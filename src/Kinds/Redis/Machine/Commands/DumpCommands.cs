@@ -44,7 +44,7 @@ internal static class DumpCommands
             return;
         }
 
-        if (RdbRestore.Open(call.Words.Memory(3)) is not { } value)
+        if (RdbRestore.Open(call.Words.Memory(3), call.Data) is not { } value)
         {
             call.Refuse("ERR DUMP payload version or checksum are wrong");
             return;

@@ -109,7 +109,7 @@ internal static class FunctionCommands
             return;
         }
 
-        if (FunctionDump.Read(call.Words.Memory(2)) is not { } codes)
+        if (FunctionDump.Read(call.Words.Memory(2), call.Data.HasRedis8) is not { } codes)
         {
             call.Refuse("ERR DUMP payload version or checksum are wrong");
             return;

@@ -19,6 +19,7 @@ public static class DumpHash
     private static ulong? Of(RdbInput input)
     {
         var type = (RdbType)input.U8();
+        if (type == RdbType.Module) { return OfModule(input); }
         KeyType keyType = RdbValue.KeyTypeOf(type);
         bool isOrdered = keyType is KeyType.List or KeyType.Stream;
         var hash = new StateHash();
@@ -34,12 +35,22 @@ public static class DumpHash
             }
 
             ulong one = Of(part, consumer);
-            if (isOrdered) { hash.Add(one); }
+            if (part.Kind == RdbPartKind.Group) { hash.Add(sum); } // The pending entries of the groups before it.
+            if (isOrdered && part.Kind != RdbPartKind.Pending) { hash.Add(one); }
             else { sum = unchecked(sum + one); }
         }
 
         hash.Add(sum);
         return input.Failed ? null : hash.Value;
+    }
+
+    private static ulong? OfModule(RdbInput input)
+    {
+        if (RdbModule.Read(input, BloomHeader.MaxBytes, new WorkBudget(null), out _) is not { } value) { return null; }
+        var hash = new StateHash();
+        hash.Add((ulong)value.Type);
+        foreach (ReadOnlyMemory<byte> bytes in value.Layers.Prepend(value.Body)) { hash.Add(bytes.Span); }
+        return hash.Value;
     }
 
     private static ulong Of(RdbPart part, byte[] consumer)

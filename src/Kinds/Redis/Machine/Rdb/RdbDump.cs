@@ -24,9 +24,6 @@ internal static class RdbDump
             case KeyType.Set:
                 WriteSet(new FieldMap(data, entry), to);
                 break;
-            case KeyType.Hash when entry.Head.FieldDeadline != 0:
-                WriteEndingHash(new HashFields(data, entry).Map, to);
-                break;
             case KeyType.Hash:
                 WriteHash(new HashFields(data, entry).Map, to);
                 break;
@@ -35,6 +32,10 @@ internal static class RdbDump
                 break;
             case KeyType.Stream:
                 new RdbStreamDump(new StreamLog(data, entry), to).Write();
+                break;
+            case KeyType.Json or KeyType.Bloom:
+                to.U8((byte)RdbType.Module);
+                RdbExport.Finish(RdbModule.Write(data, entry, to));
                 break;
             default:
                 throw Invariant.Unreachable(entry.Head.Type);
@@ -83,9 +84,7 @@ internal static class RdbDump
         }
 
         to.U8((byte)RdbType.Set);
-        RdbOutput.Length(to, (ulong)set.Count);
-        using FieldMap.Walk walk = set.All();
-        while (walk.Next()) { RdbOutput.String(to, walk.Field); }
+        RdbExport.Finish(RdbPlain.Set(set, to));
     }
 
     private static bool TryNumbers(FieldMap set, out List<long> numbers)
@@ -103,48 +102,35 @@ internal static class RdbDump
 
     private static void WriteHash(FieldMap hash, ByteWriter to)
     {
-        using FieldMap.Walk walk = hash.All();
-        if (!hash.Entry.Head.HasGrown)
+        if (hash.Entry.Head.HasGrown || hash.Entry.Head.FieldDeadline != 0)
         {
-            var packed = new ListpackWriter();
-            while (walk.Next())
-            {
-                packed.Add(walk.Field);
-                packed.Add(new HashValue(walk.Value).Bytes);
-            }
-
-            to.U8((byte)RdbType.HashListpack);
-            packed.Write(to);
+            to.U8((byte)RdbPlain.HashType(hash.Entry));
+            RdbExport.Finish(RdbPlain.Hash(hash, to));
             return;
         }
 
-        to.U8((byte)RdbType.Hash);
-        RdbOutput.Length(to, (ulong)hash.Count);
+        using FieldMap.Walk walk = hash.All();
+        var packed = new ListpackWriter();
         while (walk.Next())
         {
-            RdbOutput.String(to, walk.Field);
-            RdbOutput.String(to, new HashValue(walk.Value).Bytes);
+            packed.Add(walk.Field);
+            packed.Add(new HashValue(walk.Value).Bytes);
         }
+
+        to.U8((byte)RdbType.HashListpack);
+        packed.Write(to);
     }
 
-    // A packed one begins with the least score, others with the greatest.
     private static void WriteSortedSet(ScoreMap set, ByteWriter to)
     {
-        bool isPacked = !set.Map.Entry.Head.HasGrown;
-        using ScoreWalk walk = set.OpenWalk([], ScorePlace.End, isReversed: !isPacked);
-        if (!isPacked)
+        if (set.Map.Entry.Head.HasGrown)
         {
             to.U8((byte)RdbType.SortedSet);
-            RdbOutput.Length(to, (ulong)set.Count);
-            while (walk.Next())
-            {
-                RdbOutput.String(to, walk.Member);
-                to.U64(BitConverter.DoubleToUInt64Bits(walk.Score));
-            }
-
+            RdbExport.Finish(RdbPlain.SortedSet(set, to));
             return;
         }
 
+        using ScoreWalk walk = set.OpenWalk([], ScorePlace.End, isReversed: false);
         const double MostWhole = 1L << 62;
         Span<byte> text = stackalloc byte[Numbers.MostDigits];
         var packed = new ListpackWriter();
@@ -158,31 +144,5 @@ internal static class RdbDump
 
         to.U8((byte)RdbType.SortedSetListpack);
         packed.Write(to);
-    }
-
-    // Each end is told from the first of all on, and 1 more: 0 is none.
-    private static void WriteEndingHash(FieldMap hash, ByteWriter to)
-    {
-        long first = long.MaxValue;
-        using (FieldMap.Walk walk = hash.All())
-        {
-            while (walk.Next())
-            {
-                Expiry end = new HashValue(walk.Value).End;
-                if (end.Deadline != 0) { first = Math.Min(first, end.ExpiresAt); }
-            }
-        }
-
-        to.U8((byte)RdbType.HashEnding);
-        to.U64((ulong)first);
-        RdbOutput.Length(to, (ulong)hash.Count);
-        using FieldMap.Walk fields = hash.All();
-        while (fields.Next())
-        {
-            var value = new HashValue(fields.Value);
-            RdbOutput.Length(to, value.End.Deadline == 0 ? 0 : (ulong)(value.End.ExpiresAt - first + 1));
-            RdbOutput.String(to, fields.Field);
-            RdbOutput.String(to, value.Bytes);
-        }
     }
 }

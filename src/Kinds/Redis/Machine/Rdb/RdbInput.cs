@@ -92,12 +92,12 @@ internal sealed class RdbInput
     public ulong Length() => Length(U8());
 
     /// <summary>Writes a string in place of what a buffer holds.</summary>
-    public void String(ByteWriter to)
+    public void String(ByteWriter to, int maxBytes = StringCommands.MostBytes)
     {
         to.Clear(mostKept: 1024 * 1024);
         byte first = U8();
-        if (first >> 6 != Special) { Copy(Length(first), to); }
-        else if (first == 0xC3) { Expand(to); }
+        if (first >> 6 != Special) { Copy(Length(first), to, (ulong)maxBytes); }
+        else if (first == 0xC3) { Expand(to, (ulong)maxBytes); }
         else
         {
             long number = first switch
@@ -135,11 +135,11 @@ internal sealed class RdbInput
         return 0;
     }
 
-    private void Expand(ByteWriter to)
+    private void Expand(ByteWriter to, ulong maxBytes)
     {
         ulong packed = Length();
         ulong length = Length();
-        if (length > StringCommands.MostBytes || packed > StringCommands.MostBytes)
+        if (length > maxBytes || packed > maxBytes)
         {
             Skip(packed);
             return;
@@ -150,9 +150,9 @@ internal sealed class RdbInput
     }
 
     // Piece by piece: a long string need not be in the window as a whole.
-    private void Copy(ulong length, ByteWriter to)
+    private void Copy(ulong length, ByteWriter to, ulong maxBytes)
     {
-        if (length > StringCommands.MostBytes)
+        if (length > maxBytes)
         {
             Skip(length);
             return;

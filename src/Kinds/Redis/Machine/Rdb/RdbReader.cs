@@ -8,6 +8,7 @@ namespace Quorate.Redis.Machine;
 /// <summary>
 /// Goes through an RDB file of any length, or the same as a replica gets it, and tells by which commands what is in it can be made again. A small value comes as one RESTORE,
 /// a large one in pieces, so that memory is bounded: by some MiB, and what is pending in one group of a stream.
+/// A Bloom filter is held whole, because the command that creates it needs numbers that follow its bits.
 /// </summary>
 /// <remarks>The file's marks are those of the public readers that <see cref="RdbValue"/> names.</remarks>
 public sealed class RdbReader
@@ -31,28 +32,12 @@ public sealed class RdbReader
         _commands = ReadFile().GetEnumerator();
     }
 
-    private RdbReader(RdbSource dump, ReadOnlySpan<byte> key, long? expiresAt)
+    private RdbReader(RdbInput dump, ReadOnlySpan<byte> key, long? expiresAt)
     {
-        _input = new RdbInput(dump);
+        _input = dump;
         _key.Raw(key);
         _expiresAt = expiresAt;
         _commands = ReadDump().GetEnumerator();
-    }
-
-    // Bytes that stand where a value's type could be.
-    private enum Mark : byte
-    {
-        Slot = 244,
-        Function = 245,
-        ModuleData = 247,
-        IdleTime = 248,
-        Frequency = 249,
-        Fact = 250,
-        Sizes = 251,
-        EndMilliseconds = 252,
-        EndSeconds = 253,
-        Database = 254,
-        End = 255,
     }
 
     /// <summary>Milliseconds that are added to the end of each key.</summary>
@@ -79,11 +64,19 @@ public sealed class RdbReader
     /// <summary>What is wrong with the file, once there is no next command; null: it was read to its end, and its checksum is right.</summary>
     public string? Problem { get; private set; }
 
+    /// <summary>True once it has met an unknown format, whose value ordinary commands may still read.</summary>
+    public bool HasUnknownFormat { get; private set; }
+
     /// <summary>Reads what DUMP gave of a key, but for its last ten bytes.</summary>
     /// <param name="source">Gives the bytes.</param>
     /// <param name="key">The key.</param>
     /// <param name="expiresAt">When it ends, in milliseconds of Unix time; null: never.</param>
-    public static RdbReader OfDump(RdbSource source, ReadOnlySpan<byte> key, long? expiresAt) => new(source, key, expiresAt);
+    public static RdbReader OfDump(RdbSource source, ReadOnlySpan<byte> key, long? expiresAt) =>
+        new(new RdbInput(source), key, expiresAt);
+
+    /// <summary>Reads a result of DUMP that is in memory.</summary>
+    public static RdbReader OfDump(byte[] dump, ReadOnlySpan<byte> key, long? expiresAt) =>
+        new(new RdbInput(dump), key, expiresAt);
 
     /// <summary>Moves to the next command. False at the end, and where the file makes no sense.</summary>
     public bool Next()
@@ -101,67 +94,70 @@ public sealed class RdbReader
 
     private IEnumerable<Arguments> ReadDump()
     {
-        foreach (Arguments command in ReadValue((RdbType)_input.U8())) { yield return command; }
+        foreach (Arguments command in ReadValue((RdbType)_input.U8(), version: null)) { yield return command; }
     }
 
     private IEnumerable<Arguments> ReadFile()
     {
         if (!TryReadVersion(out int version)) { yield break; }
-        while (!_input.Failed)
+        while (!_input.Failed && Problem is null)
         {
             byte first = _input.U8();
-            switch ((Mark)first)
+            switch ((RdbMark)first)
             {
-                case Mark.End:
+                case RdbMark.End:
                     ReadChecksum(version);
                     yield break;
-                case Mark.Database:
+                case RdbMark.Database:
                     Database = (int)Math.Min(int.MaxValue, _input.Length());
                     break;
-                case Mark.EndSeconds:
+                case RdbMark.EndSeconds:
                     _expiresAt = (_input.Raw(4) is { Length: 4 } seconds ? BinaryPrimitives.ReadInt32LittleEndian(seconds) : 0) * 1000L;
                     break;
-                case Mark.EndMilliseconds:
+                case RdbMark.EndMilliseconds:
                     _expiresAt = unchecked((long)_input.U64());
                     break;
-                case Mark.Fact:
+                case RdbMark.Fact:
                     _key.Clear();
                     _input.String(_dump);
                     _input.String(_text);
                     if (_dump.Written.SequenceEqual("lua"u8)) { yield return Say("SCRIPT"u8, "LOAD"u8, _text.Written); } // Before 7.0, scripts are kept.
                     break;
-                case Mark.Function:
+                case RdbMark.Function:
                     _key.Clear();
                     _input.String(_text);
                     if (!_input.Failed) { yield return Say("FUNCTION"u8, "LOAD"u8, "REPLACE"u8, _text.Written); }
                     break;
-                case Mark.ModuleData:
-                    SkipModule();
+                case RdbMark.ModuleData:
+                    _input.Length(); // The module.
+                    RdbModule.SkipFields(_input);
                     break;
-                case Mark.Frequency:
+                case RdbMark.Frequency:
                     _input.U8();
                     break;
-                case Mark.IdleTime or Mark.Sizes or Mark.Slot:
-                    for (int numbers = (Mark)first == Mark.IdleTime ? 1 : (Mark)first == Mark.Sizes ? 2 : 3; numbers > 0; numbers--) { _input.Length(); }
+                case RdbMark.IdleTime or RdbMark.Sizes or RdbMark.Slot:
+                    int numbers = (RdbMark)first == RdbMark.IdleTime ? 1 : (RdbMark)first == RdbMark.Sizes ? 2 : 3;
+                    for (; numbers > 0; numbers--) { _input.Length(); }
                     break;
                 default:
-                    _input.String(_key);
-                    foreach (Arguments command in ReadValue((RdbType)first)) { yield return command; }
+                    foreach (Arguments command in ReadValue((RdbType)first, version)) { yield return command; }
                     _expiresAt = null;
                     break;
             }
         }
     }
 
+    // A new version adds types and keeps the old ones, so only an unknown type ends the reading.
     private bool TryReadVersion(out int version)
     {
-        string header = Encoding.Latin1.GetString(_input.Raw(9));
-        version = 0;
-        if (!header.StartsWith("REDIS", StringComparison.Ordinal) || !int.TryParse(header[5..], NumberStyles.None, CultureInfo.InvariantCulture, out version))
+        ReadOnlySpan<byte> header = _input.Raw(9);
+        ReadOnlySpan<byte> digits =
+            header.StartsWith("REDIS"u8) ? header[5..] : header.StartsWith("VALKEY"u8) ? header[6..] : default;
+        if (!int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out version) || version < 1)
         {
-            Problem = "it is no RDB file";
+            (Problem, HasUnknownFormat) = ("it is no RDB file", true);
         }
-        else if (version is < 1 or > RdbValue.MostVersion) { Problem = $"it has version {version} of the format; known are those up to {RdbValue.MostVersion}"; }
+
         return Problem is null;
     }
 
@@ -172,49 +168,61 @@ public sealed class RdbReader
         if (!_input.Failed && told != 0 && told != computed) { Problem = "its checksum is wrong"; }
     }
 
-    // Numbers and strings that say themselves what they are, up to a 0.
-    private void SkipModule()
+    // The number of elements, an optional insert position, and each element with its index and a tag.
+    private void SkipArray()
     {
-        _input.Length(); // Which module.
-        while (!_input.Failed)
+        ulong left = _input.Length();
+        if (_input.Length() != 0) { _input.Length(); }
+        for (; left > 0 && !_input.Failed; left--)
         {
-            switch (_input.Length())
-            {
-                case 0: return;
-                case 1 or 2:
-                    _input.Length();
-                    break;
-                case 3:
-                    _input.Raw(4);
-                    break;
-                case 4:
-                    _input.Raw(8);
-                    break;
-                case 5:
-                    _input.String(_text);
-                    break;
-                default:
-                    _input.Fail();
-                    break;
-            }
+            _input.Length();
+            bool isNumber = _input.Length() is 1 or 2;
+            if (isNumber) { _input.U64(); }
+            else { _input.String(_text); }
         }
     }
 
-    private IEnumerable<Arguments> ReadValue(RdbType type)
+    private IEnumerable<Arguments> ReadModule()
+    {
+        RdbModule? value = RdbModule.Read(_input, BloomHeader.MaxBytes, new WorkBudget(null), out bool isUnknown);
+        HasUnknownFormat |= isUnknown;
+        return value is not null ? Replace(value.ToCommands(_key.ToArray()))
+            : _input.Failed ? []
+            : [Lose("it is a module's value, and its type, format or size is not supported")];
+    }
+
+    private IEnumerable<Arguments> Replace(IEnumerable<Arguments> commands)
+    {
+        yield return Say("UNLINK"u8, Key);
+        foreach (Arguments command in commands) { yield return command; }
+        if (_input.Failed || _expiresAt is null) { yield break; }
+        yield return Say("PEXPIREAT"u8, Key, Encoding.ASCII.GetBytes(End.ToString(CultureInfo.InvariantCulture)));
+    }
+
+    private IEnumerable<Arguments> ReadValue(RdbType type, int? version)
     {
         if (_input.Failed) { yield break; }
+        bool isKnown = type is RdbType.Module or RdbType.Array || RdbValue.KeyTypeOf(type) != KeyType.None;
+        if (!isKnown || !RdbValue.IsIn(type, version ?? RdbValue.VersionOf(type)))
+        {
+            Problem = $"a value of unknown type {(int)type} stands before byte {_input.Position}";
+            HasUnknownFormat = true;
+            yield break;
+        }
+
+        if (version is not null) { _input.String(_key); } // Only a file has the key.
         Keys++;
         _input.HasSkipped = false;
         if (type == RdbType.Module)
         {
-            SkipModule();
-            yield return Lose("it is a module's");
+            foreach (Arguments command in ReadModule()) { yield return command; }
             yield break;
         }
 
-        if (RdbValue.KeyTypeOf(type) == KeyType.None)
+        if (type == RdbType.Array)
         {
-            Problem = $"a value of unknown type {(int)type} stands before byte {_input.Position}";
+            SkipArray();
+            yield return Lose("Quorate does not have the type 'array'");
             yield break;
         }
 
@@ -225,9 +233,8 @@ public sealed class RdbReader
         else
         {
             _input.Rewind();
-            yield return Say("UNLINK"u8, Key);
-            foreach (Arguments command in RdbPieces.Read(type, _input, _key.ToArray())) { yield return command; }
-            if (!_input.Failed && _expiresAt is not null) { yield return Say("PEXPIREAT"u8, Key, Encoding.ASCII.GetBytes(End.ToString(CultureInfo.InvariantCulture))); }
+            IEnumerable<Arguments> pieces = RdbPieces.Read(type, _input, _key.ToArray());
+            foreach (Arguments command in Replace(pieces)) { yield return command; }
         }
 
         if (!_input.Failed && _input.HasSkipped) { yield return Lose($"it has a string of more than {StringCommands.MostBytes} bytes"); }

@@ -11,20 +11,28 @@ internal sealed class RdbRestore
 
     private readonly RdbType _type;
     private readonly ReadOnlyMemory<byte> _value;
+    private readonly int _version;
+    private readonly Dataset? _data;
+    private RdbModule? _module;
 
-    private RdbRestore(ReadOnlyMemory<byte> dump)
+    private RdbRestore(ReadOnlyMemory<byte> dump, int version, Dataset? data)
     {
+        (_version, _data) = (version, data);
         _type = (RdbType)dump.Span[0];
         _value = dump[1..^SealBytes];
     }
 
     /// <summary>Opens what DUMP gave. Null if its version is not known here, or its checksum is wrong.</summary>
-    public static RdbRestore? Open(ReadOnlyMemory<byte> dump)
+    /// <param name="dump">The payload.</param>
+    /// <param name="data">Has the feature level and the limits of a client's command; null for a member's copy.</param>
+    public static RdbRestore? Open(ReadOnlyMemory<byte> dump, Dataset? data = null)
     {
         ReadOnlySpan<byte> bytes = dump.Span;
-        bool isRight = bytes.Length > SealBytes && BinaryPrimitives.ReadUInt16LittleEndian(bytes[^SealBytes..]) <= RdbValue.MostVersion &&
+        if (bytes.Length <= SealBytes) { return null; }
+        int version = BinaryPrimitives.ReadUInt16LittleEndian(bytes[^SealBytes..]);
+        bool isRight = RdbValue.IsKnownVersion(version, data?.HasRedis8 ?? true) &&
             BinaryPrimitives.ReadUInt64LittleEndian(bytes[^8..]) == Crc64.Add(0, bytes[..^8]);
-        return isRight ? new RdbRestore(dump) : null;
+        return isRight ? new RdbRestore(dump, version, data) : null;
     }
 
     /// <summary>True if <see cref="IsRight"/> found the value larger than Quorate allows.</summary>
@@ -34,6 +42,14 @@ internal sealed class RdbRestore
     public bool IsRight()
     {
         var input = new RdbInput(_value);
+        if (!RdbValue.IsIn(_type, _version)) { return false; }
+        if (_type == RdbType.Module && _data?.HasRedis8 != false)
+        {
+            _module = ReadModule(input);
+            IsTooLarge = input.AtEnd && input.HasSkipped;
+            return _module is not null && input.AtEnd;
+        }
+
         bool isEmpty = RdbValue.KeyTypeOf(_type) != KeyType.Stream;
         foreach (RdbPart _ in RdbValue.Read(_type, input))
         {
@@ -58,6 +74,9 @@ internal sealed class RdbRestore
         end?.ApplyTo(ref entry.Head);
         switch (type)
         {
+            case KeyType.None when _type == RdbType.Module:
+                (_module ?? ReadModule(new RdbInput(_value)))!.Store(data, entry);
+                break;
             case KeyType.String:
                 foreach (RdbPart part in parts) { data.Save(entry, part.Name.Written); }
                 break;
@@ -89,6 +108,9 @@ internal sealed class RdbRestore
         }
     }
 
+    private RdbModule? ReadModule(RdbInput input) =>
+        RdbModule.Read(input, (int)MostExpanded, new WorkBudget(_data), out _);
+
     private void StoreStream(StreamLog stream, IEnumerable<RdbPart> parts)
     {
         StreamGroup? group = null;
@@ -114,7 +136,9 @@ internal sealed class RdbRestore
                     group.EntriesRead = _type == RdbType.Stream5 ? stream.AddedUpTo(group.Last) : part.Count < 0 ? null : Math.Min(part.Count, StreamLog.MostCounted);
                     break;
                 case RdbPartKind.Consumer:
-                    consumer = group!.AddConsumer(part.Name.Written);
+                    // The empty name of the released entries may be that of a real consumer too.
+                    consumer = _type == RdbType.Stream88 && part.Name.Length == 0 ? group!.FindConsumer([]) : null;
+                    consumer ??= group!.AddConsumer(part.Name.Written);
                     consumer.Active = consumer.Seen = stream.Data.ToClock(part.Time);
                     break;
                 default:

@@ -8,7 +8,7 @@ namespace Quorate.Redis.Machine;
 /// Then come what the stream knows of itself, and its groups.
 /// </summary>
 /// <param name="input">Stands at the value.</param>
-/// <param name="type">Which of the three formats.</param>
+/// <param name="type">Which of the formats.</param>
 internal sealed class RdbStream(RdbInput input, RdbType type)
 {
     /// <summary>Flag of an entry that has the fields of the first one.</summary>
@@ -50,6 +50,27 @@ internal sealed class RdbStream(RdbInput input, RdbType type)
         {
             foreach (RdbPart part in ReadGroup()) { yield return part; }
         }
+
+        if (type >= RdbType.Stream86) { SkipProducers(); }
+    }
+
+    // The state of XADD IDMP: two settings, each producer with its recent messages, and two counters.
+    private void SkipProducers()
+    {
+        input.Length();
+        input.Length();
+        for (ulong producers = input.Length(); producers > 0 && !input.Failed; producers--)
+        {
+            input.String(_word);
+            for (ulong messages = input.Length(); messages > 0 && !input.Failed; messages--)
+            {
+                input.String(_word);
+                ReadId();
+            }
+        }
+
+        input.Length();
+        input.Length();
     }
 
     private IEnumerable<RdbPart> ReadNode()
@@ -164,7 +185,7 @@ internal sealed class RdbStream(RdbInput input, RdbType type)
             _part.Kind = RdbPartKind.Consumer;
             ReadName(ref lastConsumer);
             _part.Time = ReadTime();
-            if (type == RdbType.Stream72) { ReadTime(); } // When it was last given something.
+            if (type >= RdbType.Stream72) { ReadTime(); } // When it was last given something.
             yield return _part;
 
             for (ulong ids = input.Length(); ids > 0 && !input.Failed; ids--, owned++)
@@ -172,6 +193,21 @@ internal sealed class RdbStream(RdbInput input, RdbType type)
                 if (!TakePending(ReadRawId())) { input.Fail(); }
                 yield return _part;
             }
+        }
+
+        // Entries that XNACK has released have no consumer. XPENDING shows them with an empty name.
+        ulong released = type >= RdbType.Stream88 ? input.Length() : 0;
+        if (released > 0)
+        {
+            (_part.Kind, _part.Time) = (RdbPartKind.Consumer, 0);
+            _part.Name.Clear();
+            yield return _part;
+        }
+
+        for (; released > 0 && !input.Failed; released--, owned++)
+        {
+            if (!TakePending(ReadRawId())) { input.Fail(); }
+            yield return _part;
         }
 
         if (owned != _pending.Count) { input.Fail(); }

@@ -18,7 +18,23 @@ internal sealed class RdbStreamDump(StreamLog stream, ByteWriter to)
     public void Write()
     {
         to.U8((byte)RdbType.Stream70);
-        WriteNodes();
+        int begin = to.Length;
+        RdbExport.Finish(WriteNodes());
+        RdbOutput.InsertLength(to, begin, _nodes);
+        RdbExport.Finish(WriteState());
+    }
+
+    /// <summary>Writes it without its type. It reads the entries twice, as the number of nodes comes first.</summary>
+    public IEnumerable<ByteWriter> WriteInSteps()
+    {
+        var trial = new RdbStreamDump(stream, new ByteWriter());
+        foreach (ByteWriter step in trial.WriteNodes()) { step.Clear(); }
+        RdbOutput.Length(to, trial._nodes);
+        foreach (ByteWriter step in WriteNodes().Concat(WriteState())) { yield return step; }
+    }
+
+    private IEnumerable<ByteWriter> WriteState()
+    {
         RdbOutput.Length(to, (ulong)stream.Count);
         WriteId(stream.Last);
         WriteId(stream.First);
@@ -26,21 +42,20 @@ internal sealed class RdbStreamDump(StreamLog stream, ByteWriter to)
         RdbOutput.Length(to, (ulong)stream.Added);
         List<StreamGroup> groups = StreamGroup.All(stream);
         RdbOutput.Length(to, (ulong)groups.Count);
-        foreach (StreamGroup group in groups) { WriteGroup(group); }
+        foreach (ByteWriter step in groups.SelectMany(WriteGroup)) { yield return step; }
     }
 
-    private void WriteNodes()
+    private IEnumerable<ByteWriter> WriteNodes()
     {
-        int begin = to.Length;
         using var walk = new StreamLog.Walk(stream, default, StreamId.Max);
         while (walk.Next())
         {
             walk.Read(_entry);
             Add(walk.Id, _entry.Words);
+            yield return to;
         }
 
         if (_entries > 0) { EndNode(); }
-        RdbOutput.InsertLength(to, begin, _nodes);
     }
 
     private void Add(StreamId id, Arguments words)
@@ -88,7 +103,7 @@ internal sealed class RdbStreamDump(StreamLog stream, ByteWriter to)
 
     private void WriteTime(long time) => to.U64((ulong)stream.Data.ToUnixTime(time));
 
-    private void WriteGroup(StreamGroup group)
+    private IEnumerable<ByteWriter> WriteGroup(StreamGroup group)
     {
         RdbOutput.String(to, group.Name);
         WriteId(group.Last);
@@ -102,6 +117,7 @@ internal sealed class RdbStreamDump(StreamLog stream, ByteWriter to)
                 walk.Id.WriteRow(to);
                 WriteTime(pending.Delivered);
                 RdbOutput.Length(to, (ulong)pending.Times);
+                yield return to;
             }
         }
 
@@ -113,7 +129,11 @@ internal sealed class RdbStreamDump(StreamLog stream, ByteWriter to)
             WriteTime(consumer.Seen);
             RdbOutput.Length(to, (ulong)consumer.Pending);
             using var walk = new StreamGroup.PendingWalk(group, default, consumer);
-            while (walk.Next()) { walk.Id.WriteRow(to); }
+            while (walk.Next())
+            {
+                walk.Id.WriteRow(to);
+                yield return to;
+            }
         }
     }
 }

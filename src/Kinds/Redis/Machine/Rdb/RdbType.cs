@@ -23,6 +23,10 @@ internal enum RdbType : byte
     Stream70 = 19,
     SetListpack = 20,
     Stream72 = 21,
+    ValkeyHashEnding = 22,
     HashEnding = 24,
     HashEndingListpack = 25,
+    Stream86 = 26,
+    Stream88 = 27,
+    Array = 28,
 }

@@ -4,16 +4,36 @@ namespace Quorate.Redis.Machine;
 
 /// <summary>Reads one serialized value, whatever version of Redis has written it, part by part: so it may be of any size.</summary>
 /// <remarks>
-/// Formats as the public readers have them: the wiki of redis-rdb-tools (up to version 9), redis/librdb (up to 12). Types of modules, and those that only release candidates
-/// wrote, are not read.
+/// Formats as the public readers have them: the wiki of redis-rdb-tools (up to version 9), redis/librdb (up to 12).
+/// DESIGN.md describes later ones. <see cref="RdbModule"/> reads the types of modules.
 /// </remarks>
 internal static class RdbValue
 {
-    /// <summary>The newest version that is read.</summary>
-    public const int MostVersion = 12;
+    /// <summary>The version of Valkey 9, which numbers its new types independently of Redis.</summary>
+    public const int ValkeyVersion = 80;
+
+    /// <summary>The newest version that entries below <see cref="FeatureLevel.Redis8Commands"/> accept.</summary>
+    public const int Redis74Version = 12;
+
+    /// <summary>True if a command accepts a payload of this version.</summary>
+    public static bool IsKnownVersion(int version, bool hasRedis8) =>
+        version <= Redis74Version || (hasRedis8 && version is 13 or 14 or ValkeyVersion);
 
     /// <summary>The least version that has a type, but none before that of Redis 7.0.</summary>
-    public static int VersionOf(RdbType type) => type >= RdbType.HashEnding ? 12 : type >= RdbType.SetListpack ? 11 : 10;
+    public static int VersionOf(RdbType type) => type switch
+    {
+        >= RdbType.Stream88 => 14,
+        RdbType.Stream86 => 13,
+        >= RdbType.HashEnding => Redis74Version,
+        RdbType.ValkeyHashEnding => ValkeyVersion,
+        >= RdbType.SetListpack => 11,
+        _ => 10,
+    };
+
+    /// <summary>False if a type's number has another meaning, or none, in a version.</summary>
+    public static bool IsIn(RdbType type, int version) => version >= ValkeyVersion
+        ? type <= RdbType.ValkeyHashEnding
+        : VersionOf(type) <= Math.Max(version, Redis74Version);
 
     /// <summary>What a type's values are here; none: nobody reads them.</summary>
     public static KeyType KeyTypeOf(RdbType type) => type switch
@@ -24,6 +44,8 @@ internal static class RdbValue
         RdbType.SortedSetText or RdbType.SortedSet or RdbType.SortedSetZiplist or RdbType.SortedSetListpack => KeyType.SortedSet,
         RdbType.Hash or RdbType.HashZipmap or RdbType.HashZiplist or RdbType.HashListpack or RdbType.HashEnding or RdbType.HashEndingListpack => KeyType.Hash,
         RdbType.Stream5 or RdbType.Stream70 or RdbType.Stream72 => KeyType.Stream,
+        RdbType.Stream86 or RdbType.Stream88 => KeyType.Stream,
+        RdbType.ValkeyHashEnding => KeyType.Hash,
         _ => KeyType.None,
     };
 
@@ -32,11 +54,11 @@ internal static class RdbValue
     {
         RdbType.String => ReadText(input),
         RdbType.List or RdbType.Set => ReadNames(input, KindOf(type)),
-        RdbType.Hash or RdbType.HashEnding => ReadFields(input, type == RdbType.HashEnding),
+        RdbType.Hash or RdbType.HashEnding or RdbType.ValkeyHashEnding => ReadFields(input, type),
         RdbType.SortedSet or RdbType.SortedSetText => ReadScored(input, type == RdbType.SortedSet),
         RdbType.ListZiplists => ReadNodes(input, Packing.Ziplist),
         RdbType.ListListpacks => ReadNodes(input, Packing.Listpack),
-        RdbType.Stream5 or RdbType.Stream70 or RdbType.Stream72 => new RdbStream(input, type).Read(),
+        _ when KeyTypeOf(type) == KeyType.Stream => new RdbStream(input, type).Read(),
         RdbType.HashZipmap => ReadPacked(input, KindOf(type), Packing.Zipmap),
         RdbType.SetIntset => ReadPacked(input, KindOf(type), Packing.Intset),
         RdbType.ListZiplist or RdbType.HashZiplist or RdbType.SortedSetZiplist => ReadPacked(input, KindOf(type), Packing.Ziplist),
@@ -77,8 +99,9 @@ internal static class RdbValue
     }
 
     // A field's end is told from the first one on, and 1 more: 0 is none.
-    private static IEnumerable<RdbPart> ReadFields(RdbInput input, bool hasEnds)
+    private static IEnumerable<RdbPart> ReadFields(RdbInput input, RdbType type)
     {
+        bool hasEnds = type == RdbType.HashEnding;
         var part = new RdbPart { Kind = RdbPartKind.Field };
         ulong first = hasEnds ? input.U64() : 0;
         for (ulong left = input.Length(); left > 0 && !input.Failed; left--)
@@ -87,6 +110,11 @@ internal static class RdbValue
             part.Time = end == 0 ? 0 : ToTime(input, unchecked(first + end - 1));
             input.String(part.Name);
             input.String(part.Value);
+            if (type == RdbType.ValkeyHashEnding && input.U64() is not ulong.MaxValue and var time)
+            {
+                part.Time = Math.Max(1, ToTime(input, time));
+            }
+
             yield return part;
         }
     }

@@ -24,10 +24,11 @@ internal static class FunctionDump
     }
 
     /// <summary>Reads them; null if the bytes are none that were written so.</summary>
-    public static List<byte[]>? Read(ReadOnlyMemory<byte> dump)
+    public static List<byte[]>? Read(ReadOnlyMemory<byte> dump, bool hasRedis8)
     {
         ReadOnlySpan<byte> bytes = dump.Span;
-        bool isRight = bytes.Length >= SealBytes && BinaryPrimitives.ReadUInt16LittleEndian(bytes[^SealBytes..]) <= RdbValue.MostVersion &&
+        bool isRight = bytes.Length >= SealBytes &&
+            RdbValue.IsKnownVersion(BinaryPrimitives.ReadUInt16LittleEndian(bytes[^SealBytes..]), hasRedis8) &&
             BinaryPrimitives.ReadUInt64LittleEndian(bytes[^8..]) == Crc64.Add(0, bytes[..^8]);
         if (!isRight) { return null; }
         var codes = new List<byte[]>();

@@ -544,7 +544,8 @@ internal sealed class Dataset(IStoreReader store, StateHead head)
 
     private bool IsDue(long deadline) => deadline != 0 && deadline <= Clock;
 
-    private Entry Find(int database, ReadOnlyMemory<byte> key)
+    /// <summary>Looks a key up as it is stored, even if it or some of its fields have expired.</summary>
+    public Entry Find(int database, ReadOnlyMemory<byte> key)
     {
         Entry entry = _spare.Count > 0 ? _spare.Pop() : new Entry(this);
         _used.Add(entry);

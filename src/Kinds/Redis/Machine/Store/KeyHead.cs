@@ -74,7 +74,9 @@ internal record struct KeyHead
         if ((first & HasFieldDeadline) != 0) { head.FieldDeadline = (long)reader.VarUInt(); }
         if (head.IsCollection || (first & HasRows) != 0) { head.Count = (long)reader.VarUInt(); }
         if ((first & HasRows) != 0) { head.Rows = reader.VarUInt(); }
-        Invariant.Holds(!reader.Failed && head.Type is >= KeyType.String and <= KeyType.Stream, $"a key's record of {record.Length} bytes begins with {first}");
+        Invariant.Holds(
+            !reader.Failed && head.Type is >= KeyType.String and <= KeyType.Bloom,
+            $"a key's record of {record.Length} bytes begins with {first}");
         bodyOffset = reader.Offset;
         return head;
     }

@@ -10,6 +10,8 @@ internal enum KeyType : byte
     SortedSet = 4,
     Hash = 5,
     Stream = 6,
+    Json = 7,
+    Bloom = 8,
 }
 
 /// <summary>Names of types, as the command TYPE tells them.</summary>
@@ -24,6 +26,8 @@ internal static class KeyTypes
         KeyType.SortedSet => "zset"u8,
         KeyType.Hash => "hash"u8,
         KeyType.Stream => "stream"u8,
+        KeyType.Json => "ReJSON-RL"u8,
+        KeyType.Bloom => "MBbloom--"u8,
         _ => "none"u8,
     };
 }

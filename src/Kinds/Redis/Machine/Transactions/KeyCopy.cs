@@ -59,6 +59,9 @@ public sealed record KeyCopy(ReadOnlyMemory<byte> Dump, long Left, long ExpiresA
         UInt128 hash = SipHash.Compute(lower.Written, data.Head.Secret);
         Mix(entry.Body);
         budget -= entry.Head.IsCollection ? entry.Body.Length : entry.AsString().Length;
+
+        // A filter is stored sparsely, but its copy has all bits.
+        if (entry.Head.Type == KeyType.Bloom) { budget -= entry.Head.Count * BloomFilter.RowBytes; }
         if (entry.Head.Rows != 0)
         {
             StoreRows.Elements(lower, entry.Head.Rows, MemoryLimit.SizeKind + 1);

@@ -76,7 +76,9 @@ export function Key({ place, row, mayChange, seen, deleted }) {
           : "The dashboard shows at most 1 MiB."}</p>`}
       ${shown.elements && html`<${Elements} key=${shown.type} first=${shown} question=${question}
         mayChange=${isEditable} changed=${changed} />`}
+      ${!shown.elements && shown.notice && html`<p class="warn" role="status">${shown.notice}</p>`}
       <${Facts} of=${{
+        ...Object.fromEntries(Object.entries(shown.facts ?? {}).map(([name, number]) => [name, count(number)])),
         "Modified at revision": count(shown.revision), "Created at revision": count(shown.created),
         Version: count(shown.version), Lease: shown.lease, TTL: span(shown.ttl) || (!isEtcd && "No expiry"),
       }} />

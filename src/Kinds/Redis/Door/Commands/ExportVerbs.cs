@@ -1,0 +1,121 @@
+using System.Text;
+using Quorate.Core;
+using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Sockets;
+using Quorate.FrontDoors.Transactions;
+using Quorate.Node;
+using Quorate.Redis.Machine;
+using Quorate.Replication;
+
+namespace Quorate.Redis.Door;
+
+/// <summary>The part of Redis' replication protocol with which <c>redis-cli --rdb</c> downloads a snapshot.</summary>
+internal static class ExportVerbs
+{
+    private const string NoReplicas =
+        "ERR Quorate does not serve Redis replicas; download a snapshot with redis-cli --rdb (6.2 or later)";
+
+    private const string NotAllHere =
+        "ERR this member does not hold all shards of the keyspace; ask a member that does, or copy the keys to a "
+        + "running Redis with quorate migrate from-redis";
+
+    private const string Busy = "TRYAGAIN a shard has no leader, is being split, or has transactions in progress";
+
+    public static readonly (string Name, DoorVerb Verb)[] All =
+    [
+        ("replconf", DoorVerbs.Now(Configure)),
+        ("sync", SyncAsync),
+    ];
+
+    private static void Configure(RedisSession session, Arguments words, ReplyWriter reply)
+    {
+        for (int i = 1; i < words.Count; i += 2)
+        {
+            bool isSnapshot = Ascii.EqualsIgnoreCase(words[i], "rdb-only"u8);
+            if (i + 1 == words.Count || !(isSnapshot || Ascii.EqualsIgnoreCase(words[i], "capa"u8)))
+            {
+                reply.Error(NoReplicas);
+                return;
+            }
+
+            if (isSnapshot) { session.WantsSnapshot = words[i + 1].SequenceEqual("1"u8); }
+        }
+
+        reply.Ok();
+    }
+
+    private static async ValueTask SyncAsync(RedisSession session, Arguments words, ReplyWriter reply)
+    {
+        var views = new List<IReadView>();
+        var shards = new List<StructureReader>();
+        try
+        {
+            string? error = !session.WantsSnapshot || session.Listens ? NoReplicas
+                : await OpenAsync(session, views, shards).ConfigureAwait(false)
+                ?? (shards[0].MayReadAll(words) ? null : "NOPERM SYNC needs the permission to read all keys");
+            if (error is not null) { reply.Error(error); }
+            else { await SendAsync(session, shards).ConfigureAwait(false); }
+        }
+        finally
+        {
+            views.ForEach(static view => view.Dispose());
+        }
+    }
+
+    // Returns an error, or null if all shards are open.
+    private static async Task<string?> OpenAsync(
+        RedisSession session, List<IReadView> views, List<StructureReader> shards)
+    {
+        RedisKeyspace keyspace = session.Keyspace;
+        if (!keyspace.TryFind(out ShardId first, out string objection)) { return objection; }
+        Keyspace? spread = keyspace.Spread;
+        using LockWait wait = keyspace.NewLockWait();
+        foreach (ShardId shard in spread?.Shards ?? [first])
+        {
+            while (true)
+            {
+                ReadResult read = await keyspace.Node.ReadAsync(shard, ReadLevel.Linearizable).ConfigureAwait(false);
+                if (read.View is not { } view) { return Busy; }
+                if (view is AwayView) { return NotAllHere; }
+                long now = keyspace.Scheduler.GetUtcNow().ToUnixTimeMilliseconds();
+                AccessUser? user = shards.Count == 0 ? session.Access.Caller : null;
+                var reader = new StructureReader(
+                    view, read.Clock, now, seed: 0, user, session.Access.IsNew, lastSlot: spread?.SlotsOf(shard).Last);
+
+                // A lock may stand for a transaction that is acknowledged, but not yet written to this shard.
+                if (!reader.HasLocks)
+                {
+                    views.Add(view);
+                    shards.Add(reader);
+                    break;
+                }
+
+                view.Dispose();
+                if (!await wait.PauseAsync(shard, session.Stops).ConfigureAwait(false)) { return Busy; }
+            }
+        }
+
+        return shards.Exists(static shard => shard.IsElsewhere) ? Busy : null;
+    }
+
+    // The size is not known in advance, so a random mark of 40 characters precedes and follows the file.
+    private static async Task SendAsync(RedisSession session, List<StructureReader> shards)
+    {
+        DoorScheduler scheduler = session.Keyspace.Scheduler;
+        string mark = $"{scheduler.NextRandom():x20}{scheduler.NextRandom():x20}";
+        var bytes = new ByteWriter();
+        session.IsClosing = true;
+        session.Output.Write(Encoding.ASCII.GetBytes($"$EOF:{mark}\r\n"));
+        if (scheduler.HasThreads) { await default(PoolThread); }
+        foreach (ReadOnlyMemory<byte> piece in RdbExport.Write(shards))
+        {
+            bytes.Raw(piece.Span);
+            session.Output.Take(bytes);
+            await session.Output.FlushAsync().ConfigureAwait(false);
+            if (session.Output.IsEnded || session.Stops.IsCancellationRequested) { return; }
+            if (scheduler.HasThreads) { await default(PoolThread); }
+        }
+
+        session.Output.Write(Encoding.ASCII.GetBytes(mark));
+    }
+}
