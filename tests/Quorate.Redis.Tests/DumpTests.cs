@@ -160,7 +160,7 @@ public sealed class DumpTests
         Assert.Equal("-ERR Invalid TTL value, must be >= 0", _redis.Do("RESTORE", "k", "-1", bar));
         Assert.Equal("-ERR DUMP payload version or checksum are wrong", _redis.Do("RESTORE", "k", "0", bar[..^1] + "x"));
         Assert.Equal("-ERR DUMP payload version or checksum are wrong", _redis.Do("RESTORE", "k", "0", ""));
-        Assert.Equal("-ERR DUMP payload version or checksum are wrong", _redis.Do("RESTORE", "k", "0", Sealed([0, 1, 65], version: 13)));
+        Assert.Equal("-ERR DUMP payload version or checksum are wrong", _redis.Do("RESTORE", "k", "0", Sealed([0, 1, 65], version: 15)));
         Assert.Equal("-ERR Bad data format", _redis.Do("RESTORE", "k", "0", Sealed([1, 0])));
         Assert.Equal("-ERR Bad data format", _redis.Do("RESTORE", "k", "0", Sealed([7, 1])));
         Assert.Equal("-ERR syntax error", _redis.Do("RESTORE", "k", "0", bar, "FREQ", "1", "IDLETIME", "1"));

@@ -71,6 +71,9 @@ internal sealed class PlainValue(RedisLink link, byte[] key)
                 case ("ZADD", 2) when Numbers.TryFloat(command[i], out double score):
                     hash.Add(BitConverter.DoubleToUInt64Bits(score + 0.0));
                     break;
+                case ("JSON.SET", 3) when !command[i].IsEmpty:
+                    hash.Add(DumpHash.OfJson(command[i]));
+                    break;
                 default:
                     hash.Add(command[i]);
                     break;

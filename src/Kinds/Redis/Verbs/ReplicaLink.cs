@@ -106,6 +106,7 @@ internal sealed class ReplicaLink : IDisposable
     private static string Ask(RedisLink link, string history, long offset)
     {
         link.Do("REPLCONF", "capa", "eof", "capa", "psync2"); // What is refused here is refused below.
+        link.Do("REPLCONF", "version", "9.0.0"); // Without it, Valkey cannot send field TTLs. Redis refuses it.
         link.Add("PSYNC", history, offset.ToString(CultureInfo.InvariantCulture));
         link.Send();
         return NextLine(link);

@@ -30,6 +30,7 @@ public sealed class RedisEditTests : IAsyncLifetime
     // Each edit names the first element as keys/show has returned it, as the page does.
     [Theory]
     [InlineData("SET k a", "update", "value64=\u00ff\0", "GET k", "$2 \u00ff\0")]
+    [InlineData("JSON.SET k $ [1]", "update", "value64=[2]", "JSON.GET k", "$3 [2]")]
     [InlineData("HSET k f a", "update", "value64=b", "HGETALL k", "*2 $1 f $1 b")]
     [InlineData("HSET k f a", "add", "field64=\u00ff,value64=b", "HGET k \u00ff", "$1 b")]
     [InlineData("HSET k f a g b", "remove", "", "HKEYS k", "*1 $1 g")]
@@ -56,6 +57,8 @@ public sealed class RedisEditTests : IAsyncLifetime
 
     [Theory]
     [InlineData("SET k a", "SET k c", "update", "value64=b", 409)]
+    [InlineData("JSON.SET k $ [1]", "JSON.SET k $[0] 3", "update", "value64=[2]", 409)]
+    [InlineData("JSON.SET k $ [1]", "PING", "update", "value64=[2", 400)]
     [InlineData("SET k a", "DEL k", "update", "value64=b", 409)]
     [InlineData("HSET k f a", "HSET k f c", "update", "value64=b", 409)]
     [InlineData("HSET k f a", "DEL k", "add", "field64=g", 409)]

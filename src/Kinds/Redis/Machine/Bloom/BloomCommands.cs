@@ -13,6 +13,7 @@ internal static class BloomCommands
     [
         Write("bf.add", 3, static call => Add(call, new BloomOptions(), isArray: false)),
         Read("bf.card", 2, Cardinality, "read fast bloom"),
+        Read("bf.debug", 2, Describe),
         Read("bf.exists", 3, static call => Exists(call, isArray: false)),
         Read("bf.info", -2, Info, "read fast bloom"),
         Write("bf.insert", -4, Insert),
@@ -106,6 +107,20 @@ internal static class BloomCommands
             if (hasLabels) { call.Reply.Simple(Encoding.ASCII.GetBytes(label)); }
             if (value is { } number) { call.Reply.Integer(number); }
             else { call.Reply.Null(); }
+        }
+    }
+
+    private static void Describe(Call call)
+    {
+        if (!TryOpen(call, mayBeAbsent: false, out Entry entry)) { return; }
+        BloomHeader header = new BloomFilter(call.Data, entry).Header;
+        call.Reply.Array(1 + header.Layers.Count);
+        call.Reply.Bulk($"size:{header.Items}");
+        foreach (BloomLayer layer in header.Layers)
+        {
+            call.Reply.Bulk(
+                $"bytes:{layer.Bytes} bits:{layer.Bytes * 8} hashes:{layer.Hashes} hashwidth:64 "
+                + FormattableString.Invariant($"capacity:{layer.Capacity} size:{layer.Items} ratio:{layer.Error:g6}"));
         }
     }
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Numerics;
 using System.Text;
 using System.Text.Json;
 using Quorate.Core;
@@ -81,7 +82,7 @@ internal static class JsonEdits
     }
 
     private static void Calculate(
-        JsonCall json, Func<Int128, Int128, Int128> exact, Func<double, double, double> rounded)
+        JsonCall json, Func<BigInteger, BigInteger, BigInteger> exact, Func<double, double, double> rounded)
     {
         (Entry entry, JsonPath path, JsonItem operand) = (json.Open(), json.Path(), json.Value(3));
         JsonItem root = json.Load(entry);
@@ -113,9 +114,9 @@ internal static class JsonEdits
             if (operand.Kind != JsonValueKind.Number) { throw new JsonRefusalException("ERR bad input number"); }
             if (item.Integer is { } left && operand.Integer is { } right)
             {
-                Int128 whole = exact(left, right);
-                bool fits = whole >= long.MinValue && whole <= long.MaxValue;
-                return fits ? Text((long)whole) : throw new JsonRefusalException("ERR numeric overflow");
+                BigInteger whole = exact(left, right);
+                bool fits = whole >= long.MinValue && whole <= (left > long.MaxValue ? ulong.MaxValue : long.MaxValue);
+                return fits ? Text((Int128)whole) : throw new JsonRefusalException("ERR numeric overflow");
             }
 
             double number = rounded(item.Number, operand.Number);
@@ -124,7 +125,7 @@ internal static class JsonEdits
         }
     }
 
-    private static byte[] Text(long number) => Encoding.ASCII.GetBytes(number.ToString(CultureInfo.InvariantCulture));
+    private static byte[] Text(Int128 number) => Encoding.ASCII.GetBytes(number.ToString(CultureInfo.InvariantCulture));
 
     private static void EditArrays(
         JsonCall json, bool hasTextResults, Func<List<JsonItem>, ReadOnlyMemory<byte>> change) =>

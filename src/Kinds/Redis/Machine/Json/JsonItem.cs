@@ -48,8 +48,8 @@ internal sealed class JsonItem
 
     public bool IsInteger => Kind == JsonValueKind.Number && !_text.Span.ContainsAny(".e"u8);
 
-    /// <summary>The value of an integer that fits 64 signed bits; otherwise null.</summary>
-    public long? Integer => Numbers.TryInteger(_text.Span, out long value) ? value : null;
+    /// <summary>The value of an integer; otherwise null.</summary>
+    public Int128? Integer => IsInteger ? Int128.Parse(_text.Span, CultureInfo.InvariantCulture) : null;
 
     /// <summary>The value of a number.</summary>
     public double Number => double.Parse(_text.Span, CultureInfo.InvariantCulture);

@@ -142,7 +142,7 @@ internal static class JsonReads
     /// <summary>Replies with a number in the protocol's own types.</summary>
     public static void ReplyNumber(ReplyWriter reply, JsonItem number)
     {
-        if (number.Integer is { } integer) { reply.Integer(integer); }
+        if (number.Integer is { } integer && integer <= long.MaxValue) { reply.Integer((long)integer); }
         else { reply.Double(number.Number); }
     }
 

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Quorate.Core;
 
 namespace Quorate.Redis.Machine;
@@ -15,6 +16,33 @@ public static class DumpHash
     /// <summary>The same of a value of any size.</summary>
     /// <param name="source">Gives its bytes.</param>
     public static ulong? Of(RdbSource source) => Of(new RdbInput(source));
+
+    /// <summary>Hashes valid JSON without the order of members, which Redis changes when it deletes one.</summary>
+    public static ulong OfJson(ReadOnlySpan<byte> text)
+    {
+        Utf8JsonReader reader = JsonText.Open(text);
+        reader.Read();
+        return OfJson(ref reader);
+    }
+
+    private static ulong OfJson(ref Utf8JsonReader reader)
+    {
+        (JsonTokenType kind, int depth, ulong sum) = (reader.TokenType, reader.CurrentDepth, 0);
+        var hash = new StateHash();
+        hash.Add((ulong)kind);
+        bool isFraction = kind == JsonTokenType.Number && reader.ValueSpan.ContainsAny(".e"u8);
+        hash.Add(isFraction ? JsonText.Format(reader.GetDouble()) : reader.ValueSpan);
+        if (kind == JsonTokenType.PropertyName && reader.Read()) { hash.Add(OfJson(ref reader)); }
+        bool isContainer = kind is JsonTokenType.StartArray or JsonTokenType.StartObject;
+        while (isContainer && reader.Read() && reader.CurrentDepth > depth)
+        {
+            if (kind == JsonTokenType.StartArray) { hash.Add(OfJson(ref reader)); }
+            else { sum = unchecked(sum + OfJson(ref reader)); }
+        }
+
+        hash.Add(sum);
+        return hash.Value;
+    }
 
     private static ulong? Of(RdbInput input)
     {
@@ -47,8 +75,8 @@ public static class DumpHash
     private static ulong? OfModule(RdbInput input)
     {
         if (RdbModule.Read(input, BloomHeader.MaxBytes, new WorkBudget(null), out _) is not { } value) { return null; }
+        if (value.Type == KeyType.Json) { return OfJson(value.Body.Span); }
         var hash = new StateHash();
-        hash.Add((ulong)value.Type);
         foreach (ReadOnlyMemory<byte> bytes in value.Layers.Prepend(value.Body)) { hash.Add(bytes.Span); }
         return hash.Value;
     }
