@@ -21,6 +21,7 @@ public sealed class MoveInAndOutTests
         using var redis = RealRedis.StartVersion8();
         using var quorate = new RedisCluster(1);
         using RedisClient source = redis.Connect(), copy = quorate.Connect(0);
+        copy.Do("SELECT 3");
         Fill(source);
         Assert.Equal("1", source.Do("XNACK s g FAIL IDS 1 1-1"));
         source.Do("XADD s IDMP producer first * f v");
@@ -71,6 +72,7 @@ public sealed class MoveInAndOutTests
         using var redis = RealRedis.StartVersion8("--dir", directory);
         Directory.Delete(directory, recursive: true);
         using RedisClient copy = redis.Connect();
+        copy.Do("SELECT 3");
         AssertSame(source, copy);
         Assert.Equal(source.Do("XPENDING s g"), copy.Do("XPENDING s g"));
         Assert.Equal("4000000000000", copy.Do("PEXPIRETIME l"));
