@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.Host;
+using Quorate.Kafka.Verbs.Migrate;
 using Quorate.Redis.Verbs;
 using StatusCode = Quorate.Client.StatusCode;
 
@@ -13,11 +14,12 @@ internal static class MigrateCommand
 {
     /// <summary>Creates the verb.</summary>
     public static Command Create() => new Verb(
-        "migrate", "Migrate data from a running etcd or Redis to Quorate.",
+        "migrate", "Migrate data from a running etcd, Redis or Kafka to Quorate.",
         "quorate migrate from-etcd --from http://etcd:2379 --to http://127.0.0.1:2379 --until-caught-up",
-        "quorate migrate from-redis --from redis://:password@redis:6379 --to redis://127.0.0.1:6379")
+        "quorate migrate from-redis --from redis://:password@redis:6379 --to redis://127.0.0.1:6379",
+        "quorate migrate from-kafka --from kafka-1:9092 --to 127.0.0.1:9092")
     {
-        FromEtcd(), MigrateRedisCommand.Create(),
+        FromEtcd(), MigrateRedisCommand.Create(), MigrateKafkaCommand.Create(),
     };
 
     private static Verb FromEtcd()

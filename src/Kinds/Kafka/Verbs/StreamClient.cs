@@ -28,6 +28,12 @@ internal sealed class StreamClient(
     private StreamLink? _link;
     private int _next;
 
+    /// <summary>How long one server may be silent before the next is tried. Default: the whole timeout.</summary>
+    public TimeSpan? AttemptTimeout { get; init; }
+
+    /// <summary>The options that an error recommends if a server seems to require authentication.</summary>
+    public string LoginOptions { get; init; } = "--user or --cert";
+
     /// <summary>True if the server that answered last serves that.</summary>
     public bool Serves(short key, short version) => _link?.Serves(key, version) == true;
 
@@ -44,7 +50,8 @@ internal sealed class StreamClient(
         for (int attempts = 1; ; attempts++)
         {
             using var time = CancellationTokenSource.CreateLinkedTokenSource(stop);
-            time.CancelAfter((int)Math.Clamp(end - Environment.TickCount64, 1, int.MaxValue));
+            long longest = (long)((AttemptTimeout ?? timeout) + more).TotalMilliseconds;
+            time.CancelAfter((int)Math.Clamp(Math.Min(longest, end - Environment.TickCount64), 1, int.MaxValue));
             ServerUrl server = servers[_next % servers.Length];
             bool isUnanswered = false;
             try
@@ -82,7 +89,7 @@ internal sealed class StreamClient(
                 {
                     throw new CliException(
                         ExitCode.Failed,
-                        $"{server} closed the connection. If it requires authentication, give --user or --cert.", e);
+                        $"{server} closed the connection. If it requires authentication, give {LoginOptions}.", e);
                 }
 
                 if (!wasThere && attempts >= servers.Length)

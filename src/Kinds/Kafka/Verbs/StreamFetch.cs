@@ -39,7 +39,8 @@ internal sealed class StreamFetch(StreamClient client)
         return records;
     }
 
-    private static List<StreamRecord> Decode(StreamPartition partition, BatchHeader header, ReadOnlySpan<byte> batch) =>
+    /// <summary>Returns the records of a batch.</summary>
+    public static List<StreamRecord> Decode(StreamPartition partition, BatchHeader header, ReadOnlySpan<byte> batch) =>
         (RecordCodec.TryUnpack(header, batch, out ReadOnlySpan<byte> body) ? RecordBatch.Read(header, body) : null)
         ?? throw new CliException(
             ExitCode.Integrity, $"{partition}: the batch at offset {header.FirstOffset} cannot be decoded.");

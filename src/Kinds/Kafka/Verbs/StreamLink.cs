@@ -67,6 +67,11 @@ internal sealed class StreamLink : IDisposable
     public Task<WireReader> CallAsync(short key, short version, Action<WireWriter> write, CancellationToken stop) =>
         (_channel ??= new(_stream, _stream)).CallAsync(key, version, write, stop);
 
+    /// <summary>Sends a described request, and returns its response.</summary>
+    public async Task<T> CallAsync<T>(IRequest<T> request, short version, CancellationToken stop)
+        where T : class, IMessage, new() =>
+        (await CallAsync(request.ApiKey, version, to => to.Message(request, version), stop)).Message<T>(version);
+
     /// <inheritdoc/>
     public void Dispose()
     {

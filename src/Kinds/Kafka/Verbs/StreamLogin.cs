@@ -4,34 +4,44 @@ using System.Text;
 using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.Kafka.Door.Access;
-using Quorate.Kafka.Door.Wire;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Settings;
 
 namespace Quorate.Kafka.Verbs;
 
-/// <summary>Logs in by SCRAM-SHA-256 (RFC 5802): the password stays here, and the server proves that it knows it too.</summary>
+/// <summary>Logs in with SASL. With SCRAM (RFC 5802), the server proves that it knows the password too.</summary>
 internal static class StreamLogin
 {
-    private const short SaslHandshake = 17;
-    private const short SaslAuthenticate = 36;
-    private const ScramMechanism Mechanism = ScramMechanism.Sha256;
+    /// <summary>The mechanism that is used unless the user chooses another.</summary>
+    public const string DefaultMechanism = "SCRAM-SHA-256";
+
+    private const string Plain = "PLAIN";
     private const int MostIterations = 1_000_000; // Whoever answers must not keep us busy for ever.
 
-    /// <summary>Does it.</summary>
-    /// <exception cref="CliException">The name or the password is wrong, or the server is not whom it says.</exception>
-    public static async Task RunAsync(StreamLink link, ServerUrl server, UserLogin user, CancellationToken stop)
+    /// <summary>The names of all mechanisms.</summary>
+    public static string[] Mechanisms => [.. Scram.All.Select(Scram.NameOf), Plain];
+
+    /// <summary>Logs in.</summary>
+    /// <exception cref="CliException">The name or the password is wrong, or the server is an impostor.</exception>
+    public static async Task RunAsync(
+        StreamLink link, ServerUrl server, UserLogin user, CancellationToken stop, string name = DefaultMechanism)
     {
-        WireReader handshake = await link.CallAsync(SaslHandshake, 1, static to => to.String(Scram.NameOf(Mechanism)), stop);
-        if (handshake.Int16() != 0)
+        SaslHandshakeResponse handshake = await link.CallAsync(new SaslHandshakeRequest { Mechanism = name }, 1, stop);
+        if (handshake.Error != StreamError.None)
         {
-            string offered = string.Join(", ", handshake.List(static from => from.String()));
-            throw new CliException(
-                ExitCode.Failed,
-                $"{server} does not support {Scram.NameOf(Mechanism)}. It offers {TerminalText.Clean(offered)}.");
+            string offered = TerminalText.Clean(string.Join(", ", handshake.Mechanisms.DefaultIfEmpty("no login")));
+            throw new CliException(ExitCode.Failed, $"{server} does not support {name}. It offers {offered}.");
         }
 
+        await (name == Plain ? SendAsync(link, server, user, $"\0{user.Name}\0{user.Password}", stop)
+            : ScramAsync(link, server, user, Scram.All.Single(one => Scram.NameOf(one) == name), stop));
+    }
+
+    private static async Task ScramAsync(
+        StreamLink link, ServerUrl server, UserLogin user, ScramMechanism mechanism, CancellationToken stop)
+    {
         string nonce = Convert.ToBase64String(RandomNumberGenerator.GetBytes(18));
         string first = $"n={user.Name.Replace("=", "=3D", StringComparison.Ordinal).Replace(",", "=2C", StringComparison.Ordinal)},r={nonce}";
         string challenge = await SendAsync(link, server, user, "n,," + first, stop);
@@ -43,13 +53,13 @@ internal static class StreamLogin
                 ExitCode.Failed, $"{server} sent an invalid SCRAM challenge, so authentication was stopped.");
         }
 
-        byte[] salted = Scram.Salt(Mechanism, user.Password, salt, iterations);
-        byte[] key = Scram.ClientKey(Mechanism, salted);
+        byte[] salted = Scram.Salt(mechanism, user.Password, salt, iterations);
+        byte[] key = Scram.ClientKey(mechanism, salted);
         string last = $"c=biws,{fields[0]}";
         string all = $"{first},{challenge},{last}";
-        byte[] proof = Scram.Cover(key, Scram.Sign(Mechanism, Scram.Hash(Mechanism, key), all));
+        byte[] proof = Scram.Cover(key, Scram.Sign(mechanism, Scram.Hash(mechanism, key), all));
         string answer = await SendAsync(link, server, user, $"{last},p={Convert.ToBase64String(proof)}", stop);
-        if (answer != "v=" + Convert.ToBase64String(Scram.Sign(Mechanism, Scram.ServerKey(Mechanism, salted), all)))
+        if (answer != "v=" + Convert.ToBase64String(Scram.Sign(mechanism, Scram.ServerKey(mechanism, salted), all)))
         {
             throw new CliException(
                 ExitCode.Failed,
@@ -59,14 +69,11 @@ internal static class StreamLogin
 
     private static async Task<string> SendAsync(StreamLink link, ServerUrl server, UserLogin user, string token, CancellationToken stop)
     {
-        WireReader answer = await link.CallAsync(SaslAuthenticate, 0, to => to.Blob(Encoding.UTF8.GetBytes(token)), stop);
-        var error = (StreamError)answer.Int16();
-        string? message = answer.NullableString();
-        return error == StreamError.None
-            ? Encoding.UTF8.GetString((answer.Bytes() ?? default).Span)
-            : throw new CliException(
-                ExitCode.Failed,
-                $"Authentication of {user} at {server} failed: {TerminalText.Clean(message ?? error.ToString())}");
+        SaslAuthenticateResponse response =
+            await link.CallAsync(new SaslAuthenticateRequest { Token = Encoding.UTF8.GetBytes(token) }, 0, stop);
+        if (response.Error == StreamError.None) { return Encoding.UTF8.GetString(response.Token.Span); }
+        string reason = TerminalText.Clean(response.ErrorMessage ?? response.Error.ToString());
+        throw new CliException(ExitCode.Failed, $"Authentication of {user} at {server} failed: {reason}");
     }
 
     // s=BASE64

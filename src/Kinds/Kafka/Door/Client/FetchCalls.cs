@@ -1,4 +1,5 @@
 using Quorate.Kafka.Door.Messages;
+using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Partitions;
 
 namespace Quorate.Kafka.Door.Client;
@@ -17,6 +18,8 @@ internal sealed record Fetched(long Next, int Bytes, List<(BatchHeader Header, R
 internal static class FetchCalls
 {
     private const short Version = 10; // The first that returns batches compressed with zstd.
+    private const int MagicAt = 16; // In every format.
+    private const byte Magic = 2;
     private const int MaxBytes = 16 * 1024 * 1024;
 
     /// <summary>Fetches from an offset in each partition.</summary>
@@ -70,7 +73,7 @@ internal static class FetchCalls
         var batches = new List<(BatchHeader, ReadOnlyMemory<byte>)>();
         var dropped = new HashSet<long>(); // Producers, from the start of an aborted transaction to its marker.
         ReadOnlyMemory<byte> rest = all;
-        while (BatchHeader.TryRead(rest.Span, out BatchHeader header))
+        while (BatchHeader.TryRead(rest.Span, out BatchHeader header) && header.Magic == Magic)
         {
             long last = header.FirstOffset + header.LastDelta;
             while (aborted.TryPeek(out (long Producer, long First) one) && one.First <= last)
@@ -86,6 +89,12 @@ internal static class FetchCalls
 
             next = Math.Max(next, last + 1);
             rest = rest[header.Length..];
+        }
+
+        if (rest.Length > MagicAt && rest.Span[MagicAt] != Magic)
+        {
+            throw new StreamException(
+                StreamError.InvalidRecord, $"{partition}: the record at offset {next} has a format before Kafka 0.11");
         }
 
         long stable = from.LastStableOffset;
