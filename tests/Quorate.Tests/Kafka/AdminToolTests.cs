@@ -91,7 +91,7 @@ public sealed class AdminToolTests : IAsyncLifetime
         await _door.Node.AddBrokerAsync(added.Node, 9093);
         var shard = new ShardPlacements(
             FakeNode.Shard, [old with { Part = ReplicaPart.None }, added], LogIndex.Zero, [old], LogIndex.Zero);
-        _door.Node.Placements = () => new(TABLE, []);
+        _door.Node.Placements = () => new(PlacementTable.Empty.With(shard), []);
         ListPartitionReassignmentsResponse.Partition move =
             (await _client.ExchangeAsync(new ListPartitionReassignmentsRequest())).Topics[0].Partitions[0];
         Assert.Equal([[1, 2], [2], [1]], new[] { move.Replicas, move.Adding, move.Removing });
