@@ -1,5 +1,5 @@
+using System.Security.Cryptography;
 using Quorate.Kafka.Machine.Records;
-using Quorate.StateMachines.Common;
 
 namespace Quorate.Kafka.Verbs.Migrate;
 
@@ -25,7 +25,7 @@ internal readonly record struct RecordComparison(long Equal, long? Conflict, lon
         {
             int order = !hasRight ? -1 : !hasLeft ? 1 : left.Current.Offset.CompareTo(right.Current.Offset);
             StreamRecord record = order <= 0 ? left.Current : right.Current;
-            UInt128? key = isCompacted && record.Key is { } bytes ? SipHash.Compute(bytes.Span, 0) : null;
+            UInt128? key = isCompacted && record.Key is { } bytes ? Hash(bytes.Span) : null;
             if (order == 0)
             {
                 if (!AreEqual(record, right.Current)) { return new(equal, record.Offset, missing); }
@@ -46,6 +46,8 @@ internal readonly record struct RecordComparison(long Equal, long? Conflict, lon
 
         return new(equal, null, missing ?? (unmatched.Count > 0 ? unmatched.Values.Min() : null));
     }
+
+    private static UInt128 Hash(ReadOnlySpan<byte> key) => BitConverter.ToUInt128(SHA256.HashData(key));
 
     private static bool AreEqual(StreamRecord left, StreamRecord right) =>
         left.Time == right.Time && AreEqual(left.Key, right.Key) && AreEqual(left.Value, right.Value)
