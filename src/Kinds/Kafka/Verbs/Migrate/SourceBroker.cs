@@ -52,6 +52,7 @@ internal sealed class SourceBroker(ServerUrl server, SourceLogin login, TimeSpan
                 OperationCanceledException => $"{server} did not respond in time",
                 EndOfStreamException when login.User is null =>
                     $"{server} closed the connection. If it requires authentication, give --from-user",
+                EndOfStreamException => $"{server} closed the connection. Check --from-user and its password",
                 _ => e.Message,
             };
             throw new IOException(reason, e);
