@@ -12,6 +12,7 @@ declare -A soak=(
   [faults]='Promises_hold_under_faults_of A_planted_bug_is_found Random_faults'
   [seven-nodes]='SevenNodesTests'
   [kafka-shards]='Sharded_transactions_are_whole'
+  [kafka-migration]='MigrateFromKafkaTests'
   [regions]='Sites.RegionTests Sites.SiteDisasterTests'
   [transfers]='TransferKillTests'
   [scenarios]='ScenarioCoverageTests'
