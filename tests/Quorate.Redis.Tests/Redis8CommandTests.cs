@@ -60,6 +60,14 @@ public sealed class Redis8CommandTests
     }
 
     [Fact]
+    public void Only_the_creation_of_a_key_is_the_event_new()
+    {
+        _redis.Heard.WantsNewKeys = true;
+        _redis.Transaction("HSETEX h FIELDS 1 a 1", "HSETEX h FIELDS 1 b 1");
+        Assert.Single(_redis.Heard.Lines, static line => line.Contains("new", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public void HGETDEL_deletes_nothing_if_its_reply_is_too_large()
     {
         _redis.Do("HSET", "h", "a", new string('v', 400_000));

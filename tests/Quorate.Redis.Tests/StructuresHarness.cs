@@ -223,6 +223,8 @@ internal sealed class HeardChanges : IChangeListener
 
     public bool IsListening { get; set; } = true;
 
+    public bool WantsNewKeys { get; set; }
+
     public void Changed(int database, ReadOnlySpan<byte> key, EventKind kind, ReadOnlySpan<byte> name) =>
         Lines.Add($"{Encoding.Latin1.GetString(name)} {database}:{Encoding.Latin1.GetString(key)}");
 

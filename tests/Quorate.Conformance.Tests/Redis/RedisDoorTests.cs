@@ -6,6 +6,19 @@ namespace Quorate.Conformance.Tests.Redis;
 /// <summary>The Redis door of real servers.</summary>
 public sealed class RedisDoorTests
 {
+    [Fact]
+    public void INFO_has_the_figures_that_exporters_read()
+    {
+        using var redis = new RedisCluster(1);
+        using RedisClient client = redis.Connect(0);
+        client.Do("SET", "k", new string('v', 100_000));
+        client.Do("MGET k k");
+        string info = client.Do("INFO all");
+        Assert.Matches(@"total_net_input_bytes:1\d{5}\s+total_net_output_bytes:2\d{5}\s", info);
+        Assert.Matches(@"used_memory_peak_human:\d", info);
+        Assert.Matches(@"latency_percentiles_usec_set:p50=\d+\.000,p99=\d+\.000,p99\.9=\d", info);
+    }
+
     // Goal: any node answers any command, and each sees what was acknowledged by another before.
     [Fact]
     public void Three_nodes_are_one_redis()

@@ -35,6 +35,12 @@ internal sealed class BlockedClients(DoorScheduler scheduler)
     /// <summary>Clients that wait.</summary>
     public int Count => _count;
 
+    /// <summary>The number of keys for which clients wait.</summary>
+    public int KeyCount
+    {
+        get { lock (_gate) { return _waiters.Count; } }
+    }
+
     /// <summary>Takes a client in. To be done before it looks at the keys, so that no change is missed.</summary>
     /// <param name="database">Its database.</param>
     /// <param name="keys">What it waits for.</param>

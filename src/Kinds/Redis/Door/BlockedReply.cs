@@ -15,11 +15,10 @@ internal static class BlockedReply
     /// <param name="protocol">2 or 3.</param>
     public static byte[]? InPlaceOf(ReadOnlySpan<byte> reply, CommandSpec spec, int protocol)
     {
+        // A consumer must learn that its stream is gone, and the type of a destination is the client's own mistake.
+        if (spec.Name is "xreadgroup" or "blmove" or "brpoplpush" || !reply.StartsWith("-WRONGTYPE"u8)) { return null; }
         var bytes = new ByteWriter(16);
-        var other = new ReplyWriter(bytes) { Protocol = protocol };
-        if (spec.Name == "xreadgroup" && reply.StartsWith("-NOGROUP"u8)) { other.Error("NOGROUP the consumer group this client was blocked on no longer exists"); }
-        else if (spec.Name == "xreadgroup" && reply.StartsWith("-WRONGTYPE"u8)) { other.Error("UNBLOCKED the stream key no longer exists"); }
-        else if (spec.Name is not ("blmove" or "brpoplpush") && reply.StartsWith("-WRONGTYPE"u8)) { other.NullArray(); } // Of a command with a second key, that one's type is the client's fault.
-        return bytes.Length > 0 ? bytes.ToArray() : null;
+        new ReplyWriter(bytes) { Protocol = protocol }.NullArray();
+        return bytes.ToArray();
     }
 }

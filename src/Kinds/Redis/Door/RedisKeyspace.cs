@@ -130,6 +130,9 @@ internal sealed class RedisKeyspace : KeyspaceHandle, IChangeListener
     /// <inheritdoc/>
     public bool IsListening => Blocked.HasAny || HasSubscribers || Tracking.HasAny || Uses is not null;
 
+    /// <inheritdoc/>
+    public bool WantsNewKeys => (_events.Kinds & EventKind.New) != 0 && HasSubscribers;
+
     /// <summary>
     /// The keyspace, if its keys are spread over several groups; else null. As of the last <see cref="TryFind"/>, or further, if a group has told that it is split. Its first group has what is not
     /// about keys.

@@ -332,7 +332,8 @@ internal sealed class RedisSession
             $"id={Id} addr={Address} laddr={LocalAddress} fd=-1 name={Name} age={(now - Times.Connected) / 1000} " +
             $"idle={(now - Times.LastCommand) / 1000} flags={(flags.Length == 0 ? "N" : flags)} db={Database} " +
             $"sub={Subscriptions.CountOf(ChannelKind.Exact)} psub={Subscriptions.CountOf(ChannelKind.Pattern)} " +
-            $"ssub={Subscriptions.CountOf(ChannelKind.Sharded)} multi={Transaction.Queued} qbuf={RequestBytes} " +
+            $"ssub={Subscriptions.CountOf(ChannelKind.Sharded)} multi={Transaction.Queued} " +
+            $"watch={Transaction.Watched} qbuf={RequestBytes} " +
             $"qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem={Output.Waiting} tot-mem=0 events=r " +
             $"cmd={LastCommand} user={ListedUser} redir={Tracking.Mode?.RedirectTo ?? -1} resp={Protocol} " +
             $"lib-name={LibraryName} lib-ver={LibraryVersion}");

@@ -49,7 +49,7 @@ internal static class ServerInfo
             ("quorate_keyspace", session.Keyspace.Name)))),
         ("Clients", static (_, figures) => new(
             Sums(figures, "connected_clients", "blocked_clients", "tracking_clients", "pubsub_clients") +
-            Lines(("maxclients", "10000")))),
+            Sums(figures, "watching_clients", "total_blocking_keys") + Lines(("maxclients", "10000")))),
         ("Memory", static (session, _) => MemoryAsync(session)),
         ("Persistence", static (_, _) => new(Lines(
             ("loading", "0"), ("async_loading", "0"), ("rdb_changes_since_last_save", "0"), ("rdb_bgsave_in_progress", "0"), ("rdb_last_save_time", Text(DateTimeOffset.UtcNow.ToUnixTimeSeconds())), ("rdb_last_bgsave_status", "ok"),

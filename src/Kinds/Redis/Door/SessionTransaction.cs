@@ -37,6 +37,9 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
     /// <summary>How many commands are queued; -1 if no transaction is open.</summary>
     public int Queued => _open?.Count ?? -1;
 
+    /// <summary>The number of watched keys.</summary>
+    public int Watched => _watched.Count;
+
     /// <summary>The size of the queued commands and the watched keys.</summary>
     public int Bytes => _watchedBytes + (_open is { } open ? open.Batch.Length + open.VerbBytes : 0);
 

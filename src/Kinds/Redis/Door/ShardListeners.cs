@@ -27,6 +27,8 @@ public sealed class ShardListeners
 
         public bool IsListening => _to is { IsListening: true };
 
+        public bool WantsNewKeys => _to is { WantsNewKeys: true };
+
         public void Changed(int database, ReadOnlySpan<byte> key, EventKind kind, ReadOnlySpan<byte> name)
         {
             _to?.ComesFrom(shard);

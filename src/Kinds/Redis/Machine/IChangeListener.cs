@@ -9,6 +9,9 @@ public interface IChangeListener
     /// <summary>False if nobody wants to know; then nothing is told but of keys that have ended or had to make room, which are counted.</summary>
     bool IsListening { get; }
 
+    /// <summary>True if the creation of a key must be reported as an <see cref="EventKind.New"/> event.</summary>
+    bool WantsNewKeys => false;
+
     /// <summary>What follows is the work of a client that wants to know his own (<see cref="CommandBatch.Origin"/>); 0: of anybody.</summary>
     void Begins(ulong origin)
     {

@@ -69,9 +69,9 @@ public sealed class SentinelClientTests
                 written.Add(number);
                 return true;
             }
-            catch (Exception e) when (e is RedisException or RedisTimeoutException)
+            catch (Exception e) when (e is RedisException or RedisTimeoutException or ObjectDisposedException)
             {
-                return false;
+                return false; // The library disposes of the old master's connection and its waiting commands.
             }
         }
 

@@ -38,6 +38,8 @@ internal sealed class ClusterFigures
             ("connected_clients", keyspace.Sessions.Count),
             ("blocked_clients", keyspace.Blocked.Count + keyspace.Pause.Waiting),
             ("pubsub_clients", keyspace.Sessions.Values.Count(static session => session.IsSubscribed)),
+            ("watching_clients", keyspace.Sessions.Values.Count(static session => session.Transaction.Watched > 0)),
+            ("total_blocking_keys", keyspace.Blocked.KeyCount),
             ("tracking_clients", clients),
             ("tracking_total_keys", keys),
             ("tracking_total_items", readers),

@@ -12,6 +12,9 @@ internal sealed class HeldChanges(IChangeListener next) : IChangeListener
     public bool IsListening => next.IsListening;
 
     /// <inheritdoc/>
+    public bool WantsNewKeys => next.WantsNewKeys;
+
+    /// <inheritdoc/>
     public void Changed(int database, ReadOnlySpan<byte> key, EventKind kind, ReadOnlySpan<byte> name)
     {
         (byte[] keyCopy, byte[] nameCopy) = (key.ToArray(), name.ToArray());
