@@ -16,7 +16,6 @@ public sealed class RunningShop : IAsyncLifetime
     {
         Traces = await TraceSink.StartAsync();
         App = await HostedApp.StartAsync("Shop", $"--Otlp={Traces.Url.OriginalString}");
-        await WaitForInstancesAsync();
     }
 
     public async ValueTask DisposeAsync()
@@ -25,8 +24,13 @@ public sealed class RunningShop : IAsyncLifetime
         await Traces.DisposeAsync();
     }
 
-    internal Task WaitForInstancesAsync() => App.EventuallyAsync(async () =>
-        (await App.ReadAsync("/demo/instances")).AsArray().Count(static one => one!["status"] is not null) == 11);
+    internal async Task WaitForInstancesAsync()
+    {
+        foreach (JsonNode? process in (await App.ReadAsync("/api/processes")).AsArray())
+        {
+            (await App.AskAsync(HttpMethod.Get, $"{process!["url"]}/health")).EnsureSuccessStatusCode();
+        }
+    }
 
     internal async Task<JsonNode> InstanceAsync(string name) =>
         (await App.ReadAsync("/demo/instances")).AsArray().Single(one => (string?)one!["name"] == name)!;
@@ -60,10 +64,10 @@ public sealed class RunningShop : IAsyncLifetime
 
     internal async Task<JsonNode> OutcomeAsync(string id)
     {
-        JsonNode order = null!;
+        // Polling through the gateway would create more load than the orders do.
         await App.EventuallyAsync(async () =>
-            $"{(order = await App.ReadAsync($"/api/orders/{id}"))["status"]}" != "Pending");
-        return order;
+            await App.Client.Kv.GetAsync($"workflows/ended/checkout/{id}") is not null);
+        return await App.ReadAsync($"/api/orders/{id}");
     }
 
     internal async Task<long> BalanceAsync(string user) =>

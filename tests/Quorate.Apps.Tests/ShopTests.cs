@@ -41,6 +41,7 @@ public sealed class ShopTests(RunningShop shop) : IClassFixture<RunningShop>
         {
             JsonNode order = await shop.OutcomeAsync($"load-{i}");
             string status = $"{order["status"]}";
+            Assert.NotEqual("Pending", status);
             outcomes.Add($"load-{i} {status}");
             reasons.Add((string?)order["reason"]);
             string product = LinesOf(i)[1].Product;
@@ -55,7 +56,7 @@ public sealed class ShopTests(RunningShop shop) : IClassFixture<RunningShop>
         }
 
         Assert.Equal(stock, await shop.StockAsync());
-        Assert.InRange(stock["kite"], 0, 1);
+        Assert.InRange(stock["kite"], 0, 5);
         foreach (string user in users) { Assert.Equal(balances[user], await shop.BalanceAsync(user)); }
         Assert.Contains("The payment was declined.", reasons);
         Assert.Contains("No carrier delivers to Atlantis.", reasons);

@@ -26,7 +26,7 @@ internal static class Stores
         ?? throw new InvalidOperationException($"The setting ConnectionStrings:{name} is missing.");
 
     // Quorate accepts any access key until you enable authentication.
-    private static BasicAWSCredentials Credentials(IConfiguration configuration) =>
+    private static BasicAWSCredentials Credentials(ConfigurationManager configuration) =>
         new(configuration["Aws:AccessKey"] ?? "shop", configuration["Aws:SecretKey"] ?? "shop");
 
     private static T Connect<T>(T config, string urls)
