@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Primitives;
@@ -68,6 +69,7 @@ internal sealed class QuorateEndpointProvider : IServiceEndpointProvider
 
     private async Task FollowAsync()
     {
+        Activity.Current = null; // The watch outlives the request that first needed it, so it leaves that trace.
         while (!_stop.IsCancellationRequested)
         {
             try

@@ -150,6 +150,7 @@ public sealed class ShopTests(RunningShop shop) : IClassFixture<RunningShop>
                 spans.Select(ServiceOf).Distinct().Order());
             Assert.Contains(spans, static span => span.Name == "process order-events" && ServiceOf(span) == "users");
             Assert.Contains(spans, static span => span.Name == "replicate");
+            Assert.Contains(spans, static span => span.Name == "DynamoDB.TransactWriteItems");
             OtlpSpan root = Assert.Single(spans, span => !spans.Any(parent => parent.Id == span.Parent));
             Assert.Equal("gateway", ServiceOf(root));
         });
