@@ -16,6 +16,15 @@ install_newer_kafka_python() {
   micromamba create -q -y -p "$home/python" -c conda-forge $newer && echo "$newer" >"$home/python/installed"
 }
 
+# Debian's Node.js is too old for @platformatic/kafka.
+newer_node="nodejs=24"
+has_newer_node() { [ "$(cat "$home/node/installed" 2>/dev/null)" = "$newer_node" ]; }
+
+install_newer_node() {
+  rm -rf "$home/node"
+  micromamba create -q -y -p "$home/node" -c conda-forge "$newer_node" && echo "$newer_node" >"$home/node/installed"
+}
+
 has_npm_packages() { cmp -s package-lock.json "$home/node_modules/installed-lock.json"; }
 
 missing() {
@@ -43,6 +52,8 @@ install_packages() {
 
 if [ -n "$(missing)" ] && [ "$(id -u)" -eq 0 ]; then install_packages >&2; fi
 if ! has_newer_kafka_python && [ "$(id -u)" -eq 0 ]; then install_newer_kafka_python >&2; fi
+if ! has_newer_node && [ "$(id -u)" -eq 0 ]; then install_newer_node >&2; fi
 wanted="$(missing | tr '\n' ' ')"
+has_newer_node || wanted+="nodejs-24 (needs micromamba) "
 has_newer_kafka_python || wanted+="kafka-python-2.3 (needs micromamba)"
 [ -z "$wanted" ] || { echo "not installed: $wanted"; exit 1; }

@@ -4,19 +4,24 @@ using Xunit;
 namespace Quorate.Conformance.Tests.Kafka;
 
 /// <summary>Idempotent producers that each write ascending numbers to one partition until they are stopped.</summary>
-internal sealed class NumberProducers(string brokers, int count, int pauseMilliseconds = 0) : IDisposable
+internal sealed class NumberProducers(string brokers, RunningTool script) : IDisposable
 {
-    private const string Topic = "numbers";
+    public const string Topic = "numbers";
 
-    private readonly RunningTool _script = new(
-        KafkaCluster.FindPython(), KafkaCluster.Script("numbers.py"), brokers, Topic, $"{count}", $"{pauseMilliseconds}");
+    /// <summary>Starts producers of librdkafka.</summary>
+    public NumberProducers(string brokers, int count, int pauseMilliseconds = 0)
+        : this(brokers, new RunningTool(
+            KafkaCluster.FindPython(),
+            [KafkaCluster.Script("numbers.py"), brokers, Topic, $"{count}", $"{pauseMilliseconds}"]))
+    {
+    }
 
     /// <summary>The records that were acknowledged so far, each as "producer number".</summary>
     public string[] Acknowledged
     {
         get
         {
-            string all = _script.Output;
+            string all = script.Output;
             return all[..(all.LastIndexOf('\n') + 1)].Split('\n', StringSplitOptions.RemoveEmptyEntries);
         }
     }
@@ -24,13 +29,13 @@ internal sealed class NumberProducers(string brokers, int count, int pauseMillis
     /// <summary>Waits until that many records were acknowledged in total.</summary>
     public Task WaitForAsync(int target) => Eventually.TrueAsync(
         () => Acknowledged.Length >= target,
-        detail: () => $"stuck at {Acknowledged.Length} of {target}: {_script.Error}");
+        detail: () => $"stuck at {Acknowledged.Length} of {target}: {script.Error}");
 
     /// <summary>Stops the producers, and demands every acknowledged record once and in its producer's order.</summary>
     public void StopAndDemandRecords()
     {
-        _script.Signal("INT"); // The script waits for the records that are under way.
-        Assert.True(_script.WaitForExit() == 0, _script.Error);
+        script.Signal("INT"); // The script waits for the records that are under way.
+        Assert.True(script.WaitForExit() == 0, script.Error);
         string[] read = Tool.Run(Tool.Find("kcat"), ["-b", brokers, "-C", "-t", Topic, "-o", "beginning", "-e", "-q"])
             .Succeeded().Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.Empty(Acknowledged.Except(read));
@@ -40,5 +45,5 @@ internal sealed class NumberProducers(string brokers, int count, int pauseMillis
         foreach (IGrouping<string, int> numbers in producers) { Assert.Equal(numbers.Order(), numbers); }
     }
 
-    public void Dispose() => _script.Dispose();
+    public void Dispose() => script.Dispose();
 }
