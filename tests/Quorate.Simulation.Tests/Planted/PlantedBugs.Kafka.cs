@@ -41,10 +41,13 @@ internal static partial class PlantedBugs
         new("kafka-a-repeated-batch-gets-the-offset-of-the-last", 0, "ProducerState.Judge", "stored = sent.Offset;", "stored = known._batches[^1].Offset;") { Scenario = "kafka" },
         new("kafka-who-takes-an-id-leaves-its-transaction-open", 0, "TakeTransactionalId.Take",
             "known = TransactionEnd.Fence(state, known, state.Time);", "known = known with { Epoch = (short)(known.Epoch + 1) };") { Scenario = "kafka" },
-        new("kafka-readers-are-not-told-what-was-aborted", 0, "FetchAttempt.AddRecords", "if (copied > 0 && isCommitted)", "if (copied < 0 && isCommitted)") { Scenario = "kafka" },
+        new("kafka-readers-are-not-told-what-was-aborted", 0, "FetchAttempt.AddRecords",
+            "if (copied > 0 && isCommitted)", "if (copied < 0 && isCommitted)") { Scenario = "kafka" },
         new("kafka-a-node-that-lags-denies-an-offset", 0,
-            new Edit("FetchAttempt.Examine", "if (isOutside && level == ReadLevel.Linearizable)", "if (isOutside && Enum.IsDefined(level))"),
-            new Edit("FetchApi.ServeAsync", "if (attempt.IsBehind && level == ReadLevel.Local)", "if (attempt.IsBehind && level != ReadLevel.Local)")) { Scenario = "kafka" },
+            new Edit("FetchAttempt.Examine", "if (isOutside && level == ReadLevel.Linearizable)",
+                "if (isOutside && Enum.IsDefined(level))"),
+            new Edit("FetchApi.ServeAsync", "if (attempt.IsBehind && level == ReadLevel.Local)",
+                "if (attempt.IsBehind && level != ReadLevel.Local)")) { Scenario = "kafka" },
         new("kafka-a-group-is-where-the-node-thinks", 0, "OffsetFetchApi.ReadUnlockedAsync", "ReadAsync(ReadLevel.Linearizable,", "ReadAsync(ReadLevel.Local,") { Scenario = "late-requests" },
     ];
 

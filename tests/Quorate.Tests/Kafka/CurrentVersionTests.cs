@@ -86,7 +86,8 @@ public sealed class CurrentVersionTests : IDisposable
             for (ReadOnlyMemory<byte> rest = fetched.Records; !rest.IsEmpty; next++)
             {
                 Assert.True(BatchHeader.TryRead(rest.Span, out BatchHeader header));
-                Assert.Equal((next, header.Checksum), (header.FirstOffset, Crc32C.Compute(rest.Span[21..header.Length])));
+                Assert.Equal(
+                    (next, header.Checksum), (header.FirstOffset, Crc32C.Compute(rest.Span[21..header.Length])));
                 rest = rest[header.Length..];
             }
 
@@ -107,7 +108,8 @@ public sealed class CurrentVersionTests : IDisposable
         foreach (string[] expected in "a0 a1 a2 b0 b1".Split(' ').Chunk(size))
         {
             DescribeTopicPartitionsResponse page = await _wire.ExchangeAsync(request);
-            Assert.Equal(expected, from topic in page.Topics from one in topic.Partitions select topic.Name + one.Index);
+            Assert.Equal(
+                expected, from topic in page.Topics from one in topic.Partitions select topic.Name + one.Index);
             request.Cursor = page.NextCursor;
         }
 

@@ -84,24 +84,29 @@ public sealed class MessageTests
         {
             if (api.Key == SaslAuthenticateApi.Key) { continue; } // Every failed login takes half a second.
             var node = new FakeNode(Quorate.Kafka.Machine.KafkaKind.Machine);
-            using var keyspace = new KafkaKeyspace(node, node.Keyspaces.Find(FakeNode.Shard)!.Name, new EtcdDoor.Lines());
+            using var keyspace =
+                new KafkaKeyspace(node, node.Keyspaces.Find(FakeNode.Shard)!.Name, new EtcdDoor.Lines());
             await node.AddBrokerAsync(node.Node, 9092);
             await ServeAsync(keyspace, KafkaApi.Find(3)!, 1, Hex("00000001 000174"), typeof(MetadataResponse));
             for (int i = 0; i < 12; i++)
             {
-                IMessage message = KafkaMessages.Random(request, random, keyspace.TopicIds.Of(1));
+                bool allowsNulls = (api.Name, version) != ("OffsetFetch", 1); // Its list is nullable from version 2.
+                IMessage message = KafkaMessages.Random(request, random, keyspace.TopicIds.Of(1), allowsNulls);
                 byte[] body = KafkaMessages.Encode(message, api, version);
                 bool isDamaged = body.Length > 0 && i % 3 == 2;
                 if (isDamaged) { body[random.Below(body.Length)] = (byte)random.Below(256); }
-                Exception? failure = await Record.ExceptionAsync(() => ServeAsync(keyspace, api, version, body, response));
+                Exception? failure =
+                    await Record.ExceptionAsync(() => ServeAsync(keyspace, api, version, body, response));
                 Assert.True(
-                    failure is null or OperationCanceledException || (isDamaged && failure is MalformedRequestException),
+                    failure is null or OperationCanceledException
+                        || (isDamaged && failure is MalformedRequestException),
                     $"{api.Name} {version} {Convert.ToHexString(body)}: {failure}");
             }
         }
     }
 
-    private static async Task ServeAsync(KafkaKeyspace keyspace, KafkaApi api, short version, byte[] body, Type response)
+    private static async Task ServeAsync(
+        KafkaKeyspace keyspace, KafkaApi api, short version, byte[] body, Type response)
     {
         using var gone = new CancellationTokenSource();
         var session = new KafkaSession(keyspace, "kafka", remote: null, gone.Token);

@@ -72,13 +72,6 @@ internal sealed class KafkaCall(KafkaSession session, KafkaApi api, short versio
         Answer.OnError = null;
     }
 
-    /// <summary>Writes an error, and keeps it for metrics.</summary>
-    public void WriteError(StreamError error)
-    {
-        Note(error);
-        Answer.Int16((short)error);
-    }
-
     /// <summary>Something of it ended so: the worst is kept.</summary>
     public void Note(StreamError error)
     {

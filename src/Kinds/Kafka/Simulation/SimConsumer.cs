@@ -65,7 +65,8 @@ internal static class SimConsumer
         cluster.Demand(
             isCommitted || fetched.Aborted is null, SimCheck.Answers,
             "a consumer that wants all records is told what was aborted");
-        List<(long, long)> aborted = [.. fetched.Aborted?.Select(static one => (one.ProducerId, one.FirstOffset)) ?? []];
+        List<(long, long)> aborted =
+            [.. fetched.Aborted?.Select(static one => (one.ProducerId, one.FirstOffset)) ?? []];
         return fetched.Error == StreamError.None ? Consume(fetched.Records.Span, offset, aborted) : null;
     }
 

@@ -18,7 +18,8 @@ internal static class DescribeTopicPartitionsApi
         DescribeTopicPartitionsRequest request = call.Read<DescribeTopicPartitionsRequest>();
         string[] names = [.. request.Topics.Select(static topic => topic.Name).Distinct()];
         var response = new DescribeTopicPartitionsResponse();
-        if (request.Cursor is { } cursor && (cursor.Partition < 0 || (names is not [] && !names.Contains(cursor.Topic))))
+        if (request.Cursor is { } cursor
+            && (cursor.Partition < 0 || (names is not [] && !names.Contains(cursor.Topic))))
         {
             response.Topics = names.Lazily(static name =>
                 new DescribeTopicPartitionsResponse.Topic { Name = name, Error = StreamError.InvalidRequest });

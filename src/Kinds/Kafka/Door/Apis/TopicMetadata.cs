@@ -9,7 +9,7 @@ using Quorate.Kafka.Machine.Topics;
 
 namespace Quorate.Kafka.Door.Apis;
 
-/// <summary>Describes topics for Metadata and DescribeTopicPartitions. The view is null if none could be read.</summary>
+/// <summary>Describes topics for Metadata and DescribeTopicPartitions. The view is null if the read failed.</summary>
 internal sealed class TopicMetadata(KafkaCall call, IReadView? view, PartitionBrokers brokers, bool includesOperations)
 {
     private readonly KafkaKeyspace _keyspace = call.Session.Keyspace;

@@ -1,5 +1,4 @@
 using Quorate.Kafka.Door.Changes;
-using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine.Topics;
 
 namespace Quorate.Kafka.Door.Client;
@@ -24,39 +23,4 @@ internal readonly record struct StreamPartition(string Topic, int Number)
 
     /// <inheritdoc/>
     public override string ToString() => $"partition {Number} of {Topic}";
-}
-
-/// <summary>Writes and reads the nested lists of topics and partitions that most requests have.</summary>
-internal static class PartitionLists
-{
-    /// <summary>Writes each partition's number, followed by its fields.</summary>
-    public static void ByTopic(
-        this WireWriter to, IEnumerable<StreamPartition> partitions, Action<WireWriter, StreamPartition> write) =>
-        to.List([.. partitions.GroupBy(static partition => partition.Topic)], (topic, group) =>
-        {
-            topic.String(group.Key);
-            topic.List([.. group], (each, partition) =>
-            {
-                each.Int32(partition.Number);
-                write(each, partition);
-            });
-        });
-
-    /// <summary>Reads each partition's number, followed by its fields.</summary>
-    public static Dictionary<StreamPartition, T> ByTopic<T>(
-        this WireReader from, Func<WireReader, StreamPartition, T> read)
-    {
-        var all = new Dictionary<StreamPartition, T>();
-        from.List(topic =>
-        {
-            string name = topic.String();
-            return topic.List(each =>
-            {
-                var partition = new StreamPartition(name, each.Int32());
-                all[partition] = read(each, partition);
-                return 0;
-            });
-        });
-        return all;
-    }
 }

@@ -1,6 +1,6 @@
 namespace Quorate.Kafka.Door.Fetching;
 
-/// <summary>Bounds the partitions that the fetch sessions of a keyspace keep on this node. Any thread may call.</summary>
+/// <summary>Bounds the partitions that the fetch sessions of a keyspace keep on this node. Thread-safe.</summary>
 internal sealed class FetchSessionLimit
 {
     /// <summary>The maximum for all sessions together.</summary>

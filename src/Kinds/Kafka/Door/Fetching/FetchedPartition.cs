@@ -1,6 +1,6 @@
 namespace Quorate.Kafka.Door.Fetching;
 
-/// <summary>A topic as a fetch names it. The id is empty before version 13, and the name is empty from then on.</summary>
+/// <summary>A topic as a fetch names it: by name before version 13, and by id from then on.</summary>
 internal readonly record struct FetchedTopic(string Name, Guid Id);
 
 /// <summary>A partition that a consumer reads.</summary>

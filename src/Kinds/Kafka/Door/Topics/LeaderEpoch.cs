@@ -14,7 +14,7 @@ internal static class LeaderEpoch
     /// <summary>The value for an epoch that is not known.</summary>
     public const int Unknown = -1;
 
-    /// <summary>Returns the epoch for metadata. Older members report none, which must not look like a step back.</summary>
+    /// <summary>Returns the epoch for metadata. Older members report none, and an epoch must not go back.</summary>
     public static int Advertised(KafkaKeyspace keyspace) =>
         keyspace.Node.Level >= FeatureLevel.Kafka4 ? Current : Unknown;
 }

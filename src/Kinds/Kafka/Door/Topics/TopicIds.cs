@@ -54,18 +54,6 @@ internal sealed class TopicIds(KafkaKeyspace keyspace)
             : null;
     }
 
-    /// <summary>Returns the names for those UUIDs that belong to a topic.</summary>
-    public Dictionary<Guid, string> NamesOf(IStoreReader view, IEnumerable<Guid> ids)
-    {
-        var names = new Dictionary<Guid, string>();
-        foreach (Guid id in ids)
-        {
-            if (NameOf(view, id) is { } name) { names[id] = name; }
-        }
-
-        return names;
-    }
-
     private Guid Join(ulong suffix)
     {
         Span<byte> bytes = stackalloc byte[16];
