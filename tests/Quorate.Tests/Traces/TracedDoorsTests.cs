@@ -96,6 +96,7 @@ public sealed class TracedDoorsTests : IAsyncDisposable
     public async Task Requests_of_kafka_begin_traces()
     {
         using var door = new KafkaDoor(Traces(rate: 1_000_000));
+        await door.Node.AddBrokerAsync(door.Node.Node, 9092); // Without one, Metadata reports a failure.
         KafkaWire client = door.Connect();
         await client.CallAsync(3, 1, static to => to.List(["orders"], static (each, name) => each.String(name))); // Makes the topic.
         await client.CallAsync(0, 7, static to =>
@@ -133,6 +134,7 @@ public sealed class TracedDoorsTests : IAsyncDisposable
     public async Task A_request_of_kafka_that_is_not_served_is_noted()
     {
         using var door = new KafkaDoor();
+        await door.Node.AddBrokerAsync(door.Node.Node, 9092); // Without one, Metadata reports a failure.
         door.Node.Outcome = RequestOutcome.NoLeader;
         await door.Connect().CallAsync(12, 0, static to =>
         {
