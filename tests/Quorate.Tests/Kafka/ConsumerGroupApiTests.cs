@@ -53,6 +53,8 @@ public sealed class ConsumerGroupApiTests : IDisposable
         await AllowAsync("bob", AclResource.Group, "g");
         Assert.Equal(StreamError.TopicAuthorizationFailed, (await AskAsync(bob, describe)).Groups[0].Error);
         Assert.Equal("Stable", (await AskAsync(alice, describe)).Groups[0].State);
+        var alter = new AlterConfigsRequest { Resources = [new() { Type = (sbyte)SettingOwner.Group, Name = "g" }] };
+        Assert.Equal(StreamError.GroupAuthorizationFailed, (await AskAsync(alice, alter)).Results[0].Error);
     }
 
     [Fact]

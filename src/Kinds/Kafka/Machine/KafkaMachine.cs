@@ -69,7 +69,8 @@ public sealed class KafkaMachine : KindMachine, IStateMachine, ISplitMachine
     /// <inheritdoc/>
     /// <remarks>Consumer groups and compaction continue over the quota, because they help to free space.</remarks>
     public bool NeedsQuota(ReadOnlySpan<byte> command) =>
-        NumberOf(command) is Produce.Number or CreateTopic.Number or AddPartitions.Number or ImportBatches.Number;
+        NumberOf(command) is Produce.Number or CreateTopic.Number or AddPartitions.Number or ImportBatches.Number
+            or Groups.GroupSettings.Number;
 
     /// <inheritdoc/>
     protected override void ApplyOwnTimer(LogIndex index, long due, IStoreWriter store)

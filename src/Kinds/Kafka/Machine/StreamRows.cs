@@ -17,6 +17,7 @@ namespace Quorate.Kafka.Machine;
 /// topic      03 't' name                        Topic
 /// broker     03 'n' node u64                    Broker
 /// settings   03 'c'                             BrokerSettings
+/// overrides  03 'h' group name                  GroupSettings
 /// ACL        03 'a' all of it                   nothing
 /// changes    03 's'                             how often ACLs were changed, varuint
 /// slots      03 'r'                             the slots of a shard that was split: first u16, last u16
@@ -86,6 +87,9 @@ internal static class StreamRows
 
     /// <summary>The row of <see cref="Topics.BrokerSettings"/>.</summary>
     public static ReadOnlySpan<byte> BrokerSettings => [0x03, (byte)'c'];
+
+    /// <summary>The row of a group's own settings.</summary>
+    public static byte[] GroupSettings(string group) => [0x03, (byte)'h', .. Encoding.UTF8.GetBytes(group)];
 
     /// <summary>Where ACLs begin.</summary>
     public static ReadOnlySpan<byte> Acls => [0x03, (byte)'a'];

@@ -40,6 +40,7 @@ internal static class StreamWorks
         (Heartbeat.Number, Heartbeat.Apply),
         (ConsumerHeartbeat.Number, ConsumerHeartbeat.Apply),
         (ResolveTopics.Number, ResolveTopics.Apply),
+        (GroupSettings.Number, GroupSettings.Apply),
         (LeaveGroup.Number, LeaveGroup.Apply),
         (CommitOffsets.Number, CommitOffsets.Apply),
         (DeleteGroup.Number, DeleteGroup.Apply),

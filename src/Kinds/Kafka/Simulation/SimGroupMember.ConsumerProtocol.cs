@@ -1,7 +1,7 @@
+using Quorate.Kafka.Door.Apis;
 using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Groups;
-using Quorate.Kafka.Machine.Topics;
 
 namespace Quorate.Kafka.Simulation;
 
@@ -80,25 +80,19 @@ internal sealed partial class SimGroupMember
     }
 
     // The default of 45 seconds is longer than a simulation.
-    private void SetSessionTimeout(Action done) => client.Ask(
-        44, 0,
-        static to =>
+    private void SetSessionTimeout(Action done)
+    {
+        var resource = new IncrementalAlterConfigsRequest.Resource
         {
-            const sbyte Brokers = 4;
-            to.Count(1);
-            to.Int8(Brokers);
-            to.String("");
-            to.Count(1);
-            to.String(BrokerSettings.ConsumerSession);
-            to.Int8((sbyte)SettingOperation.Set);
-            to.String(FormattableString.Invariant($"{SessionMillis}"));
-            to.Bool(false);
-        },
-        answer =>
+            Type = (sbyte)SettingOwner.Group,
+            Name = group,
+            Configs = [new() { Name = "consumer.session.timeout.ms", Value = $"{SessionMillis}" }],
+        };
+        var request = new IncrementalAlterConfigsRequest { Resources = [resource] };
+        client.Ask(request.ApiKey, 1, to => to.Message(request, 1), answer =>
         {
-            answer?.Int32();
-            answer?.Count();
-            _hasSetSession = answer?.Int16() == 0;
+            _hasSetSession = answer?.Message<AlterConfigsResponse>(1).Results[0].Error == StreamError.None;
             done();
         });
+    }
 }

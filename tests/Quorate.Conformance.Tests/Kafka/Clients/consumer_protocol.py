@@ -45,8 +45,10 @@ def listed(**filters):
     return [group.group_id for group in admin.list_consumer_groups(**filters).result().valid]
 
 
-interval = ConfigEntry("group.consumer.heartbeat.interval.ms", "200", incremental_operation=AlterConfigOpType.SET)
-result(admin.incremental_alter_configs([ConfigResource("broker", "1", incremental_configs=[interval])]))
+interval = ConfigEntry("consumer.heartbeat.interval.ms", "200", incremental_operation=AlterConfigOpType.SET)
+for name in "rolling", "g":
+    result(admin.incremental_alter_configs([ConfigResource("group", name, incremental_configs=[interval])]))
+assert result(admin.describe_configs([ConfigResource("group", "g")]))[interval.name].value == "200"
 result(admin.create_topics([NewTopic("in-a", 6), NewTopic("out", 1)]))
 
 # A rolling change of the protocol, and back.

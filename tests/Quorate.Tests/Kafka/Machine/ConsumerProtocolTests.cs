@@ -77,6 +77,25 @@ public sealed class ConsumerProtocolTests
         Assert.Equal((false, GroupPhase.Stable), (_group.State.IsConsumerProtocol, _group.State.Phase));
     }
 
+    [Theory]
+    [InlineData("9000", 9_000)]
+    [InlineData("", 20_000)]
+    public void A_groups_session_timeout_overrides_that_of_the_brokers(string value, int expected)
+    {
+        _group.Streams.Set("", (BrokerSettings.ConsumerSession, "20000"));
+        foreach (string each in new[] { "7000", value })
+        {
+            var changes = new Dictionary<string, string> { ["consumer.session.timeout.ms"] = each };
+            _group.Streams.Do(to => GroupSettings.Write(to, GroupsHarness.Name, replacesAll: false, changes));
+        }
+
+        Join("a");
+        _group.Pass(expected - 100);
+        Assert.Equal(GroupPhase.Stable, _group.State.Phase);
+        _group.Pass(200);
+        Assert.Equal(GroupPhase.Empty, _group.State.Phase);
+    }
+
     [Fact]
     public void A_static_member_returns_without_a_rebalance()
     {

@@ -3,6 +3,7 @@ using Quorate.Core;
 using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
+using Quorate.Kafka.Machine.Groups;
 using Quorate.Kafka.Machine.Topics;
 using Quorate.Replication;
 
@@ -56,8 +57,22 @@ internal static class AlterConfigsApi
         call.Reply(new AlterConfigsResponse { Results = results });
     }
 
-    private static ValueTask<Objection> ChangeAsync(KafkaCall call, Alteration one, bool replacesAll) => Administration.ChangeTopicAsync(call, to => ChangeSettings.Write(
+    private static ValueTask<Objection> ChangeAsync(KafkaCall call, Alteration one, bool replacesAll) =>
+        one.Owner == SettingOwner.Group ? ChangeGroupAsync(call, one, replacesAll)
+        : Administration.ChangeTopicAsync(call, to => ChangeSettings.Write(
         to, one.Owner == SettingOwner.Topic ? one.Name : "", replacesAll, [.. one.Changes.Select(static change => new SettingChange(change.Name, change.How, change.Value ?? ""))]));
+
+    private static ValueTask<Objection> ChangeGroupAsync(KafkaCall call, Alteration one, bool replacesAll)
+    {
+        if (call.Session.Keyspace.Node.Level < FeatureLevel.Kafka4)
+        {
+            return new(new Objection(StreamError.InvalidConfig, "Groups have settings once all members are upgraded."));
+        }
+
+        Dictionary<string, string> changes = one.Changes.ToDictionary(
+            static change => change.Name, static change => change.How == SettingOperation.Set ? change.Value! : "");
+        return Administration.ChangeAsync(call, to => GroupSettings.Write(to, one.Name, replacesAll, changes));
+    }
 
     private static async ValueTask<Objection> CheckBrokerAsync(KafkaCall call, Alteration one)
     {
@@ -75,7 +90,7 @@ internal static class AlterConfigsApi
     private static async ValueTask<Objection> TryAsync(KafkaCall call, Alteration one)
     {
         using IReadView? view = await call.Session.Keyspace.ReadAsync(ReadLevel.Linearizable, call.Session.Gone).ConfigureAwait(false);
-        (AclResource what, string name) = one.Owner == SettingOwner.Topic ? (AclResource.Topic, one.Name) : (AclResource.Cluster, Acl.Cluster);
+        (AclResource what, string name) = SettingRequests.ResourceOf(one.Owner, one.Name);
         return Objection.Of(view is null ? StreamError.NotController
             : !call.May(view, what, name) ? AccessBook.RefusalOf(what)
             : SettingRequests.Find(view, call.Session.Keyspace, one.Owner, one.Name) is null ? StreamError.UnknownTopicOrPartition : StreamError.None);
@@ -83,9 +98,10 @@ internal static class AlterConfigsApi
 
     private static Objection ObjectionTo(Alteration one)
     {
-        if (one.Owner is not (SettingOwner.Topic or SettingOwner.Broker)) { return new(StreamError.InvalidRequest, "Only topics and brokers have settings."); }
+        if (!Enum.IsDefined(one.Owner)) { return SettingRequests.UnknownOwner; }
         if (one.Owner == SettingOwner.Topic && one.Name.Length == 0) { return Objection.Of(StreamError.InvalidTopic); } // Empty names the brokers in the log.
-        ImmutableSortedDictionary<string, Setting> all = one.Owner == SettingOwner.Topic ? TopicSettings.All : BrokerSettings.All;
+        ImmutableSortedDictionary<string, Setting> all = one.Owner == SettingOwner.Topic ? TopicSettings.All
+            : one.Owner == SettingOwner.Group ? GroupSettings.All : BrokerSettings.All;
         foreach ((string name, SettingOperation how, string? value) in one.Changes)
         {
             bool changesList = how is SettingOperation.Append or SettingOperation.Subtract;

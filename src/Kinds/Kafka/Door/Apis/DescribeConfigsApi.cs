@@ -63,14 +63,11 @@ internal static class DescribeConfigsApi
 
     private static Objection ObjectionTo(KafkaCall call, IReadView? view, SettingOwner owner, string name)
     {
-        if (!Enum.IsDefined(owner))
-        {
-            return new(StreamError.InvalidRequest, "Only topics and brokers have settings.");
-        }
-
+        if (!Enum.IsDefined(owner)) { return SettingRequests.UnknownOwner; }
         if (view is null) { return Objection.Of(StreamError.NotController); }
-        StreamError refusal = owner == SettingOwner.Broker ? Administration.ClusterError(call, view)
-            : call.May(view, AclResource.Topic, name) ? StreamError.None : StreamError.TopicAuthorizationFailed;
-        return refusal == StreamError.None ? SettingRequests.ObjectionToName(view, owner, name) : Objection.Of(refusal);
+        (AclResource resource, string protectedName) = SettingRequests.ResourceOf(owner, name);
+        return call.May(view, resource, protectedName)
+            ? SettingRequests.ObjectionToName(view, owner, name)
+            : Objection.Of(AccessBook.RefusalOf(resource));
     }
 }

@@ -2,6 +2,8 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Quorate.Core;
 using Quorate.Kafka.Machine;
+using Quorate.Kafka.Machine.Access;
+using Quorate.Kafka.Machine.Groups;
 using Quorate.Kafka.Machine.Topics;
 
 namespace Quorate.Kafka.Door.Apis;
@@ -14,6 +16,9 @@ internal enum SettingOwner : sbyte
 
     /// <summary>A broker, by its number; without one, all. They have the same settings.</summary>
     Broker = 4,
+
+    /// <summary>A consumer group, by its id.</summary>
+    Group = 32,
 }
 
 /// <summary>Settings as clients name them.</summary>
@@ -22,6 +27,18 @@ internal static class SettingRequests
     // What the changes of another keyspace are like, in Kafka's words.
     private static readonly ImmutableSortedDictionary<string, string> OfChanges =
         ImmutableSortedDictionary<string, string>.Empty.Add("cleanup.policy", "compact").Add("retention.ms", "-1");
+
+    /// <summary>The refusal of any other type of owner.</summary>
+    public static Objection UnknownOwner =>
+        new(StreamError.InvalidRequest, "Only topics, brokers and groups have settings.");
+
+    /// <summary>Returns the resource whose ACLs protect an owner's settings.</summary>
+    public static (AclResource Resource, string Name) ResourceOf(SettingOwner owner, string name) => owner switch
+    {
+        SettingOwner.Topic => (AclResource.Topic, name),
+        SettingOwner.Group => (AclResource.Group, name),
+        _ => (AclResource.Cluster, Acl.Cluster),
+    };
 
     /// <summary>Why a setting cannot have a value; null if it can.</summary>
     public static string? ObjectionTo(ImmutableSortedDictionary<string, Setting> all, string name, string? value) =>
@@ -38,6 +55,11 @@ internal static class SettingRequests
             return TopicNames.IsLegal(name) ? default : Objection.Of(StreamError.InvalidTopic);
         }
 
+        if (owner == SettingOwner.Group)
+        {
+            return name.Length > 0 ? default : new(StreamError.InvalidRequest, "The group id is empty.");
+        }
+
         bool isKnown = name.Length == 0
             || (Setting.TryNumber(name, out long id) && StreamQueries.Brokers(view).Any(broker => broker.Number == id));
         return isKnown ? default : new(StreamError.InvalidRequest, "There is no broker with this id.");
@@ -51,6 +73,11 @@ internal static class SettingRequests
             return StreamQueries.FindTopic(view, name) is { } topic
                 ? new(TopicSettings.All, topic.Settings, topic.Inherited)
                 : keyspace.Changes.Find(name) is null ? null : new(TopicSettings.All, OfChanges, OfChanges.Clear());
+        }
+
+        if (owner == SettingOwner.Group)
+        {
+            return new(GroupSettings.All, GroupSettings.Read(view, name), GroupSettings.Inherited(view));
         }
 
         Setting copies = BrokerSettings.All[BrokerSettings.Copies] with { Default = Administration.CopiesOf(keyspace).ToString(CultureInfo.InvariantCulture) };

@@ -37,6 +37,7 @@ internal sealed class CommandAccess(AuthBook users)
         [Heartbeat.Number] = new(AclOperation.Read, AclResource.Group),
         [ConsumerHeartbeat.Number] = new(AclOperation.Read, AclResource.Group),
         [ResolveTopics.Number] = new(AclOperation.Read, AclResource.Group),
+        [GroupSettings.Number] = new(AclOperation.AlterConfigs, AclResource.Group),
         [LeaveGroup.Number] = new(AclOperation.Read, AclResource.Group),
         [CommitOffsets.Number] = new(AclOperation.Read, AclResource.Group),
         [DeleteGroup.Number] = new(AclOperation.Delete, AclResource.Group),

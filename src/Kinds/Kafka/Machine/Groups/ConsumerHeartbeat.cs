@@ -71,7 +71,8 @@ public static class ConsumerHeartbeat
 
         // A member without any protocol would count as one that has only been promised an id.
         var facts = new MemberFacts(
-            id, instance, report.ClientId, report.Host, SettingOf(state, BrokerSettings.ConsumerSession),
+            id, instance, report.ClientId, report.Host,
+            GroupSettings.NumberOf(state.Store, name, BrokerSettings.ConsumerSession),
             report.RebalanceTimeout, [new("", default)]);
         ConsumerSubscription wanted = report.Change(member?.Subscription ?? ConsumerSubscription.None)!;
         if (!group.HasRoom(member, facts.Bytes + wanted.Bytes)) { return new(StreamError.GroupMaxSizeReached); }
@@ -129,7 +130,7 @@ public static class ConsumerHeartbeat
 
         MemberFacts facts = member.Facts with
         {
-            SessionTimeout = SettingOf(state, BrokerSettings.ConsumerSession),
+            SessionTimeout = GroupSettings.NumberOf(state.Store, group.Name, BrokerSettings.ConsumerSession),
             RebalanceTimeout = report.RebalanceTimeout < 0 ? member.Facts.RebalanceTimeout : report.RebalanceTimeout,
         };
         if (facts != member.Facts) { group.Put(state.Store, member, facts); }
@@ -149,7 +150,8 @@ public static class ConsumerHeartbeat
     private static ConsumerReply Accept(StreamState state, Group group, GroupMember member)
     {
         Rebalance.Renew(state, group, member);
-        int interval = Math.Min(SettingOf(state, BrokerSettings.ConsumerInterval), member.Facts.SessionTimeout / 3);
+        int interval = GroupSettings.NumberOf(state.Store, group.Name, BrokerSettings.ConsumerInterval);
+        interval = Math.Min(interval, member.Facts.SessionTimeout / 3);
         if (!member.Progress.HasReached(group.State.Generation)) { interval = Math.Min(interval, ShortInterval); }
         return new(StreamError.None, member.Facts.Id, member.Progress.Epoch, interval)
         {
@@ -159,7 +161,4 @@ public static class ConsumerHeartbeat
             Stamp = member.Subscription.Stamp,
         };
     }
-
-    private static int SettingOf(StreamState state, string name) =>
-        Setting.TryNumber(BrokerSettings.Of(state.Store, name), out long value) ? int.CreateSaturating(value) : 0;
 }
