@@ -74,7 +74,12 @@ internal static partial class PlantedBugs
         { Scenario = "group-protocols" },
         new("kafka-a-converted-group-forgets-its-owners", 0, "ProtocolChange.AdoptMembers",
             "GroupPartition.Sorted(assigned.Concat(revoking))", "GroupPartition.Sorted(revoking)")
-        { Scenario = "group-protocols" },
+        {
+            Test = new(
+                UnitTests,
+                "Quorate.Tests.Kafka.Machine.ConsumerProtocolTests.A_group_changes_its_protocol_and_back",
+                "a classic member has to commit for a moved partition between a conversion and its next heartbeat"),
+        },
         new("kafka-a-stale-member-epoch-commits", 0, "OffsetBook.Judge",
             "member.Progress.Accepts(who.Generation)", "who.Generation <= member.Progress.Epoch")
         {

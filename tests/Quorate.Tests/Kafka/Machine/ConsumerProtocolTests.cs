@@ -120,7 +120,7 @@ public sealed class ConsumerProtocolTests
     }
 
     [Fact]
-    public void A_group_changes_its_protocol_and_back_while_it_reads()
+    public void A_group_changes_its_protocol_and_back()
     {
         string old = _group.Join().Member;
         Assert.Equal("CoordinatorLoadInProgress", Join("a"));
