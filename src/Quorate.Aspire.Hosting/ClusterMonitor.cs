@@ -71,7 +71,7 @@ internal sealed partial class ClusterMonitor(QuorateResource cluster) : IHealthC
     public async Task<ExecuteCommandResult> KillLeaderAsync(ExecuteCommandContext context)
     {
         var notifications = context.Services.GetRequiredService<ResourceNotificationService>();
-        if (await cluster.FindLeaderAsync(context.CancellationToken).ConfigureAwait(false) is not { } leader
+        if (await cluster.FindLeaderAsync("default", context.CancellationToken).ConfigureAwait(false) is not { } leader
             || !notifications.TryGetCurrentState(leader.Name, out ResourceEvent? current)
             || current.Snapshot.State?.Text != KnownResourceStates.Running
             || current.Snapshot.Properties.FirstOrDefault(static one => one.Name == "executable.pid")?.Value

@@ -49,6 +49,8 @@ public sealed class AspireTests : IDisposable
         using HttpResponseMessage names = await http.PostAsync((await AddressesAsync(tables))[2], list, Stop);
         Assert.Matches("TableNames", await names.Content.ReadAsStringAsync(Stop));
         await AssertSpeaksKafkaAsync((await AddressesAsync(kafka))[0]);
+        await Eventually.TrueAsync(async () => await db.Resource.FindLeaderAsync("kafka", Stop) is not null);
+        Assert.Null(await db.Resource.FindLeaderAsync("missing", Stop));
 
         QuorateMemberResource first = await KillLeaderAsync();
         await Eventually.TrueAsync(async () => await HealthAsync() == HealthStatus.Healthy);
@@ -77,7 +79,8 @@ public sealed class AspireTests : IDisposable
         async Task<QuorateMemberResource> KillLeaderAsync()
         {
             QuorateMemberResource? leader = null;
-            await Eventually.TrueAsync(async () => (leader = await db.Resource.FindLeaderAsync(Stop)) is not null
+            await Eventually.TrueAsync(async () =>
+                (leader = await db.Resource.FindLeaderAsync("default", Stop)) is not null
                 && await RunAsync(db.Resource, QuorateResource.KillLeaderCommand));
             await app.ResourceNotifications.WaitForResourceAsync(
                 leader!.Name, KnownResourceStates.TerminalStates, Stop);

@@ -1,7 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Quorate.Client.Calls;
 using Xunit;
 
 namespace Quorate.Apps.Tests;
@@ -56,9 +55,7 @@ internal sealed partial class HostedApp : TestedApp, IAsyncDisposable
     /// <summary>Returns the addresses of all members for etcd, redis, kafka, s3 or dynamodb.</summary>
     public string ConnectionString(string protocol) => (string)_connections[protocol]!;
 
-    public override Task KillLeaderAsync() => Keyspace == "default"
-        ? DeleteAsync("cluster/leader?seconds=1")
-        : EventuallyAsync(TryKillLeaderAsync);
+    public override Task KillLeaderAsync() => DeleteAsync($"cluster/leader?seconds=1&keyspace={Keyspace}");
 
     /// <summary>Waits until a process runs, and sends it SIGKILL. It starts again after that many seconds.</summary>
     public Task KillAsync(string process, int seconds = 1) => DeleteAsync($"processes/{process}?seconds={seconds}");
@@ -79,27 +76,6 @@ internal sealed partial class HostedApp : TestedApp, IAsyncDisposable
             _host.Terminate();
             _host.WaitForExit();
         }
-    }
-
-    private async Task<bool> TryKillLeaderAsync()
-    {
-        foreach ((int index, string endpoint) in ConnectionString("etcd").Split(',').Index())
-        {
-            using var member = new RpcClient([new Uri(endpoint)]);
-            try
-            {
-                var list = await member.CallAsync(Rpcs.KeyspaceList, new(), TimeSpan.FromSeconds(5));
-                if (list.Keyspaces.Single(one => one.Name == Keyspace).Leader != list.Header.MemberId) { continue; }
-                await KillAsync($"quorate-{index + 1}");
-                return true;
-            }
-            catch (RpcFailure)
-            {
-                // This member is down, so another one leads.
-            }
-        }
-
-        return false;
     }
 
     private async Task DeleteAsync(string path) =>

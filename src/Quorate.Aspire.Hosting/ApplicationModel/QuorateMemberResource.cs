@@ -38,14 +38,15 @@ public sealed class QuorateMemberResource : ExecutableResource
         await AskAsync(HttpMethod.Get, "/readyz", cancellationToken).ConfigureAwait(false) is not null;
 
     /// <summary>Returns the Raft term if this member considers itself the leader, and otherwise 0.</summary>
-    internal async Task<ulong> LeadingTermAsync(CancellationToken cancellationToken)
+    internal async Task<ulong> LeadingTermAsync(string keyspace, CancellationToken cancellationToken)
     {
-        string? answer = await AskAsync(HttpMethod.Post, "/v3/maintenance/status", cancellationToken)
+        string? answer = await AskAsync(HttpMethod.Post, "/v3/keyspace/list", cancellationToken)
             .ConfigureAwait(false);
         if (answer is null) { return 0; }
-        JsonNode status = JsonNode.Parse(answer)!;
-        return (string?)status["leader"] == (string?)status["header"]!["member_id"]
-            ? ulong.Parse((string)status["raftTerm"]!, CultureInfo.InvariantCulture)
+        JsonNode list = JsonNode.Parse(answer)!;
+        JsonNode? found = list["keyspaces"]?.AsArray().FirstOrDefault(one => (string?)one!["name"] == keyspace);
+        return found is not null && (string?)found["leader"] == (string?)list["header"]!["member_id"]
+            ? ulong.Parse((string)found["raft_term"]!, CultureInfo.InvariantCulture)
             : 0;
     }
 

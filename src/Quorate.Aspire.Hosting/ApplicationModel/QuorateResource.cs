@@ -22,11 +22,15 @@ public sealed class QuorateResource : Resource, IResourceWithConnectionString
     /// <summary>The configuration of all members, which also applies to those that are added later.</summary>
     internal List<Action<IResourceBuilder<QuorateMemberResource>>> MemberConfiguration { get; } = [];
 
-    /// <summary>Asks the members of a started cluster which of them leads the default keyspace.</summary>
+    /// <summary>Asks the members of a started cluster which of them leads a keyspace.</summary>
+    /// <param name="keyspace">Such as default, redis, kafka, s3 or dynamodb. Each keyspace has its own leader.</param>
+    /// <param name="cancellationToken">Cancels the requests.</param>
     /// <returns>The leader, or null if there is none at the moment.</returns>
-    public async Task<QuorateMemberResource?> FindLeaderAsync(CancellationToken cancellationToken = default)
+    public async Task<QuorateMemberResource?> FindLeaderAsync(
+        string keyspace = "default", CancellationToken cancellationToken = default)
     {
-        ulong[] terms = await Task.WhenAll(Members.Select(member => member.LeadingTermAsync(cancellationToken)))
+        ulong[] terms = await Task
+            .WhenAll(Members.Select(member => member.LeadingTermAsync(keyspace, cancellationToken)))
             .ConfigureAwait(false);
 
         // A leader that has just been replaced may not know it yet.

@@ -3,4 +3,4 @@ IDistributedApplicationBuilder builder = SampleHost.CreateBuilder(args);
 IResourceBuilder<QuorateResource> cluster = builder.AddQuorate("quorate").WithMembers(3);
 builder.AddService<Projects.Analytics_Processor>("processor", cluster, instances: 2);
 builder.AddFrontend<Projects.Analytics_Dashboard>("dashboard", cluster);
-await builder.RunSampleAsync();
+await builder.RunSampleAsync(keyspace: "kafka");

@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 /// <summary>A loopback API with which pages and tests list and kill the processes.</summary>
 internal static class ControlApi
 {
-    public static async Task<WebApplication> StartAsync(DistributedApplication host)
+    public static async Task<WebApplication> StartAsync(DistributedApplication host, string mainKeyspace)
     {
         var supervisor = host.Services.GetRequiredService<Supervisor>();
         IResourceCollection resources = host.Services.GetRequiredService<DistributedApplicationModel>().Resources;
@@ -19,7 +19,7 @@ internal static class ControlApi
         WebApplication api = builder.Build();
         api.MapGet("/api/cluster", async () =>
         {
-            QuorateMemberResource? leader = await cluster.FindLeaderAsync();
+            QuorateMemberResource? leader = await cluster.FindLeaderAsync(mainKeyspace);
             return new
             {
                 Nodes = cluster.Members.Select(member =>
@@ -27,7 +27,8 @@ internal static class ControlApi
                 Console = supervisor.StateOf(cluster)?.Urls.FirstOrDefault()?.Url,
             };
         });
-        api.MapDelete("/api/cluster/leader", async (int? seconds) => Kill(await cluster.FindLeaderAsync(), seconds));
+        api.MapDelete("/api/cluster/leader", async (string? keyspace, int? seconds) =>
+            Kill(await cluster.FindLeaderAsync(keyspace ?? mainKeyspace), seconds));
         api.MapGet("/api/processes", () => processes.Except(cluster.Members).Select(process => new
         {
             process.Name,

@@ -60,7 +60,9 @@ internal static class SampleHost
             .WithEndpoint("http", endpoint => endpoint.Port = builder.Configuration.GetValue<int?>("Port"));
 
     /// <summary>Starts everything, prints the link to the page, and runs until Ctrl+C.</summary>
-    public static async Task RunSampleAsync(this IDistributedApplicationBuilder builder)
+    /// <param name="builder">The application.</param>
+    /// <param name="keyspace">The keyspace whose leader the page shows and kills.</param>
+    public static async Task RunSampleAsync(this IDistributedApplicationBuilder builder, string keyspace = "default")
     {
         builder.CreateResourceBuilder(builder.Resources.OfType<QuorateResource>().Single())
             .WithExecutable(builder.Configuration["Quorate:Executable"] is { } path
@@ -71,7 +73,7 @@ internal static class SampleHost
             .AddHostedService(static services => services.GetRequiredService<Supervisor>());
 
         await using DistributedApplication app = builder.Build();
-        await using WebApplication control = await ControlApi.StartAsync(app);
+        await using WebApplication control = await ControlApi.StartAsync(app, keyspace);
         builder.Configuration["ControlUrl"] = control.Urls.Single();
         _ = AnnounceAsync();
         await app.RunAsync();

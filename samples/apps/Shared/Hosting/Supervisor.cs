@@ -39,7 +39,7 @@ internal sealed class Supervisor(
     private static bool HasEnded(CustomResourceSnapshot? state) =>
         KnownResourceStates.TerminalStates.Contains(state?.State?.Text);
 
-    private async Task KeepRunningAsync(IResource resource, CancellationToken stop)
+    private async Task KeepRunningAsync(ExecutableResource resource, CancellationToken stop)
     {
         while (true)
         {
