@@ -24,6 +24,9 @@ public sealed class ShopTests(RunningShop shop) : IClassFixture<RunningShop>
         Dictionary<string, long> stock = await shop.StockAsync();
         Dictionary<string, long> balances = users.ToDictionary(static user => user, static _ => OpeningBalance);
 
+        // The first failure hits the leader of the tables, and the second that of the sagas and payments.
+        string[] victims = ["orders-1", "payments-1", "inventory-2", "users-1", "catalog-2", "gateway"];
+        App.Keyspace = "dynamodb";
         int count = await App.LoadAsync(
             16,
             async i =>
@@ -32,7 +35,11 @@ public sealed class ShopTests(RunningShop shop) : IClassFixture<RunningShop>
                 await Task.WhenAll(PlaceAsync(i), PlaceAsync(i));
                 await shop.OutcomeAsync($"load-{i}");
             },
-            "orders-1", "payments-1", "inventory-2", "users-1", "catalog-2", "gateway");
+            () =>
+            {
+                App.Keyspace = "default";
+                return Task.WhenAll(victims.Select(process => App.KillAsync(process)));
+            });
         await shop.WaitForInstancesAsync();
 
         var outcomes = new List<string>();
