@@ -145,22 +145,12 @@ public static class QuorateBuilderExtensions
             .WithHttpHealthCheck("/readyz", endpointName: "etcd")
             .WithUrls(context => context.Urls.Add(new() { Url = resource.ConsoleUrl, DisplayText = "Console" }))
             .WithOtlpExporter()
-            .WithEnvironment(UseInstanceIdOfAspire)
+            .WithEnvironment("OTEL_SERVICE_NAME", cluster.Name) // A member also exports the spans of its peers.
             .WithEnvironment("QUORATE_LOG_OUTPUTS", "stdout") // Aspire shows all of stderr as errors.
             .WithEnvironment("QUORATE_WAL_SEGMENT_BYTES", "16777216") // All members share one disk.
             .WithEnvironment("QUORATE_HOST_WHITELIST", "localhost,127.0.0.1") // Other web sites must not reach it.
             .WithEnvironment("QUORATE_CORS", "http://localhost:*,http://127.0.0.1:*");
         cluster.MemberConfiguration.ForEach(configure => configure(member));
-    }
-
-    // The dashboard assigns spans to a resource by this id. The server does not read OTEL_RESOURCE_ATTRIBUTES.
-    private static void UseInstanceIdOfAspire(EnvironmentCallbackContext context)
-    {
-        if (context.EnvironmentVariables.GetValueOrDefault("OTEL_RESOURCE_ATTRIBUTES") is string attributes
-            && attributes.Split('=') is ["service.instance.id", string id])
-        {
-            context.EnvironmentVariables["QUORATE_DISTRIBUTED_TRACING_INSTANCE_ID"] = id;
-        }
     }
 
     private static string FullPath(IResourceBuilder<QuorateResource> builder, string path)
