@@ -53,6 +53,17 @@ public sealed class SplitTests
     }
 
     [Fact]
+    public void Documents_and_filters_follow_their_slot()
+    {
+        var whole = new StructuresHarness(new SlotRange(0, SlotRange.Count - 1));
+        Steps.Run(whole, "JSON.SET {a}j $ [1] => +OK", "BF.ADD {a}f x => :1", "BF.ADD {b}f y => :1");
+        Prepare(whole);
+        whole.Tick();
+        Steps.Run(Split(whole), "JSON.GET {a}j => $3 [1]", "BF.MADD {a}f x y => *2 :0 :1");
+        Steps.Run(whole, "BF.MEXISTS {b}f x y => *2 :0 :1");
+    }
+
+    [Fact]
     public void An_absent_key_stays_watched_in_the_half_that_gets_its_slot()
     {
         var whole = new StructuresHarness(new SlotRange(0, SlotRange.Count - 1));

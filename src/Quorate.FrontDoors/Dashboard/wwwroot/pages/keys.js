@@ -13,6 +13,7 @@ import { Runs } from "../parts/keys/runs.js";
 import { Key } from "../parts/keys/value.js";
 import { Table } from "../parts/table.js";
 
+const shownTypes = { ...typeNames, "ReJSON-RL": "JSON", "MBbloom--": "Bloom filter" };
 const Pause = 250; // ms, while the user types
 const PageRows = 100;
 const MaxRequests = 16; // For one page. A response can be short: it ends with its shard.
@@ -107,7 +108,7 @@ function List({ state, route }) {
       ${page?.rows?.length === 0 && html`<p class="quiet">${nothing}</p>`}
       ${page?.rows?.length > 0 && html`<${Table} label="Keys" rows=${page.rows} keyOf=${idOf} columns=${[
         { title: "Key", cell: opener, isWide: true },
-        { title: "Type", cell: (row) => typeNames[row.type] },
+        { title: "Type", cell: (row) => shownTypes[row.type] },
         { title: "Elements", cell: (row) => count(row.count), isNumber: true },
         { title: "Size", cell: (row) => size(row.bytes), isNumber: true },
         { title: "Revision", cell: (row) => count(row.revision), isNumber: true, help: "Revision of the last change" },
