@@ -10,6 +10,8 @@ public sealed partial class KindNameTests
 {
     private static readonly string[] Allowed =
     [
+        "src/Quorate.Aspire.Hosting/ApplicationModel/QuorateMemberResource.cs", // These two expose each kind's port.
+        "src/Quorate.Aspire.Hosting/QuorateBuilderExtensions.cs",
         "src/Quorate.Client/Transactions/KafkaPart.cs", // These three are the client's public API for each kind.
         "src/Quorate.Client/Transactions/QuorateTransaction.cs",
         "src/Quorate.Client/Transactions/RedisPart.cs",
