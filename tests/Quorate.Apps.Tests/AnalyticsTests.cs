@@ -18,6 +18,7 @@ public sealed class AnalyticsTests
     public async Task Window_counts_equal_a_batch_computation()
     {
         await using HostedApp app = await HostedApp.StartAsync("Analytics", "--App:Rate=0");
+        app.Keyspace = "kafka";
         await app.OpenAsync("Top hashtags");
         object?[] invalid = [null, new { author = "a" }, new { author = "a", text = "b", time = long.MaxValue }];
         foreach (object? post in invalid)
@@ -62,6 +63,7 @@ public sealed class AnalyticsTests
             await ProgressAsync();
             await app.KillLeaderAsync();
             await ProgressAsync();
+            await app.SharedByAsync(2);
 
             // This instance returns soon after its session has expired, so its tasks move twice in a short time.
             await app.KillAsync("processor-1", seconds: 6);

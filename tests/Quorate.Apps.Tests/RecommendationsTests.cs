@@ -68,11 +68,13 @@ public sealed class RecommendationsTests
         await StreamingApp.FeedDuringAsync(SendAsync, async () =>
         {
             await ProgressAsync();
+            app.Keyspace = "redis";
             await Task.WhenAll(app.KillAsync("trainer-1"), app.KillLeaderAsync());
             await ProgressAsync();
             await app.KillAsync("api");
             await app.SharedByAsync(2);
             await ProgressAsync();
+            app.Keyspace = "kafka";
             await Task.WhenAll(app.KillAsync("trainer-2", seconds: 300), app.KillLeaderAsync());
             await app.SharedByAsync(1);
             await ProgressAsync();

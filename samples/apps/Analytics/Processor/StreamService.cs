@@ -28,7 +28,7 @@ internal sealed class StreamService(KafkaCluster kafka, ILoggerFactory logs) : B
             MaxPollRecords = 1,
             InnerExceptionHandler = static e => Exit(e.ToString()),
         };
-        using var stream = new KafkaStream(PostTopology.Build(), settings, new RestoreBarrier(settings, kafka));
+        using var stream = new KafkaStream(PostTopology.Build(), settings, new StreamClients(settings, kafka));
         stream.StateChanged += (_, state) =>
         {
             bool hasEnded = state == KafkaStream.State.ERROR || state == KafkaStream.State.NOT_RUNNING;
@@ -40,7 +40,7 @@ internal sealed class StreamService(KafkaCluster kafka, ILoggerFactory logs) : B
 
     // An orderly stop would commit the work of a record that has failed halfway. The process exits instead, its
     // transaction is aborted, and its supervisor starts it again.
-    private static ExceptionHandlerResponse Exit(string reason)
+    public static ExceptionHandlerResponse Exit(string reason)
     {
         Console.Error.WriteLine($"The processor exits, and resumes at its last commit after a restart. {reason}");
         Environment.Exit(1);
