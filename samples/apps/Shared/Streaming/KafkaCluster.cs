@@ -76,12 +76,14 @@ internal sealed class KafkaCluster : IDisposable
     /// <summary>Reports which member of a group reads which partitions of a topic, and the group's lag.</summary>
     public async Task<IResult> DescribeGroupAsync(string group, string topic, int partitions)
     {
+        // A long-lived client of librdkafka 2.16 can keep asking a group coordinator that has died.
+        using IAdminClient admin = new AdminClientBuilder(Settings()).SetLogHandler(Log).Build();
         try
         {
             TopicPartition[] all = [.. Enumerable.Range(0, partitions).Select(i => new TopicPartition(topic, i))];
-            var groups = await _admin.DescribeConsumerGroupsAsync([group], new() { RequestTimeout = Timeout });
+            var groups = await admin.DescribeConsumerGroupsAsync([group], new() { RequestTimeout = Timeout });
             var offsets =
-                await _admin.ListConsumerGroupOffsetsAsync([new(group, [.. all])], new() { RequestTimeout = Timeout });
+                await admin.ListConsumerGroupOffsetsAsync([new(group, [.. all])], new() { RequestTimeout = Timeout });
             Dictionary<TopicPartition, long> ends = await EndsAsync(all, IsolationLevel.ReadCommitted);
             return Results.Ok(new
             {
