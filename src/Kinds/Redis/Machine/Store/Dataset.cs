@@ -320,9 +320,11 @@ internal sealed class Dataset(IStoreReader store, StateHead head)
         entry.IsThere = true;
         entry.Stored = entry.Head;
         entry.KeepBody(_record.Written[offset..]);
-        if (old.Type != KeyType.None) { return; }
-        Watches?.NoteCreated(this, entry);
-        if (Listener is { WantsNewKeys: true }) { Listener.Changed(entry.Database, entry.Key, EventKind.New, "new"u8); }
+        if (old.Type == KeyType.None) { Watches?.NoteCreated(this, entry); }
+        if (old.Type == KeyType.None && Listener is { WantsNewKeys: true })
+        {
+            Listener.Changed(entry.Database, entry.Key, EventKind.New, "new"u8);
+        }
     }
 
     /// <summary>Writes a head alone: a deadline, a count.</summary>
