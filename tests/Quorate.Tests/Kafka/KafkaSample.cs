@@ -141,6 +141,9 @@ internal sealed class KafkaSample : KindSample
         {
             byte[] body = new byte[64];
             if (verb.Name == "Produce") { body[3] = 1; }
+
+            // These need a string in the flexible form, where 0 is null and 1 is empty.
+            if (verb.Name is "ConsumerGroupHeartbeat" or "DescribeTopicPartitions") { body.AsSpan().Fill(1); }
             await open.SendAsync(Request(verb.Name, to => to.Bytes.Raw(body)));
             await AnswerAsync(open);
             return false;
