@@ -26,6 +26,18 @@ public sealed class KafkaKillTests(ITestOutputHelper output)
         output.WriteLine($"{producers.Acknowledged.Length} acknowledged");
     }
 
+    [Fact]
+    public async Task Librdkafka_sends_offsets_after_its_group_coordinator_has_died()
+    {
+        string python = KafkaCluster.FindNewerPython();
+        using var kafka = new KafkaCluster(3);
+        using var producer = new RunningTool(python, KafkaCluster.Script("send_offsets.py"), kafka.Brokers);
+        ServerProcess leader = await kafka.FindLeaderAsync();
+        int committed = producer.WaitForLines(2).Length;
+        leader.Kill();
+        producer.WaitForLines(committed + 3);
+    }
+
     // This client uses flexible versions, topic ids, fetch sessions and leader epochs.
     [Theory]
     [InlineData(1, "classic")]

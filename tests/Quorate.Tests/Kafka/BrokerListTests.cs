@@ -1,6 +1,9 @@
 using Quorate.Core;
+using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
+using Quorate.Replication;
+using Quorate.Tests.Kafka.Machine;
 using Xunit;
 
 namespace Quorate.Tests.Kafka;
@@ -36,6 +39,32 @@ public sealed class BrokerListTests : IDisposable
         await StartAsync();
         (_door.Node.Disconnected, _door.Node.HasLeader) = ([First, Third], false);
         Assert.StartsWith("brokers 1,2,3 leader -1 ", await DescribeAsync(), StringComparison.Ordinal);
+        await Eventually.TrueAsync(() => _client.Ended.IsCompleted);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_member_without_a_leader_sends_its_clients_away_only_if_it_is_cut_off(bool isCutOff)
+    {
+        await StartAsync();
+        byte[] batch = StreamsHarness.Batch(0, [new("k"u8.ToArray(), "v"u8.ToArray())]);
+        await _client.ProduceAsync("t", batch);
+        _door.Node.Disconnected = isCutOff ? [First, Third] : [First];
+        (_door.Node.HasLeader, _door.Node.Outcome) = (false, RequestOutcome.NoLeader);
+        Assert.Equal(StreamError.None, await FetchAsync(at: 0));
+        Assert.Equal(isCutOff ? StreamError.NotLeaderOrFollower : StreamError.None, await FetchAsync(at: 1));
+
+        KafkaWire producer = _door.Connect();
+        Assert.Equal(StreamError.NotEnoughReplicas, (await producer.ProduceAsync("t", batch)).Error);
+        if (isCutOff) { await Eventually.TrueAsync(() => producer.Ended.IsCompleted); }
+        else { Assert.NotNull(await producer.CallAsync(18, 0)); }
+
+        async Task<StreamError> FetchAsync(long at)
+        {
+            FetchRequest request = new() { Topics = [new() { Name = "t", Partitions = [new() { Offset = at }] }] };
+            return (await _client.ExchangeAsync(request, 12)).Topics[0].Partitions[0].Error;
+        }
     }
 
     [Fact]

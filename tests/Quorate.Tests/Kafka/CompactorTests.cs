@@ -19,6 +19,33 @@ namespace Quorate.Tests.Kafka;
 public sealed class CompactorTests
 {
     [Fact]
+    public async Task A_pass_does_not_read_the_old_batches_that_have_none_of_its_keys()
+    {
+        using var door = new KafkaDoor();
+        KafkaWire client = door.Connect();
+        await door.Node.AddBrokerAsync(door.Node.Node, 9001);
+        await client.CreateTopicAsync("t", ("cleanup.policy", "compact"), ("min.cleanable.dirty.ratio", "0"));
+        var compactor = new Compactor();
+        const int Size = 300_000;
+        Assert.Equal(2 * 9, await BatchesReadAsync("abcdefghij")); // The last batch is left out.
+        Assert.Equal(0, await BatchesReadAsync(""));
+        Assert.Equal((2 * 2) + 1, await BatchesReadAsync("ek")); // j and e twice, and the old e.
+
+        async Task<long> BatchesReadAsync(string keys)
+        {
+            foreach (byte key in Encoding.UTF8.GetBytes(keys))
+            {
+                var record = new StreamRecord(new[] { key }, new byte[Size]);
+                await client.ProduceAsync("t", StreamsHarness.Batch(0, record));
+            }
+
+            long before = compactor.BytesRead;
+            await compactor.CompactAsync(door.Keyspace, TestContext.Current.CancellationToken);
+            return (compactor.BytesRead - before) / Size;
+        }
+    }
+
+    [Fact]
     public async Task A_topic_that_fails_is_reported_and_retried_and_does_not_stop_the_others()
     {
         CancellationToken stop = TestContext.Current.CancellationToken;

@@ -25,15 +25,18 @@ internal sealed class KafkaDoor : IDisposable
 
     /// <param name="traces">Gets the requests that are traced.</param>
     /// <param name="memory">The memory budget.</param>
-    public KafkaDoor(RequestTraces? traces = null, RequestMemory? memory = null)
+    /// <param name="scheduler">The door's clock.</param>
+    public KafkaDoor(RequestTraces? traces = null, RequestMemory? memory = null, DoorScheduler? scheduler = null)
     {
         Node = new FakeNode(KafkaKind.Machine) { Times = traces is null ? null : new RequestTimes(default, 0, 0, 0, 0, 0, 0) };
-        _keyspace = new KafkaKeyspace(Node, Node.Keyspaces.Find(FakeNode.Shard)!.Name, Log)
+        _keyspace = new KafkaKeyspace(Node, Node.Keyspaces.Find(FakeNode.Shard)!.Name, Log, scheduler)
         {
             SlowRequests = Slow = new SlowRequests { Traces = traces },
             Memory = memory ?? new(),
         };
     }
+
+    public KafkaKeyspace Keyspace => _keyspace;
 
     public SlowRequests Slow { get; }
 

@@ -57,7 +57,17 @@ internal sealed record BrokerList(ImmutableArray<(int Number, BrokerPlace Place)
     public static NodeId[] LiveMembers(KafkaKeyspace keyspace, ShardStatus status)
     {
         NodeId[] all = [.. status.Members.Select(static member => member.Node)];
-        NodeId[] connected = [.. all.Where(keyspace.Node.IsConnectedTo)];
-        return 2 * connected.Except(status.Learners).Count() > all.Length - status.Learners.Length ? connected : all;
+        return ReachesQuorum(keyspace, status) ? [.. all.Where(keyspace.Node.IsConnectedTo)] : all;
+    }
+
+    /// <summary>True if this node's replica of a shard has no leader, and reaches too few voters to get one.</summary>
+    public static bool IsCutOff(KafkaKeyspace keyspace, ShardId? shard) =>
+        shard is { } id && keyspace.Node.StatusOf(id) is { Leader.IsNone: true } status
+        && !ReachesQuorum(keyspace, status);
+
+    private static bool ReachesQuorum(KafkaKeyspace keyspace, ShardStatus status)
+    {
+        NodeId[] voters = [.. status.Members.Select(static member => member.Node).Except(status.Learners)];
+        return 2 * voters.Count(keyspace.Node.IsConnectedTo) > voters.Length;
     }
 }

@@ -22,6 +22,10 @@ internal sealed class Compactor
 
     // A partition whose pass has failed waits until then, by Environment.TickCount64.
     private readonly Dictionary<(ShardId Shard, uint Partition), long> _retries = [];
+    private readonly KeyIndexCache _indexes = new();
+
+    /// <summary>The size of the batches that its passes have read.</summary>
+    public long BytesRead { get; private set; }
 
     /// <summary>Runs until it is cancelled.</summary>
     public async Task KeepAsync(Func<IEnumerable<KafkaKeyspace>> keyspaces, CancellationToken stops)
@@ -33,6 +37,8 @@ internal sealed class Compactor
             {
                 await CompactAsync(keyspace, stops).ConfigureAwait(false);
             }
+
+            _indexes.DropUnused();
         }
     }
 
@@ -109,7 +115,17 @@ internal sealed class Compactor
                     : null;
             }
 
-            if (pass is not null) { await RunAsync(keyspace, shard, pass, stops).ConfigureAwait(false); }
+            var key = (shard, keyspace.Node.StatusOf(shard)?.Term ?? default, partition);
+            KeyIndex? index = _indexes.Take(key);
+            if (pass is not null)
+            {
+                var next = new KeyIndex(_indexes.FreeBytes);
+                pass.UseIndex(index, next);
+                await RunAsync(keyspace, shard, pass, stops).ConfigureAwait(false);
+                (index, BytesRead) = (next, BytesRead + pass.BytesRead);
+            }
+
+            _indexes.Put(key, index);
         }
         catch (Exception failure) when (!stops.IsCancellationRequested)
         {

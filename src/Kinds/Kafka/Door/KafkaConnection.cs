@@ -5,6 +5,7 @@ using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Sockets;
+using Quorate.FrontDoors.Metrics;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Node;
@@ -33,6 +34,7 @@ internal sealed class KafkaConnection
     private Task<ReadResult>? _reading;
     private bool _pipelines; // The client sends more before it has its answers.
     private bool _isEnding;
+    private bool _wasUnavailable; // The last answer told the client to retry.
 
     private KafkaConnection(KafkaSession session, IDuplexPipe transport, ReceiveBuffer buffer, int mostBytes) =>
         (_session, _input, _output, _buffer, _mostBytes) =
@@ -143,7 +145,14 @@ internal sealed class KafkaConnection
                     }
                 }
 
+                // Clients retry, and ask for metadata, on the connection that they have.
+                if (_wasUnavailable && _buffer.Length == 0 && _session.IsStranded) { return null; }
                 _buffer.Trim();
+                if (_session.AwaitedOffsets is { } offsets && await IsStuckAsync(offsets).ConfigureAwait(false))
+                {
+                    return null; // The client reconnects, and looks for the group coordinator again.
+                }
+
                 if (!_buffer.HasAdopted && !await ReceiveAsync().ConfigureAwait(false)) { return null; }
                 continue;
             }
@@ -175,6 +184,16 @@ internal sealed class KafkaConnection
                 Take(more); // If the input has ended, the requests that came before are still served.
             }
         }
+    }
+
+    private async ValueTask<bool> IsStuckAsync(AwaitedOffsets offsets)
+    {
+        if (_buffer.HasAdopted || _buffer.Length > 0) { return false; }
+        _reading ??= _input.ReadAsync(_session.Gone).AsTask();
+        await _session.WaitAsync(_reading, AwaitedOffsets.MaxSilence).ConfigureAwait(false);
+        if (_reading.IsCompleted) { return false; }
+        _session.AwaitedOffsets = null;
+        return !offsets.HaveArrived(_session.Keyspace);
     }
 
     private async ValueTask<ReadOnlyMemory<byte>> LeaveAsync()
@@ -277,7 +296,7 @@ internal sealed class KafkaConnection
         else if (call.HasAnswer) { Write(call.Answer.Bytes.Written); }
 
         _session.GiveBack(call.Answer);
-        _isEnding = call.EndsConnection;
+        (_isEnding, _wasUnavailable) = (call.EndsConnection, call.Outcome == CallOutcome.Unavailable);
         if (_isEnding || _unsent >= _session.Memory.SmallBytes) { await FlushAsync().ConfigureAwait(false); }
     }
 }

@@ -100,8 +100,14 @@ internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndP
     /// </summary>
     public bool UsesOneMember => ClientId == Listings.CommandLineClientId;
 
+    /// <summary>True if the client should look for another member, because this one cannot reach a quorum.</summary>
+    public bool IsStranded => !UsesOneMember && BrokerList.IsCutOff(keyspace, keyspace.Find());
+
     /// <summary>Of which transactions the client has heard at this connection.</summary>
     public HeardTransactions Heard { get; } = new();
+
+    /// <summary>The offsets that the client is about to send, on any connection; null if there are none.</summary>
+    public AwaitedOffsets? AwaitedOffsets { get; set; }
 
     /// <summary>Cancelled when the client is gone, or the server stops.</summary>
     public CancellationToken Gone { get; } = gone;

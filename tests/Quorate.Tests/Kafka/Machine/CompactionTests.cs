@@ -17,6 +17,9 @@ public sealed class CompactionTests
 
     private readonly StreamsHarness _streams = new();
     private int _mostKeys = CompactionPass.MostKeys;
+    private long _indexBytes = long.MaxValue;
+    private KeyIndex? _index;
+    private long _bytesRead;
 
     public static IEnumerable<TheoryDataRow<ulong>> Seeds => Enumerable.Range(1, 8).Select(static i => new TheoryDataRow<ulong>((ulong)i));
 
@@ -82,6 +85,45 @@ public sealed class CompactionTests
         string[] keys = [.. end.Where(record => history.Written.ContainsKey(record.Offset)).Select(static record => Key(record))];
         Assert.Equal(history.Values.Select(static value => value.Key), keys.Order(StringComparer.Ordinal));
         Assert.Empty(TransactionQueries.AbortedIn(_streams.Store, _streams.PartitionOf("t"), 0, long.MaxValue));
+    }
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void Passes_with_an_index_read_less_and_leave_the_same_records(ulong seed)
+    {
+        var prng = new Prng(seed);
+        var plain = new CompactionTests { _indexBytes = 0 };
+        _indexBytes = seed % 2 == 0 ? long.MaxValue : 3000;
+        CompactionTests[] both = [this, plain];
+        foreach (CompactionTests side in both)
+        {
+            side._streams.Create("t", 1, ("cleanup.policy", "compact"), ("min.cleanable.dirty.ratio", "0"));
+            side._mostKeys = seed % 3 == 0 ? 30 : CompactionPass.MostKeys;
+        }
+
+        long saved = 0;
+        for (int step = 0; step < 100; step++)
+        {
+            StreamRecord[] records =
+            [
+                Record($"{prng.Below(step + 1)}.{prng.Below(3)}", prng.Chance(1, 3) ? null : "new"),
+                .. Enumerable.Range(0, prng.Chance(1, 2) ? 0 : prng.Below(50)).Select(i => Record($"{step}.{i}", "v")),
+            ];
+            int steps = prng.Chance(1, 15) ? 2 : int.MaxValue;
+            foreach (CompactionTests side in both)
+            {
+                side._streams.Append("t", 0, StreamsHarness.Batch(0, records));
+                side._streams.Clock += Day / 10;
+                if (step % 3 != 0) { side.Compact(steps); }
+            }
+
+            saved += plain._bytesRead - _bytesRead;
+            Assert.Equal(plain._streams.ExtentOf("t"), _streams.ExtentOf("t"));
+        }
+
+        Assert.Equal(plain._streams.Read("t").Select(Told), _streams.Read("t").Select(Told));
+        Assert.True(saved > 0);
+        Assert.InRange(_index!.Bytes, 0, _indexBytes);
     }
 
     // Goal: whoever is among the records of an aborted transaction when they go has a day to come to its marker; then nothing of it is left.
@@ -241,6 +283,7 @@ public sealed class CompactionTests
     private bool Compact(int mostSteps = int.MaxValue)
     {
         if (Begin() is not { } pass) { return false; }
+        pass.UseIndex(_index, _index = new(_indexBytes));
         for (bool hasMore = true; hasMore && mostSteps-- > 0;)
         {
             var command = new ByteWriter();
@@ -248,6 +291,7 @@ public sealed class CompactionTests
             if (command.Length > 0) { Assert.Equal(StreamError.None, CreateTopic.ReadReply(_streams.Do(to => to.Raw(command.Written)))); }
         }
 
+        _bytesRead = pass.BytesRead;
         return true;
     }
 

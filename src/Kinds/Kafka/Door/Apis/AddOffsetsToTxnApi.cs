@@ -18,6 +18,11 @@ internal static class AddOffsetsToTxnApi
         var command = new ByteWriter();
         EnlistGroup.Write(command, id, producer, epoch, request.GroupId);
         StreamError[] errors = await TransactionCalls.AskAsync(call, id, producer, command).ConfigureAwait(false);
+        if (errors[0] == StreamError.None && call.Version == AwaitedOffsets.AffectedVersion)
+        {
+            call.Session.AwaitedOffsets = new(request.GroupId, producer);
+        }
+
         call.Reply(new AddOffsetsToTxnResponse { Error = TransactionCalls.Worded(call, errors[0], fencedFrom: 2) });
     }
 }

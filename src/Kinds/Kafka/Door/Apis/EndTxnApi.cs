@@ -16,6 +16,7 @@ internal static class EndTxnApi
         EndTxnRequest request = call.Read<EndTxnRequest>();
         string id = call.About(AclResource.TransactionalId, request.TransactionalId);
         (long producer, short epoch) = (request.ProducerId, request.ProducerEpoch);
+        call.Session.AwaitedOffsets = null;
         var command = new ByteWriter();
         EndTransaction.Write(command, id, producer, epoch, call.Session.Heard.Of(producer), request.Commits);
         StreamError[] errors = await TransactionCalls.AskAsync(call, id, producer, command).ConfigureAwait(false);

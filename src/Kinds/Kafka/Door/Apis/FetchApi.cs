@@ -65,6 +65,13 @@ internal static class FetchApi
             bool isEnough = attempt.Bytes >= request.MinBytes || (attempt.Bytes > 0 && room.IsReduced);
             if (isEnough || attempt.HasErrors || left <= 0 || call.Hurried.IsCompleted)
             {
+                if (attempt.Bytes == 0 && !attempt.HasErrors && WaitsInVain(call.Session, attempt))
+                {
+                    room.Release(begin);
+                    attempt = new FetchAttempt(call, room, level, isCommitted);
+                    attempt.Write(views: null, partitions, sessionId); // Every partition gets NOT_LEADER_OR_FOLLOWER.
+                }
+
                 call.About(AclResource.Topic, partitions[0].Name);
                 attempt.Commit();
                 return;
@@ -77,6 +84,9 @@ internal static class FetchApi
             await call.Session.WaitAsync(Task.WhenAny(waits.Arrived, call.Hurried), wait).ConfigureAwait(false);
         }
     }
+
+    private static bool WaitsInVain(KafkaSession session, FetchAttempt attempt) => session.IsStranded
+        && attempt.WaitsFor.TrueForAll(place => BrokerList.IsCutOff(session.Keyspace, place.Shard));
 
     private static void ResolveNames(KafkaCall call, IReadView view, List<FetchedPartition> partitions)
     {

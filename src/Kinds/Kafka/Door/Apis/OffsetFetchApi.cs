@@ -1,6 +1,7 @@
 using Quorate.Core;
 using Quorate.FrontDoors.Transactions;
 using Quorate.Kafka.Door.Messages;
+using Quorate.Kafka.Door.Topics;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
@@ -66,7 +67,13 @@ internal static class OffsetFetchApi
     private static OffsetFetchResponse.Partition Describe(int index, GroupOffset? offset, bool isStable) =>
         isStable && offset is { Pending: > 0 } ? Without(index, StreamError.UnstableOffsetCommit)
         : offset is null ? Without(index, StreamError.None)
-        : new() { Index = index, Offset = offset.Offset, LeaderEpoch = offset.Epoch, Metadata = offset.Metadata };
+        : new()
+        {
+            Index = index,
+            Offset = offset.Offset,
+            LeaderEpoch = LeaderEpoch.OfCommit(offset.Epoch),
+            Metadata = offset.Metadata,
+        };
 
     private static OffsetFetchResponse.Partition Without(int index, StreamError error) =>
         new() { Index = index, Offset = -1, Metadata = "", Error = error };

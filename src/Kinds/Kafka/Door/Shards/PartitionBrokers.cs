@@ -32,9 +32,11 @@ internal sealed class PartitionBrokers(BrokerList all)
             NodeId leader = keyspace.Node.Shows(shard)
                 ? keyspace.Node.StatusOf(shard)?.LeaderNode ?? NodeId.None
                 : reported.GetValueOrDefault(shard).Leader;
-            brokers._byShard[shard] = brokers.Among(
+            BrokerList own = brokers.Among(
                 [.. keyspace.Node.HoldersOf(shard).Where(numbers.ContainsKey).Select(holder => numbers[holder])],
                 numbers.GetValueOrDefault(leader, -1));
+            brokers._byShard[shard] =
+                session.IsStranded && BrokerList.IsCutOff(keyspace, shard) ? own with { Leader = -1 } : own;
         }
 
         return brokers;

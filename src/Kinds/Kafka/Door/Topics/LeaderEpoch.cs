@@ -14,6 +14,12 @@ internal static class LeaderEpoch
     /// <summary>The value for an epoch that is not known.</summary>
     public const int Unknown = -1;
 
+    /// <summary>
+    /// Returns the epoch for a committed offset. A tool may have copied a higher one from another cluster. A consumer
+    /// would wait for the metadata to reach that epoch, or take it for a truncation.
+    /// </summary>
+    public static int OfCommit(int stored) => stored > Current ? Unknown : stored;
+
     /// <summary>Returns the epoch for metadata. Older members report none, and an epoch must not go back.</summary>
     public static int Advertised(KafkaKeyspace keyspace) =>
         keyspace.Node.Level >= FeatureLevel.Kafka4 ? Current : Unknown;

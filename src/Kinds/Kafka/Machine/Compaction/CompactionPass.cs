@@ -10,8 +10,9 @@ using Quorate.Kafka.Machine.Transactions;
 namespace Quorate.Kafka.Machine.Compaction;
 
 /// <summary>
-/// Leaves the last record of each key of a partition: first it learns which that is, of what is new, then it goes over all from the beginning. It only reads views, in steps, and
-/// says what to propose: so replicas need no codec to stay equal, and whoever gives up a pass loses nothing. What it cannot read it leaves alone.
+/// Leaves the last record of each key of a partition. It learns the keys of the new records, and then cleans the
+/// batches that may hold them. It only reads views, in steps, and says what to propose, so a pass can be abandoned at
+/// any time. It leaves a batch that it cannot read unchanged.
 /// </summary>
 public sealed class CompactionPass
 {
@@ -25,10 +26,14 @@ public sealed class CompactionPass
     private readonly uint _partition;
     private readonly long _start;
     private readonly int _mostKeys;
-    private readonly long _writtenBefore; // As of the last pass.
     private readonly long _tombstonesEnd;
     private readonly Dictionary<UInt128, long> _lastOf = []; // By the hash of a key.
     private readonly long _from;
+    private readonly (long End, long Written) _stateBefore;
+    private IReadOnlyList<CleanedRange> _cleaned = [];
+    private HashSet<uint>? _newKeys;
+    private KeyIndex? _index;
+    private int _nextRange;
     private long _end;
     private long? _learnedEnd; // The first offset whose key it does not know, if that is within the last batch.
     private long _written;
@@ -40,9 +45,12 @@ public sealed class CompactionPass
     private CompactionPass(Topic topic, Partition partition, long from, long end, long written, CompactionState before, bool dropsTombstones, int mostKeys)
     {
         (_topic, _partition, _start, _at, _end, _written) = (topic, partition.Number, partition.Extent.Start, from, end, written);
-        _from = from;
-        (_writtenBefore, _tombstonesEnd, _mostKeys) = (before.Written, dropsTombstones ? before.TombstonesEnd : 0, mostKeys);
+        (_from, _stateBefore) = (from, (before.End, before.Written));
+        (_tombstonesEnd, _mostKeys) = (dropsTombstones ? before.TombstonesEnd : 0, mostKeys);
     }
+
+    /// <summary>The size of the batches that it has read.</summary>
+    public long BytesRead { get; private set; }
 
     /// <summary>Begins a pass; null if it is not worth it.</summary>
     /// <param name="view">The state.</param>
@@ -67,6 +75,12 @@ public sealed class CompactionPass
         return isDue || hasOldTombstones ? new(topic, partition, from, Math.Max(from, end), partition.Written - left, state, hasOldTombstones, mostKeys) : null;
     }
 
+    /// <summary>Lets the pass skip batches. Call it before the first step.</summary>
+    /// <param name="previous">The index of an earlier pass. It is ignored if another pass has ended since.</param>
+    /// <param name="next">An empty index, which this pass fills.</param>
+    public void UseIndex(KeyIndex? previous, KeyIndex next) =>
+        (_cleaned, _index) = (previous?.State == _stateBefore ? previous!.Ranges : [], next);
+
     /// <summary>Goes on.</summary>
     /// <param name="view">The state, never older than that of the step before.</param>
     /// <param name="command">Gets what to propose; nothing, if nothing is. If it is not answered with <see cref="StreamError.None"/>, the pass is over.</param>
@@ -79,14 +93,16 @@ public sealed class CompactionPass
         for (bool isValid = batches.SeekFirst(); isValid; isValid = batches.Next())
         {
             if (Math.Max(read, records.BytesRead) >= StepBytes || command.Length >= CommandBytes) { return true; }
+            if (_knowsKeys && !SkipUnchanged(batches)) { break; }
             ReadOnlySpan<byte> batch = batches.Value;
+            BytesRead += batch.Length;
             _at = StreamRows.LastOffsetIn(batches.Key) + 1;
             read += batch.Length;
             if (_knowsKeys) { Compact(view, batch, records, command); }
             else { Learn(view, batch, records); }
             if (!_knowsKeys && _lastOf.Count >= _mostKeys)
             {
-                (_end, _written) = (_at, _writtenBefore); // The rest is still new to the next pass.
+                (_end, _written) = (_at, _stateBefore.Written); // The rest is still new to the next pass.
                 break;
             }
         }
@@ -98,6 +114,7 @@ public sealed class CompactionPass
             return true;
         }
 
+        _index?.Finish(_learnedEnd ?? _end, _written);
         EndPass.Write(
             command, _topic, _partition, _learnedEnd ?? _end, _written, _hasTombstones,
             hasDropped: _tombstonesEnd > 0);
@@ -125,6 +142,30 @@ public sealed class CompactionPass
         return end;
     }
 
+    // Moves the cursor past the ranges in which nothing can change. Returns false if no batch follows them.
+    private bool SkipUnchanged(ICursor batches)
+    {
+        long last = StreamRows.LastOffsetIn(batches.Key);
+        if (_nextRange > 0 && last < _cleaned[_nextRange - 1].End) { return true; } // This range is being read.
+        while (_nextRange < _cleaned.Count)
+        {
+            CleanedRange range = _cleaned[_nextRange++];
+            if (range.End <= last) { continue; }
+            if (MayChange(range)) { break; }
+            _index?.Keep(range);
+            _hasTombstones |= range.HasTombstones;
+            _at = Math.Min(range.End, _end);
+        }
+
+        return _at <= last || (_at < _end && batches.Seek(StreamRows.Batch(_partition, _at)));
+    }
+
+    private bool MayChange(CleanedRange range)
+    {
+        _newKeys ??= [.. _lastOf.Keys.Select(static key => unchecked((uint)key))];
+        return range.Keys is null || (range.HasTombstones && _at < _tombstonesEnd) || _newKeys.Overlaps(range.Keys);
+    }
+
     private void Learn(IStoreReader view, ReadOnlySpan<byte> batch, RecordReader records)
     {
         if (!records.TryOpen(batch, out BatchHeader header) || IsMarker(header) || IsAborted(view, header)) { return; }
@@ -146,6 +187,8 @@ public sealed class CompactionPass
         if (!records.TryOpen(batch, out BatchHeader header))
         {
             _isBlind = true;
+            _index?.MarkUnreadable();
+            _index?.EndBatch(_at, batch.Length);
             return;
         }
 
@@ -160,9 +203,11 @@ public sealed class CompactionPass
             bool isReplaced = !isMarker && records.Key is { } key && _lastOf.GetValueOrDefault(key) > records.Offset;
             if (isReplaced || (isTombstone && records.Offset < _tombstonesEnd && !_isBlind)) { continue; }
             _hasTombstones |= isTombstone;
+            _index?.AddRecord(records.Key, isTombstone);
             (stays[i], count, latest) = (true, count + 1, Math.Max(latest, records.Time));
         }
 
+        if (count > 0) { _index?.EndBatch(_at, batch.Length); }
         if (count == header.Count) { return; }
         using var packer = new RecordPacker(header);
         if (count > 0)

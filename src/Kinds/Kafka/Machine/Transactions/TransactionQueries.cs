@@ -9,6 +9,10 @@ public static class TransactionQueries
     /// <summary>A transactional id; null if it is not known.</summary>
     public static Transaction? Find(IStoreReader store, string id) => TransactionBook.Find(store, id);
 
+    /// <summary>True if the open transaction of a producer has offsets for a consumer group.</summary>
+    public static bool HasOffsets(IStoreReader store, string group, long producer) =>
+        store.TryGet(StreamRows.StagedOffsets(group, producer), out _);
+
     /// <summary>All transactional ids, in order.</summary>
     public static List<(string Id, Transaction Transaction)> All(IStoreReader store)
     {
