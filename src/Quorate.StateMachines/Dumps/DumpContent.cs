@@ -32,6 +32,9 @@ public abstract class DumpContent
     /// </summary>
     public abstract bool IsWellFormed(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value);
 
+    /// <summary>The feature level that a well-formed record needs, if that exceeds the level of its kind.</summary>
+    public virtual int LevelOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => FeatureLevel.First;
+
     /// <summary>True for a record that an import writes, but that a running shard derives by itself.</summary>
     public virtual bool IsDerived(ReadOnlySpan<byte> key) => false;
 }

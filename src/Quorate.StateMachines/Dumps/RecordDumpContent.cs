@@ -11,11 +11,17 @@ namespace Quorate.StateMachines;
 /// <param name="slots">The kind's layout, if it has slots.</param>
 /// <param name="isOwnRow">Checks a row of the kind itself; null accepts all.</param>
 /// <param name="completeImport">Adapts the rows that an offline restore has written.</param>
+/// <param name="levelOf">Returns the feature level that a row needs.</param>
 internal sealed class RecordDumpContent(
     ISlotLayout? slots,
     Func<ReadOnlySpan<byte>, ReadOnlySpan<byte>, bool>? isOwnRow = null,
-    Action<IStoreWriter>? completeImport = null) : DumpContent
+    Action<IStoreWriter>? completeImport = null,
+    Func<ReadOnlySpan<byte>, ReadOnlySpan<byte>, int>? levelOf = null) : DumpContent
 {
+    /// <inheritdoc/>
+    public override int LevelOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
+        levelOf?.Invoke(key, value) ?? FeatureLevel.First;
+
     /// <inheritdoc/>
     public override bool IsWellFormed(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {

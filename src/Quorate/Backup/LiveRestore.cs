@@ -64,6 +64,7 @@ internal sealed class LiveRestore
     private readonly CancellationToken _stop;
     private RestoreProgress _progress;
     private bool _hasReachedCluster;
+    private int _knownLevel = FeatureLevel.LiveRestore;
 
     private LiveRestore(
         RpcClient client, RestorePlan plan, RestoreTarget target, TimeSpan timeout, Action<RestoreProgress>? report,
@@ -198,7 +199,7 @@ internal sealed class LiveRestore
         _progress = _progress with { Shard = shard + 1, IsFinishing = false };
         Task sending = Task.CompletedTask;
         KeyspaceImport? import = null;
-        var batches = new RecordBatches(_plan.Kind.Dumps, batchBytes, Send);
+        var batches = new RecordBatches(_plan.Kind.Dumps, batchBytes, Send, RequireLevel);
         var upload = new ChunkUpload(_client, _target.Name, _id, batchBytes, _timeout, _stop);
         import = _plan.Kind.Dumps.Chunks is { } layout
             ? new ChunkImport(batches, layout, SendChunk)
@@ -247,9 +248,22 @@ internal sealed class LiveRestore
         }
     }
 
+    // Members of two releases would treat a newer record differently, so it must not reach the log.
+    private void RequireLevel(int level)
+    {
+        if (level <= _knownLevel) { return; }
+        _knownLevel = CallAsync(Rpcs.PlacementStatus, new()).GetAwaiter().GetResult().FeatureLevel;
+        if (level <= _knownLevel) { return; }
+        throw new CliException(
+            ExitCode.Precondition,
+            $"Keyspace {_target.Name} could not be restored: its data needs feature level {level}, but the cluster is "
+            + $"at level {_knownLevel}. Upgrade all members, and then repeat this command.");
+    }
+
     // The client's own retries end when it reaches no endpoint. A restore that has begun outlasts a restart.
-    private async Task<RestoreResponse> CallAsync<TRequest>(Rpc<TRequest, RestoreResponse> rpc, TRequest request)
+    private async Task<TResponse> CallAsync<TRequest, TResponse>(Rpc<TRequest, TResponse> rpc, TRequest request)
         where TRequest : IMessage<TRequest>
+        where TResponse : class, IMessage<TResponse>
     {
         for (long start = Stopwatch.GetTimestamp(); ; await Task.Delay(Pause, _stop))
         {

@@ -11,8 +11,9 @@ namespace Quorate.Backup;
 /// <param name="content">Says which records the cluster derives by itself.</param>
 /// <param name="maxBytes">The size of a batch.</param>
 /// <param name="send">Takes the number of a batch, its bytes, and whether the next batch continues its record.</param>
-internal sealed class RecordBatches(DumpContent content, int maxBytes, Action<ulong, ByteString, bool> send)
-    : IStoreWriter
+/// <param name="requireLevel">Takes the feature level of each record first, and throws to refuse it.</param>
+internal sealed class RecordBatches(
+    DumpContent content, int maxBytes, Action<ulong, ByteString, bool> send, Action<int> requireLevel) : IStoreWriter
 {
     private const int LengthBytes = 10; // Of a key and a value together, at most.
 
@@ -29,6 +30,7 @@ internal sealed class RecordBatches(DumpContent content, int maxBytes, Action<ul
     public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         if (content.IsDerived(key)) { return; }
+        requireLevel(content.LevelOf(key, value));
         if (_batch.Length > 0 && _batch.Length + LengthBytes + key.Length + value.Length > maxBytes) { Send(); }
         _batch.Bytes(key);
         _batch.Bytes(value);

@@ -1,3 +1,4 @@
+using System.Text;
 using Quorate.Backup;
 using Quorate.Cli;
 using Quorate.Client.Calls;
@@ -81,6 +82,38 @@ public sealed class KindRestoreTests
                 await ledger.WriteAsync(client);
             }
         }));
+    }
+
+    [Fact]
+    public async Task A_backup_with_newer_records_waits_for_their_feature_level()
+    {
+        KindSample redis = Kinds.Single(static kind => kind.Name == "redis");
+        await using var cluster = new KindCluster([redis], "a");
+        await cluster.CreateAsync();
+        using KindConnection writer = cluster.Connect(redis, "a");
+        await new Ledger(redis).BeginAsync(writer);
+        await RestoreAtAsync(FeatureLevel.Redis8Commands - 1, "plain");
+        foreach (string command in (string[])["JSON.SET k $ 1", "BF.RESERVE k 0.1 9", "ACL SETUSER u (+@json ~k)"])
+        {
+            await cluster.NodeOf("a").CallAsync(static core => core.Level = FeatureLevel.Newest);
+            await writer.SendAsync(Encoding.ASCII.GetBytes($"{command}\r\n"));
+            Assert.Equal("+OK", await writer.ReadLineAsync());
+            CliException refusal =
+                await Assert.ThrowsAsync<CliException>(() => RestoreAtAsync(FeatureLevel.Redis8Commands - 1, "copy"));
+            Assert.Contains("needs feature level 17", refusal.Message, StringComparison.Ordinal);
+            Assert.Null(await ListAsync(cluster, "copy"));
+            await writer.SendAsync([.. "DEL k\r\n"u8]);
+            await writer.ReadLineAsync();
+        }
+
+        await RestoreAtAsync(FeatureLevel.Redis8Commands, "copy");
+
+        async Task RestoreAtAsync(int level, string name)
+        {
+            (string file, _) = await cluster.DumpAsync(redis);
+            await cluster.NodeOf("a").CallAsync(core => core.Level = level);
+            await RestoreAsync(cluster, "a", PlanOf(file), new(name));
+        }
     }
 
     [Fact]

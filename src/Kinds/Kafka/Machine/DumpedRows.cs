@@ -46,6 +46,22 @@ internal static class DumpedRows
         _ => false,
     };
 
+    /// <summary>Returns the feature level that a well-formed row needs.</summary>
+    public static int LevelOf(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value)
+    {
+        var reader = new ByteReader(value);
+        bool needsKafka4 = row switch
+        {
+            [0x03, (byte)'c'] => Topic.ReadSettings(ref reader).Keys.Any(TopicDefaults.BrokerNames.ContainsValue),
+            [0x03, (byte)'h', ..] => true,
+            [0x03, (byte)'t', ..] => !Topic.Read(StreamRows.TopicIn(row), value).Inherited.IsEmpty,
+            [0x02, _, _, (byte)'e', .. var rest] => rest[sizeof(ulong)] == TopicDefaults.AgendaKind,
+            [0x02, _, _, (byte)'g', ..] => GroupState.Read(value).IsConsumerProtocol,
+            _ => false,
+        };
+        return needsKafka4 ? FeatureLevel.Kafka4 : FeatureLevel.First;
+    }
+
     // Only the rows of a partition lie outside slot 0.
     private static bool IsInSlot(int slot, byte kind, ReadOnlySpan<byte> rest) =>
         slot == 0 || ("bikptwx"u8.Contains(kind) && rest.Length >= 4

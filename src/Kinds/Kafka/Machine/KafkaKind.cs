@@ -11,7 +11,8 @@ public static class KafkaKind
     public static MachineKind Machine { get; } =
         new(4, "kafka", FeatureLevel.KafkaKeyspaces, static (_, _) => new KafkaMachine())
         {
-            Dumps = new RecordDumpContent(new ShardSlots(), DumpedRows.IsWellFormed, TopicSync.CompleteRestore),
+            Dumps = new RecordDumpContent(
+                new ShardSlots(), DumpedRows.IsWellFormed, TopicSync.CompleteRestore, DumpedRows.LevelOf),
             Slots = new ShardSlots(),
             ShardedLevel = FeatureLevel.ShardedKafka,
         };

@@ -15,7 +15,7 @@ public static class RedisKind
     public static MachineKind WithListeners(Func<ShardId, IChangeListener?> listeners) => new(
         3, "redis", FeatureLevel.RedisKeyspaces, (shard, shared) => new RedisMachine(shared.KeyCache, listeners(shard)))
     {
-        Dumps = new RecordDumpContent(new SlotLayout(), DumpedRows.IsWellFormed),
+        Dumps = new RecordDumpContent(new SlotLayout(), DumpedRows.IsWellFormed, levelOf: DumpedRows.LevelOf),
         Slots = new SlotLayout(),
         Journal = new Journal(),
         LimitMemory = MemoryLimit.Command,

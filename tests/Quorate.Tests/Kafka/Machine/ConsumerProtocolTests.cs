@@ -29,6 +29,15 @@ public sealed class ConsumerProtocolTests
     }
 
     [Fact]
+    public void A_restore_of_the_group_needs_its_feature_level()
+    {
+        _group.Commit(1);
+        Assert.Equal(FeatureLevel.First, _group.Streams.RestoreLevel);
+        Join("a");
+        Assert.Equal(FeatureLevel.Kafka4, _group.Streams.RestoreLevel);
+    }
+
+    [Fact]
     public void An_epoch_commits_until_it_loses_a_partition()
     {
         Join("a");

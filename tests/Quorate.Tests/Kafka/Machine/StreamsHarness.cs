@@ -37,6 +37,9 @@ internal sealed class StreamsHarness
     /// <summary>The feature level of the next command's entry.</summary>
     public int Level { get; set; } = FeatureLevel.Newest;
 
+    /// <summary>The feature level that a restore of the present rows needs.</summary>
+    public int RestoreLevel => Store.Records.Max(static row => KafkaKind.Machine.Dumps.LevelOf(row.Key, row.Value));
+
     /// <summary>Applies a command; the machine's reply.</summary>
     public byte[] Do(Action<ByteWriter> write)
     {

@@ -10,6 +10,15 @@ public sealed class TopicDefaultsTests
 {
     private readonly StreamsHarness _streams = new();
 
+    [Theory]
+    [InlineData("num.partitions", FeatureLevel.First)]
+    [InlineData("message.max.bytes", FeatureLevel.Kafka4)]
+    public void A_restore_of_a_default_needs_its_feature_level(string name, int level)
+    {
+        _streams.Set("", (name, "10"));
+        Assert.Equal(level, _streams.RestoreLevel);
+    }
+
     [Fact]
     public void A_default_holds_for_old_and_new_topics_without_a_value_of_their_own()
     {

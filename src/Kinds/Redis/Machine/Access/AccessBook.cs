@@ -127,6 +127,16 @@ internal static class AccessBook
         data.Listener?.Configured();
     }
 
+    /// <summary>True for the row of a user whose rules name a command or category above a feature level.</summary>
+    public static bool IsAboveLevel(int level, ReadOnlySpan<byte> row, ReadOnlySpan<byte> value)
+    {
+        if (row is not [0x03, Kind, ..]) { return false; }
+        var reader = new ByteReader(value);
+        reader.VarUInt();
+        return AccessUser.Join(Encoding.Latin1.GetString(value[reader.Offset..]).Split(' '), out _)
+            .Exists(rule => CommandRights.ObjectionAt(level, rule) is not null);
+    }
+
     private static AccessUser Read(string name, ReadOnlySpan<byte> value, StateHead head, bool hasAllChannels)
     {
         var reader = new ByteReader(value);
