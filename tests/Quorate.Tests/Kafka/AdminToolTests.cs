@@ -114,6 +114,7 @@ public sealed class AdminToolTests : IAsyncLifetime
         DescribeQuorumResponse response = await _client.ExchangeAsync(request);
         DescribeQuorumResponse.Partition quorum = response.Topics[0].Partitions[0];
         Assert.Equal((1, 1, 9092), (quorum.LeaderId, quorum.Voters.Single().Id, response.Nodes[0].Listeners[0].Port));
+        Assert.Matches("^[A-Z][^a-z]*$", response.Nodes[0].Listeners[0].Name);
         Assert.Equal((long)_door.Node.StatusOf(FakeNode.Shard)!.LastIndex.Value, quorum.Voters[0].LogEndOffset);
     }
 

@@ -31,6 +31,7 @@ internal static class DescribeQuorumApi
             [.. StreamQueries.Brokers(view!).Where(broker => status!.Members.Any(one => one.Node == broker.Node))];
         DescribeQuorumResponse.Partition quorum = await DescribeAsync(keyspace, status!, brokers).ConfigureAwait(false);
         string listener = call.Session.Listener;
+        string listenerName = listener.ToUpperInvariant(); // The Java client throws on a lowercase name.
         call.Reply(new DescribeQuorumResponse
         {
             Topics = request.Topics.Lazily(topic => new DescribeQuorumResponse.Topic
@@ -44,7 +45,7 @@ internal static class DescribeQuorumApi
             {
                 Id = broker.Number,
                 Listeners = broker.Places.TryGetValue(listener, out BrokerPlace place)
-                    ? [new() { Name = listener, Host = place.Host, Port = (ushort)place.Port }]
+                    ? [new() { Name = listenerName, Host = place.Host, Port = (ushort)place.Port }]
                     : [],
             }),
         });
