@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using System.Text;
 
 namespace Quorate.Core;
@@ -69,9 +70,10 @@ public sealed class ByteWriter : IBufferWriter<byte>
     public byte[] ToArray() => ByteArrays.Copy(Written);
 
     /// <summary>Room for <paramref name="count"/> bytes, counted as written; the caller fills all of it.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public Span<byte> Reserve(int count)
     {
-        if (_buffer.Length - Length < count) { Grow(count < LargeBytes ? count : checked(count + SlackBytes)); }
+        if (_buffer.Length - Length < count) { GrowWithSlack(count); }
         Span<byte> span = _buffer.AsSpan(Length, count);
         Length += count;
         return span;
@@ -98,8 +100,9 @@ public sealed class ByteWriter : IBufferWriter<byte>
     /// <summary>LEB128: seven bits a byte, lowest first; 1 to 10 bytes.</summary>
     public void VarUInt(ulong value)
     {
-        Grow(10);
-        Length += VarUInt(value, _buffer.AsSpan(Length));
+        if (_buffer.Length - Length < 10) { Grow(10); }
+        if (value < 0x80) { _buffer[Length++] = (byte)value; }
+        else { Length += VarUInt(value, _buffer.AsSpan(Length)); }
     }
 
     /// <summary>The same, to where there is room for it.</summary>
@@ -155,6 +158,9 @@ public sealed class ByteWriter : IBufferWriter<byte>
     /// <inheritdoc/>
     public Span<byte> GetSpan(int sizeHint = 0) => GetMemory(sizeHint).Span;
 
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private void GrowWithSlack(int count) => Grow(count < LargeBytes ? count : checked(count + SlackBytes));
+
     private void Grow(int count)
     {
         if (_buffer.Length - Length >= count) { return; }
@@ -186,6 +192,7 @@ public ref struct ByteReader
     public readonly bool AtEnd => !Failed && Offset == _bytes.Length;
 
     /// <summary>The next <paramref name="count"/> bytes; a view of the input, not a copy.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public ReadOnlySpan<byte> Raw(int count)
     {
         if (Failed || count < 0 || count > _bytes.Length - Offset)
@@ -223,10 +230,9 @@ public ref struct ByteReader
     public ulong VarUInt()
     {
         ulong value = 0;
-        for (int shift = 0; shift < 64; shift += 7)
+        for (int shift = 0; shift < 64 && !Failed && Offset < _bytes.Length; shift += 7)
         {
-            byte b = U8();
-            if (Failed) { return 0; }
+            byte b = _bytes[Offset++];
             if (shift == 63 && b > 1) { break; }
             value |= (ulong)(b & 0x7F) << shift;
             if (b < 0x80) { return value; }
@@ -252,7 +258,7 @@ public ref struct ByteReader
     /// <summary>A varint that must not exceed <paramref name="most"/>: a count or length, checked before anything is allocated.</summary>
     public int Count(int most)
     {
-        ulong value = VarUInt();
+        ulong value = !Failed && Offset < _bytes.Length && _bytes[Offset] < 0x80 ? _bytes[Offset++] : VarUInt();
         if (value > (ulong)most)
         {
             Failed = true;

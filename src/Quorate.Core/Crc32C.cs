@@ -24,6 +24,14 @@ public static class Crc32C
         }
 
         crc = ~crc;
+        if (Sse42.X64.IsSupported)
+        {
+            ulong wide = crc;
+            foreach (ulong word in MemoryMarshal.Cast<byte, ulong>(bytes)) { wide = Sse42.X64.Crc32(wide, word); }
+            crc = (uint)wide;
+            bytes = bytes[(bytes.Length & ~7)..];
+        }
+
         while (bytes.Length >= 8)
         {
             crc = BitOperations.Crc32C(crc, BinaryPrimitives.ReadUInt64LittleEndian(bytes));

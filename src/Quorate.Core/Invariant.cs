@@ -25,14 +25,14 @@ public static class Invariant
         [InterpolatedStringHandlerArgument(nameof(condition))] FailureMessage message,
         [CallerArgumentExpression(nameof(condition))] string expression = "")
     {
-        if (!condition)
-        {
-            throw new InvariantException($"{expression}: {message.Text()}");
-        }
+        if (!condition) { Fail(expression, message.Text()); }
     }
 
     /// <summary>For the branch that no value can reach: <c>throw Invariant.Unreachable(value)</c>.</summary>
     public static InvariantException Unreachable(object? value) => new($"unreachable: {value}");
+
+    [DoesNotReturn]
+    private static void Fail(string expression, string text) => throw new InvariantException($"{expression}: {text}");
 }
 
 /// <summary>The message of a failed invariant. Holes are evaluated only if the condition is false.</summary>

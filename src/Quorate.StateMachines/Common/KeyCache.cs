@@ -21,6 +21,9 @@ internal sealed class KeyCache(KeyCacheMemory memory)
     private const uint MostVersion = (1U << VersionBits) - 1;
     private const long MostRevision = (1L << (64 - VersionBits)) - 1; // Eleven years of 50,000 writes a second.
 
+    private readonly byte[] _lastKey = new byte[128];
+    private int _lastLength = -1;
+    private UInt128 _lastHash;
     private Segment[] _directory = []; // By the first bits of the tag.
     private int _depth;                // How many of them.
     private int _next;                 // The place to be given away when none is left.
@@ -91,7 +94,10 @@ internal sealed class KeyCache(KeyCacheMemory memory)
 
     private (ulong Tag, int Set) PlaceOf(ReadOnlySpan<byte> prefix)
     {
-        UInt128 hash = SipHash.Compute(prefix, memory.Secret);
+        // A write looks its key up and then sets it.
+        bool isLast = prefix.Length == _lastLength && prefix.SequenceEqual(_lastKey.AsSpan(0, _lastLength));
+        UInt128 hash = isLast ? _lastHash : SipHash.Compute(prefix, memory.Secret);
+        if (!isLast && prefix.TryCopyTo(_lastKey)) { (_lastLength, _lastHash) = (prefix.Length, hash); }
         return (Math.Max(1, (ulong)(hash >> 64)), (int)(unchecked((ulong)hash) % Sets)); // 0 is an empty place.
     }
 
@@ -107,7 +113,9 @@ internal sealed class KeyCache(KeyCacheMemory memory)
     // Only a segment that is well filled: in others some sets are full by chance.
     private bool TrySplit(Segment full, ulong tag)
     {
-        if (full.Count < Sets * Ways * 3 / 4 || full.Depth == MostDepth || memory.Left < SegmentBytes) { return false; }
+        int quarters = _hits >= HitsOfSegment ? 2 : 3; // At three quarters, one key in twenty has no place.
+        if (full.Count < Sets * Ways * quarters / 4) { return false; }
+        if (full.Depth == MostDepth || memory.Left < SegmentBytes) { return false; }
         if (_segments >= FreeSegments)
         {
             if (_hits < HitsOfSegment) { return false; }

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Numerics;
+using System.Runtime.CompilerServices;
 
 namespace Quorate.StateMachines.Common;
 
@@ -29,6 +30,7 @@ internal static class SipHash
         private ulong _v2 = low ^ 0x6C7967656E657261;
         private ulong _v3 = high ^ 0x7465646279746573;
 
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
         public void Add(ulong word)
         {
             _v3 ^= word;
@@ -36,6 +38,7 @@ internal static class SipHash
             _v0 ^= word;
         }
 
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
         public UInt128 Finish()
         {
             _v2 ^= 0xEE;
@@ -46,6 +49,7 @@ internal static class SipHash
             return new(_v0 ^ _v1 ^ _v2 ^ _v3, first);
         }
 
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
         private void Mix(int rounds)
         {
             unchecked

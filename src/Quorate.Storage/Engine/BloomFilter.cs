@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Numerics;
+using System.Runtime.CompilerServices;
 using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
@@ -76,9 +77,11 @@ internal static class BloomFilter
     private static ulong Step(ulong hash) => BitOperations.RotateLeft(hash, 32) | 1;
 
     // The high half of a product spreads evenly without a division.
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static ulong Bit(ulong at, int bytes) => Math.BigMul(at, (ulong)bytes * 8, out _);
 
     // The finalizer of SplitMix64, as in Prng.
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static ulong Mix(ulong z)
     {
         unchecked

@@ -1,25 +1,22 @@
-using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using System.Runtime.Intrinsics.X86;
 
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Records that are not in a file yet: a skip list in native memory (Pugh, "Skip lists", 1990). One thread writes; any
-/// thread reads without a lock. Several versions of a key stand side by side, the newest first.
+/// Records that are not in a file yet: a sorted list in native memory, with a <see cref="MemIndex"/>. One thread
+/// writes; any thread reads without a lock. Several versions of a key stand side by side, the newest first.
 /// </summary>
 /// <remarks>
-/// A node is complete before the pointer to it is published, and it never changes or moves afterwards except for its links;
+/// A node is complete before the pointer to it is published, and it never changes or moves afterwards except for its link;
 /// so a reader sees a whole node or none. Readers follow only versions up to their own sequence number.
-/// Node: links (8 bytes each, lowest level nearest) | header | key | value. Node pointers point to the header.
-/// In a large store most look-ups find nothing here, and a list says so only after a dozen misses of the processor's cache. So there is a filter of the keys' prefixes as
+/// Node: header | key | value.
+/// In a large store most look-ups find nothing here, and the index says so only after several misses of the processor's cache. So there is a filter of the keys' prefixes as
 /// in a file, but with one word for all bits of a prefix, and so one miss (Putze, Sanders, Singler, "Cache-, hash- and space-efficient Bloom filters", 2007).
 /// </remarks>
 internal sealed unsafe class MemTable : Shared
 {
-    private const int MaxHeight = 12; // Four million nodes at one in four; more only become slower.
-    private const int NearLevels = 4; // Some hundred nodes; a key that is farther away is found sooner from the top.
+    private const int MaxSteps = 64; // Along the list, from a node that the index has returned.
     private const int FirstSlabBytes = 1024; // A node may have thousands of stores with nothing new.
     private const int LargestSlabBytes = 1024 * 1024;
     private const int LeastWords = 8;
@@ -27,12 +24,11 @@ internal sealed unsafe class MemTable : Shared
     private const int KeysPerWord = 8; // At most, when the filter grows: then one in twenty that are not here passes.
 
     private readonly List<nint> _slabs = [];
-    private readonly nint[] _before = new nint[MaxHeight]; // Where the last insert was linked in: ascending keys need no search.
+    private readonly MemIndex _index;
     private readonly byte* _head;
     private byte* _free;
     private int _freeBytes;
     private int _nextSlabBytes = FirstSlabBytes;
-    private ulong _random = 0x9E3779B97F4A7C15;
     private readonly FilterPrefixLength? _prefixLength;
     private ulong[] _filter; // When it grows, readers go on with the one they have: what they may see is in it.
     private DeletedRanges? _deleted;
@@ -43,24 +39,27 @@ internal sealed unsafe class MemTable : Shared
     {
         _prefixLength = prefixLength;
         _filter = prefixLength is null ? [] : new ulong[LeastWords + (expected / KeysPerWord * 2)];
-        _head = Allocate(0, MaxHeight);
+        _head = Allocate(sizeof(Header));
         *(Header*)_head = default;
-        NativeMemory.Clear(_head - (MaxHeight * sizeof(nint)), MaxHeight * (nuint)sizeof(nint));
-        _before.AsSpan().Fill((nint)_head);
+        _index = new(this, _head);
         Bytes = 0;
     }
 
     // An engine that is dropped without Dispose, as after a simulated crash, must not leak.
     ~MemTable() => FreeSlabs();
 
-    // Bytes of all records with their headers and links.
+    // Bytes of all records with their headers and the index.
     public long Bytes { get; private set; }
 
     public int Count { get; private set; }
 
+    /// <inheritdoc cref="MemIndex.KeyReads"/>
+    public long KeyReads => _index.KeyReads;
+
     // It takes more than an empty one need take.
     public bool IsRoomy => _filter.Length > LeastWords;
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static ReadOnlySpan<byte> Key(byte* node) => new(node + sizeof(Header), ((Header*)node)->KeyLength);
 
     public static ReadOnlySpan<byte> Value(byte* node) =>
@@ -68,31 +67,35 @@ internal sealed unsafe class MemTable : Shared
 
     public static bool IsTombstone(byte* node) => ((Header*)node)->ValueLength < 0;
 
+    // True if the node has a smaller key, or a newer version of this one.
+    public static bool IsBefore(byte* node, ReadOnlySpan<byte> key, ulong sequence)
+    {
+        int order = Key(node).SequenceCompareTo(key);
+        return order < 0 || (order == 0 && ((Header*)node)->Sequence > sequence);
+    }
+
+    // Shows a node to readers, between two neighbors.
+    public static void Link(byte* before, byte* node, byte* next)
+    {
+        ((Header*)node)->Next = (nint)next;
+        Published.Write(&((Header*)before)->Next, node);
+    }
+
     // The sequence number is greater than all before it.
     public void Add(ulong sequence, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isTombstone)
     {
         unchecked
         {
-            int height = RandomHeight();
-            byte* node = Allocate(key.Length + value.Length, height);
+            byte* node = Allocate(checked(sizeof(Header) + key.Length + value.Length));
             var header = (Header*)node;
             header->Sequence = sequence;
-            header->Prefix = PrefixOf(key);
             header->KeyLength = key.Length;
             header->ValueLength = isTombstone ? -1 : value.Length;
             key.CopyTo(new Span<byte>(node + sizeof(Header), key.Length));
             value.CopyTo(new Span<byte>(node + sizeof(Header) + key.Length, value.Length));
 
             if (_prefixLength is not null) { AddToFilter(key); } // Before anybody can see the record.
-            FindBefore(key);
-            for (int level = 0; level < height; level++)
-            {
-                nint* link = Link((byte*)_before[level], level);
-                *Link(node, level) = *link;
-                Published.Write(link, node);
-                _before[level] = (nint)node;
-            }
-
+            _index.Add(node);
             Count++;
         }
     }
@@ -211,11 +214,11 @@ internal sealed unsafe class MemTable : Shared
     public byte* FirstAfter(byte* node, ulong sequence)
     {
         ReadOnlySpan<byte> key = Key(node);
-        byte* next = Published.Read(Link(node, 0));
+        byte* next = Next(node);
         for (int steps = 0; next != null && Key(next).SequenceEqual(key); steps++)
         {
             // A key that is written again and again has many versions: go round them.
-            next = steps < 4 ? Published.Read(Link(next, 0)) : FirstNotBefore(key, 0);
+            next = steps < 4 ? Next(next) : FirstNotBefore(key, 0);
         }
 
         return next == null || ((Header*)next)->Sequence <= sequence ? next : FirstFrom(Key(next), sequence);
@@ -223,7 +226,7 @@ internal sealed unsafe class MemTable : Shared
 
     public byte* First(ulong sequence)
     {
-        byte* node = Published.Read(Link(_head, 0));
+        byte* node = Next(_head);
         return node == null ? null : FirstFrom(Key(node), sequence);
     }
 
@@ -243,7 +246,7 @@ internal sealed unsafe class MemTable : Shared
         if (Count >= _filter.Length * KeysPerWord)
         {
             ulong[] wider = new ulong[_filter.Length * FilterGrowth];
-            for (byte* node = (byte*)*Link(_head, 0); node != null; node = (byte*)*Link(node, 0)) { Set(wider, Key(node)); }
+            for (byte* node = Next(_head); node != null; node = Next(node)) { Set(wider, Key(node)); }
             _filter = wider;
         }
 
@@ -256,135 +259,43 @@ internal sealed unsafe class MemTable : Shared
         }
     }
 
-    // The first bytes of a key as a number: most comparisons end here. Shorter keys are filled with zeros.
-    private static ulong PrefixOf(ReadOnlySpan<byte> key)
-    {
-        if (key.Length >= 8) { return BinaryPrimitives.ReadUInt64BigEndian(key); }
-        ulong prefix = 0;
-        for (int i = 0; i < key.Length; i++) { prefix |= (ulong)key[i] << (56 - (8 * i)); }
-        return prefix;
-    }
-
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static int Compare(byte* node, ReadOnlySpan<byte> key, in Beginning beginning)
-    {
-        ulong own = ((Header*)node)->Prefix;
-        if (own != beginning.First) { return own < beginning.First ? -1 : 1; }
-        if (beginning.HasSecond && ((Header*)node)->KeyLength >= 16)
-        {
-            ulong second = BinaryPrimitives.ReadUInt64BigEndian(new ReadOnlySpan<byte>(node + sizeof(Header) + 8, 8)); // Keys of one kind often have the first eight in common.
-            if (second != beginning.Second) { return second < beginning.Second ? -1 : 1; }
-        }
-
-        return Key(node).SequenceCompareTo(key);
-    }
-
-    // The processor gets the node below while this one is compared: half of the time that is where it goes on, and each is a miss of its cache.
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static void FetchBelow(byte* node, int level)
-    {
-        if (Sse.IsSupported && level > 0) { Sse.Prefetch0((void*)*Link(node, level - 1)); }
-    }
-
-    private static Beginning BeginningOf(ReadOnlySpan<byte> key) =>
-        key.Length >= 16 ? new(PrefixOf(key), PrefixOf(key[8..]), HasSecond: true) : new(PrefixOf(key), 0, HasSecond: false);
-
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static nint* Link(byte* node, int level) => unchecked((nint*)node - 1 - level);
-
-    // Fills _before with the last node before the key on every level.
-    private void FindBefore(ReadOnlySpan<byte> key)
-    {
-        Beginning beginning = BeginningOf(key);
-
-        // Keys that come in order are near the last insert: what is right on one level is so on all above, and only those below are searched.
-        byte* node = _head;
-        byte* bound = null;
-        int top = MaxHeight;
-        byte* last = (byte*)_before[0];
-        if (last == _head || Compare(last, key, beginning) < 0)
-        {
-            for (int level = 0; level <= NearLevels; level++)
-            {
-                byte* next = (byte*)*Link((byte*)_before[level], level);
-                if (next != null && Compare(next, key, beginning) < 0) { continue; }
-                if (level == 0) { return; }
-                node = (byte*)_before[level - 1];
-                bound = next;
-                top = level;
-                break;
-            }
-        }
-
-        for (int level = top - 1; level >= 0; level--)
-        {
-            byte* next = (byte*)*Link(node, level);
-            while (next != bound && next != null)
-            {
-                FetchBelow(node, level);
-                if (Compare(next, key, beginning) >= 0) { break; }
-                node = next;
-                next = (byte*)*Link(node, level);
-            }
-
-            _before[level] = (nint)node;
-            bound = next;
-        }
-    }
+    private static byte* Next(byte* node) => Published.Read(&((Header*)node)->Next);
 
     // The first node with a greater key, or with this key and a sequence number up to the given one.
     private byte* FirstNotBefore(ReadOnlySpan<byte> key, ulong sequence)
     {
-        unchecked
-        {
-            Beginning beginning = BeginningOf(key);
-            byte* node = _head;
-            byte* next = null;
-            byte* bound = null; // Known to be at or behind the place: no need to compare with it again.
-            for (int level = MaxHeight - 1; level >= 0; level--)
-            {
-                next = Published.Read(Link(node, level));
-                while (next != null && next != bound)
-                {
-                    FetchBelow(node, level);
-                    int order = Compare(next, key, beginning);
-                    if (order > 0 || (order == 0 && ((Header*)next)->Sequence <= sequence)) { break; }
-                    node = next;
-                    next = Published.Read(Link(node, level));
-                }
-
-                bound = next;
-            }
-
-            return next;
-        }
+        Locate(key, sequence, out byte* next);
+        return next;
     }
 
     private byte* LastNodeBefore(ReadOnlySpan<byte> key, bool hasKey)
     {
-        unchecked
-        {
-            Beginning beginning = BeginningOf(key);
-            byte* node = _head;
-            for (int level = MaxHeight - 1; level >= 0; level--)
-            {
-                byte* next = Published.Read(Link(node, level));
-                while (next != null && (!hasKey || Compare(next, key, beginning) < 0))
-                {
-                    node = next;
-                    next = Published.Read(Link(node, level));
-                }
-            }
+        byte* node = hasKey ? Locate(key, ulong.MaxValue, out _) : _index.FindLast();
+        while (!hasKey && Next(node) != null) { node = Next(node); }
+        return node == _head ? null : node;
+    }
 
-            return node == _head ? null : node;
+    // Returns the nodes around a version of a key. The list decides, since the writer may be changing the index.
+    private byte* Locate(ReadOnlySpan<byte> key, ulong sequence, out byte* next)
+    {
+        while (true)
+        {
+            byte* node = _index.Find(key, sequence);
+            if (node != _head && !IsBefore(node, key, sequence)) { continue; }
+            for (int steps = 0; steps < MaxSteps; steps++, node = next)
+            {
+                next = Next(node);
+                if (next == null || !IsBefore(next, key, sequence)) { return node; }
+            }
         }
     }
 
-    private byte* Allocate(int payload, int height)
+    // Memory for a node or a page of the index.
+    public byte* Allocate(int length)
     {
-        int bytes = checked((height * sizeof(nint)) + sizeof(Header) + payload + 7) & ~7;
+        int bytes = (length + 7) & ~7;
         if (bytes > _freeBytes) { AddSlab(bytes); }
-        byte* node = _free + (height * sizeof(nint));
+        byte* node = _free;
         _free += bytes;
         _freeBytes -= bytes;
         Bytes += bytes;
@@ -423,37 +334,14 @@ internal sealed unsafe class MemTable : Shared
         _slabs.Clear();
     }
 
-    // One more level with a chance of one in four. Its own generator: the shape of the list is no one's secret or input.
-    private int RandomHeight()
-    {
-        unchecked
-        {
-            _random ^= _random << 13;
-            _random ^= _random >> 7;
-            _random ^= _random << 17;
-            ulong bits = _random >> 32;
-            int height = 1;
-            while (height < MaxHeight && (bits & 3) == 0)
-            {
-                height++;
-                bits >>= 2;
-            }
-
-            return height;
-        }
-    }
-
     /// <param name="Ranges">Lower bound -> upper bound; they lie apart from each other.</param>
     /// <param name="Hull">One range that has them all: most reads are elsewhere, and ask no further.</param>
     private sealed record DeletedRanges(MemTable Ranges, KeyRanges Hull);
 
-    // A key's first bytes as numbers: most comparisons end here.
-    private readonly record struct Beginning(ulong First, ulong Second, bool HasSecond);
-
     private struct Header
     {
         public ulong Sequence;
-        public ulong Prefix;
+        public nint Next;
         public int KeyLength;
         public int ValueLength; // -1: the key was deleted.
     }

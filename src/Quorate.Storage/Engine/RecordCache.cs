@@ -101,7 +101,9 @@ internal sealed class RecordCache
     public void PrefetchPlaces(ulong hash)
     {
         Prefetch(ref _written[MarkOf(hash)]);
-        Prefetch(ref _parts[hash >> 60].PlacesOf(hash)[0]);
+        Span<ulong> places = _parts[hash >> 60].PlacesOf(hash);
+        Prefetch(ref places[0]);
+        Prefetch(ref places[^1]); // An array is not aligned to cache lines.
     }
 
     /// <summary>Lets it fetch the record, once that is there. Without the lock: what has changed meanwhile is only fetched in vain.</summary>
@@ -109,24 +111,30 @@ internal sealed class RecordCache
     {
         ReadOnlySpan<byte> record = _parts[hash >> 60].RecordOf(hash);
         if (record.IsEmpty) { return; }
-        Prefetch(ref MemoryMarshal.GetReference(record));
-        Prefetch(ref MemoryMarshal.GetReference(record[Math.Min(record.Length - 1, LineBytes)..]));
+        for (int at = 0; at <= 2 * LineBytes && at < record.Length; at += LineBytes)
+        {
+            Prefetch(ref MemoryMarshal.GetReference(record[at..]));
+        }
     }
 
     /// <summary>A key's hash, by which it is found.</summary>
     public static ulong HashOf(ReadOnlySpan<byte> key) => BloomFilter.Hash(key);
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static unsafe void Prefetch<T>(ref T at)
     {
         if (Sse.IsSupported) { Sse.Prefetch0(Unsafe.AsPointer(ref at)); }
     }
 
     // Shorter keys are in no range that is noted by its start.
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static int StartOf(ReadOnlySpan<byte> key) => key.Length < StartBytes ? 0 : key[0] ^ key[StartBytes - 1];
 
     // Of the key, or of others that share its marks.
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private ulong LastWrite(ulong hash, ReadOnlySpan<byte> key) => Math.Max(Math.Max(_written[MarkOf(hash)], _deleted[StartOf(key)]), _since);
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private int MarkOf(ulong hash) => (int)(hash & (ulong)(_written.Length - 1));
 
     // Record: Head | key | value, from a multiple of eight on. Place: tag, 24 bits | where the record began, in eights since the beginning.
@@ -190,6 +198,7 @@ internal sealed class RecordCache
             return default;
         }
 
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
         public Span<ulong> PlacesOf(ulong hash) => _places.AsSpan((int)(hash & (ulong)((_places.Length / Ways) - 1)) * Ways, Ways);
 
         public void Add(ulong hash, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, ulong readAt)
@@ -236,7 +245,8 @@ internal sealed class RecordCache
 
         private bool IsThere(ulong place) => (long)((place & AtMask) << 3) + _ring.Length >= _end;
 
-        private int OffsetOf(ulong place) => (int)((long)((place & AtMask) << 3) % _ring.Length);
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        private int OffsetOf(ulong place) => (int)((long)((place & AtMask) << 3) & (_ring.Length - 1));
     }
 
     private struct Head

@@ -1,6 +1,6 @@
 // The engine's readers run on any thread. All that this needs of System.Threading is in this file; nothing of it decides
 // anything, so the engine stays deterministic when it is driven from one thread.
-#pragma warning disable RS0030 // Reference counts, one short lock and the publication of skip list nodes to readers.
+#pragma warning disable RS0030 // Reference counts, one short lock and the publication of memtable nodes to readers.
 namespace Quorate.Storage.Engine;
 
 /// <summary>Something that several threads hold on to and that is freed with its last reference. Born with one.</summary>
@@ -57,4 +57,12 @@ internal static unsafe class Published
     public static byte* Read(nint* slot) => (byte*)Volatile.Read(ref *slot);
 
     public static void Write(nint* slot, byte* value) => Volatile.Write(ref *slot, (nint)value);
+
+    public static byte* Read(ref nint slot) => (byte*)Volatile.Read(ref slot);
+
+    public static void Write(ref nint slot, byte* value) => Volatile.Write(ref slot, (nint)value);
+
+    public static int Read(int* count) => Volatile.Read(ref *count);
+
+    public static void Write(int* count, int value) => Volatile.Write(ref *count, value);
 }

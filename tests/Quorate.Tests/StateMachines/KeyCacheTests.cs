@@ -41,6 +41,23 @@ public sealed class KeyCacheTests
         Assert.DoesNotContain(model.Keys, key => cache.TryGet(KeyOf(key), out _, out _));
     }
 
+    // Goal: each miss costs a lookup in the files, so nearly all keys that are written repeatedly must be found.
+    [Fact]
+    public void It_finds_nearly_all_keys_of_a_hot_set()
+    {
+        var random = new Prng(3);
+        var cache = new KeyCache(new KeyCacheMemory(10_000_000, secret: 7));
+        int misses = 0;
+        for (int step = 0; step < 400_000; step++)
+        {
+            byte[] key = KeyOf(random.Below(23_000));
+            if (!cache.TryGet(key, out _, out _) && step >= 300_000) { misses++; }
+            cache.Set(key, step, version: 1, lease: 0);
+        }
+
+        Assert.InRange(misses, 0, 1000);
+    }
+
     // Goal: keys that are written once, as when a store is filled, do not take memory that nobody will need.
     [Fact]
     public void It_does_not_grow_for_keys_that_nobody_asks_for()

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Quorate.Core;
 
 namespace Quorate.Redis.Machine;
@@ -14,7 +15,14 @@ public sealed class Arguments
     public int Count { get; private set; }
 
     /// <summary>One of them; the name is the first.</summary>
-    public ReadOnlySpan<byte> this[int index] => Memory(index).Span;
+    public ReadOnlySpan<byte> this[int index]
+    {
+        get
+        {
+            ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual(index, Count);
+            return _bytes.Span.Slice(_parts[index].Start, _parts[index].Length);
+        }
+    }
 
     /// <summary>The same, to be kept as long as the buffer.</summary>
     public ReadOnlyMemory<byte> Memory(int index)
@@ -57,6 +65,7 @@ public sealed class Arguments
     public void Rebase(ReadOnlyMemory<byte> bytes) => _bytes = bytes;
 
     /// <summary>Adds a part of the buffer.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void Add(int start, int length)
     {
         if (Count == _parts.Length) { Array.Resize(ref _parts, Count * 2); }
@@ -88,7 +97,8 @@ public sealed class Arguments
     public void Write(ByteWriter to)
     {
         to.VarUInt((ulong)Count);
-        for (int i = 0; i < Count; i++) { to.Bytes(this[i]); }
+        ReadOnlySpan<byte> bytes = _bytes.Span;
+        foreach ((int start, int length) in _parts.AsSpan(0, Count)) { to.Bytes(bytes.Slice(start, length)); }
     }
 
     /// <summary>Reads what <see cref="Write"/> wrote.</summary>

@@ -76,6 +76,67 @@ public sealed class MemTableTests
         }
     }
 
+    // Goal: an insert reads few other nodes, each of which is a cache miss, however long the keys' common prefix is.
+    [Theory]
+    [InlineData(0, 0.1)]
+    [InlineData(8, 6)]
+    [InlineData(100, 6)]
+    public void An_insert_compares_few_keys(int prefixBytes, double mostReads)
+    {
+        const int Keys = 50_000;
+        var random = new Prng(7);
+        var table = new MemTable();
+        for (ulong sequence = 1; sequence <= Keys; sequence++)
+        {
+            table.Add(sequence, [.. new byte[prefixBytes], .. BitConverter.GetBytes(random.Next())], [], false);
+        }
+
+        long reads = table.KeyReads;
+        table.Release();
+        Assert.InRange((double)reads / Keys, 0, mostReads);
+    }
+
+    // Property: a reader finds exactly the version that it asks for, while the writer shifts and splits index pages.
+    [Theory]
+    [InlineData(3)]
+    [InlineData(50_000)]
+    public async Task Readers_find_every_version_while_the_index_changes(int distinctKeys)
+    {
+        var random = new Prng(11);
+        byte[][] keys =
+            [.. Enumerable.Range(0, 3000)
+                .Select(_ => (byte[])[.. "a long prefix"u8, .. Key(random.Below(distinctKeys))])];
+        for (int round = 0; round < 100; round++)
+        {
+            var table = new MemTable();
+            int written = 0;
+            var writer = Task.Run(
+                () =>
+                {
+                    for (int i = 0; i < keys.Length; Volatile.Write(ref written, ++i))
+                    {
+                        table.Add((ulong)i + 1, keys[i], BitConverter.GetBytes(i), isTombstone: false);
+                    }
+                },
+                TestContext.Current.CancellationToken);
+            while (!writer.IsCompleted)
+            {
+                if (Volatile.Read(ref written) is > 0 and int count) { AssertFinds(table, keys, random.Below(count)); }
+            }
+
+            await writer;
+            AssertFinds(table, keys, random.Below(keys.Length));
+            table.Release();
+        }
+    }
+
+    private static unsafe void AssertFinds(MemTable table, byte[][] keys, int number)
+    {
+        byte* first = table.FirstFrom(keys[number], (ulong)number + 1);
+        Assert.True(first != null && BitConverter.ToInt32(MemTable.Value(first)) == number);
+        Assert.True(first == table.LastBefore([.. keys[number], 0], hasKey: true, (ulong)number + 1));
+    }
+
     private static byte[] Key(int number) => Encoding.ASCII.GetBytes($"{number:000000}v");
 
     private static bool MayContain(MemTable table, int number) => table.MayContain(BloomFilter.Hash(Key(number).AsSpan(0, 6)));

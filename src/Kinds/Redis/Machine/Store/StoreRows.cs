@@ -165,15 +165,15 @@ internal static class StoreRows
 
     private static void Prefix(ByteWriter to, int slot, byte kind)
     {
-        Slot(to, slot);
-        to.U8(kind);
+        to.Clear();
+        BinaryPrimitives.WriteInt32BigEndian(to.Reserve(PrefixBytes), (0x02 << 24) | ((ushort)slot << 8) | kind);
     }
 
     private static void Hash(ByteWriter to, ulong hash)
     {
-        Span<byte> bytes = stackalloc byte[8];
-        BinaryPrimitives.WriteUInt64BigEndian(bytes, hash);
-        to.Raw(bytes[^HashBytes..]);
+        Span<byte> bytes = to.Reserve(HashBytes);
+        bytes[0] = unchecked((byte)(hash >> 32));
+        BinaryPrimitives.WriteUInt32BigEndian(bytes[1..], unchecked((uint)hash));
     }
 
     private static ulong ReadHash(ReadOnlySpan<byte> bytes)
