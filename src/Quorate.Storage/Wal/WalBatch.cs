@@ -80,7 +80,18 @@ public sealed class WalBatch
         _count += other._count;
     }
 
-    internal uint BodyCrc() => Crc32C.Compute(_bytes.Written[BatchHeader.Bytes..]);
+    /// <summary>Fills in the checksum of each record, and returns that of all records.</summary>
+    internal uint SealRecords()
+    {
+        int offset = BatchHeader.Bytes;
+        foreach (ref readonly WalRecord record in Records)
+        {
+            WalRecord.Seal(_bytes.Patch(offset, record.Bytes));
+            offset += record.Bytes;
+        }
+
+        return Crc32C.Compute(_bytes.Written[BatchHeader.Bytes..]);
+    }
 
     /// <summary>Header, records and padding, as they go to disk in one write.</summary>
     internal ReadOnlySpan<byte> Seal(in BatchHeader header)

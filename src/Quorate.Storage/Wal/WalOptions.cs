@@ -9,11 +9,14 @@ public sealed record WalOptions
     /// <summary>What a new log begins with: 1 MiB of 64.</summary>
     internal int LeastSegmentBytes => Math.Max(16 * 1024, SegmentBytes / 64 / 4096 * 4096);
 
-    /// <summary>Freed segments kept for reuse, the prepared one not counted. Default: 2; our own choice.</summary>
-    public int SpareSegments { get; init; } = 2;
+    /// <summary>
+    /// Freed segments kept for reuse, the prepared one not counted. Default: 4, which is as many as an idle shard frees
+    /// at once. With fewer, the log would delete segments and fill new ones with zeros.
+    /// </summary>
+    public int SpareSegments { get; init; } = 4;
 
-    /// <summary>A shard that still needs a segment this many segments behind the newest is rewritten. Default: 8; our own choice.</summary>
-    public int MaxSegmentsBehind { get; init; } = 8;
+    /// <summary>A shard that still needs a segment this many segments behind the newest is rewritten. Default: 3; our own choice.</summary>
+    public int MaxSegmentsBehind { get; init; } = 3;
 
     /// <summary>
     /// Random number that marks every batch of a log; used only when the log is created, read from disk ever after. It

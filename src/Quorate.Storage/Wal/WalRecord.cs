@@ -72,9 +72,12 @@ internal readonly record struct WalRecord(
         int bytes = writer.Length - start;
         Span<byte> record = writer.Patch(start, bytes);
         BinaryPrimitives.WriteUInt32LittleEndian(record, (uint)(bytes - PrefixBytes));
-        BinaryPrimitives.WriteUInt32LittleEndian(record[4..], Checksum(record));
         return this with { Bytes = bytes };
     }
+
+    /// <summary>Fills in the checksum, which <see cref="WriteTo"/> leaves to the thread that writes the log.</summary>
+    public static void Seal(Span<byte> record) =>
+        BinaryPrimitives.WriteUInt32LittleEndian(record[4..], Checksum(record));
 
     /// <summary>Reads the record at the start of these bytes.</summary>
     /// <returns>What is wrong with it; null if nothing is.</returns>

@@ -224,7 +224,7 @@ public sealed partial class WriteAheadLog : IDisposable
             FirstLive = _firstLive,
             SegmentBytes = (uint)Current.Length,
             BodyBytes = (uint)batch.Bytes,
-            BodyCrc = batch.BodyCrc(),
+            BodyCrc = batch.SealRecords(),
         };
         _file!.Write(position.Offset, batch.Seal(header));
         _periodBytes += header.End - Current.End;

@@ -8,7 +8,8 @@ namespace Quorate.Tests.Storage.Wal;
 
 public sealed class WriteAheadLogTests
 {
-    private static readonly WalOptions Small = new() { SegmentBytes = 16 * 1024, MaxSegmentsBehind = 4 };
+    private static readonly WalOptions Small =
+        new() { SegmentBytes = 16 * 1024, SpareSegments = 2, MaxSegmentsBehind = 4 };
 
     private readonly SimDisk _disk = new();
     private readonly WalBatch _batch = new();
@@ -190,6 +191,24 @@ public sealed class WriteAheadLogTests
 
         Assert.InRange(log.Segments, 5, 12);
         AssertHolds(_model);
+    }
+
+    // Goal: a segment that is deleted must later be filled with zeros again, which doubles what the log writes.
+    [Fact]
+    public void A_busy_log_beside_an_idle_shard_reuses_all_its_segments()
+    {
+        using var log = WriteAheadLog.Open(_disk, "wal", new() { SegmentBytes = Small.SegmentBytes }, out _);
+        _model.Entry(_batch, 2, 1, 1, [1]);
+        var sizes = new HashSet<long>();
+        for (ulong i = 1; i <= 500; i++)
+        {
+            _model.Entry(_batch, 1, i, 1, new byte[2000]);
+            _model.Release(_batch, 1, i, 1);
+            WriteSync(log);
+            if (i > 100) { sizes.Add(log.DiskBytes); }
+        }
+
+        Assert.Single(sizes);
     }
 
     [Fact]
