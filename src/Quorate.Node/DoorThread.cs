@@ -21,6 +21,13 @@ public static class DoorThread
     [ThreadStatic]
     private static NodeLoop? _owedTurn;
 
+    [ThreadStatic]
+    private static int _owedCommands;
+
+    [ThreadStatic]
+    private static long _owedBytes;
+
+    private const int MaxInlineBytes = 16 * 1024;
     private const int MostTurns = 16; // That one call of DoOwed runs: clients who ask again and again do not hold the thread for ever.
 
     /// <summary>
@@ -80,8 +87,18 @@ public static class DoorThread
     internal static bool TryOwe(NodeLoop loop)
     {
         if (_waits is null || _owedTurn is not null) { return false; }
-        _owedTurn = loop;
+        (_owedTurn, _owedCommands, _owedBytes) = (loop, 0, 0);
         return true;
+    }
+
+    // Much work from several clients goes to the loop's own thread, so that parsing, syncing and applying overlap.
+    internal static void NoteProposal(int bytes)
+    {
+        if (_owedTurn is not { } loop) { return; }
+        (_owedCommands, _owedBytes) = (_owedCommands + 1, _owedBytes + bytes);
+        if (_owedCommands == 1 || _owedBytes <= MaxInlineBytes) { return; }
+        _owedTurn = null;
+        loop.LeaveHelp();
     }
 
     // True: this thread will call SyncHere.

@@ -39,4 +39,8 @@ public sealed record PeerCounters(
 public sealed record NodeCounters(
     LatencySummary Syncs, int SyncQueueBatches, long SyncQueueBytes, int InboxRequests, long InboxBytes, int JobsWaiting,
     int JobsRunning, long LoopTurns, long SkippedTicks, long FreeBytes, bool DiskNearlyFull, long MergeRate, TimeSpan MergesWaited,
-    IReadOnlyList<PeerCounters> Peers);
+    IReadOnlyList<PeerCounters> Peers)
+{
+    /// <summary>The CPU time of the loop's turns, estimated from a sample.</summary>
+    public TimeSpan LoopCpuTime { get; init; }
+}

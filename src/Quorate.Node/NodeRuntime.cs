@@ -430,7 +430,10 @@ public sealed class NodeRuntime : INodeClient, IRecoverableNode, IReaderThread, 
         return new NodeCounters(
             _syncLatency.Read(), syncBatches, syncBytes, requests, requestBytes, waiting, running, _loop.Turns,
             _loop.SkippedTicks, _space.FreeBytes, _space.IsNearlyFull, _pace.Rate, _pace.Waited,
-            [.. _network.Links.Values.Select(link => Counters(link.Peer, link.Counts) with { RoundTrips = _roundTrips.Look(link.Peer, link.RoundTrip) })]);
+            [.. _network.Links.Values.Select(link => Counters(link.Peer, link.Counts) with { RoundTrips = _roundTrips.Look(link.Peer, link.RoundTrip) })])
+        {
+            LoopCpuTime = _loop.CpuTime,
+        };
     }
 
     /// <summary>Stops gracefully: hands leaderships over, makes durable what was taken, closes. Bounded by the stop timeout.</summary>
@@ -453,6 +456,7 @@ public sealed class NodeRuntime : INodeClient, IRecoverableNode, IReaderThread, 
         RequestOutcome? refusal = _inbox.PostRequest(new InboxItem(InboxKind.Proposal, request), command.Length, out bool helps);
         if (refusal is { } outcome) { request.Refuse(outcome); }
         if (helps && !DoorThread.TryOwe(_loop)) { _loop.Help(); }
+        DoorThread.NoteProposal(command.Length);
         return request.Task;
     }
 
@@ -478,7 +482,6 @@ public sealed class NodeRuntime : INodeClient, IRecoverableNode, IReaderThread, 
             new("peer-address", string.Join(',', _network.Locals)), new("data-directory", _options.DataDirectory));
         _sync.Start();
         _jobs.Start();
-        _pace.Start(Supervisor);
         _loop.Start(_core, _network, _sync, _jobs);
         _network.Start();
         _loopChecks = Supervisor.Every("loop-watch", TimeSpan.FromSeconds(1), _health.CheckLoop);

@@ -25,6 +25,12 @@ public sealed partial class NodeCore
     /// <summary>Times that a sleeping replica has closed its files. Any thread.</summary>
     public long Rested { get; internal set; }
 
+    /// <summary>True while all replicas sleep. The host may then run <see cref="TicksBeforeHeartbeat"/> late.</summary>
+    public bool IsDormant => _awake.Count + _toFlush.Count + _inFlight.Count == 0 && !_isStopping;
+
+    /// <summary>The number of ticks before the one that sends the next heartbeat.</summary>
+    public int TicksBeforeHeartbeat => (int)(Config.Raft.HeartbeatTicks - 1 - (Now % Config.Raft.HeartbeatTicks));
+
     /// <summary>True if there is a replica of the shard, and it sleeps.</summary>
     public bool IsAsleep(ShardId shard) => FindReplica(shard) is { IsAsleep: true };
 

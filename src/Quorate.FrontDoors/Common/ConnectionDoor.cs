@@ -99,20 +99,21 @@ internal abstract class ConnectionDoor<T>(ConnectionDoorOptions options) : IMovi
     /// created again. The task runs until the server stops.
     /// </summary>
     /// <param name="keyspace">The keyspace.</param>
-    /// <param name="interval">The time between two checks.</param>
+    /// <param name="interval">The time between two checks until the address is first published.</param>
     /// <param name="tryPublish">Stores the address in the shard. If it returns false, it is called again.</param>
     protected async Task AdvertiseAsync(T keyspace, TimeSpan interval, Func<ShardId, Task<bool>> tryPublish)
     {
         ShardId published = default;
-        using var timer = new PeriodicTimer(interval);
-        do
+        while (true)
         {
             if (keyspace.Exists && keyspace.Find() is { } shard && shard != published
                 && await tryPublish(shard).ConfigureAwait(false))
             {
                 published = shard;
             }
+
+            TimeSpan pause = published == default ? interval : TimeSpan.FromSeconds(1);
+            await Task.Delay(pause, UpkeepTime.Shared, Stops).ConfigureAwait(false);
         }
-        while (await timer.WaitForNextTickAsync(Stops).ConfigureAwait(false));
     }
 }

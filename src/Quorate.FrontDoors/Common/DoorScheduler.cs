@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Quorate.Node.Health;
 
 namespace Quorate.FrontDoors.Common;
 
@@ -21,6 +22,10 @@ internal class DoorScheduler : TimeProvider
 
     /// <summary>Waits. The caller continues on the thread of the timer.</summary>
     public Task DelayAsync(TimeSpan time, CancellationToken stop = default) => Task.Delay(time, this, stop);
+
+    /// <summary>Waits about this long between passes of background work; see <see cref="UpkeepTime"/>.</summary>
+    public Task NextPassAsync(TimeSpan period, CancellationToken stop) =>
+        Task.Delay(period, this == Pool ? UpkeepTime.Shared : this, stop);
 
     /// <summary>Does it soon, never at once.</summary>
     public virtual void Begin(Action work) => ThreadPool.UnsafeQueueUserWorkItem(static next => next(), work, preferLocal: false);

@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Quorate.FrontDoors.Common;
 using Quorate.Node;
+using Quorate.Node.Loop;
 using Quorate.Node.Sockets;
 using ReadResult = System.IO.Pipelines.ReadResult;
 
@@ -40,10 +41,11 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
     private readonly SocketThreads _threads;
     private readonly long _id;
     private readonly int _bulkRoom;
-    private readonly Turn _reading = new();
-    private readonly Turn _sending = new();
+    private readonly Turn _reading = new(followsAnswers: false);
+    private readonly Turn _sending = new(followsAnswers: true);
     private readonly Pipe _input;
     private readonly Pipe _output;
+    private readonly SocketWriter _writer;
     private readonly CancellationTokenSource _closed = new();
     private readonly TaskCompletionSource _hasReceivedAll = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile TaskCompletionSource _isWritable = new();
@@ -70,7 +72,8 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
         _output = new Pipe(Options(_sending, allowance.Bytes, memory));
         _bulkRoom = (allowance.Bytes / 2) + 1; // The pool rounds this up to the allowance.
         Features.Set(allowance);
-        Transport = new Ends(_input.Reader, _output.Writer);
+        _writer = new SocketWriter(_output.Writer, socket.SafeHandle);
+        Transport = new Ends(_input.Reader, _writer);
         LocalEndPoint = socket.LocalEndPoint;
         RemoteEndPoint = socket.RemoteEndPoint;
         ConnectionClosed = _closed.Token;
@@ -262,6 +265,7 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
                     await SendAsync(part, moreFollows: left > 0).ConfigureAwait(false);
                 }
 
+                _writer.NoteSent(read.Buffer.Length);
                 _output.Reader.AdvanceTo(read.Buffer.End);
                 if (read.IsCompleted) { break; }
             }
@@ -322,8 +326,10 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
         public PipeWriter Output => output;
     }
 
-    private sealed class Turn : PipeScheduler
+    // A pipe has one reader, so at most one continuation waits here.
+    private sealed class Turn(bool followsAnswers) : PipeScheduler, IThreadPoolWorkItem
     {
+        private (Action<object?> Action, object? State) _next;
         private volatile bool _isInline;
 
         public bool IsInline
@@ -333,8 +339,22 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
 
         public override void Schedule(Action<object?> action, object? state)
         {
-            if (_isInline) { action(state); }
-            else { System.Threading.ThreadPool.UnsafeQueueUserWorkItem(action, state, preferLocal: false); }
+            if (_isInline)
+            {
+                action(state);
+                return;
+            }
+
+            _next = (action, state);
+            if (followsAnswers && BriefAnswers.TryFollow(this)) { return; }
+            System.Threading.ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+        }
+
+        public void Execute()
+        {
+            (Action<object?> action, object? state) = _next;
+            _next = default;
+            action(state);
         }
     }
 }

@@ -39,7 +39,7 @@ internal sealed class TransactionReconciler(INodeClient node, DoorScheduler sche
     {
         while (true)
         {
-            await scheduler.DelayAsync(Period, stop).ConfigureAwait(false);
+            await scheduler.NextPassAsync(Period, stop).ConfigureAwait(false);
             if (node.Level < FeatureLevel.Transactions) { continue; }
             foreach (ShardId shard in node.Keyspaces.Shards.Prepend(ShardId.First))
             {

@@ -43,6 +43,8 @@ internal static partial class Libc
 
     private const int OwnerOnly = 0x180; // 0600.
 
+    private const int OfThread = 3; // CLOCK_THREAD_CPUTIME_ID.
+
     private const int SinceStart = 7; // CLOCK_BOOTTIME.
 
     public static SafeFileHandle OpenDirectory(string path) => Open(path, ReadOnlyCloseOnExec, mode: 0);
@@ -81,17 +83,21 @@ internal static partial class Libc
     /// <summary>Milliseconds since the machine was started, also those in which it slept or this process stood still.</summary>
     public static long MillisecondsSinceStart() => OperatingSystem.IsWindows()
         ? Stopwatch.GetTimestamp() / (Stopwatch.Frequency / 1000) // Its counter goes on while the machine sleeps.
-        : MillisecondsByKernel();
+        : ByKernel(SinceStart).Ticks / TimeSpan.TicksPerMillisecond;
+
+    /// <summary>This thread's CPU time. Windows counts it too coarsely, so elapsed time stands in.</summary>
+    public static TimeSpan ThreadTime() =>
+        OperatingSystem.IsWindows() ? Stopwatch.GetElapsedTime(0) : ByKernel(OfThread);
 
     // Apart, since a call without a transition is bound as soon as the method around it is compiled.
-    private static unsafe long MillisecondsByKernel()
+    private static unsafe TimeSpan ByKernel(int clock)
     {
         TimeSpec time;
-        Invariant.Holds(GetTime(SinceStart, &time) == 0, $"the system has no clock of kind {SinceStart}");
-        return (time.Seconds * 1000) + (time.Nanoseconds / 1_000_000);
+        Invariant.Holds(GetTime(clock, &time) == 0, $"the system has no clock of kind {clock}");
+        return new((time.Seconds * TimeSpan.TicksPerSecond) + (time.Nanoseconds / TimeSpan.NanosecondsPerTick));
     }
 
-    // The system answers it without a change into the kernel, in some 20 ns.
+    // It never blocks. The time since the start needs no system call, and takes about 20 ns.
     [LibraryImport("libc", EntryPoint = "clock_gettime")]
     [SuppressGCTransition]
     private static unsafe partial int GetTime(int clock, TimeSpec* time);

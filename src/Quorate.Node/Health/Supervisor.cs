@@ -84,7 +84,7 @@ public sealed class Supervisor(INodeLog log, TimeProvider time) : IDisposable
     /// <param name="action">The action. A call may still be running after the disposal.</param>
     public IDisposable Every(string name, TimeSpan period, Action action)
     {
-        var timer = new PeriodicTimer(period, time);
+        var timer = new PeriodicTimer(period, time == TimeProvider.System ? UpkeepTime.Shared : time);
         _ = RunAsync(name, async () =>
         {
             while (await timer.WaitForNextTickAsync().ConfigureAwait(false)) { action(); }

@@ -10,7 +10,10 @@ namespace Quorate.Node.Loop;
 internal static class BriefAnswers
 {
     private const int MostAtDoor = 64; // The others are for the pool, which answers at the same time.
+    private const int GroupSize = 32;
     private const long PoolMilliseconds = 1000;
+
+    private static readonly SpareRequests<Group> SpareGroups = new();
 
     private static long _lastWait = -PoolMilliseconds; // By Environment.TickCount64.
 
@@ -29,7 +32,18 @@ internal static class BriefAnswers
     [ThreadStatic]
     private static List<IThreadPoolWorkItem>? _spare;
 
-    public static void BeginHelp() => _isHelping = true;
+    [ThreadStatic]
+    private static bool _isInTurn;
+
+    [ThreadStatic]
+    private static Group? _group;
+
+    // The answers that this thread has yet to write must not wait for the turn.
+    public static void BeginHelp()
+    {
+        PassOn();
+        _isHelping = true;
+    }
 
     // True: it is executed by EndHelp.
     // mayRead: the answer looks at a view. readsDisk: it will likely wait for the disk; then others are not to wait for it.
@@ -49,28 +63,79 @@ internal static class BriefAnswers
         if (_ended is not { Count: > 0 } ended) { return; }
         _ended = _spare; // Who is answered may ask again at once, and this thread help again.
         _spare = null;
-        // Who may be bringing a request here is another than whose answer follows.
-        IInlineCaller? caller = DoorThread.Caller;
-        DoorThread.Caller = null;
-        try
-        {
-            _answering = ended;
-            for (_next = 0; _next < ended.Count;) { ended[_next++].Execute(); }
-        }
-        finally
-        {
-            _answering = null;
-            DoorThread.Caller = caller;
-            ended.Clear();
-            _spare = ended;
-        }
+        Answer(ended);
+        _spare = ended;
+    }
+
+    public static void BeginTurn() => _isInTurn = true;
+
+    // True: the reply to a write joins others of this turn, so that one thread of the pool wakes up for all of them.
+    public static bool TryGroup(IThreadPoolWorkItem ended)
+    {
+        if (!_isInTurn) { return false; }
+        Group group = _group ??= SpareGroups.Take() ?? new();
+        group.Ended.Add(ended);
+        if (group.Ended.Count == GroupSize) { QueueGroup(); }
+        return true;
+    }
+
+    public static void EndTurn()
+    {
+        _isInTurn = false;
+        QueueGroup();
+    }
+
+    // True: this thread sends after the answers that it is writing, so that they share one system call.
+    public static bool TryFollow(IThreadPoolWorkItem send)
+    {
+        _answering?.Add(send);
+        return _answering is not null;
     }
 
     // The thread is about to wait for the disk: the answers behind this one do not.
     public static void NoteWait()
     {
-        if (_answering is not { } answering) { return; }
+        if (_answering is null) { return; }
         Volatile.Write(ref _lastWait, Environment.TickCount64);
+        PassOn();
+    }
+
+    private static void PassOn()
+    {
+        if (_answering is not { } answering) { return; }
         while (_next < answering.Count) { ThreadPool.UnsafeQueueUserWorkItem(answering[_next++], preferLocal: false); }
+    }
+
+    private static void QueueGroup()
+    {
+        if (_group is { } group) { ThreadPool.UnsafeQueueUserWorkItem(group, preferLocal: false); }
+        _group = null;
+    }
+
+    // An answered caller may send its next request, run a turn and come here again.
+    private static void Answer(List<IThreadPoolWorkItem> ended)
+    {
+        (IInlineCaller?, List<IThreadPoolWorkItem>?, int) outer = (DoorThread.Caller, _answering, _next);
+        (DoorThread.Caller, _answering, _next) = (null, ended, 0);
+        try
+        {
+            while (_next < ended.Count) { ended[_next++].Execute(); }
+        }
+        finally
+        {
+            (DoorThread.Caller, _answering, _next) = outer;
+            ended.Clear();
+        }
+    }
+
+    private sealed class Group : IThreadPoolWorkItem
+    {
+        public List<IThreadPoolWorkItem> Ended { get; } = [];
+
+        public void Execute()
+        {
+            Answer(Ended);
+            SpareGroups.Give(this);
+        }
     }
 }

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Quorate.Node.Health;
 
 namespace Quorate.Node.Loop;
 
@@ -19,7 +18,7 @@ internal sealed class JobPace : IDisposable
     private readonly LatencyCounter _syncs;
     private readonly Func<int> _pressure;
     private readonly long[] _lastSyncs = new long[2]; // Count and ticks at the last look.
-    private IDisposable? _timer;
+    private long _lookedAt;
     private long _rate = PaceTuner.Unlimited;
     private double _due; // When the next write may begin, in seconds of the stopwatch.
     private long _waitedTicks;
@@ -39,18 +38,13 @@ internal sealed class JobPace : IDisposable
     public bool IsLimiting { get; }
 
     // Bytes a second that merges may write now.
-    public long Rate => Volatile.Read(ref _rate);
+    public long Rate
+    {
+        get { lock (_gate) { return CurrentRate(); } }
+    }
 
     // How long merges have waited here, in all.
     public TimeSpan Waited => new(Volatile.Read(ref _waitedTicks));
-
-    public void Start(Supervisor supervisor)
-    {
-        if (IsLimiting)
-        {
-            _timer = supervisor.Every("merge-pace", TimeSpan.FromMilliseconds(PeriodMilliseconds), Look);
-        }
-    }
 
     // Runs something at this pace.
     public void Run(Action job)
@@ -67,8 +61,8 @@ internal sealed class JobPace : IDisposable
         {
             double now = Now();
             double begin = Math.Max(now, _due);
-            _due = _rate == PaceTuner.Unlimited ? now : begin + ((double)bytes / _rate);
-            while (!_isStopping && _rate != PaceTuner.Unlimited && (now = Now()) < begin)
+            _due = CurrentRate() == PaceTuner.Unlimited ? now : begin + ((double)bytes / _rate);
+            while (!_isStopping && CurrentRate() != PaceTuner.Unlimited && (now = Now()) < begin)
             {
                 long before = Stopwatch.GetTimestamp();
                 Monitor.Wait(_gate, Math.Clamp((int)((begin - now) * 1000), 1, PeriodMilliseconds));
@@ -80,7 +74,6 @@ internal sealed class JobPace : IDisposable
     // Jobs that are out run to their end as fast as they can.
     public void Dispose()
     {
-        _timer?.Dispose();
         lock (_gate)
         {
             _isStopping = true;
@@ -88,19 +81,18 @@ internal sealed class JobPace : IDisposable
         }
     }
 
-    private void Look()
+    // The caller holds the lock. No timer does this, so an idle member does not wake up for it.
+    private long CurrentRate()
     {
-        int pressure = _pressure();
+        if (!IsLimiting || Environment.TickCount64 - _lookedAt < PeriodMilliseconds) { return _rate; }
+        _lookedAt = Environment.TickCount64;
         LatencySummary syncs = _syncs.Read();
-        lock (_gate)
-        {
-            long count = syncs.Count - _lastSyncs[0];
-            long ticks = syncs.Total.Ticks - _lastSyncs[1];
-            (_lastSyncs[0], _lastSyncs[1]) = (syncs.Count, syncs.Total.Ticks);
-            _rate = _tuner.Next(new(pressure, count, count > 0 ? new TimeSpan(ticks / count) : TimeSpan.Zero));
-            if (_rate == PaceTuner.Unlimited) { _due = 0; }
-            Monitor.PulseAll(_gate);
-        }
+        long count = syncs.Count - _lastSyncs[0];
+        long ticks = syncs.Total.Ticks - _lastSyncs[1];
+        (_lastSyncs[0], _lastSyncs[1]) = (syncs.Count, syncs.Total.Ticks);
+        _rate = _tuner.Next(new(_pressure(), count, count > 0 ? new TimeSpan(ticks / count) : TimeSpan.Zero));
+        if (_rate == PaceTuner.Unlimited) { _due = 0; }
+        return _rate;
     }
 
     private static double Now() => (double)Stopwatch.GetTimestamp() / Stopwatch.Frequency;

@@ -24,6 +24,9 @@ internal interface ILoopCall
 internal sealed class NodeLoop : INodeHost, IPeerReceiver
 {
     private const int MostTurnsAtDoor = 8;
+    private const int TurnsPerSample = 13; // A prime, because turns repeat in short cycles.
+    private const int StatusesPerTick = 8; // More are published less often. A new leader is always published at once.
+    private const int TicksAfterJob = 10; // A job's successor often starts at the next tick.
 
     private readonly LargeCommandTurn _largeTurn = new();
     private readonly Inbox _inbox;
@@ -47,6 +50,9 @@ internal sealed class NodeLoop : INodeHost, IPeerReceiver
     private bool _statusUrgent;
     private long _stopUntil = long.MaxValue;
     private long _turns;
+    private long _cpuTicks;
+    private int _statusWait; // In ticks.
+    private int _jobTicks; // Left of TicksAfterJob.
 
     public NodeLoop(
         Inbox inbox, INodeLog log, TimeProvider wallClock, TickClock clock, LoopGuard guard, Action<Exception> failed)
@@ -68,6 +74,9 @@ internal sealed class NodeLoop : INodeHost, IPeerReceiver
 
     public long Turns => Volatile.Read(ref _turns);
 
+    // An estimate from a sample of the turns, whichever thread has run them.
+    public TimeSpan CpuTime => new(Volatile.Read(ref _cpuTicks));
+
     public long SkippedTicks => _clock.Skipped;
 
     public ShardStatus? StatusOf(ShardId shard) => _statuses.GetValueOrDefault(shard);
@@ -76,6 +85,10 @@ internal sealed class NodeLoop : INodeHost, IPeerReceiver
 
     // The highest ShardStatus.WritePressure of all.
     public int MostPressure => _mostPressure;
+
+    private bool MayPostpone => _jobTicks == 0 && _core!.IsDormant;
+
+    private int PostponableTicks => MayPostpone ? _core!.TicksBeforeHeartbeat : 0;
 
     public void Start(NodeCore core, PeerNetwork network, SyncThread sync, JobThreads jobs)
     {
@@ -160,7 +173,7 @@ internal sealed class NodeLoop : INodeHost, IPeerReceiver
         bool hasMore = true; // Opening may have left something to do.
         while (!_guard.HasFailed)
         {
-            hasMore = RunTurn(core, _inbox.Take(hasMore ? 0 : _clock.MillisecondsLeft()));
+            hasMore = RunTurn(core, _inbox.Take(hasMore ? 0 : _clock.MillisecondsLeft(PostponableTicks)));
             if (_stopUntil != long.MaxValue && (core.ReadyToStop || Environment.TickCount64 >= _stopUntil)) { return; }
         }
     }
@@ -185,7 +198,8 @@ internal sealed class NodeLoop : INodeHost, IPeerReceiver
         }
         finally
         {
-            _inbox.EndHelp(hasMore || _stopUntil != long.MaxValue || _guard.HasFailed);
+            bool sleepsTooLong = _clock.IsPostponed && !MayPostpone;
+            _inbox.EndHelp(hasMore || sleepsTooLong || _stopUntil != long.MaxValue || _guard.HasFailed);
             BriefAnswers.EndHelp();
         }
     }
@@ -197,9 +211,11 @@ internal sealed class NodeLoop : INodeHost, IPeerReceiver
     private bool RunTurn(NodeCore core, ReadOnlySpan<InboxItem> items)
     {
         _guard.Times.BeginTurn();
+        TimeSpan? began = _turns % TurnsPerSample == 0 ? Libc.ThreadTime() : null;
 
         // Time first: what waited through a pause must not be answered as if no time had passed.
         int ticks = _clock.TakeDue();
+        _jobTicks = Math.Max(0, _jobTicks - ticks);
         for (int i = 0; i < ticks; i++) { core.Tick(_wallClock.GetUtcNow().ToUnixTimeMilliseconds(), Libc.MillisecondsSinceStart()); }
         foreach (ref readonly InboxItem item in items)
         {
@@ -207,9 +223,14 @@ internal sealed class NodeLoop : INodeHost, IPeerReceiver
             Handle(core, item);
         }
 
-        bool hasMore = core.Flush();
+        bool hasMore;
+        BriefAnswers.BeginTurn();
+        try { hasMore = core.Flush(); }
+        finally { BriefAnswers.EndTurn(); }
         _turns++;
-        if (_statusUrgent || (_statusChanged && ticks > 0)) { PublishStatus(core); }
+        _statusWait = Math.Max(0, _statusWait - ticks);
+        if (_statusUrgent || (_statusChanged && ticks > 0 && _statusWait == 0)) { PublishStatus(core); }
+        if (began is { } since) { _cpuTicks += (Libc.ThreadTime() - since).Ticks * TurnsPerSample; }
         return hasMore;
     }
 
@@ -234,7 +255,10 @@ internal sealed class NodeLoop : INodeHost, IPeerReceiver
                 break;
             case InboxKind.Disconnected: core.Disconnected(item.Peer); break;
             case InboxKind.Persisted: core.Persisted((WalBatch)item.Subject!); break;
-            case InboxKind.JobDone: core.JobDone((NodeJob)item.Subject!, (Exception?)item.Detail); break;
+            case InboxKind.JobDone:
+                _jobTicks = TicksAfterJob;
+                core.JobDone((NodeJob)item.Subject!, (Exception?)item.Detail);
+                break;
             case InboxKind.Call: ((ILoopCall)item.Subject!).Run(core); break;
             default: throw Invariant.Unreachable(item.Kind);
         }
@@ -269,6 +293,7 @@ internal sealed class NodeLoop : INodeHost, IPeerReceiver
             else { _pressures.Remove(shard); }
         }
 
+        _statusWait = Math.Min(_news.Count / StatusesPerTick, TickClock.MostAtOnce);
         _news.Clear();
         _mostPressure = _pressures.Count == 0 ? 0 : _pressures.Values.Max();
     }

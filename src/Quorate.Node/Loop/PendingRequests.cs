@@ -162,7 +162,8 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
     private void End(in ProposeResult result)
     {
         _result = result;
-        if (!_isBrief || !BriefAnswers.TryKeep(this, mayRead: false)) { ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: true); }
+        if (_isBrief && (BriefAnswers.TryKeep(this, mayRead: false) || BriefAnswers.TryGroup(this))) { return; }
+        ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: true);
     }
 
     void IThreadPoolWorkItem.Execute() => _source.SetResult(_result);

@@ -15,6 +15,7 @@ internal sealed class TickClock
     private readonly long _period;
     private readonly Func<long> _now;
     private long _next;
+    private int _postponed;
 
     // The clock counts in units of Stopwatch.Frequency.
     public TickClock(int milliseconds, Func<long>? now = null)
@@ -26,11 +27,16 @@ internal sealed class TickClock
 
     public long Skipped { get; private set; }
 
-    // Whole milliseconds until the next tick, at least 1 if it is not due.
-    public int MillisecondsLeft()
+    // True if the loop's current sleep may last beyond the next tick.
+    public bool IsPostponed => _postponed > 0;
+
+    // Milliseconds until the next tick, or a later one if some may be postponed.
+    // Rounding down would wake the loop twice.
+    public int MillisecondsLeft(int postponable = 0)
     {
-        long left = _next - _now();
-        return left <= 0 ? 0 : (int)Math.Max(1, left * 1000 / Stopwatch.Frequency);
+        _postponed = Math.Min(postponable, MostAtOnce - 1);
+        long left = _next + (_postponed * _period) - _now();
+        return left <= 0 ? 0 : (int)(((left * 1000) + Stopwatch.Frequency - 1) / Stopwatch.Frequency);
     }
 
     // How many ticks are due now.
@@ -40,8 +46,8 @@ internal sealed class TickClock
         if (late < 0) { return 0; }
         long due = (late / _period) + 1;
         _next += due * _period;
-        if (due <= MostAtOnce) { return (int)due; }
-        Skipped += due - MostAtOnce;
-        return MostAtOnce;
+        int taken = (int)Math.Min(due, MostAtOnce + _postponed);
+        Skipped += due - taken;
+        return taken;
     }
 }

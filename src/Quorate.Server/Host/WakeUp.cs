@@ -1,4 +1,5 @@
 using System.Threading.Channels;
+using Quorate.Node.Health;
 
 namespace Quorate.Host;
 
@@ -10,11 +11,11 @@ internal sealed class WakeUp
     /// <summary>Ends the current pause, or else the next one.</summary>
     public void Set() => _calls.Writer.TryWrite(true);
 
-    /// <summary>Pauses until <see cref="Set"/> is called, at most for the given time.</summary>
+    /// <summary>Pauses until <see cref="Set"/> is called, or for about the given time.</summary>
     /// <exception cref="OperationCanceledException">The loop is to stop.</exception>
     public async Task WaitAsync(TimeSpan most, CancellationToken stop)
     {
-        await using var timer = new Timer(_ => Set(), null, most, Timeout.InfiniteTimeSpan);
+        await using ITimer timer = UpkeepTime.Shared.CreateTimer(_ => Set(), null, most, Timeout.InfiniteTimeSpan);
         await _calls.Reader.ReadAsync(stop);
     }
 }

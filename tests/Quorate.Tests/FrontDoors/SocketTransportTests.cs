@@ -220,6 +220,22 @@ public sealed class SocketTransportTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Bytes_bypass_the_pipe_only_while_it_is_empty()
+    {
+        (Socket client, ConnectionContext server) = await Connect();
+        GoInline(server);
+        var output = (SocketWriter)server.Transport.Output;
+        Assert.Equal(1, output.SendNow("a"u8));
+        output.Write("b"u8);
+        Assert.Equal(0, output.SendNow("x"u8));
+        await output.FlushAsync();
+        Assert.Equal(1, output.SendNow("c"u8));
+        await server.DisposeAsync().AsTask().WaitAsync(Longest);
+        using var reader = new StreamReader(new NetworkStream(client, ownsSocket: true));
+        Assert.Equal("abc", await reader.ReadToEndAsync().WaitAsync(Longest));
+    }
+
+    [Fact]
     public async Task An_address_in_use_is_told_as_such()
     {
         await Connect();

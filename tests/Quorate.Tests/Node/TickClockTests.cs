@@ -44,5 +44,15 @@ public sealed class TickClockTests
         Assert.Equal(0, clock.TakeDue());
     }
 
+    [Fact]
+    public void Postponed_ticks_take_one_sleep_and_none_is_skipped()
+    {
+        var clock = new TickClock(milliseconds: 10, now: () => _now);
+        _now++;
+        Assert.Equal(100, clock.MillisecondsLeft(postponable: 50));
+        Pass(130);
+        Assert.Equal((13, 0), (clock.TakeDue(), clock.Skipped));
+    }
+
     private void Pass(long milliseconds) => _now += milliseconds * Stopwatch.Frequency / 1000;
 }

@@ -116,7 +116,8 @@ internal sealed class KafkaServer(KafkaServerOptions options) : ConnectionDoor<K
             }
 
             foreach (ShardUpkeep upkeep in upkeeps.Values) { upkeep.Step(Stops); }
-            await Task.Delay(upkeeps.Count > 0 ? ShardUpkeep.Interval : IdleInterval, Stops).ConfigureAwait(false);
+            await DoorScheduler.Pool.NextPassAsync(upkeeps.Count > 0 ? ShardUpkeep.Interval : IdleInterval, Stops)
+                .ConfigureAwait(false);
         }
     }
 

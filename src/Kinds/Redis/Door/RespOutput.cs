@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Sockets;
 
 namespace Quorate.Redis.Door;
 
@@ -204,7 +205,7 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
         flush = default;
         while (!_isHeld && (_chunks.Count > 0 || _last.Length > 0))
         {
-            WritePiece();
+            if (!WritePiece()) { break; }
             flush = pipe.FlushAsync();
             if (!flush.IsCompletedSuccessfully) { return false; }
             if (flush.Result.IsCompleted) { End(); }
@@ -213,7 +214,8 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
         return true;
     }
 
-    private void WritePiece()
+    // Returns false if the socket has taken everything, so that the pipe needs no flush.
+    private bool WritePiece()
     {
         int room = RequestMemory.PieceBytes;
         while (room > 0 && _chunks.TryPeek(out (ReadOnlyMemory<byte> Bytes, PushMessage? Message) first))
@@ -226,10 +228,13 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
         }
 
         Counters?.CountOutput(RequestMemory.PieceBytes - room + (room == 0 ? 0 : _last.Length));
-        if (room == 0) { return; }
-        pipe.Write(_last.Written);
+        if (room == 0) { return true; }
+        int sent = pipe is SocketWriter socket ? socket.SendNow(_last.Written) : 0;
+        bool needsFlush = sent == 0 || sent < _last.Length;
+        if (needsFlush) { pipe.Write(_last.Written[sent..]); }
         _last.Clear(SmallBytes);
         (_lastHasMessage, _replyBytes) = (false, 0);
+        return needsFlush;
     }
 
     private void Append(ReadOnlySpan<byte> bytes)

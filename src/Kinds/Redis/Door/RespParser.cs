@@ -131,6 +131,18 @@ internal sealed class RespParser
         value = 0;
         isNumber = false;
         ReadOnlySpan<byte> rest = span[(_at + 1)..];
+        if (rest is [>= (byte)'1' and <= (byte)'9', var second, var third, ..])
+        {
+            // Most lengths have one or two digits.
+            bool hasTwo = char.IsAsciiDigit((char)second) && third == '\r' && rest.Length > 3;
+            if (hasTwo || second == '\r')
+            {
+                value = hasTwo ? ((rest[0] - '0') * 10) + second - '0' : rest[0] - '0';
+                _at += hasTwo ? 5 : 4;
+                return isNumber = true;
+            }
+        }
+
         int end = rest[..Math.Min(rest.Length, MostLineBytes)].IndexOf((byte)'\r');
         if (end < 0 || end + 1 >= rest.Length) { return rest.Length >= MostLineBytes && Fail(tooLong); }
         isNumber = Numbers.TryInteger(rest[..end], out value);

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Quorate.Core;
 using Quorate.Node;
+using Quorate.Node.Health;
 
 namespace Quorate.FrontDoors.Admin;
 
@@ -40,7 +41,7 @@ internal sealed class UserReconciler(INodeClient node) : IAsyncDisposable
         long compared = 0;
         while (true)
         {
-            await Task.Delay(Period, stop).ConfigureAwait(false);
+            await Task.Delay(Period, UpkeepTime.Shared, stop).ConfigureAwait(false);
             if (!_spreader.LeadsDefault || !await _spreader.IsInUseAsync(stop).ConfigureAwait(false)) { continue; }
             KeyspaceList list = node.Keyspaces;
             long? revision = (await _spreader.StateAsync(stop).ConfigureAwait(false))?.Revision;

@@ -26,7 +26,8 @@ internal sealed class ShardUpkeep(INodeClient node, DoorScheduler scheduler, Fun
     {
         while (true)
         {
-            await scheduler.DelayAsync(Interval, stop).ConfigureAwait(false);
+            bool isUnused = _keyspaces.OfKind.Length == 0;
+            await scheduler.NextPassAsync(isUnused ? 5 * Interval : Interval, stop).ConfigureAwait(false);
             Step(stop);
         }
     }

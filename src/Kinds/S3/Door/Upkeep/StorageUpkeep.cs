@@ -53,7 +53,7 @@ internal sealed class StorageUpkeep
     /// <summary>Works until it is cancelled.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
-        while (Keyspaces.Length == 0) { await _context.PauseAsync(Tick, stop).ConfigureAwait(false); }
+        while (Keyspaces.Length == 0) { await _context.Scheduler.NextPassAsync(Tick, stop).ConfigureAwait(false); }
         using var ends = CancellationTokenSource.CreateLinkedTokenSource(stop);
         Func<CancellationToken, Task>[] loops =
         [

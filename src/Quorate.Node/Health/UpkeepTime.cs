@@ -1,0 +1,26 @@
+namespace Quorate.Node.Health;
+
+/// <summary>
+/// The clock of periodic background work. It moves each timer by up to half its delay, and by at most half a second, so
+/// that timers expire together. An idle member then wakes its threads once for all of them.
+/// </summary>
+internal sealed class UpkeepTime : TimeProvider
+{
+    private const long MaxStepMilliseconds = 1000;
+
+    /// <summary>The only instance.</summary>
+    public static UpkeepTime Shared { get; } = new();
+
+    /// <summary>Returns a delay that ends at the nearest multiple of itself, or at most of a second.</summary>
+    public static TimeSpan Align(TimeSpan delay, long nowMilliseconds)
+    {
+        long step = Math.Min((long)delay.TotalMilliseconds, MaxStepMilliseconds);
+        if (step <= 0) { return delay; }
+        long due = (nowMilliseconds + (long)delay.TotalMilliseconds + (step / 2)) / step * step;
+        return TimeSpan.FromMilliseconds(due - nowMilliseconds);
+    }
+
+    /// <inheritdoc/>
+    public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+        base.CreateTimer(callback, state, Align(dueTime, Environment.TickCount64), period);
+}
