@@ -1,17 +1,17 @@
 #!/usr/bin/env bash
-# Measures the Kafka door beside RabbitMQ's quorum queues and NATS JetStream of the distribution, on this machine and in turns, with one load for all (bench/Quorate.StreamLoad).
-# Quorate and RabbitMQ sync before they answer; JetStream does by "sync_interval: always" from 2.10 on, an older one does not and is measured as it is.
-# Prints the tables of docs/benchmarks/kafka.md. Needs nats-server, rabbitmq-server, python3 and the .NET SDK. Takes 5 minutes; let nothing else run meanwhile.
-#   eng/bench-kafka.sh [seconds a round: 3] [rounds: 5] [peers: "rabbitmq nats"]
+# Measures the Kafka API in turns with RabbitMQ's quorum queues ("rabbitmq") and streams ("streams"), or with NATS
+# JetStream ("nats"), and prints the tables of docs/benchmarks/kafka.md. It needs the peers, python3 and the .NET SDK.
+# RABBITMQ names RabbitMQ's start script, and SUSTAINED_MB changes the last part. Let nothing else run meanwhile.
+#   eng/bench-kafka.sh [seconds a round: 3] [rounds: 5] [peers: "rabbitmq streams"]
 set -euo pipefail
 cd "$(dirname "$0")/.."
-seconds=${1:-3} rounds=${2:-5} peers=${3-rabbitmq nats}
+seconds=${1:-3} rounds=${2:-5} peers=${3-rabbitmq streams}
 . eng/bench-lib.sh
 export PATH="$PATH:/usr/sbin"
-kafka=$((port + 60)) nats=$((port + 70)) rabbitmq=$((port + 80))
-dotnet build bench/Quorate.StreamLoad -c Release -v quiet >&2
+kafka=$((port + 60)) nats=$((port + 70)) rabbitmq=$((port + 80)) streams=$((port + 80))
+build_stream_load
 trap 'finish; ERL_EPMD_PORT=$((rabbitmq + 2)) epmd -kill >/dev/null 2>&1 || true' EXIT
-load() { dotnet bench/Quorate.StreamLoad/bin/Release/net10.0/Quorate.StreamLoad.dll "$@"; }
+load() { "$STREAM_LOAD" "$@"; }
 
 start_ours() {
   local peer="http://127.0.0.1:$((port + 10))"
@@ -32,9 +32,12 @@ start_rabbitmq() {
   # A node of its own: name, ports and files. Its port mapper ends with it.
   HOME="$work" RABBITMQ_MNESIA_BASE="$work/rabbitmq" RABBITMQ_LOG_BASE="$work" RABBITMQ_NODENAME="bench$$@localhost" RABBITMQ_NODE_IP_ADDRESS=127.0.0.1 RABBITMQ_NODE_PORT="$rabbitmq" \
     RABBITMQ_DIST_PORT=$((rabbitmq + 1)) ERL_EPMD_PORT=$((rabbitmq + 2)) ERL_EPMD_ADDRESS=127.0.0.1 RABBITMQ_ENABLED_PLUGINS_FILE=/dev/null \
-    /usr/lib/rabbitmq/bin/rabbitmq-server >"$work/rabbitmq.log" 2>&1 &
+    RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS="-kernel inet_dist_use_interface {127,0,0,1}" \
+    "${RABBITMQ:-/usr/lib/rabbitmq/bin/rabbitmq-server}" >"$work/rabbitmq.log" 2>&1 &
   pids+=($!)
 }
+
+start_streams() { [[ $peers == *rabbitmq* ]] || start_rabbitmq; }
 
 wait_port() {
   local i
@@ -112,3 +115,19 @@ ours="" disk=""
 for ((round = 0; round < rounds; round++)); do ours+=" $(load kafka "$kafka" wait 1 "$seconds" 128)" disk+=" $(sync_disk)"; done
 printf '\n%s\n%s\n' "| load | bytes | Quorate /s | p50, p99 ms | syncs of the disk alone /s | p50, p99 ms | ratio |" "| --- | --- | --- | --- | --- | --- | --- |"
 row "1 synchronous producer" 128 "$ours" "$disk"
+
+# A long run, between two in which the disk alone appends a fifth as much, with an fdatasync for each MiB.
+megabytes=${SUSTAINED_MB:-5000}
+written() { awk '/^write_bytes/ {print $2}' "/proc/${pids[0]}/io"; }
+append() {
+  local began=$(date +%s%N)
+  dd if=/dev/zero of="$work/append-$1" bs=1M count=$((megabytes / 5)) oflag=dsync status=none
+  echo $((megabytes / 5 * 1048576 * 1000 / ($(date +%s%N) - began)))
+}
+sync
+first=$(append 1) before=$(written)
+rate=$(load kafka "$kafka" batches 8 600 1000 $((megabytes * 1000)) | cut -d, -f1)
+bytes=$(($(written) - before)) second=$(append 2)
+printf '\n%s\n%s\n' "| produced MB | MB/s | disk alone, MB/s | share | bytes written per byte |" "| --- | --- | --- | --- | --- |"
+awk "BEGIN { printf \"| $megabytes | %.0f | $first and $second | **%.2f** | **%.2f** |\\n\", \
+  $rate / 1000, $rate / 500 / ($first + $second), $bytes / 1e6 / $megabytes }"

@@ -1,10 +1,10 @@
 # What the scripts that start servers to measure them have in common; to be sourced. Servers listen on ports from $PORT (23600) on.
-# BENCH_BINARY names a native binary to measure, BENCH_DLL a managed build; else this tree is built. ETCD names the etcd to compare with (eng/newest-etcd.sh), else it is the system's.
+# BENCH_BINARY names a native binary to measure, BENCH_DLL a managed build; else this tree's native binary is built. ETCD names the etcd to compare with (eng/newest-etcd.sh), else it is the system's.
 # BENCH_QUORATE_FLAGS and BENCH_ETCD_FLAGS are given to every server.
 port=${PORT:-23600}
 if [ -z "${BENCH_BINARY:-}${BENCH_DLL:-}" ]; then
-  dotnet build src/Quorate -c Release -v quiet >&2
-  BENCH_DLL=src/Quorate/bin/Release/net10.0/quorate.dll
+  eng/package.sh --only native --work artifacts/bench/work artifacts/bench >&2
+  export BENCH_BINARY=$PWD/artifacts/bench/quorate
 fi
 if [ -n "${BENCH_BINARY:-}" ]; then quorate=("$BENCH_BINARY"); else quorate=(dotnet "$BENCH_DLL"); fi
 quorate() { "${quorate[@]}" "$@"; }
@@ -119,6 +119,12 @@ wait_for_log() {
   for ((i = 0; i < 600; i++)); do grep -q "$2" "$work/$1.log" && return; sleep 0.1; done
   echo "the log of $1 has no line with $2" >&2
   return 1
+}
+
+# Builds the load generator for message brokers, unless STREAM_LOAD names it.
+build_stream_load() {
+  [ -n "${STREAM_LOAD:-}" ] || dotnet build bench/Quorate.StreamLoad -c Release -v quiet >&2
+  : "${STREAM_LOAD:=bench/Quorate.StreamLoad/bin/Release/net10.0/Quorate.StreamLoad}"
 }
 
 # peak PID: the most MiB that were ever resident.

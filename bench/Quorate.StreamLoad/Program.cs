@@ -3,7 +3,7 @@ using System.Globalization;
 using Quorate.StreamLoad;
 
 // Puts the same load on servers of event streams that speak different protocols, so that they can be compared: eng/bench-kafka.sh runs it.
-//   streamload kafka|nats|rabbitmq PORT wait|batches|consume CONNECTIONS SECONDS BYTES
+//   streamload kafka|nats|rabbitmq|streams PORT wait|batches|consume CONNECTIONS SECONDS BYTES [MAX_MESSAGES]
 // wait: each connection sends a message and waits for its acknowledgement. batches: many on their way. consume: all that the others wrote is read.
 // Prints messages a second, and p50 and p99 of an acknowledgement in milliseconds.
 string load = args[2];
@@ -11,6 +11,7 @@ int port = int.Parse(args[1], CultureInfo.InvariantCulture);
 int connections = int.Parse(args[3], CultureInfo.InvariantCulture);
 var time = TimeSpan.FromSeconds(double.Parse(args[4], CultureInfo.InvariantCulture));
 byte[] message = new byte[int.Parse(args[5], CultureInfo.InvariantCulture)];
+long maxMessages = args.Length > 6 ? long.Parse(args[6], CultureInfo.InvariantCulture) : long.MaxValue;
 new Random(1).NextBytes(message);
 
 StreamPeer[] peers = [.. Enumerable.Range(0, connections).Select(i => Open(args[0], port, i, connections, load, message))];
@@ -31,7 +32,7 @@ foreach (StreamPeer peer in peers) { peer.Dispose(); }
 void Run(StreamPeer peer, int place)
 {
     List<long> own = times[place] = [];
-    while (Stopwatch.GetTimestamp() is long now && now < until)
+    while (Stopwatch.GetTimestamp() is long now && now < until && counts[place] < maxMessages / connections)
     {
         int count = peer.Step();
         if (count == 0) { return; } // All is read.
@@ -46,6 +47,7 @@ static StreamPeer Open(string kind, int port, int place, int connections, string
 {
     "kafka" => new KafkaPeer(port, place, connections, load, message),
     "nats" => new NatsPeer(port, place, load, message),
-    "rabbitmq" => new RabbitPeer(port, place, load, message),
-    _ => throw new ArgumentException($"'{kind}' is none of kafka, nats, rabbitmq"),
+    "rabbitmq" => new RabbitPeer(port, place, "quorum", load, message),
+    "streams" => new RabbitPeer(port, place, "stream", load, message),
+    _ => throw new ArgumentException($"'{kind}' is none of kafka, nats, rabbitmq, streams"),
 };

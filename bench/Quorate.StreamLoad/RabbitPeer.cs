@@ -4,21 +4,22 @@ using Quorate.Core;
 
 namespace Quorate.StreamLoad;
 
-/// <summary>RabbitMQ with a quorum queue for each connection, and publisher confirms: AMQP 0-9-1, https://www.rabbitmq.com/resources/specs/amqp0-9-1.pdf.</summary>
+/// <summary>RabbitMQ with a quorum queue or a stream for each connection, and publisher confirms: AMQP 0-9-1, https://www.rabbitmq.com/resources/specs/amqp0-9-1.pdf.</summary>
 internal sealed class RabbitPeer : StreamPeer
 {
     private const byte MethodFrame = 1;
 
     private readonly string _queue;
+    private readonly string _type;
     private readonly byte[] _publish;
     private readonly int _most;
     private int _onTheirWay;
     private ulong _confirmed;
 
-    public RabbitPeer(int port, int place, string load, byte[] message)
+    public RabbitPeer(int port, int place, string type, string load, byte[] message)
         : base(port)
     {
-        _queue = $"bench-{place}";
+        (_queue, _type) = ($"{type}-{place}", type);
         _most = load == "batches" ? Window : 1;
         var publish = new ByteWriter();
         Frame(publish, MethodFrame, 1, body =>
@@ -82,7 +83,7 @@ internal sealed class RabbitPeer : StreamPeer
             var arguments = new ByteWriter();
             ShortText(arguments, "x-queue-type");
             arguments.U8((byte)'S');
-            LongText(arguments, "quorum");
+            LongText(arguments, _type);
             Int32(body, arguments.Length);
             body.Raw(arguments.Written);
         });

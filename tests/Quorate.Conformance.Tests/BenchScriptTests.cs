@@ -16,6 +16,7 @@ public sealed class BenchScriptTests
     [InlineData("bench-transactions.sh", "0.2 1", "| plain put |", "| two etcd keyspaces |")]
     [InlineData("bench-s3.sh", "0.2 1 ", "| GET 4KiB |", "| PUT 16MiB | 4 | coded |")] // The list of peers is empty.
     [InlineData("bench-dynamodb.sh", "0.2 1 3", "| 3 | PutItem |", "| 3 | GetItem |")]
+    [InlineData("bench-cpu.sh", "1", "| 3 | etcd, Redis, Kafka |", "| DynamoDB GetItem |")]
     public void A_script_prints_its_table(string script, string arguments, string first, string last)
     {
         Tool.Find("curl");
@@ -25,6 +26,7 @@ public sealed class BenchScriptTests
         [
             $"BENCH_BINARY={ServerProcess.Binary}", string.Create(CultureInfo.InvariantCulture, $"PORT={port}"), "KEYS=300", "MEMORY_KEYS=3000", "CLIENTS=4", "WATCHERS=10", "SETTLE=0", "FILL_SECONDS=60",
             "STALL_SECONDS=5", "RATES=5000",
+            "STREAM_LOAD=bench/Quorate.StreamLoad/bin/Debug/net10.0/Quorate.StreamLoad",
         ];
         string[] parts = script switch { "bench-etcd.sh" => ["1 memory"], "bench-groups.sh" => ["1 3"], _ => [] };
         Tool.Result result = Tool.Run(

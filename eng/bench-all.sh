@@ -1,0 +1,17 @@
+#!/usr/bin/env bash
+# Builds the native binary and prints the tables of all protocols in docs/benchmarks.md and its pages, with the
+# arguments that those pages name. Each script lists the peers that it needs. Let nothing else run meanwhile.
+#   eng/bench-all.sh
+set -euo pipefail
+cd "$(dirname "$0")/.."
+. eng/bench-lib.sh
+
+page() { printf '\n## eng/bench-%s.sh %s\n\n' "$1" "${*:2}" && "eng/bench-$1.sh" "${@:2}"; }
+
+CLIENTS="1 64" page etcd 2 3
+page redis 100000 5
+page kafka 2 3
+page s3
+page dynamodb
+page nodes 2 3
+page cpu
