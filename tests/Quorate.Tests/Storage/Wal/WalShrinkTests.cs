@@ -7,7 +7,7 @@ namespace Quorate.Tests.Storage.Wal;
 /// <summary>A quiet log returns its space, and keeps its promises.</summary>
 public sealed class WalShrinkTests
 {
-    private static readonly WalOptions Options = new() { SegmentBytes = 256 * 1024 };
+    private static readonly WalOptions Options = new() { SegmentBytes = 256 * 1024, MaxSegmentsBehind = 8 };
 
     [Fact]
     public void A_log_shrinks_only_after_a_quiet_period()
