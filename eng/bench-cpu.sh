@@ -45,7 +45,7 @@ idle "etcd, Redis, Kafka"
 stop_servers
 for kind in "${!ports[@]}"; do BENCH_QUORATE_FLAGS+=" --$kind-listen 127.0.0.1:${ports[$kind]}"; done
 start_cluster quorate "$port" $((port + 10)) 1
-for kind in "${!ports[@]}"; do retry quorate keyspace status $kind --endpoints "$urls"; done
+for kind in "${!ports[@]}"; do retry quorate keyspace status --keyspace $kind --endpoints "$urls"; done
 idle "all five kinds"
 
 printf '%s\n' "" "| load | share on the loop | ceiling, in cores |" "| --- | --- | --- |"
