@@ -58,6 +58,32 @@ public sealed class JsonDocumentTests
         Assert.Equal((reply, after, ":100"), (Do(command), Do("JSON.GET k $..a"), Do("TTL k")));
     }
 
+    [Theory]
+    [InlineData("JSON.NUMINCRBY k $.n 1", true)]
+    [InlineData("JSON.ARRPOP k", true)]
+    [InlineData("JSON.DEL k $.a", true)]
+    [InlineData("JSON.DEL k $", false)]
+    [InlineData("JSON.FORGET k", false)]
+    [InlineData("JSON.GET k $.a", false)]
+    public void A_nearly_full_disk_refuses_every_command_that_stores_a_document_again(string command, bool isRefused)
+    {
+        (CommandBatch batch, ByteWriter entry) = (new(), new());
+        batch.Add(StructuresHarness.Words(command.Split(' ')));
+        batch.Write(entry, database: 0, protocol: 2, isTransaction: false);
+        Assert.Equal(isRefused, CommandBatch.TakesSpace(entry.Written));
+    }
+
+    [Fact]
+    public void A_wide_patch_is_merged_into_a_wide_object()
+    {
+        Do($"JSON.SET k $ {{'gone':1,{Members(0, "0")}}}");
+        Assert.Equal("+OK", Do($"JSON.MERGE k $ {{'gone':null,{Members(1, "1")}}}"));
+        Assert.Equal($"{{'0':0,{Members(1, "1")}}}", Do("JSON.GET k"));
+
+        static string Members(int first, string value) =>
+            string.Join(',', Enumerable.Range(first, 20_000).Select(name => $"'{name}':{value}"));
+    }
+
     [Fact]
     public void Resp3_has_its_own_replies()
     {

@@ -49,6 +49,17 @@ public sealed class AuditTests(ProtectedServer server) : IClassFixture<Protected
     }
 
     [Fact]
+    public async Task Redis_records_the_download_of_a_snapshot()
+    {
+        using var redis = new RedisClient(server.Port("cache"));
+        foreach (string command in (string[])["SYNC", "AUTH ops of-cache", "SYNC"]) { redis.Do(command); }
+        string[] login = ["-p", $"{server.Port("cache")}", "--user", "ops", "--pass", "of-cache"];
+        Tool.Run(Tool.Find("redis-cli"), [.. login, "--rdb", Path.Combine(server.Scratch, "audited.rdb")]).Succeeded();
+        await ExpectAsync(
+            "snapshot redis cache  denied", "snapshot redis cache ops failed", "snapshot redis cache ops ok");
+    }
+
+    [Fact]
     public async Task Kafka_and_the_dashboard_record_logins()
     {
         string[] list = ["stream", "list", "--endpoints", server.Address("events"), "--user"];

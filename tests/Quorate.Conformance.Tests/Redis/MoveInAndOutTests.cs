@@ -29,13 +29,25 @@ public sealed class MoveInAndOutTests
         using (RunningTool following = RunningTool.Quorate([.. migrate, $"127.0.0.1:{redis.Port}"]))
         {
             Eventually.True(() => following.Error.Contains("following", StringComparison.Ordinal));
-            source.Do("XADD s MAXLEN ~ 9000 IDMP producer second * f v");
+            source.Do("XADD s MAXLEN ~ 9000 KEEPREF IDMP producer second * f v");
+            source.Do("XADD trimmed * f v");
+            source.Do("XTRIM trimmed MAXLEN 0 KEEPREF");
+            source.Do("DEL trimmed");
             source.Do("MSETEX 1 ex 1 PXAT 4000000000000");
+
+            // Only the source may expire a field, because its renewal may still be on the way.
+            source.Do("HSETEX h FIELDS 1 pxat 1 EXAT 4000000000");
+            source.Do("HGETEX h EXAT 4000000000 FIELDS 1 3");
+            const long Postponed = 4_000_000_000_000 + (1L << 45);
+            Eventually.True(
+                () => copy.Do("HPEXPIRETIME h FIELDS 3 1 pxat 3") == $"[{Postponed} {Postponed} {Postponed}]",
+                detail: () => copy.Do("HPEXPIRETIME h FIELDS 3 1 pxat 3"));
             following.Terminate();
             Assert.True(following.WaitForExit() == 0, following.Output + following.Error);
         }
 
         Assert.Equal("4000000000000", copy.Do("PEXPIRETIME ex"));
+        AssertSame(source, copy);
         foreach (string forbidden in (string[])["-psync", "-dump"])
         {
             copy.Do("FLUSHALL");
@@ -52,6 +64,41 @@ public sealed class MoveInAndOutTests
         Assert.Equal(12, result.ExitCode);
         Assert.Contains("'array' was skipped", result.Error, StringComparison.Ordinal);
         AssertSame(source, copy);
+    }
+
+    [Fact]
+    public void Changes_that_are_too_much_for_one_transaction_are_each_applied_once()
+    {
+        using var redis = RealRedis.StartVersion8();
+        using var quorate = new RedisCluster(1);
+        using RedisClient source = redis.Connect(), copy = quorate.Connect(0);
+        Assert.Equal("OK", copy.Do("CONFIG SET command-memory-limit 1048576"));
+        using RunningTool following = RunningTool.Quorate(
+            "migrate", "from-redis", "--to", $"127.0.0.1:{quorate.PortOf(0)}", "--from", $"127.0.0.1:{redis.Port}");
+        Eventually.True(() => following.Error.Contains("following", StringComparison.Ordinal));
+        const string Script = """
+            for i = 1, 60 do
+                redis.call('SELECT', math.floor(i / 25))
+                redis.call('INCR', 'count')
+                redis.call('RPUSH', 'queue', string.rep('x', 50000))
+                redis.call('LPOP', 'queue')
+            end
+            redis.call('RPUSH', 'long', string.rep('x', 900000))
+            redis.call('LPOP', 'long', 1)
+            redis.call('RPUSH', 'long', 'x')
+            redis.call('DEL', 'long')
+            """;
+        source.Do("EVAL", Script, "0");
+        following.Terminate();
+        following.WaitForExit();
+        Assert.Contains("the destination refuses LPOP long", following.Error, StringComparison.Ordinal);
+        Assert.Equal(["24", "25", "11"], Enumerable.Range(0, 3).Select(CountIn));
+
+        string CountIn(int database)
+        {
+            copy.Do($"SELECT {database}");
+            return copy.Do("GET count");
+        }
     }
 
     [Fact]

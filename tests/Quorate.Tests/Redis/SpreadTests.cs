@@ -52,6 +52,19 @@ public sealed class SpreadTests
         foreach ((string line, string reply) in steps) { Assert.Equal((line, reply), (line, await client.Do(line))); }
     }
 
+    [Fact]
+    public async Task Documents_of_several_shards_are_read_whatever_their_size()
+    {
+        var client = new DoorClient(_keyspace);
+        string large = new('x', 500_000);
+        foreach (char key in "abc") { await client.Do($"JSON.SET {key} $ [{(int)key},\"{large}\"]"); }
+        Assert.Equal("*4 $2 97 $-1 $2 98 $2 99", await client.Do("JSON.MGET a none b c [0]"));
+        Assert.Equal("+OK +QUEUED *1 *2 $2 99 $2 97", await client.DoTogether("MULTI", "JSON.MGET c a [0]", "EXEC"));
+        Assert.Matches("^-ERR invalid JSON path", await client.Do("JSON.MGET a b ["));
+        string keys = string.Join(' ', Enumerable.Range(0, 100));
+        Assert.Matches("^-ERR the path is too long", await client.Do($"JSON.MGET {keys} {large[..60_000]}"));
+    }
+
     // Goal: replies come in the order of the commands, whatever groups they are for, and each command sees all before it that is about its keys.
     [Fact]
     public async Task A_pipeline_is_answered_in_order()

@@ -5,7 +5,7 @@ using Quorate.Redis.Machine;
 
 namespace Quorate.Redis.Door;
 
-/// <summary>Records logins and changes of Redis users in the audit log.</summary>
+/// <summary>Records logins, changes of Redis users, and exports in the audit log.</summary>
 internal static class AuditedCommands
 {
     private const int MaxWordBytes = 1024;
@@ -30,6 +30,7 @@ internal static class AuditedCommands
             "acl|setuser" => ("user-set", rest.Select(i => i == 2 ? Field("user", words[i]) : Rule(words[i]))),
             "config|set" when rest.Any(i => i % 2 == 0 && Ascii.EqualsIgnoreCase(words[i], Settings.Password)) =>
                 ("user-password", [new("user", AccessUser.Default)]),
+            "sync" => ("snapshot", []),
             _ => (null, []),
         };
         return name is null ? null : new(

@@ -94,6 +94,9 @@ internal sealed class RedisKeyspace : KeyspaceHandle, IChangeListener
     /// <summary>The Sentinels that clients have used, by the scheme of their port.</summary>
     public ConcurrentDictionary<string, Sentinel> Sentinels { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>The clients that are downloading a snapshot. Lock the set to use it.</summary>
+    public HashSet<RedisSession> Exports { get; } = [];
+
     /// <summary>Client ids count up from here. Default: 0.</summary>
     public long ClientIdBase { get; init; }
 

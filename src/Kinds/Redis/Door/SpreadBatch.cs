@@ -13,6 +13,10 @@ namespace Quorate.Redis.Door;
 /// <param name="seed">For choices of chance.</param>
 internal sealed class SpreadBatch(Keyspace keyspace, bool isWriting, int protocol, ulong seed)
 {
+    // A command that is taken apart repeats its path for each key. These limit the copies.
+    private const int MaxRepeatedBytes = 8 * 1024 * 1024;
+    private const long MaxGrowth = 64;
+
     private readonly SortedDictionary<ShardId, GroupBatch> _groups = [];
     private readonly List<Command> _commands = [];
     private readonly Queue<GroupBatch> _pieces = new(); // Who does those of all commands that are not answered yet.
@@ -202,14 +206,22 @@ internal sealed class SpreadBatch(Keyspace keyspace, bool isWriting, int protoco
             return;
         }
 
-        for (int i = 1; i < words.Count; i += step)
+        int end = words.Count + spec.LastKey + 1; // Each command gets the words after the keys, such as a JSON path.
+        if (end < words.Count && (long)words[end].Length * end > Math.Min(MaxRepeatedBytes, MaxGrowth * words.Length))
+        {
+            Refuse("ERR the path is too long for so many keys of several slots: send fewer keys");
+            return;
+        }
+
+        for (int i = 1; i < end; i += step)
         {
             var piece = new Arguments();
-            piece.Set([words[0].ToArray(), .. Enumerable.Range(i, step).Select(place => words[place].ToArray())]);
+            int[] places = [0, .. Enumerable.Range(i, step), .. Enumerable.Range(end, words.Count - end)];
+            piece.Set([.. places.Select(place => words[place].ToArray())]);
             AddPiece(spec, piece, keyspace.GroupOf(KeySlot.Of(words[i])));
         }
 
-        _commands.Add(new(spec.Spread, (words.Count - 1) / step));
+        _commands.Add(new(spec.Spread, (end - 1) / step));
     }
 
     private void AddPiece(CommandSpec spec, Arguments words, in KeyspaceGroup of)

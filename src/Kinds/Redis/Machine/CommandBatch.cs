@@ -195,13 +195,15 @@ public sealed class CommandBatch
             int words = reader.Count(reader.Remaining);
             CommandSpec? spec = CommandTable.Find(reader.Bytes());
             ReadOnlySpan<byte> second = words > 1 ? reader.Bytes() : default;
-            for (int i = 2; i < words && !reader.Failed; i++) { reader.Bytes(); }
+            ReadOnlySpan<byte> third = words > 2 ? reader.Bytes() : default;
+            for (int i = 3; i < words && !reader.Failed; i++) { reader.Bytes(); }
             if (spec is { Subcommands.Count: > 0 }) { spec = spec.Subcommands.GetValueOrDefault(Encoding.Latin1.GetString(second).ToLowerInvariant()); }
             if (spec is null || spec.Group == "scripting" || (spec.Flags & (CommandFlags.DenyOom | CommandFlags.PubSub)) != 0) { return true; }
 
             // These write a value anew, however large it is.
-            bool isRemoval = spec.IsReadOnly || spec.Name is "del" or "unlink";
-            if (spec.Name is "getex" or "hgetex" || (spec.Group == "generic" && !isRemoval)) { return true; }
+            bool isRemoval = spec.IsReadOnly || spec.Name is "del" or "unlink"
+                || (spec.Name is "json.del" or "json.forget" && third is [] or [(byte)'$' or (byte)'.']);
+            if (spec.Name is "getex" or "hgetex" || (spec.Group is "generic" or "json" && !isRemoval)) { return true; }
         }
 
         return reader.Failed;

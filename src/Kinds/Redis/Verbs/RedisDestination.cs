@@ -26,6 +26,7 @@ internal sealed class RedisDestination(IReadOnlyList<RedisServer> servers, Actio
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250);
 
     private readonly string _run = Guid.NewGuid().ToString("N")[..12]; // So that nobody takes another run's count for ours.
+    private readonly Stack<Group> _halves = new(); // The later halves of groups that were too much for a transaction.
     private RedisLink? _link;
     private int _server;
     private Group _next = new();
@@ -107,7 +108,12 @@ internal sealed class RedisDestination(IReadOnlyList<RedisServer> servers, Actio
                 }
                 else { count = ReadReplies(_link); }
 
-                if (count == Count)
+                if (count == Count && _halves.TryPop(out Group? half))
+                {
+                    (_sent, _number) = (half, _number + 1);
+                    SendGroup();
+                }
+                else if (count == Count)
                 {
                     _sent.Clear();
                     (_isOpen, _failure) = (false, null);
@@ -232,6 +238,12 @@ internal sealed class RedisDestination(IReadOnlyList<RedisServer> servers, Actio
         RedisReply count = link.Reader.Read();
         if (watched.IsError || count.IsError) { throw new IOException($"{link.Server}: {(watched.IsError ? watched : count)}"); }
         if (refused.Count > 0) { _sent.Remove(refused); } // Then nothing was done, and the others are sent again.
+        else if (IsBeyondLimit(done) && _sent.Count > 2) { _halves.Push(_sent.SplitOff()); }
+        else if (IsBeyondLimit(done) && _sent.Count == 2)
+        {
+            Tell(1, done); // Only a SELECT precedes the command.
+            _sent.Remove([1]);
+        }
         else if (done.IsError)
         {
             tell($"{link.Server}: {done}; trying again");
@@ -245,6 +257,10 @@ internal sealed class RedisDestination(IReadOnlyList<RedisServer> servers, Actio
 
         return count.ToString();
     }
+
+    private static bool IsBeyondLimit(RedisReply exec) => exec.IsError && exec.ToString() is var error
+        && (error.StartsWith("EXECABORT Transaction discarded because of: ERR", StringComparison.Ordinal)
+            || error.Contains("CROSSSLOT Keys", StringComparison.Ordinal));
 
     private void Tell(int command, RedisReply error)
     {
@@ -295,10 +311,27 @@ internal sealed class RedisDestination(IReadOnlyList<RedisServer> servers, Actio
             }
         }
 
+        // Removes and returns the later half, which begins with the SELECT that was in effect.
+        public Group SplitOff()
+        {
+            int kept = (Count / 2) + 1;
+            int select = Enumerable.Range(0, kept).Last(i => At(i).StartsWith("*2\r\n$6\r\nSELECT\r\n"u8));
+            var later = new Group();
+            foreach (int i in Enumerable.Range(kept, Count - kept).Prepend(select))
+            {
+                later.Bytes.Raw(At(i));
+                later._ends.Add(later.Bytes.Length);
+            }
+
+            _ends.RemoveRange(kept, Count - kept);
+            Bytes.Truncate(_ends[^1]);
+            return later;
+        }
+
         // Its name and its key.
         public string Describe(int index)
         {
-            byte[] bytes = Bytes.Written[(index == 0 ? 0 : _ends[index - 1]).._ends[index]].ToArray();
+            byte[] bytes = At(index).ToArray();
             int at = 0;
             var reader = new RespReader(to =>
             {
@@ -310,5 +343,7 @@ internal sealed class RedisDestination(IReadOnlyList<RedisServer> servers, Actio
             Arguments command = reader.ReadCommand();
             return $"{Encoding.UTF8.GetString(command[0])} {(command.Count > 1 ? Encoding.UTF8.GetString(command[1]) : "")}".TrimEnd();
         }
+
+        private ReadOnlySpan<byte> At(int index) => Bytes.Written[(index == 0 ? 0 : _ends[index - 1]).._ends[index]];
     }
 }

@@ -72,13 +72,21 @@ internal sealed class RedisLink : IDisposable
     /// <summary>The same, of a command that must not be refused.</summary>
     /// <exception cref="IOException">It may work later.</exception>
     /// <exception cref="CliException">It is refused for good.</exception>
-    public RedisReply Demand(params ReadOnlySpan<string> words)
+    public RedisReply Demand(params ReadOnlySpan<string> words) => Accepted(words[0], Do(words));
+
+    /// <summary>Like <see cref="Demand"/>, but sends many commands in pipelines.</summary>
+    public RedisReply[] DemandAll(IEnumerable<Arguments> commands)
     {
-        RedisReply reply = Do(words);
-        if (!reply.IsError) { return reply; }
-        string message = $"{Server} refuses {words[0]}: {reply}";
-        bool isTemporary = reply.ToString().Split(' ')[0] is "LOADING" or "NOREPLICAS" or "TRYAGAIN" or "CLUSTERDOWN" or "MASTERDOWN" or "READONLY" or "BUSY" or "OOM";
-        throw isTemporary ? new IOException(message) : new CliException(ExitCode.Failed, message);
+        const int PipelineLength = 1000;
+        var replies = new List<RedisReply>();
+        foreach (Arguments[] pipeline in commands.Chunk(PipelineLength))
+        {
+            foreach (Arguments command in pipeline) { Write(_request, command); }
+            Send();
+            replies.AddRange(pipeline.Select(command => Accepted(Encoding.ASCII.GetString(command[0]), Reader.Read())));
+        }
+
+        return [.. replies];
     }
 
     /// <summary>Adds a command to those that are sent next.</summary>
@@ -89,12 +97,11 @@ internal sealed class RedisLink : IDisposable
     }
 
     /// <summary>The same about a key.</summary>
-    public void Add(string name, ReadOnlySpan<byte> key, string? argument = null)
+    public void Add(string name, ReadOnlySpan<byte> key)
     {
-        Begin(_request, argument is null ? 2 : 3);
+        Begin(_request, 2);
         Add(_request, Encoding.ASCII.GetBytes(name));
         Add(_request, key);
-        if (argument is not null) { Add(_request, Encoding.ASCII.GetBytes(argument)); }
     }
 
     /// <summary>The next keys of the selected database, and where to go on; "0" is the end.</summary>
@@ -155,5 +162,14 @@ internal sealed class RedisLink : IDisposable
         to.U8((byte)kind);
         to.Raw(digits[..length]);
         to.Raw("\r\n"u8);
+    }
+
+    private RedisReply Accepted(string command, RedisReply reply)
+    {
+        if (!reply.IsError) { return reply; }
+        string message = $"{Server} refuses {command}: {reply}";
+        bool isTemporary = reply.ToString().Split(' ')[0] is
+            "LOADING" or "NOREPLICAS" or "TRYAGAIN" or "CLUSTERDOWN" or "MASTERDOWN" or "READONLY" or "BUSY" or "OOM";
+        throw isTemporary ? new IOException(message) : new CliException(ExitCode.Failed, message);
     }
 }

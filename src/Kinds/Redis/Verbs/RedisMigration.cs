@@ -20,6 +20,7 @@ internal sealed class RedisMigration(RedisServer? from, IReadOnlyList<RedisServe
     private ReplicaLink? _replica;
     private int _database; // Of the replicated commands.
     private bool _isInTransaction;
+    private bool _hasMovedFields;
     private bool _isAsked; // How far we are.
     private long _told = Environment.TickCount64;
 
@@ -212,7 +213,9 @@ internal sealed class RedisMigration(RedisServer? from, IReadOnlyList<RedisServe
                 + "Select one, for example redis://host:port/0");
         }
 
-        _destination.Add(database, command, stop);
+        Arguments? moved = CanFollow ? ReplicatedEnd.MoveFields(command) : null;
+        _hasMovedFields |= moved is not null;
+        _destination.Add(database, moved ?? command, stop);
         if (!_isInTransaction && _destination.IsFull) { _destination.Commit(stop); }
     }
 
@@ -222,8 +225,8 @@ internal sealed class RedisMigration(RedisServer? from, IReadOnlyList<RedisServe
         {
             case "PING": break;
             case "XCFGSET" or "XIDMPRECORD": break; // They only concern XADD IDMP.
-            case "XADD":
-                Add(_database, WithoutProducer(command), CancellationToken.None);
+            case "XADD" or "XTRIM":
+                Add(_database, WithoutNewOptions(command), CancellationToken.None);
                 break;
             case "PUBLISH" when command[1].StartsWith("__sentinel__:"u8): break;
             case "REPLCONF":
@@ -247,19 +250,20 @@ internal sealed class RedisMigration(RedisServer? from, IReadOnlyList<RedisServe
         }
     }
 
-    // The source has already dropped the duplicates that IDMP and IDMPAUTO guard against.
-    private static Arguments WithoutProducer(Arguments add)
+    // KEEPREF is the default, and the source has already dropped the duplicates that IDMP and IDMPAUTO guard against.
+    private static Arguments WithoutNewOptions(Arguments command)
     {
-        for (int i = 2; i + 1 < add.Count && add[i] is [>= (byte)'A', ..]; i++)
+        for (int i = 2; i < command.Count && command[i] is [>= (byte)'A', ..]; i++)
         {
-            string option = Encoding.ASCII.GetString(add[i]).ToUpperInvariant();
-            if (option is "MAXLEN" or "MINID" or "LIMIT") { i += add[i + 1] is [(byte)'=' or (byte)'~'] ? 2 : 1; }
-            if (option is not ("IDMP" or "IDMPAUTO")) { continue; }
-            IEnumerable<int> dropped = Enumerable.Range(i, option == "IDMP" ? 3 : 2);
-            return PlainValue.Words(Enumerable.Range(0, add.Count).Except(dropped).Select(at => add[at].ToArray()));
+            string option = Encoding.ASCII.GetString(command[i]).ToUpperInvariant();
+            if (option is "MAXLEN" or "MINID" or "LIMIT") { i += command[i + 1] is [(byte)'=' or (byte)'~'] ? 2 : 1; }
+            int length = option switch { "IDMP" => 3, "IDMPAUTO" => 2, "KEEPREF" => 1, _ => 0 };
+            if (length == 0) { continue; }
+            IEnumerable<int> kept = Enumerable.Range(0, command.Count).Except(Enumerable.Range(i, length));
+            return WithoutNewOptions(PlainValue.Words(kept.Select(at => command[at].ToArray())));
         }
 
-        return add;
+        return command;
     }
 
     // How far the source is now; if it is gone, what it has sent is all there is.
@@ -290,12 +294,8 @@ internal sealed class RedisMigration(RedisServer? from, IReadOnlyList<RedisServe
                 {
                     link.Demand("SELECT", $"{database}");
                     (string next, byte[][] keys) = link.Scan(cursor);
-                    foreach (byte[] key in keys) { link.Add("PEXPIRETIME", key); }
-                    link.Send();
-                    (byte[] Key, long End)[] moved = [.. keys.Select(key => (key, link.Reader.Read().Integer)).Where(static key => key.Integer >= ReplicatedEnd.Later)];
-                    foreach ((byte[] key, long end) in moved) { link.Add("PEXPIREAT", key, $"{end - ReplicatedEnd.Later}"); }
-                    link.Send();
-                    foreach ((byte[], long) _ in moved) { link.Reader.Read(); }
+                    if (_hasMovedFields) { ReplicatedEnd.TakeBackFields(link, keys); }
+                    ReplicatedEnd.TakeBack(link, keys);
                     cursor = next;
                 },
                 CancellationToken.None);

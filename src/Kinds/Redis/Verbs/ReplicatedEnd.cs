@@ -50,6 +50,60 @@ internal static class ReplicatedEnd
         }
     }
 
+    /// <summary>Postpones the field TTLs that a command sets. Returns null if it sets none.</summary>
+    /// <remarks>Redis and Valkey replicate these times as milliseconds of Unix time.</remarks>
+    public static Arguments? MoveFields(Arguments command)
+    {
+        if (Ascii.EqualsIgnoreCase(command[0], "HPEXPIREAT"u8)) { return MoveAt("HPEXPIREAT", 2); }
+        if (!Ascii.EqualsIgnoreCase(command[0], "HSETEX"u8)) { return null; }
+        for (int i = 2; i + 1 < command.Count; i++)
+        {
+            if (Ascii.EqualsIgnoreCase(command[i], "PXAT"u8)) { return MoveAt("HSETEX", i + 1); }
+            if (Ascii.EqualsIgnoreCase(command[i], "FIELDS"u8)) { i += 1 + (2 * (int)Number(command, i + 1)); }
+        }
+
+        return null;
+
+        // A field must expire before twice the postponement.
+        Arguments MoveAt(string name, int at) => With(command, name, at, Math.Min(Number(command, at), Later - 1));
+    }
+
+    /// <summary>Gives keys their true expiry times. It can be repeated.</summary>
+    public static void TakeBack(RedisLink link, byte[][] keys)
+    {
+        RedisReply[] ends = link.DemandAll(keys.Select(static key => PlainValue.Words("PEXPIRETIME", key)));
+        link.DemandAll(
+            from pair in keys.Zip(ends)
+            where pair.Second.Integer >= Later
+            select PlainValue.Words("PEXPIREAT", pair.First, pair.Second.Integer - Later));
+    }
+
+    /// <summary>Does the same for the fields of those keys that are hashes, one page of each at a time.</summary>
+    public static void TakeBackFields(RedisLink link, byte[][] keys)
+    {
+        RedisReply[] types = link.DemandAll(keys.Select(static key => PlainValue.Words("TYPE", key)));
+        List<(byte[] Key, string Cursor, RedisReply[] Fields)> pages =
+            [.. keys.Where((_, i) => types[i].ToString() == "hash").Select(static key => (key, "0", (RedisReply[])[]))];
+        while (pages.Count > 0)
+        {
+            RedisReply[] scans = link.DemandAll(
+                from page in pages select PlainValue.Words("HSCAN", page.Key, page.Cursor, "COUNT", 200, "NOVALUES"));
+            pages = [.. pages.Zip(scans, static (old, scan) => (old.Key, $"{scan.Items[0]}", scan.Items[1].Items))];
+            (byte[] Key, RedisReply Name)[] fields =
+                [.. from page in pages from name in page.Fields select (page.Key, name)];
+            RedisReply[] ends = link.DemandAll(
+                from page in pages
+                where page.Fields.Length > 0
+                select PlainValue.Words(["HPEXPIRETIME", page.Key, "FIELDS", page.Fields.Length, .. page.Fields]));
+            link.DemandAll(
+                from pair in fields.Zip(ends.SelectMany(static page => page.Items))
+                let end = pair.Second.Integer - Later
+                where end >= 0
+                select PlainValue.Words("HPEXPIREAT", pair.First.Key, end, "FIELDS", 1, pair.First.Name));
+            pages.RemoveAll(static page => page.Cursor == "0");
+        }
+    }
+
     private static long Number(Arguments command, int index) =>
         index < command.Count && long.TryParse(command[index], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long number) ? number : 0;
 

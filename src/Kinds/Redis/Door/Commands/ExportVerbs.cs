@@ -21,6 +21,12 @@ internal static class ExportVerbs
 
     private const string Busy = "TRYAGAIN a shard has no leader, is being split, or has transactions in progress";
 
+    private const string TooMany = "TRYAGAIN this member is already sending two snapshots of the keyspace";
+
+    // An export holds a whole element in memory, and its views keep deleted data on the disk.
+    private const int MaxExports = 2;
+    private static readonly TimeSpan SendTimeout = TimeSpan.FromSeconds(60); // Redis' repl-timeout.
+
     public static readonly (string Name, DoorVerb Verb)[] All =
     [
         ("replconf", DoorVerbs.Now(Configure)),
@@ -51,15 +57,28 @@ internal static class ExportVerbs
         try
         {
             string? error = !session.WantsSnapshot || session.Listens ? NoReplicas
+                : !TryAdmit(session) ? TooMany
                 : await OpenAsync(session, views, shards).ConfigureAwait(false)
                 ?? (shards[0].MayReadAll(words) ? null : "NOPERM SYNC needs the permission to read all keys");
             if (error is not null) { reply.Error(error); }
-            else { await SendAsync(session, shards).ConfigureAwait(false); }
+            if (AuditedCommands.Describe(session, CommandTable.Resolve(words)!, words) is { } audited)
+            {
+                AuditedCommands.Record(session, audited, error is null ? "+OK"u8 : reply.Bytes.Written);
+            }
+
+            if (error is null) { await SendAsync(session, shards).ConfigureAwait(false); }
         }
         finally
         {
             views.ForEach(static view => view.Dispose());
+            lock (session.Keyspace.Exports) { session.Keyspace.Exports.Remove(session); }
         }
+    }
+
+    private static bool TryAdmit(RedisSession session)
+    {
+        HashSet<RedisSession> exports = session.Keyspace.Exports;
+        lock (exports) { return exports.Count < MaxExports && exports.Add(session); }
     }
 
     // Returns an error, or null if all shards are open.
@@ -111,6 +130,8 @@ internal static class ExportVerbs
         {
             bytes.Raw(piece.Span);
             session.Output.Take(bytes);
+            using var stalled = new CancellationTokenSource(SendTimeout, scheduler);
+            stalled.Token.Register(() => session.Output.Drop("it stopped reading its snapshot"));
             await session.Output.FlushAsync().ConfigureAwait(false);
             if (session.Output.IsEnded || session.Stops.IsCancellationRequested) { return; }
             if (scheduler.HasThreads) { await default(PoolThread); }

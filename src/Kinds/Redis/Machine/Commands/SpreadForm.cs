@@ -46,6 +46,7 @@ internal static class SpreadForms
         ["cluster|countkeysinslot"] = SpreadForm.Sum, // Alone, the door asks the group that has the slot.
         ["cluster|getkeysinslot"] = SpreadForm.Join,
         ["mget"] = SpreadForm.Join,
+        ["json.mget"] = SpreadForm.Join,
         ["keys"] = SpreadForm.Join,
         ["mset"] = SpreadForm.Same,
         ["flushdb"] = SpreadForm.Same,

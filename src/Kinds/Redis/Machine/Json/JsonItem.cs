@@ -12,6 +12,7 @@ namespace Quorate.Redis.Machine;
 internal sealed class JsonItem
 {
     private const int Overhead = 96;
+    private const int MaxSearches = 32; // A patch with more members finds them in a dictionary.
 
     private readonly WorkBudget _budget;
     private ReadOnlyMemory<byte> _text;
@@ -108,9 +109,12 @@ internal sealed class JsonItem
 
         if (Kind != JsonValueKind.Object) { Replace(Encoding.ASCII.GetBytes("{}")); }
         _budget.Step(patch.Children.Count);
+        _budget.Spend(Children.Count);
+        Dictionary<string, JsonItem>? byName = patch.Children.Count <= MaxSearches ? null
+            : Children.Where(static one => !one.IsRemoved).ToDictionary(KeyOf, StringComparer.Ordinal);
         foreach (JsonItem change in patch.Children)
         {
-            JsonItem? member = Member(change.Name.Span);
+            JsonItem? member = byName is null ? Member(change.Name.Span) : byName.GetValueOrDefault(KeyOf(change));
             if (change.Kind == JsonValueKind.Null) { member?.IsRemoved = true; }
             else { (member ?? Add(change.Name, Encoding.ASCII.GetBytes("{}"))).Merge(change); }
         }
@@ -156,6 +160,13 @@ internal sealed class JsonItem
 
         if (to.Length > begin) { BreakLine(to, layout, depth); }
         to.U8(_text.Span[^1]);
+    }
+
+    private string KeyOf(JsonItem member)
+    {
+        _budget.Take(Overhead + (2L * member.Name.Length));
+        _budget.Step();
+        return Encoding.Latin1.GetString(member.Name.Span);
     }
 
     private void BreakLine(ByteWriter to, JsonLayout? layout, int depth)

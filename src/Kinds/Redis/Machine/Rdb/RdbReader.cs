@@ -40,7 +40,10 @@ public sealed class RdbReader
         _commands = ReadDump().GetEnumerator();
     }
 
-    /// <summary>Milliseconds that are added to the end of each key.</summary>
+    /// <summary>
+    /// Milliseconds that are added to the expiry time of each key. If it is set, the TTLs of fields always come as
+    /// HPEXPIREAT commands, so that the caller can postpone them too.
+    /// </summary>
     public long EndsLaterBy { get; init; }
 
     /// <summary>Bytes of a value that comes as one RESTORE.</summary>
@@ -245,6 +248,8 @@ public sealed class RdbReader
     {
         long expanded = _input.Expanded;
         _input.Mark();
+        bool hasFieldTtls = type is RdbType.HashEnding or RdbType.HashEndingListpack or RdbType.ValkeyHashEnding;
+        if (hasFieldTtls && EndsLaterBy > 0) { return false; }
         foreach (RdbPart _ in RdbValue.Read(type, _input))
         {
             if (_input.Failed) { return true; }
