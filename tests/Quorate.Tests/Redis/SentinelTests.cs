@@ -46,6 +46,16 @@ public sealed class SentinelTests
     }
 
     [Fact]
+    public async Task Node_redis_hears_of_a_new_leader_while_the_old_one_is_still_connected()
+    {
+        DoorClient client = Connect(0);
+        await client.DoTogether(GetAddress, "PSUBSCRIBE switch-master [-+]sdown +slave");
+        _cluster.Shards[0].OtherLeader = new(3);
+        client.Session.Sentinel.Tick();
+        Assert.Matches("slave host2:6379 host2 6379 @ mymaster host3 6379", await client.Do("PING"));
+    }
+
+    [Fact]
     public async Task A_Sentinel_without_a_quorum_names_no_master()
     {
         DoorClient client = Connect(0);

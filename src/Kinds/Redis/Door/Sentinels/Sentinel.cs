@@ -116,6 +116,9 @@ internal sealed class Sentinel(RedisKeyspace keyspace, string scheme)
         {
             if (!IsUp(old.Node)) { Publish("+sdown"u8, $"master {name} {Text(old)}"); }
             Publish("+switch-master"u8, $"{name} {Text(old)} {Text(master)}");
+
+            // Redis reports the demoted master too. node-redis needs this, because it does not hear +switch-master.
+            Publish("+slave"u8, $"slave {Text(old).Replace(' ', ':')} {Text(old)} @ {name} {Text(master)}");
         }
 
         static string Text(SentinelMember member) =>
