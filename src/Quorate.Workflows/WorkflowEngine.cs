@@ -55,8 +55,8 @@ public sealed class WorkflowEngine
     }
 
     /// <summary>
-    /// Executes runs until it is canceled, including runs that other instances started and did not finish. Call it from
-    /// a <c>BackgroundService</c>.
+    /// Executes runs until it is canceled, including runs that other instances started and did not finish. In a host,
+    /// <see cref="WorkflowServiceCollectionExtensions.AddWorkflows"/> calls it for you.
     /// </summary>
     /// <remarks>
     /// The engine waits while the cluster is unreachable. When it stops, it cancels <see cref="StepContext.Stop"/> and
@@ -82,6 +82,7 @@ public sealed class WorkflowEngine
                 catch (Exception e) when (e is (QuorateException and not AccessDeniedException) or OperationCanceledException)
                 {
                     // Stopped, or cut off from the cluster for longer than the lease lives: then another life begins.
+                    if (!stop.IsCancellationRequested) { _options.Logger?.EngineDisconnected(e); }
                     await Task.Delay(PauseBetweenLives, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 }
             }
@@ -168,7 +169,11 @@ public sealed class WorkflowEngine
             if (run.Status == RunStatus.Compensating) { return true; }
             if (run.Format > RunRecord.LatestFormat) { throw new InvalidOperationException($"the run '{id}' was stored by a later version of Quorate.Workflows: cancel it with that one"); }
             RunRecord compensating = run.Compensate(reason, workflow, DateTimeOffset.UtcNow);
-            if ((await _store.WriteAsync(key, revision, compensating, [], [], cancellationToken, isPatient: false).ConfigureAwait(false)).IsWritten) { return true; }
+            if ((await _store.WriteAsync(key, revision, compensating, [], [], cancellationToken, isPatient: false).ConfigureAwait(false)).IsWritten)
+            {
+                _options.Logger?.RunCompensating(workflow.Name, id, reason);
+                return true;
+            }
         }
 
         return false;

@@ -1,3 +1,5 @@
+using Microsoft.Extensions.Logging;
+
 namespace Quorate.Workflows;
 
 /// <summary>Options for storing and executing runs. They must be the same on all instances.</summary>
@@ -21,6 +23,11 @@ public sealed record WorkflowOptions
     /// Default: 64.
     /// </summary>
     public int RunsAtOnce { get; init; } = 64;
+
+    /// <summary>
+    /// Receives failed attempts, retries and compensations. Default: none, or the host's with <c>AddWorkflows</c>.
+    /// </summary>
+    public ILogger? Logger { get; init; }
 
     internal IEnumerable<string> Problems()
     {

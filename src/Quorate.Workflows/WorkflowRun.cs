@@ -3,6 +3,7 @@ using System.Text.Json.Serialization;
 namespace Quorate.Workflows;
 
 /// <summary>The status of a run.</summary>
+[JsonConverter(typeof(JsonStringEnumConverter<RunStatus>))]
 public enum RunStatus
 {
     /// <summary>The steps are being executed.</summary>

@@ -7,7 +7,7 @@ namespace Quorate.Client.Tests;
 /// <summary>The code of docs/dotnet/workflows.md, so that it compiles. <see cref="SnippetTests"/> compares.</summary>
 internal static class WorkflowSnippets
 {
-    public static async Task Guide(QuorateClient client, Shop shop)
+    public static async Task Guide(QuorateClient client, Shop shop, IHostApplicationBuilder builder)
     {
         Workflow<Order> orders = new Workflow<Order>("orders")
             .Step("reserve", shop.ReserveAsync, shop.ReleaseAsync)
@@ -19,12 +19,7 @@ internal static class WorkflowSnippets
         await engine.StartAsync(orders, "order-17", new Order("socks", 2));
         WorkflowRun<Order> run = await engine.WaitAsync(orders, "order-17");
         Console.WriteLine(run.Status);
-        using var worker = new OrderWorker(engine);
-    }
-
-    internal sealed class OrderWorker(WorkflowEngine engine) : BackgroundService
-    {
-        protected override Task ExecuteAsync(CancellationToken stoppingToken) => engine.RunAsync(stoppingToken);
+        builder.Services.AddWorkflows(orders);
     }
 
     [SuppressMessage("Globalization", "CA1305", Justification = "A guide's sample; all programs here are culture-invariant.")]

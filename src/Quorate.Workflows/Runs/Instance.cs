@@ -116,7 +116,8 @@ internal sealed class Instance(QuorateClient client, RunStore store, WorkflowOpt
             (run, revision) = (taken.Run!, taken.Revision);
         }
 
-        return await new RunCarrier(store, Id).CarryAsync(workflow!, key, run, revision, stop).ConfigureAwait(false);
+        var carrier = new RunCarrier(store, Id, options.Logger);
+        return await carrier.CarryAsync(workflow!, key, run, revision, stop).ConfigureAwait(false);
     }
 
     // For whoever looks at the keys: it would wait without a word.

@@ -1,10 +1,11 @@
 using System.Diagnostics;
 using System.Text.Json;
+using Microsoft.Extensions.Logging;
 
 namespace Quorate.Workflows.Runs;
 
 /// <summary>Carries out a run that belongs to this instance, step by step, as far as it goes now.</summary>
-internal sealed class RunCarrier(RunStore store, string instance)
+internal sealed class RunCarrier(RunStore store, string instance, ILogger? logger)
 {
     private static readonly TimeSpan MostConflictPause = TimeSpan.FromSeconds(1);
 
@@ -35,6 +36,7 @@ internal sealed class RunCarrier(RunStore store, string instance)
                 if (written.Run?.Owner != instance) { return written.Revision; }
             }
 
+            if (written.IsWritten) { LogProgress(key, run, written.Run!); }
             (run, revision, conflicts) = (written.Run!, written.Revision, 0);
         }
 
@@ -69,6 +71,9 @@ internal sealed class RunCarrier(RunStore store, string instance)
         catch (Exception e) // Whatever it is, it is the step's, and its next attempt may succeed.
         {
             Activity.Current?.SetStatus(ActivityStatusCode.Error, e.Message);
+            if (isCompensation) { logger?.CompensationFailed(e, key.Workflow, key.Id, step.Name, context.Attempt); }
+            else { logger?.StepFailed(e, key.Workflow, key.Id, step.Name, context.Attempt); }
+
             next = run.Failed($"{e.GetType().Name}: {e.Message}", step.Options, workflow, DateTimeOffset.UtcNow, Random.Shared.NextDouble());
         }
 
@@ -80,6 +85,17 @@ internal sealed class RunCarrier(RunStore store, string instance)
         {
             return null;
         }
+    }
+
+    private void LogProgress(RunKey key, RunRecord before, RunRecord after)
+    {
+        if (before.Status == RunStatus.Running && after.Status is RunStatus.Compensating or RunStatus.Compensated)
+        {
+            logger?.RunCompensating(key.Workflow, key.Id, after.Reason);
+        }
+
+        if (after.HasEnded) { logger?.RunEnded(key.Workflow, key.Id, after.Status); }
+        else if (after.Failures > 0) { logger?.RetryScheduled(key.Workflow, key.Id, after.Next[0], after.Due); }
     }
 
     private static Activity? StartActivity(RunKey key, RunRecord run)

@@ -23,7 +23,6 @@ internal sealed record RunRecord
     /// <summary>An instance leaves runs of a later format to others.</summary>
     public int Format { get; init; } = LatestFormat;
 
-    [JsonConverter(typeof(JsonStringEnumConverter<RunStatus>))]
     public required RunStatus Status { get; init; }
 
     /// <summary>Steps yet to be carried out, the first one now; or to be compensated.</summary>

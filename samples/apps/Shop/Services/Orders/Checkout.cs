@@ -24,7 +24,8 @@ internal sealed class Checkout : BackgroundService
     private readonly Workflow<Order> _saga;
     private readonly WorkflowEngine _engine;
 
-    public Checkout(QuorateClient client, OrderTable orders, StepCalls calls, EventPublisher events)
+    public Checkout(
+        QuorateClient client, OrderTable orders, StepCalls calls, EventPublisher events, ILogger<Checkout> logger)
     {
         (_orders, _calls, _events) = (orders, calls, events);
 
@@ -37,7 +38,8 @@ internal sealed class Checkout : BackgroundService
             .Step("charge", ChargeAsync, RefundAsync, Retried)
             .Step("ship", ShipAsync, options: Retried)
             .Step("confirm", ConfirmAsync, options: Retried with { Attempts = int.MaxValue });
-        _engine = new WorkflowEngine(client, new WorkflowOptions { TimeToLive = TimeSpan.FromSeconds(8) }, _saga);
+        var options = new WorkflowOptions { TimeToLive = TimeSpan.FromSeconds(8), Logger = logger };
+        _engine = new WorkflowEngine(client, options, _saga);
     }
 
     /// <summary>Starts the checkout of an order, or returns the order that already has this id.</summary>
