@@ -17,6 +17,25 @@ internal sealed class ClusterDirectory : IDisposable
 
     public string PathOf(string member) => Path.Combine(Persistent ?? _temporary.Value, member);
 
+    /// <summary>Records the peer ports of persistent data, and throws if an earlier run has used others.</summary>
+    public void CheckPeerPorts(string firstMember, int[] ports)
+    {
+        if (Persistent is null) { return; }
+        string file = Path.Combine(Persistent, $"{firstMember}.peers");
+        string wanted = string.Join(", ", ports);
+        if (!File.Exists(file) || !Directory.Exists(PathOf(firstMember)))
+        {
+            Directory.CreateDirectory(Persistent);
+            File.WriteAllText(file, wanted);
+        }
+        else if (File.ReadAllText(file) is var stored && stored != wanted)
+        {
+            throw new DistributedApplicationException(
+                $"The data in '{Persistent}' belongs to members with the peer ports [{stored}], but the AppHost "
+                + $"has [{wanted}]. Restore the earlier values of WithMembers and peerPort, or use a new directory.");
+        }
+    }
+
     /// <summary>Reads or creates the token. Aspire asks for the console's link before the member starts.</summary>
     public string ConsoleTokenOf(string member)
     {

@@ -48,12 +48,16 @@ internal sealed partial class ClusterMonitor(QuorateResource cluster) : IHealthC
             if (running >= 0 && !hasStarted)
             {
                 hasStarted = true;
-                await start.Eventing.PublishAsync(new ConnectionStringAvailableEvent(cluster, start.Services), stop)
-                    .ConfigureAwait(false);
+                foreach (IResource resource in protocols.Prepend(cluster))
+                {
+                    var available = new ConnectionStringAvailableEvent(resource, start.Services);
+                    await start.Eventing.PublishAsync(available, stop).ConfigureAwait(false);
+                }
             }
 
             string? state = running >= 0 ? KnownResourceStates.Running
                 : states.All(static one => KnownResourceStates.TerminalStates.Contains(one)) ? states[0]
+                : states.All(static one => one == KnownResourceStates.NotStarted) ? KnownResourceStates.NotStarted
                 : KnownResourceStates.Starting;
             await start.Notifications.PublishUpdateAsync(cluster, snapshot => snapshot with
             {

@@ -31,6 +31,7 @@ public static class QuorateBuilderExtensions
         var monitor = new ClusterMonitor(cluster);
         builder.Services.AddHealthChecks().AddCheck($"{name}_quorum", monitor);
         builder.Services.AddKeyedSingleton(cluster, (_, _) => cluster.Data);
+        builder.Eventing.Subscribe<BeforeStartEvent>((start, _) => ClusterStartup.PrepareAsync(cluster, start.Model));
         return builder.AddResource(cluster)
             .WithInitialState(Starting("Quorate"))
             .WithIconName("DatabaseMultiple")

@@ -15,7 +15,7 @@ namespace Quorate.Apps.Tests;
 public sealed class AspireTests : IDisposable
 {
     private readonly CancellationTokenSource _deadline = new(2 * Eventually.Deadline);
-    private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("quorate-app-");
+    private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("quorate-app- with spaces é ");
 
     private CancellationToken Stop => _deadline.Token;
 
@@ -105,6 +105,74 @@ public sealed class AspireTests : IDisposable
             await client.Kv.PutAsync("key", "value", cancellationToken: Stop);
             await app.StopAsync(Stop);
         }
+
+        foreach ((int members, int port) in new[] { (3, peerPort), (1, peerPort + 1) })
+        {
+            IDistributedApplicationBuilder changed = Builder();
+            changed.AddQuorate("db").WithDataDirectory(_data.FullName, port).WithMembers(members);
+            await AssertRefusedAsync(changed, $"the peer ports [{peerPort}], but");
+        }
+    }
+
+    [Fact]
+    public async Task Two_clusters_cannot_share_a_peer_port()
+    {
+        int port = ServerProcess.FreePorts(1)[0];
+        IDistributedApplicationBuilder builder = Builder();
+        builder.AddQuorate("a").WithDataDirectory(_data.FullName, port).WithMembers(3);
+        builder.AddQuorate("b").WithDataDirectory(_data.FullName, port + 2);
+        await AssertRefusedAsync(builder, $"'a' and 'b' both use the peer port {port + 2}");
+    }
+
+    [Fact]
+    public async Task Two_clusters_start_and_restart_independently()
+    {
+        string program = File.CreateSymbolicLink(Path.Combine(_data.FullName, "server"), ServerProcess.Binary).FullName;
+        IDistributedApplicationBuilder builder = Builder();
+        var a = builder.AddQuorate("a").WithExecutable(program);
+        var b = builder.AddQuorate("b").WithExecutable(program).WithExplicitStart();
+        TaskCompletionSource available = new(), ready = new();
+        b.AddRedis("cache")
+            .OnConnectionStringAvailable((_, _, _) => Task.FromResult(available.TrySetResult()))
+            .OnResourceReady((_, _, _) => Task.FromResult(ready.TrySetResult()));
+        await using DistributedApplication app = builder.Build();
+        await app.StartAsync(Stop);
+        await app.ResourceNotifications.WaitForResourceHealthyAsync("a", Stop);
+        using var first = new QuorateClient(await AddressesAsync(a));
+        await first.Kv.PutAsync("key", "value", cancellationToken: Stop);
+        await app.ResourceNotifications.WaitForResourceAsync("b", KnownResourceStates.NotStarted, Stop);
+        Assert.False(ready.Task.IsCompleted);
+
+        await AssertRunsAsync(app, "a-1", KnownResourceCommands.RestartCommand);
+        await AssertRunsAsync(app, "b-1", KnownResourceCommands.StartCommand);
+        await ready.Task.WaitAsync(Stop);
+        Assert.True(available.Task.IsCompleted);
+        await Eventually.TrueAsync(async () => await a.Resource.FindLeaderAsync("default", Stop) is not null);
+        using var second = new QuorateClient(await AddressesAsync(b));
+        Assert.NotNull(await first.Kv.GetAsync("key", cancellationToken: Stop));
+        Assert.Null(await second.Kv.GetAsync("key", cancellationToken: Stop));
+        await app.StopAsync(Stop);
+    }
+
+    [Fact]
+    public async Task The_leader_can_be_killed_when_authentication_is_enabled()
+    {
+        IDistributedApplicationBuilder builder = Builder();
+        var db = builder.AddQuorate("db").WithExecutable(ServerProcess.Binary);
+        await using DistributedApplication app = builder.Build();
+        await app.StartAsync(Stop);
+        await app.ResourceNotifications.WaitForResourceHealthyAsync("db", Stop);
+        string endpoint = (await AddressesAsync(db))[0];
+        foreach (string command in new[] { "user add root:secret", "user grant-role root root", "auth enable" })
+        {
+            Tool.Run(ServerProcess.Binary, [.. command.Split(' '), "--endpoints", endpoint]).Succeeded();
+        }
+
+        await AssertRunsAsync(app, "db", QuorateResource.KillLeaderCommand);
+        await app.ResourceNotifications.WaitForResourceAsync("db", KnownResourceStates.TerminalStates, Stop);
+        await AssertRunsAsync(app, "db-1", KnownResourceCommands.StartCommand);
+        await app.ResourceNotifications.WaitForResourceHealthyAsync("db", WaitBehavior.WaitOnResourceUnavailable, Stop);
+        await app.StopAsync(Stop);
     }
 
     [Fact]
@@ -155,6 +223,16 @@ public sealed class AspireTests : IDisposable
             DisableDashboard = true,
             TrustDeveloperCertificate = false,
         });
+
+    private async Task AssertRefusedAsync(IDistributedApplicationBuilder builder, string reason)
+    {
+        await using DistributedApplication app = builder.Build();
+        var refusal = await Assert.ThrowsAsync<DistributedApplicationException>(() => app.StartAsync(Stop));
+        Assert.Contains(reason, refusal.Message, StringComparison.Ordinal);
+    }
+
+    private async Task AssertRunsAsync(DistributedApplication app, string resource, string command) =>
+        Assert.True((await app.ResourceCommands.ExecuteCommandAsync(resource, command, Stop)).Success, command);
 
     private async Task<string[]> AddressesAsync(IResourceBuilder<IResourceWithConnectionString> resource) =>
         (await resource.Resource.GetConnectionStringAsync(Stop))!.Split(',');

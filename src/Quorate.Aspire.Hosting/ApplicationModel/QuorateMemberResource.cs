@@ -50,6 +50,11 @@ public sealed class QuorateMemberResource : ExecutableResource
             : 0;
     }
 
+    /// <summary>Whether this member leads the default keyspace. Its metrics need no login.</summary>
+    internal async Task<bool> IsLeaderAsync(CancellationToken cancellationToken) =>
+        await AskAsync(HttpMethod.Get, "/metrics", cancellationToken).ConfigureAwait(false) is { } metrics
+        && metrics.Contains("\netcd_server_is_leader 1\n", StringComparison.Ordinal);
+
     private string Address(string endpoint) => $"127.0.0.1:{this.GetEndpoint(endpoint).Port}";
 
     private string Url(string endpoint) => $"http://{Address(endpoint)}";

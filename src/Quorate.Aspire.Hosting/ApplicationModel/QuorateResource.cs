@@ -34,7 +34,13 @@ public sealed class QuorateResource : Resource, IResourceWithConnectionString
             .ConfigureAwait(false);
 
         // A leader that has just been replaced may not know it yet.
-        return terms.Max() is > 0 and var newest ? Members[Array.IndexOf(terms, newest)] : null;
+        if (terms.Max() is > 0 and var newest) { return Members[Array.IndexOf(terms, newest)]; }
+        if (keyspace != "default") { return null; }
+
+        // Members refuse to list their keyspaces if authentication is enabled.
+        bool[] leads = await Task.WhenAll(Members.Select(member => member.IsLeaderAsync(cancellationToken)))
+            .ConfigureAwait(false);
+        return Members.Where(member => leads[member.Index]).ToArray() is [var leader] ? leader : null;
     }
 
     internal ReferenceExpression AddressesOf(string protocol)
