@@ -15,8 +15,14 @@ internal static class ControlPanel
     {
         app.MapPage();
         app.MapGet("/demo/instances", async (HostControl host) => await Task.WhenAll(
-            (await host.ProcessesAsync()).Select(static async process =>
-                new { process.Name, process.Service, process.Url, Status = await StatusAsync($"{process.Url}") })));
+            (await host.ProcessesAsync()).Select(static async process => new
+            {
+                process.Name,
+                process.Service,
+                process.Url,
+                process.Running,
+                Status = await StatusAsync(process.Url),
+            })));
         app.MapPut("/demo/instances/{name}/delay", SetDelayAsync);
     }
 

@@ -5,8 +5,13 @@ namespace Shop.Users;
 /// <summary>Stores each cart as a Redis hash of quantities, which expires a week after its last change.</summary>
 internal sealed class Carts(IDatabase redis)
 {
+    // A hash has no order, but a repeated checkout must send the same request.
     public async Task<Line[]> GetAsync(string user) =>
-        [.. (await redis.HashGetAllAsync(Key(user))).Select(static entry => new Line(entry.Name!, (int)entry.Value))];
+    [
+        .. (await redis.HashGetAllAsync(Key(user)))
+            .Select(static entry => new Line(entry.Name!, (int)entry.Value))
+            .OrderBy(static line => line.Product, StringComparer.Ordinal),
+    ];
 
     public Task SetAsync(string user, Line line)
     {
