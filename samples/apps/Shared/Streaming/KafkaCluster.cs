@@ -9,7 +9,6 @@ internal sealed class KafkaCluster : IDisposable
 
     private readonly ILogger _log;
     private readonly IProducer<string, string> _producer;
-    private readonly IAdminClient _admin;
 
     public KafkaCluster(IConfiguration configuration, ILogger<KafkaCluster> log)
     {
@@ -23,7 +22,6 @@ internal sealed class KafkaCluster : IDisposable
             Partitioner = Partitioner.Murmur2Random, // Java clients choose the same partition for a key.
         };
         _producer = new ProducerBuilder<string, string>(settings).SetLogHandler(Log).Build();
-        _admin = new DependentAdminClientBuilder(_producer.Handle).Build();
     }
 
     public string Servers { get; }
@@ -50,11 +48,11 @@ internal sealed class KafkaCluster : IDisposable
     }
 
     /// <summary>Creates the topics that do not exist yet. It waits while the cluster is unavailable.</summary>
-    public Task CreateTopicsAsync(params TopicSpecification[] topics) => RetryAsync(async () =>
+    public Task CreateTopicsAsync(params TopicSpecification[] topics) => RetryAsync(async admin =>
     {
         try
         {
-            await _admin.CreateTopicsAsync(topics, new CreateTopicsOptions { RequestTimeout = Timeout });
+            await admin.CreateTopicsAsync(topics, new CreateTopicsOptions { RequestTimeout = Timeout });
         }
         catch (CreateTopicsException e) when (e.Results.All(static result =>
             result.Error.Code is ErrorCode.NoError or ErrorCode.TopicAlreadyExists))
@@ -64,10 +62,11 @@ internal sealed class KafkaCluster : IDisposable
     });
 
     /// <summary>Waits until the transactions that are now open in these partitions have ended.</summary>
-    public Task WaitForTransactionsAsync(TopicPartition[] partitions) => RetryAsync(async () =>
+    public Task WaitForTransactionsAsync(TopicPartition[] partitions) => RetryAsync(async admin =>
     {
-        Dictionary<TopicPartition, long> written = await EndsAsync(partitions, IsolationLevel.ReadUncommitted);
-        while ((await EndsAsync(partitions, IsolationLevel.ReadCommitted)).Any(end => end.Value < written[end.Key]))
+        Dictionary<TopicPartition, long> written = await EndsAsync(admin, partitions, IsolationLevel.ReadUncommitted);
+        while ((await EndsAsync(admin, partitions, IsolationLevel.ReadCommitted))
+            .Any(end => end.Value < written[end.Key]))
         {
             await Task.Delay(RetryPause);
         }
@@ -76,15 +75,14 @@ internal sealed class KafkaCluster : IDisposable
     /// <summary>Reports which member of a group reads which partitions of a topic, and the group's lag.</summary>
     public async Task<IResult> DescribeGroupAsync(string group, string topic, int partitions)
     {
-        // A long-lived client of librdkafka 2.16 can keep asking a group coordinator that has died.
-        using IAdminClient admin = new AdminClientBuilder(Settings()).SetLogHandler(Log).Build();
+        using IAdminClient admin = CreateAdmin();
         try
         {
             TopicPartition[] all = [.. Enumerable.Range(0, partitions).Select(i => new TopicPartition(topic, i))];
             var groups = await admin.DescribeConsumerGroupsAsync([group], new() { RequestTimeout = Timeout });
             var offsets =
                 await admin.ListConsumerGroupOffsetsAsync([new(group, [.. all])], new() { RequestTimeout = Timeout });
-            Dictionary<TopicPartition, long> ends = await EndsAsync(all, IsolationLevel.ReadCommitted);
+            Dictionary<TopicPartition, long> ends = await EndsAsync(admin, all, IsolationLevel.ReadCommitted);
             return Results.Ok(new
             {
                 Lag = offsets[0].Partitions.Sum(one => ends[one.TopicPartition] - Math.Max(0, one.Offset.Value)),
@@ -103,18 +101,18 @@ internal sealed class KafkaCluster : IDisposable
         }
     }
 
-    public void Dispose()
-    {
-        _admin.Dispose();
-        _producer.Dispose();
-    }
+    public void Dispose() => _producer.Dispose();
+
+    // A long-lived admin client of librdkafka 2.16 can keep looking for a leader or coordinator that has died.
+    private IAdminClient CreateAdmin() => new AdminClientBuilder(Settings()).SetLogHandler(Log).Build();
 
     private ClientConfig Settings() =>
         new() { BootstrapServers = Servers, ClientId = ClientId, ReconnectBackoffMaxMs = 1000 };
 
-    private async Task<Dictionary<TopicPartition, long>> EndsAsync(TopicPartition[] partitions, IsolationLevel level)
+    private static async Task<Dictionary<TopicPartition, long>> EndsAsync(
+        IAdminClient admin, TopicPartition[] partitions, IsolationLevel level)
     {
-        ListOffsetsResult ends = await _admin.ListOffsetsAsync(
+        ListOffsetsResult ends = await admin.ListOffsetsAsync(
             partitions.Select(static one =>
                 new TopicPartitionOffsetSpec { TopicPartition = one, OffsetSpec = OffsetSpec.Latest() }),
             new ListOffsetsOptions { IsolationLevel = level, RequestTimeout = Timeout });
@@ -123,13 +121,14 @@ internal sealed class KafkaCluster : IDisposable
             .ToDictionary(static end => end.TopicPartition, static end => end.Offset.Value);
     }
 
-    private async Task RetryAsync(Func<Task> request)
+    private async Task RetryAsync(Func<IAdminClient, Task> request)
     {
         while (true)
         {
             try
             {
-                await request();
+                using IAdminClient admin = CreateAdmin();
+                await request(admin);
                 return;
             }
             catch (KafkaException e) when (!e.Error.IsFatal)
