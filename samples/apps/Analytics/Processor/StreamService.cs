@@ -40,7 +40,7 @@ internal sealed class StreamService(KafkaCluster kafka, ILoggerFactory logs) : B
 
     // An orderly stop would commit the work of a record that has failed halfway. The process exits instead, its
     // transaction is aborted, and its supervisor starts it again.
-    public static ExceptionHandlerResponse Exit(string reason)
+    private static ExceptionHandlerResponse Exit(string reason)
     {
         Console.Error.WriteLine($"The processor exits, and resumes at its last commit after a restart. {reason}");
         Environment.Exit(1);
