@@ -44,7 +44,12 @@ internal sealed class Supervisor(
         while (true)
         {
             await notifications.WaitForResourceAsync(resource.Name, static change => HasEnded(change.Snapshot), stop);
-            int seconds = _downtimes.TryRemove(resource, out int requested) ? requested : DefaultSeconds;
+            if (!_downtimes.TryRemove(resource, out int seconds))
+            {
+                seconds = DefaultSeconds;
+                Console.WriteLine($"{resource.Name} has stopped, and restarts in {seconds} s. Its log has the reason.");
+            }
+
             await Task.Delay(TimeSpan.FromSeconds(seconds), stop);
             if (HasEnded(StateOf(resource)))
             {

@@ -105,7 +105,7 @@ internal static class GrpcMessages
         }
         catch (Exception e) when (e is IndexOutOfRangeException or ArgumentException or OverflowException)
         {
-            // Google.Protobuf 3.25.1 itself stumbles over some lengths (a nested message of 2^31-1 bytes).
+            // Some versions of Google.Protobuf throw these for a nested message of 2^31-1 bytes.
             return new(null, EtcdErrors.Unreadable("a length is out of bounds"));
         }
     }
