@@ -1,7 +1,6 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 
 /// <summary>Marks a process as an instance of a service.</summary>
 internal sealed record ServiceAnnotation(string Service, bool IsFrontend) : IResourceAnnotation;
