@@ -9,6 +9,7 @@ namespace Quorate.Node.Loop;
 internal sealed class JobPace : IDisposable
 {
     private const int PeriodMilliseconds = 100;
+    private const int IdleMilliseconds = 1000;
 
     [ThreadStatic]
     private static JobPace? _current;
@@ -37,11 +38,10 @@ internal sealed class JobPace : IDisposable
 
     public bool IsLimiting { get; }
 
-    // Bytes a second that merges may write now.
-    public long Rate
-    {
-        get { lock (_gate) { return CurrentRate(); } }
-    }
+    // Bytes a second that merges may write now. There is no limit while none is writing.
+    public long Rate => Environment.TickCount64 - Volatile.Read(ref _lookedAt) < IdleMilliseconds
+        ? Volatile.Read(ref _rate)
+        : PaceTuner.Unlimited;
 
     // How long merges have waited here, in all.
     public TimeSpan Waited => new(Volatile.Read(ref _waitedTicks));

@@ -81,6 +81,15 @@ public sealed class JobPaceTests
         Assert.Null(JobPace.Current);
     }
 
+    [Fact]
+    public void No_limit_is_reported_while_no_compaction_writes()
+    {
+        var syncs = new LatencyCounter();
+        using var pace = new JobPace(Target, syncs, static () => 0);
+        syncs.Add(Target * 2, 4096);
+        Assert.Equal(PaceTuner.Unlimited, pace.Rate);
+    }
+
     private sealed class Job(bool isMerge, Action run) : NodeJob
     {
         public override string Name => "test";
