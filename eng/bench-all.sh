@@ -8,10 +8,10 @@ cd "$(dirname "$0")/.."
 
 page() { printf '\n## eng/bench-%s.sh %s\n\n' "$1" "${*:2}" && "eng/bench-$1.sh" "${@:2}"; }
 
-CLIENTS="1 64" page etcd 2 3
-page redis 100000 5
-page kafka 2 3
-page s3
-page dynamodb
+page redis 60000 5
+CLIENTS="1 64" page etcd 1 3 "1 3"
+page kafka 1 3 "rabbitmq streams nats"
+page cpu 3
 page nodes 2 3
-page cpu
+page dynamodb 1 3
+page s3 1 3

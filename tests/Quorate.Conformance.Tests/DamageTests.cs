@@ -37,9 +37,10 @@ public sealed class StoppedNode : IAsyncLifetime
         return ValueTask.CompletedTask;
     }
 
+    // Each run fits in one segment, so the log does not copy old entries and every segment stays in use.
     internal static ClusterProcesses NewCluster(int count) => new(
         count, "start", Directory.CreateTempSubdirectory("quorate-conformance-").FullName,
-        "--snapshot-count", "50", "--wal-segment-bytes", "1048576");
+        "--snapshot-count", "50", "--wal-segment-bytes", "16777216");
 }
 
 /// <summary>Damaged files: the node refuses to start, says where, and leaves all as it was.</summary>

@@ -20,7 +20,8 @@ internal static class SocketProbes
     private const short Fetch = 1;
 
     // An empty request is all zeros. In the flexible form it begins with tags, and an empty array has the length 1.
-    private static readonly byte[][] EmptyRequests = [new byte[64], [0, 1, .. new byte[8]], [0, 1, 1, .. new byte[8]]];
+    private static readonly byte[][] EmptyRequests =
+        [new byte[64], [0, 1, .. new byte[8]], [0, 1, 1, .. new byte[8]], [0, .. Enumerable.Repeat((byte)1, 63)]];
 
     /// <summary>Probes a Redis port with every command and subcommand.</summary>
     /// <param name="port">The port.</param>
