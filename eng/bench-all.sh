@@ -12,6 +12,6 @@ page redis 60000 5
 CLIENTS="1 64" page etcd 1 3 "1 3"
 page kafka 1 3 "rabbitmq streams nats"
 page cpu 3
-page nodes 2 3
-page dynamodb 1 3
-page s3 1 3
+page nodes 2 3 "3 7"
+page dynamodb 1.5 3
+page s3 1.5 3
