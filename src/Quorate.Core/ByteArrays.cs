@@ -1,12 +1,16 @@
 namespace Quorate.Core;
 
-/// <summary>Allocates buffers whose size a client determines.</summary>
+/// <summary>Allocates buffers that may be large, and tries again if the runtime refuses one.</summary>
 public static class ByteArrays
 {
-    private const int LargeBytes = 1024 * 1024;
+    private const int MaxAttempts = 3; // Another thread may take the released memory first.
 
     /// <summary>Returns a zeroed array.</summary>
-    public static byte[] Allocate(int length) => length < LargeBytes ? new byte[length] : AllocateLarge(length);
+    public static byte[] Allocate(int length) => Allocate(length, static count => new byte[count]);
+
+    /// <summary>Returns an array with arbitrary contents.</summary>
+    public static byte[] AllocateUninitialized(int length) =>
+        length == 0 ? [] : Allocate(length, static count => GC.AllocateUninitializedArray<byte>(count));
 
     /// <summary>Returns a longer array that starts with the same bytes.</summary>
     public static byte[] Grow(byte[] bytes, int length)
@@ -19,32 +23,25 @@ public static class ByteArrays
     /// <summary>Returns a copy of the bytes.</summary>
     public static byte[] Copy(ReadOnlySpan<byte> bytes)
     {
-        try
-        {
-            return bytes.ToArray();
-        }
-        catch (OutOfMemoryException)
-        {
-            ReleaseFreeRegions();
-            return bytes.ToArray();
-        }
+        byte[] copy = AllocateUninitialized(bytes.Length);
+        bytes.CopyTo(copy);
+        return copy;
     }
 
-    private static byte[] AllocateLarge(int length)
+    internal static byte[] Allocate(int length, Func<int, byte[]> allocate)
     {
-        try
+        for (int attempt = 1; ; attempt++)
         {
-            return new byte[length];
-        }
-        catch (OutOfMemoryException)
-        {
-            ReleaseFreeRegions();
-            return new byte[length];
+            try
+            {
+                return allocate(length);
+            }
+            catch (OutOfMemoryException) when (attempt < MaxAttempts)
+            {
+                // The collector keeps free regions for later allocations. They count against the heap limit, and each
+                // suits only arrays of some sizes. Only an aggressive collection releases them all.
+                GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+            }
         }
     }
-
-    // The collector keeps free regions for later allocations. They count against the heap limit, and each suits only
-    // arrays of some sizes. Only an aggressive collection releases them all.
-    private static void ReleaseFreeRegions() =>
-        GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
 }

@@ -68,7 +68,7 @@ internal sealed class PayloadRoom(SparePieces spare, int pieceBytes)
     {
         int bytes = Math.Min(pieceBytes, Math.Max(2 * Math.Max(_piece.Length, leastBytes), FirstPieceBytes));
         if (_used > 0) { _full.Enqueue((_piece, _last)); }
-        _piece = bytes == pieceBytes && spare.Take() is { } used ? used : new byte[bytes];
+        _piece = bytes == pieceBytes && spare.Take() is { } used ? used : ByteArrays.Allocate(bytes);
         _used = 0;
     }
 }

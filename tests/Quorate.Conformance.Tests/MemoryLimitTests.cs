@@ -43,6 +43,7 @@ public sealed class LimitedServer : IAsyncLifetime
     /// <summary>What the server says of itself: why it was slow.</summary>
     internal async Task<string> TellAsync()
     {
+        if (!Server.IsRunning) { return Server.Log; }
         using var http = new HttpClient();
         string metrics = await http.GetStringAsync(new Uri(Server.Endpoint, "/metrics"));
         IEnumerable<string> own = metrics.Split('\n').Where(static line =>
@@ -237,9 +238,13 @@ public sealed class MemoryLimitTests(LimitedServer limited) : IClassFixture<Limi
             Assert.True(limited.Server.IsRunning, limited.Server.Log);
             return [.. ends.OfType<RpcFailure>()];
         }
-        catch (Exception e) when (limited.Server.IsRunning)
+        catch (Exception e)
         {
-            throw new InvalidOperationException($"{e.Message}\n{await limited.TellAsync()}", e);
+            // The gate prints only the first lines, so the server's errors come first.
+            IEnumerable<string> errors = limited.Server.Log.Split('\n')
+                .Where(static line => line.Contains("level=error", StringComparison.Ordinal));
+            string[] lines = [e.Message, .. errors, await limited.TellAsync()];
+            throw new InvalidOperationException(string.Join('\n', lines), e);
         }
     }
 

@@ -136,7 +136,7 @@ internal sealed class LinkFrameReader(Stream stream)
     private byte[] ReadPayload(int length)
     {
         // Memory follows the bytes that came, not the number that was announced.
-        byte[] bytes = length == 0 ? [] : GC.AllocateUninitializedArray<byte>(Math.Min(length, _buffer.Length));
+        byte[] bytes = ByteArrays.AllocateUninitialized(Math.Min(length, _buffer.Length));
         int filled = 0;
         while (filled < length)
         {

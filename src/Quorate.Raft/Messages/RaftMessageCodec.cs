@@ -193,7 +193,7 @@ public static class RaftMessageCodec
         }
 
         if (reader.Failed || total > reader.Remaining || previous.Term > header.Term) { return null; }
-        ReadOnlyMemory<byte> payloads = reader.Raw((int)total).ToArray();
+        ReadOnlyMemory<byte> payloads = ByteArrays.Copy(reader.Raw((int)total));
         for (int i = 0, offset = 0; i < count; offset += lengths[i], i++)
         {
             entries[i] = entries[i] with { Payload = payloads.Slice(offset, lengths[i]) };

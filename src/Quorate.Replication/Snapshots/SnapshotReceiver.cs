@@ -64,7 +64,7 @@ internal sealed class SnapshotReceiver
             return;
         }
 
-        _waiting.Enqueue(chunk with { Bytes = chunk.Bytes.ToArray() }); // The frame is reused; the piece waits for the disk.
+        _waiting.Enqueue(chunk with { Bytes = ByteArrays.Copy(chunk.Bytes.Span) }); // The frame is reused.
         _enqueued += chunk.Bytes.Length;
         WorkNext();
     }

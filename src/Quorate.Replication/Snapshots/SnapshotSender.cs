@@ -123,7 +123,7 @@ internal sealed class SnapshotSender
         }
 
         (string name, long length) = _offer.Files[index];
-        byte[] buffer = new byte[Math.Min(chunkBytes, length - inFile)];
+        byte[] buffer = ByteArrays.Allocate((int)Math.Min(chunkBytes, length - inFile));
         _isReading = true;
         _replica.Run(new FileJob(
             $"{_offer.Shard} snapshot read",

@@ -112,7 +112,7 @@ internal sealed class Checkpoint : EngineCheckpoint
     {
         using IFile source = _context.Files.Open(from, OpenMode.Read);
         using IFile copy = _context.Files.Open(to, OpenMode.Create);
-        byte[] buffer = new byte[(int)Math.Min(CopyBytes, source.Length)];
+        byte[] buffer = ByteArrays.Allocate((int)Math.Min(CopyBytes, source.Length));
         for (long at = 0; at < source.Length;)
         {
             int count = source.Read(at, buffer);

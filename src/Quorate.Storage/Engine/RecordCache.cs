@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Runtime.Intrinsics.X86;
+using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
@@ -143,7 +144,7 @@ internal sealed class RecordCache
         private const int TagShift = 40;
         private const ulong AtMask = (1UL << TagShift) - 1;
 
-        private readonly byte[] _ring = GC.AllocateUninitializedArray<byte>(bytes); // What nobody has written takes no memory.
+        private readonly byte[] _ring = ByteArrays.AllocateUninitialized(bytes); // Unwritten pages take no memory.
         private readonly ulong[] _places = new ulong[bytes / BytesOfPlace];
         private long _end = 8; // Where the next record begins; 0 is an empty place.
         private int _looks;
