@@ -99,10 +99,11 @@ internal abstract class ConnectionDoor<T>(ConnectionDoorOptions options) : IMovi
     /// created again. The task runs until the server stops.
     /// </summary>
     /// <param name="keyspace">The keyspace.</param>
-    /// <param name="interval">The time between two checks until the address is first published.</param>
+    /// <param name="interval">The time between two checks while the address is not published.</param>
     /// <param name="tryPublish">Stores the address in the shard. If it returns false, it is called again.</param>
     protected async Task AdvertiseAsync(T keyspace, TimeSpan interval, Func<ShardId, Task<bool>> tryPublish)
     {
+        keyspace.AddressPublisher = tryPublish;
         ShardId published = default;
         while (true)
         {
@@ -112,7 +113,7 @@ internal abstract class ConnectionDoor<T>(ConnectionDoorOptions options) : IMovi
                 published = shard;
             }
 
-            TimeSpan pause = published == default ? interval : TimeSpan.FromSeconds(1);
+            TimeSpan pause = published == default || !keyspace.Exists ? interval : TimeSpan.FromSeconds(1);
             await Task.Delay(pause, UpkeepTime.Shared, Stops).ConfigureAwait(false);
         }
     }

@@ -41,6 +41,17 @@ internal abstract class KeyspaceHandle(INodeClient node, string name, int kind, 
     /// <summary>True if other members serve the keyspace and this member does not.</summary>
     public bool IsElsewhere => ConnectionRouting.IsElsewhere(node, Name);
 
+    /// <summary>Stores this member's address in a shard. It is null if the door has no address to publish.</summary>
+    public Func<ShardId, Task<bool>>? AddressPublisher { get; set; }
+
+    /// <summary>
+    /// Publishes this member's address now. A new or restored keyspace has no addresses at first, and clients stall or
+    /// give up when they get an empty list of servers.
+    /// </summary>
+    /// <returns>True if the applied state has the address.</returns>
+    public async ValueTask<bool> TryPublishAddressAsync() =>
+        AddressPublisher is { } publish && Find() is { } shard && await publish(shard).ConfigureAwait(false);
+
     /// <summary>Returns the first shard, or null if the keyspace does not exist or is of another kind.</summary>
     public abstract ShardId? Find();
 

@@ -16,7 +16,14 @@ public sealed class ShardedKafkaTests
     {
         using var kafka = new KafkaCluster(3, shards: 4, replicas: 1);
         Stream(kafka, 0, "create t --partitions 12");
-        Eventually.True(() => kafka.LeadersOf("t").Order().Distinct().SequenceEqual([0, 1, 2]));
+
+        // New shards start on all members, and cannot split while they drop replicas. Placement may then leave one
+        // member without partitions.
+        Eventually.True(() => JsonNode.Parse(kafka.Kcat(null, "-L", "-J", "-t", "t"))!["topics"]![0]!["partitions"]!
+            .AsArray().All(static partition => partition!["replicas"]!.AsArray().Count == 1));
+        Eventually.True(() =>
+            kafka.Administer("cluster status").Contains("replicas in place", StringComparison.Ordinal));
+        Eventually.True(() => kafka.LeadersOf("t").Order().Distinct().ToArray() is [>= 0, _, ..]);
         Stream(kafka, 0, "produce t", Lines(0));
         Assert.Equal(Enumerable.Range(0, Records), Numbers(Stream(kafka, 1, "consume t -g g --from-beginning -n 120")));
 

@@ -34,6 +34,17 @@ public sealed class BrokerListTests : IDisposable
     }
 
     [Fact]
+    public async Task A_live_broker_is_the_controller_during_an_election()
+    {
+        await StartAsync();
+        (_door.Node.Disconnected, _door.Node.HasLeader) = ([First], false);
+        WireReader answer = await _client.AskAsync(3, 3, static to => to.Int32(0));
+        _ = answer.List(static from => (from.Int32(), from.String(), from.Int32(), from.NullableString()));
+        (_, int controller) = (answer.String(), answer.Int32());
+        Assert.Equal(2, controller);
+    }
+
+    [Fact]
     public async Task A_member_that_is_cut_off_still_names_the_others()
     {
         await StartAsync();

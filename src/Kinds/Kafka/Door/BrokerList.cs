@@ -9,7 +9,7 @@ namespace Quorate.Kafka.Door;
 /// <summary>The nodes as a client at one port sees them.</summary>
 /// <param name="All">The numbers of the live brokers, and where that client reaches them.</param>
 /// <param name="Leader">
-/// The broker that is named as controller, coordinator and leader of all partitions: the Raft leader, or the first live
+/// The broker that is named as coordinator and leader of all partitions: the Raft leader, or the first live
 /// broker if the client cannot reach the Raft leader. It is -1 if there is no Raft leader.
 /// </param>
 internal sealed record BrokerList(ImmutableArray<(int Number, BrokerPlace Place)> All, int Leader)
@@ -22,6 +22,12 @@ internal sealed record BrokerList(ImmutableArray<(int Number, BrokerPlace Place)
 
     /// <summary>The replicas that are not live.</summary>
     public ImmutableArray<int> Offline { get; init; } = [];
+
+    /// <summary>
+    /// The broker that admin clients are sent to. During an election it is any live voter, because librdkafka does not
+    /// ask again after a reply without a controller.
+    /// </summary>
+    public int Controller { get; private init; } = -1;
 
     /// <summary>Whether a connection to the address of <see cref="Leader"/> may arrive at this node.</summary>
     public bool IsLeaderHere { get; private init; }
@@ -46,8 +52,20 @@ internal sealed record BrokerList(ImmutableArray<(int Number, BrokerPlace Place)
             Replicas = [.. brokers.Select(static broker => broker.Number)],
             InSync = [.. inSync.Select(static broker => broker.Number)],
             Offline = [.. brokers.Except(live).Select(static broker => broker.Number)],
+            Controller = (leader ?? (ReachesQuorum(keyspace, status) ? inSync.FirstOrDefault() : null))?.Number ?? -1,
             IsLeaderHere = leader is not null && leader.Places[listener] == own?.Places[listener],
         };
+    }
+
+    /// <summary>Registers this member if the keyspace has no broker for the session's port yet.</summary>
+    public static async ValueTask EnsureNotEmptyAsync(KafkaSession session)
+    {
+        using (IReadView? view = session.Keyspace.ReadNow())
+        {
+            if (view is null || !Of(view, session.Keyspace, session.Listener).All.IsEmpty) { return; }
+        }
+
+        await session.Keyspace.TryPublishAddressAsync().ConfigureAwait(false);
     }
 
     /// <summary>

@@ -36,6 +36,14 @@ internal sealed record ClusterMap(ImmutableArray<ClusterNode> Nodes, ImmutableAr
     /// <summary>Reads it from what this node knows; null: it has no replica yet.</summary>
     public static async ValueTask<ClusterMap?> ReadAsync(RedisKeyspace keyspace)
     {
+        ClusterMap? map = await ReadPublishedAsync(keyspace).ConfigureAwait(false);
+        return map is { Nodes.IsEmpty: true } && await keyspace.TryPublishAddressAsync().ConfigureAwait(false)
+            ? await ReadPublishedAsync(keyspace).ConfigureAwait(false)
+            : map;
+    }
+
+    private static async ValueTask<ClusterMap?> ReadPublishedAsync(RedisKeyspace keyspace)
+    {
         if (!keyspace.TryFind(out ShardId shard, out _) || keyspace.Node.StatusOf(shard) is not { } status) { return null; }
         ReadResult read = await keyspace.Node.ReadAsync(shard, ReadLevel.Local).ConfigureAwait(false);
         if (read.View is not { } view) { return null; }

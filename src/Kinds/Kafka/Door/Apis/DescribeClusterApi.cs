@@ -29,6 +29,7 @@ internal static class DescribeClusterApi
         }
 
         KafkaKeyspace keyspace = call.Session.Keyspace;
+        await BrokerList.EnsureNotEmptyAsync(call.Session).ConfigureAwait(false);
         using IReadView? view = await keyspace.ReadAsync(ReadLevel.Local, call.Session.Gone).ConfigureAwait(false);
         BrokerList brokers = BrokerList.Of(view, keyspace, call.Session.Listener);
         List<DescribeClusterResponse.Broker> listed =
@@ -45,7 +46,7 @@ internal static class DescribeClusterApi
             Error = objection.Error,
             ErrorMessage = objection.Reason,
             ClusterId = keyspace.ClusterId,
-            ControllerId = brokers.Leader,
+            ControllerId = brokers.Controller,
             Brokers = listed,
             Operations = request.IncludesOperations && view is not null
                 ? AuthorizedOperations.OfCluster(call, view)

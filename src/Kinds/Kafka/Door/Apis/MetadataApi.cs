@@ -23,6 +23,7 @@ internal static class MetadataApi
         List<string>? names =
             wantsAll ? null : [.. asked.Where(static one => !IsById(one)).Select(static one => one.Name!).Distinct()];
         var notMade = new Dictionary<string, StreamError>();
+        await BrokerList.EnsureNotEmptyAsync(call.Session).ConfigureAwait(false);
         using IReadView? view =
             await ReadAsync(call, names, ids, request.AllowsTopicCreation, notMade).ConfigureAwait(false);
         PartitionBrokers brokers = await PartitionBrokers.ReadAsync(view, call.Session).ConfigureAwait(false);
@@ -33,7 +34,7 @@ internal static class MetadataApi
             Brokers = brokers.All.All.Lazily(static one =>
                 new MetadataResponse.Broker { Id = one.Number, Host = one.Place.Host, Port = one.Place.Port }),
             ClusterId = call.Session.Keyspace.ClusterId,
-            ControllerId = brokers.All.Leader,
+            ControllerId = brokers.All.Controller,
             Topics = LazyList.Of(names.Count + ids.Length, i => i < names.Count
                 ? metadata.Describe(names[i], notMade.GetValueOrDefault(names[i], StreamError.UnknownTopicOrPartition))
                 : metadata.Describe(ids[i - names.Count])),
