@@ -84,6 +84,10 @@ public interface IFile : IDisposable
     /// <summary>Cuts or extends (with zeros) the file.</summary>
     void SetLength(long length);
 
+    /// <summary>Extends an empty file with zeros and reserves its space, without writing to it.</summary>
+    /// <returns>False if that did not succeed. The caller must then write the zeros.</returns>
+    bool TryAllocate(long length) => false;
+
     /// <summary>Makes all that was written to this file durable (fdatasync).</summary>
     /// <exception cref="DiskException">
     /// What was written since the last sync may be lost, even if a later sync succeeds: never retry, stop the node.

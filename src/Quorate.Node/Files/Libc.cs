@@ -60,6 +60,9 @@ internal static partial class Libc
     [LibraryImport("libc", EntryPoint = "posix_fadvise")]
     public static partial int Advise(SafeFileHandle file, long offset, long length, int advice);
 
+    [LibraryImport("libc", EntryPoint = "fallocate")]
+    public static partial int Allocate(SafeFileHandle file, int mode, long offset, long length);
+
     /// <summary>
     /// Makes glibc's malloc return large blocks to the system at once, and give new threads no arenas of their own. By
     /// default each arena keeps the most memory that its threads have ever used.

@@ -81,6 +81,9 @@ internal class RealFile(string path, SafeFileHandle handle, DiskWaits waits, Res
         catch (Exception e) when (DiskExceptions.IsDiskError(e)) { throw DiskExceptions.FromException(e, "write", Path); }
     }
 
+    public bool TryAllocate(long length) =>
+        OperatingSystem.IsLinux() && Libc.Allocate(handle, mode: 0, offset: 0, length) == 0;
+
     public void Sync()
     {
         // Not retried, not even after EINTR: Linux may have marked the pages clean already.

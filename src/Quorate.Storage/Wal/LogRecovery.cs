@@ -287,6 +287,7 @@ internal sealed class ReplayedEntries
                 // What was written last is without gaps, so indexes are places in the list.
                 ulong released = _written.Count == 0 ? 0 : record.Index.Value + 1 - Math.Min(record.Index.Value + 1, _written[0].Index.Value);
                 _written.RemoveRange(0, (int)Math.Min((ulong)_written.Count, released));
+                if (_copies.Count > 0 && _copies.Keys[^1] <= record.Index.Value) { _copies.Clear(); }
                 break;
             case WalRecordType.Reset or WalRecordType.Tombstone or WalRecordType.Forget:
                 _written.Clear();

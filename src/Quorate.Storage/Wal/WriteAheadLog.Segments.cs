@@ -7,6 +7,7 @@ public sealed partial class WriteAheadLog
 {
     private const int MaxBatchBytes = 1024 * 1024 * 1024;
     private const int FillBytes = 16 * 1024; // Each write becomes a folio of Linux, and a later write into it walks all its blocks.
+    private const int BulkSyncBytes = 48 * 1024; // Zeros speed up only smaller syncs.
     private const string UnfinishedName = "next.tmp";
 
     private int _firstInChain; // Of _chain: the first segment that is still needed.
@@ -206,7 +207,7 @@ public sealed partial class WriteAheadLog
         }
     }
 
-    // A segment's name never appears before all of its bytes are written, so a short one is always damage.
+    // A segment's name never appears before it has its full length, so a short one is always damage.
     private void PrepareSegment(long length)
     {
         string path = $"{_directory}/{SegmentReader.NameOf(_highestSequence + 1)}";
@@ -224,12 +225,7 @@ public sealed partial class WriteAheadLog
             try
             {
                 using IFile file = _files.Open(unfinished, OpenMode.Create);
-                byte[] zeros = new byte[(int)Math.Min(length, FillBytes)];
-                for (long offset = 0; offset < length; offset += zeros.Length)
-                {
-                    file.Write(offset, zeros.AsSpan(0, (int)Math.Min(zeros.Length, length - offset)));
-                }
-
+                if (_bytesPerSync < BulkSyncBytes || !file.TryAllocate(length)) { WriteZeros(file, length); }
                 file.Sync();
             }
             catch (DiskException e) when (e.Fault == DiskFault.Full)
@@ -245,6 +241,15 @@ public sealed partial class WriteAheadLog
         _highestSequence++;
         _files.SyncDirectory(_directory);
         _next = new WalSegment(_highestSequence, path, length);
+    }
+
+    private static void WriteZeros(IFile file, long length)
+    {
+        byte[] zeros = new byte[(int)Math.Min(length, FillBytes)];
+        for (long offset = 0; offset < length; offset += zeros.Length)
+        {
+            file.Write(offset, zeros.AsSpan(0, (int)Math.Min(zeros.Length, length - offset)));
+        }
     }
 
     private void TrimSpares()

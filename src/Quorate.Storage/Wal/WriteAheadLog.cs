@@ -28,6 +28,8 @@ public sealed partial class WriteAheadLog : IDisposable
     private WalPosition _synced;
     private ulong _firstLive;
     private ulong _highestSequence;
+    private long _unsyncedBytes;
+    private long _bytesPerSync; // A moving average.
     private bool _failed;
     private bool _closed;
 
@@ -228,6 +230,7 @@ public sealed partial class WriteAheadLog : IDisposable
         };
         _file!.Write(position.Offset, batch.Seal(header));
         _periodBytes += header.End - Current.End;
+        _unsyncedBytes += batch.Bytes;
         Current.End = (uint)header.End;
         _end = new WalPosition(Current.Sequence, Current.End);
     }
@@ -243,6 +246,7 @@ public sealed partial class WriteAheadLog : IDisposable
         _unsynced.Clear();
         _file!.Sync();
         _synced = _end;
+        (_bytesPerSync, _unsyncedBytes) = (((7 * _bytesPerSync) + _unsyncedBytes) / 8, 0);
 
         // The batch that says these segments are not needed is durable now: their files may be reused.
         if (_firstInChain == 0) { return; }

@@ -1,7 +1,9 @@
 using Quorate.Core;
+using Quorate.Node.Files;
 using Quorate.Simulation.Disk;
 using Quorate.Storage.Wal;
 using Quorate.Tests.House;
+using Quorate.Tests.Node;
 using Xunit;
 
 namespace Quorate.Tests.Storage.Wal;
@@ -209,6 +211,27 @@ public sealed class WriteAheadLogTests
         }
 
         Assert.Single(sizes);
+    }
+
+    [Fact]
+    public void Segments_that_are_allocated_for_large_syncs_read_back_from_a_real_disk()
+    {
+        using var directory = new TempDirectory();
+        var files = new RealFileSystem(directory.Path);
+        byte[] payload = [.. Enumerable.Range(0, 100_000).Select(static i => (byte)(i % 251))];
+        using (var log = WriteAheadLog.Open(files, "wal", new() { SegmentBytes = 1024 * 1024 }, out _))
+        {
+            for (ulong i = 1; i <= 40; i++)
+            {
+                _model.Entry(_batch, 1, i, 1, payload);
+                WriteSync(log);
+            }
+
+            log.PrepareNext();
+        }
+
+        RecoveredShard shard = Assert.Single(WriteAheadLog.Read(files, "wal").Shards);
+        Assert.Equal(40, shard.Entries.Count(entry => entry.Payload.Span.SequenceEqual(payload)));
     }
 
     [Fact]
