@@ -19,8 +19,7 @@ public sealed partial class RaftCore
     /// <returns>True if the host need not tick it until something happens.</returns>
     public bool TryFallAsleep(Func<ReplicaId, bool> hears)
     {
-        // Right before the next heartbeat, when the last one is answered: a late answer would wake us again.
-        bool mayRest = _role == Role.Leader && _ticks - _busyTick >= _options.ElectionTicks && _heartbeatElapsed == _options.HeartbeatTicks - 1 && IsQuiet && HasCommittedInTerm && !_membership.IsJoint &&
+        bool mayRest = IsSleepDue && IsQuiet && HasCommittedInTerm && !_membership.IsJoint &&
             _transferee.IsNone && _reads.OpenRound == 0 && !HasReady && Quorum.Reached(_membership, id => id == _id || hears(id) ? 1UL : 0UL) > 0;
         if (!mayRest) { return false; }
         foreach (Progress peer in _peers)
@@ -37,6 +36,13 @@ public sealed partial class RaftCore
 
         return true;
     }
+
+    /// <summary>
+    /// True in the ticks in which <see cref="TryFallAsleep"/> can succeed. They come right before a heartbeat, when the
+    /// last one has been answered, because a late answer would wake the leader again.
+    /// </summary>
+    public bool IsSleepDue => _role == Role.Leader && _ticks - _busyTick >= _options.ElectionTicks
+        && _heartbeatElapsed == _options.HeartbeatTicks - 1;
 
     /// <summary>Takes a leader's good night, if it finds this replica with nothing to do either.</summary>
     /// <returns>True if the host need not tick it until something happens; false: step it like any heartbeat, and its answer wakes the leader.</returns>

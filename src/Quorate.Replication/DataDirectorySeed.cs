@@ -71,7 +71,7 @@ public static class DataDirectorySeed
     /// <summary>Writes who belongs to a group that begins with these.</summary>
     internal static void PutMembership(StorageEngine engine, IEnumerable<ReplicaPlace> voters)
     {
-        var places = new SortedDictionary<ReplicaId, NodeId>();
+        var places = new SortedList<ReplicaId, NodeId>();
         foreach (ReplicaPlace voter in voters) { places[voter.Replica] = voter.Node; }
         var record = new ByteWriter();
         HostRecords.WriteMembership(record, Membership.Of(places.Keys), places);

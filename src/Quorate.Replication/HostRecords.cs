@@ -76,7 +76,7 @@ internal static class HostRecords
 
     /// <summary>Reads what <see cref="WriteMembership"/> wrote; false if it is malformed.</summary>
     public static bool TryReadMembership(
-        ReadOnlySpan<byte> bytes, out Membership? membership, SortedDictionary<ReplicaId, NodeId> places)
+        ReadOnlySpan<byte> bytes, out Membership? membership, SortedList<ReplicaId, NodeId> places)
     {
         membership = null;
         var reader = new ByteReader(bytes);
@@ -117,7 +117,7 @@ internal static class HostRecords
 
     /// <summary>Reads a context; an empty one names no place.</summary>
     /// <returns>The command that asked for the change, which is to be applied with it; null if there is none.</returns>
-    public static QueuedCommand? ReadPlaces(ReadOnlyMemory<byte> context, SortedDictionary<ReplicaId, NodeId> places)
+    public static QueuedCommand? ReadPlaces(ReadOnlyMemory<byte> context, SortedList<ReplicaId, NodeId> places)
     {
         if (context.IsEmpty) { return null; }
         var reader = new ByteReader(context.Span);

@@ -10,6 +10,7 @@ public sealed partial class NodeCore
     private const int FullFrameBytes = 4 * 1024 * 1024;
 
     private readonly SortedList<NodeId, ByteWriter> _frames = [];
+    private readonly Dictionary<ShardId, Replica> _receivers = []; // A faster index of _replicas, for the loop only.
     private readonly List<QueuedCommand> _received = [];
     private readonly List<ulong> _receivedSequences = [];
     private long _toldTick;
@@ -119,6 +120,13 @@ public sealed partial class NodeCore
         return replica;
     }
 
+    private Replica? JoinFor(RaftMessage message)
+    {
+        if (message is RequestVote) { Probes.JoinedByVote.Hit(); }
+        int machine = Config.Bootstrap.FirstOrDefault(known => known.Shard == message.Shard)?.Machine ?? 0;
+        return message.IsFromLeader || message is RequestVote ? Join(message.Shard, message.To, machine) : null;
+    }
+
     private bool ReceiveItem(NodeId from, PeerItem item, ReadOnlyMemory<byte> body)
     {
         switch (item)
@@ -126,10 +134,7 @@ public sealed partial class NodeCore
             case PeerItem.Raft:
                 var reader = new ByteReader(body.Span);
                 if (!RaftMessageCodec.TryDecode(ref reader, out RaftMessage? message) || !reader.AtEnd) { return false; }
-                if (message is RequestVote && !_replicas.ContainsKey(message.Shard)) { Probes.JoinedByVote.Hit(); }
-                int machine = Config.Bootstrap.FirstOrDefault(known => known.Shard == message.Shard)?.Machine ?? 0;
-                (_replicas.GetValueOrDefault(message.Shard) ??
-                    (message.IsFromLeader || message is RequestVote ? Join(message.Shard, message.To, machine) : null))?.Step(message, from);
+                (_receivers.TryGetValue(message.Shard, out Replica? to) ? to : JoinFor(message))?.Step(message, from);
                 return true;
 
             case PeerItem.Forward:

@@ -455,6 +455,7 @@ public sealed partial class NodeCore : IDisposable
         _isClosed = true;
         foreach (Replica replica in _replicas.Values) { replica.Close(); }
         _replicas = _replicas.Clear();
+        _receivers.Clear();
     }
 
     internal void Run(NodeJob job) => _host.Run(job);
@@ -535,6 +536,7 @@ public sealed partial class NodeCore : IDisposable
     internal void AddReplica(Replica replica)
     {
         _replicas = _replicas.Add(replica.Shard, replica);
+        _receivers.Add(replica.Shard, replica);
         replica.AfterOpen(Batch);
         MembersChanged(replica);
         NoteStatus(replica);
@@ -547,6 +549,7 @@ public sealed partial class NodeCore : IDisposable
     {
         Replica removed = _replicas[shard];
         _replicas = _replicas.Remove(shard);
+        _receivers.Remove(shard);
         _awake.Remove(removed);
         NoteStatus(removed);
         removed.Discard();

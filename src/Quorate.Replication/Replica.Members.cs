@@ -11,7 +11,7 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed partial class Replica
 {
-    private readonly SortedDictionary<ReplicaId, long> _heardTick = [];
+    private readonly SortedList<ReplicaId, long> _heardTick = [];
     private readonly List<HandOverRequest> _handOvers = [];
     private LogIndex _forcedAt; // The last forced change that it has applied since it was opened.
 
@@ -241,7 +241,7 @@ internal sealed partial class Replica
     /// <summary>What recovery must know of this replica.</summary>
     public ReplicaSurvey Survey()
     {
-        var places = new SortedDictionary<ReplicaId, NodeId>(_places);
+        var places = new SortedList<ReplicaId, NodeId>(_places);
         List<Membership> memberships = [_raft.Membership];
         foreach ((LogIndex index, MembershipChange change, Membership result) in _raft.UnappliedChanges())
         {

@@ -130,7 +130,7 @@ internal sealed partial class Replica
     private void SleepIfIdle()
     {
         if (_retryJobsTick != 0) { return; }
-        if (!IsTombstoned && !(IsIdle && _raft.TryFallAsleep(HearsNodeOf))) { return; }
+        if (!IsTombstoned && !(_raft.IsSleepDue && IsIdle && _raft.TryFallAsleep(HearsNodeOf))) { return; }
         Sleep();
     }
 

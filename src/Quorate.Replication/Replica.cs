@@ -21,7 +21,7 @@ internal sealed partial class Replica
     private readonly EngineKeys _keys;
     private readonly IStateMachine _machine;
     private readonly IClusterMachine? _cluster; // The same, if it is one.
-    private readonly SortedDictionary<ReplicaId, NodeId> _places = [];
+    private readonly SortedList<ReplicaId, NodeId> _places = [];
     private readonly Queue<LogEntry> _committed = [];
     private readonly List<LogEntry> _foreseen = []; // On their way to the log.
     private readonly ByteWriter _scratch = new();

@@ -16,7 +16,7 @@ public static class ShardMembers
     public static ImmutableArray<ShardMember> Read(IStoreReader view)
     {
         ArgumentNullException.ThrowIfNull(view);
-        var places = new SortedDictionary<ReplicaId, NodeId>();
+        var places = new SortedList<ReplicaId, NodeId>();
         bool isThere = view.TryGet(HostRecords.MembershipKey, out ReadOnlySpan<byte> record);
         if (!isThere || !HostRecords.TryReadMembership(record, out Membership? membership, places) || membership is null) { return []; }
         ImmutableSortedSet<ReplicaId> standbys = HostRecords.ReadStandbys(view);

@@ -133,15 +133,15 @@ internal sealed unsafe class MemIndex
         }
     }
 
-    // All cache lines of a leaf are requested at once, so that their misses overlap.
+    // All cache lines of a page are requested at once, so that their misses overlap.
     private static Page* Child(Page* page, int slot)
     {
         unchecked
         {
             byte* child = Published.Read(Children(page) + slot);
-            if (Sse.IsSupported && page->Level == 1)
+            if (Sse.IsSupported)
             {
-                for (int at = 0; at < BytesOf(level: 0); at += LineBytes) { Sse.Prefetch0(child + at); }
+                for (int at = 0; at < BytesOf(page->Level - 1); at += LineBytes) { Sse.Prefetch0(child + at); }
             }
 
             return (Page*)child;
