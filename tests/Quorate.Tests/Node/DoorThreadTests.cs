@@ -107,6 +107,29 @@ public sealed class DoorThreadTests
         else { Assert.Equal((300, 0), (pool, others)); }
     }
 
+    // Goal: the stages of pipelined writes overlap, so a door's thread does not run them all.
+    [Fact]
+    public void A_lent_thread_leaves_much_work_to_the_loop()
+    {
+        using var nodes = new Nodes(1);
+        NodeRuntime node = nodes.Start(1);
+        nodes.Set(1, "a", "1");
+        OnThreads(1, _ =>
+        {
+            DoorThread.Lend(static () => { });
+            Eventually.True(() =>
+            {
+                Task<ProposeResult> first = Begin(node, $"a {new string('x', 10_000)}");
+                bool wasOwing = DoorThread.IsOwing;
+                Task<ProposeResult> second = Begin(node, $"b {new string('x', 10_000)}");
+                bool hasLeft = wasOwing && !DoorThread.IsOwing;
+                DoorThread.DoOwed();
+                Assert.All([first, second], static one => Assert.Equal(RequestOutcome.Done, Nodes.Result(one).Outcome));
+                return hasLeft;
+            });
+        });
+    }
+
     // Goal: of reads that end together while the disk is asked, all tell what they will look up before the first goes on; while it is not asked, none.
     [Theory]
     [InlineData(true)]
