@@ -170,6 +170,7 @@ internal sealed class ReadQueue(NodeCore node, Replica replica, RaftCore raft, R
 
     private void FailLate(List<ReadRequest> requests)
     {
+        if (requests.Count == 0) { return; }
         int late = requests.RemoveAll(request =>
         {
             if (request.DeadlineTick > replica.RequestTick) { return false; }

@@ -162,18 +162,19 @@ internal sealed class ReplicaCheck(NodeCore node, Replica replica, IStateMachine
     public void Tick()
     {
         if (replica.IsBlank || replica.IsHalted) { return; }
-        if (_hashing is { IsOut: false } hashing)
-        {
-            hashing.IsOut = true;
-            node.Run(new FileJob(
-                $"{replica.Shard} check",
-                () => hashing.Step(node.Config.CheckSliceBytes),
-                failure => Hashed(hashing, failure)));
-        }
-
+        if (_hashing is { IsOut: false }) { HashNextSlice(_hashing); }
         if (node.Now % node.Config.Raft.HeartbeatTicks != 0 || replica.Leader.IsNone) { return; }
         SendReport();
         if (_wantsFirstCheck || IsDue) { AskForCheck(); }
+    }
+
+    private void HashNextSlice(Hashing hashing)
+    {
+        hashing.IsOut = true;
+        node.Run(new FileJob(
+            $"{replica.Shard} check",
+            () => hashing.Step(node.Config.CheckSliceBytes),
+            failure => Hashed(hashing, failure)));
     }
 
     private bool HasPassed(long ticks) => ticks > 0 && node.Now - _checkTick >= ticks;

@@ -154,7 +154,7 @@ internal sealed class ProposalQueue
             oldest.Complete(oldest.WasSent ? RequestOutcome.Unknown : RequestOutcome.NoLeader, default);
         }
 
-        if (_node.Now % Config.Raft.HeartbeatTicks != 0) { return; }
+        if (_pending.Oldest is null || _node.Now % Config.Raft.HeartbeatTicks != 0) { return; }
         _pending.ForEach(request =>
         {
             if (request.WasSent && (_node.Now - request.SentTick >= ResendTicks || _replica.Buggify("send-again")))

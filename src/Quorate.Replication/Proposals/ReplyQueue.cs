@@ -60,7 +60,11 @@ internal sealed class ReplyQueue(Replica replica)
     /// <summary>Sends the held replies once the first shard has followed, or at their deadlines.</summary>
     public void Tick()
     {
-        if (_held.Count == 0) { return; }
+        if (_held.Count > 0) { ReleaseHeld(); }
+    }
+
+    private void ReleaseHeld()
+    {
         bool isBehind = replica.HoldsReplies;
         _held.RemoveAll(held =>
         {
