@@ -21,11 +21,19 @@ public sealed class RestoredAddressTests
     public void A_Redis_cluster_names_a_master()
     {
         using var redis = new RedisCluster(1);
-        AfterEachRestore(redis.Cluster, "redis", () =>
+        AfterEachRestore(redis.Cluster, "redis", () => Eventually.True(() =>
         {
-            using var client = new RedisClient(redis.ClusterPortOf(0));
-            Assert.Contains("myself,master", client.Do("CLUSTER NODES"), StringComparison.Ordinal);
-        });
+            try
+            {
+                using var client = new RedisClient(redis.ClusterPortOf(0));
+                Assert.Contains("myself,master", client.Do("CLUSTER NODES"), StringComparison.Ordinal);
+                return true;
+            }
+            catch (IOException)
+            {
+                return false; // A member closes all connections when it notices that the keyspace was replaced.
+            }
+        }));
     }
 
     // A background task also publishes the addresses, so a single round could pass by chance.

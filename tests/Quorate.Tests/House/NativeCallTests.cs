@@ -13,8 +13,9 @@ public sealed class NativeCallTests
     // linked long ago but, from 1.2.4 on, not to dlsym (get_lfs64 in its ldso/dynlink.c). A new name is looked up there before it is added.
     private static readonly string[] KnownToMusl =
     [
-        "access", "adjtimex", "clock_gettime", "epoll_create1", "epoll_ctl", "epoll_wait", "eventfd", "fdatasync", "flock", "fsync", "kill", "link", "open",
-        "poll", "posix_fadvise", "ppoll", "recv", "rename", "send", "signal", "unlink",
+        "access", "adjtimex", "clock_gettime", "epoll_create1", "epoll_ctl", "epoll_wait", "eventfd", "fallocate",
+        "fdatasync", "flock", "fsync", "kill", "link", "open", "poll", "posix_fadvise", "ppoll", "recv", "rename",
+        "send", "signal", "unlink",
     ];
 
     [Fact]
