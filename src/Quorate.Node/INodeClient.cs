@@ -180,7 +180,7 @@ public interface INodeClient
     /// <summary>Whether a member is this node, or has a connection to it that has not gone silent.</summary>
     bool IsConnectedTo(NodeId member) => true;
 
-    /// <summary>State of the shard, at most one tick old; null if this node has no such shard.</summary>
+    /// <summary>State of the shard, at most ten ticks old; null if this node has no such shard.</summary>
     ShardStatus? StatusOf(ShardId shard);
 
     /// <summary>Hands leadership of a shard to another member, and waits until that leads or has not taken over in time.</summary>

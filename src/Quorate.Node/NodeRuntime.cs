@@ -360,7 +360,7 @@ public sealed class NodeRuntime : INodeClient, IRecoverableNode, IReaderThread, 
     public HashSet<NodeId> ConnectedPeers() =>
         [.. _network.Links.Values.Where(static link => link.Counts.IsConnected).Select(static link => link.Peer)];
 
-    /// <summary>State of all shards, at most one tick old.</summary>
+    /// <summary>State of all shards, at most ten ticks old.</summary>
     public IReadOnlyCollection<ShardStatus> Statuses => [.. _loop.Statuses];
 
     /// <summary>What only some want to know of shards; null for one that is not here.</summary>
