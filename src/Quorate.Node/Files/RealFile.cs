@@ -10,6 +10,7 @@ internal class RealFile(string path, SafeFileHandle handle, DiskWaits waits, Res
 {
     private const long PageBytes = 4096;
     private const int SmallBytes = 64 * 1024;
+    private const int ReadAheadBytes = 128 * 1024; // By default, Linux may read no more for one call.
 
     public string Path { get; } = path;
 
@@ -81,8 +82,15 @@ internal class RealFile(string path, SafeFileHandle handle, DiskWaits waits, Res
         catch (Exception e) when (DiskExceptions.IsDiskError(e)) { throw DiskExceptions.FromException(e, "write", Path); }
     }
 
-    public bool TryAllocate(long length) =>
-        OperatingSystem.IsLinux() && Libc.Allocate(handle, mode: 0, offset: 0, length) == 0;
+    public bool TryAllocate(long length)
+    {
+        if (!OperatingSystem.IsLinux() || Libc.Allocate(handle, mode: 0, offset: 0, length) != 0) { return false; }
+
+        // This caches the file in single pages without reading the disk. Large writes would create large folios, which
+        // each later write dirties as a whole.
+        for (long at = 0; at < length; at += ReadAheadBytes) { Advise(at, ReadAheadBytes, Libc.WillNeed); }
+        return true;
+    }
 
     public void Sync()
     {
