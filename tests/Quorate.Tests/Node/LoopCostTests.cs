@@ -55,7 +55,7 @@ public sealed class LoopCostTests
     }
 
     [Fact]
-    public async Task The_tick_of_a_busy_shard_allocates_nothing()
+    public async Task A_tick_allocates_less_than_one_object_per_shard()
     {
         const int Ticks = 20;
         using var nodes = new Nodes(1, isSteady: true);
