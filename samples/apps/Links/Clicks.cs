@@ -34,8 +34,8 @@ internal sealed class Clicks(IDatabase redis) : BackgroundService
         foreach ((string code, int count) in counts) { _ = all.SortedSetIncrementAsync("clicks", code, count); }
         try
         {
-            await all.ExecuteAsync();
-            return true;
+            // A failover can abort the transaction too, so only the key proves that the batch was counted.
+            return await all.ExecuteAsync() || await redis.KeyExistsAsync(batch);
         }
         catch (Exception e) when (e is RedisException or TimeoutException)
         {
