@@ -45,7 +45,7 @@ internal static partial class PlantedBugs
             "if (copied > 0 && isCommitted)", "if (copied < 0 && isCommitted)") { Scenario = "kafka" },
         new("kafka-a-node-that-lags-denies-an-offset", 0,
             new Edit("FetchAttempt.Examine", "if (isOutside && level == ReadLevel.Linearizable)",
-                "if (isOutside && Enum.IsDefined(level))"),
+                "if (isOutside && Enum.IsDefined(level.Kind))"),
             new Edit("FetchApi.ServeAsync", "if (attempt.IsBehind && level == ReadLevel.Local)",
                 "if (attempt.IsBehind && level != ReadLevel.Local)")) { Scenario = "kafka" },
         new("kafka-a-group-is-where-the-node-thinks", 0, "OffsetFetchApi.ReadUnlockedAsync", "ReadAsync(ReadLevel.Linearizable,", "ReadAsync(ReadLevel.Local,") { Scenario = "late-requests" },

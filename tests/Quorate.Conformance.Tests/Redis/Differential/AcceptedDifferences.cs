@@ -33,7 +33,7 @@ internal static partial class AcceptedDifferences
         ("Stream internals", "XINFO", Both(static reply => Without(reply, InternalFields))),
         ("Server version", "HELLO", Both(static reply => Without(reply, ["version", "id", "modules"]))),
         ("Encodings", "GET", Both(static reply => Replace(reply, CachedCardinality(), ""))),
-        ("Negative zero", "Z[A-Z]+ .*zscore.* EXEC", Both(static reply => Replace(reply, NegativeZero(), "0"))),
+        ("Negative zero", "B?Z[A-Z]+ .*zscore.* EXEC", Both(static reply => Replace(reply, NegativeZero(), "0"))),
         ("Addresses", "EVAL EVAL_RO FCALL FCALL_RO", Both(static reply => Replace(reply, Address(), "0x"))),
         ("Sign of NaN", "EVAL EVAL_RO FCALL FCALL_RO", Both(static reply => Replace(reply, SignedNan(), "$1"))),
     ];
