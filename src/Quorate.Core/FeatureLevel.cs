@@ -143,6 +143,12 @@ public static class FeatureLevel
     /// <summary>A transaction can append to any partitions of a sharded Kafka keyspace.</summary>
     public const int TransactionPartitions = 19;
 
+    /// <summary>Keyspaces may be of the kind amqp, which holds message queues.</summary>
+    public const int QueueKeyspaces = 20;
+
+    /// <summary>A bucket can report its changes to a queue or a Kafka topic.</summary>
+    public const int BucketNotifications = 20;
+
     /// <summary>This build's.</summary>
-    public const int Newest = ProportionalWork;
+    public const int Newest = QueueKeyspaces;
 }
