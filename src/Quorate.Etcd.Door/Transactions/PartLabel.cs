@@ -27,6 +27,11 @@ internal sealed record PartLabel(
         return reader.AtEnd ? label : null;
     }
 
+    /// <summary>Finds in the request what a shard has reported as a false condition.</summary>
+    public (int Part, bool IsOperation, int Position) Locate(int failed) => failed < Conditions.Length
+        ? (Part, false, Conditions[failed])
+        : (Part, true, Operations[failed - Conditions.Length]);
+
     /// <summary>Writes the label.</summary>
     public byte[] Encode()
     {

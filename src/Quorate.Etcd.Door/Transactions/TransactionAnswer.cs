@@ -84,13 +84,13 @@ internal sealed record TransactionAnswer(int Status, ReadOnlyMemory<byte> Body)
         RequestedTransaction request, ImmutableArray<(PartLabel Label, PartResult Result)> results) => new(
     [
         .. results.SelectMany(static one => FailedConditions.Read(one.Result.Bytes.Span)
-                .Select(position => (one.Label.Part, Condition: one.Label.Conditions[position])))
+                .Select(position => one.Label.Locate(position)))
             .Order()
             .Select(failed => new JsonObject
             {
                 ["part"] = failed.Part,
                 ["keyspace"] = request.Parts[failed.Part].Keyspace,
-                ["condition"] = failed.Condition,
+                [failed.IsOperation ? "operation" : "condition"] = failed.Position,
             }),
     ]);
 

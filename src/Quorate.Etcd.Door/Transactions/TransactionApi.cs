@@ -83,6 +83,9 @@ internal sealed class TransactionApi(
         : parts.Sum(static part => (long)part.Payload.Length) > TransactionLimits.MaxBytes
             ? TransactionError.TooLarge(
                 $"The keys and values exceed {TransactionLimits.MaxBytes >> 20} MiB. Divide the transaction.")
+        : parts.Count(static part => part.Rank == PartRank.Decides) > 1
+            ? TransactionError.Invalid(
+                "A transaction can use only one queue keyspace. Keep the queues that it needs in the same keyspace.")
         : node.Level < FeatureLevel.TransactionPartitions
             && parts.Count(static part => part.Rank == PartRank.Appends) > 1
             ? new(

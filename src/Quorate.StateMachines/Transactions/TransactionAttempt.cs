@@ -17,6 +17,9 @@ public enum PartRank
 
     /// <summary>The part appends to a log. Unless it is the coordinator's, it locks the end of that log.</summary>
     Appends,
+
+    /// <summary>The part takes no locks, so it must be the coordinator's. A transaction has at most one.</summary>
+    Decides,
 }
 
 /// <summary>What one shard does in a transaction.</summary>

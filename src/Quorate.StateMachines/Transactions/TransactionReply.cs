@@ -131,7 +131,8 @@ public sealed record TransactionReply(TransactionStatus Status)
 }
 
 /// <summary>
-/// The results of a part whose conditions failed: the position of each false condition, as a varuint.
+/// The results of a part whose conditions failed: the position of each false condition, as a varuint. An operation can
+/// be a condition too. The positions of a part's operations follow those of its conditions.
 /// </summary>
 public static class FailedConditions
 {
