@@ -1,4 +1,4 @@
-using System.Text.Json;
+using Quorate.FrontDoors.Aws;
 using Quorate.Replication;
 
 namespace Quorate.DynamoDb.Door;
@@ -6,32 +6,13 @@ namespace Quorate.DynamoDb.Door;
 /// <summary>Ends a request with an error response.</summary>
 /// <param name="code">The protocol's name of the error, such as <c>ResourceInUseException</c>.</param>
 /// <param name="message">The text for the client.</param>
-internal sealed class DynamoDbException(string code, string message) : Exception(message)
+internal sealed class DynamoDbException(string code, string message) : AwsException(code, message)
 {
-    /// <summary>The protocol's name of the error.</summary>
-    public string Code => code;
-
-    /// <summary>The value of <c>__type</c>.</summary>
-    public string Type => code switch
-    {
-        "ValidationException" => $"com.amazon.coral.validate#{code}",
-        "SerializationException" or "UnknownOperationException" or "AccessDeniedException"
-            or "MissingAuthenticationTokenException" or "IncompleteSignatureException" or "InvalidSignatureException"
-            or "UnrecognizedClientException" => $"com.amazon.coral.service#{code}",
-        _ => $"com.amazonaws.dynamodb.v20120810#{code}",
-    };
-
-    /// <summary>The HTTP status.</summary>
-    public int Status { get; init; } = 400;
-
-    /// <summary>The node's outcome, if that is the cause. Only Unknown can have changed anything.</summary>
-    public RequestOutcome? Outcome { get; init; }
+    /// <summary>The namespace of the service's own errors.</summary>
+    public const string Service = "com.amazonaws.dynamodb.v20120810";
 
     /// <summary>True if it cancels a transaction for a reason that is otherwise a ValidationException.</summary>
     public bool HasInvalidAction { get; init; }
-
-    /// <summary>Writes further properties of the error's object.</summary>
-    public Action<Utf8JsonWriter>? Details { get; init; }
 
     /// <summary>Returns the error for a request that breaks a rule of the API.</summary>
     public static DynamoDbException Validation(string message) => new("ValidationException", message);

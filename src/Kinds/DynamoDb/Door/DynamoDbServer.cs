@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
 using Quorate.DynamoDb.Door.Connections;
 using Quorate.DynamoDb.Machine;
+using Quorate.FrontDoors.Aws;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Metrics;
 using Quorate.Replication;
@@ -19,10 +20,10 @@ internal sealed class DynamoDbServer(TableOptions options) : ConnectionDoor<Tabl
     public override string Name => DynamoDbKind.Machine.Name;
 
     /// <inheritdoc/>
-    public override ReadOnlyMemory<byte> FullAnswer { get; } = ResponseDocument.Refusal(RequestOutcome.TooBusy);
+    public override ReadOnlyMemory<byte> FullAnswer { get; } = Refusal(RequestOutcome.TooBusy);
 
     /// <inheritdoc/>
-    public override ReadOnlyMemory<byte> AwayAnswer { get; } = ResponseDocument.Refusal(RequestOutcome.NoShard);
+    public override ReadOnlyMemory<byte> AwayAnswer { get; } = Refusal(RequestOutcome.NoShard);
 
     /// <inheritdoc/>
     public override ReadOnlyMemory<byte> Introduce(DoorPort port) =>
@@ -51,4 +52,7 @@ internal sealed class DynamoDbServer(TableOptions options) : ConnectionDoor<Tabl
 
     /// <inheritdoc/>
     protected override IEnumerable<(string Name, Func<Task> Run)> Tasks() => _service.Tasks(Stops);
+
+    private static byte[] Refusal(RequestOutcome outcome) =>
+        ResponseDocument.Refusal(DynamoDbException.Of(outcome), DynamoDbException.Service);
 }

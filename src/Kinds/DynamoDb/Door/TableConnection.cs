@@ -6,6 +6,7 @@ using Quorate.DynamoDb.Door.Api;
 using Quorate.DynamoDb.Door.Connections;
 using Quorate.DynamoDb.Door.Keys;
 using Quorate.DynamoDb.Machine;
+using Quorate.FrontDoors.Aws;
 using Quorate.FrontDoors.Http1;
 using Quorate.FrontDoors.Metrics;
 using Quorate.Node;
@@ -56,9 +57,9 @@ internal sealed class TableConnection : HttpSession, IInlineCaller
     }
 
     // Returns null for a bug, and for a connection that has ended.
-    private static DynamoDbException? Translate(Exception failure, bool writes) => failure switch
+    private static AwsException? Translate(Exception failure, bool writes) => failure switch
     {
-        DynamoDbException own => own,
+        AwsException own => own,
         ValidationException => DynamoDbException.Validation(failure.Message),
         CorruptFileException => DynamoDbException.Of(
             writes ? RequestOutcome.Unknown : RequestOutcome.NoShard, "This member is repairing a damaged file."),
@@ -73,7 +74,7 @@ internal sealed class TableConnection : HttpSession, IInlineCaller
         var call = new TableCall(_keyspace, _response.Json, Memory) { Port = Port, Gone = Transport.Gone };
         (OperationMeter meter, long begun) = (_keyspace.Meters.Other, CallMeter.Begin());
         var outcome = CallOutcome.Failed;
-        DynamoDbException? error = null;
+        AwsException? error = null;
         HttpBody? body = null;
         try
         {
@@ -88,7 +89,7 @@ internal sealed class TableConnection : HttpSession, IInlineCaller
             catch (Exception e) when ((error = Translate(e, meter.Writes)) is not null)
             {
                 if (e is CorruptFileException damage) { _keyspace.ReportDamage(damage); }
-                _response.Fail(error);
+                _response.Fail(error, DynamoDbException.Service);
             }
 
             await SendAsync(call, body, error?.Status ?? 200).ConfigureAwait(false);
@@ -106,7 +107,7 @@ internal sealed class TableConnection : HttpSession, IInlineCaller
         {
             _request.Release();
             _response.Release();
-            meter.Note(call, this, outcome, error?.Code, begun);
+            meter.Note(_keyspace, call, this, outcome, error?.Code, begun);
         }
     }
 
@@ -164,7 +165,7 @@ internal sealed class TableConnection : HttpSession, IInlineCaller
                 _response.End();
                 return;
             }
-            catch (DynamoDbException e) when (e.Code == TableCall.AccessDenied)
+            catch (DynamoDbException e) when (e.Code == AwsException.AccessDenied)
             {
                 // The right may just have been granted. A handler checks all rights before it changes anything.
                 if (run > 1) { throw; }

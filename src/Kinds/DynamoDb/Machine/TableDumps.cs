@@ -59,7 +59,7 @@ internal sealed class TableDumps(ISlotLayout slots) : DumpContent
         RowKind.Table => Fields.TryWhole(value, TableDefinition.Read, out TableDefinition table)
             && row.SequenceEqual(TableQueries.Row(table.Id)),
         RowKind.TableName => Fields.TryWhole(value, static (ref from) => from.Natural(), out _),
-        RowKind.AccessKey => AccessKeyRows.IsWellFormed(row, value),
+        RowKind.AccessKey => ChangeAccessKey.Keys.IsWellFormed(row, value),
         RowKind.Backfill => Fields.TryWhole(value, Backfill.Progress.Read, out _),
         RowKind.StreamHead => Fields.TryWhole(value, StreamHead.Read, out _),
         RowKind.StreamRecord => Fields.TryWhole(value, StreamRecord.Read, out _),

@@ -6,6 +6,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Quorate.DynamoDb.Machine;
+using Quorate.FrontDoors.Aws;
 using Quorate.FrontDoors.Dashboard;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Kinds;
@@ -85,7 +86,7 @@ internal static class TableRoute
         {
             "MissingAuthenticationTokenException" => DashboardAnswer.AskForLogin(keyspace),
             "UnrecognizedClientException" => DashboardAnswer.AskForLogin(keyspace, "Wrong user name or password."),
-            TableCall.AccessDenied => DashboardAnswer.Refuse(StatusCodes.Status403Forbidden, message),
+            AwsException.AccessDenied => DashboardAnswer.Refuse(StatusCodes.Status403Forbidden, message),
             "ResourceNotFoundException" => DashboardAnswer.Refuse(StatusCodes.Status404NotFound, message),
             "ThrottlingException" => DashboardAnswer.Refuse(StatusCodes.Status503ServiceUnavailable, message),
             _ => DashboardAnswer.Refuse((int)status, message),

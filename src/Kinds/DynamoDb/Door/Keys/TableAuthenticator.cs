@@ -1,10 +1,9 @@
 using System.Net;
-using System.Security.Cryptography;
 using Quorate.Core;
 using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Keys;
 using Quorate.FrontDoors.AccessKeys;
-using Quorate.FrontDoors.Http1;
+using Quorate.FrontDoors.Aws;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.StateMachines.Common;
@@ -16,11 +15,8 @@ namespace Quorate.DynamoDb.Door.Keys;
 /// other members only if that replica is too old, or before it refuses a key.
 /// </summary>
 internal sealed class TableAuthenticator(TableKeyspace keyspace, IPAddress client)
-    : KeyAuthenticator(DynamoDbKind.Machine.Name, keyspace, client)
+    : CallAuthenticator(DynamoDbKind.Machine.Name, "dynamodb", ChangeAccessKey.Keys, keyspace, client)
 {
-    private const string Unrecognized = "UnrecognizedClientException";
-    private const string InvalidSignature = "InvalidSignatureException";
-
     private static readonly ReadLevel Recent = ReadLevel.Bounded(TimeSpan.FromSeconds(1));
     private static readonly TimeSpan SiteTimeout = TimeSpan.FromSeconds(1);
 
@@ -58,19 +54,9 @@ internal sealed class TableAuthenticator(TableKeyspace keyspace, IPAddress clien
         return true;
     }
 
-    private static Refusal UnknownKey(string user, string? keyId) =>
-        new(Unrecognized, "The security token included in the request is invalid.") { User = user, KeyId = keyId };
-
-    // Without X-Amz-Target in the signature, the body of a GetItem could be sent again as a DeleteItem.
-    private static SignatureV4? SignatureOf(HttpRequest head, string header) =>
-        header.StartsWith(SignatureV4.Algorithm + " ", StringComparison.Ordinal)
-        && SignatureV4.ParseTime(head.Header("x-amz-date") ?? head.Header("date")) is { } time
-        && SignatureV4.OfHeader(header, time, "dynamodb") is { } signature
-        && signature.Covers("host") && signature.Covers("x-amz-target") ? signature : null;
-
     private DynamoDbException Refuse(Refusal refusal)
     {
-        if (refusal.User is not null) { Audit(refusal.Code, refusal.User, refusal.KeyId); }
+        Audit(refusal);
         return new(refusal.Code, refusal.Message);
     }
 
@@ -82,18 +68,10 @@ internal sealed class TableAuthenticator(TableKeyspace keyspace, IPAddress clien
             KvAuthState state = AuthQueries.State(view);
             call.Caller = WithoutUser(state);
             if (call.Caller.IsOpen) { return null; }
-            if (call.Header("authorization") is not { } header)
-            {
-                return new("MissingAuthenticationTokenException", "Request is missing Authentication Token");
-            }
-
+            string header = call.Header("authorization") ?? "";
             bool isLogin = call.Port?.Scheme == TableConnection.DashboardScheme
                 && header.StartsWith(Basic, StringComparison.Ordinal);
-            if (!isLogin || LoginOf(header) is not var (name, password))
-            {
-                return Verify(call, view, state, header, hasBody);
-            }
-
+            if (!isLogin || LoginOf(header) is not var (name, password)) { return Verify(call, view, state, hasBody); }
             KvUser? user = await call.Keyspace.Passwords
                 .Recognize(AuthQueries.Candidates(view, name), password, PasswordCost, call.Gone).ConfigureAwait(false);
             if (user is null || KeyOwner.Find(view, user.Name) is not { } owner) { return UnknownKey(name, null); }
@@ -101,48 +79,5 @@ internal sealed class TableAuthenticator(TableKeyspace keyspace, IPAddress clien
             call.Caller = owner.Caller;
             return null;
         }
-    }
-
-    private Refusal? Verify(TableCall call, IReadView view, KvAuthState state, string header, bool hasBody)
-    {
-        if (SignatureOf(call.Head, header) is not { } signature)
-        {
-            return new(
-                "IncompleteSignatureException",
-                "Sign the request with Signature Version 4 for the service dynamodb, including Host and X-Amz-Target.");
-        }
-
-        if ((signature.Time - call.Now).Duration() > SignatureV4.MaxSkew)
-        {
-            string problem = signature.Time < call.Now ? "Signature expired" : "Signature not yet current";
-            return new(InvalidSignature, $"{problem}: its time is more than 15 minutes from {call.Now:s}Z");
-        }
-
-        AccessKey? key = KeyFormat.IsId(signature.KeyId) ? AccessKeyRows.Find(view, signature.KeyId) : null;
-        if (key is null || CallerOf(view, call.Shard, state, key.User, key.Binding) is not { } caller)
-        {
-            return UnknownKey(key?.User ?? "", key?.Id);
-        }
-
-        if (!hasBody) { return null; }
-        string path = PercentEncoding.Encode(call.Head.RawPath, keepsSlash: true);
-        string payload = Convert.ToHexStringLower(SHA256.HashData(call.Body.Span));
-        if (!signature.Matches(SigningKeyOf(key.Secret, signature.Scope), call.Head, path, payload))
-        {
-            const string Mismatch = "The request signature we calculated does not match the signature you provided.";
-            return new(InvalidSignature, Mismatch) { User = key.User, KeyId = key.Id };
-        }
-
-        AuditUse(key);
-        call.Caller = caller;
-        return null;
-    }
-
-    private sealed record Refusal(string Code, string Message)
-    {
-        /// <summary>The user for the audit log. It is null if the request was no attempt to log in.</summary>
-        public string? User { get; init; }
-
-        public string? KeyId { get; init; }
     }
 }

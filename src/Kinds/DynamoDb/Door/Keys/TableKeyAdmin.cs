@@ -8,23 +8,11 @@ using Quorate.StateMachines.Common;
 namespace Quorate.DynamoDb.Door.Keys;
 
 /// <summary>Manages the access keys in the first shard.</summary>
-internal sealed class TableKeyAdmin() : KeyAdmin(DynamoDbKind.Machine.Name)
+internal sealed class TableKeyAdmin() : KeyTableAdmin(DynamoDbKind.Machine.Name, ChangeAccessKey.Keys)
 {
-    protected override List<AccessKey> All(IStoreReader view) => AccessKeyRows.All(view);
-
-    protected override ValueTask<long> PutAsync(KindRequest request, AccessKey key, bool replaces)
+    protected override async ValueTask<long> ChangeAsync(KindRequest request, AccessKeyChange change)
     {
-        AccessKey? old = AccessKeyRows.Find(request.View, key.Id);
-        return old is null || replaces ? ChangeAsync(request, old, key) : throw IdInUse();
-    }
-
-    protected override async ValueTask RemoveAsync(KindRequest request, string id) =>
-        await ChangeAsync(request, AccessKeyRows.Find(request.View, id), next: null).ConfigureAwait(false);
-
-    private static async ValueTask<long> ChangeAsync(KindRequest request, AccessKey? old, AccessKey? next)
-    {
-        KvAuthState users = AuthQueries.State(request.View);
-        byte[] command = new ChangeAccessKey(old, next, users.IsEnabled, users.Revision).ToBytes();
+        byte[] command = new ChangeAccessKey(change).ToBytes();
         TableReply reply = TableReply.Decode((await ProposeAsync(request, command).ConfigureAwait(false)).Span);
         return reply.Status switch
         {

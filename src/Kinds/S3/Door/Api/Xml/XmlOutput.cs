@@ -1,15 +1,13 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text;
+using Quorate.FrontDoors.Http1;
 
 namespace Quorate.S3.Door.Api.Xml;
 
 /// <summary>Writes the XML document of a response. Values are escaped; names must be constants.</summary>
 internal sealed class XmlOutput
 {
-    private static readonly SearchValues<char> Special =
-        SearchValues.Create([.. Enumerable.Range(0, ' ').Select(static code => (char)code), .. "<>&\"\uFFFE\uFFFF"]);
-
     private readonly Stack<string> _open = new();
     private byte[] _buffer = ArrayPool<byte>.Shared.Rent(4096);
     private int _length;
@@ -32,25 +30,8 @@ internal sealed class XmlOutput
     public XmlOutput Close() => Raw("</").Raw(_open.Pop()).Raw(">");
 
     /// <summary>Adds an element with a text, unless the text is null.</summary>
-    public XmlOutput Add(string name, string? value)
-    {
-        if (value is null) { return this; }
-        Open(name);
-        ReadOnlySpan<char> rest = value;
-        for (int at; (at = rest.IndexOfAny(Special)) >= 0; rest = rest[(at + 1)..])
-        {
-            Raw(rest[..at]).Raw(rest[at] switch
-            {
-                '<' => "&lt;",
-                '>' => "&gt;",
-                '&' => "&amp;",
-                '"' => "&quot;",
-                var other => $"&#x{(int)other:x};",
-            });
-        }
-
-        return Raw(rest).Close();
-    }
+    public XmlOutput Add(string name, string? value) =>
+        value is null ? this : Open(name).Raw(XmlText.Escape(value)).Close();
 
     /// <summary>Adds an element with an integer.</summary>
     public XmlOutput Add(string name, long value) => Add(name, value.ToString(CultureInfo.InvariantCulture));

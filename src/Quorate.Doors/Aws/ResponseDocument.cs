@@ -7,14 +7,13 @@ using System.Text.Json;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Http1;
-using Quorate.Replication;
 
-namespace Quorate.DynamoDb.Door.Connections;
+namespace Quorate.FrontDoors.Aws;
 
 /// <summary>Collects a whole response, whose length and checksum precede it, within the memory budget.</summary>
 internal sealed class ResponseDocument : IBufferWriter<byte>, IDisposable
 {
-    private const string ContentType = "application/x-amz-json-1.0";
+    private const string JsonType = "application/x-amz-json-1.0";
     private const int FirstPieceBytes = 4096;
     private const int MaxPooledBytes = RequestMemory.SmallBytes;
     private const int MaxMessageLength = 8192; // A message can quote the request.
@@ -24,7 +23,7 @@ internal sealed class ResponseDocument : IBufferWriter<byte>, IDisposable
     private readonly Crc32 _crc = new();
     private long _capacity;
     private long _length;
-    private bool _isText;
+    private string _contentType = JsonType;
 
     /// <param name="memory">The connection's memory.</param>
     public ResponseDocument(MemoryClient memory)
@@ -37,11 +36,11 @@ internal sealed class ResponseDocument : IBufferWriter<byte>, IDisposable
     public Utf8JsonWriter Json { get; }
 
     /// <summary>Returns a whole response for a connection that the door does not get to serve.</summary>
-    public static byte[] Refusal(RequestOutcome outcome)
+    public static byte[] Refusal(AwsException error, string service)
     {
-        var error = DynamoDbException.Of(outcome);
-        byte[] body = Encoding.ASCII.GetBytes($$"""{"__type":"{{error.Type}}","message":"{{error.Message}}"}""");
-        string head = $"HTTP/1.1 400 Bad Request\r\nContent-Type: {ContentType}\r\nContent-Length: {body.Length}\r\n"
+        byte[] body =
+            Encoding.ASCII.GetBytes($$"""{"__type":"{{error.TypeIn(service)}}","message":"{{error.Message}}"}""");
+        string head = $"HTTP/1.1 400 Bad Request\r\nContent-Type: {JsonType}\r\nContent-Length: {body.Length}\r\n"
             + $"x-amz-crc32: {Crc32.HashToUInt32(body)}\r\nConnection: close\r\n\r\n";
         return [.. Encoding.ASCII.GetBytes(head), .. body];
     }
@@ -61,28 +60,28 @@ internal sealed class ResponseDocument : IBufferWriter<byte>, IDisposable
         _memory.Replies.Shrink(_capacity > _memory.SmallBytes ? _capacity : 0);
     }
 
-    /// <summary>Replaces the response by an error.</summary>
-    public void Fail(DynamoDbException error)
+    /// <summary>Replaces the response by an error of the service with this namespace.</summary>
+    public void Fail(AwsException error, string service)
     {
         Begin();
-        Json.WriteString("__type"u8, error.Type);
+        Json.WriteString("__type"u8, error.TypeIn(service));
         Json.WriteString("message"u8, error.Message.AsSpan(0, Math.Min(error.Message.Length, MaxMessageLength)));
         error.Details?.Invoke(Json);
         End();
     }
 
-    /// <summary>Replaces the response by a short text.</summary>
-    public void SetText(string text)
+    /// <summary>Replaces the response by a text that is not JSON. More can be written to this buffer.</summary>
+    public void SetText(string text, string contentType = "text/plain")
     {
         Release();
         Encoding.UTF8.GetBytes(text, this);
-        _isText = true;
+        _contentType = contentType;
     }
 
     /// <summary>Sends the response.</summary>
     public async ValueTask SendAsync(HttpResponse response, int status)
     {
-        response.Header("Content-Type", _isText ? "text/plain" : ContentType);
+        response.Header("Content-Type", _contentType);
         response.Header("x-amz-crc32", _crc.GetCurrentHashAsUInt32());
         response.Begin(status, _length);
         foreach ((byte[] bytes, int length) in _pieces)
@@ -102,7 +101,7 @@ internal sealed class ResponseDocument : IBufferWriter<byte>, IDisposable
 
         _pieces.Clear();
         _crc.Reset();
-        (_capacity, _length, _isText) = (0, 0, false);
+        (_capacity, _length, _contentType) = (0, 0, JsonType);
         _memory.Replies.Shrink(0);
         _memory.Scratch.Shrink(0);
     }

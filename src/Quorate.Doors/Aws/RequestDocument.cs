@@ -5,7 +5,7 @@ using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Http1;
 
-namespace Quorate.DynamoDb.Door.Connections;
+namespace Quorate.FrontDoors.Aws;
 
 /// <summary>Receives and parses the bodies of one connection's requests, within the memory budget.</summary>
 internal sealed class RequestDocument(MemoryClient memory, CancellationToken gone)
@@ -53,7 +53,7 @@ internal sealed class RequestDocument(MemoryClient memory, CancellationToken gon
     /// <summary>Parses the body. The result is an object whose strings are all valid Unicode.</summary>
     public async ValueTask<JsonElement> ParseAsync(ReadOnlyMemory<byte> text)
     {
-        if (!Utf8.IsValid(text.Span)) { throw DynamoDbException.Serialization("The request is not valid UTF-8."); }
+        if (!Utf8.IsValid(text.Span)) { throw AwsException.Malformed("The request is not valid UTF-8."); }
         try
         {
             bool isLarge = text.Length > memory.SmallBytes;
@@ -67,11 +67,11 @@ internal sealed class RequestDocument(MemoryClient memory, CancellationToken gon
             _pooledDocument = isLarge ? null : document;
             return document.RootElement.ValueKind == JsonValueKind.Object
                 ? document.RootElement
-                : throw DynamoDbException.Serialization("The request is not a JSON object.");
+                : throw AwsException.Malformed("The request is not a JSON object.");
         }
         catch (JsonException)
         {
-            throw DynamoDbException.Serialization("The request is not valid JSON, or is nested too deeply.");
+            throw AwsException.Malformed("The request is not valid JSON, or is nested too deeply.");
         }
     }
 
@@ -85,7 +85,7 @@ internal sealed class RequestDocument(MemoryClient memory, CancellationToken gon
         memory.Requests.Shrink(0);
     }
 
-    private static DynamoDbException TooLarge() =>
+    private static AwsException TooLarge() =>
         new("RequestEntityTooLarge", "The request exceeds 16 MiB or 2,000,000 JSON tokens.") { Status = 413 };
 
     private static bool HasUnicodeEscape(ReadOnlySpan<byte> text) => text.IndexOf("\\u"u8) >= 0;
@@ -105,7 +105,7 @@ internal sealed class RequestDocument(MemoryClient memory, CancellationToken gon
         }
         catch (InvalidOperationException)
         {
-            throw DynamoDbException.Serialization("A string of the request has an unpaired surrogate, such as half an "
+            throw AwsException.Malformed("A string of the request has an unpaired surrogate, such as half an "
                 + "emoji, which UTF-8 cannot store. In JavaScript, repair the string with toWellFormed().");
         }
 

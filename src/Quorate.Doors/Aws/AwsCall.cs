@@ -1,0 +1,72 @@
+using System.Text.Json;
+using Quorate.Core;
+using Quorate.FrontDoors.AccessKeys;
+using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Host;
+using Quorate.FrontDoors.Http1;
+using Quorate.Node;
+
+namespace Quorate.FrontDoors.Aws;
+
+/// <summary>One request of a protocol whose whole body is signed and parsed.</summary>
+/// <param name="scheduler">The threads and the clock.</param>
+/// <param name="id">The value of <c>x-amzn-RequestId</c>.</param>
+/// <param name="memory">The connection's memory.</param>
+internal abstract class AwsCall(DoorScheduler scheduler, string id, MemoryClient memory)
+{
+    private const int MaxRegionLength = 64;
+
+    /// <summary>The request line and the headers.</summary>
+    public HttpRequest Head { get; init; } = new();
+
+    /// <summary>The bytes of the request. They are valid until the handler returns.</summary>
+    public ReadOnlyMemory<byte> Body { get; set; }
+
+    /// <summary>The request, which is an object with valid strings. It is valid until the handler returns.</summary>
+    public JsonElement Request { get; set; }
+
+    /// <summary>The sender.</summary>
+    public KeyCaller Caller { get; set; } = KeyCaller.Anonymous;
+
+    /// <summary>The port that the client has connected to, here or on another member.</summary>
+    public DoorPort? Port { get; init; }
+
+    /// <summary>The connection's memory.</summary>
+    public MemoryClient Memory => memory;
+
+    /// <summary>Cancelled when the client is gone.</summary>
+    public CancellationToken Gone { get; init; }
+
+    /// <summary>The value of <c>x-amzn-RequestId</c>.</summary>
+    public string Id => id;
+
+    /// <summary>When the request arrived.</summary>
+    public DateTimeOffset Now { get; } = scheduler.ClientTime;
+
+    /// <summary>Lets the node's threads resume the request. It is null unless the request is brief.</summary>
+    public IInlineCaller? Inline { get; set; }
+
+    /// <summary>Where the time went in the node, if it has reported that.</summary>
+    public RequestTimes? Times { get; set; }
+
+    /// <summary>The shard that the request has used last, for its trace.</summary>
+    public ShardId Shard { get; set; }
+
+    /// <summary>The table or the queue whose rights were checked last, for reports.</summary>
+    public string Subject { get; protected set; } = "";
+
+    /// <summary>The region that the signature names.</summary>
+    public string Region =>
+        Header("authorization")?.Split('/', 4) is [_, _, { Length: > 0 and <= MaxRegionLength } region, _]
+        && !region.Contains(':') ? region : "us-east-1";
+
+    /// <inheritdoc cref="HttpRequest.Header"/>
+    public string? Header(string name) => Head.Header(name);
+
+    /// <summary>Waits for memory before a read that can collect this many bytes.</summary>
+    public ValueTask ReserveAsync(long bytes) =>
+        bytes <= memory.SmallBytes ? default : memory.Replies.GrowAsync(bytes, Gone);
+
+    /// <summary>Continues on a thread that long work may hold up.</summary>
+    public ThreadChange LeaveThread() => new(scheduler.HasThreads);
+}
