@@ -18,7 +18,7 @@ namespace Quorate.FrontDoors.AccessKeys;
 internal abstract class KeyAuthenticator(string door, KeyspaceHandle keyspace, IPAddress client) : IDisposable
 {
     /// <summary>How the Authorization header begins with which the console sends a password.</summary>
-    protected const string Basic = "Basic ";
+    public const string Basic = "Basic ";
 
     /// <summary>The cost of the hash that is computed for an unknown user.</summary>
     protected const int PasswordCost = PasswordForm.DefaultCost;
@@ -32,7 +32,7 @@ internal abstract class KeyAuthenticator(string door, KeyspaceHandle keyspace, I
     public void Dispose() => _signingKey?.Dispose();
 
     /// <summary>Decodes a header that begins with <see cref="Basic"/>. Returns null if it is malformed.</summary>
-    protected static (string Name, string Password)? LoginOf(string header)
+    public static (string Name, string Password)? LoginOf(string header)
     {
         string encoded = header[Basic.Length..];
         string text = Base64.IsValid(encoded) ? Encoding.UTF8.GetString(Convert.FromBase64String(encoded)) : "";

@@ -9,6 +9,9 @@ internal sealed record UrlScheme(string Clear, string Tls, int UsualPort)
     /// <summary>Of etcd's API, and between members.</summary>
     public static readonly UrlScheme Http = new("http", "https", 2379);
 
+    /// <summary>The default port of <see cref="Tls"/>, if the protocol has one apart from the usual port.</summary>
+    public int? TlsPort { get; init; }
+
     /// <summary>Finds what a URL begins with; null if it is none of these.</summary>
     /// <param name="word">What stands before <c>://</c>, in any case.</param>
     /// <param name="known">To choose from.</param>

@@ -101,7 +101,8 @@ internal static class AddressText
         }
 
         string schemeName = end >= 0 ? text[..end].ToLowerInvariant() : form.PrefersTls ? scheme.Tls : scheme.Clear;
-        string defaultPort = (form.DefaultPort ?? scheme.UsualPort).ToString(CultureInfo.InvariantCulture);
+        int? tlsPort = schemeName == scheme.Tls ? scheme.TlsPort : null;
+        string defaultPort = (form.DefaultPort ?? tlsPort ?? scheme.UsualPort).ToString(CultureInfo.InvariantCulture);
         string advice = $"Use HOST:PORT or a URL, for example {schemeName}://{DefaultHost}:{defaultPort}.";
         string rest = text[(end < 0 ? 0 : end + 3)..].TrimEnd('/');
         if (rest.Length == 0) { return $"which is not an address. {advice}"; }
