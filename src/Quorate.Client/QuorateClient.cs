@@ -126,8 +126,8 @@ public sealed class QuorateClient : IDisposable
         WriteSession.OpenAsync(this, prefix, timeToLive ?? TimeSpan.FromSeconds(60), cancellationToken);
 
     /// <summary>
-    /// Runs an atomic, strictly serializable transaction across etcd, Redis and Kafka keyspaces. etcd does not support
-    /// this method.
+    /// Runs an atomic, strictly serializable transaction across etcd, Redis, Kafka, DynamoDB and queue keyspaces. etcd
+    /// does not support this method.
     /// </summary>
     /// <remarks>
     /// The callback reads, computes, and adds writes. The transaction commits only if nothing that it has read has

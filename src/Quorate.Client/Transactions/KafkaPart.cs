@@ -44,13 +44,7 @@ public sealed class KafkaPart : TransactionPart
         var options = new JsonObject();
         if (partition is { } number) { options["partition"] = number; }
         else if (Partitioner == KafkaPartitioner.Crc32) { options["partitioner"] = "crc32"; }
-        if (headers is not null)
-        {
-            options["headers"] = new JsonObject(
-                headers.Select(
-                    static header => KeyValuePair.Create<string, JsonNode?>(header.Key, ToJson(header.Value))));
-        }
-
+        if (headers is not null) { options["headers"] = ToJson(headers, static header => ToJson(header)); }
         return AddOperation(
             new("produce", topic, key is { } k ? ToJson(k) : null, value is { } v ? ToJson(v) : null, options),
             static result => new RecordPosition(

@@ -32,6 +32,14 @@ public sealed class QuorateTransaction
     /// <param name="keyspace">The keyspace's name.</param>
     public KafkaPart Kafka(string keyspace) => PartOf(keyspace, () => new KafkaPart(this, keyspace));
 
+    /// <summary>Returns the part of a DynamoDB keyspace.</summary>
+    /// <param name="keyspace">The keyspace's name.</param>
+    public DynamoDbPart DynamoDb(string keyspace) => PartOf(keyspace, () => new DynamoDbPart(this, keyspace));
+
+    /// <summary>Returns the part of a queue keyspace, for AMQP and SQS. A transaction can have only one.</summary>
+    /// <param name="keyspace">The keyspace's name, such as <c>amqp</c>.</param>
+    public QueuePart Queues(string keyspace) => PartOf(keyspace, () => new QueuePart(this, keyspace));
+
     /// <summary>Ends the run, and returns the parts that are not empty.</summary>
     internal TransactionPart[] Close()
     {
@@ -74,7 +82,8 @@ public sealed class TransactionResult
         (Committed, Runs, SessionToken) = (committed, runs, sessionToken);
 
     /// <summary>
-    /// False if a condition that the callback required was false. The transaction then changed nothing.
+    /// False if a condition that the callback required was false, or a receipt that it acknowledged was stale. The
+    /// transaction then changed nothing.
     /// </summary>
     public bool Committed { get; }
 

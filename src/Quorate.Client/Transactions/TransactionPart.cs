@@ -57,6 +57,10 @@ public abstract class TransactionPart
         for (int i = 0; i < _operations.Count; i++) { _operations[i].Complete(results[i]); }
     }
 
+    private protected static JsonObject ToJson<T>(
+        IEnumerable<KeyValuePair<string, T>> fields, Func<T, JsonNode> valueOf) =>
+        new(fields.Select(field => KeyValuePair.Create<string, JsonNode?>(field.Key, valueOf(field.Value))));
+
     private protected void AddCondition(JsonObject condition, bool isRead = false)
     {
         lock (_transaction.Gate)

@@ -35,8 +35,8 @@ internal sealed class TransactionRunner(CallPipeline calls)
             };
             JsonElement answer = await SendAsync(request, onlyReads, cancellationToken).ConfigureAwait(false);
             if (!answer.TryGetProperty("failed", out JsonElement failed)) { return Committed(parts, answer, runs); }
-            if (!failed.EnumerateArray().Any(
-                one => parts[one.GetProperty("part").GetInt32()].IsRead(one.GetProperty("condition").GetInt32())))
+            if (!failed.EnumerateArray().Any(one => one.TryGetProperty("condition", out JsonElement condition)
+                && parts[one.GetProperty("part").GetInt32()].IsRead(condition.GetInt32())))
             {
                 return new(committed: false, runs, sessionToken: "*");
             }

@@ -1,0 +1,107 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+
+namespace Quorate.Client;
+
+/// <summary>How <see cref="QueuePart.Publish"/> routes a message, and the message's AMQP properties.</summary>
+public sealed class PublishOptions
+{
+    /// <summary>The virtual host of the exchange. Default: <c>/</c>.</summary>
+    public string? VirtualHost { get; init; }
+
+    /// <summary>True to refuse the transaction if the message reaches no queue. Default: it is dropped.</summary>
+    public bool Mandatory { get; init; }
+
+    /// <summary>The headers. A value is a string, a byte array, a Boolean, an int or a long.</summary>
+    public IReadOnlyDictionary<string, object>? Headers { get; init; }
+
+    /// <summary>The MIME type of the body.</summary>
+    public string? ContentType { get; init; }
+
+    /// <summary>The encoding of the body, such as <c>gzip</c>.</summary>
+    public string? ContentEncoding { get; init; }
+
+    /// <summary>The application's id for the message.</summary>
+    public string? MessageId { get; init; }
+
+    /// <summary>The id of the request that the message answers.</summary>
+    public string? CorrelationId { get; init; }
+
+    /// <summary>The queue for replies.</summary>
+    public string? ReplyTo { get; init; }
+
+    /// <summary>The application's name for the type of the message.</summary>
+    public string? Type { get; init; }
+
+    /// <summary>The priority, in a queue that has <c>x-max-priority</c>.</summary>
+    public byte? Priority { get; init; }
+
+    /// <summary>The TTL of the message.</summary>
+    public TimeSpan? Expiration { get; init; }
+}
+
+/// <summary>
+/// The part of a queue keyspace in a <see cref="QuorateTransaction"/>. It acknowledges and publishes messages.
+/// </summary>
+public sealed class QueuePart : TransactionPart
+{
+    internal QueuePart(QuorateTransaction transaction, string keyspace)
+        : base(transaction, keyspace)
+    {
+    }
+
+    /// <summary>
+    /// Acknowledges a delivery at the commit. If the delivery has ended by then, its receipt is stale:
+    /// <see cref="TransactionResult.Committed"/> is false, and the transaction changes nothing.
+    /// </summary>
+    /// <param name="receipt">The header <c>x-receipt</c> of an AMQP delivery, or an SQS receipt handle.</param>
+    public void Acknowledge(Blob receipt) => AddOperation(new("ack", ToJson(receipt)), static _ => true);
+
+    /// <summary>
+    /// Publishes a message at the commit. The server refuses the transaction if the exchange does not exist, or if a
+    /// full queue rejects the message. The result is the number of queues that got the message.
+    /// </summary>
+    /// <param name="exchange">The exchange. The empty name routes to the queue that the routing key names.</param>
+    /// <param name="routingKey">The routing key.</param>
+    /// <param name="body">The message's body.</param>
+    /// <param name="options">The virtual host, the flag mandatory, and the message's properties.</param>
+    /// <exception cref="ArgumentException">A header has a value of an unsupported type.</exception>
+    public PendingResult<int> Publish(string exchange, string routingKey, Blob body, PublishOptions? options = null)
+    {
+        ArgumentNullException.ThrowIfNull(exchange);
+        ArgumentNullException.ThrowIfNull(routingKey);
+        return AddOperation(
+            new("publish", exchange, routingKey, ToJson(body), ToJson(options ?? new())),
+            static result => result.GetProperty("queues").GetInt32());
+    }
+
+    private static JsonObject ToJson(PublishOptions options)
+    {
+        double? milliseconds = options.Expiration is { } ttl ? Math.Ceiling(ttl.TotalMilliseconds) : null;
+        Dictionary<string, JsonNode?> all = new()
+        {
+            ["vhost"] = options.VirtualHost,
+            ["mandatory"] = options.Mandatory ? true : null,
+            ["headers"] = options.Headers is { } headers ? ToJson(headers, HeaderOf) : null,
+            ["contentType"] = options.ContentType,
+            ["contentEncoding"] = options.ContentEncoding,
+            ["messageId"] = options.MessageId,
+            ["correlationId"] = options.CorrelationId,
+            ["replyTo"] = options.ReplyTo,
+            ["type"] = options.Type,
+            ["priority"] = options.Priority,
+            ["expiration"] = milliseconds?.ToString("F0", CultureInfo.InvariantCulture),
+        };
+        return new(all.Where(static option => option.Value is not null));
+    }
+
+    private static JsonNode HeaderOf(object value) => value switch
+    {
+        string text => text,
+        byte[] bytes => ToJson(bytes),
+        bool flag => flag,
+        int number => number,
+        long number => number,
+        _ => throw new ArgumentException("A header must be a string, a byte array, a Boolean, an int or a long."),
+    };
+}
