@@ -107,7 +107,7 @@ internal sealed class TableConnection : HttpSession, IInlineCaller
         {
             _request.Release();
             _response.Release();
-            meter.Note(_keyspace, call, this, outcome, error?.Code, begun);
+            meter.Note(call, this, outcome, error?.Code, begun);
         }
     }
 

@@ -1,9 +1,14 @@
 using System.Collections.Frozen;
+using System.Collections.Immutable;
+using System.Diagnostics;
+using System.Text;
 using Quorate.DynamoDb.Door.Api;
 using Quorate.DynamoDb.Machine;
-using Quorate.FrontDoors.Aws;
+using Quorate.FrontDoors.Dashboard.Reports;
 using Quorate.FrontDoors.Http1;
 using Quorate.FrontDoors.Metrics;
+using Quorate.FrontDoors.Traces;
+using Quorate.Node;
 
 namespace Quorate.DynamoDb.Door.Connections;
 
@@ -26,13 +31,44 @@ internal sealed class CallMeters
             : Other;
 }
 
-/// <summary>Counts the requests of one operation.</summary>
-internal sealed class OperationMeter(TableOperation? operation)
-    : AwsCallMeter(DynamoDbKind.Machine.Name, "DynamoDB", operation?.Name ?? "Other")
+/// <summary>Counts the requests of one operation, and reports those that are slow, unavailable or traced.</summary>
+internal sealed class OperationMeter(TableOperation? operation) : CallMeter(operation?.Name ?? "Other", measures: true)
 {
     /// <summary>The operation, or null.</summary>
     public TableOperation? Operation => operation;
 
     /// <inheritdoc/>
     public override bool Writes => operation is { Writes: true };
+
+    /// <summary>Records a request that has ended.</summary>
+    public void Note(TableCall call, HttpSession session, CallOutcome outcome, string? error, long begun)
+    {
+        TimeSpan took = End(outcome, begun);
+        SlowRequests slow = call.Keyspace.SlowRequests;
+        bool hasFailed = outcome is CallOutcome.Unavailable or CallOutcome.Failed;
+        if ((hasFailed || took >= RequestTimes.Slow) && slow.TryEnter()) { slow.Recent.Add(Describe()); }
+        if (slow.Traces?.Wants(call.Header("traceparent"), call.Times, out ActivityContext parent) == true)
+        {
+            slow.Traces.Add(new($"DynamoDB.{Call}", Describe(), begun, parent, call.Shard, Attributes(call, session))
+            {
+                Error = hasFailed ? Status() : null,
+            });
+        }
+
+        string Status() => error ?? outcome.ToString().ToLowerInvariant();
+
+        // The readers of these reports need not be users of a protected keyspace, so they do not see its tables.
+        SlowRequest Describe() => new(
+            DynamoDbKind.Machine.Name, Call,
+            call.Caller.IsOpen ? SlowRequests.Cut(Encoding.UTF8.GetBytes(call.Subject)) : [],
+            took, Status(), session.Address, call.Caller.Name, call.Times);
+    }
+
+    // The names follow OpenTelemetry's conventions for the AWS SDK.
+    private ImmutableArray<KeyValuePair<string, object>> Attributes(TableCall call, HttpSession session) =>
+    [
+        new("rpc.system", "aws-api"), new("rpc.service", "DynamoDB"), new("rpc.method", Call),
+        new("aws.request_id", call.Id), new("http.response.status_code", session.Response.Status),
+        .. TraceNames.Common($"{session.Connection.LocalEndPoint}", session.Address, call.Keyspace.Name),
+    ];
 }
