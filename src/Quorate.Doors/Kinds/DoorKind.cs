@@ -38,6 +38,9 @@ internal abstract class DoorKind
     /// <summary>Translates its parts of transactions, once its door is open. Default: null, it has none.</summary>
     public IPartPlanner? Planner { get; protected set; }
 
+    /// <summary>How its queues or topics receive the events of other kinds. Default: null, it has none.</summary>
+    public virtual EventSink? Sink => null;
+
     /// <summary>Its server settings besides <c>--NAME-listen</c>.</summary>
     public virtual ImmutableArray<KindSetting> Settings => [];
 
@@ -107,4 +110,7 @@ internal sealed record DoorContext(
 
     /// <summary>The value of <c>--host-whitelist</c>, for a protocol that browsers can speak.</summary>
     public ImmutableArray<string> AllowedHosts { get; init; } = [];
+
+    /// <summary>Sends events to keyspaces of other kinds. Default: null, the door runs without them.</summary>
+    public IEventRelay? Relay { get; init; }
 }

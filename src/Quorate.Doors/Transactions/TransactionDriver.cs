@@ -33,6 +33,9 @@ internal sealed record TransactionRequest(Func<ValueTask<TransactionPlan>> Plan)
     /// <summary>True to wait up to a second until all participants have applied the decision.</summary>
     public bool AwaitsSettles { get; init; }
 
+    /// <inheritdoc cref="TransactionCommand.Decide.Cursor"/>
+    public RelayCursor? Cursor { get; init; }
+
     /// <summary>Accounts for large results. Default: null, they are outside the memory budget.</summary>
     public ResultMemory? Memory { get; init; }
 
@@ -115,7 +118,7 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
         Meter.NoteAttempt();
         var attempt = new TransactionAttempt(
             new(_id.Value, Interlocked.Increment(ref _attempts)), age, parts, request.Client,
-            request.Memory?.LimitOfEach(parts.Length), claim);
+            request.Memory?.LimitOfEach(parts.Length), claim, request.Cursor);
 
         // The node's thread that ends a round may begin the next, unless that runs a caller's code or takes long.
         bool isBrief = request is { BeforeRound: null, AfterRound: null }

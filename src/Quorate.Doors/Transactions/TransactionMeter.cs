@@ -89,6 +89,7 @@ internal sealed class TransactionMeter() : CallMeter("transaction", measures: tr
     private static int EndingOf(TransactionOutcome outcome) => Array.IndexOf(Endings, outcome.Status switch
     {
         TransactionStatus.IdReused or TransactionStatus.Displaced => "refused",
+        TransactionStatus.Passed => "repeated",
         _ when outcome.IsRepeated => "repeated",
         TransactionStatus.Done => "committed",
         TransactionStatus.ConditionFailed => "condition_failed",

@@ -24,6 +24,14 @@ internal sealed record PartLogin(KvCaller? Caller, (string User, string Password
         AuthGate gate = service.Served.Access.Gate;
         KvAuthState state = gate.StateOf(view);
         if (credentials.IsAnonymous) { return state.IsEnabled ? null : Anonymous; }
+        if (credentials.OnBehalfOf is { } relayed)
+        {
+            return !state.IsEnabled ? Anonymous
+                : AuthQueries.Candidates(view, relayed).OfCluster is { } known
+                ? new(new KvCaller(KvCredential.Token, known.QualifiedName, state.Revision))
+                : null;
+        }
+
         bool protocolRequiresLogin = gate.ProtocolUsers?.RequireLogin(view) == true;
         bool hasUsers = state.IsEnabled || (state.TrustsCluster && protocolRequiresLogin);
         if (ProtocolLogin.Read(credentials.Token) is not var (name, password))

@@ -28,6 +28,12 @@ internal sealed record PlanQuestion(int Position, RequestedPart Part, ulong Seed
                 new(reader.Text(), ReadElements(ref reader), ReadElements(ref reader),
                     new(ReadText(ref reader), ReadText(ref reader)) { IsOfPart = reader.Bool() }),
                 reader.U64(), reader.Text(), reader.Bool());
+            if (reader.Remaining > 0)
+            {
+                PartCredentials relayed = new(Token: null) { OnBehalfOf = reader.Text() };
+                question = question with { Part = question.Part with { Credentials = relayed } };
+            }
+
             return reader.AtEnd ? question : null;
         }
         catch (JsonException)
@@ -59,6 +65,7 @@ internal sealed record PlanQuestion(int Position, RequestedPart Part, ulong Seed
         writer.U64(Seed);
         writer.Text(From);
         writer.Bool(IsLinearizable);
+        if (Part.Credentials.OnBehalfOf is { } user) { writer.Text(user); }
         return writer.WrittenMemory;
     }
 

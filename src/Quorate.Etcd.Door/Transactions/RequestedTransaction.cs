@@ -20,8 +20,11 @@ internal readonly record struct PartCredentials(string? Token, string? Certifica
     /// <summary>True if the part itself has them. The request's credentials may be meant for other keyspaces.</summary>
     public bool IsOfPart { get; init; }
 
+    /// <summary>The user of the cluster for whom a relay acts. No request can set it.</summary>
+    public string? OnBehalfOf { get; init; }
+
     /// <summary>True if there are none.</summary>
-    public bool IsAnonymous => Token is null && CertificateUser is null;
+    public bool IsAnonymous => Token is null && CertificateUser is null && OnBehalfOf is null;
 }
 
 /// <summary>One element of "parts".</summary>

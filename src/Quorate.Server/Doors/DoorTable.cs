@@ -95,12 +95,19 @@ internal static class DoorTable
     {
         EtcdServer etcd = EtcdSettings.Make(start);
         yield return etcd;
-        foreach (DoorKind kind in start.Kinds.All) { yield return kind.Open(ContextOf(kind, start)); }
-        yield return new TransactionDoor(start.Node, DoorScheduler.Of(start.Node), start.Log, start.Host.Transactions)
+        var transactions =
+            new TransactionDoor(start.Node, DoorScheduler.Of(start.Node), start.Log, start.Host.Transactions)
+            {
+                Catalog = start.Kinds.Catalog,
+                Planning = new(start.Node, etcd.ServiceOf),
+            };
+        var relay = new EventRelay(start.Node, start.Kinds, transactions.Driver, transactions.Planning);
+        foreach (DoorKind kind in start.Kinds.All)
         {
-            Catalog = start.Kinds.Catalog,
-            Planning = new(start.Node, etcd.ServiceOf),
-        };
+            yield return kind.Open(ContextOf(kind, start) with { Relay = relay });
+        }
+
+        yield return transactions;
         if (DashboardSettings.Make(start) is { } dashboard) { yield return dashboard; }
     }
 

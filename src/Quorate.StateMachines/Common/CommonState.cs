@@ -1,5 +1,6 @@
 using Quorate.Core;
 using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Transactions;
 
 namespace Quorate.StateMachines.Common;
 
@@ -58,7 +59,7 @@ internal sealed class CommonState(Func<IStoreReader, bool> protocolRequiresLogin
 
     /// <summary>True for records that mean nothing in another cluster: tokens, alarms, its users.</summary>
     public static bool IsOfCluster(ReadOnlySpan<byte> key) =>
-        key[0] is AuthStore.TokenKind or AlarmStore.Kind || ClusterUsers.IsCopiedRow(key);
+        (key[0] is AuthStore.TokenKind or AlarmStore.Kind && !RelayCursor.IsRow(key)) || ClusterUsers.IsCopiedRow(key);
 
     /// <summary>What answers call the revision of such a keyspace: the entry of its log.</summary>
     public static long RevisionAt(LogIndex index) => (long)index.Value;

@@ -1,6 +1,7 @@
 using Quorate.Core;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
+using Quorate.StateMachines.Transactions;
 
 namespace Quorate.StateMachines;
 
@@ -20,12 +21,13 @@ internal sealed class RecordDumpContent(
 {
     /// <inheritdoc/>
     public override int LevelOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
-        levelOf?.Invoke(key, value) ?? FeatureLevel.First;
+        RelayCursor.IsRow(key) ? FeatureLevel.BucketNotifications : levelOf?.Invoke(key, value) ?? FeatureLevel.First;
 
     /// <inheritdoc/>
     public override bool IsWellFormed(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         if (CommonState.IsOfCluster(key) || ClusterUsers.IsSourceRow(key)) { return false; }
+        if (RelayCursor.IsRow(key)) { return RelayCursor.IsWellFormed(value); }
         if (!AuthStore.IsDumped(key)) { return isOwnRow?.Invoke(key, value) ?? true; }
         AuthStore.Verify(key, value);
         return true;

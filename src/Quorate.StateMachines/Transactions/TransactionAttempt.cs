@@ -75,6 +75,7 @@ public sealed class TransactionAttempt
     private readonly ulong _age;
     private readonly ClientId? _client;
     private readonly int? _resultLimit;
+    private readonly RelayCursor? _cursor;
     private readonly PlannedPart _coordinator;
     private readonly ImmutableArray<PlannedPart> _participants;
     private readonly Dictionary<ShardId, TransactionReply> _votes = [];
@@ -87,11 +88,12 @@ public sealed class TransactionAttempt
     /// <param name="client">The request's id, if it has one.</param>
     /// <param name="resultLimit">See <see cref="Prepare.ResultLimit"/>.</param>
     /// <param name="claim">The <see cref="Claim"/> that must succeed before the decision, if one is needed.</param>
+    /// <param name="cursor">See <see cref="Decide.Cursor"/>.</param>
     public TransactionAttempt(
         AttemptId id, ulong age, ImmutableArray<PlannedPart> parts, ClientId? client, int? resultLimit = null,
-        ShardCommand? claim = null)
+        ShardCommand? claim = null, RelayCursor? cursor = null)
     {
-        (_id, _age, _client, _resultLimit) = (id, age, client, resultLimit);
+        (_id, _age, _client, _resultLimit, _cursor) = (id, age, client, resultLimit, cursor);
         _coordinator = CoordinatorOf(parts);
         _participants = parts.RemoveAll(part => part.Shard == _coordinator.Shard);
         Commands = [.. _participants.Select(PrepareOf)];
@@ -204,6 +206,7 @@ public sealed class TransactionAttempt
             Client = _client is { } id
                 ? new(id, _coordinator.Slot, _coordinator.Label, vote, PartResult.Kept(ResultsOf(vote)))
                 : null,
+            Cursor = _cursor,
         }),
     ];
 

@@ -77,6 +77,7 @@ public sealed class TransactionBook : IShardTransactions
         TransactionReply? answer = Decode(command.Payload) switch
         {
             Prepare prepare when isSupported && parts is not null => ApplyPrepare(prepare, command, parts, store),
+            Decide { Cursor: not null } when command.Level < FeatureLevel.BucketNotifications => null,
             Decide decide when isSupported && parts is not null => ApplyDecide(decide, command, parts, store),
             Settle settle when parts is not null => ApplySettle(settle, command, parts, store),
             Claim claim => ClientOutcomes.Claim(store, claim, command.Clock),
@@ -217,8 +218,11 @@ public sealed class TransactionBook : IShardTransactions
             return new(TransactionStatus.Aborted);
         }
 
+        if (decide.Cursor?.Check(store) is { } passed) { return passed; }
         (var locks, var results) = (new LockSet(), new ByteWriter());
-        TransactionStatus status = parts.Admit(command, decide.Part, store, locks, results);
+        bool hasPart = decide is not { Cursor: not null, Part.IsEmpty: true };
+        TransactionStatus status =
+            hasPart ? parts.Admit(command, decide.Part, store, locks, results) : TransactionStatus.Done;
         if (decide.Client is { } client && status is TransactionStatus.Done or TransactionStatus.NoSpace)
         {
             long since = parts.ExpiresOutcomes ? command.Clock - TransactionLimits.ClientIdMilliseconds : long.MinValue;
@@ -235,10 +239,11 @@ public sealed class TransactionBook : IShardTransactions
         if (status == TransactionStatus.Done) { status = Enter(GateLevel.Decide, locks, decide.Age, store); }
         if (status != TransactionStatus.Done) { return Reply(status, results.WrittenMemory); }
         PartRun run = RunOf(PartMode.Decide, decide.Attempt, command.Clock, command.StampedAt);
-        status = parts.Run(command, decide.Part, run, store, results);
+        if (hasPart) { status = parts.Run(command, decide.Part, run, store, results); }
         TransactionReply reply = Reply(status, results.WrittenMemory, parts.Revision);
         if (status == TransactionStatus.Done)
         {
+            decide.Cursor?.Advance(store);
             reply = reply with { Participants = decide.Participants };
             new CommitRecord(decide.Attempt, command.Clock, reply with { Results = PartResult.Kept(reply.Results) })
                 .Write(store);

@@ -84,6 +84,7 @@ public abstract record TransactionCommand
             Client = !reader.Bool() ? null : new(
                 ClientId.Read(ref reader), reader.Count(SlotRange.Count - 1), TransactionCodec.Copy(ref reader),
                 (TransactionStatus)reader.U8(), TransactionCodec.List(ref reader, PartResult.Read)),
+            Cursor = reader.Remaining > 0 ? RelayCursor.Read(ref reader) : null,
         };
 
     /// <summary>
@@ -148,6 +149,9 @@ public abstract record TransactionCommand
         /// <summary>What the coordinator records under the client's id; null if the request has no id.</summary>
         public ClientRequest? Client { get; init; }
 
+        /// <summary>The cursor that the commit advances, or null. With a cursor, the part may be empty.</summary>
+        public RelayCursor? Cursor { get; init; }
+
         private protected override void Write(ByteWriter writer)
         {
             writer.U8((byte)Kind.Decide);
@@ -156,12 +160,16 @@ public abstract record TransactionCommand
             writer.Bytes(Part.Span);
             TransactionCodec.List(writer, Participants, static (one, to) => one.Write(to));
             writer.Bool(Client is not null);
-            if (Client is null) { return; }
-            Client.Id.Write(writer);
-            writer.VarUInt((ulong)Client.Slot);
-            writer.Bytes(Client.Label.Span);
-            writer.U8((byte)Client.Vote);
-            TransactionCodec.List(writer, Client.Results, static (one, to) => one.Write(to));
+            if (Client is not null)
+            {
+                Client.Id.Write(writer);
+                writer.VarUInt((ulong)Client.Slot);
+                writer.Bytes(Client.Label.Span);
+                writer.U8((byte)Client.Vote);
+                TransactionCodec.List(writer, Client.Results, static (one, to) => one.Write(to));
+            }
+
+            Cursor?.Write(writer);
         }
     }
 

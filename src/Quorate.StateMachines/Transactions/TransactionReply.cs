@@ -53,6 +53,9 @@ public enum TransactionStatus : byte
     /// have committed there, so no attempt may commit here.
     /// </summary>
     Displaced = 14,
+
+    /// <summary>The coordinator has taken the first event of the <see cref="RelayCursor"/> already.</summary>
+    Passed = 15,
 }
 
 /// <summary>What one part returned.</summary>

@@ -7,7 +7,7 @@ namespace Quorate.StateMachines.Transactions;
 
 /// <summary>
 /// The keys of the rows of transactions. They lie among the rows of tokens, which every kind reserves and hashes. Dumps
-/// have only the outcomes. DESIGN.md has the formats.
+/// have only the outcomes and the cursors. DESIGN.md has the formats.
 /// </summary>
 internal static class TransactionRows
 {
@@ -22,6 +22,8 @@ internal static class TransactionRows
     public static ReadOnlySpan<byte> Outcomes => [First, Second, (byte)'i'];
 
     public static ReadOnlySpan<byte> Claims => [First, Second, (byte)'j'];
+
+    public static ReadOnlySpan<byte> Cursors => [First, Second, (byte)'r'];
 
     public static ReadOnlySpan<byte> AfterLocks => [First, Second, (byte)'m'];
 

@@ -3,6 +3,7 @@ using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Kinds;
+using Quorate.FrontDoors.Transactions;
 using Quorate.Kafka.Door.Access;
 using Quorate.Kafka.Door.Commits;
 using Quorate.Kafka.Door.Dashboard;
@@ -35,6 +36,9 @@ internal sealed class KafkaDoorKind : DoorKind
     public override PasswordForm PasswordForm => ScramPasswords.Form;
 
     public override ImmutableArray<KindRoute> Routes => StreamRoutes.All;
+
+    public override EventSink Sink { get; } =
+        new("kafka", static (topic, sent) => new("produce", topic, sent.Key, sent.Json));
 
     public override IFrontDoor Open(DoorContext context) => new KafkaServer(new KafkaServerOptions
     {
