@@ -58,7 +58,7 @@ public sealed partial class FirstStepsTests : IDisposable
                where run.Groups["sample"].Success
                select File.ReadAllText(Path.Combine(Sources.Directory, run.Groups["project"].Value, "Program.cs")),
         ];
-        Assert.Equal(5, samples.Length);
+        Assert.Equal(6, samples.Length);
         Assert.Equal(samples, Page.Programs(Guide));
     }
 
