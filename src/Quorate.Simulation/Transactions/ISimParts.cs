@@ -49,6 +49,9 @@ internal interface ISimValues : ISimParts
 /// <summary>A kind whose keyspaces have logs of events.</summary>
 internal interface ISimEvents : ISimParts
 {
+    /// <summary>The name of the logs in an ARN.</summary>
+    string Name { get; }
+
     /// <summary>The command that creates the logs. It may be repeated.</summary>
     ReadOnlyMemory<byte> SetUp { get; }
 

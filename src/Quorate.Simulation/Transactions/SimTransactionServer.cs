@@ -40,6 +40,10 @@ internal sealed class SimTransactionServer : SimDoorServer
 
     private bool IsOpen => _open?.Life == Node.Lives;
 
+    /// <summary>Creates the production relay for the door of another kind.</summary>
+    public static IEventRelay RelayOf(SimDoorNode door) =>
+        new EventRelay(door, Kinds, new(door, door), PlanningOf(door));
+
     /// <summary>Serves a client's request. Call it only within <see cref="SimNode.Do"/>.</summary>
     /// <param name="request">The request.</param>
     /// <param name="answer">Takes the answer, unless the node dies first.</param>
@@ -83,11 +87,16 @@ internal sealed class SimTransactionServer : SimDoorServer
         var log = new SimDoorLog(_cluster, Node, door);
         door.Supervisor = new(log, door);
         door.ShardCalls = new SimShardCalls(_cluster, Node, door, doors: [], life.Split(1));
-        var services = new Dictionary<string, EtcdService>();
-        _open = (Node.Lives, new(door, door, log) { Planning = new(door, ServiceOf), Catalog = SimKinds.Catalog });
+        _open = (Node.Lives, new(door, door, log) { Planning = PlanningOf(door), Catalog = SimKinds.Catalog });
         _requests = 0;
         door.Begin(_open.Value.Door.Start);
         return door;
+    }
+
+    private static PartPlanning PlanningOf(SimDoorNode door)
+    {
+        var services = new Dictionary<string, EtcdService>();
+        return new(door, ServiceOf);
 
         EtcdService? ServiceOf(string name)
         {

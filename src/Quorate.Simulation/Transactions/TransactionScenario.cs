@@ -108,7 +108,7 @@ internal static class TransactionScenario
         };
     }
 
-    private static SimKeyspace KeyspaceOf<TParts>()
+    internal static SimKeyspace KeyspaceOf<TParts>()
     {
         MachineKind kind = SimKinds.All.First(static known => known.Parts is TParts).Kind;
         return new(kind.Name, kind);

@@ -22,6 +22,9 @@ internal sealed class SimKafkaParts : ISimEvents
     public DoorKind Door { get; } = new KafkaDoorKind();
 
     /// <inheritdoc/>
+    public string Name => Topic;
+
+    /// <inheritdoc/>
     public ReadOnlyMemory<byte> SetUp
     {
         get

@@ -65,6 +65,7 @@ internal sealed class S3DoorKind : DoorKind
             MakeKeyspaces = context.MakeKeyspaces,
             Domains = context.ValuesOf(Domain),
             AllowedHosts = context.AllowedHosts,
+            Relay = context.Relay,
         });
         Chunks = new BackupDoor(context.Node, _server.Chunks);
         return _server;

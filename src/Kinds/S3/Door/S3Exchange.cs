@@ -29,8 +29,11 @@ internal sealed class S3Exchange(S3Session session) : IDisposable
     /// <summary>The response.</summary>
     public HttpResponse Response => session.Response;
 
+    /// <summary>The request's id.</summary>
+    public ulong Number { get; } = session.Keyspace.NewRequestId();
+
     /// <summary>The value of <c>x-amz-request-id</c>.</summary>
-    public string Id { get; } = session.Keyspace.NewRequestId();
+    public string Id => field ??= $"{Number:X16}";
 
     /// <summary>When the request arrived.</summary>
     public DateTimeOffset Now { get; } = session.Keyspace.Scheduler.ClientTime;

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.FrontDoors.Common;
+using Quorate.FrontDoors.Transactions;
 using Quorate.Node;
 using Quorate.S3.Door.Api.Access;
 using Quorate.S3.Door.Api.Objects;
@@ -32,6 +33,9 @@ internal sealed class S3Keyspace(
 
     /// <summary>The host names that unencrypted requests may use. Empty, or with <c>*</c>, it allows all.</summary>
     public ImmutableArray<string> AllowedHosts { get; init; } = [];
+
+    /// <summary>Reaches the destinations of event notifications. Without it, no bucket can get rules.</summary>
+    public IEventRelay? Relay { get; init; }
 
     /// <summary>The parsed lifecycle rules of buckets.</summary>
     public LifecycleCache Lifecycles { get; } = new();
@@ -68,6 +72,6 @@ internal sealed class S3Keyspace(
     /// <summary>Returns an id that no body has had.</summary>
     public BodyId NewBodyId(ushort slot, uint epoch) => new(slot, epoch, run, Interlocked.Increment(ref _bodies));
 
-    /// <summary>Returns the id of the next request. It begins with a letter, so it never looks like a number.</summary>
-    public string NewRequestId() => $"{(run + Interlocked.Increment(ref _requests)) | (0xAUL << 60):X16}";
+    /// <summary>Returns the id of the next request. In hexadecimal it begins with a letter, unlike a number.</summary>
+    public ulong NewRequestId() => (run + Interlocked.Increment(ref _requests)) | (0xAUL << 60);
 }

@@ -5,8 +5,10 @@ using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.FrontDoors.Host;
 using Quorate.FrontDoors.Metrics;
+using Quorate.FrontDoors.Transactions;
 using Quorate.Node.Logging;
 using Quorate.S3.Door.Chunks;
+using Quorate.S3.Door.Notifications;
 using Quorate.S3.Door.Upkeep;
 using Quorate.S3.Machine;
 
@@ -26,6 +28,9 @@ internal sealed record S3ServerOptions : ConnectionDoorOptions
 
     /// <inheritdoc cref="S3Keyspace.AllowedHosts"/>
     public ImmutableArray<string> AllowedHosts { get; init; } = [];
+
+    /// <inheritdoc cref="S3Keyspace.Relay"/>
+    public IEventRelay? Relay { get; init; }
 }
 
 /// <summary>The S3 door. Every member has one, even without a port, because every member can store chunks.</summary>
@@ -33,6 +38,7 @@ internal sealed class S3Server : ConnectionDoor<S3Keyspace>, IShardDoor
 {
     private readonly S3ServerOptions _options;
     private readonly StorageUpkeep _upkeep;
+    private readonly NotificationRelay? _relay;
 
     /// <param name="options">The options.</param>
     public S3Server(S3ServerOptions options)
@@ -48,6 +54,9 @@ internal sealed class S3Server : ConnectionDoor<S3Keyspace>, IShardDoor
             Seed = NewSeed(),
         });
         _upkeep = new(options.Node, Chunks, DoorScheduler.Pool, options.Limits, options.Log);
+        _relay = options.Relay is null
+            ? null
+            : new(options.Node, DoorScheduler.Pool, options.Relay, options.Limits, options.Log);
     }
 
     /// <inheritdoc/>
@@ -78,7 +87,11 @@ internal sealed class S3Server : ConnectionDoor<S3Keyspace>, IShardDoor
         _upkeep.AnswerAsync(shard, question, stop);
 
     /// <inheritdoc/>
-    public override void WriteMetrics(MetricsText page, string? keyspace) => _upkeep.WriteMetrics(page, keyspace);
+    public override void WriteMetrics(MetricsText page, string? keyspace)
+    {
+        _upkeep.WriteMetrics(page, keyspace);
+        _relay?.WriteMetrics(page, keyspace);
+    }
 
     /// <inheritdoc/>
     public override async ValueTask DisposeAsync()
@@ -96,6 +109,7 @@ internal sealed class S3Server : ConnectionDoor<S3Keyspace>, IShardDoor
         Limits = _options.Limits,
         Domains = _options.Domains,
         AllowedHosts = _options.AllowedHosts,
+        Relay = _options.Relay,
     };
 
     /// <inheritdoc/>
@@ -105,6 +119,7 @@ internal sealed class S3Server : ConnectionDoor<S3Keyspace>, IShardDoor
     protected override IEnumerable<(string Name, Func<Task> Run)> Tasks() =>
     [
         ("upkeep", () => _upkeep.RunAsync(Stops)),
+        ("notifications", () => _relay?.RunAsync(Stops) ?? Task.CompletedTask),
     ];
 
     private static ulong NewSeed() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));

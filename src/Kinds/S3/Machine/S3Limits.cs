@@ -33,6 +33,12 @@ public sealed record S3Limits
     /// <summary>How long a body outlives its last reference, so that downloads can finish.</summary>
     public TimeSpan Grace { get; init; } = TimeSpan.FromMinutes(15);
 
+    /// <summary>The number of events that may wait for one queue or topic. Further changes are refused.</summary>
+    public long MaxPendingEvents { get; init; } = 1_000_000;
+
+    /// <summary>The age at which an event is dropped if its queue or topic does not take it.</summary>
+    public TimeSpan EventRetention { get; init; } = TimeSpan.FromDays(4);
+
     /// <summary>The length of a day in lifecycle rules.</summary>
     public TimeSpan Day { get; init; } = TimeSpan.FromDays(1);
 }

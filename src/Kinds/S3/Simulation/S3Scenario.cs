@@ -62,6 +62,46 @@ internal static class S3Scenario
         };
     });
 
+    /// <summary>A bucket reports its objects to a keyspace with logs, which is sharded in half of the runs.</summary>
+    public static SimPlan Notifications(ulong seed)
+    {
+        SimPlan sweep = SwarmScenario.Registers(seed);
+        var random = new Prng(seed ^ 0xE7E275);
+        var source = new SimKeyspace("s3", S3Kind.Machine)
+        {
+            Replicas = 3,
+            Erasure = random.Chance(1, 4) ? new(2, 1) : default,
+        };
+        SimKeyspace target = TransactionScenario.KeyspaceOf<ISimEvents>() with
+        {
+            Replicas = random.Chance(1, 4) ? 1 : 3,
+            Shards = random.Chance(1, 2) ? 1 : 3,
+        };
+        var workload = new S3NotificationWorkload
+        {
+            Source = source.Name,
+            Target = target.Name,
+            Clients = 2 + random.Below(3),
+            HasMissingTarget = random.Chance(1, 3),
+        };
+        return sweep with
+        {
+            Options = TransactionScenario.OptionsOf(sweep.Options, random) with { Layout = [source, target] },
+            Workloads = [workload],
+            Faults =
+            [
+                .. sweep.Faults.Where(fault => fault is not MembershipChanges && random.Chance(1, 2)),
+                new CrashInTransactions { Interval = Millis(random.Between(1_000, 3_000)), Down = Millis(1_000) },
+                .. Some(random, new TransactionMessages { PerMille = 30, RepeatPerMille = 30 }),
+                .. target.Shards > 1 ? Some(random, new GroupSplits { Interval = Millis(2_000) }) : [],
+            ],
+            Span = Millis(random.Between(4_000, 8_000)),
+
+            // The relay keeps asking for a destination that is missing.
+            EndsAsleep = !workload.HasMissingTarget,
+        };
+    }
+
     /// <summary>A replicated and an erasure-coded keyspace, each with any workload.</summary>
     public static ImmutableArray<SimShape> Shapes(Prng random)
     {

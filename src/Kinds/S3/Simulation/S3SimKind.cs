@@ -32,6 +32,10 @@ internal static class S3SimKind
                 "salvage",
                 "An S3 keyspace is recovered from quorum loss. The chunks that the survivors have must stay.",
                 S3Scenario.Recovery),
+            new(
+                "notifications",
+                "A bucket sends an event for each new object to a topic. Each event must arrive exactly once.",
+                S3Scenario.Notifications),
         ],
     };
 

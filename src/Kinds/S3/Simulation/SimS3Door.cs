@@ -43,6 +43,9 @@ internal sealed class SimS3Door
 
     public S3Limits Limits { get; }
 
+    /// <summary>True if the servers send event notifications. Set it before the first of them starts.</summary>
+    public bool HasRelay { get; set; }
+
     /// <summary>The servers, by the position of their node.</summary>
     public ImmutableArray<SimS3Server> Servers { get; }
 

@@ -1,9 +1,11 @@
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
 using Quorate.FrontDoors.Host;
+using Quorate.FrontDoors.Transactions;
 using Quorate.Node;
 using Quorate.S3.Door;
 using Quorate.S3.Door.Chunks;
+using Quorate.S3.Door.Notifications;
 using Quorate.S3.Door.Upkeep;
 using Quorate.Simulation;
 
@@ -38,9 +40,14 @@ internal sealed class SimS3Server : SimDoorServer
     protected override SimDoorNode Open(Keyspace keyspace)
     {
         Prng life = _random.Split((ulong)Node.Lives);
-        (SimDoorNode door, Transport, ChunkService chunks, _upkeep) = Node.Shared<Shared>().Services ??= Start(life);
+        (SimDoorNode door, Transport, ChunkService chunks, _upkeep, IEventRelay? relay) =
+            Node.Shared<Shared>().Services ??= Start(life);
         _connections = 0;
-        _keyspace = new(door, keyspace.Name, chunks.BodiesOf, life.Next(), door) { Limits = _doors.Limits };
+        _keyspace = new(door, keyspace.Name, chunks.BodiesOf, life.Next(), door)
+        {
+            Limits = _doors.Limits,
+            Relay = relay,
+        };
         return door;
     }
 
@@ -65,7 +72,12 @@ internal sealed class SimS3Server : SimDoorServer
         door.Begin(() => _ = RunAsync(
             door, () => upkeep.RunAsync(CancellationToken.None),
             () => door.Fail(new InvalidOperationException("The storage upkeep has ended."))));
-        return new(door, transport, chunks, upkeep);
+        if (!_doors.HasRelay) { return new(door, transport, chunks, upkeep); }
+        var relay = new NotificationRelay(door, door, SimTransactionServer.RelayOf(door), _doors.Limits, log);
+        door.Begin(() => _ = RunAsync(
+            door, () => relay.RunAsync(CancellationToken.None),
+            () => door.Fail(new InvalidOperationException("The relay has ended."))));
+        return new(door, transport, chunks, upkeep, relay.Targets);
     }
 
     protected override async Task ServeAsync(ConnectionContext connection)
@@ -96,7 +108,8 @@ internal sealed class SimS3Server : SimDoorServer
     }
 
     private sealed record Services(
-        SimDoorNode Door, SimChunkTransport Transport, ChunkService Chunks, StorageUpkeep Upkeep);
+        SimDoorNode Door, SimChunkTransport Transport, ChunkService Chunks, StorageUpkeep Upkeep,
+        IEventRelay? Relay = null);
 
     // As in a server, all keyspaces of a node share its services.
     private sealed class Shared

@@ -7,6 +7,7 @@ using Quorate.S3.Door.Api.Xml;
 using Quorate.S3.Door.Lifecycle;
 using Quorate.S3.Door.Locks;
 using Quorate.S3.Machine.Bodies;
+using Quorate.S3.Machine.Events;
 using Quorate.S3.Machine.Index;
 
 namespace Quorate.S3.Door.Api;
@@ -304,7 +305,22 @@ internal sealed class ApiCall
         var caller = new IndexCaller(
             _stamp, Exchange.Keyspace.Scheduler.GetUtcNow().ToUnixTimeMilliseconds(), invocation);
         var bytes = new ByteWriter(UsualBytes + Key.Length + ((command as PutObject)?.Body.Inline.Length ?? 0));
-        (command with { Caller = caller, Grace = Exchange.Keyspace.Limits.Grace }).Write(bytes);
+        (command with { Caller = caller, Grace = Exchange.Keyspace.Limits.Grace, Origin = OriginOf(command) })
+            .Write(bytes);
         return bytes.WrittenMemory;
     }
+
+    // If the bucket gets rules before the commit, its revision changes, and the command is built again.
+    private EventOrigin? OriginOf(IndexCommand command) => Access.Bucket?.Has(BucketDocument.Notifications) != true
+        ? null
+        : new(
+            Exchange.Number, Exchange.Caller.Name is [_, ..] name ? name : "Anonymous",
+            Exchange.RemoteAddress.ToString(),
+            command switch
+            {
+                PutObject when _operation.IsCopy => EventType.Copy,
+                PutObject when Exchange.Method == "POST" => EventType.Post,
+                SetTags when Exchange.Method == "DELETE" => EventType.DeleteTags,
+                _ => null,
+            });
 }

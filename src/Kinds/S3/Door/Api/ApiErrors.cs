@@ -44,6 +44,10 @@ internal static class ApiErrors
         IndexStatus.NoObjectLock => InvalidRequest("The bucket has no object lock configuration."),
         IndexStatus.InvalidBucketState => new(S3Error.InvalidBucketState, "Object lock needs enabled versioning."),
         IndexStatus.BodyTooOld => new(S3Error.ServiceUnavailable, "The upload took too long. Send it again."),
+        IndexStatus.OutboxFull => new(
+            S3Error.SlowDown,
+            "Too many events wait for the destination of this bucket's notifications. Make the queue or topic accept "
+            + "them, or remove the notification rule."),
         _ => new(S3Error.InternalError),
     };
 }

@@ -5,6 +5,7 @@ using Quorate.S3.Door.Cors;
 using Quorate.S3.Door.Forms;
 using Quorate.S3.Door.Lifecycle;
 using Quorate.S3.Door.Locks;
+using Quorate.S3.Door.Notifications;
 
 namespace Quorate.S3.Door.Api;
 
@@ -72,6 +73,10 @@ internal static class S3Operations
             LifecycleHandlers.PutAsync),
         new("DeleteBucketLifecycle", "DELETE /bucket?lifecycle", S3Action.PutLifecycleConfiguration,
             LifecycleHandlers.DeleteAsync),
+        new("GetBucketNotificationConfiguration", "GET /bucket?notification", S3Action.GetBucketNotification,
+            NotificationHandlers.GetAsync),
+        new("PutBucketNotificationConfiguration", "PUT /bucket?notification", S3Action.PutBucketNotification,
+            NotificationHandlers.PutAsync),
         new("GetObjectLockConfiguration", "GET /bucket?object-lock", S3Action.GetBucketObjectLockConfiguration,
             LockHandlers.GetConfigurationAsync),
         new("PutObjectLockConfiguration", "PUT /bucket?object-lock", S3Action.PutBucketObjectLockConfiguration,

@@ -2,6 +2,7 @@ using Quorate.Core;
 using Quorate.FrontDoors.Common;
 using Quorate.Replication;
 using Quorate.S3.Door.Upkeep;
+using Quorate.S3.Machine.Events;
 using Quorate.S3.Machine.Index;
 
 namespace Quorate.S3.Door.Lifecycle;
@@ -9,6 +10,7 @@ namespace Quorate.S3.Door.Lifecycle;
 /// <summary>Applies the lifecycle rules of one keyspace, on the leader of its index. See DESIGN.md.</summary>
 internal sealed class LifecycleTask(UpkeepContext context) : IShardJob
 {
+    private const string Principal = "s3.amazonaws.com"; // Consumers of events recognize an expiration by it.
     private const int PollsPerDay = 24 * 60;
     private const int PassesPerDay = 24;
     private const int ScansPerDay = 4;
@@ -56,31 +58,42 @@ internal sealed class LifecycleTask(UpkeepContext context) : IShardJob
         return true;
     }
 
-    // Returns null if the index is unavailable, and a refusal if the bucket has changed meanwhile.
+    // Returns null if the index is unavailable, and a refusal if the bucket has changed or an outbox is full.
     private async Task<IndexStatus?> ScanAsync(ShardId index, Bucket bucket, Moment now, CancellationToken stop)
     {
         await context.PauseAsync(TimeSpan.Zero, stop).ConfigureAwait(false);
         StoredDocument? rules = Read(index, view => BucketQueries.Document(view, bucket, BucketDocument.Lifecycle));
         if (rules is null) { return null; }
         var scan = new LifecycleScan(bucket, new(rules, context.Limits.Day), now);
+        bool isBlocked = false;
         while (!scan.IsDone)
         {
             TimeSpan began = context.Now;
             if (Read(index, scan.Next) is not { } commands) { return null; }
             TimeSpan busy = context.Now - began;
-            foreach (IndexCommand command in commands.Select(one => one with { Grace = context.Limits.Grace }))
+            foreach (IndexCommand command in commands.Select(one => Completed(one, bucket)))
             {
                 IndexReply? reply = await context.Index.ProposeAsync(index, command, stop).ConfigureAwait(false);
-                if (reply?.Status is not (IndexStatus.Ok or IndexStatus.NoSuchUpload)) { return reply?.Status; }
+                if (reply?.Status == IndexStatus.OutboxFull) { isBlocked = true; }
+                else if (reply?.Status is not (IndexStatus.Ok or IndexStatus.NoSuchUpload)) { return reply?.Status; }
             }
 
             // This leaves half of the time to requests.
             await context.PauseAsync(busy, stop).ConfigureAwait(false);
         }
 
+        if (isBlocked) { return IndexStatus.OutboxFull; }
         _buckets.Settle(bucket, scan.NextDue);
         return IndexStatus.Ok;
     }
+
+    private IndexCommand Completed(IndexCommand command, Bucket bucket) => command with
+    {
+        Grace = context.Limits.Grace,
+        Origin = bucket.Has(BucketDocument.Notifications)
+            ? new EventOrigin(context.Scheduler.NextRandom(), Principal, Principal)
+            : null,
+    };
 
     private T? Read<T>(ShardId index, Func<IReadView, T?> query)
         where T : class

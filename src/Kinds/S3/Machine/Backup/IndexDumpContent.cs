@@ -28,6 +28,9 @@ internal sealed class IndexDumpContent : DumpContent
         _rows.IsWellFormed(key, value)
         && Chunks.ChunksOf(key, value).All(static chunk => chunk.Length is > 0 and <= ExternalChunk.MaxLength);
 
+    /// <inheritdoc/>
+    public override int LevelOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => IndexDump.LevelOf(key);
+
     private sealed class Needed(IReadView view, IDumpRecords rows) : IDumpRecords
     {
         public ReadOnlySpan<byte> Key => rows.Key;

@@ -16,7 +16,7 @@ public enum Versioning
     Suspended = 2,
 }
 
-/// <summary>A setting of a bucket that only doors interpret. The numbers are stored.</summary>
+/// <summary>A setting of a bucket that has a row of its own. The numbers are stored.</summary>
 public enum BucketDocument
 {
     /// <summary>The bucket policy.</summary>
@@ -39,6 +39,9 @@ public enum BucketDocument
 
     /// <summary>The status of transfer acceleration.</summary>
     Acceleration = 6,
+
+    /// <summary>The rules for event notifications. It is the only document that the index interprets.</summary>
+    Notifications = 7,
 }
 
 /// <summary>A document of a bucket.</summary>

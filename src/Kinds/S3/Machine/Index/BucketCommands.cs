@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.S3.Machine.Events;
 
 namespace Quorate.S3.Machine.Index;
 
@@ -143,6 +144,9 @@ public sealed record SetDocument(BucketRef Bucket, BucketDocument Document, Read
         new(BucketRef.Read(ref from), (BucketDocument)from.U8(),
             from.Raw(from.Count(IndexLimits.ValueBytes)).ToArray());
 
+    internal static bool IsWellFormed(BucketDocument document, ReadOnlyMemory<byte> bytes) =>
+        document != BucketDocument.Notifications || NotificationRules.Decode(bytes) is not null;
+
     internal override void WriteRest(ByteWriter to)
     {
         to.U8((byte)Document);
@@ -151,7 +155,11 @@ public sealed record SetDocument(BucketRef Bucket, BucketDocument Document, Read
 
     internal override IndexReply Apply(IndexState state, Bucket bucket)
     {
-        if (!Enum.IsDefined(Document)) { return new(IndexStatus.Malformed); }
+        if (!Enum.IsDefined(Document) || !(Bytes.IsEmpty || IsWellFormed(Document, Bytes)))
+        {
+            return new(IndexStatus.Malformed);
+        }
+
         byte[] row = IndexRows.Document(bucket, Document);
         int bit = 1 << (int)Document;
         if (Bytes.IsEmpty)

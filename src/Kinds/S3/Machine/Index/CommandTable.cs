@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.S3.Machine.Events;
 
 namespace Quorate.S3.Machine.Index;
 
@@ -28,6 +29,7 @@ internal enum CommandCode : byte
     ClearTrash = 0x43,
     RaiseEpoch = 0x44,
     RecordTime = 0x45,
+    RemoveEvents = 0x46,
     PutAccessKey = 0x50,
     DeleteAccessKey = 0x51,
 }
@@ -61,6 +63,7 @@ internal static class CommandTable
         CommandCode.ClearTrash => ClearTrash.Read(ref from),
         CommandCode.RaiseEpoch => new RaiseEpoch(from.Period()),
         CommandCode.RecordTime => new RecordTime(),
+        CommandCode.RemoveEvents => RemoveEvents.Read(ref from),
         CommandCode.PutAccessKey => PutAccessKey.Read(ref from),
         CommandCode.DeleteAccessKey => new DeleteAccessKey(from.Name()),
         _ => null,
@@ -71,7 +74,7 @@ internal static class CommandTable
         CommandCode.HoldContent or CommandCode.HoldForBackup => CommandUrgency.MovesDeadline,
         CommandCode.DeleteBucket or CommandCode.DeleteObjects or CommandCode.ExpireVersions or CommandCode.AbortUpload
             or CommandCode.SkipGrace or CommandCode.ClearTrash or CommandCode.RaiseEpoch
-            or CommandCode.RecordTime => CommandUrgency.FreesSpace,
+            or CommandCode.RecordTime or CommandCode.RemoveEvents => CommandUrgency.FreesSpace,
 
         // An operator may need these before anything can be deleted.
         CommandCode.SetDocument or CommandCode.SetVersioning or CommandCode.SetRetention or CommandCode.SetLegalHold

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.S3.Machine.Events;
 
 namespace Quorate.S3.Machine.Index;
 
@@ -76,6 +77,7 @@ public sealed record CompleteUpload(
         if (Size is not null && Size != size) { return new(IndexStatus.WrongSize); }
         ObjectVersion? current = ObjectQueries.Current(state.Store, bucket, Key);
         if (Conditions.JudgeWrite(current) is not IndexStatus.Ok and var refusal) { return new(refusal); }
+        if (state.Events.IsBlocked(bucket, EventType.CompleteUpload, Key)) { return new(IndexStatus.OutboxFull); }
 
         foreach (Part part in unlisted)
         {
@@ -97,7 +99,7 @@ public sealed record CompleteUpload(
             Lock = upload.Settings.Lock,
         });
         state.Put(IndexRows.Layout(content), chosen, (parts, to) => PartLayout.Write(to, added.Sequence, parts));
-        return IndexReply.Of(bucket, added);
+        return IndexReply.Of(bucket, state.Events.Record(bucket, EventType.CompleteUpload, added));
     }
 
     private static ListedPart ReadPart(ref ByteReader from) =>

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.S3.Machine.Events;
 
 namespace Quorate.S3.Machine.Index;
 
@@ -43,15 +44,14 @@ public sealed record DeleteObjects(BucketRef Bucket, ImmutableArray<DeleteTarget
         }
 
         if (found is not null && !target.Conditions.AreMetBy(found)) { return new(IndexStatus.PreconditionFailed); }
-        if (target.Version is null)
+        if (target.Version is null && bucket.Versioning != Versioning.Off)
         {
-            return new(IndexStatus.Ok, state.Versions.DeleteKey(bucket, target.Key, marker is null ? found : null));
+            return state.Versions.AddMarker(bucket, target.Key, marker is null ? found : null, EventType.DeleteMarker);
         }
 
         if (found is null) { return new(IndexStatus.Ok); }
         if (found.Lock.Protects(state.Now, target.BypassesGovernance)) { return new(IndexStatus.Locked); }
-        state.Versions.Remove(bucket, found);
-        return new(IndexStatus.Ok, marker);
+        return state.Versions.Delete(bucket, found, EventType.Delete);
     }
 }
 
@@ -64,7 +64,7 @@ public readonly record struct ExpiredVersion(string Key, ulong Sequence, long Ta
 
 /// <summary>
 /// Applies lifecycle rules to the versions that have not changed since a scan. <see cref="IndexReply.Number"/> counts
-/// them.
+/// them. The status is OutboxFull if that has kept any version.
 /// </summary>
 /// <param name="Bucket">The bucket, with the revision of the rules.</param>
 /// <param name="Versions">At most <see cref="IndexLimits.Batch"/> versions.</param>
@@ -84,27 +84,32 @@ public sealed record ExpireVersions(BucketRef Bucket, ImmutableArray<ExpiredVers
         writer.VarUInt(version.Latest);
     });
 
-    internal override IndexReply Apply(IndexState state, Bucket bucket) =>
-        new(IndexStatus.Ok) { Number = Versions.Count(version => Expire(state, bucket, version)) };
+    internal override IndexReply Apply(IndexState state, Bucket bucket)
+    {
+        IndexStatus?[] results = [.. Versions.Select(version => Expire(state, bucket, version)?.Status)];
+        return new(results.Any(static one => one == IndexStatus.OutboxFull) ? IndexStatus.OutboxFull : IndexStatus.Ok)
+        {
+            Number = results.Count(static one => one == IndexStatus.Ok),
+        };
+    }
 
-    private static bool Expire(IndexState state, Bucket bucket, ExpiredVersion target)
+    private static DeleteResult? Expire(IndexState state, Bucket bucket, ExpiredVersion target)
     {
         (IStoreReader store, string key) = (state.Store, target.Key);
         ObjectVersion? version = ObjectQueries.BySequence(store, bucket, key, target.Sequence);
-        if (version is null || version.TagRevision != target.TagRevision) { return false; }
+        if (version is null || version.TagRevision != target.TagRevision) { return null; }
         if (target.Latest != target.Sequence)
         {
             // While that later version exists, this one has been noncurrent without a break.
-            if (ObjectQueries.BySequence(store, bucket, key, target.Latest) is null) { return false; }
-            if (version.Lock.Protects(state.Now, bypassesGovernance: false)) { return false; }
-            state.Versions.Remove(bucket, version);
-            return true;
+            if (ObjectQueries.BySequence(store, bucket, key, target.Latest) is null) { return null; }
+            if (version.Lock.Protects(state.Now, bypassesGovernance: false)) { return null; }
+            return state.Versions.Delete(bucket, version, EventType.Expire);
         }
 
-        if (ObjectQueries.Find(store, bucket, key)?.Sequence != version.Sequence) { return false; }
-        if (!version.IsMarker) { state.Versions.DeleteKey(bucket, key, version); }
-        else if (ObjectQueries.IsOldest(store, bucket, version)) { state.Versions.Remove(bucket, version); }
-        else { return false; }
-        return true;
+        if (ObjectQueries.Find(store, bucket, key)?.Sequence != version.Sequence) { return null; }
+        if (version.IsMarker && !ObjectQueries.IsOldest(store, bucket, version)) { return null; }
+        return version.IsMarker || bucket.Versioning == Versioning.Off
+            ? state.Versions.Delete(bucket, version, EventType.Expire)
+            : state.Versions.AddMarker(bucket, key, version, EventType.ExpireMarker);
     }
 }

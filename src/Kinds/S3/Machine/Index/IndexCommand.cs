@@ -1,9 +1,10 @@
 using Quorate.Core;
 using Quorate.S3.Machine.Bodies;
+using Quorate.S3.Machine.Events;
 
 namespace Quorate.S3.Machine.Index;
 
-/// <summary>A command of the index: code u8 | caller | grace | its own fields.</summary>
+/// <summary>A command of the index: code u8 | caller | grace | its own fields | origin, if it has one.</summary>
 public abstract record IndexCommand
 {
     /// <summary>Who sends it. Default: the cluster itself.</summary>
@@ -11,6 +12,9 @@ public abstract record IndexCommand
 
     /// <summary>How long the bodies that it frees stay readable; see <see cref="S3Limits.Grace"/>.</summary>
     public TimeSpan Grace { get; init; } = S3Limits.Default.Grace;
+
+    /// <summary>What its events report. It needs <see cref="FeatureLevel.BucketNotifications"/>.</summary>
+    public EventOrigin? Origin { get; init; }
 
     internal abstract CommandCode Code { get; }
 
@@ -24,6 +28,7 @@ public abstract record IndexCommand
         Caller.Write(to);
         to.Period(Grace);
         WriteFields(to);
+        Origin?.Write(to);
     }
 
     /// <summary>Returns the encoded command.</summary>

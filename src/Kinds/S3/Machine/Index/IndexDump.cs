@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using Quorate.Core;
 using Quorate.S3.Machine.Bodies;
+using Quorate.S3.Machine.Events;
 using Quorate.StateMachines.Common;
 
 namespace Quorate.S3.Machine.Index;
@@ -30,6 +31,14 @@ public static class IndexDump
         var kind => kind is RowKind.Trash or RowKind.BackupHolds or RowKind.LastChange or RowKind.Change,
     };
 
+    /// <summary>Returns the feature level that a well-formed row needs.</summary>
+    internal static int LevelOf(ReadOnlySpan<byte> row) => IndexRows.KindOf(row) switch
+    {
+        RowKind.History or RowKind.Outbox or RowKind.Event => FeatureLevel.BucketNotifications,
+        RowKind.Document when row[^1] == (byte)BucketDocument.Notifications => FeatureLevel.BucketNotifications,
+        _ => FeatureLevel.First,
+    };
+
     /// <summary>Returns false, or throws as the machine would, if a row is malformed.</summary>
     internal static bool IsWellFormed(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value)
     {
@@ -47,7 +56,12 @@ public static class IndexDump
             RowKind.Body => row.SequenceEqual(IndexRows.Body(IndexRows.BodyIn(row))) && Reads(value, Fields.Chunks),
             RowKind.Use => row.Length == IndexRows.SlotBytes + 1 + BodyId.Bytes && Reads(value, ContentUse.Read),
             RowKind.Usage => rest == 0 && Reads(value, BucketUsage.Read),
-            RowKind.Document => rest == 1 && Reads(value, StoredDocument.Read),
+            RowKind.Document => rest == 1
+                && SetDocument.IsWellFormed((BucketDocument)row[^1], Fields.Whole(value, StoredDocument.Read).Bytes),
+            RowKind.History => row.Length == 2 && Reads(value, EventBook.ReadHistory),
+            RowKind.Outbox => Outbox.Read(row, value).Count > 0,
+            RowKind.Event => row.Length == 2 + (2 * sizeof(ulong))
+                && Fields.Whole(value, BucketEvent.Read).Number == NumberIn(row),
             RowKind.LastChange => row.Length == 2 && Reads(value, ChangeStamp.Read),
             RowKind.Change => rest == 0 && Reads(value, ChangeStamp.Read),
             RowKind.Inline => rest == 0 && value.Length is > 0 and <= IndexLimits.ValueBytes,

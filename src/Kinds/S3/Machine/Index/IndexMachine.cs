@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.S3.Machine.Events;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Common;
 
@@ -67,6 +68,7 @@ public sealed class IndexMachine : KindMachine, IStateMachine
         var now = new Moment(Math.Min(command.StampedAt.UnixMilliseconds, IndexLimits.Milliseconds), command.Clock);
         _state.Begin(store, now, IndexCaller.Read(ref from), grace: from.Time(), command.Level);
         IndexCommand? decoded = CommandTable.Read(code, ref from, _inlineBytes ??= new());
+        _state.Events.Origin = from.Remaining > 0 ? EventOrigin.Read(ref from) : EventOrigin.None;
         (decoded is not null && from.AtEnd ? Run(decoded) : new(IndexStatus.Malformed)).Write(reply);
     }
 

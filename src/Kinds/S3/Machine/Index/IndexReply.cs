@@ -77,10 +77,13 @@ public enum IndexStatus
 
     /// <summary>The backup's hold has expired, so its bodies may be gone.</summary>
     HoldExpired = 22,
+
+    /// <summary>The change has an event, and too many events wait for its target.</summary>
+    OutboxFull = 23,
 }
 
 /// <summary>The result of deleting one key or version.</summary>
-/// <param name="Status">Ok, also if there was nothing to delete; PreconditionFailed; or Locked.</param>
+/// <param name="Status">Ok, also if there was nothing to delete; PreconditionFailed; Locked; or OutboxFull.</param>
 /// <param name="Marker">The delete marker that was added or removed, if any.</param>
 public readonly record struct DeleteResult(IndexStatus Status, VersionId? Marker = null);
 

@@ -11,10 +11,13 @@ internal enum RowKind : byte
     Unknown = 0,
     Bucket = (byte)'B',
     Due = (byte)'D',
+    Event = (byte)'E',
     Grace = (byte)'G',
     Head = (byte)'H',
     AccessKey = (byte)'K',
     LastChange = (byte)'M',
+    History = (byte)'N',
+    Outbox = (byte)'O',
     BackupHolds = (byte)'S',
     Trash = (byte)'T',
     Body = (byte)'b',
@@ -52,6 +55,8 @@ internal static class IndexRows
 
     public static ReadOnlySpan<byte> LastChange => [OfIndex, (byte)RowKind.LastChange];
 
+    public static ReadOnlySpan<byte> History => [OfIndex, (byte)RowKind.History];
+
     public static ReadOnlySpan<byte> AllTrash => [OfIndex, (byte)RowKind.Trash];
 
     public static RowKind KindOf(ReadOnlySpan<byte> row) => row switch
@@ -71,6 +76,16 @@ internal static class IndexRows
     public static byte[] Bucket(string name) => Named(RowKind.Bucket, name);
 
     public static byte[] AccessKey(string id) => Named(RowKind.AccessKey, id);
+
+    public static byte[] Outbox(ReadOnlySpan<byte> key) => [OfIndex, (byte)RowKind.Outbox, .. key];
+
+    public static byte[] Event(ulong outbox, ulong number)
+    {
+        byte[] row = [OfIndex, (byte)RowKind.Event, .. new byte[2 * sizeof(ulong)]];
+        BinaryPrimitives.WriteUInt64BigEndian(row.AsSpan(2), outbox);
+        BinaryPrimitives.WriteUInt64BigEndian(row.AsSpan(^sizeof(ulong)), number);
+        return row;
+    }
 
     public static string NameIn(ReadOnlySpan<byte> row) => Encoding.UTF8.GetString(row[2..]);
 

@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.S3.Machine.Events;
 
 namespace Quorate.S3.Machine.Index;
 
@@ -20,6 +21,7 @@ internal sealed class IndexState
         Versions = new(this);
         Reaper = new(this);
         Stamps = new(this);
+        Events = new(this);
     }
 
     public BodyBook Bodies { get; }
@@ -29,6 +31,8 @@ internal sealed class IndexState
     public Reaper Reaper { get; }
 
     public StampBook Stamps { get; }
+
+    public EventBook Events { get; }
 
     public IStoreWriter Store { get; private set; } = null!;
 
@@ -55,6 +59,7 @@ internal sealed class IndexState
         _lastBucket = null;
         Reaper.Open(store);
         Stamps.Open(store);
+        Events.Open(store);
     }
 
     public void Begin(IStoreWriter store, Moment now, IndexCaller caller, long grace, int level = FeatureLevel.First) =>

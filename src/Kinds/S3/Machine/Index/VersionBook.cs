@@ -1,3 +1,5 @@
+using Quorate.S3.Machine.Events;
+
 namespace Quorate.S3.Machine.Index;
 
 /// <summary>
@@ -43,16 +45,34 @@ internal sealed class VersionBook(IndexState state)
         return added;
     }
 
-    /// <summary>Deletes a key as a request without a version id does. Returns the new delete marker, if any.</summary>
-    public VersionId? DeleteKey(Bucket bucket, string key, ObjectVersion? current)
+    /// <summary>Hides a key behind a delete marker, and records the event.</summary>
+    public DeleteResult AddMarker(Bucket bucket, string key, ObjectVersion? current, EventType type)
     {
-        if (bucket.Versioning != Versioning.Off) { return Add(bucket, current, new(key) { IsMarker = true }).Version; }
-        if (current is not null) { Remove(bucket, current); }
-        return null;
+        if (state.Events.IsBlocked(bucket, type, key)) { return new(IndexStatus.OutboxFull); }
+        ObjectVersion marker = Add(bucket, current, new(key) { IsMarker = true });
+        return new(IndexStatus.Ok, state.Events.Record(bucket, type, marker).Version);
     }
 
-    /// <summary>Removes a version for good. If it was the latest, the next one takes its place.</summary>
-    public void Remove(Bucket bucket, ObjectVersion version)
+    /// <summary>Removes a version for good, and records the event.</summary>
+    public DeleteResult Delete(Bucket bucket, ObjectVersion version, EventType type)
+    {
+        if (state.Events.IsBlocked(bucket, type, version.Key)) { return new(IndexStatus.OutboxFull); }
+        Remove(bucket, state.Events.Record(bucket, type, version));
+        return new(IndexStatus.Ok, version.IsMarker ? version.Version : null);
+    }
+
+    /// <summary>Stores a changed version in its place.</summary>
+    public IndexReply Update(Bucket bucket, ObjectVersion version)
+    {
+        bool isCurrent = ObjectQueries.Current(state.Store, bucket, version.Key)?.Sequence == version.Sequence;
+        if (isCurrent) { PutCurrent(bucket, version); }
+        else { PutOlder(bucket, version); }
+        state.Stamps.Note(bucket);
+        return IndexReply.Of(bucket, version);
+    }
+
+    // If the version was the latest, the next one takes its place.
+    private void Remove(Bucket bucket, ObjectVersion version)
     {
         ObjectVersion? current =
             bucket.Versioning == Versioning.Off ? version : ObjectQueries.Current(state.Store, bucket, version.Key);
@@ -72,16 +92,6 @@ internal sealed class VersionBook(IndexState state)
         DeleteOlder(bucket, next);
         PutCurrent(bucket, next);
         state.Count(bucket, objects: 1);
-    }
-
-    /// <summary>Stores a changed version in its place.</summary>
-    public IndexReply Update(Bucket bucket, ObjectVersion version)
-    {
-        bool isCurrent = ObjectQueries.Current(state.Store, bucket, version.Key)?.Sequence == version.Sequence;
-        if (isCurrent) { PutCurrent(bucket, version); }
-        else { PutOlder(bucket, version); }
-        state.Stamps.Note(bucket);
-        return IndexReply.Of(bucket, version);
     }
 
     private ObjectLock StartLock(DefaultRetention rule, ObjectLock asked)

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.S3.Machine.Events;
 
 namespace Quorate.S3.Machine.Index;
 
@@ -44,8 +45,12 @@ public sealed record SetTags(BucketRef Bucket, string Key, VersionId? Version, I
 
     internal override void WriteChange(ByteWriter to) => to.Pairs(Tags);
 
-    internal override IndexReply Apply(IndexState state, Bucket bucket, ObjectVersion version) =>
-        state.Versions.Update(bucket, version with { Tags = Tags, TagRevision = version.TagRevision + 1 });
+    internal override IndexReply Apply(IndexState state, Bucket bucket, ObjectVersion version)
+    {
+        if (state.Events.IsBlocked(bucket, EventType.PutTags, Key)) { return new(IndexStatus.OutboxFull); }
+        state.Events.Record(bucket, EventType.PutTags, version);
+        return state.Versions.Update(bucket, version with { Tags = Tags, TagRevision = version.TagRevision + 1 });
+    }
 }
 
 /// <summary>Sets the retention of a version. A retention that is in force can only be extended.</summary>

@@ -1,5 +1,6 @@
 using Quorate.Core;
 using Quorate.S3.Machine.Bodies;
+using Quorate.S3.Machine.Events;
 
 namespace Quorate.S3.Machine.Index;
 
@@ -35,7 +36,8 @@ public sealed record PutObject(
         ObjectVersion? current = ObjectQueries.Current(state.Store, bucket, Key);
         if (current?.ETag == Body.ETag && state.Caller.Wrote(current)) { return IndexReply.Of(bucket, current); }
         if (Conditions.JudgeWrite(current) is not IndexStatus.Ok and var refusal) { return new(refusal); }
-        return IndexReply.Of(bucket, state.Versions.Add(bucket, current, new(Key)
+        if (state.Events.IsBlocked(bucket, EventType.Put, Key)) { return new(IndexStatus.OutboxFull); }
+        ObjectVersion added = state.Versions.Add(bucket, current, new(Key)
         {
             Content = state.Bodies.Add(bucket, Body),
             Size = Body.Length,
@@ -44,7 +46,8 @@ public sealed record PutObject(
             Headers = Settings.Headers,
             Tags = Settings.Tags,
             Lock = Settings.Lock,
-        }));
+        });
+        return IndexReply.Of(bucket, state.Events.Record(bucket, EventType.Put, added));
     }
 }
 
@@ -107,17 +110,19 @@ public sealed record CopyObject(BucketRef Bucket, string Key, string SourceKey, 
         if (current?.ETag == source.ETag && state.Caller.Wrote(current)) { return Reply(bucket, source, current); }
         if (!SourceConditions.AreMetBy(source)) { return new(IndexStatus.PreconditionFailed); }
         if (Conditions.JudgeWrite(current) is not IndexStatus.Ok and var refusal) { return new(refusal); }
+        if (state.Events.IsBlocked(bucket, EventType.Copy, Key)) { return new(IndexStatus.OutboxFull); }
 
         // The new reference comes first, because the copy may replace its own source.
         ContentRef content = state.Bodies.Share(source.Content);
-        return Reply(bucket, source, state.Versions.Add(bucket, current, source with
+        ObjectVersion added = state.Versions.Add(bucket, current, source with
         {
             Key = Key,
             Content = content,
             Headers = ReplacesHeaders ? Settings.Headers : Settings.HeadersOfCopy(source),
             Tags = ReplacesTags ? Settings.Tags : source.Tags,
             Lock = Settings.Lock,
-        }));
+        });
+        return Reply(bucket, source, state.Events.Record(bucket, EventType.Copy, added));
     }
 
     private static IndexReply Reply(Bucket bucket, ObjectVersion source, ObjectVersion copy) =>

@@ -53,6 +53,8 @@ internal sealed record S3Action(string Name, Right Right, string? VersionName)
     public static readonly S3Action PutLifecycleConfiguration = Of(Right.WriteBucket);
     public static readonly S3Action GetBucketObjectLockConfiguration = Of(Right.SomeKey);
     public static readonly S3Action PutBucketObjectLockConfiguration = Of(Right.WriteBucket);
+    public static readonly S3Action GetBucketNotification = Of(Right.SomeKey);
+    public static readonly S3Action PutBucketNotification = Of(Right.WriteBucket);
     public static readonly S3Action GetAccelerateConfiguration = Of(Right.SomeKey);
     public static readonly S3Action PutAccelerateConfiguration = Of(Right.WriteBucket);
     public static readonly S3Action GetBucketOwnershipControls = Of(Right.SomeKey);

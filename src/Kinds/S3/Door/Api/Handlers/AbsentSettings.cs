@@ -14,9 +14,6 @@ internal static class AbsentSettings
     [
         .. Constant("Logging", "logging", "BucketLogging", "access logs", "BucketLoggingStatus"),
         .. Constant(
-            "NotificationConfiguration", "notification", "BucketNotification", "notifications",
-            "NotificationConfiguration"),
-        .. Constant(
             "RequestPayment", "requestPayment", "BucketRequestPayment", "payment by the requester",
             "RequestPaymentConfiguration", ("Payer", "BucketOwner")),
         .. Constant("Abac", "abac", "BucketAbac", "access control by tags", "AbacStatus", ("Status", "Disabled")),

@@ -1,0 +1,74 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.FrontDoors.AccessKeys;
+using Quorate.FrontDoors.Transactions;
+using Quorate.S3.Door.Api;
+using Quorate.S3.Door.Api.Xml;
+using Quorate.S3.Machine.Events;
+using Quorate.S3.Machine.Index;
+using Quorate.StateMachines.Common;
+using Quorate.StateMachines.Transactions;
+
+namespace Quorate.S3.Door.Notifications;
+
+/// <summary>The operations on a notification configuration.</summary>
+internal static class NotificationHandlers
+{
+    private const BucketDocument Kind = BucketDocument.Notifications;
+
+    /// <summary>Serves GetBucketNotificationConfiguration.</summary>
+    public static ValueTask GetAsync(ApiCall call) => BucketQueries.Document(call.View, call.Bucket, Kind) is { } stored
+        ? call.Response.SendAsync(200, NotificationRules.Decode(stored.Bytes)!.Xml, "application/xml")
+        : call.SendAsync(new XmlOutput(NotificationXml.Root));
+
+    /// <summary>Serves PutBucketNotificationConfiguration.</summary>
+    public static async ValueTask PutAsync(ApiCall call)
+    {
+        XmlInput document = NotificationXml.Check(await call.ReadXmlAsync(NotificationXml.Root).ConfigureAwait(false));
+        byte[] stored = document.Children.Count == 0 ? [] : await ValidateAsync(call, document).ConfigureAwait(false);
+
+        // A member of an earlier release would refuse even the deletion.
+        if (stored.Length > 0 || call.Bucket.Has(Kind))
+        {
+            await call.CommitAsync(() => new SetDocument(call.Bucket.Ref, Kind, stored)).ConfigureAwait(false);
+        }
+
+        await call.Response.SendAsync(200).ConfigureAwait(false);
+    }
+
+    private static async ValueTask<byte[]> ValidateAsync(ApiCall call, XmlInput document)
+    {
+        (S3Keyspace keyspace, KeyCaller caller) = (call.Exchange.Keyspace, call.Exchange.Caller);
+        if (keyspace.Node.Level < FeatureLevel.BucketNotifications || keyspace.Relay is not { } relay)
+        {
+            throw ApiErrors.NotImplemented("notifications until all members are upgraded");
+        }
+
+        // The keyspace's own users mean nothing in another keyspace, which may have a user of the same name.
+        string user = ClusterUser.IsQualified(caller.User) ? caller.Name : "";
+        var response = new XmlOutput(NotificationXml.Root);
+        ImmutableArray<(NotificationRule Rule, string Arn)> rules =
+            new NotificationXml(relay.DefaultKeyspaceOf, user, call.Exchange.Id).Read(document, response);
+        var stored = new NotificationRules(
+            [.. rules.Select(static one => one.Rule)], keyspace.Limits.MaxPendingEvents, response.Finish());
+        if (ApiCall.IsTrue(call.Request.Header("x-amz-skip-destination-validation"))) { return stored.Encode(); }
+        foreach ((NotificationRule rule, string arn) in rules.DistinctBy(static one => one.Rule.Target))
+        {
+            await SendTestAsync(call, relay, rule.Target, arn).ConfigureAwait(false);
+        }
+
+        return stored.Encode();
+    }
+
+    private static async ValueTask SendTestAsync(ApiCall call, IEventRelay relay, RelayTarget target, string arn)
+    {
+        RelayedEvent test = EventJson.Test(call.Bucket.Name, call.Exchange.Now, call.Exchange.Id);
+        RelayResult result =
+            await relay.SendAsync(target, [test], cursor: null, call.Exchange.Gone).ConfigureAwait(false);
+        if (result.Problem is not { } problem) { return; }
+        throw new S3Exception(
+            result.IsTransient ? S3Error.ServiceUnavailable : S3Error.InvalidArgument,
+            $"Unable to validate the following destination configurations: {arn}. {problem}")
+            .With("ArgumentName1", arn).With("ArgumentValue1", problem);
+    }
+}
